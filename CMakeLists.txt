@@ -22,7 +22,10 @@ option(PARLEY_LINK_WHOLE "The simulator with archives and tcmalloc, where they a
 
 find_program(PARLEY_CCACHE ccache)
 if(PARLEY_CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${PARLEY_CCACHE})
+  # Without this sloppiness ccache keeps nothing that was compiled with a precompiled header. And
+  # with the dependencies that the compiler lists, it need not run the preprocessor first.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
+                                  ${PARLEY_CCACHE})
 endif()
 find_program(PARLEY_MOLD mold)
 if(PARLEY_MOLD)
@@ -30,6 +33,8 @@ if(PARLEY_MOLD)
 endif()
 
 add_compile_options(-Wall -Wextra -Wconversion -Wshadow)
+# g++ collects its garbage from 512 MiB on, not from 128, and saves a tenth of its time.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
 if(PARLEY_WERROR)
   add_compile_options(-Werror)
 endif()
@@ -50,11 +55,11 @@ if(PARLEY_COVERAGE)
 endif()
 
 # Several sources of a room are compiled as one: what they include is read once, and a cold build
-# takes half as long. So no two of them may use one name for two things. Who changes one file
-# again and again is faster with -DCMAKE_UNITY_BUILD=OFF.
+# takes half as long. So no two of them may use one name for two things. If you change one file
+# again and again, you are faster with -DCMAKE_UNITY_BUILD=OFF.
 if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)
 endif()
 if(CMAKE_UNITY_BUILD)
   # g++ takes the sources for headers then, and warns of what has no place in a header.
@@ -180,11 +185,20 @@ if(NOT LIBEDIT_FOUND)
 endif()
 
 # Where no speed is asked for: a third of the compiler's time on such files is the step to -O2.
+# Line numbers for the debugger take another tenth.
 function(parley_compile_fast)
   foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1 -g0>)
   endforeach()
 endfunction()
+
+# For code that mostly waits for other programs or for a person: -Og saves another quarter.
+function(parley_compile_fastest)
+  foreach(target ${ARGN})
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og -g0>)
+  endforeach()
+endfunction()
+parley_compile_fast(parley_api_console parley_api_node)
 
 # A program of tests. Each of its files names things as it likes, so each is compiled by itself.
 function(parley_test_program name)
@@ -192,6 +206,12 @@ function(parley_test_program name)
   target_link_libraries(${name} PRIVATE parley_catch)
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
   parley_compile_fast(${name})
+  if(ARGC GREATER 5)  # for a few files, precompiling costs more than it saves
+    target_precompile_headers(${name} PRIVATE tests/precompiled.h)
+    # ccache keeps the precompiled header, so it must not depend on the age of files.
+    target_compile_options(${name} PRIVATE
+                           "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
+  endif()
 endfunction()
 
 # Version 2 of Catch2 is a header, version 3 a library.
@@ -237,6 +257,8 @@ parley_tests(storage parley_fake_world parley_fake_store parley_storage)
 parley_tests(replication parley_fake_world parley_fake_store parley_replication)
 parley_tests(repair parley_replication_harness parley_repair)
 parley_tests(api parley_runtime_harness parley_repair_harness parley_api_node)
+target_precompile_headers(test_api PRIVATE <capnp/rpc-twoparty.h> <nlohmann/json.hpp>)
+parley_compile_fastest(test_runtime test_membership test_repair test_api)
 
 include(tools/tools.cmake OPTIONAL)
 include(tools/package/package.cmake)

@@ -52,6 +52,9 @@ function(parley_process_tests)
     PARLEY_BINARY_DIR="${PROJECT_BINARY_DIR}"
     PARLEY_TEST_OUTPUT="${PROJECT_BINARY_DIR}/test-output"
     PARLEY_EXAMPLE_LINK="${PARLEY_CLIENT_LINK}")
+  target_precompile_headers(test_process PRIVATE <nlohmann/json.hpp> api/client.h
+                            tools/local/local_cluster.h)
+  parley_compile_fastest(test_process)
   add_library(hour_ahead MODULE tests/process/preload/hour_ahead.cpp)
   add_dependencies(test_process parleyd parley parley-demo install-files hour_ahead)
   # Programs of other people are compiled there, and have no sanitizer's runtime.

@@ -11,7 +11,6 @@ endfunction()
 add_library(parley_help STATIC tools/help/help_format.cpp)
 target_include_directories(parley_help PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(parley_help PRIVATE CLI11::CLI11)
-parley_compile_fast(parley_help)
 
 # Real daemons on loopback: `parley cluster`, the demo and the process tests.
 file(GLOB local_sources CONFIGURE_DEPENDS tools/local/*.cpp)
@@ -45,7 +44,8 @@ target_link_libraries(parley_cli PUBLIC parley_local parley_replication parley_a
 add_executable(parley tools/cli/main.cpp)
 target_link_libraries(parley PRIVATE parley_cli)
 parley_program(parley-demo demo parley_local CLI11::CLI11 nlohmann_json::nlohmann_json)
-parley_compile_fast(parley_local parley_cli parley parley-demo)
+parley_compile_fast(parley_daemon parley_daemon_main parley_help parley_local parley_cli parley)
+parley_compile_fastest(parley-demo)
 # The load that parley-bench puts on servers, for tests too.
 file(GLOB load_sources CONFIGURE_DEPENDS tools/bench/load/*.cpp)
 add_library(parley_load STATIC ${load_sources})
