@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "tests/catch.h"
+#include "tools/local/local_cluster.h"
 #include "tools/local/process.h"
 
 using namespace parley;
@@ -40,6 +41,9 @@ TEST_CASE("fetch content: a project builds the client library alone, under both 
     REQUIRE(run.exit_code == 0);
   }
   CHECK(local::run({build + "/both_names"}).exit_code == 0);
-  CHECK(local::run({build + "/app"}).exit_code == 2);  // it wants an address
+  local::LocalCluster cluster({.nodes = 2});
+  REQUIRE(cluster.start());
+  CHECK(local::run({build + "/app", cluster.address(0), "greeting"}).out == "from a program\n");
+  CHECK(cluster.cli(1, {"get", "greeting", "-o", "raw"}).out == "from a program");
   CHECK_FALSE(std::filesystem::exists(build + "/_deps/parley-build/libparley_storage.a"));
 }

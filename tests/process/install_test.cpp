@@ -218,3 +218,19 @@ TEST_CASE("install: the shells and man find what they look for", "[install]") {
   const std::string node = run_installed({"zcat", installed.file("share/man/man8/parleyd.8.gz")});
   CHECK(node.find("membership.probe_interval") != std::string::npos);
 }
+
+TEST_CASE("install: every link in the installed pages leads to an installed file", "[install]") {
+  const Installed installed;
+  const std::regex link(R"(\]\(([^#:)]+)[#)])");
+  std::size_t links = 0;
+  for (const auto& page : std::filesystem::recursive_directory_iterator(installed.file("share"))) {
+    if (page.path().extension() != ".md") continue;
+    const std::string text = local::read_file(page.path().string());
+    for (std::sregex_iterator at(text.begin(), text.end(), link), end; at != end; ++at, ++links) {
+      INFO(page.path() << " links to " << at->str(1));
+      CHECK(std::filesystem::exists(page.path().parent_path() / at->str(1)));
+    }
+  }
+  CHECK(links > 100);
+  CHECK(std::filesystem::exists(installed.file("include/parley/parley.capnp")));
+}

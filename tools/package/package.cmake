@@ -22,6 +22,7 @@ install(CODE "
     set(PARLEY_LIBDIR lib/${CMAKE_LIBRARY_ARCHITECTURE})
   endif()" COMPONENT dev)
 install(TARGETS parley_client_archive ARCHIVE DESTINATION \${PARLEY_LIBDIR} COMPONENT dev)
+install(FILES api/parley.capnp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/parley COMPONENT dev)
 write_basic_package_version_file(${PARLEY_STAGE_DIR}/parley-config-version.cmake
                                  COMPATIBILITY SameMinorVersion)
 install(FILES ${PARLEY_STAGE_DIR}/parley-config-version.cmake
@@ -47,7 +48,13 @@ install(CODE "
   set(PARLEY_STAGE_DIR [[${PARLEY_STAGE_DIR}]])
   set(PARLEY_BINDIR ${CMAKE_INSTALL_BINDIR})
   include([[${CMAKE_CURRENT_LIST_DIR}/install_service.cmake]])" COMPONENT server)
-install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/parley-server COMPONENT server)
+# The pages, and what they link to.
+set(pages ${CMAKE_INSTALL_DATADIR}/doc/parley-server)
+install(DIRECTORY docs examples DESTINATION ${pages} COMPONENT server)
+install(FILES README.md ARCHITECTURE.md CHANGELOG.md DESTINATION ${pages} COMPONENT server)
+install(FILES api/parley.capnp DESTINATION ${pages}/api COMPONENT server)
+install(FILES api/client/client.h DESTINATION ${pages}/api/client COMPONENT server)
+install(FILES api/schema/console.capnp DESTINATION ${pages}/api/schema COMPONENT server)
 
 # What the programs say of themselves, as files.
 function(parley_words file component folder)
