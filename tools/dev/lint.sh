@@ -19,6 +19,21 @@ newest_release() {
   git rev-list --no-walk --max-count=1 --abbrev-commit $(ls tests/released) -- 2>/dev/null
 }
 
+# R100 was only moved.
+changed() {
+  git diff --find-renames --diff-filter=AMR --name-status "$release" -- "$@" |
+    awk '$1 != "R100" { print $NF }'
+}
+
+# A header is checked with a source that includes it, perhaps through other headers.
+includers() {
+  local header
+  while read -r header; do
+    git grep -lF "#include \"$header\"" -- "${sources[@]}" | sed -n 1p ||
+      { git grep -lF "#include \"$header\"" -- '*.h' || true; } | sed -n 1p | includers
+  done
+}
+
 if [ "$which" = --all ]; then
   since="in the tree"
 elif release=$(newest_release); then
@@ -30,9 +45,7 @@ fi
 if [ "$which" = --all ]; then
   files=$(git ls-files -- "${sources[@]}")
 else
-  # R100 was only moved.
-  files=$(git diff --find-renames --diff-filter=AMR --name-status "$release" -- "${sources[@]}" |
-    awk '$1 != "R100" { print $NF }')
+  files=$({ changed "${sources[@]}"; changed '*.h' | includers; } | sort -u)
 fi
 count=$(printf '%s' "$files" | grep -c . || true)
 say "clang-tidy over $count sources: those $since"
