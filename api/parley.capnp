@@ -119,7 +119,7 @@ enum ErrorCode {
   invalidArgument @2;    # + the request is malformed
   tooLarge @3;           # + a key, value, context, batch or all siblings together are over a limit
   badContext @4;         # + the context is damaged, forged, or of another key or cluster
-  unavailable @5;        # too few replicas are up, or answered a read
+  unavailable @5;        # too few replicas are up, or too few answered a read
   unknown @6;            # sent, and too few answered in time; MAY HAVE CHANGED SOMETHING
   unreachable @7;        # no connection could be made (said by client libraries)
   noAnswer @8;           # sent, and no answer came in time (said by client libraries); MAY HAVE
@@ -233,7 +233,7 @@ struct WriteOptions {
   # Say so if you will ask another node should this one refuse. Such a refusal is then counted apart
   # in the node's metrics, because the request is not over. It changes nothing else.
   othersLeft @5 :Bool;
-  # What a node must know to carry this call out, a bit each. None is defined yet. A node that does
+  # Features that this call requires, one bit each. None is defined yet, so send 0. A node that does
   # not know one of the bits answers `unsupported`, and does nothing.
   needs @6 :UInt8;
 }
@@ -313,9 +313,11 @@ struct ReadResult {
 #   2. Its slot is the token's upper 16 bits, token >> 48. That of "a" is 0xe6c6.
 #   3. Sort all pairs (slot, node) of `nodes` by slot. If two nodes name the same slot, it belongs
 #      to the one whose id is lower, compared byte by byte: leave the other pair out.
-#   4. Begin at the first pair whose slot is at or after the key's, and go on through the list, from
-#      its end to its start again. The first `replicationFactor` different nodes are the replicas,
-#      in preference order. If there are fewer nodes, all are replicas.
+#   4. Begin at the first pair whose slot is at or after the key's, or at the very first pair if there
+#      is none. Go once around the list from there, and note each node when you first meet it.
+#   5. Give each noted node the number of nodes with the same `rack` that were noted before it, and
+#      sort stably by that number. (If all racks are empty, this changes nothing.) The first
+#      `replicationFactor` nodes are the replicas, in preference order. If there are fewer, all are.
 # Ask again now and then, and when a node fails. The client library does so every 5 s.
 struct Topology {
   ringDigest @0 :UInt64;       # While it stays the same, so do the slots of all nodes.
@@ -328,9 +330,7 @@ struct Topology {
     clientPort @2 :UInt16;
     up @3 :Bool;               # whether the node that answers takes it for up
     slots @4 :List(UInt16);    # its places on the ring; if it has none, it holds no keys
-    # Empty unless replicas are spread over racks. Then the first node clockwise of each rack comes
-    # before the second one of any rack, and so on.
-    rack @5 :Text;
+    rack @5 :Text;             # empty unless replicas are spread over racks
   }
 }
 
@@ -393,8 +393,8 @@ interface Admin {
   # one value each, and not the same one, appears once repair has made them equal.
   conflicts @16 (keyspace :Text, after :Data, limit :UInt32, timeoutMs :UInt32)
       -> (rows :List(ConflictRow), next :Data, failure :Failure, noAnswer :List(Text));
-  # One node leaves the cluster, or changes its share of the keys, at a time, and none while another
-  # one joins. Any node may be asked. An order may be repeated. Ask how far it is with `tell` or, of
+  # Only one node at a time can join, leave or change its share of the keys.
+  # Any node may be asked. An order may be repeated. Ask how far it is with `tell` or, of
   # lost nodes, with `tellRemoval`: notFound means that the node is no member any more. Ask another
   # node than the one that leaves, as its process ends soon after.
   changeRing @17 (order :RingOrder, timeoutMs :UInt32) -> (plan :RingPlan, failure :Failure);
@@ -419,16 +419,17 @@ struct RingOrder {
     leave @1;                  # Begin. It is unavailable or notReady if some other node does not
                                # serve, joins or leaves at the moment, and then nothing has begun.
     stay @2;                   # Do not leave after all. Refused once the others have all its data.
-    # The same of nodes that are lost: the others see to it. All but the last are refused while one
-    # of them is up. If it comes back before the others own its data, it stays.
+    # The next three concern lost nodes, which the others remove. `tellRemoval` and `remove` are
+    # refused while a named node is up. One that comes back before the others own its data stays.
     tellRemoval @3;
     remove @4;                 # Refused if those that remain are no majority.
-    keep @5;
+    keep @5;                   # Take a removal back.
     # A node serves on, with another share of the keys or in another rack.
     tellShift @6;
     shift @7;
     tellJoin @8;               # What a new node would take over; `nodes` is empty.
-    recover @9;                # `remove` by however few remain. Only for nodes that are lost for ever.
+    recover @9;                # Like `remove`, but also if the remaining nodes are not a majority.
+                               # Use it only for nodes that are lost for ever.
     undo @10;                  # Do not join, leave or shift after all, whichever it is. Refused when
                                # that is over, or too far.
   }
@@ -665,8 +666,8 @@ struct WorkRow {
   refused @3 :UInt64;          # Nothing was written, or read.
   unknown @4 :UInt64;
   secondsSum @5 :Float64;      # the time from arrival to reply, of all of them together
-  # How many took at most 50 us, then up to 100 us, up to 250 us, and so on, with the bounds of the
-  # metric parley_request_seconds. The last number counts those that took longer than every bound.
+  # How many took longer than the bound before, and at most 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25,
+  # 50, 100, 250, 500, 1000, 2500 and 10000 ms. The last number counts those that took even longer.
   buckets @6 :List(UInt64);
 }
 

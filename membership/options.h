@@ -56,8 +56,8 @@ struct MembershipOptions : OptionGroup {
                                "copy_patience",
                                60s,
                                {0s, 24h},
-                               "How long a node that crashed and starts at another address waits "
-                               "before it serves, since its old process may still run."};
+                               "Longest wait for a node's earlier process before a restart "
+                               "elsewhere, a copy or an empty node takes its place."};
   DurationOption clock_off_most{*this,
                                 "clock_off_most",
                                 5s,

@@ -54,19 +54,19 @@ void SocketSet::remove(int socket, const Watched* one) {
 
 void SocketSet::wait() {
   set_.async_wait(asio::posix::stream_descriptor::wait_read, [this](const std::error_code& error) {
-    if (!error) serve();
+    if (!error) dispatch();
   });
 }
 
 // Where several were ready, more will be soon: looking again is cheaper than waiting again.
-void SocketSet::serve() {
+void SocketSet::dispatch() {
   const auto end = std::chrono::steady_clock::now() + kSocketsTurnMost;
-  while (serve_batch() > 0 && std::chrono::steady_clock::now() < end) {
+  while (dispatch_batch() > 0 && std::chrono::steady_clock::now() < end) {
   }
   wait();
 }
 
-int SocketSet::serve_batch() {
+int SocketSet::dispatch_batch() {
   std::array<epoll_event, kBatchMost> ready;
   const int count = epoll_wait(set_.native_handle(), ready.data(), kBatchMost, 0);
   for (int i = 0; i < count; ++i) {

@@ -35,8 +35,8 @@ class SocketSet {
 
  private:
   void wait();
-  void serve();
-  int serve_batch();
+  void dispatch();
+  int dispatch_batch();
 
   asio::posix::stream_descriptor set_;
   const std::function<void()> between_;

@@ -351,8 +351,8 @@ std::set<std::string> listed_mutants() {
 
 }  // namespace
 
-TEST_CASE("tree: docs/operations.md tells what each warning means") {
-  const std::string text = text_in("docs/operations.md");
+TEST_CASE("tree: docs/troubleshooting.md tells what each warning means") {
+  const std::string text = text_in("docs/troubleshooting.md");
   const auto events = alarming_events();
   CHECK(events.size() > 25);
   for (const std::string& event : events) {
