@@ -33,7 +33,8 @@ struct Pipe {
   }
   // Until not one byte more goes in.
   void fill() const {
-    const std::string page = std::string(4095, 'f') + "\n";
+    std::string page(4096, 'f');
+    page.back() = '\n';
     const int flags = fcntl(ends[1], F_GETFL);
     fcntl(ends[1], F_SETFL, flags | O_NONBLOCK);
     while (write(ends[1], page.data(), page.size()) > 0) {
