@@ -1,5 +1,7 @@
 #include "api/node/ring_entry.h"
 
+#include "api/node/arrival.h"
+
 namespace parley::api {
 namespace {
 
@@ -19,47 +21,48 @@ void RingEntry::start() {
 void RingEntry::await_copies() {
   world_.repair.when_compared(lifetime_.guard([this] {
     world_.replication.trust_earlier_lives();
-    if (world_.gossiper.ring_status() == ring::RingStatus::Joining) return enter();
-    end();
+    advance(true);
   }));
 }
 
-// Until this node serves, the other owners of its keys have to: so it owns them only while all are
-// there, and for no longer than it takes to fetch what came since.
-void RingEntry::enter() {
-  if (stopping_) return;
-  if (others_serve()) world_.gossiper.enter_ring();
-  if (world_.gossiper.ring_status() != ring::RingStatus::Entering) {
-    return ring_timer_.after(kRingPoll, [this] { enter(); });
+void RingEntry::advance(bool has_all) {
+  if (stopping_) return;  // the next life rebuilds anew
+  const auto view = world_.gossiper.view();
+  const Arrival arrival{world_.gossiper.ring_status(), view && view->others_serve(), has_all};
+  switch (arrival.next()) {
+    case Arrival::Step::Wait: return look_again(has_all);
+    case Arrival::Step::Enter: return enter();
+    case Arrival::Step::StepBack: return step_back();
+    case Arrival::Step::Serve: return end();
   }
+}
+
+// What was copied counts for the present step only.
+void RingEntry::look_again(bool has_all) {
+  ring_timer_.after(kRingPoll, [this, has_all, status = world_.gossiper.ring_status()] {
+    if (world_.gossiper.ring_status() == status) advance(has_all);
+  });
+}
+
+void RingEntry::enter() {
+  world_.gossiper.enter_ring();
+  if (world_.gossiper.ring_status() != ring::RingStatus::Entering) return look_again(true);
   world_.log.info("node.enters_ring", {{"node", world_.self}});
   await_copies();
-  look_at_the_others();
+  look_again(false);
 }
 
-// With one of them away, a key may have one owner left that counts.
-void RingEntry::look_at_the_others() {
-  if (world_.gossiper.ring_status() != ring::RingStatus::Entering || stopping_) return;
-  if (!others_serve()) {
-    world_.gossiper.step_back();
-    world_.log.warn("node.steps_back", {{"node", world_.self}, {"state", state()}});
-    return await_copies();
-  }
-  ring_timer_.after(kRingPoll, [this] { look_at_the_others(); });
-}
-
-bool RingEntry::others_serve() const {
-  const auto view = world_.gossiper.view();
-  return view && view->others_serve();
+void RingEntry::step_back() {
+  world_.gossiper.step_back();
+  world_.log.warn("node.steps_back", {{"node", world_.self}, {"state", state()}});
+  await_copies();
 }
 
 // Every write that was acked with this node's word is on another owner too, or was asked for at a
 // level that one lost disk may lose; what all co-owners had is here now, but for copies that are
 // damaged there (those met are counted): a write that only such copies hold is missing here too.
 void RingEntry::end() {
-  const bool has_left = world_.gossiper.ring_status() == ring::RingStatus::Left;
-  if (stopping_ || has_left) return;  // the next life rebuilds anew
-  ring_timer_.cancel();               // from here on nothing is missing, whoever goes away
+  ring_timer_.cancel();  // from here on nothing is missing, whoever goes away
   has_all_ = true;
   world_.mark.end([this] {
     log_timer_.cancel();

@@ -42,11 +42,12 @@ class RingEntry {
 
  private:
   void await_copies();
+  void advance(bool has_all);
+  void look_again(bool has_all);
   void enter();
-  void look_at_the_others();
+  void step_back();
   void end();
   void log_state();
-  bool others_serve() const;
 
   const RingEntryWorld world_;
   bool has_all_ = false, stopping_ = false;

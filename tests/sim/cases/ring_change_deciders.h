@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,8 @@ enum class Phase : std::uint8_t {
 inline constexpr std::array kPhases = {Phase::Before, Phase::Between, Phase::After};
 inline std::size_t at(Phase phase) { return static_cast<std::size_t>(phase); }
 
+using LevelKind = replication::Level::Kind;
+
 struct Plan {
   Nodes up = 0;  // who is asked, and counts
   std::size_t required = 0;
@@ -75,7 +78,9 @@ class RingDeciders {
       return !with->owns(node_id(kSpare), slot(), 3) && !without->owns(node_id(kMover), slot(), 3);
     };
     for (int i = 0; !is_it(); ++i) key_ = "key" + std::to_string(i);
-    for (const Phase phase : kPhases) make_plan(phase);
+    for (const LevelKind level : {LevelKind::One, LevelKind::Quorum, LevelKind::All}) {
+      for (const Phase phase : kPhases) make_plan(level, phase);
+    }
     for (std::size_t node = 0; node < kNodes; ++node) {
       for (std::size_t number = 0; number < kRecordsMost; ++number) {
         for (const Phase phase : kPhases) know(node, number, phase);
@@ -96,7 +101,9 @@ class RingDeciders {
     if (is_shift(way_)) return shifting[at(phase)];
     return (joins_ ? joining : leaving)[at(phase)];
   }
-  const Plan& plan(Phase phase) const { return plans_[at(phase)]; }
+  const Plan& plan(LevelKind level, Phase phase) const { return plans_.at(level)[at(phase)]; }
+  // Who owns the key before the change only.
+  std::size_t displaced() const { return gains_ ? kSpare : kMover; }
   // `number`: of the record among all that the mover wrote.
   const Known& known(std::size_t node, std::size_t number, Phase phase) const {
     return known_[node][number][at(phase)];
@@ -155,8 +162,8 @@ class RingDeciders {
     return view;
   }
 
-  Plan plan_of(const membership::View& view) const {
-    const auto plan = replication::plan_replicas(view, view.keyspaces[0].id, key_, {});
+  Plan plan_of(LevelKind level, const membership::View& view) const {
+    const auto plan = replication::plan_replicas(view, view.keyspaces[0].id, key_, {level, 0});
     REQUIRE(plan.ok());
     Plan out;
     out.required = plan->required;
@@ -168,11 +175,11 @@ class RingDeciders {
     return out;
   }
 
-  void make_plan(Phase phase) {
-    plans_[at(phase)] = plan_of(view_of(kX, 0, phase));
+  void make_plan(LevelKind level, Phase phase) {
+    plans_[level][at(phase)] = plan_of(level, view_of(kX, 0, phase));
     // Whoever makes it, and however often the mover came this far.
     for (std::size_t node = 0; node < kNodes; ++node) {
-      REQUIRE(plan_of(view_of(node, 1, phase)) == plan(phase));
+      REQUIRE(plan_of(level, view_of(node, 1, phase)) == plan(level, phase));
     }
   }
 
@@ -218,7 +225,7 @@ class RingDeciders {
   std::vector<Slot> few_;     // of the mover
   std::vector<ring::RingRecord> rings_;
   std::string key_ = "key";
-  std::array<Plan, kPhases.size()> plans_;
+  std::map<LevelKind, std::array<Plan, kPhases.size()>> plans_;
   template <class T>
   using ByRecord = std::array<std::array<T, kPhases.size()>, kRecordsMost>;
   std::array<ByRecord<Known>, kNodes> known_;

@@ -1,11 +1,11 @@
 // Every interleaving of a node that joins, leaves or shifts on the ring while a key is written and
-// read at `quorum`. What a node makes of a record, and when a leaving node may go on, production
-// decides.
+// read at levels that must meet. Production decides what a node makes of a record, and when the
+// mover may go on.
 //
 // Steps, in any order: the mover goes on or steps back; another node hears of a record; a node
 // saves what it knows, or crashes and knows what it had saved; two nodes compare their data; a copy
 // of the write is admitted, and stored; the write begins again under another plan, as when a reader
-// repairs; a node without the acknowledged write answers a read. A quorum of these is a loss.
+// repairs; a node without the acknowledged write answers a read. Enough of these are a loss.
 //
 // A mover that is removed is only cut off from those who remove it, and hears nothing: it goes on
 // taking requests that were planned with it, as if everybody else reached it.
@@ -25,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/node/arrival.h"
 #include "api/node/departure.h"
 #include "membership/removal.h"
 #include "tests/sim/cases/ring_change_state.h"
@@ -34,10 +35,8 @@ namespace parley::sim {
 
 // A rule that is switched off.
 //
-// Two rules of production are not among them, for no read at `quorum` needs them. Who gains a key
-// also takes it from the node that loses it: that matters for writes at `one`. And a request is
-// refused where the other owners of its key differ (`same_owners`): here it is enough that a node
-// refuses what it does not own.
+// One rule of production is not among them. A request is refused where the other owners of its key
+// differ (`same_owners`): here it is enough that a node refuses what it does not own.
 enum class Without : std::uint8_t {
   Nothing,
   GainersWait,
@@ -47,6 +46,11 @@ enum class Without : std::uint8_t {
   CheckAfterDelay,
   CopiesOfThisAttempt,
   DurableLeft,
+  AnyCopy,
+  SeveralSources,
+  DisplacedSource,
+  SourceKnowsStep,
+  ReadsFollowRing,
 };
 
 struct Scope {
@@ -55,6 +59,7 @@ struct Scope {
   Without without = Without::Nothing;
   bool repeats = true;  // a write may begin again under another plan
   bool reduced = true;
+  LevelKind write = LevelKind::Quorum, read = LevelKind::Quorum;
 };
 
 class RingExplorer {
@@ -226,14 +231,22 @@ class RingExplorer {
     if (local.knows != state.newest()) return false;
     if (has(local.compared, peer) || has(state.have_all, node)) return false;
     const Known& own = known(state, node);
+    if (lacks(Without::SourceKnowsStep)) return true;
     if (own.digests[peer] != known(state, peer).digests[node]) return false;
     if (own.digests[peer] == own.ring) return true;
     return is_saved(state, node) && (is_saved(state, peer) || lacks(Without::SaveBeforeComparing));
   }
+  // Are the copies of this peer taken? X and Y change their names, so the one source that a
+  // weakened protocol may choose is whichever of them lacks the write.
+  bool is_source(const State& state, std::size_t peer) const {
+    if (lacks(Without::AnyCopy)) return false;
+    if (lacks(Without::SeveralSources)) return has(state.holds, kX) && has(state.holds, kY);
+    return !lacks(Without::DisplacedSource) || peer != deciders_.displaced();
+  }
   void compare(State& state, std::size_t node, std::size_t peer) const {
     const Known& own = known(state, node);
     Nodes& compared = state.nodes[node].compared;
-    if (has(state.holds, peer) && has(own.sharers, peer)) {
+    if (has(state.holds, peer) && has(own.sharers, peer) && is_source(state, peer)) {
       add(scope_.reduced ? state.gained : state.holds, node);
     }
     add(compared, peer);
@@ -268,11 +281,18 @@ class RingExplorer {
 
   void join(const State& state) {
     const Nodes needed = known(state, kMover).peers;
-    const bool between = state.phase() == Phase::Between;
-    if ((state.nodes[kMover].compared & needed) == needed) {
-      move(state, between ? Phase::After : second());
+    const bool has_all = (state.nodes[kMover].compared & needed) == needed;
+    const auto status = deciders_.status(state.phase());
+    using api::Arrival;
+    // In the second case another node goes away before the mover hears that it has all.
+    for (const Arrival seen : {Arrival{status, true, has_all}, Arrival{status, false, false}}) {
+      switch (seen.next()) {
+        case Arrival::Step::Wait: break;
+        case Arrival::Step::Enter: move(state, second()); break;
+        case Arrival::Step::StepBack: move(state, Phase::Before); break;
+        case Arrival::Step::Serve: move(state, Phase::After); break;
+      }
     }
-    if (between) move(state, Phase::Before);
   }
   // Whose word the mover waits for, its own among them where it stays.
   Nodes takers() const {
@@ -315,19 +335,25 @@ class RingExplorer {
 
   // The write and the read.
 
-  const Plan& plan(Phase phase) const {
+  const Plan& plan(LevelKind level, Phase phase) const {
     const bool early = lacks(Without::GainersWait) && phase == Phase::Between;
-    return deciders_.plan(early ? Phase::After : phase);
+    return deciders_.plan(level, early ? Phase::After : phase);
   }
   // May a request reach the node that was planned in this phase?
   bool admits(const State& state, std::size_t node, Phase phase) const {
     if (!was_told(state, state.records, phase)) return false;
-    if (!has(plan(phase).up, node)) return false;
+    if (!has(plan(LevelKind::Quorum, phase).up, node)) return false;
     const Known& own = known(state, node);
     return lacks(Without::CheckOnArrival) || (own.owns && own.admits[at(phase)]);
   }
-  bool is_quorum(const Request& request, Phase phase) const {
-    return static_cast<std::size_t>(std::popcount(request.answered)) >= plan(phase).required;
+  bool admits_read(const State& state, std::size_t node, Phase phase) const {
+    const bool lags = lacks(Without::ReadsFollowRing) && phase == Phase::Between &&
+                      state.phases[state.nodes[node].knows] == Phase::Between;
+    return lags ? has(plan(scope_.read, Phase::Before).up, node) : admits(state, node, phase);
+  }
+  bool is_enough(const Request& request, LevelKind level) const {
+    return static_cast<std::size_t>(std::popcount(request.answered)) >=
+           plan(level, static_cast<Phase>(request.planned)).required;
   }
 
   static void to_disk(State& state, std::size_t node) {
@@ -366,7 +392,7 @@ class RingExplorer {
     drop(next.first, node);
     add(next.holds, node);
     add(next.write.answered, node);
-    if (is_quorum(next.write, static_cast<Phase>(state.write.planned))) {
+    if (is_enough(next.write, scope_.write)) {
       next.write = {Request::kAcknowledged, 0};
       next.forget_copies();
     }
@@ -374,13 +400,13 @@ class RingExplorer {
   }
   void read(const State& state, std::size_t node) {
     for (const Phase phase : kPhases) {
-      if (!admits(state, node, phase)) continue;
+      if (!admits_read(state, node, phase)) continue;
       if (state.read.planned != kNone && state.read.planned != at(phase)) continue;
       State next = state;
       next.read.planned = static_cast<std::uint8_t>(phase);
       add(next.read.answered, node);
       const Event event{Act::Read, node, at(phase)};
-      if (is_quorum(next.read, phase)) return lose(event);
+      if (is_enough(next.read, scope_.read)) return lose(event);
       visit(next, event);
     }
   }

@@ -25,7 +25,7 @@ struct Local {
   Nodes compared = 0;  // with whom, in this step
 };
 
-// Of a request at `quorum`. Whoever makes it may know any record that was ever told.
+// Whoever makes a request may know any record that was ever told.
 struct Request {
   static constexpr std::uint8_t kAcknowledged = 0xfe;
   std::uint8_t planned = kNone;  // in which phase

@@ -13,6 +13,13 @@ struct Weakened {
 
 // Each with the fewest records of the mover that show it.
 constexpr std::array kWeakened = {
+    Weakened{"data is copied before the ring changes", Without::AnyCopy, Way::Joins, 3},
+    Weakened{"data is copied before the ring changes", Without::AnyCopy, Way::Leaves, 3},
+    Weakened{"data is copied from every owner", Without::SeveralSources, Way::Joins, 3},
+    Weakened{"data is copied from every owner", Without::SeveralSources, Way::Leaves, 3},
+    Weakened{"a node gives its copies when it knows the step", Without::SourceKnowsStep, Way::Joins,
+             3},
+    Weakened{"reads ask the same owners as writes", Without::ReadsFollowRing, Way::Joins, 3},
     Weakened{"who gains a key counts only when the change is over", Without::GainersWait,
              Way::Joins, 3},
     Weakened{"who gains a key counts only when the change is over", Without::GainersWait,
@@ -71,6 +78,25 @@ TEST_CASE("a node with another weight: no read at quorum misses a write (every i
   for (const Way way : {Way::Grows, Way::Shrinks}) {
     INFO(to_text(way));
     CHECK(RingExplorer({.way = way, .records_most = 4}).find_loss() == "");
+  }
+}
+
+// Not of a removal: the lost node takes along what it alone has, and may answer at `one` while it
+// is only cut off.
+TEST_CASE("a changing ring: the levels one and all still meet (every interleaving)",
+          "[ring_change]") {
+  for (const Way way : {Way::Joins, Way::Leaves, Way::Grows, Way::Shrinks}) {
+    INFO(to_text(way));
+    Scope scope{.way = way,
+                .records_most = 4,
+                .repeats = false,
+                .write = LevelKind::All,
+                .read = LevelKind::One};
+    CHECK(RingExplorer(scope).find_loss() == "");
+    std::swap(scope.write, scope.read);
+    CHECK(RingExplorer(scope).find_loss() == "");
+    scope.without = Without::DisplacedSource;
+    CHECK(RingExplorer(scope).find_loss() != "");
   }
 }
 
