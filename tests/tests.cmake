@@ -173,6 +173,11 @@ function(parley_sim_tests)
            --seconds 120 --clients 1 --change-pause 600 --pause 20000
            --faults leave,shift,wipe,kill,power-cut,pause,cut,restarts,stop,one-way,partial)
   set_tests_properties(sim.seeds.changes PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # The same while addresses change, and disks, links and clocks fail.
+  add_test(NAME sim.seeds.changes_amid_moves COMMAND parley-sim --first 200041 --seeds 30 --jobs 2
+           --shrink 30 --change-pause 1500 --pause 5000
+           --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
+  set_tests_properties(sim.seeds.changes_amid_moves PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # Half of the nodes or more are lost for ever, again and again.
   add_test(NAME sim.seeds.recover COMMAND parley-sim --first 100001 --seeds 20 --jobs 2 --shrink 30
            --seconds 60 --faults recover,kill,power-cut,pause,cut,restarts,stop,one-way,partial)

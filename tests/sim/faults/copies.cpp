@@ -21,25 +21,26 @@ constexpr Duration kSquatMost = 400ms;
 std::string address_of(std::size_t number) { return "127.0.6." + std::to_string(number); }
 std::string tester_of(std::size_t number) { return "127.0.4." + std::to_string(number); }
 
-// What a copy writes in its node's place is read by clients too.
-class StampsOfCopy final : public storage::ForwardingStore {
+// Tells what a copy writes.
+class TapOfCopy final : public storage::ForwardingStore {
  public:
-  StampsOfCopy(std::unique_ptr<storage::Store> store, Stamps& stamps)
-      : storage::ForwardingStore(std::move(store)), stamps_(stamps) {}
+  using Written = std::function<void(const std::string& key, const replication::VersionSet&)>;
+  TapOfCopy(std::unique_ptr<storage::Store> store, Written written)
+      : storage::ForwardingStore(std::move(store)), written_(std::move(written)) {}
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
-    auto heard = [this, name = key.key, decide = std::move(decide)](const storage::Found& current) {
+    auto heard = [written = written_, name = key.key,
+                  decide = std::move(decide)](const storage::Found& current) {
       auto next = decide(current);
       const auto set = next ? replication::VersionSet::decode(*next) : replication::VersionSet();
-      if (!set.ok()) return next;
-      for (const auto& sibling : set->siblings()) stamps_.add(name, sibling, false);
+      if (set.ok()) written(name, *set);
       return next;
     };
     storage::ForwardingStore::update(std::move(key), std::move(heard), durability, std::move(done));
   }
 
  private:
-  Stamps& stamps_;
+  const Written written_;
 };
 
 }  // namespace
@@ -66,8 +67,13 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   }
   config.conflict_rule = of.config().conflict_rule;
   copy->process->disk().restore(copy->backup.disk);
-  copy->process->tap = [this](std::unique_ptr<storage::Store> store) {
-    return std::make_unique<StampsOfCopy>(std::move(store), scene_.history.stamps);
+  // What it writes in its node's place is read by clients, and is what that owner has had.
+  const auto written = [this, name = of.name()](const std::string& key, const auto& set) {
+    for (const auto& sibling : set.siblings()) scene_.history.stamps.add(key, sibling, false);
+    scene_.ledger.came(name, key, set.context());
+  };
+  copy->process->tap = [written](std::unique_ptr<storage::Store> store) {
+    return std::make_unique<TapOfCopy>(std::move(store), written);
   };
   copy->process->on_other_life = [this, one = copy.get()](const Error& error) {
     refused(*one, error);
@@ -137,6 +143,8 @@ std::string Copies::back_up(Random& random) {
   for (std::size_t i = 0; i < count && copies_.size() < kCopiesMost; ++i) {
     // Two of one node at times.
     SimProcess& of = *scene_.nodes[(first + (way == 3 ? i / 2 : i)) % scene_.nodes.size()];
+    // The copy of an empty disk would be one more member, of which no checker knows.
+    if (scene_.nemesis->lets_join() && !of.ready()) continue;
     names += " " + of.name() + " as " + add(of, network).process->address();
     if (closed && !together) ++network;
   }

@@ -143,6 +143,7 @@ void Nemesis::after(Duration pause, std::function<void()> task) {
 }
 
 void Nemesis::start() {
+  founded_ = true;
   Plan plan{Random(drawn("strikes", options_.seed)), options_.on, options_.mean_pause, 1};
   for (const Fault fault : kOfTheWholeRun) std::erase(plan.faults, fault);
   if (!plan.faults.empty()) follow(std::make_shared<Plan>(std::move(plan)));
@@ -250,10 +251,14 @@ void Nemesis::heal() {
   alive_.reset();
   world_.forget_own_rules();
   world_.heal_all();
+  std::vector<SimProcess*> members;  // a seed that is none leads nowhere
+  for (const auto& node : nodes_) {
+    if (!has(Fault::Leave) || !may_be_empty(*node)) members.push_back(node.get());
+  }
   held_back_.clear();
   tell("heal all");
   for (const auto& node : nodes_) {
-    if (has(Fault::Leave)) let_in(*node);
+    if (has(Fault::Leave) && founded_) let_in(*node);
     node->host().loop().set_wall_skew(Duration{0});
     node->host().loop().set_rate(1);
     heal_node(*node);
@@ -261,9 +266,7 @@ void Nemesis::heal() {
   for (const auto& client : clients_) {
     if (client->host().paused()) client->host().resume();
   }
-  std::vector<SimProcess*> all;
-  for (const auto& node : nodes_) all.push_back(node.get());
-  lead_together(all);
+  lead_together(members);
 }
 
 // Nobody leaves any more. The only seeds of one that joins or replaces a member may have left.

@@ -149,6 +149,7 @@ class Nemesis {
   // is mended, and a rebuild ends, only with the help of all owners.
   std::set<std::string> unfit() const;
   bool has(Fault fault) const;
+  bool lets_join() const { return has(Fault::Join) || has(Fault::Leave); }
   // Whose machine is another cluster's now.
   bool is_lost(const SimProcess& node) const { return &node == lost_; }
   const RingChanges& changes() const { return changes_; }
@@ -212,10 +213,13 @@ class Nemesis {
   };
   void move(Stroke& stroke);
   void relocate(Removal& removal);
+  bool may_be_empty(const SimProcess& node) const;
+  std::string new_address();
   std::string free_address(Random& random);
   std::vector<Endpoint> draw_seeds(const SimProcess& node, Random& random) const;
   void lead_together(const std::vector<SimProcess*>& nodes);
   void let_leave(Stroke& stroke, SimProcess& victim);
+  void take_back_after(Duration span, SimProcess& victim);
   void let_shift(Stroke& stroke, SimProcess& victim);
   void lose(Stroke& stroke, SimProcess& victim);
   void lose_most(Stroke& stroke);
@@ -225,7 +229,6 @@ class Nemesis {
   void count_changes(SimProcess& node);
   void name_members(SimProcess& node);
   // Not all nodes are members.
-  bool lets_join() const { return has(Fault::Join) || has(Fault::Leave); }
   void strike_copies(Stroke& stroke, SimProcess& victim);
   SimClient* living_client(Stroke& stroke);
   void kill_client(Stroke& stroke);
@@ -260,7 +263,9 @@ class Nemesis {
   const SimProcess* lost_ = nullptr;
   std::set<const SimProcess*> held_back_;
   std::map<const SimProcess*, Instant> lost_until_;  // till then it may not know that it is out
-  std::set<const SimProcess*> joining_, changing_;   // as last seen
+  bool founded_ = false;
+  std::set<const SimProcess*> told_to_shift_;       // and not told to stay since
+  std::set<const SimProcess*> joining_, changing_;  // as last seen
   // Till nobody knows them any more. By place: a run is to be the same each time.
   struct ByName {
     bool operator()(const SimProcess* a, const SimProcess* b) const {

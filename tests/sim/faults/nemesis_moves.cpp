@@ -25,8 +25,9 @@ constexpr Fault kNotBesideMoves[] = {Fault::OldCopy, Fault::Wipe, Fault::Foundin
 std::vector<Fault> Nemesis::draw_moves(std::vector<Fault> on, Random random) {
   const auto luck = random.below(8);
   // Not both: a node that nobody finds at its new place is replaced by its copy, and rightly so.
-  const bool moves = luck < 3, copies = luck >= 3 && luck < 6, joins = luck == 7;
-  if (!moves && !copies && !joins) return on;
+  const bool changes = luck == 6, joins = luck == 7;
+  const auto beside = changes ? random.below(12) : luck;
+  const bool moves = beside < 3, copies = beside >= 3 && beside < 6;
   const auto leave_out = [&on](Fault fault) { std::erase(on, fault); };
   // Alone in half of the cases: then what must not happen is excused by nothing.
   if (random.below(2) == 0) on.clear();
@@ -34,6 +35,7 @@ std::vector<Fault> Nemesis::draw_moves(std::vector<Fault> on, Random random) {
   if (copies) std::for_each(std::begin(kNotBesideCopies), std::end(kNotBesideCopies), leave_out);
   if (moves) on.push_back(Fault::Move);
   if (copies) on.push_back(Fault::Copies);
+  if (changes) on.insert(on.end(), {Fault::Leave, Fault::Shift});
   if (joins) {
     on.push_back(Fault::Join);
     // Unless records rot: one disk may lose something.
@@ -74,11 +76,15 @@ void Nemesis::move(Stroke& stroke) {
   after(pause, [this, removal] { relocate(*removal); });
 }
 
+bool Nemesis::may_be_empty(const SimProcess& node) const {
+  return held_back_.contains(&node) || joining_.contains(&node);
+}
+
+std::string Nemesis::new_address() { return "127.0.5." + std::to_string(++addresses_made_); }
+
 // One that a node has left, or one where nobody ever was.
 std::string Nemesis::free_address(Random& random) {
-  if (vacated_.empty() || random.below(2) == 0) {
-    return "127.0.5." + std::to_string(++addresses_made_);
-  }
+  if (vacated_.empty() || random.below(2) == 0) return new_address();
   const auto at = vacated_.begin() + static_cast<std::ptrdiff_t>(random.below(vacated_.size()));
   std::string address = std::move(*at);
   vacated_.erase(at);
@@ -110,10 +116,16 @@ void Nemesis::relocate(Removal& removal) {
     if (node->running()) node->die(Death::Kill);  // it did not end in time, or was started again
     old.push_back(node->address());
   }
+  // An empty node at a member's address would replace it, as operations.md warns.
+  for (const SimProcess* node : removal.movers) removal.swap = removal.swap && !may_be_empty(*node);
   if (!removal.swap) vacated_.insert(vacated_.end(), old.begin(), old.end());
   for (std::size_t i = 0; i < removal.movers.size(); ++i) {
     SimProcess& node = *removal.movers[i];
-    node.move(removal.swap ? old[1 - i] : free_address(removal.random));
+    if (may_be_empty(node)) {
+      node.move(new_address());
+    } else {
+      node.move(removal.swap ? old[1 - i] : free_address(removal.random));
+    }
     tell(node.name() + " is at " + node.address());
   }
   for (SimProcess* node : removal.movers) {
@@ -179,9 +191,7 @@ void Nemesis::let_leave(Stroke& stroke, SimProcess& victim) {
     after(away, [this, &victim] { start_again(victim); });
   });
   if (!stays) return;
-  after(until, [&victim, life = victim.lives()] {
-    if (victim.ready() && !victim.stopping() && victim.lives() == life) victim.stay();
-  });
+  take_back_after(until, victim);
 }
 
 // It changes its mind in a quarter of the cases. Racks count in half of the clusters; elsewhere the
@@ -193,10 +203,17 @@ void Nemesis::let_shift(Stroke& stroke, SimProcess& victim) {
   const Duration until = stroke.up_to(kLeaveMost);
   if (!victim.ready() || victim.stopping() || victim.host().paused()) return;
   tell(stroke, victim.name() + (to_rack ? " to " + rack : " to " + std::to_string(vnodes)));
+  if (victim.leaves().empty()) told_to_shift_.insert(&victim);
   victim.shift(rack, to_rack ? 0 : vnodes);
   if (!stays) return;
-  after(until, [&victim, life = victim.lives()] {
-    if (victim.ready() && !victim.stopping() && victim.lives() == life) victim.stay();
+  take_back_after(until, victim);
+}
+
+void Nemesis::take_back_after(Duration span, SimProcess& victim) {
+  after(span, [this, &victim, life = victim.lives()] {
+    if (!victim.ready() || victim.stopping() || victim.lives() != life) return;
+    told_to_shift_.erase(&victim);
+    victim.stay();
   });
 }
 
@@ -239,8 +256,8 @@ void Nemesis::count_changes(SimProcess& node) {
   changes_.joined += joining_.erase(&node);
   if (!node.leaves().empty()) {
     changing_.insert(&node);
-  } else {
-    changes_.moved += changing_.erase(&node);
+  } else if (changing_.erase(&node) != 0) {
+    changes_.moved += told_to_shift_.erase(&node);
   }
 }
 
