@@ -42,7 +42,7 @@ Result<std::vector<Endpoint>> who_must_consent(const View& view, const std::vect
     if (!is_lost(member->record)) return too_old(member->record);
   }
   std::vector<Endpoint> members;
-  std::string absent;
+  std::string absent, rebuilding;
   std::vector<NodeId> silent;
   for (const Member& member : view.members) {
     const NodeRecord& record = member.record;
@@ -50,13 +50,20 @@ Result<std::vector<Endpoint>> who_must_consent(const View& view, const std::vect
     const bool waits = !lost.empty() && ring::rests(record.ring);
     if (record.ring.moves() && !waits) return moves_already(record, !lost.empty());
     if (record.node == view.self || !record.ring.has_place()) continue;
-    if (!member.serves()) {
+    if (!member.is_up()) {
       absent += " " + record.address;
       silent.push_back(record.node);
+    } else if (!member.serves()) {
+      rebuilding += " " + record.address;
     }
     members.push_back(record.peer());
   }
-  if (absent.empty()) return members;
+  if (absent.empty() && rebuilding.empty()) return members;
+  if (absent.empty()) {
+    return Error{ErrorCode::Unavailable,
+                 "all other nodes have to serve, and these still fetch their data:" + rebuilding +
+                     ". Try again when they have it"};
+  }
   const char* verb = check_majority(view, silent).ok() ? "remove" : "recover";
   const std::string advice = lost.empty()
                                  ? std::string("if they are lost, use parley ") + verb + absent

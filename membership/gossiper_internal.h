@@ -15,6 +15,7 @@
 #include "membership/keyspace_plan.h"
 #include "membership/own_life.h"
 #include "membership/peer_clocks.h"
+#include "membership/recent_lines.h"
 #include "membership/record_codec.h"
 #include "membership/record_exchange.h"
 #include "membership/records.h"
@@ -268,8 +269,8 @@ class GossiperDriver final : public Gossiper {
   GrantDesk desk_;
   WaitingJoiners waiting_joiners_;
   ViewPtr view_;
-  std::string logged_waiting_;
-  std::optional<Instant> logged_at_, copy_logged_at_, foreign_seed_logged_at_, datagrams_logged_at_;
+  RecentLines logged_waiting_;
+  std::optional<Instant> copy_logged_at_, foreign_seed_logged_at_, datagrams_logged_at_;
   std::size_t next_seed_ = 0;
   Inquiry seeds_answers_;  // of begin_alone
   Inquiry first_answers_;  // of ask_first

@@ -79,12 +79,8 @@ void GossiperDriver::carry_out(JoinOutbox out) {
 
 void GossiperDriver::log_waiting() {
   if (!join_ || member_ || join_->waiting_for().empty()) return;
-  const Instant now = loop_.now();
-  const bool same = join_->waiting_for() == logged_waiting_;
-  if (same && logged_at_ && now - *logged_at_ < kWaitingLogInterval) return;
-  logged_waiting_ = join_->waiting_for();
-  logged_at_ = now;
-  log_.info("join.waiting", {{"for", logged_waiting_}});
+  if (!logged_waiting_.is_due(join_->waiting_for(), loop_.now(), kWaitingLogInterval)) return;
+  log_.info("join.waiting", {{"for", join_->waiting_for()}});
 }
 
 std::string GossiperDriver::waiting_for() const {

@@ -61,10 +61,12 @@ void GossiperDriver::announce() {
 }
 
 // A new stand on the ring. Requests fail between a member that knows it and one that does not: so
-// all others hear of it now, even if there was an exchange with them just before.
+// all others hear of it now, even if there was an exchange with them just before. Those that are
+// down would hold up the rest, and find it by the digests when they are back.
 void GossiperDriver::announce_ring() {
   for (const auto& [node, record] : records_.nodes()) {
-    if (node != self_.node && !record.ring.has_left()) unaware_of_ring_.insert(node);
+    const bool is_down = view_ != nullptr && !view_->is_up(node);
+    if (node != self_.node && !record.ring.has_left() && !is_down) unaware_of_ring_.insert(node);
   }
   tell_of_ring();
 }
