@@ -462,6 +462,7 @@ struct RingPlan {
     owns @3 :Float64;          # of which share of the keys it is a replica before, 0 to 1
     ownsAfter @4 :Float64;     # and after
     gainsBytes @5 :UInt64;     # roughly how much data it copies for that
+    losesBytes @6 :UInt64;     # roughly how much it erases afterwards, as it no longer owns it
   }
 }
 

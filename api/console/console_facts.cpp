@@ -190,6 +190,16 @@ void write_waiting(const std::vector<client::WaitingRow>& rows, words::Cluster::
   }
 }
 
+void write_change(const client::RingChange& change, words::Cluster::Builder cluster) {
+  if (change.kind == client::RingChangeKind::None) return;
+  auto out = cluster.initChange();
+  out.setKind(static_cast<words::Cluster::Change::Kind>(change.kind));
+  out.setAddress(text_for(change.address));
+  out.setState(text_for(change.state));
+  out.setCopied(change.knows_progress() ? change.copied : -1);
+  out.setLeftMs(real(change.left_ms));
+}
+
 Error no_order(std::string why) { return {ErrorCode::InvalidArgument, std::move(why)}; }
 
 }  // namespace
@@ -218,6 +228,7 @@ std::string cluster_json(const ConsoleFacts& facts) {
                         out.initNoAnswer(count(facts.status.no_answer.size())));
     out.setNotAsked(count(facts.not_asked));
     write_waiting(facts.status.waiting, out);
+    write_change(facts.change, out);
   });
 }
 

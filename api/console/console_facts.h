@@ -28,6 +28,7 @@ struct ConsoleFacts {
   std::vector<client::GossipRow> gossip;
   client::Gathered<client::HintRow> hints;
   client::Gathered<client::RepairRow> repair;
+  client::RingChange change;
   std::map<std::string, NodeWord> words;  // by address, of those that answered
   std::vector<client::WorkRow> work;      // of all nodes; never shrinks: see WorkTally
   std::size_t not_asked = 0;

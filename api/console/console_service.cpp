@@ -64,7 +64,7 @@ void ConsoleService::gather() {
   gathering_ = true;
   const auto gathering = std::make_shared<Gathering>();
   gathering->epoch = epoch_;
-  gathering->left = 3;
+  gathering->left = 4;
   const auto note = [this, gathering](auto&& answer, auto& place) {
     if (answer)
       place = std::move(*answer);
@@ -80,6 +80,9 @@ void ConsoleService::gather() {
   }));
   admin_.repair_status(kQuestion, lifetime_.guard([note, gathering](auto answer) {
     note(std::move(answer), gathering->facts.repair);
+  }));
+  admin_.ring_change(kQuestion, lifetime_.guard([note, gathering](auto answer) {
+    note(std::move(answer), gathering->facts.change);
   }));
 }
 

@@ -144,6 +144,7 @@ struct RingPlanRow {
   bool serves = false;              // the one that changes waits for those that do not
   double owns = 0, owns_after = 0;  // share of the keys, as in StatusRow
   std::uint64_t gains_bytes = 0;    // roughly
+  std::uint64_t loses_bytes = 0;
   bool operator==(const RingPlanRow&) const = default;
 };
 struct RingPlan {
@@ -181,6 +182,8 @@ struct RingChange {
   bool can_end = false;
   std::vector<RingChangeRow> rows;
   std::vector<std::string> no_answer;
+  // If the nodes that gain keys do not answer, nobody knows how far they are.
+  bool knows_progress() const { return !rows.empty() || no_answer.empty(); }
   bool operator==(const RingChange&) const = default;
 };
 

@@ -25,11 +25,12 @@ void write_struct(const RingPlanRow& in, schema::RingPlan::Row::Builder out) {
   out.setOwns(in.owns);
   out.setOwnsAfter(in.owns_after);
   out.setGainsBytes(in.gains_bytes);
+  out.setLosesBytes(in.loses_bytes);
 }
 
 RingPlanRow read_struct(schema::RingPlan::Row::Reader in) {
-  return {text_of(in.getAddress()), text_of(in.getNode()), in.getServes(), in.getOwns(),
-          in.getOwnsAfter(),        in.getGainsBytes()};
+  return {text_of(in.getAddress()), text_of(in.getNode()), in.getServes(),    in.getOwns(),
+          in.getOwnsAfter(),        in.getGainsBytes(),    in.getLosesBytes()};
 }
 
 void write_struct(const RingPlan& in, schema::RingPlan::Builder out) {

@@ -28,6 +28,7 @@ struct Cluster {
   noAnswer @15 :List(Text);     # up, and did not say in time what they hold
   notAsked @16 :UInt32;         # nodes past the first kNodesAskedMost
   waiting @18 :List(Waiting);   # nodes that are to join, and have to wait
+  change @19 :Change;           # missing while no node joins, leaves, shifts or rebuilds itself
 
   struct Node {
     address @0 :Text;
@@ -54,6 +55,22 @@ struct Cluster {
     syncing @21 :Bool;
     node @22 :Text;             # id
     faultCount @23 :Float64;    # as it last said
+  }
+  struct Change {
+    kind @0 :Kind;
+    address @1 :Text;
+    state @2 :Text;             # for people: which step it is, and whom it waits for
+    copied @3 :Float64;         # 0 to 1; -1: the nodes that gain keys do not answer
+    leftMs @4 :Float64;         # -1: not known
+
+    enum Kind {
+      none @0;
+      join @1;
+      leave @2;
+      removal @3;
+      shift @4;
+      rebuild @5;
+    }
   }
   struct Waiting {
     address @0 :Text;

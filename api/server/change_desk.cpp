@@ -30,7 +30,8 @@ Status check_ring(const membership::View& view, const RingOrder& order,
   if (order.ring.empty() || order.ring == digest_text(view.ring->digest())) return Done{};
   const bool is_repeated = std::any_of(nodes.begin(), nodes.end(), [&](const NodeId& node) {
     const ring::RingRecord& ring = view.find(node)->record.ring;
-    return ring.moves() || (is_shift(order.word) && ring::has_wish(ring, wish_of(order)));
+    if (is_shift(order.word)) return ring.shifts() || ring::has_wish(ring, wish_of(order));
+    return is_of_lost(order.word) ? ring.is_removed() : ring.goes();
   });
   if (is_repeated || !begins(order.word)) return Done{};
   return Error{ErrorCode::Refused,

@@ -22,6 +22,11 @@ std::size_t factor_of(const View& view) {
   return keyspace == nullptr ? 0 : keyspace->replication_factor;
 }
 
+// Owned under the earlier ring only.
+double losses(const ring::Shares& shares) {
+  return std::max(0.0, shares.before + shares.gains - shares.after);
+}
+
 bool has(const std::vector<NodeId>& nodes, const NodeId& node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
@@ -156,6 +161,7 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
     if (!record.ring.owns() || record.ring.is_removed()) continue;
     auto row = row_of(view, member, at(by_node, record.node));
     row.gains_bytes = bytes_of(at(by_node, record.node).gains, share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses(at(by_node, record.node)), share, bytes_on_disk);
     plan.others.push_back(std::move(row));
   }
   sort_by_address(plan.others);
@@ -206,7 +212,9 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
     if (!member.record.ring.owns()) continue;
     auto row = row_of(view, member, at(by_node, other));
     const double gains = at(gives_all && other != node ? first : by_node, other).gains;
-    row.gains_bytes = bytes_of(gains, std::max(own.before, own.after), bytes_on_disk);
+    const double share = std::max(own.before, own.after);
+    row.gains_bytes = bytes_of(gains, share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses(at(by_node, other)), share, bytes_on_disk);
     if (other == node) {
       plan.own = std::move(row);
     } else {
@@ -237,7 +245,10 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
   for (const Member& member : view.members) {
     if (member.record.ring.moves()) plan.moving = member.record.address;
     if (!member.record.ring.owns()) continue;
-    plan.others.push_back(row_of(view, member, at(by_node, member.record.node)));
+    const ring::Shares owned = at(by_node, member.record.node);
+    auto row = row_of(view, member, owned);
+    row.loses_bytes = bytes_of(losses(owned), at(by_node, view.self).before, bytes_here);
+    plan.others.push_back(std::move(row));
   }
   sort_by_address(plan.others);
   plan.own.serves = true;

@@ -124,6 +124,25 @@ TEST_CASE("console: a node that waits to join is named, and what it waits for", 
   browser.screenshot("waiting-1280-light");
 }
 
+TEST_CASE("console: a node that leaves is shown with how far it is", "[console]") {
+  if (!has_browser()) return;
+  LocalCluster cluster(breakable(5));
+  REQUIRE(cluster.start());
+  Browser browser;
+  open_console(browser, cluster);
+  // Each step waits for all disks, so this node is killed before the last one.
+  REQUIRE(cluster.cli(0, {"fault", "slow-disk", cluster.address(4), "1s"}).exit_code == 0);
+  const std::string leaver = cluster.address(3);
+  REQUIRE(cluster.cli(0, {"decommission", leaver, "--yes", "--no-wait", "--timeout", "20s"})
+              .exit_code == 0);
+  cluster.kill9(4);
+  CHECK(shows(browser, "/^" + leaver + " leaves the cluster: [0-9]+% copied/.test(" +
+                           text_of("change") + ")"));
+  browser.screenshot("leaving-1280-light");
+  cluster.launch(4);
+  CHECK(shows(browser, "document.getElementById('change').hidden", 60s));
+}
+
 TEST_CASE("console: two nodes are clicked, their link is cut and healed", "[console]") {
   if (!has_browser()) return;
   LocalCluster cluster(breakable(5));

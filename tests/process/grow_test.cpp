@@ -55,6 +55,12 @@ TEST_CASE("grow: three nodes become six while clients go on at quorum", "[grow]"
   REQUIRE(eventually(20s, [&] { return all_normal(cluster, 6); }));
   const auto status = cluster.client({0}, 2s, false)->status();
   for (const auto& node : status->nodes) CHECK(node.owns < 0.5 * 1.25);
+  const Json balance = cli_json(cluster, 0, {"ring"}).json.at("balance");
+  CHECK(balance.size() == 6);
+  for (const Json& row : balance) {
+    CHECK(row.at("of_fair_share").get<double>() == Approx(row.at("owns").get<double>() / 0.5));
+  }
+  CHECK(says(cluster.cli(0, {"ring"}).err, "times its fair share"));
   const auto everybody = cluster.client({}, 20s);
   CHECK(eventually(30s, [&] { return count_diverged(*everybody, keys_of(expected)) == 0; }));
   // What the first ones owned before does not stay on their disks.
@@ -131,6 +137,7 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
     return eventually(20s, [&] { return cluster.status_of(0, node) == "UJ"; });
   };
   REQUIRE(copies(3));
+  CHECK(says(cluster.cli(0, {"status"}).err, cluster.address(3) + " joins the cluster"));
   // Whoever wants to join meanwhile waits for that one.
   cluster.launch(5);
   const std::string waits =
@@ -157,4 +164,23 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   REQUIRE(cluster.wait_ready(5, 60s));
   CHECK(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 5}); }));
   CHECK(count_wrong(*cluster.client({5}, 20s, false), expected) == 0);
+}
+
+TEST_CASE("grow: a new node says whom it waits for, and joins later (a majority is down)",
+          "[grow]") {
+  Shrinking cluster(4, 3);
+  Expected expected;
+  write_all(*cluster.client({0, 1, 2}, 20s), "before-", 200, "value ", expected);
+  for (const std::size_t node : {1U, 2U}) cluster.kill9(node);
+  REQUIRE(cluster.wait_sees_up(0, {0}));
+  cluster.launch(3);
+  CHECK(eventually(20s, [&] {
+    const std::string said = cluster.cli(0, {"status"}).err;
+    return says(said, cluster.address(3) + " is to join, and waits for") &&
+           (says(said, cluster.address(1)) || says(said, cluster.address(2)));
+  }));
+  CHECK(cluster.status_of(0, 3).empty());
+  for (const std::size_t node : {1U, 2U}) cluster.launch(node);
+  REQUIRE(cluster.wait_ready(3, 60s));
+  CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
 }

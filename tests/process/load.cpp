@@ -43,17 +43,25 @@ void Load::work_beside_quorum(const std::stop_token& stop) {
   read_all.timeout = write_all.timeout = kAllMost;
   for (int number = 0; !stop.stop_requested(); ++number) {
     const bool at_one = number % 2 == 0;
-    const std::string key = (at_one ? "one-" : "all-") + std::to_string(number);
-    const auto put = client_->put(key, key, at_one ? write_at("one") : write_all);
-    const auto get = client_->get(key, at_one ? read_all : read_at("one"));
+    // While a replica is there, `any` promises what `one` does.
+    const bool at_any = number % 4 >= 2;
+    const char* const weak = at_any ? "any" : "one";
+    const std::string key = (at_one ? weak : "all") + ("-" + std::to_string(number));
+    const auto put = client_->put(key, key, at_one ? write_at(weak) : write_all);
+    const auto get = client_->get(key, at_one ? read_all : read_at(weak));
     const bool written = put.outcome == client::Outcome::Ok;
     const bool answered = get.outcome == client::Outcome::Ok;
-    const bool seen = shows(get, key) || !written || !answered;
+    const bool only_hinted =
+        at_one && at_any &&
+        std::none_of(put.replicas.begin(), put.replicas.end(),
+                     [](const auto& replica) { return replica.state == "durable"; });
+    const bool seen = shows(get, key) || !written || !answered || only_hinted;
     judge(key, put, get, seen && (at_one ? written : answered));
     const std::lock_guard lock(mutex_);
     if (put.outcome == client::Outcome::NotWritten) refused_.push_back(key);
     if (written && !at_one) acked_[key] = key;
     if (!written || !at_one) continue;
+    if (only_hinted) acked_at_one_[key].insert(put.hint_holders.begin(), put.hint_holders.end());
     for (const auto& replica : put.replicas) {
       if (replica.state == "durable") acked_at_one_[key].insert(replica.address);
     }

@@ -81,6 +81,7 @@ TEST_CASE("shrink: one node leaves at a time, and waits for those that are down"
   CHECK(told.at("outcome") == "planned");
   CHECK(told.at("address") == cluster.address(3));
   CHECK(told.at("others").size() == 4);
+  CHECK(told.at("copying_ms") > 0);
   CHECK(cluster.status_of(0, 3) == "UN");
 
   REQUIRE(cluster.decommission(0, 3, {"--yes", "--no-wait"}).exit_code == 0);
@@ -88,6 +89,7 @@ TEST_CASE("shrink: one node leaves at a time, and waits for those that are down"
   REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 4) == "DN"; }));
   CHECK(cluster.status_of(0, 3) == "UL");
   CHECK(says(cluster.decommission(0, 3), "it has to wait for " + cluster.address(4)));
+  CHECK(says(cluster.cli(0, {"status"}).err, "% copied"));
 
   Watching watching(cluster, 3);
   REQUIRE(eventually(10s, [&] { return says(watching.said(), cluster.address(4)); }));
@@ -158,5 +160,30 @@ TEST_CASE("shrink: the only node stays", "[shrink]") {
   check_refused(cluster.cli(0, {"decommission", "127.0.0.9", "--yes"}), 2, "no node has");
   check_refused(cluster.cli(0, {"decommission", "", "--yes"}), 2, "no node is named");
   check_refused(cluster.decommission(0, 0, {"--no-wait"}), 2, "--no-wait goes with --yes");
+  check_refused(cluster.cli(0, {"rack", cluster.address(0), ""}), 2, "a rack is named by");
+  check_refused(cluster.cli(0, {"topology", "plan", "join", "--rack", ""}), 2,
+                "a rack is named by");
   CHECK(cluster.status_of(0, 0) == "UN");
+}
+
+TEST_CASE("shrink: an old plan is refused, and too few nodes are said and allowed", "[shrink]") {
+  Shrinking cluster(4, 4);
+  Expected expected;
+  write_all(*cluster.client({0}, 20s), "before-", 200, "value ", expected);
+  const auto ring_of_plan = [&] {
+    return cli_json(cluster, 0, {"decommission", cluster.address(2)})
+        .json.at("ring")
+        .get<std::string>();
+  };
+  REQUIRE(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 3}); }));
+  const std::string old = ring_of_plan();
+  REQUIRE(cluster.decommission(0, 3, {"--yes"}).exit_code == 0);
+  REQUIRE(eventually(10s, [&] { return cluster.consists_of({0, 1, 2}); }));
+  check_refused(cluster.decommission(0, 2, {"--yes", "--ring", old}), 1, "the ring has changed");
+  CHECK(cluster.status_of(0, 2) == "UN");
+
+  CHECK(says(cluster.decommission(0, 2), "each key will have 2 instead of 3 copies"));
+  CHECK(cluster.decommission(0, 2, {"--yes", "--ring", ring_of_plan()}).exit_code == 0);
+  CHECK(eventually(10s, [&] { return cluster.consists_of({0, 1}); }));
+  CHECK(count_wrong(*cluster.client({1}, 20s, false), expected) == 0);
 }

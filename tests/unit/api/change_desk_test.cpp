@@ -52,9 +52,11 @@ struct Two {
                 });
   }
   runtime::Loop& loop() { return world.node("127.0.0.1").loop(); }
-  Result<client::RingPlan> bring(const std::string& node, RingWord word) {
+  Result<client::RingPlan> bring(const std::string& node, RingWord word,
+                                 const std::string& ring = {}) {
     std::optional<Result<client::RingPlan>> got;
-    desk.bring(view, {word, {node}, {}}, 1s, [&got](auto plan) { got.emplace(std::move(plan)); });
+    desk.bring(view, {word, {node}, {}, 0, ring}, 1s,
+               [&got](auto plan) { got.emplace(std::move(plan)); });
     CHECK_FALSE(got.has_value());
     REQUIRE(world.run_until([&got] { return got.has_value(); }, 3s));
     return std::move(*got);
@@ -105,6 +107,18 @@ TEST_CASE("leave desk: this very node heeds the word itself", "[api][leave]") {
   CHECK(plan->others.at(0).gains_bytes == 1000);
   CHECK(two.heeded == std::vector<RingWord>{RingWord::Leave});
   CHECK(two.heard.empty());
+}
+
+TEST_CASE("leave desk: an old plan is refused unless its own order has changed the ring",
+          "[api][leave]") {
+  Two two;
+  membership::Member& lost = two.view->members[1];
+  lost.liveness = membership::Liveness::Dead;
+  lost.record.ring.status = ring::RingStatus::Leaving;
+  CHECK_FALSE(two.bring("127.0.0.2", RingWord::Remove, "an old ring"));
+  CHECK(two.heeded.empty());
+  lost.record.ring.status = ring::RingStatus::Removing;
+  CHECK(two.bring("127.0.0.2", RingWord::Remove, "an old ring"));
 }
 
 TEST_CASE("leave desk: this very node sees to one that is lost", "[api][leave]") {

@@ -146,6 +146,7 @@ TEST_CASE("change plan: a node with another weight takes from all, or gives to a
   const bool grows = vnodes > 64;
   CHECK((plan.own.owns_after > plan.own.owns) == grows);
   CHECK((plan.own.gains_bytes > 0) == grows);
+  CHECK((plan.own.loses_bytes > 0) == !grows);
   double after = plan.own.owns_after;
   for (const auto& row : plan.others) {
     CHECK((row.gains_bytes > 0) == !grows);
@@ -160,7 +161,12 @@ TEST_CASE("change plan: a new node takes its share", "[api][leave]") {
   CHECK(plan.own.owns_after == Approx(0.5).margin(0.1));
   CHECK(plan.own.gains_bytes > 500'000);
   REQUIRE(plan.others.size() == 5);
-  for (const auto& row : plan.others) CHECK(row.owns_after <= row.owns);
+  double lost = 0;
+  for (const auto& row : plan.others) {
+    CHECK(row.owns_after <= row.owns);
+    lost += static_cast<double>(row.loses_bytes);
+  }
+  CHECK(lost == Approx(static_cast<double>(plan.own.gains_bytes)).margin(10));
 }
 
 TEST_CASE("change plan: says what is lost with several nodes", "[api][leave]") {

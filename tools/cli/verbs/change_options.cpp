@@ -10,6 +10,10 @@
 namespace parley::cli {
 namespace {
 
+std::string check_rack(const std::string& text) {
+  return is_name(text) ? "" : "a rack is named by 1 to 64 letters, digits, '-', '_' or '.'";
+}
+
 constexpr const char* kNodeDoc = "Its address or node id";
 
 // The same words show a plan under `topology plan`, and begin it elsewhere.
@@ -28,12 +32,7 @@ std::vector<CLI::App*> declare_changes(CLI::App& app, ChangeWords& words) {
   weight->add_option("VNODES", words.vnodes, "How many virtual nodes it is to have; 64 is usual")
       ->required()
       ->type_name("N");
-  rack->add_option("RACK", words.rack, "Which one")
-      ->required()
-      ->type_name("")
-      ->check([](const std::string& text) {
-        return is_name(text) ? "" : "a rack is named by 1 to 64 letters, digits, '-', '_' or '.'";
-      });
+  rack->add_option("RACK", words.rack, "Which one")->required()->type_name("")->check(check_rack);
   return {leave, remove, recover, weight, rack};
 }
 
@@ -57,7 +56,7 @@ void declare_change_verbs(CLI::App& app, ChangeWords& words) {
   plan->require_subcommand(1);
   std::vector<CLI::App*> plans = declare_changes(*plan, words);
   CLI::App* join = plan->add_subcommand("join", "A new node");
-  join->add_option("--rack", words.rack, "Where it would be")->type_name("RACK");
+  join->add_option("--rack", words.rack, "Where it would be")->type_name("RACK")->check(check_rack);
   join->add_option("--vnodes", words.vnodes, "Its virtual nodes [64]")->type_name("N");
   plans.push_back(join);
   topology->add_subcommand("abort", "Take back the change that is under way");

@@ -60,4 +60,7 @@ ExitCode cluster_pause(const CommandLine& line);
 ExitCode cluster_resume(const CommandLine& line);
 ExitCode cluster_logs(const CommandLine& line);
 
+// One line: which node changes, how much is copied, and how long the rest takes.
+std::string progress_text(const client::RingChange& change);
+
 }  // namespace parley::cli

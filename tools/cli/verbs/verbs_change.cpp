@@ -89,9 +89,18 @@ ExitCode refused(const CommandLine& line, const Error& error) {
 void say(const std::string& text) { std::fprintf(stderr, "%s\n", text.c_str()); }
 
 Json row_json(const client::RingPlanRow& row) {
-  return {{"address", row.address},       {"node", row.node},
-          {"serves", row.serves},         {"owns", row.owns},
-          {"owns_after", row.owns_after}, {"gains_bytes", row.gains_bytes}};
+  return {{"address", row.address},        {"node", row.node},
+          {"serves", row.serves},          {"owns", row.owns},
+          {"owns_after", row.owns_after},  {"gains_bytes", row.gains_bytes},
+          {"loses_bytes", row.loses_bytes}};
+}
+
+// The nodes copy at the same time, each what it gains. 0: nothing is copied.
+std::int64_t copying_ms(const RingPlan& plan) {
+  constexpr std::uint64_t kBytesASecond = 10U << 20U;  // on a disk and a processor that are free
+  std::uint64_t most = plan.own.gains_bytes;
+  for (const auto& row : plan.others) most = std::max(most, row.gains_bytes);
+  return static_cast<std::int64_t>((most * 1000 + kBytesASecond - 1) / kBytesASecond);
 }
 
 Json plan_json(const Way& way, const char* outcome, const RingPlan& plan) {
@@ -102,6 +111,7 @@ Json plan_json(const Way& way, const char* outcome, const RingPlan& plan) {
       {"state", plan.state},         {"copies", plan.copies},   {"copies_after", plan.copies_after},
       {"others", std::move(others)}, {"moving", plan.moving},   {"ring", plan.ring},
       {"obstacle", plan.obstacle},   {"racks", plan.racks},     {"racks_after", plan.racks_after}};
+  out["copying_ms"] = copying_ms(plan);
   if (is_shift(way) || way.tell == RingWord::TellJoin) out["own"] = row_json(plan.own);
   if (is_removal(way)) {
     out["lost"] = {{"some_copies", plan.lost_some},
@@ -147,13 +157,9 @@ void warn_of_racks(const RingPlan& plan) {
                   counts ? ", and without that rack there is no quorum for them" : ""));
 }
 
-// The nodes copy at the same time, each what it gains.
 void tell_time(const RingPlan& plan) {
-  constexpr std::uint64_t kBytesASecond = 10U << 20U;  // on a disk and a processor that are free
-  std::uint64_t most = plan.own.gains_bytes;
-  for (const auto& row : plan.others) most = std::max(most, row.gains_bytes);
-  if (most == 0) return;
-  const auto millis = static_cast<std::int64_t>(most * 1000 / kBytesASecond);
+  const std::int64_t millis = copying_ms(plan);
+  if (millis == 0) return;
   const std::string span = span_text(millis);
   say("copying takes " + std::string(span[0] == 'a' ? "" : "about ") + span +
       ", and longer where nodes are busy");
@@ -176,10 +182,11 @@ void warn_of_loss(const CommandLine& line, const RingPlan& plan) {
 }
 
 void print_rows(const Way& way, const RingPlan& plan) {
-  Rows rows = {{"ADDRESS", "OWNS", "AFTER", "TO COPY"}};
+  Rows rows = {{"ADDRESS", "OWNS", "AFTER", "TO COPY", "TO ERASE"}};
   const auto add = [&rows](const client::RingPlanRow& row, const std::string& address) {
     rows.push_back({address, fmt::format("{:.1f}%", row.owns * 100),
-                    fmt::format("{:.1f}%", row.owns_after * 100), bytes_text(row.gains_bytes)});
+                    fmt::format("{:.1f}%", row.owns_after * 100), bytes_text(row.gains_bytes),
+                    bytes_text(row.loses_bytes)});
   };
   if (is_shift(way)) add(plan.own, plan.own.address);
   if (way.tell == RingWord::TellJoin) add(plan.own, "new node");

@@ -70,6 +70,44 @@ void name_idle_racks(const CommandLine& line, const client::ClusterStatus& statu
                "--rack, or ran an earlier version\n");
 }
 
+// The table stands without this, so a node that cannot tell (one of the first release) is no error.
+void name_progress(client::Client& client, const client::ClusterStatus& status) {
+  const bool changes = std::any_of(status.nodes.begin(), status.nodes.end(),
+                                   [](const auto& node) { return !node.status.ends_with('N'); });
+  if (!changes) return;
+  const auto change = client.ring_change();
+  if (!change || change->kind == client::RingChangeKind::None) return;
+  std::fprintf(stderr, "%s\n", progress_text(*change).c_str());
+}
+
+// A node's fair share of the keys goes by its virtual nodes, and is at most all of them.
+Json balance_json(const client::ClusterStatus& status) {
+  double copies = 0, vnodes = 0;
+  for (const auto& node : status.nodes) {
+    copies += node.owns;
+    if (node.owns > 0) vnodes += node.tokens;
+  }
+  Json rows = Json::array();
+  for (const auto& node : status.nodes) {
+    if (node.owns <= 0 || node.tokens == 0) continue;
+    const double fair = std::min(1.0, copies * node.tokens / vnodes);
+    rows.push_back({{"address", node.address},
+                    {"vnodes", node.tokens},
+                    {"owns", node.owns},
+                    {"of_fair_share", node.owns / fair}});
+  }
+  return rows;
+}
+
+// On standard error, since scripts read the table of virtual nodes from standard output.
+void tell_balance(const Json& balance) {
+  for (const Json& row : balance) {
+    std::fprintf(stderr, "%s owns %.1f%% of the keys, %.2f times its fair share\n",
+                 row.at("address").get<std::string>().c_str(), row.at("owns").get<double>() * 100,
+                 row.at("of_fair_share").get<double>());
+  }
+}
+
 }  // namespace
 
 ExitCode status(client::Client& client, const CommandLine& line) {
@@ -95,7 +133,10 @@ ExitCode status(client::Client& client, const CommandLine& line) {
   }
   print(line, api::status_json(*result), rows, 2);
   name_idle_racks(line, *result);
-  if (line.output != OutputForm::Json) name_waiting(result->waiting);
+  if (line.output != OutputForm::Json) {
+    name_progress(client, *result);
+    name_waiting(result->waiting);
+  }
   name_silent(line, result->no_answer);
   return kOk;
 }
@@ -114,7 +155,13 @@ ExitCode ring(client::Client& client, const CommandLine& line) {
                       {"rack", vnode.rack}});
     rows.push_back({std::to_string(vnode.slot), token, vnode.address, vnode.node, vnode.rack});
   }
-  return print(line, {{"digest", result->digest}, {"vnodes", std::move(vnodes)}}, rows);
+  const auto nodes = client.status();
+  const Json balance = nodes ? balance_json(*nodes) : Json::array();
+  print(line, {{"digest", result->digest}, {"vnodes", std::move(vnodes)}, {"balance", balance}},
+        rows);
+  if (!nodes) std::fprintf(stderr, "the balance is not known: %s\n", nodes.error().message.c_str());
+  if (line.output != OutputForm::Json) tell_balance(balance);
+  return kOk;
 }
 
 ExitCode info(client::Client& client, const CommandLine& line) {

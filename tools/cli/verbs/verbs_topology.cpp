@@ -76,7 +76,7 @@ Json change_json(const RingChange& change) {
           {"no_answer", change.no_answer}};
 }
 
-std::string share_text(double share) { return fmt::format("{:.1f}%", share * 100); }
+std::string percent_of(double share) { return fmt::format("{:.1f}%", share * 100); }
 
 void name_silent(const std::vector<std::string>& no_answer) {
   for (const std::string& address : no_answer) {
@@ -90,16 +90,11 @@ std::string time_text(std::int64_t unix_millis) {
 }
 
 void print_change(const RingChange& change) {
-  // Where whoever gains keys does not answer, nobody knows.
-  const bool is_known = !change.rows.empty() || change.no_answer.empty();
-  std::string head = change.address + what_happens(change.kind) +
-                     (is_known ? ": " + share_text(change.copied) + " copied" : "");
-  if (change.left_ms >= 0) head += ", about " + span_text(change.left_ms) + " left";
-  print_line(head);
+  print_line(progress_text(change));
   Rows rows = {{"ADDRESS", "GAINS", "COPIED", "HAS ALL"}};
   for (const auto& row : change.rows) {
     rows.push_back(
-        {row.address, share_text(row.gains), share_text(row.copied), row.has_all ? "yes" : "no"});
+        {row.address, percent_of(row.gains), percent_of(row.copied), row.has_all ? "yes" : "no"});
   }
   if (rows.size() > 1) print_table(rows);
   std::fprintf(stderr, "%s\n", change.state.c_str());
@@ -107,6 +102,13 @@ void print_change(const RingChange& change) {
 }
 
 }  // namespace
+
+std::string progress_text(const RingChange& change) {
+  std::string text = change.address + what_happens(change.kind) +
+                     (change.knows_progress() ? ": " + percent_of(change.copied) + " copied" : "");
+  if (change.left_ms >= 0) text += ", about " + span_text(change.left_ms) + " left";
+  return text;
+}
 
 ExitCode topology_status(client::Client& client, const CommandLine& line) {
   const auto change = client.ring_change();
