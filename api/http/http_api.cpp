@@ -14,6 +14,7 @@
 #include "api/http/query.h"
 #include "api/http/request_body.h"
 #include "api/server/call_gate.h"
+#include "api/server/connection_room.h"
 #include "api/server/kv_scan.h"
 
 namespace parley::api {
@@ -157,8 +158,7 @@ HttpReply Site::refusal(HttpTrouble trouble) const {
     case HttpTrouble::NoHttp:
       return refusal_reply({ErrorCode::InvalidArgument, "this is not HTTP"}, true);
     case HttpTrouble::NoPlace:
-      return refusal_reply(
-          {ErrorCode::Overloaded, "too many requests are under way here; try again", 1000}, true);
+      return refusal_reply({ErrorCode::Overloaded, kNoPlaceReason, 1000}, true);
     case HttpTrouble::Failed: {
       HttpReply reply = refusal_reply({ErrorCode::Internal, "failed"});
       reply.status = 500;

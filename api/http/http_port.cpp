@@ -167,9 +167,8 @@ class Errors final : public kj::HttpServerErrorHandler {
   Answers& answers_;
 };
 
-// Nothing of a request begins before its body is there. If that comes more slowly than this, its
-// connection may be closed for a new one.
-constexpr std::size_t kPieceLeast = 16_KiB;
+// Nothing of a request begins before its body is there. If a piece of it takes longer than this,
+// its connection may be closed for a new one.
 constexpr Duration kPieceMost = 2s;  // longer than curl waits before it sends a body
 
 struct Activity {
@@ -261,7 +260,7 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
             metrics, names.metric + "_connections_displaced_total",
             names.name + " connections closed for a new one: idle, or slow to send a request."),
         refused_(metrics, names.metric + "_connections_refused_total",
-                 names.name + " connections turned away: too many had a request under way."),
+                 names.name + " connections turned away: no open one could give way."),
         failed_(metrics, names.metric + "_connections_failed_total",
                 names.name + " connections that ended by an error other than the peer's leaving."),
         open_gauge_(metrics, names.metric + "_connections", names.name + " connections open now.",

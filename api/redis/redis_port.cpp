@@ -30,7 +30,7 @@ class OpenRedisPort final : public RedisPort {
         displaced_(metrics, "redis_connections_displaced_total",
                    "Redis connections closed for a new one, with no command under way."),
         refused_(metrics, "redis_connections_refused_total",
-                 "Redis connections turned away: too many had a command under way."),
+                 "Redis connections turned away: no open one could give way."),
         open_(metrics, "redis_connections", "Redis connections open now.",
               [this] { return static_cast<double>(visits_.size()); }) {}
 
@@ -48,7 +48,7 @@ class OpenRedisPort final : public RedisPort {
   void accept(std::unique_ptr<runtime::Connection> connection) {
     if (visits_.size() >= connections_most_ && !make_room(connection->remote().address)) {
       refused_.add();
-      return connection->send("-OVERLOADED too many connections are busy here\r\n");
+      return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }
     const std::uint64_t number = ++begun_;
     visits_[number] = std::make_unique<RedisVisit>(std::move(connection), world_, work_, gate_,

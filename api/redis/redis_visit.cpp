@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/server/connection_room.h"
+
 namespace parley::api {
 namespace {
 
@@ -37,12 +39,19 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, const Kv
       partial_timer_(world.loop),
       transaction_timer_(world.loop),
       session_(world, work, gate, calls_, number) {
-  connection_->listen_to(
-      [this](ByteView bytes) {
-        reader_.add(bytes);
-        go_on();
-      },
-      [this](const Error&) { end(); });
+  connection_->listen_to([this](ByteView bytes) { receive(bytes); },
+                         [this](const Error&) { end(); });
+}
+
+// A client in the middle of a large command is not idle, unless it sends only a trickle.
+void RedisVisit::receive(ByteView bytes) {
+  piece_ += bytes.size();
+  if (piece_ >= kPieceLeast) {
+    piece_ = 0;
+    quiet_since_ = world_.loop.now();
+  }
+  reader_.add(bytes);
+  go_on();
 }
 
 // Whoever is in this call already goes on with what another one has changed.

@@ -43,6 +43,7 @@ class RedisVisit {
     std::size_t bytes = 0;  // of the command, and those expected of its answer
   };
 
+  void receive(ByteView bytes);
   void go_on();
   bool read_next();
   std::size_t expected_bytes() const;
@@ -72,6 +73,7 @@ class RedisVisit {
   std::size_t value_bytes_ = 0;  // how large the next answer to a read may be
   bool closing_ = false, going_on_ = false, is_over_ = false;
   Instant quiet_since_;
+  std::size_t piece_ = 0;  // bytes received since the last whole piece
   bool has_asked_ = false;
   // Large answers that have not left yet count as long.
   struct Leaving {

@@ -47,13 +47,13 @@ std::optional<std::uint64_t> who_gives_way(const std::vector<Guest>& guests,
                                      [&host](const Guest& guest) { return guest.host == host; });
   const bool crowds = 2 * static_cast<std::size_t>(of_host) >= guests.size();
   const Guest* longest = nullptr;
+  Duration least = quiet_least;
   for (const Guest& guest : guests) {
-    const Duration least = guest.has_asked ? quiet_least : std::max(quiet_least, kFirstRequestMost);
-    if (guest.busy || now - guest.quiet_since < least) continue;
-    if (crowds && guest.host != host) continue;
+    if (guest.busy || (crowds && guest.host != host)) continue;
+    if (!guest.has_asked) least = std::max(least, kFirstRequestMost);
     if (longest == nullptr || guest.quiet_since < longest->quiet_since) longest = &guest;
   }
-  if (longest == nullptr) return std::nullopt;
+  if (longest == nullptr || now - longest->quiet_since < least) return std::nullopt;
   return longest->id;
 }
 

@@ -42,8 +42,14 @@ struct Guest {
 // `quiet_least` where idle connections give way at once: a request may have come that nobody has
 // read yet.
 inline constexpr Duration kQuietAtOnce = 20ms;
-// Who has come and not asked yet keeps its place for as long.
+// A guest that has not asked yet keeps its place for this long. While there is one, the others may
+// be quiet for as long, or a flood of silent connections would push out those that work.
 inline constexpr Duration kFirstRequestMost = 1s;
+// A request that is still arriving ends the quiet of its connection with each piece of this size.
+inline constexpr std::size_t kPieceLeast = 16_KiB;
+// What a newcomer is told if nobody gives way.
+inline constexpr const char* kNoPlaceReason =
+    "too many connections are open here, and none has been idle long enough to give way; try again";
 // Whom to close for a newcomer from `host`: the one that has been quiet longest, for `quiet_least`
 // at least; nullopt: nobody. A host that has half of the places takes only its own.
 std::optional<std::uint64_t> who_gives_way(const std::vector<Guest>& guests,

@@ -54,7 +54,10 @@ TEST_CASE("connection room: the one that was quiet longest gives way", "[api][ro
   CHECK(who_gives_way({}, "new", now, 0s) == std::nullopt);
   // Who has just come is about to ask.
   const Guest fresh{5, "e", now - 900ms, false, false};
-  CHECK(who_gives_way({fresh, guest(6, "f", 30ms)}, "new", now, kQuietAtOnce) == 6);
+  CHECK(who_gives_way({fresh, guest(6, "f", 30ms)}, "new", now, kQuietAtOnce) == std::nullopt);
+  CHECK(who_gives_way({fresh, guest(6, "f", 950ms)}, "new", now, kQuietAtOnce) == std::nullopt);
+  CHECK(who_gives_way({fresh, guest(6, "f", 1s)}, "new", now, kQuietAtOnce) == 6);
+  CHECK(who_gives_way({guest(6, "f", 30ms)}, "new", now, kQuietAtOnce) == 6);
   CHECK(who_gives_way({fresh}, "new", now, kQuietAtOnce) == std::nullopt);
   CHECK(who_gives_way({fresh}, "new", now + 100ms, kQuietAtOnce) == 5);
   // One host has half of the places: it takes none of the others'.
