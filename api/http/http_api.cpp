@@ -137,8 +137,11 @@ class Site final : public HttpSite {
   std::optional<HttpReply> judge(Request& request, const RequestBody& body);
   kj::Promise<HttpReply> run_batch(std::shared_ptr<Batch> batch);
   kj::Promise<HttpReply> run_item(BatchItem& item);
-  Result<CallGate::TicketPtr> enter(std::size_t calls, std::size_t bytes) {
-    return gate_.enter(std::make_shared<CallGate::ConnectionCalls>(), calls, bytes);
+  Result<CallGate::TicketPtr> enter() {
+    return gate_.enter(std::make_shared<CallGate::ConnectionCalls>(), 1, 0);
+  }
+  Result<CallGate::TicketPtr> extend(std::size_t calls, std::size_t bytes) {
+    return gate_.extend(std::make_shared<CallGate::ConnectionCalls>(), calls, bytes);
   }
 
   KvWork work_;
@@ -263,7 +266,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
   request->early = answer_early(method, url, headers);
   if (!request->early) {
     auto planned = task_of(method, {url.begin(), url.size()}, headers);
-    const auto entered = planned ? enter(1, 0) : planned.error();
+    const auto entered = planned ? enter() : planned.error();
     if (entered) {
       request->place = *entered;
       request->task = std::move(*planned);
@@ -282,8 +285,8 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
                                            : request->task.run(std::move(taken.bytes));
         return reply.then([this, whole, is_told, request](HttpReply&& ready) {
           // Counted until the client has it. What was begun before the node stops is still told.
-          const auto room = enter(1, ready.body.size());
-          if (!room && !is_told && !gate_.is_closed()) ready = refusal_reply(room.error());
+          const auto room = extend(1, ready.body.size());
+          if (!room && !is_told) ready = refusal_reply(room.error());
           ready.held = room ? *room : request->place;
           ready.took_body = whole;
           ready.is_last = gate_.is_closed();  // else the client's next request would be cut off
@@ -297,7 +300,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
 Status Site::make_room(Request& request, std::size_t bytes) {
   request.body.reset();
   if (bytes > request.task.body_most) return Error{ErrorCode::TooLarge, request.task.too_large};
-  const auto entered = enter(0, bytes);
+  const auto entered = extend(0, bytes);
   if (!entered) return entered.error();
   request.body = *entered;
   return Done{};
@@ -318,7 +321,7 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
     return reply;
   }
   if (task.answer_bytes == 0) return std::nullopt;
-  const auto room = enter(0, task.answer_bytes);
+  const auto room = extend(0, task.answer_bytes);
   if (!room) return refusal_reply(room.error(), task.writes);
   request.answer = *room;
   return std::nullopt;
@@ -355,7 +358,7 @@ kj::Promise<HttpReply> Site::run_batch(std::shared_ptr<Batch> batch) {
       answers.add(left_out ? HttpReply{} : refusal_reply(too_late(), !reads.back()));
       continue;
     }
-    const auto room = reads.back() ? enter(0, value_most) : CallGate::TicketPtr();
+    const auto room = reads.back() ? extend(0, value_most) : CallGate::TicketPtr();
     if (!room && !answers.empty()) {
       reads.pop_back();
       break;
@@ -370,7 +373,7 @@ kj::Promise<HttpReply> Site::run_batch(std::shared_ptr<Batch> batch) {
         rooms.clear();
         for (std::size_t i = 0; i < all.size(); ++i) {
           batch->reply.add(all[i], reads[i]);
-          if (const auto room = enter(0, all[i].body.size())) batch->answered.push_back(*room);
+          if (const auto room = extend(0, all[i].body.size())) batch->answered.push_back(*room);
         }
         return run_batch(std::move(batch));
       });

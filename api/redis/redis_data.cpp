@@ -81,7 +81,7 @@ void RedisSession::take_read(const std::shared_ptr<Reads>& reads, std::size_t i,
   seen.values = reply.values.size();
   if (seen.values > 0) seen.bytes = reply.values.front().value.size();
   if (reads->keeps_values && seen.values == 1) {
-    const auto room = gate_.enter(calls_, 0, seen.bytes);
+    const auto room = gate_.extend(calls_, 0, seen.bytes);
     if (room) seen.room = *room;
     if (room) seen.value = reply.values.front().value;
     if (!room) error = room.error();

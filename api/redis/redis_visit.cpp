@@ -196,7 +196,7 @@ void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   slot->ticket.reset();
   if (answer.starts_with('-')) meters_.errors.add();
   if (answer.size() > kSmallAnswer) {  // what was read: to say no changes nothing
-    const auto room = gate_.enter(calls_, 0, answer.size());
+    const auto room = gate_.extend(calls_, 0, answer.size());
     if (!room) answer = RespAnswer(2).error(error_line(room.error(), "")).take();
     if (room) slot->ticket = *room;
   }

@@ -73,8 +73,12 @@ class CallGate {
 
   // Overloaded, with a retry time, when there is no room; NotReady once closed.
   Result<TicketPtr> enter(const ConnectionPtr& connection, std::size_t calls, std::size_t bytes) {
-    constexpr std::int64_t kRetryMs = 20;
     if (closed_) return Error{ErrorCode::NotReady, "this node is stopping", 1000};
+    return extend(connection, calls, bytes);
+  }
+  // More room for work that has entered already. The limits hold, but a closed gate lets it end.
+  Result<TicketPtr> extend(const ConnectionPtr& connection, std::size_t calls, std::size_t bytes) {
+    constexpr std::int64_t kRetryMs = 20;
     if (connection->calls + calls > limits_.connection_calls_most) {
       return Error{ErrorCode::Overloaded, "too many calls under way on this connection", kRetryMs};
     }

@@ -1,0 +1,70 @@
+// A node that stops finishes what it has begun at the HTTP API and at the Redis port.
+#include "api/server/call_gate.h"
+#include "tests/unit/api/api_world.h"
+#include "tests/unit/api/redis_world.h"
+
+namespace parley::api {
+namespace {
+
+using fake::starts;
+
+template <typename Port>
+void drain_at_first_read(fake::Coordinator& coordinator, Port& port) {
+  coordinator.on_read = [&port, answer = coordinator.on_read](const auto& request,
+                                                              const auto& done) {
+    port.drain();
+    answer(request, done);
+  };
+}
+
+TEST_CASE("call gate: begun work gets room within the limit (the gate is closed)", "[api][stop]") {
+  CallLimits limits;
+  limits.bytes_most = 100;
+  CallGate gate(limits);
+  const auto connection = std::make_shared<CallGate::ConnectionCalls>();
+  gate.close();
+  CHECK(gate.enter(connection, 1, 0).error().code == ErrorCode::NotReady);
+  const auto all = gate.extend(connection, 0, 100);
+  CHECK(all.ok());
+  CHECK(gate.extend(connection, 0, 1).error().code == ErrorCode::Overloaded);
+}
+
+TEST_CASE("redis: a begun read is answered, and the next is refused (the node stops)",
+          "[api][stop]") {
+  const Bytes value(GENERATE(1U, 20'000U), 'x');
+  fake::RedisWorld redis;
+  redis.hold({{value, "1"}});
+  drain_at_first_read(redis.coordinator, *redis.port);
+  const std::string answer = "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+  CHECK(starts(redis.ask("GET k\r\nGET k\r\n"), answer + "-NOTREADY "));
+  CHECK(redis.port->calls_under_way() == 0);
+}
+
+TEST_CASE("http api: a begun batch is carried out whole (the node stops)", "[api][stop]") {
+  fake::ApiWorld http;
+  http.hold({{"v", "1"}});
+  drain_at_first_read(http.coordinator, *http.api);
+  const std::string batch = R"({"requests":[{"key":"k"},{"key":"k"},{"key":"k","value":"w"}]})";
+  const Json told =
+      Json::parse(fake::body_of(http.ask("POST /v1/default", fake::with_text(batch))));
+  REQUIRE(told.at("answers").size() == 3);
+  for (const Json& answer : told.at("answers")) CHECK(answer.at("status") == 200);
+  CHECK(http.api->requests_under_way() == 0);
+}
+
+TEST_CASE("http api: a write whose body is arriving is carried out (the node stops)",
+          "[api][stop]") {
+  fake::ApiWorld http;
+  const auto client = http.visit();
+  client->connection->send(
+      "PUT /v1/default/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4\r\n\r\nab");
+  http.world.run_for(50ms);
+  http.api->drain();
+  client->connection->send("cd");
+  http.world.run_for(50ms);
+  CHECK(starts(client->received, "HTTP/1.1 200 "));
+  CHECK(http.coordinator.values["k"] == "abcd");
+}
+
+}  // namespace
+}  // namespace parley::api
