@@ -24,6 +24,22 @@ const std::array<Profile, 5> kProfiles = {
 
 constexpr std::size_t kAnyNumber = RespReader::kWordsMost;
 constexpr std::size_t kKeyKeptMost = 4_KiB;
+constexpr std::size_t kClientNameMost = 1_KiB;
+
+std::string wrong_arguments(const std::string& command) {
+  return "ERR wrong number of arguments for '" + lower_case(command) + "' command";
+}
+
+// The error line for a name that a connection cannot have. CLIENT INFO shows it as one word.
+std::optional<std::string> why_not_name(ByteView name) {
+  if (name.size() > kClientNameMost) {
+    return "ERR Client names have at most " + std::to_string(kClientNameMost) + " bytes.";
+  }
+  if (std::any_of(name.begin(), name.end(), [](char c) { return c < '!' || c > '~'; })) {
+    return "ERR Client names cannot contain spaces, newlines or special characters.";
+  }
+  return std::nullopt;
+}
 
 // As COMMAND INFO has it: its words, or at least how many, what it does, and which words are keys.
 void describe(const RedisWord& word, RespAnswer& out) {
@@ -135,7 +151,7 @@ void RedisSession::run(Call&& call, const std::optional<Error>& refusal) {
   if (!is_served) return refuse(call, missing.why);
   const RedisWord& word = found->second.word;
   if (call.words.size() < word.least || call.words.size() > word.most) {
-    return refuse(call, "ERR wrong number of arguments for '" + lower_case(name) + "' command");
+    return refuse(call, wrong_arguments(name));
   }
   (this->*found->second.run)(std::move(call));
 }
@@ -231,6 +247,7 @@ void RedisSession::hello(Call&& call) {
     if (option != "SETNAME" || i + 1 == call.words.size()) {
       return refuse(call, "ERR syntax error in HELLO");
     }
+    if (const auto why = why_not_name(call.words[i + 1])) return refuse(call, *why);
     terms.name = call.words[i + 1];
   }
   terms_ = std::move(terms);
@@ -251,12 +268,22 @@ void RedisSession::auth(Call&& call) {
 
 void RedisSession::client(Call&& call) {
   const std::string what = capitals(call.words[1]);
-  const bool named = call.words.size() == 3;
-  if (what == "SETNAME" && named) {
-    terms_.name = call.words[2].substr(0, 64);
+  const std::size_t words = call.words.size();
+  const bool only_asks = what == "GETNAME" || what == "ID" || what == "INFO";
+  if ((only_asks && words != 2) || (what == "SETNAME" && words != 3) ||
+      (what == "SETINFO" && words != 4)) {
+    return refuse(call, wrong_arguments("client|" + what));
+  }
+  if (what == "SETNAME") {
+    if (const auto why = why_not_name(call.words[2])) return refuse(call, *why);
+    terms_.name = call.words[2];
     return call.done(answer().text("OK").take());
   }
-  if (what == "SETINFO" && call.words.size() == 4) return call.done(answer().text("OK").take());
+  if (what == "SETINFO") {
+    const std::string option = capitals(call.words[2].substr(0, 64));
+    if (option == "LIB-NAME" || option == "LIB-VER") return call.done(answer().text("OK").take());
+    return refuse(call, "ERR Unrecognized option '" + option + "'");
+  }
   if (what == "GETNAME" && terms_.name.empty()) return call.done(answer().nothing().take());
   if (what == "GETNAME") return call.done(answer().bytes(terms_.name).take());
   if (what == "ID") return call.done(answer().number(static_cast<std::int64_t>(number_)).take());
@@ -272,6 +299,7 @@ void RedisSession::client(Call&& call) {
 void RedisSession::command(Call&& call) {
   const std::string what = call.words.size() > 1 ? capitals(call.words[1]) : "";
   if (what == "COUNT") {
+    if (call.words.size() > 2) return refuse(call, wrong_arguments("command|count"));
     return call.done(answer().number(static_cast<std::int64_t>(entries().size())).take());
   }
   if (what == "DOCS") return call.done(answer().map(0).take());
@@ -300,6 +328,7 @@ void RedisSession::command(Call&& call) {
 
 void RedisSession::config(Call&& call) {
   if (capitals(call.words[1]) != "GET") return refuse(call, "NOTSUPPORTED CONFIG: see parley info");
+  if (call.words.size() < 3) return refuse(call, wrong_arguments("config|get"));
   call.done(answer().map(0).take());  // none of Redis's settings is there
 }
 

@@ -360,5 +360,31 @@ TEST_CASE("redis: a client that reads nothing is served no more", "[api][redis]"
   CHECK(redis.ask("PING\r\n") == "+PONG\r\n");
 }
 
+TEST_CASE("redis: a subcommand with wrong arguments is refused", "[api][redis]") {
+  RedisWorld redis;
+  for (const char* line : {"CLIENT ID junk", "CLIENT INFO x", "CLIENT GETNAME x", "CLIENT SETNAME",
+                           "CLIENT SETINFO lib-name", "COMMAND COUNT x", "CONFIG GET"}) {
+    INFO(line);
+    CHECK(starts(redis.ask(std::string(line) + "\r\n"), "-ERR wrong number of arguments for '"));
+  }
+  CHECK(starts(redis.ask("CLIENT SETINFO a b\r\n"), "-ERR Unrecognized option"));
+  CHECK(redis.ask("CLIENT SETINFO lib-name a\r\nCLIENT SETINFO LIB-VER 1\r\nCONFIG GET save\r\n") ==
+        "+OK\r\n+OK\r\n*0\r\n");
+}
+
+TEST_CASE("redis: the name of a client is kept whole, or refused", "[api][redis]") {
+  RedisWorld redis;
+  const std::string longest(1024, 'n'), get = "CLIENT GETNAME\r\n";
+  CHECK(redis.ask("CLIENT SETNAME " + longest + "\r\n" + get) ==
+        "+OK\r\n$1024\r\n" + longest + "\r\n");
+  for (const char* command : {"CLIENT SETNAME ", "HELLO 2 SETNAME "}) {
+    for (const std::string& name : {longest + "n", std::string("\"two words\"")}) {
+      const std::string answer = redis.ask(command + name + "\r\n" + get);
+      CHECK(starts(answer, "-ERR Client names "));
+      CHECK(answer.ends_with("\r\n$-1\r\n"));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace parley::api
