@@ -36,12 +36,11 @@ Result<Json> parse(std::string_view text, std::size_t values_most) {
 Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
   constexpr std::array<std::string_view, 7> kParameters = {
       "level", "timeout", "durability", "blind", "replace", "inspect", "endpoints"};
-  constexpr std::array<std::string_view, 5> kElsewhere = {"method", "key", "key_base64", "value",
-                                                          "value_base64"};
+  constexpr std::array<std::string_view, 6> kElsewhere = {"method", "key",          "key_base64",
+                                                          "value",  "value_base64", "values"};
   for (const auto& [name, value] : item.items()) {
     if (std::find(kElsewhere.begin(), kElsewhere.end(), name) != kElsewhere.end()) continue;
     const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
-    if (name == "values") return invalid("a key with several values is for parley import");
     if (name == "context") {
       headers.context = text;
     } else if (name == "op_id") {
@@ -57,12 +56,35 @@ Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
 
 Result<KvVerb> verb_of(const Json& item) {
   const auto found = item.find("method");
-  const bool writes = item.contains("value") || item.contains("value_base64");
+  const bool writes =
+      item.contains("value") || item.contains("value_base64") || item.contains("values");
   const Json method = found == item.end() ? Json(writes ? "PUT" : "GET") : *found;
   if (method == "GET") return KvVerb::Get;
   if (method == "PUT") return KvVerb::Put;
   if (method == "DELETE") return KvVerb::Delete;
   return invalid("method must be GET, PUT or DELETE");
+}
+
+// No value, one, or the several that an export lists for a key with siblings.
+Result<std::vector<Bytes>> read_values(const Json& item) {
+  std::vector<Bytes> values;
+  auto single = take_bytes(item, "value");
+  if (!single) return single.error();
+  if (*single) values.push_back(std::move(**single));
+  const auto list = item.find("values");
+  if (list == item.end()) return values;
+  if (!values.empty()) return invalid("value and values exclude each other");
+  if (item.contains("op_id"))
+    return invalid("an op-id names one write: it does not go with values");
+  const Error wrong = invalid("values must be a list of objects with only a value each");
+  if (!list->is_array() || list->empty()) return wrong;
+  for (const Json& entry : *list) {
+    auto value = take_bytes(entry, "value");
+    if (!value) return value.error();
+    if (!*value || entry.size() != 1) return wrong;
+    values.push_back(std::move(**value));
+  }
+  return values;
 }
 
 Result<KvRequest> read_item(const std::string& path, std::string query, const Json& item,
@@ -73,15 +95,19 @@ Result<KvRequest> read_item(const std::string& path, std::string query, const Js
   const auto key = take_bytes(item, "key");
   if (!key) return key.error();
   if (!*key) return invalid("there is no key");
-  auto given = take_bytes(item, "value");
+  auto given = read_values(item);
   if (!given) return given.error();
-  if (given->has_value() != (*verb == KvVerb::Put))
-    return invalid("PUT takes a value, and only PUT");
-  if (*given) value = std::move(**given);
+  if (given->empty() == (*verb == KvVerb::Put)) return invalid("PUT takes a value, and only PUT");
+  if (!given->empty()) {
+    value = std::move(given->front());
+    given->erase(given->begin());
+  }
   KvHeaders headers;
   if (const Status read = read_fields(item, query, headers); !read) return read.error();
   auto request = read_kv_request(*verb, path + encoded(**key) + "?" + query, headers);
-  if (request) request->json = true;
+  if (!request) return request;
+  request->json = true;
+  request->siblings = std::move(*given);
   return request;
 }
 

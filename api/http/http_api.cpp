@@ -330,9 +330,11 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
 kj::Promise<HttpReply> Site::run_item(BatchItem& item) {
   if (!item.request) return refusal_reply(item.request.error(), true);
   const bool writes = item.request->verb != KvVerb::Get;
+  std::size_t largest = item.value.size();
+  for (const Bytes& value : item.request->siblings) largest = std::max(largest, value.size());
   const auto task = task_of(std::move(*item.request));
   if (!task) return refusal_reply(task.error(), writes);
-  if (item.value.size() > task->body_most) {
+  if (largest > task->body_most) {
     return refusal_reply({ErrorCode::TooLarge, task->too_large}, writes);
   }
   return task->run(std::move(item.value));

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -41,6 +42,8 @@ struct KvRequest {
   OpId op;  // nil: none was given
   storage::Durability durability = storage::Durability::Fsync;
   bool blind = false, replace = false;
+  // Of a Put in a batch: further values, which are to stand beside its first one.
+  std::vector<Bytes> siblings;
 
   // Whether it replaces what a read before it finds.
   bool reads_first() const { return verb != KvVerb::Get && !context && !blind; }

@@ -41,6 +41,10 @@ Duration KvWork::time_of(const std::optional<Duration>& timeout) const {
 Result<KvJob> KvWork::plan(KvRequest request) const {
   auto found = keyspace(request.keyspace);
   if (!found) return found.error();
+  if (!request.siblings.empty() && found->conflict_rule != membership::ConflictRule::Siblings) {
+    return Error{ErrorCode::Unsupported,
+                 "the last writer wins here: a key cannot have several values"};
+  }
   KvJob job{std::move(request), std::move(*found), {}};
   const bool reads = job.request.verb == KvVerb::Get;
   const auto usual =
@@ -60,7 +64,7 @@ kj::Promise<HttpReply> KvWork::carry_out(KvJob job, Bytes value) {
   const bool merges = job.keyspace.conflict_rule == membership::ConflictRule::Siblings;
   if (job.request.reads_first() && merges)
     return write_after_read(std::move(job), std::move(value));
-  return write(job, std::move(value));
+  return write(std::move(job), std::move(value));
 }
 
 kj::Promise<HttpReply> KvWork::read(const KvJob& job) {
@@ -84,11 +88,11 @@ kj::Promise<HttpReply> KvWork::write_after_read(KvJob job, Bytes value) {
           {ErrorCode::Unavailable, "not written: the read before it left no time"}, job.level));
     }
     job.request.context = std::move(replaced.context);
-    return write(job, std::move(value));
+    return write(std::move(job), std::move(value));
   });
 }
 
-kj::Promise<HttpReply> KvWork::write(const KvJob& job, Bytes value) {
+kj::Promise<WriteReply> KvWork::write_one(const KvJob& job, Bytes value) {
   replication::WriteRequest request;
   request.keyspace = job.keyspace.id;
   request.key = job.request.key;
@@ -99,9 +103,34 @@ kj::Promise<HttpReply> KvWork::write(const KvJob& job, Bytes value) {
   request.op = job.request.op;
   request.deadline = job.deadline;
   return later<WriteReply>(
-             [&](auto done) { world_.coordinator.write(std::move(request), std::move(done)); })
-      .then([wrote = job.wrote](WriteReply&& written) {
-        if (wrote) wrote(written);
+      [&](auto done) { world_.coordinator.write(std::move(request), std::move(done)); });
+}
+
+kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
+  auto first = write_one(job, std::move(value));
+  return first.then(
+      [this, job = std::move(job)](WriteReply&& written) mutable -> kj::Promise<HttpReply> {
+        if (job.wrote) job.wrote(written);
+        const bool is_ok = written.outcome == replication::Outcome::Ok;
+        if (!is_ok || job.request.siblings.empty()) return write_reply(written);
+        return write_siblings(std::move(job), 0);
+      });
+}
+
+// They carry the context of the first value, so none replaces another. As that one is written, the
+// request can no longer end as not_written.
+kj::Promise<HttpReply> KvWork::write_siblings(KvJob job, std::size_t next) {
+  auto one = write_one(job, std::move(job.request.siblings[next]));
+  return one.then(
+      [this, next, job = std::move(job)](WriteReply&& written) mutable -> kj::Promise<HttpReply> {
+        if (written.outcome != replication::Outcome::Ok) {
+          const std::string why = written.error ? written.error->message : "it failed";
+          written.outcome = replication::Outcome::Unknown;
+          written.error = Error{ErrorCode::Unknown,
+                                "written in part; value " + std::to_string(next + 2) + ": " + why};
+        } else if (next + 1 < job.request.siblings.size()) {
+          return write_siblings(std::move(job), next + 1);
+        }
         return write_reply(written);
       });
 }

@@ -51,7 +51,9 @@ class KvWork {
   Duration time_of(const std::optional<Duration>& timeout) const;
   kj::Promise<HttpReply> read(const KvJob& job);
   kj::Promise<HttpReply> write_after_read(KvJob job, Bytes value);
-  kj::Promise<HttpReply> write(const KvJob& job, Bytes value);
+  kj::Promise<HttpReply> write(KvJob job, Bytes value);
+  kj::Promise<replication::WriteReply> write_one(const KvJob& job, Bytes value);
+  kj::Promise<HttpReply> write_siblings(KvJob job, std::size_t next);
   kj::Promise<HttpReply> inspect(const KvJob& job);
   HttpReply endpoints(const KvJob& job);
   kj::Promise<HttpReply> write_out(std::shared_ptr<ListAnswer> answer);

@@ -104,6 +104,7 @@ TEST_CASE("fuzz: what is read of a batch can be carried out", "[api][http_api][f
   Almost bodies(
       {R"({"requests":[{"method":"PUT","key":"a","value":"1","level":"one"},{"key":"b"}]})",
        R"({"requests":[{"key_base64":"Yg==","value_base64":"/w==","context":"none"}]})",
+       R"({"key":"a","values":[{"value":"1"},{"value_base64":"/w=="}]})",
        "{\"key\":\"a\",\"value\":\"1\"}\n\n{\"key\":\"\\u00e4\",\"value\":\"\"}\r\n"},
       "{}[]\",:\\/u0123456789e+-.\n ab");
   for (std::uint64_t left = runs(); left > 0; --left) {

@@ -484,14 +484,13 @@ TEST_CASE("http api: a line that cannot be a write is told why", "[api][http_api
   ApiWorld http;
   std::string many = "[{}";
   for (int i = 0; i < 10'000; ++i) many += ",{}";
-  const std::string lines =
-      "{\"key\":\"a\",\"values\":[{\"value\":\"1\"},{\"value\":\"2\"}]}\n" + many + "]\n";
+  const std::string lines = "{\"key\":\"a\",\"values\":[{\"value\":\"1\"},\"2\"]}\n" + many + "]\n";
   const std::string answer = http.ask("POST /v1/default?format=jsonl", with_text(lines));
   const Json answers = Json::parse(fake::body_of(answer)).at("answers");
   const auto why = [&](std::size_t i) {
     return answers.at(i).at("body").at("error").at("message").get<std::string>();
   };
-  CHECK(why(0) == "a key with several values is for parley import");
+  CHECK(why(0) == "values must be a list of objects with only a value each");
   CHECK(answers[1].at("status") == 413);  // before all of it is in memory
   CHECK(http.coordinator.writes == 0);
 }
