@@ -1,9 +1,11 @@
 // Programs that know only Redis, against real nodes.
+#include <fstream>
 #include <sstream>
 #include <string>
 #include <vector>
 
 #include "tests/process/expected.h"
+#include "tests/process/metrics.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -49,85 +51,173 @@ TEST_CASE("redis: redis-cli and redis-benchmark work as they are", "[redis]") {
   CHECK(bench.out.find("GET: ") != std::string::npos);
 }
 
-// Each writes the keys from one number up to another, and prints what became of them.
+TEST_CASE("redis: redis-benchmark meets no error (a node is killed and restarted meanwhile)",
+          "[redis]") {
+  if (!has_program({"redis-benchmark", "--version"})) return;
+  LocalCluster cluster(three({"--conflict-rule", "lww"}));
+  REQUIRE(cluster.start());
+  const local::ScratchDirectory folder;
+  const std::string errors = folder.path() + "/errors";
+  // It runs until the first error.
+  local::Process bench({"redis-benchmark", "-h", cluster.address(0), "-p", "7403", "-t", "set,get",
+                        "-n", "500", "-r", "20", "-d", "7", "-c", "4", "-P", "4", "-q", "-l"},
+                       "", errors);
+  const auto commands = [&] {
+    return metric(http_get(cluster.address(0), 7402, "/metrics").body,
+                  "parley_redis_commands_total ");
+  };
+  const auto let_it_work = [&] {
+    const double enough = commands() + 2000;
+    CHECK(eventually(60s, [&] { return bench.exit_code() || commands() >= enough; }));
+    INFO(local::read_file(errors));
+    REQUIRE_FALSE(bench.exit_code());
+  };
+  let_it_work();
+  cluster.kill9(2);
+  let_it_work();
+  cluster.launch(2);
+  REQUIRE(cluster.wait_ready(2));
+  REQUIRE(cluster.wait_settled());
+  let_it_work();
+  const auto reader = cluster.client({2}, 10s, false);
+  for (int i = 100; i < 120; ++i) {
+    const auto get = reader->get("key:0000000000" + std::to_string(i).substr(1), read_at("quorum"));
+    CHECK((get.values.size() == 1 && get.values[0].value.size() == 7));
+  }
+}
+
+// Until a file appears, each of these writes keys at quorum, at all (database 4) and in a
+// transaction, and prints what became of them. A key is its own value.
 constexpr const char* kRedisPy = R"(
-import re, redis, sys
-host, first, end = sys.argv[1:]
-r = redis.Redis(host, 7403, socket_timeout=10)
+import itertools, os, re, redis, sys
+host, stop = sys.argv[1:]
+usual, strict = (redis.Redis(host, 7403, db, socket_timeout=30) for db in (0, 4))
 def say(key, write):
     try:
-        write()
-        print('ok', key)
+        write(key, key)
+        print('ok', key, flush=True)
     except redis.ResponseError as error:
-        print('no' if re.search('written=no|NOTSUPPORTED', str(error)) else 'maybe', key)
-for i in range(int(first), int(end)): say(i, lambda: r.set('k%d' % i, i))
-say('multi' + first, lambda: r.pipeline().set('kmulti' + first, 1).execute())
+        refused = re.search('written=no|NOTSUPPORTED', str(error))
+        print('no' if refused else 'maybe', key, flush=True)
+for i in itertools.takewhile(lambda _: not os.path.exists(stop), itertools.count()):
+    say(f'quorum{i}', usual.set)
+    say(f'all{i}', strict.set)
+    if i % 20 == 0: say(f'multi{i}', lambda *both: usual.pipeline().set(*both).execute())
 )";
 
+constexpr const char* kRedisCli = R"sh(
+cli="redis-cli -h $1 -p 7403" i=0
+say() {
+  case $2 in
+    OK) echo ok $1 ;;
+    *written=no*) echo no $1 ;;
+    *written=maybe*) echo maybe $1 ;;
+    *) echo "$2" >&2; exit 1 ;;
+  esac
+}
+until [ -e "$2" ]; do
+  say quorum$i "$($cli set quorum$i quorum$i)"
+  say all$i "$($cli -n 4 set all$i all$i)"
+  [ $((i % 20)) != 0 ] || say multi$i "$(printf "multi\nset multi$i multi$i\nexec\n" | $cli)"
+  i=$((i + 1))
+done
+)sh";
+
 constexpr const char* kNodeSays = R"(
-const [host, first, end] = process.argv.slice(1);
-const say = (key, write) => write.then(() => console.log('ok', key), (error) =>
+const [host, stop] = process.argv.slice(1);
+const say = (key, write) => write(key).then(() => console.log('ok', key), (error) =>
   console.log(/written=no|NOTSUPPORTED/.test(error) ? 'no' : 'maybe', key));
-const write = async (r) => {
-  for (let i = +first; i < end; ++i) await say(i, r.set('k' + i, String(i)));
-  await say('multi' + first, r.multi().set('kmulti' + first, '1').exec());
-};
+Promise.all([0, 4].map((db) => open(`redis://${host}:7403/${db}`))).then(async ([usual, all]) => {
+  for (let i = 0; !require('fs').existsSync(stop); ++i) {
+    await say('quorum' + i, (key) => usual.set(key, key));
+    await say('all' + i, (key) => all.set(key, key));
+    if (i % 20 == 0) await say('multi' + i, (key) => usual.multi().set(key, key).exec());
+  }
+  usual.disconnect();
+  all.disconnect();
+});
 )";
 constexpr const char* kIoredis = R"(
-const r = new (require('ioredis'))(7403, host);
-write(r).then(() => r.disconnect());
+function open(url) { return new (require('ioredis'))(url); }
 )";
 constexpr const char* kNodeRedis = R"(
-const r = require('redis').createClient({ url: `redis://${host}:7403` });
-r.connect().then(() => write(r)).then(() => r.disconnect());
+function open(url) { return require('redis').createClient({ url }).connect(); }
 )";
+
+int count_of(const std::string& text, const std::string& words) {
+  int count = 0;
+  for (auto at = text.find(words); at != text.npos; at = text.find(words, at + 1)) ++count;
+  return count;
+}
+
+// What the client prints while a node is killed and started again.
+std::string run_through_restart(LocalCluster& cluster, std::vector<std::string> command) {
+  const local::ScratchDirectory folder;
+  const std::string out = folder.path() + "/out", err = folder.path() + "/err";
+  const std::string stop = folder.path() + "/stop";
+  command.insert(command.end(), {cluster.address(0), stop});
+  local::Process client(command, out, err);
+  const auto wait_for_more = [&](const std::string& words, int more) {
+    const int enough = count_of(local::read_file(out), words) + more;
+    const bool came =
+        eventually(60s, [&] { return count_of(local::read_file(out), words) >= enough; });
+    INFO(words << "\n" << local::read_file(err));
+    REQUIRE(came);
+  };
+  wait_for_more("ok quorum", 60);
+  cluster.kill9(2);
+  wait_for_more("ok quorum", 100);
+  wait_for_more("no all", 20);
+  cluster.launch(2);
+  REQUIRE(cluster.wait_ready(2));
+  wait_for_more("ok all", 40);
+  std::ofstream(stop).close();
+  CHECK(client.wait(60s) == 0);
+  return local::read_file(out);
+}
 
 void check_what_it_says(const std::vector<std::string>& client) {
   LocalCluster cluster(three());
   REQUIRE(cluster.start());
-  const auto write = [&](int first, int end) {
-    std::vector<std::string> command = client;
-    command.insert(command.end(), {cluster.address(0), std::to_string(first), std::to_string(end)});
-    const RunResult result = local::run(command);
-    INFO(result.err);
-    CHECK(result.exit_code == 0);
-    return result.out;
-  };
-  std::string said = write(0, 60);
-  cluster.kill9(2);
-  said += write(60, 160);
-  cluster.launch(2);
-  REQUIRE(cluster.wait_ready(2));
-  said += write(160, 200);
+  const std::string said = run_through_restart(cluster, client);
+  CHECK(count_of(said, " quorum") - count_of(said, "ok quorum") <= 10);
+  CHECK(count_of(said, "no multi") >= 3);  // there are no transactions
+  CHECK(count_of(said, "no multi") == count_of(said, " multi"));
   REQUIRE(cluster.wait_settled());
   const auto reader = cluster.client({1}, 10s);
+  // After this, no hint can bring a refused write later.
+  REQUIRE(eventually(60s, [&] { return hints_left(*reader) == 0; }));
   std::istringstream lines(said);
   std::string outcome, key;
-  int ok = 0, no = 0;
   while (lines >> outcome >> key) {
     INFO(outcome << " " << key);
-    const auto get = reader->get("k" + key, read_at("all"));
+    const auto get = reader->get(key, read_at("all"));
     REQUIRE_FALSE(get.error);
     if (outcome == "ok") CHECK((get.values.size() == 1 && get.values[0].value == key));
     if (outcome == "no") CHECK_FALSE(get.found);
-    ok += outcome == "ok" ? 1 : 0;
-    no += outcome == "no" ? 1 : 0;
   }
-  CHECK(ok >= 190);
-  CHECK(no >= 3);  // there are no transactions
 }
 
-TEST_CASE("redis: redis-py is told the truth, though a node is killed", "[redis]") {
+TEST_CASE("redis: redis-cli is told the truth (a node is killed and restarted meanwhile)",
+          "[redis]") {
+  if (!has_program({"redis-cli", "--version"})) return;
+  check_what_it_says({"sh", "-c", kRedisCli, "sh"});
+}
+
+TEST_CASE("redis: redis-py is told the truth (a node is killed and restarted meanwhile)",
+          "[redis]") {
   if (!has_program({"/usr/bin/python3", "-c", "import redis"})) return;
   check_what_it_says({"/usr/bin/python3", "-c", kRedisPy});
 }
 
-TEST_CASE("redis: ioredis is told the truth, though a node is killed", "[redis]") {
+TEST_CASE("redis: ioredis is told the truth (a node is killed and restarted meanwhile)",
+          "[redis]") {
   if (!has_program({"node", "-e", "require('ioredis')"})) return;
   check_what_it_says({"node", "-e", std::string(kNodeSays) + kIoredis});
 }
 
-TEST_CASE("redis: node-redis is told the truth, though a node is killed", "[redis]") {
+TEST_CASE("redis: node-redis is told the truth (a node is killed and restarted meanwhile)",
+          "[redis]") {
   if (!has_program({"node", "-e", "require('redis')"})) return;
   check_what_it_says({"node", "-e", std::string(kNodeSays) + kNodeRedis});
 }

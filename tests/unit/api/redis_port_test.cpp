@@ -386,5 +386,38 @@ TEST_CASE("redis: the name of a client is kept whole, or refused", "[api][redis]
   }
 }
 
+TEST_CASE("redis: the database, READONLY and READWRITE choose the levels", "[api][redis]") {
+  RedisWorld redis;
+  auto& keyspace = redis.view->keyspaces.front();
+  keyspace.conflict_rule = membership::ConflictRule::LastWriterWins;  // no write reads first
+  keyspace.read_level = replication::level_code(*replication::parse_level("3"));
+  keyspace.write_level = replication::level_code(*replication::parse_level("2"));
+  std::vector<std::string> levels;
+  const auto note = [&](const auto& request, const auto& done) {
+    levels.push_back(to_text(request.level));
+    redis.node.loop().post([done] { done({}); });
+  };
+  redis.coordinator.on_read = note;
+  redis.coordinator.on_write = note;
+  const auto check = [&](const std::string& lines, const std::string& read,
+                         const std::string& write) {
+    INFO(lines);
+    levels.clear();
+    redis.ask(lines + "\r\nGET k\r\nMGET k\r\nEXISTS k\r\nPARLEY.GET k\r\nSET k v\r\n");
+    CHECK(levels == std::vector<std::string>{read, read, read, read, write});
+  };
+  const std::vector<std::pair<std::string, std::string>> databases = {
+      {"3", "2"}, {"one", "one"}, {"quorum", "quorum"}, {"one", "quorum"}, {"one", "all"}};
+  for (std::size_t i = 0; i < databases.size(); ++i) {
+    const auto& [read, write] = databases[i];
+    const std::string select = "SELECT " + std::to_string(i);
+    check(select, read, write);
+    check(select + "\r\nREADONLY", "one", write);
+    check(select + "\r\nREADONLY\r\nREADWRITE", read, write);
+    check("READONLY\r\n" + select, read, write);
+    check(select + "\r\nREADONLY\r\nRESET", "3", "2");
+  }
+}
+
 }  // namespace
 }  // namespace parley::api

@@ -1,0 +1,251 @@
+// The HTTP API and the Redis port before real coordinators and stores, in virtual time.
+#include "tests/unit/api/api_world.h"
+#include "tests/unit/api/redis_world.h"
+#include "tests/unit/replication/test_cluster.h"
+
+namespace parley::api {
+namespace {
+
+using fake::has;
+using fake::starts;
+using replication::test::Cluster;
+
+// Both ports of one node.
+class Doors {
+ public:
+  Doors(Cluster& cluster, std::size_t at)
+      : cluster_(cluster), address_(Cluster::address(at)), node_(*cluster.nodes[at].host) {
+    const KvWorld world{options_, node_.loop(), cluster.coordinator(at),
+                        [&cluster, at] { return cluster.nodes[at].view; },
+                        [] { return "joining"; }};
+    auto http = open_http_api({address_, 7404}, world, admin_, {8, [] { return 1000; }}, kj_,
+                              node_.network(), {}, registry_);
+    auto redis =
+        open_redis_port({address_, 7403}, world, admin_, 8, node_.network(), {}, registry_);
+    REQUIRE((http.ok() && redis.ok()));
+    http_ = std::move(*http);
+    redis_ = std::move(*redis);
+  }
+
+  std::string http(const std::string& line, const std::string& body = "") {
+    return ask(7404, line + " HTTP/1.1\r\nHost: localhost\r\n" + fake::with_text(body));
+  }
+  std::string redis(const std::string& lines) { return ask(7403, lines + "\r\n"); }
+  // The answer to one line of an import.
+  Json load(const std::string& line, const std::string& query = "") {
+    const std::string answer = http("POST /v1/default?format=jsonl" + query, line);
+    return Json::parse(fake::body_of(answer)).at("answers").at(0);
+  }
+
+ private:
+  std::string ask(std::uint16_t port, const std::string& bytes) {
+    const auto visitor =
+        fake::visit(cluster_.world, cluster_.world.node("127.0.0.9"), {address_, port});
+    visitor->connection->send(bytes);
+    cluster_.world.run_for(1s);
+    return visitor->received;
+  }
+
+  Cluster& cluster_;
+  const std::string address_;
+  fake::Node& node_;
+  MetricRegistry registry_;
+  ServeOptions options_;
+  runtime::KjPort kj_{node_.loop()};
+  fake::ClusterAdmin admin_{node_.loop()};
+  std::unique_ptr<HttpApi> http_;
+  std::unique_ptr<RedisPort> redis_;
+};
+
+// How many replicas each level needs.
+const std::map<std::string, std::size_t> kRequired = {
+    {"all", 3}, {"quorum", 2}, {"one", 1}, {"any", 1}, {"1", 1}, {"2", 2}, {"3", 3}};
+
+// The JSON in an answer of either port.
+Json json_in(const std::string& answer) {
+  REQUIRE(has(answer, "{"));
+  return Json::parse(answer.substr(answer.find('{')));
+}
+
+void check_level(const Json& json, const std::string& level) {
+  CHECK(json.at("level") == level_json(level));
+  CHECK(json.at("required") == kRequired.at(level));
+}
+
+void check_receipt(const Json& receipt, const std::string& level, std::size_t up) {
+  INFO(receipt.dump());
+  check_level(receipt, level);
+  CHECK(receipt.at("outcome") == "ok");
+  std::map<std::string, std::size_t> states;
+  for (const Json& replica : receipt.at("replicas")) ++states[replica.at("state")];
+  CHECK(states["hinted"] == 3 - up);
+  CHECK(states["durable"] + states["pending"] == up);
+  CHECK(states["durable"] >= std::min(up, kRequired.at(level)));
+}
+
+// Writes three keys: by HTTP, by SET and by PARLEY.SET. False: they had to be refused.
+bool check_writes(Doors& doors, const std::vector<std::string>& keys, const std::string& level,
+                  std::size_t up) {
+  const std::string http = doors.http("PUT /v1/default/" + keys[0] + "?level=" + level, "v");
+  const std::string plain =
+      doors.redis("PARLEY.LEVEL WRITE " + level + "\r\nSET " + keys[1] + " v\r\nPARLEY.RECEIPT");
+  const std::string own = doors.redis("PARLEY.SET " + keys[2] + " v LEVEL " + level);
+  INFO("write at " << level << "\n" << http << plain << own);
+  if (kRequired.at(level) <= up || level == "any") {
+    CHECK(starts(http, "HTTP/1.1 200 "));
+    CHECK(starts(plain, "+OK\r\n+OK\r\n"));
+    for (const std::string& answer : {http, plain, own}) check_receipt(json_in(answer), level, up);
+    return true;
+  }
+  CHECK(starts(http, "HTTP/1.1 503 "));
+  CHECK(has(http, "Retry-After: "));
+  CHECK(json_in(http).at("outcome") == "not_written");
+  CHECK(json_in(http).at("error").at("code") == "unavailable");
+  CHECK(starts(plain, "+OK\r\n-UNAVAILABLE written=no"));
+  CHECK(starts(own, "-UNAVAILABLE written=no"));
+  return false;
+}
+
+void check_reads(Doors& doors, const std::string& key, const std::string& level, std::size_t up) {
+  const std::string http = doors.http("GET /v1/default/" + key + "?format=json&level=" + level);
+  const std::string plain = doors.redis("PARLEY.LEVEL READ " + level + "\r\nGET " + key);
+  const std::string own = doors.redis("PARLEY.GET " + key + " LEVEL " + level);
+  INFO("read at " << level << "\n" << http << plain << own);
+  const bool is_met = kRequired.at(level) <= up;
+  // GET takes no value from a hint, as its answer could not say so.
+  CHECK(starts(plain, is_met ? "+OK\r\n$1\r\nv\r\n" : "+OK\r\n-UNAVAILABLE"));
+  if (!is_met && level != "any") {
+    CHECK(starts(http, "HTTP/1.1 503 "));
+    CHECK(json_in(http).at("error").at("code") == "unavailable");
+    CHECK(starts(own, "-UNAVAILABLE"));
+    return;
+  }
+  CHECK(starts(http, "HTTP/1.1 200 "));
+  for (const std::string& answer : {http, own}) {
+    const Json read = json_in(answer);
+    check_level(read, level);
+    CHECK(read.at("values").at(0).at("value") == "v");
+    CHECK(read.at("from_hint") == !is_met);
+  }
+}
+
+// Three keys with the same replicas as "k".
+std::vector<std::string> three_keys(const Cluster& cluster, const std::string& prefix) {
+  std::vector<std::string> keys;
+  for (int i = 0; keys.size() < 3; ++i) {
+    const std::string key = prefix + "-" + std::to_string(i);
+    if (cluster.others(key) == cluster.others("k")) keys.push_back(key);
+  }
+  return keys;
+}
+
+TEST_CASE("doors: each level gives the same answer at both ports (0 to 3 replicas killed)",
+          "[api][doors]") {
+  const std::size_t killed = GENERATE(0U, 1U, 2U, 3U);
+  const bool asks_replica = GENERATE(false, true);
+  if (asks_replica && killed == 3) return;
+  CAPTURE(killed, asks_replica);
+  Cluster cluster;
+  const auto owners = cluster.owners("k");
+  for (std::size_t i = 0; i < killed; ++i) cluster.kill(owners[i]);
+  cluster.publish();
+  Doors doors(cluster, asks_replica ? owners[2] : cluster.others("k")[0]);
+  std::vector<std::string> refused;
+  for (const auto& write : kRequired) {
+    const auto keys = three_keys(cluster, write.first);
+    if (!check_writes(doors, keys, write.first, 3 - killed)) {
+      refused.insert(refused.end(), keys.begin(), keys.end());
+      continue;
+    }
+    for (const std::string& key : keys) {
+      for (const auto& read : kRequired) check_reads(doors, key, read.first, 3 - killed);
+    }
+  }
+  for (std::size_t i = 0; i < killed; ++i) cluster.start(owners[i]);
+  cluster.publish();
+  cluster.world.run_for(5s);
+  for (const std::string& key : refused) {
+    CHECK(starts(doors.http("GET /v1/default/" + key + "?level=all"), "HTTP/1.1 404 "));
+    for (std::size_t i = 0; i < cluster.nodes.size(); ++i) CHECK(cluster.hints_of(i, key).empty());
+  }
+}
+
+int commits_at(Cluster& cluster, std::size_t at) {
+  const std::string text = cluster.nodes[at].store->metrics().render();
+  const std::string name = "\nparley_store_commits_total ";
+  REQUIRE(has(text, name));
+  return std::stoi(text.substr(text.find(name) + name.size()));
+}
+
+TEST_CASE("doors: the writes of a Redis pipeline are one group for the store", "[api][doors]") {
+  Cluster cluster;
+  const bool last_writer_wins = GENERATE(false, true);
+  CAPTURE(last_writer_wins);
+  if (last_writer_wins) cluster.let_the_last_writer_win();
+  cluster.publish_to(0, ring::Ring::build({cluster.records.data(), 1}));  // it has all keys
+  Doors doors(cluster, 0);
+  REQUIRE(doors.redis("SET first v") == "+OK\r\n");
+  std::string pipeline, answers;
+  for (int i = 0; i < 100; ++i) {
+    pipeline += fake::resp({"SET", "k" + std::to_string(i), "v"});
+    answers += "+OK\r\n";
+  }
+  const int before = commits_at(cluster, 0);
+  CHECK(doors.redis(pipeline) == answers);
+  CHECK(commits_at(cluster, 0) - before == 1);
+}
+
+constexpr const char* kSiblings =
+    R"({"key":"k","values":[{"value":""},{"value":"b"},{"value_base64":"/w=="}]})";
+
+std::multiset<Bytes> values_in(Cluster& cluster) {
+  std::multiset<Bytes> values;
+  for (const auto& one : cluster.get(0, "k", "all").values) values.insert(one.value);
+  return values;
+}
+
+TEST_CASE("doors: the values of an imported line become siblings in place of what was there",
+          "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  if (GENERATE(false, true)) REQUIRE(doors.redis("SET k old") == "+OK\r\n");
+  const std::multiset<Bytes> all = {"", "b", "\xff"};
+  CHECK(doors.load(kSiblings).at("status") == 200);
+  CHECK(values_in(cluster) == all);
+  CHECK(doors.load(kSiblings).at("status") == 409);
+  CHECK(doors.load(kSiblings, "&replace").at("status") == 200);
+  CHECK(values_in(cluster) == all);
+}
+
+TEST_CASE("doors: a line that is imported in part ends as unknown (too many siblings)",
+          "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  Json line = {{"key", "k"}};
+  for (int i = 0; i < 65; ++i) line["values"].push_back({{"value", std::to_string(i)}});
+  const Json answer = doors.load(line.dump());
+  CHECK(answer.at("status") == 504);
+  CHECK(answer.at("body").at("outcome") == "unknown");
+  CHECK(has(answer.dump(), "written in part; value 65: "));
+}
+
+TEST_CASE("doors: a line whose values cannot be siblings writes none of them", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  for (const char* rest :
+       {"[]", "1", "[{}]", R"([{"value":"a"},{"value":1}])", R"([{"value":"a","level":"one"}])",
+        R"([{"value":"a"}],"value":"b")", R"([{"value":"a"}],"method":"DELETE")",
+        R"([{"value":"a"}],"blind":true,"op_id":"7d0a3f52-5f0e-4b61-9d0e-0b3f5a1c2d3e")"}) {
+    INFO(rest);
+    CHECK(doors.load(std::string(R"({"key":"k","values":)") + rest + "}").at("status") == 400);
+  }
+  Json large = Json::parse(kSiblings);
+  large["values"][1]["value"] = std::string(1001, 'x');
+  CHECK(doors.load(large.dump()).at("status") == 413);
+  cluster.let_the_last_writer_win();
+  CHECK(doors.load(kSiblings).at("status") == 400);
+  CHECK(values_in(cluster).empty());
+}
+
+}  // namespace
+}  // namespace parley::api
