@@ -360,5 +360,64 @@ TEST_CASE("redis: a client that reads nothing is served no more", "[api][redis]"
   CHECK(redis.ask("PING\r\n") == "+PONG\r\n");
 }
 
+TEST_CASE("redis: a subcommand with wrong arguments is refused", "[api][redis]") {
+  RedisWorld redis;
+  for (const char* line : {"CLIENT ID junk", "CLIENT INFO x", "CLIENT GETNAME x", "CLIENT SETNAME",
+                           "CLIENT SETINFO lib-name", "COMMAND COUNT x", "CONFIG GET"}) {
+    INFO(line);
+    CHECK(starts(redis.ask(std::string(line) + "\r\n"), "-ERR wrong number of arguments for '"));
+  }
+  CHECK(starts(redis.ask("CLIENT SETINFO a b\r\n"), "-ERR Unrecognized option"));
+  CHECK(redis.ask("CLIENT SETINFO lib-name a\r\nCLIENT SETINFO LIB-VER 1\r\nCONFIG GET save\r\n") ==
+        "+OK\r\n+OK\r\n*0\r\n");
+}
+
+TEST_CASE("redis: the name of a client is kept whole, or refused", "[api][redis]") {
+  RedisWorld redis;
+  const std::string longest(1024, 'n'), get = "CLIENT GETNAME\r\n";
+  CHECK(redis.ask("CLIENT SETNAME " + longest + "\r\n" + get) ==
+        "+OK\r\n$1024\r\n" + longest + "\r\n");
+  for (const char* command : {"CLIENT SETNAME ", "HELLO 2 SETNAME "}) {
+    for (const std::string& name : {longest + "n", std::string("\"two words\"")}) {
+      const std::string answer = redis.ask(command + name + "\r\n" + get);
+      CHECK(starts(answer, "-ERR Client names "));
+      CHECK(answer.ends_with("\r\n$-1\r\n"));
+    }
+  }
+}
+
+TEST_CASE("redis: the database, READONLY and READWRITE choose the levels", "[api][redis]") {
+  RedisWorld redis;
+  auto& keyspace = redis.view->keyspaces.front();
+  keyspace.conflict_rule = membership::ConflictRule::LastWriterWins;  // no write reads first
+  keyspace.read_level = replication::level_code(*replication::parse_level("3"));
+  keyspace.write_level = replication::level_code(*replication::parse_level("2"));
+  std::vector<std::string> levels;
+  const auto note = [&](const auto& request, const auto& done) {
+    levels.push_back(to_text(request.level));
+    redis.node.loop().post([done] { done({}); });
+  };
+  redis.coordinator.on_read = note;
+  redis.coordinator.on_write = note;
+  const auto check = [&](const std::string& lines, const std::string& read,
+                         const std::string& write) {
+    INFO(lines);
+    levels.clear();
+    redis.ask(lines + "\r\nGET k\r\nMGET k\r\nEXISTS k\r\nPARLEY.GET k\r\nSET k v\r\n");
+    CHECK(levels == std::vector<std::string>{read, read, read, read, write});
+  };
+  const std::vector<std::pair<std::string, std::string>> databases = {
+      {"3", "2"}, {"one", "one"}, {"quorum", "quorum"}, {"one", "quorum"}, {"one", "all"}};
+  for (std::size_t i = 0; i < databases.size(); ++i) {
+    const auto& [read, write] = databases[i];
+    const std::string select = "SELECT " + std::to_string(i);
+    check(select, read, write);
+    check(select + "\r\nREADONLY", "one", write);
+    check(select + "\r\nREADONLY\r\nREADWRITE", read, write);
+    check("READONLY\r\n" + select, read, write);
+    check(select + "\r\nREADONLY\r\nRESET", "3", "2");
+  }
+}
+
 }  // namespace
 }  // namespace parley::api
