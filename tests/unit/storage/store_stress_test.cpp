@@ -102,6 +102,8 @@ class Stress {
     const std::uint64_t number = ++key.submitted;
     const auto asked = ask();
     const bool fsync = durability == Durability::Fsync;
+    // Changes of other records may pass one that has to wait for the reader (docs/storage.md).
+    const bool ordered = fsync && store.known(record_key(name)) != nullptr;
     store.update(
         record_key(name),
         [asked, number](const Found& current) {
@@ -113,8 +115,8 @@ class Stress {
                        : std::optional<Bytes>(std::to_string(number));
         },
         durability,
-        [this, asked, fsync, number, name](const Result<Updated>& result) {
-          answered(*asked, result.ok(), fsync);
+        [this, asked, fsync, ordered, number, name](const Result<Updated>& result) {
+          answered(*asked, result.ok(), ordered);
           // One that is answered from memory may be lost, and is not seen before its commit.
           if (result.ok() && fsync) keys_[name].durable = std::max(keys_[name].durable, number);
         });
