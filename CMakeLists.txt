@@ -185,17 +185,20 @@ if(NOT LIBEDIT_FOUND)
 endif()
 
 # Where no speed is asked for: a third of the compiler's time on such files is the step to -O2.
-# Line numbers for the debugger take another tenth.
+# Line numbers for the debugger take another tenth, but the thread sanitizer needs them.
+if(NOT PARLEY_TSAN)
+  set(parley_no_lines -g0)
+endif()
 function(parley_compile_fast)
   foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1 -g0>)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1 ${parley_no_lines}>)
   endforeach()
 endfunction()
 
 # For code that mostly waits for other programs or for a person: -Og saves another quarter.
 function(parley_compile_fastest)
   foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og -g0>)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og ${parley_no_lines}>)
   endforeach()
 endfunction()
 parley_compile_fast(parley_api_console parley_api_node)

@@ -14,7 +14,7 @@
 namespace parley::api {
 namespace {
 
-// Of a whole batch: an item has eleven fields at most. And of a line, which may be anything.
+// JSON values in a whole batch, where an item without siblings has up to eleven, and in one line.
 constexpr std::size_t kValuesMost = 13 * kRequestsMost, kLineValuesMost = 1000;
 
 std::string encoded(std::string_view text) {

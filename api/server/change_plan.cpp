@@ -214,7 +214,7 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
     const double gains = at(gives_all && other != node ? first : by_node, other).gains;
     const double share = std::max(own.before, own.after);
     row.gains_bytes = bytes_of(gains, share, bytes_on_disk);
-    row.loses_bytes = bytes_of(losses(at(by_node, other)), share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses({row.owns, row.owns_after, gains}), share, bytes_on_disk);
     if (other == node) {
       plan.own = std::move(row);
     } else {

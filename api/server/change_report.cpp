@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "api/server/cluster_admin_rows.h"
+#include "ring/shares.h"
 
 namespace parley::api {
 namespace {
@@ -76,6 +77,25 @@ std::string state_of(const View& view, const Member& mover, const RingChange& ch
   return (change.is_last ? "the last changes are still to come to " : "data is copied to ") + left;
 }
 
+// Nodes that are down are not asked. Those that gain keys are added to `silent`, and nothing of
+// their share counts as copied. Returns that share, in slots.
+double gains_of_down(const View& view, std::vector<std::string>& silent) {
+  const auto* keyspace = view.keyspace(std::string_view("default"));
+  const bool all_up = std::all_of(view.members.begin(), view.members.end(),
+                                  [](const Member& member) { return member.is_up(); });
+  if (!view.change || keyspace == nullptr || all_up) return 0;
+  double gains = 0;
+  for (const auto& [node, shares] : ring::compare_shares(
+           view.change->before(), view.change->after(), keyspace->replication_factor)) {
+    const Member* member = view.find(node);
+    if (shares.gains <= 0 || member == nullptr || view.is_up(node)) continue;
+    if (member->record.ring.is_removed()) continue;  // it is the next to go
+    gains += shares.gains;
+    silent.push_back(member->record.address);
+  }
+  return gains * static_cast<double>(kSlotCount);
+}
+
 }  // namespace
 
 RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers) {
@@ -96,7 +116,7 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
     kept_filled += taken->kept_filled;
   }
   const double density = keeps > 0 ? kept_filled / keeps : 1;
-  double wanted = 0, there = 0;
+  double wanted = gains_of_down(view, out.no_answer) * density, there = 0;
   for (const auto& [node, taken] : answers) {
     if (!taken || taken->gains == 0) continue;
     const double expected = taken->gains * density;

@@ -155,6 +155,7 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   REQUIRE(copies(4));
   cluster.kill9(4);
   REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 4) == "DJ"; }));
+  CHECK(says(cluster.cli(0, {"status"}).err, "joins the cluster; it waits until all nodes serve"));
   const auto removed = cluster.cli(1, {"remove", cluster.address(4), "--yes"});
   INFO(removed.err);
   CHECK(removed.out == cluster.address(4) + " is removed from the cluster\n");
@@ -172,7 +173,8 @@ TEST_CASE("grow: a new node says whom it waits for, and joins later (a majority 
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 200, "value ", expected);
   for (const std::size_t node : {1U, 2U}) cluster.kill9(node);
-  REQUIRE(cluster.wait_sees_up(0, {0}));
+  REQUIRE(eventually(
+      15s, [&] { return cluster.status_of(0, 1) == "DN" && cluster.status_of(0, 2) == "DN"; }));
   cluster.launch(3);
   CHECK(eventually(20s, [&] {
     const std::string said = cluster.cli(0, {"status"}).err;

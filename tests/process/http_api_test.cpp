@@ -218,10 +218,15 @@ TEST_CASE("http api: the example in Python loses no word", "[http_api]") {
   };
   std::vector<std::thread> writers;
   writers.reserve(3);
+  std::vector<RunResult> added(3);
   for (std::size_t i = 0; i < 3; ++i) {
-    writers.emplace_back([&add, i] { add(i, "w" + std::to_string(i)); });
+    writers.emplace_back([&add, &added, i] { added[i] = add(i, "w" + std::to_string(i)); });
   }
   for (std::thread& writer : writers) writer.join();
+  for (const RunResult& one : added) {
+    INFO(one.err);
+    REQUIRE(one.exit_code == 0);
+  }
   const RunResult last = add(0, "x");
   INFO(last.err);
   CHECK(last.exit_code == 0);

@@ -17,8 +17,7 @@ namespace parley::process_test {
 // Whoever writes and reads back, without a pause: four at quorum, and one at the other levels.
 //
 // - At quorum, `one` and `any` nothing is refused. At `all` it may be, while a replica is away or
-// does
-//   not count yet. What was refused is nowhere.
+//   does not count yet. What was refused is nowhere.
 // - A read sees the write before it: also at `one` after `all`, and at `all` after `one`.
 // - What was acknowledged is there in the end. Of a write at `one` a lost disk may have had the
 //   only copy.

@@ -90,6 +90,7 @@ TEST_CASE("shrink: one node leaves at a time, and waits for those that are down"
   CHECK(cluster.status_of(0, 3) == "UL");
   CHECK(says(cluster.decommission(0, 3), "it has to wait for " + cluster.address(4)));
   CHECK(says(cluster.cli(0, {"status"}).err, "% copied"));
+  CHECK(cli_json(cluster, 0, {"topology", "status"}).json.at("copied") < 1);
 
   Watching watching(cluster, 3);
   REQUIRE(eventually(10s, [&] { return says(watching.said(), cluster.address(4)); }));

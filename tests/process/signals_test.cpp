@@ -68,7 +68,7 @@ std::map<std::string, std::string> greatest_values() {
 // Those that docs/options.md names as taken by SIGHUP.
 std::vector<std::string> live_options() {
   const std::string page = local::read_file(std::string(PARLEY_SOURCE_DIR) + "/docs/options.md");
-  const auto begin = page.find("take effect at once"), end = page.find("For all others");
+  const auto begin = page.find("take effect at once"), end = page.find("The options that limit");
   REQUIRE(begin < end);
   std::vector<std::string> out;
   std::istringstream words(page.substr(begin, end - begin));

@@ -149,6 +149,7 @@ class Nemesis {
   // is mended, and a rebuild ends, only with the help of all owners.
   std::set<std::string> unfit() const;
   bool has(Fault fault) const;
+  // Not all nodes are members.
   bool lets_join() const { return has(Fault::Join) || has(Fault::Leave); }
   // Whose machine is another cluster's now.
   bool is_lost(const SimProcess& node) const { return &node == lost_; }
@@ -228,7 +229,6 @@ class Nemesis {
   void begin_anew(SimProcess& victim, bool was_lost = false);
   void count_changes(SimProcess& node);
   void name_members(SimProcess& node);
-  // Not all nodes are members.
   void strike_copies(Stroke& stroke, SimProcess& victim);
   SimClient* living_client(Stroke& stroke);
   void kill_client(Stroke& stroke);

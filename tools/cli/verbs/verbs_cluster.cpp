@@ -77,7 +77,7 @@ void name_progress(client::Client& client, const client::ClusterStatus& status) 
   if (!changes) return;
   const auto change = client.ring_change();
   if (!change || change->kind == client::RingChangeKind::None) return;
-  std::fprintf(stderr, "%s\n", progress_text(*change).c_str());
+  std::fprintf(stderr, "%s; %s\n", progress_text(*change).c_str(), change->state.c_str());
 }
 
 // A node's fair share of the keys goes by its virtual nodes, and is at most all of them.
