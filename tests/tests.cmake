@@ -76,6 +76,8 @@ function(parley_process_tests)
   endforeach()
 endfunction()
 parley_process_tests()
+# Writers that have to wait for a core share fewer fsyncs.
+set_tests_properties(process.group_commit PROPERTIES RUN_SERIAL ON)
 if(TEST process.fetch_content)  # it compiles the client library
   set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
 endif()
