@@ -1,7 +1,5 @@
 #include "api/http/batch.h"
 
-#include <kj/encoding.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -9,6 +7,7 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
+#include "api/rows/rows.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -16,10 +15,6 @@ namespace {
 
 // JSON values in a whole batch, where an item without siblings has up to eleven, and in one line.
 constexpr std::size_t kValuesMost = 13 * kRequestsMost, kLineValuesMost = 1000;
-
-std::string encoded(std::string_view text) {
-  return kj::encodeUriComponent(kj::arrayPtr(text.data(), text.size())).cStr();
-}
 
 // Discarded if it is no JSON. TooLarge: what is past so many values was not kept.
 Result<Json> parse(std::string_view text, std::size_t values_most) {
@@ -46,7 +41,7 @@ Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
     } else if (name == "op_id") {
       headers.op_id = text;
     } else if (std::find(kParameters.begin(), kParameters.end(), name) != kParameters.end()) {
-      query += "&" + name + "=" + encoded(text);
+      query += "&" + name + "=" + uri_encoded(text);
     } else {
       return invalid("there is no field '" + name.substr(0, 64) + "'");
     }
@@ -104,7 +99,7 @@ Result<KvRequest> read_item(const std::string& path, std::string query, const Js
   }
   KvHeaders headers;
   if (const Status read = read_fields(item, query, headers); !read) return read.error();
-  auto request = read_kv_request(*verb, path + encoded(**key) + "?" + query, headers);
+  auto request = read_kv_request(*verb, path + uri_encoded(**key) + "?" + query, headers);
   if (!request) return request;
   request->json = true;
   request->siblings = std::move(*given);
@@ -119,7 +114,7 @@ Error too_many() {
 Result<std::vector<BatchItem>> read_lines(const std::string& path, const std::string& query,
                                           std::string_view body) {
   std::vector<BatchItem> items;
-  while (!body.empty()) {
+  for (std::size_t number = 1; !body.empty(); ++number) {
     const std::string_view line = body.substr(0, body.find('\n'));
     body.remove_prefix(std::min(line.size() + 1, body.size()));
     if (trimmed(line).empty()) continue;
@@ -129,18 +124,50 @@ Result<std::vector<BatchItem>> read_lines(const std::string& path, const std::st
     auto request = !item                  ? Result<KvRequest>(item.error())
                    : item->is_discarded() ? Result<KvRequest>(invalid("the line is no JSON"))
                                           : read_item(path, query, *item, value);
-    items.push_back({std::move(request), std::move(value)});
+    items.push_back({std::move(request), std::move(value), number});
   }
   return items;
 }
 
-// Takes the parameter that says so out of the query.
-bool takes_lines(std::string& query) {
-  constexpr std::string_view kLines = "format=jsonl";
-  const auto at = ("&" + query + "&").find("&" + std::string(kLines) + "&");
-  if (at == query.npos) return false;
-  query.erase(at, kLines.size());
-  return true;
+// One PUT a row. A row that is wrong is refused by itself.
+Result<std::vector<BatchItem>> read_table(const std::string& path, const std::string& query,
+                                          const std::string& named, std::string_view body) {
+  const auto columns = read_columns(named);
+  if (!columns) return invalid("columns wants two, as in sku,price");
+  std::vector<BatchItem> items;
+  if (trimmed(body).empty()) return items;
+  const auto rows = read_csv_rows(body.substr(0, kStartBytes), *columns, "the option columns: ");
+  if (!rows) return rows.error();
+  (*rows)->add(body);
+  (*rows)->end();
+  while (auto row = (*rows)->next()) {
+    if (items.size() == kRequestsMost) return too_many();
+    if (!row->wrong.empty()) {
+      items.push_back({invalid(row->wrong), {}, row->line});
+      continue;
+    }
+    auto request = read_kv_request(KvVerb::Put, path + uri_encoded(row->key) + "?" + query, {});
+    items.push_back({std::move(request), std::move(row->values.front()), row->line});
+  }
+  return items;
+}
+
+Result<std::vector<BatchItem>> read_list(const std::string& path, const std::string& query,
+                                         std::string_view body) {
+  const auto json = parse(body, kValuesMost);
+  if (!json) return json.error();
+  const bool sound = json->is_object() && json->size() == 1 && json->contains("requests") &&
+                     json->at("requests").is_array();
+  if (!sound) return invalid("the body must be JSON: {\"requests\":[...]}");
+  const Json& requests = json->at("requests");
+  if (requests.size() > kRequestsMost) return too_many();
+  std::vector<BatchItem> items;
+  for (const Json& item : requests) {
+    Bytes value;
+    auto request = read_item(path, query, item, value);
+    items.push_back({std::move(request), std::move(value)});
+  }
+  return items;
 }
 
 }  // namespace
@@ -162,24 +189,20 @@ BatchItem read_batch_item(const std::string& keyspace, const Json& item) {
 Result<std::vector<BatchItem>> read_batch(std::string_view target, std::string_view body) {
   const std::string path = std::string(kKeysPath) + std::string(*batch_keyspace(target)) + "/";
   std::string query(query_of(target));
-  if (takes_lines(query)) return read_lines(path, query, body);
-  const auto json = parse(body, kValuesMost);
-  if (!json) return json.error();
-  const bool sound = json->is_object() && json->size() == 1 && json->contains("requests") &&
-                     json->at("requests").is_array();
-  if (!sound) return invalid("the body must be JSON: {\"requests\":[...]}");
-  const Json& requests = json->at("requests");
-  if (requests.size() > kRequestsMost) return too_many();
-  std::vector<BatchItem> items;
-  for (const Json& item : requests) {
-    Bytes value;
-    auto request = read_item(path, query, item, value);
-    items.push_back({std::move(request), std::move(value)});
+  const auto format = take_parameter(query, "format"), columns = take_parameter(query, "columns");
+  if (!format || !columns) return format ? columns.error() : format.error();
+  if (body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff")) {
+    return invalid("this is UTF-16: save it as UTF-8, or give it to parley import");
   }
-  return items;
+  if (body.starts_with(kByteOrderMark)) body.remove_prefix(kByteOrderMark.size());
+  if (*format == "csv") return read_table(path, query, *columns, body);
+  if (!columns->empty()) return invalid("only the format csv has columns");
+  if (*format == "jsonl") return read_lines(path, query, body);
+  if (format->empty() || *format == "json") return read_list(path, query, body);
+  return invalid("format must be json, jsonl or csv");
 }
 
-void BatchReply::add(const HttpReply& answer, bool was_read) {
+void BatchReply::add(const HttpReply& answer, bool was_read, std::size_t line) {
   HttpReply late;
   const HttpReply* told = &answer;
   if (is_full() && was_read) {
@@ -187,8 +210,9 @@ void BatchReply::add(const HttpReply& answer, bool was_read) {
     told = &late;
   }
   const std::string_view body = told->body;
-  text_ += std::string(count_++ == 0 ? "" : ",") + "{\"status\":" + std::to_string(told->status) +
-           ",\"body\":";
+  text_ += std::string(count_++ == 0 ? "" : ",") + "{\"status\":" + std::to_string(told->status);
+  if (line > 0) text_ += ",\"line\":" + std::to_string(line);
+  text_ += ",\"body\":";
   text_ += body.substr(0, body.find_last_not_of('\n') + 1);
   text_ += "}";
 }

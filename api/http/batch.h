@@ -21,6 +21,7 @@ std::optional<std::string_view> batch_keyspace(std::string_view target);
 struct BatchItem {
   Result<KvRequest> request;
   Bytes value;
+  std::size_t line = 0;  // where it begins in JSON Lines or CSV, from 1 on
 };
 // One request by itself.
 BatchItem read_batch_item(const std::string& keyspace, const Json& item);
@@ -30,7 +31,7 @@ Result<std::vector<BatchItem>> read_batch(std::string_view target, std::string_v
 class BatchReply {
  public:
   // Past the bound of bytes what was read is left out, and to ask for it again is told instead.
-  void add(const HttpReply& answer, bool was_read);
+  void add(const HttpReply& answer, bool was_read, std::size_t line = 0);
   bool is_full() const { return text_.size() >= kBatchBytesMost; }
   HttpReply take();
 

@@ -1,13 +1,10 @@
 #include "api/http/http_api.h"
 
-#include <algorithm>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "api/http/batch.h"
+#include "api/http/batch_run.h"
 #include "api/http/kv_reply.h"
 #include "api/http/kv_work.h"
 #include "api/http/page_guard.h"
@@ -22,7 +19,6 @@ namespace {
 
 constexpr Duration kIdleMost = 120s;
 constexpr std::string_view kStatusPath = "/v1/status";
-constexpr std::size_t kBatchAtOnce = 128;  // items of a batch
 
 bool may_write(kj::HttpMethod method) {
   return method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD;
@@ -75,16 +71,6 @@ struct Request {
   CallGate::TicketPtr place, body, answer;
 };
 
-struct Batch {
-  std::vector<BatchItem> items;
-  Instant end{};  // nothing of it begins later
-  std::size_t begun = 0;
-  BatchReply reply = {};
-  std::vector<CallGate::TicketPtr> answered = {};  // room for what the reply holds
-};
-
-Error too_late() { return {ErrorCode::Expired, "not begun: the requests before it took too long"}; }
-
 class Site final : public HttpSite {
  public:
   Site(const Endpoint& at, KvWorld world, ClusterAdmin& admin, const HttpApiTerms& terms,
@@ -135,8 +121,6 @@ class Site final : public HttpSite {
   Status make_room(Request& request, std::size_t bytes);
   // What keeps the task from being run.
   std::optional<HttpReply> judge(Request& request, const RequestBody& body);
-  kj::Promise<HttpReply> run_batch(std::shared_ptr<Batch> batch);
-  kj::Promise<HttpReply> run_item(BatchItem& item);
   Result<CallGate::TicketPtr> enter() {
     return gate_.enter(std::make_shared<CallGate::ConnectionCalls>(), 1, 0);
   }
@@ -219,8 +203,7 @@ Result<Task> Site::batch_task(std::string_view target) {
   task.run = [this, target = std::string(target)](const Bytes& body) -> kj::Promise<HttpReply> {
     auto items = read_batch(target, body);
     if (!items) return refusal_reply(items.error(), true);
-    const Instant end = work_.world().loop.now() + work_.world().options.timeout_most();
-    return run_batch(std::make_shared<Batch>(Batch{std::move(*items), end}));
+    return run_batch({work_, gate_, terms_.value_bytes_most()}, std::move(*items));
   };
   return task;
 }
@@ -325,60 +308,6 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
   if (!room) return refusal_reply(room.error(), task.writes);
   request.answer = *room;
   return std::nullopt;
-}
-
-kj::Promise<HttpReply> Site::run_item(BatchItem& item) {
-  if (!item.request) return refusal_reply(item.request.error(), true);
-  const bool writes = item.request->verb != KvVerb::Get;
-  std::size_t largest = item.value.size();
-  for (const Bytes& value : item.request->siblings) largest = std::max(largest, value.size());
-  const auto task = task_of(std::move(*item.request));
-  if (!task) return refusal_reply(task.error(), writes);
-  if (largest > task->body_most) {
-    return refusal_reply({ErrorCode::TooLarge, task->too_large}, writes);
-  }
-  return task->run(std::move(item.value));
-}
-
-// Some at a time: requests on the same key follow each other, and each read has room for the
-// largest value before it begins. Without any room for a first one it is refused.
-kj::Promise<HttpReply> Site::run_batch(std::shared_ptr<Batch> batch) {
-  const std::size_t value_most = std::max<std::size_t>(terms_.value_bytes_most(), 1);
-  const std::size_t reads_most = std::max<std::size_t>(kBatchBytesMost / value_most, 1);
-  const bool is_late = work_.world().loop.now() >= batch->end;
-  kj::Vector<kj::Promise<HttpReply>> answers(kBatchAtOnce);
-  std::vector<bool> reads;
-  std::set<Bytes> keys;
-  std::vector<CallGate::TicketPtr> rooms;
-  for (; answers.size() < kBatchAtOnce && rooms.size() < reads_most; ++batch->begun) {
-    if (batch->begun == batch->items.size()) break;
-    BatchItem& item = batch->items[batch->begun];
-    if (item.request && !keys.insert(item.request->key).second) break;
-    reads.push_back(item.request && item.request->verb == KvVerb::Get);
-    const bool left_out = reads.back() && batch->reply.is_full();
-    if (left_out || is_late) {
-      answers.add(left_out ? HttpReply{} : refusal_reply(too_late(), !reads.back()));
-      continue;
-    }
-    const auto room = reads.back() ? extend(0, value_most) : CallGate::TicketPtr();
-    if (!room && !answers.empty()) {
-      reads.pop_back();
-      break;
-    }
-    if (reads.back() && room) rooms.push_back(*room);
-    answers.add(room ? run_item(item) : refusal_reply(room.error()));
-  }
-  if (answers.empty()) return batch->reply.take();
-  return kj::joinPromises(answers.releaseAsArray())
-      .then([this, batch = std::move(batch), reads = std::move(reads),
-             rooms = std::move(rooms)](kj::Array<HttpReply>&& all) mutable {
-        rooms.clear();
-        for (std::size_t i = 0; i < all.size(); ++i) {
-          batch->reply.add(all[i], reads[i]);
-          if (const auto room = extend(0, all[i].body.size())) batch->answered.push_back(*room);
-        }
-        return run_batch(std::move(batch));
-      });
 }
 
 class ServedApi final : public HttpApi {

@@ -149,6 +149,12 @@ HttpReply refusal_reply(const Error& error, bool writes) {
   return refused(status_of(error.code), error, receipt);
 }
 
+HttpReply conflict_reply(const std::string& message, const Json& receipt) {
+  Json json = {{"error", {{"code", "conflict"}, {"message", message}}}};
+  json.update(receipt);
+  return {409, kJsonType, json_text(json) + "\n"};
+}
+
 Replaced replaced_by(const replication::ReadReply& seen, const replication::Level& level,
                      bool siblings_too) {
   if (seen.outcome != replication::Outcome::Ok) {
@@ -164,14 +170,10 @@ Replaced replaced_by(const replication::ReadReply& seen, const replication::Leve
   if (seen.values.size() > 1 && !siblings_too) {
     auto refusal = refused_write({}, level);
     refusal.required = seen.required;
-    Json json = {{"error",
-                  {{"code", "conflict"},
-                   {"message", "not written: the key has " + std::to_string(seen.values.size()) +
-                                   " concurrent values; write with the context of a read, or say "
-                                   "replace or blind"}}}};
-    const Json receipt = put_json(result_of(refusal));
-    for (const auto& [name, value] : receipt.items()) json[name] = value;
-    return {std::nullopt, HttpReply{409, kJsonType, json_text(json) + "\n"}};
+    const std::string why =
+        "not written: the key has " + std::to_string(seen.values.size()) +
+        " concurrent values; write with the context of a read, or say replace or blind";
+    return {std::nullopt, conflict_reply(why, put_json(result_of(refusal)))};
   }
   if (seen.context.empty()) return {};
   return {seen.context, std::nullopt};

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "api/http/http_reply.h"
+#include "api/json/result_json.h"
 #include "api/schema/requests.h"
 #include "replication/requests.h"
 
@@ -16,10 +17,16 @@ client::WriteResult result_of(const replication::WriteReply& reply);
 client::ReadResult result_of(const replication::ReadReply& reply);
 
 HttpReply write_reply(const replication::WriteReply& reply);
+// Of the answer to a write that is not ok.
+inline bool may_be_written(const HttpReply& reply) {
+  return reply.status >= 500 && reply.status != 503;
+}
 // 200 with one value, 409 with several, 404 with none. `json`: also where it is one value.
 HttpReply read_reply(const replication::ReadReply& reply, bool json);
 // Of a request that was not begun. `writes`: it may have been a write, of which nothing is there.
 HttpReply refusal_reply(const Error& error, bool writes = false);
+// 409: a key has several values, and only one can be meant. `receipt`: what is known besides.
+HttpReply conflict_reply(const std::string& message, const Json& receipt = Json::object());
 
 // A write that names no context replaces what the read before it saw.
 struct Replaced {

@@ -123,6 +123,7 @@ kj::Promise<HttpReply> KvWork::write_siblings(KvJob job, std::size_t next) {
   auto one = write_one(job, std::move(job.request.siblings[next]));
   return one.then(
       [this, next, job = std::move(job)](WriteReply&& written) mutable -> kj::Promise<HttpReply> {
+        if (job.wrote) job.wrote(written);
         if (written.outcome != replication::Outcome::Ok) {
           const std::string why = written.error ? written.error->message : "it failed";
           written.outcome = replication::Outcome::Unknown;

@@ -16,12 +16,30 @@ std::string shown(std::string_view text) {
   return "'" + std::string(text.substr(0, kShownMost)) + "'";
 }
 
+Result<Bytes> parameter_value(std::string_view text) {
+  std::string value(text);
+  std::replace(value.begin(), value.end(), '+', ' ');  // as forms write it, and many libraries
+  return uri_decoded(value);
+}
+
 }  // namespace
 
 Result<Bytes> uri_decoded(std::string_view text) {
   const auto bytes = kj::decodeBinaryUriComponent(kj::arrayPtr(text.data(), text.size()));
   if (bytes.hadErrors) return invalid(shown(text) + " is wrongly percent-encoded");
   return Bytes(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
+}
+
+std::string uri_encoded(std::string_view bytes) {
+  return kj::encodeUriComponent(kj::arrayPtr(bytes.data(), bytes.size())).cStr();
+}
+
+Result<std::string> take_parameter(std::string& query, std::string_view name) {
+  const auto at = ("&" + query).find("&" + std::string(name) + "=");
+  if (at == query.npos) return std::string();
+  const std::string one = query.substr(at, query.find('&', at) - at);
+  query.erase(at, one.size());
+  return parameter_value(std::string_view(one).substr(name.size() + 1));
 }
 
 Status read_parameters(std::string_view query, const std::vector<std::string>& known,
@@ -33,9 +51,7 @@ Status read_parameters(std::string_view query, const std::vector<std::string>& k
     const auto equals = std::min(one.find('='), one.size());
     const auto name = uri_decoded(one.substr(0, equals));
     if (!name) return name.error();
-    std::string value(one.substr(std::min(equals + 1, one.size())));
-    std::replace(value.begin(), value.end(), '+', ' ');  // as forms write it, and many libraries
-    const auto text = uri_decoded(value);
+    const auto text = parameter_value(one.substr(std::min(equals + 1, one.size())));
     if (!text) return text.error();
     if (std::find(known.begin(), known.end(), *name) == known.end()) {
       std::string all;

@@ -16,6 +16,7 @@ namespace parley::api {
 
 // All errors are InvalidArgument, with one line that says what is wrong.
 Result<Bytes> uri_decoded(std::string_view text);
+std::string uri_encoded(std::string_view bytes);
 
 // "level=one" of "/v1/default/k?level=one".
 inline std::string_view query_of(std::string_view target) {
@@ -28,6 +29,9 @@ inline std::string_view query_of(std::string_view target) {
 using TakeParameter = std::function<Status(const std::string& name, const std::string& text)>;
 Status read_parameters(std::string_view query, const std::vector<std::string>& known,
                        const TakeParameter& take);
+
+// Takes the parameter of that name out of the query. Empty: it is not there.
+Result<std::string> take_parameter(std::string& query, std::string_view name);
 
 Status read_level(const std::string& text, std::optional<replication::Level>& out);
 Status read_timeout(const std::string& text, std::optional<Duration>& out);

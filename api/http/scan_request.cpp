@@ -7,7 +7,9 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
+#include "api/rows/rows.h"
 #include "api/server/kv_scan.h"
+#include "base/text.h"
 
 namespace parley::api {
 namespace {
@@ -33,6 +35,16 @@ Status read_wants(const std::string& name, const std::string& text, ScanWants& o
   return Done{};
 }
 
+Status read_format(const std::string& text, ListFormat& out) {
+  if (text != "json" && text != "jsonl" && text != "csv") {
+    return invalid("format must be json, jsonl or csv");
+  }
+  out = text == "csv"     ? ListFormat::Csv
+        : text == "jsonl" ? ListFormat::JsonLines
+                          : ListFormat::Json;
+  return Done{};
+}
+
 Status read_parameter(const std::string& name, const std::string& text, ListRequest& out) {
   replication::ScanRequest& scan = out.scan;
   if (name == "level") return read_level(text, out.level);
@@ -42,12 +54,8 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   if (name == "prefix") scan.filter.prefix = text;
   if (name == "match") scan.filter.pattern = text;
   if (name == "values" || name == "count") return read_wants(name, text, scan.wants);
-  if (name == "format") {
-    if (text != "json" && text != "jsonl") {
-      return Error{ErrorCode::InvalidArgument, "format must be json or jsonl"};
-    }
-    out.lines = text == "jsonl";
-  }
+  if (name == "format") return read_format(text, out.format);
+  if (name == "skip_siblings") return read_switch(name, text, out.skips_siblings);
   return Done{};
 }
 
@@ -65,13 +73,16 @@ Result<ListRequest> read_list_request(std::string_view target) {
   if (!keyspace) return keyspace.error();
   out.keyspace = *keyspace;
   out.scan.rows_most = 0;
-  const Status read = read_parameters(
-      query_of(target),
-      {"level", "timeout", "from", "limit", "prefix", "match", "values", "count", "format"},
-      [&out](const std::string& name, const std::string& text) {
-        return read_parameter(name, text, out);
-      });
+  const Status read = read_parameters(query_of(target),
+                                      {"level", "timeout", "from", "limit", "prefix", "match",
+                                       "values", "count", "format", "skip_siblings"},
+                                      [&out](const std::string& name, const std::string& text) {
+                                        return read_parameter(name, text, out);
+                                      });
   if (!read) return read.error();
+  const bool is_csv = out.format == ListFormat::Csv;
+  if (is_csv && out.scan.wants != ScanWants::Values) return invalid("the format csv needs values");
+  if (out.skips_siblings && !is_csv) return invalid("only the format csv skips siblings");
   out.scan.rows_most = rows_wanted(out.scan.wants, out.scan.rows_most);
   return out;
 }
@@ -79,18 +90,33 @@ Result<ListRequest> read_list_request(std::string_view target) {
 ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
     : page_(std::move(page)),
       has_rows_(request.scan.wants != ScanWants::Count),
-      lines_(request.lines && has_rows_) {
-  if (page_.error) return;
-  if (lines_) reply_.type = "application/x-ndjson";
-  if (!lines_) reply_.body = has_rows_ ? "{\"keys\":[" : "{";
+      format_(has_rows_ ? request.format : ListFormat::Json),
+      skips_siblings_(request.skips_siblings) {
+  switch (format_) {
+    case ListFormat::Json: reply_.body = has_rows_ ? "{\"keys\":[" : "{"; break;
+    case ListFormat::JsonLines: reply_.type = "application/x-ndjson"; break;
+    case ListFormat::Csv:
+      reply_.type = "text/csv; charset=utf-8";
+      if (request.scan.from == 0) reply_.body = kCsvHead;  // so all pages in a row are one file
+  }
+}
+
+void ListAnswer::write_row(const replication::ScannedKey& row) {
+  if (format_ == ListFormat::Json) {
+    reply_.body += (at_ > 0 ? "," : "") + json_text(row_json(row_of(row)));
+  } else if (format_ == ListFormat::JsonLines) {
+    reply_.body += json_line(row_of(row));
+  } else if (row.values.size() == 1) {
+    reply_.body += csv_line(row.key, row.values.front().value);
+  } else if (skipped_++ == 0) {
+    first_skipped_ = row.key;
+  }
 }
 
 bool ListAnswer::write_part() {
   for (std::size_t work = 0; at_ < page_.rows.size() && work < kPartBytes; ++at_) {
     const replication::ScannedKey& row = page_.rows[at_];
-    if (!lines_ && at_ > 0) reply_.body += ",";
-    reply_.body += json_text(row_json(row_of(row)));
-    if (lines_) reply_.body += "\n";
+    write_row(row);
     work += kRowBytes + row.key.size();
     for (const auto& value : row.values) work += value.value.size();
   }
@@ -99,14 +125,20 @@ bool ListAnswer::write_part() {
 
 HttpReply ListAnswer::take() {
   if (page_.error) return refusal_reply(*page_.error);
+  if (skipped_ > 0 && !skips_siblings_) {
+    return conflict_reply("the key " + key_text(first_skipped_) +
+                          " has several values, and CSV holds one: use the format jsonl, or leave "
+                          "such keys out by the option skip_siblings");
+  }
+  if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
   const std::string next = page_.next == 0 ? "" : std::to_string(page_.next);
-  if (!lines_) {
+  if (format_ == ListFormat::Json) {
     if (has_rows_) reply_.body += "],";
     Json end = {{"count", page_.count}, {"next", next.empty() ? Json(nullptr) : Json(next)}};
     end["level"] = level_json(page_.level ? to_text(*page_.level) : "");
     reply_.body += json_text(end).substr(1) + "\n";
   }
-  if (!next.empty()) reply_.headers.emplace_back("Parley-Next", next);
+  if (!next.empty()) reply_.headers.emplace_back(kNextHeader, next);
   return std::move(reply_);
 }
 

@@ -1,6 +1,7 @@
 // GET /v1/KEYSPACE: which keys there are, a page at a time. The question and its answer. Pure.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,12 +14,19 @@
 
 namespace parley::api {
 
+inline constexpr const char* kNextHeader = "Parley-Next";
+inline constexpr const char* kSkippedHeader = "Parley-Skipped";
+
+// The last two are as `parley export` writes them.
+enum class ListFormat : std::uint8_t { Json, JsonLines, Csv };
+
 struct ListRequest {
   std::string keyspace;
   std::optional<replication::Level> level;  // nullopt: the keyspace's default
   std::optional<Duration> timeout;
   replication::ScanRequest scan;  // without keyspace, level and deadline
-  bool lines = false;             // JSON Lines, as `parley export` writes them
+  ListFormat format = ListFormat::Json;
+  bool skips_siblings = false;  // CSV holds one value: else a key with several fails its page
 };
 
 // NotFound, InvalidArgument: with one line that says what is wrong.
@@ -36,9 +44,15 @@ class ListAnswer {
  private:
   static constexpr std::size_t kPartBytes = 128_KiB, kRowBytes = 100;
 
+  void write_row(const replication::ScannedKey& row);
+
   const replication::ScanReply page_;
-  const bool has_rows_, lines_;
+  const bool has_rows_;
+  const ListFormat format_;
+  const bool skips_siblings_;
   std::size_t at_ = 0;  // the next row
+  std::size_t skipped_ = 0;
+  Bytes first_skipped_;
   HttpReply reply_{200, kJsonType, ""};
 };
 

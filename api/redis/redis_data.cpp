@@ -246,10 +246,7 @@ void RedisSession::write_each(Call&& call, std::size_t step, bool counts) {
       return done(counts ? out.number(all.found).take() : out.text("OK").take());
     }
     if (all.wanted.size() == 1) return done(out.error(all.first).take());
-    done(out.error("PARTIAL ok=" + std::to_string(all.ok) +
-                   " not_written=" + std::to_string(all.not_written) +
-                   " unknown=" + std::to_string(all.unknown) + "; the first: " + all.first)
-             .take());
+    done(out.error(partial_line(all.ok, all.not_written, all.unknown, all.first)).take());
   };
   for (std::size_t i = 0; i < kWritesAtOnce; ++i) write_more(writes);
 }

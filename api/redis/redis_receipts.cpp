@@ -112,22 +112,20 @@ void RedisSession::carry_out(Json request, std::size_t options_from, Call&& call
   job->wrote = alive_.guard([this, number = call.number, key = call.words[1]](
                                 const WriteReply& reply) { note(number, key, reply); });
   call.words.resize(2);  // the value is in the job
+  keep(work_.carry_out(std::move(*job), std::move(item.value))
+           .then([this, out = answer(), call = std::move(call), writes](HttpReply&& reply) mutable {
+             const std::string trouble = error_line(reply, writes);
+             if (!trouble.empty()) return refuse(call, trouble);
+             call.done(out.bytes(trimmed(reply.body)).take());
+           }));
+}
+
+void RedisSession::keep(kj::Promise<void> work) {
   if (!tasks_) {
     errors_ = std::make_unique<Ignored>();
     tasks_ = std::make_unique<kj::TaskSet>(*errors_);
   }
-  tasks_->add(
-      work_.carry_out(*job, std::move(item.value))
-          .then([this, out = answer(), call = std::move(call), writes](HttpReply&& reply) mutable {
-            const Json json = Json::parse(reply.body, nullptr, false);
-            if (!json.contains("error")) return call.done(out.bytes(json_text(json)).take());
-            const Json& error = json["error"];
-            std::string line = capitals(error.value("code", "error"));
-            std::erase(line, '_');
-            if (writes)
-              line += reply.status >= 500 && reply.status != 503 ? " written=maybe" : " written=no";
-            refuse(call, line + ": " + error.value("message", "failed"));
-          }));
+  tasks_->add(std::move(work));
 }
 
 }  // namespace parley::api

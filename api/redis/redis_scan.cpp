@@ -7,6 +7,7 @@
 
 #include "api/redis/redis_session.h"
 #include "api/server/kv_scan.h"
+#include "ring/ring.h"
 
 namespace parley::api {
 namespace {
@@ -17,7 +18,7 @@ using replication::ScanWants;
 constexpr std::size_t kKeysMost = 100'000, kKeyBytesMost = 8_MiB;  // of KEYS
 
 // Some clients keep cursors in doubles, which are exact up to 53 bits. So a cursor is the token
-// without its lowest bits: a page may begin a little early and give a key again, as in Redis.
+// without its lowest bits: all tokens with one cursor belong to the same page.
 constexpr int kBitsLeftOut = 11;
 
 std::optional<Token> token_of_cursor(ByteView text) {
@@ -30,10 +31,7 @@ std::optional<Token> token_of_cursor(ByteView text) {
   return cursor << kBitsLeftOut;
 }
 
-// 0 is the end, and nothing else is.
-Token cursor_of_token(Token next) {
-  return next == 0 ? 0 : std::max<Token>(next >> kBitsLeftOut, 1);
-}
+Token cursor_of_token(Token token) { return token >> kBitsLeftOut; }
 
 // What the options of SCAN say; `keys`: whether there can be any, with this pattern and type.
 struct ScanWords {
@@ -79,17 +77,13 @@ struct RedisSession::Listing {
   std::size_t bytes = 0;  // of them
   std::uint64_t count = 0;
   CallGate::TicketPtr room;
-  std::function<void(const Listing& all)> done;  // when there are no more, or the time is over
+  std::optional<Token> cursor;  // of SCAN: it has enough once the next page has another one
+  std::function<void(Listing& all)> done;  // when it has enough, is full, or the time is over
+  bool has_enough() const {
+    return request.from == 0 || (cursor && cursor_of_token(request.from) != *cursor);
+  }
   bool is_full() const { return keys.size() > kKeysMost || bytes > kKeyBytesMost; }
 };
-
-void RedisSession::scan_page(const Target& target, replication::ScanRequest request,
-                             std::function<void(ScanReply)> done) {
-  request.keyspace = target.keyspace;
-  request.level = target.read;
-  request.deadline = target.deadline;
-  world_.coordinator.scan(std::move(request), alive_.guard(std::move(done)));
-}
 
 void RedisSession::scan(Call&& call) {
   auto words = read_scan_words(call.words);
@@ -103,18 +97,36 @@ void RedisSession::scan(Call&& call) {
   if (!to) return;
   const auto room = gate_.enter(calls_, 0, scan_bytes_of(ScanWants::Keys));
   if (!room) return refuse(call, error_line(room.error(), ""));
-  scan_page(
-      *to, std::move(words->request),
-      [out = answer(), room = *room, done = std::move(call.done)](const ScanReply& page) mutable {
-        if (page.error) return done(out.error(error_line(*page.error, "")).take());
-        out.array(2).bytes(std::to_string(cursor_of_token(page.next))).array(page.rows.size());
-        for (const auto& row : page.rows) out.bytes(row.key);
-        done(out.take());
-      });
+  const auto listing = std::make_shared<Listing>();
+  listing->room = *room;
+  listing->call = std::move(call);
+  listing->target = *to;
+  listing->request = std::move(words->request);
+  listing->cursor = cursor_of_token(listing->request.from);
+  listing->done = [this, out = answer()](Listing& all) mutable {
+    if (!all.has_enough()) {
+      return refuse(all.call,
+                    "UNAVAILABLE SCAN: too many keys share this cursor: use PARLEY.EXPORT");
+    }
+    // Keys with the cursor of the next page are left to that one.
+    const Token next = cursor_of_token(all.request.from);
+    while (next != 0 && !all.keys.empty() &&
+           cursor_of_token(ring::token_of(all.keys.back())) == next) {
+      all.keys.pop_back();
+    }
+    out.array(2).bytes(std::to_string(next)).array(all.keys.size());
+    for (const Bytes& key : all.keys) out.bytes(key);
+    all.call.done(out.take());
+  };
+  list_all(listing);
 }
 
 void RedisSession::list_all(const std::shared_ptr<Listing>& listing) {
-  scan_page(listing->target, listing->request, [this, listing](ScanReply page) {
+  replication::ScanRequest request = listing->request;
+  request.keyspace = listing->target.keyspace;
+  request.level = listing->target.read;
+  request.deadline = listing->target.deadline;
+  world_.coordinator.scan(std::move(request), alive_.guard([this, listing](ScanReply page) {
     if (page.error) return refuse(listing->call, error_line(*page.error, ""));
     listing->count += page.count;
     for (auto& row : page.rows) {
@@ -124,9 +136,9 @@ void RedisSession::list_all(const std::shared_ptr<Listing>& listing) {
     listing->request.from = page.next;
     const Duration left = listing->target.deadline - world_.loop.now();
     const bool is_late = left < timeout_of(0, world_.options) / 2;
-    if (page.next == 0 || is_late || listing->is_full()) return listing->done(*listing);
+    if (listing->has_enough() || is_late || listing->is_full()) return listing->done(*listing);
     list_all(listing);
-  });
+  }));
 }
 
 void RedisSession::keys(Call&& call) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "api/http/kv_reply.h"
 #include "api/server/kv_codec.h"
 #include "base/text.h"
 
@@ -22,13 +23,8 @@ struct Profile {
 const std::array<Profile, 5> kProfiles = {
     {{}, {kOne, kOne}, {kQuorum, kQuorum}, {kOne, kQuorum}, {kOne, kAll}}};
 
-constexpr std::size_t kAnyNumber = RespReader::kWordsMost;
 constexpr std::size_t kKeyKeptMost = 4_KiB;
 constexpr std::size_t kClientNameMost = 1_KiB;
-
-std::string wrong_arguments(const std::string& command) {
-  return "ERR wrong number of arguments for '" + lower_case(command) + "' command";
-}
 
 // The error line for a name that a connection cannot have. CLIENT INFO shows it as one word.
 std::optional<std::string> why_not_name(ByteView name) {
@@ -39,18 +35,6 @@ std::optional<std::string> why_not_name(ByteView name) {
     return "ERR Client names cannot contain spaces, newlines or special characters.";
   }
   return std::nullopt;
-}
-
-// As COMMAND INFO has it: its words, or at least how many, what it does, and which words are keys.
-void describe(const RedisWord& word, RespAnswer& out) {
-  const auto least = static_cast<std::int64_t>(word.least);
-  const auto step = static_cast<std::int64_t>(word.key_step);
-  const bool one_key = 1 + word.key_step >= word.most;
-  const std::int64_t first = step > 0 ? 1 : 0;
-  out.array(6).bytes(lower_case(std::string(word.name)));
-  out.number(word.least == word.most ? least : -least).array(step > 0 ? 1 : 0);
-  if (step > 0) out.text(word.kind == RedisKind::Writes ? "write" : "readonly");
-  out.number(first).number(one_key ? first : -first).number(one_key ? first : step);
 }
 
 }  // namespace
@@ -70,75 +54,33 @@ std::string error_line(const replication::WriteReply& reply) {
                     unknown ? "maybe" : "no");
 }
 
+std::string error_line(const HttpReply& reply, bool writes) {
+  if (reply.status == 200) return "";
+  const Json json = Json::parse(reply.body, nullptr, false);
+  if (!json.contains("error")) return "";
+  const Json& error = json["error"];
+  std::string line = capitals(error.value("code", "error"));
+  std::erase(line, '_');
+  if (writes) line += may_be_written(reply) ? " written=maybe" : " written=no";
+  return line + ": " + error.value("message", "failed");
+}
+
+std::string partial_line(std::size_t ok, std::size_t not_written, std::size_t unknown,
+                         const std::string& first) {
+  return "PARTIAL ok=" + std::to_string(ok) + " not_written=" + std::to_string(not_written) +
+         " unknown=" + std::to_string(unknown) + "; the first: " + first;
+}
+
 RedisSession::RedisSession(const KvWorld& world, KvWork& work, CallGate& gate,
                            CallGate::ConnectionPtr calls, std::uint64_t number)
     : world_(world), work_(work), gate_(gate), calls_(std::move(calls)), number_(number) {}
-
-const std::map<std::string, RedisSession::Entry>& RedisSession::entries() {
-  using S = RedisSession;
-  static const std::vector<Entry> kAll = {
-      {{"GET", 2, 2, 1, RedisKind::Reads}, &S::get},
-      {{"MGET", 2, kAnyNumber, 1, RedisKind::Reads}, &S::mget},
-      {{"EXISTS", 2, kAnyNumber, 1}, &S::exists},
-      {{"STRLEN", 2, 2, 1}, &S::string_length},
-      {{"TYPE", 2, 2, 1}, &S::type},
-      {{"TTL", 2, 2, 1}, &S::time_to_live},
-      {{"PTTL", 2, 2, 1}, &S::time_to_live},
-      {{"EXPIRETIME", 2, 2, 1}, &S::time_to_live},
-      {{"PEXPIRETIME", 2, 2, 1}, &S::time_to_live},
-      {{"PERSIST", 2, 2, 1}, &S::persist},
-      {{"SET", 3, kAnyNumber, kAnyNumber, RedisKind::Writes}, &S::set},
-      {{"MSET", 3, kAnyNumber, 2, RedisKind::Writes}, &S::mset},
-      {{"DEL", 2, kAnyNumber, 1, RedisKind::Writes}, &S::del},
-      {{"UNLINK", 2, kAnyNumber, 1, RedisKind::Writes}, &S::del},
-      {{"SCAN", 2, 8, 0, RedisKind::Waits}, &S::scan},
-      {{"KEYS", 2, 2, 0, RedisKind::Waits}, &S::keys},
-      {{"DBSIZE", 1, 1, 0, RedisKind::Waits}, &S::database_size},
-      {{"WAIT", 3, 3, 0, RedisKind::Waits}, &S::wait},
-      {{"WAITAOF", 4, 4, 0, RedisKind::Waits}, &S::wait_for_disks},
-      {{"PARLEY.GET", 2, 8, kAnyNumber, RedisKind::Reads}, &S::parley_get},
-      {{"PARLEY.SET", 3, 16, kAnyNumber, RedisKind::Writes}, &S::parley_set},
-      {{"PARLEY.DEL", 2, 16, kAnyNumber, RedisKind::Writes}, &S::parley_del},
-      {{"PARLEY.INSPECT", 2, 2, 1}, &S::parley_inspect},
-      {{"PARLEY.RECEIPT", 1, 1, 0, RedisKind::Waits}, &S::receipt},
-      {{"PARLEY.LEVEL", 1, 7, 0, RedisKind::Steers}, &S::level},
-      {{"PING", 1, 2}, &S::ping},
-      {{"ECHO", 2, 2}, &S::echo},
-      {{"QUIT", 1, kAnyNumber, 0, RedisKind::Steers}, &S::quit},
-      {{"RESET", 1, 1, 0, RedisKind::Steers}, &S::reset},
-      {{"SELECT", 2, 2, 0, RedisKind::Steers}, &S::select},
-      {{"HELLO", 1, 7}, &S::hello},
-      {{"AUTH", 2, 3}, &S::auth},
-      {{"CLIENT", 2, kAnyNumber}, &S::client},
-      {{"COMMAND", 1, kAnyNumber}, &S::command},
-      {{"CONFIG", 2, kAnyNumber}, &S::config},
-      {{"INFO", 1, kAnyNumber}, &S::info},
-      {{"TIME", 1, 1}, &S::time},
-      {{"READONLY", 1, 1, 0, RedisKind::Steers}, &S::read_only},
-      {{"READWRITE", 1, 1, 0, RedisKind::Steers}, &S::read_write},
-      {{"MULTI", 1, 1, 0, RedisKind::Steers}, &S::multi},
-      {{"EXEC", 1, 1, 0, RedisKind::Steers}, &S::exec},
-      {{"DISCARD", 1, 1, 0, RedisKind::Steers}, &S::discard},
-  };
-  static const auto kByName = [] {
-    std::map<std::string, Entry> out;
-    for (const Entry& entry : kAll) out.emplace(entry.word.name, entry);
-    return out;
-  }();
-  return kByName;
-}
-
-const RedisWord* RedisSession::word_of(const Bytes& name) {
-  const auto found = entries().find(capitals(name));
-  return found == entries().end() ? nullptr : &found->second.word;
-}
 
 void RedisSession::run(Call&& call, const std::optional<Error>& refusal) {
   const std::string name = capitals(call.words.front());
   const auto found = entries().find(name);
   const bool is_served = found != entries().end();
   const NotServed missing = is_served ? NotServed{} : not_served(name);
-  if (is_served ? found->second.word.kind == RedisKind::Writes : missing.writes) {
+  if (is_served ? found->second.word.writes() : missing.writes) {
     call.number = ++writes_;
   }
   if (!is_served && !missing.key_first) call.words.resize(1);  // the receipt names no key
@@ -158,7 +100,9 @@ void RedisSession::run(Call&& call, const std::optional<Error>& refusal) {
 
 void RedisSession::refuse(const Call& call, std::string_view line) {
   if (call.number > 0) {
-    const Bytes key = call.words.size() > 1 ? call.words[1].substr(0, kKeyKeptMost) : Bytes();
+    const RedisWord* word = word_of(call.words.front());
+    const bool names_key = call.words.size() > 1 && (word == nullptr || word->key_step > 0);
+    const Bytes key = names_key ? call.words[1].substr(0, kKeyKeptMost) : Bytes();
     keep_receipt(call.number, key, refused_write({}, std::nullopt), line);
   }
   call.done(answer().error(line).take());
@@ -293,37 +237,6 @@ void RedisSession::client(Call&& call) {
     return call.done(answer().bytes(text).take());
   }
   refuse(call, "NOTSUPPORTED CLIENT " + what.substr(0, 64));
-}
-
-// For DOCS clients ask to complete what is typed, and go on without.
-void RedisSession::command(Call&& call) {
-  const std::string what = call.words.size() > 1 ? capitals(call.words[1]) : "";
-  if (what == "COUNT") {
-    if (call.words.size() > 2) return refuse(call, wrong_arguments("command|count"));
-    return call.done(answer().number(static_cast<std::int64_t>(entries().size())).take());
-  }
-  if (what == "DOCS") return call.done(answer().map(0).take());
-  RespAnswer out = answer();
-  if (what == "LIST" && call.words.size() == 2) {
-    out.array(entries().size());
-    for (const auto& [name, entry] : entries()) out.bytes(lower_case(name));
-    return call.done(out.take());
-  }
-  if (!what.empty() && what != "INFO") {
-    return refuse(call, "NOTSUPPORTED COMMAND " + what.substr(0, 64));
-  }
-  if (call.words.size() <= 2) {
-    out.array(entries().size());
-    for (const auto& [name, entry] : entries()) describe(entry.word, out);
-    return call.done(out.take());
-  }
-  out.array(call.words.size() - 2);
-  for (std::size_t i = 2; i < call.words.size(); ++i) {
-    const RedisWord* word = word_of(call.words[i]);
-    if (word != nullptr) describe(*word, out);
-    if (word == nullptr) out.nothing();
-  }
-  call.done(out.take());
 }
 
 void RedisSession::config(Call&& call) {

@@ -60,6 +60,7 @@ class RedisSession {
   struct Entry {
     RedisWord word;
     void (RedisSession::*run)(Call&&);
+    const char *group, *summary;  // for COMMAND DOCS
   };
   static const std::map<std::string, Entry>& entries();
 
@@ -104,7 +105,6 @@ class RedisSession {
   void read_only(Call&& call);
   void read_write(Call&& call);
   void client(Call&& call);
-  void command(Call&& call);
   void config(Call&& call);
   void info(Call&& call);
   void time(Call&& call);
@@ -112,6 +112,10 @@ class RedisSession {
   void multi(Call&& call);
   void exec(Call&& call);
   void discard(Call&& call);
+
+  // redis_commands.cpp: what is served
+  void command(Call&& call);
+  void command_docs(Call&& call);
 
   // redis_data.cpp: keys and values
   void read(const Target& target, const Bytes& key,
@@ -139,12 +143,14 @@ class RedisSession {
   void del(Call&& call);
 
   // redis_scan.cpp: which keys there are
-  void scan_page(const Target& target, replication::ScanRequest request,
-                 std::function<void(replication::ScanReply)> done);
   void list_all(const std::shared_ptr<Listing>& listing);
   void scan(Call&& call);
   void keys(Call&& call);
   void database_size(Call&& call);
+
+  // redis_transfer.cpp: all keys with their values
+  void parley_export(Call&& call);
+  void parley_import(Call&& call);
 
   // redis_wait.cpp: on how many disks the writes are
   // `say` makes the answer.
@@ -167,6 +173,8 @@ class RedisSession {
   void parley_del(Call&& call);
   void parley_inspect(Call&& call);
   void carry_out(Json request, std::size_t options_from, Call&& call);
+  // It goes on until it ends, or the session dies.
+  void keep(kj::Promise<void> work);
 
   const KvWorld& world_;
   KvWork& work_;
@@ -197,5 +205,10 @@ class RedisSession {
 std::string error_line(const Error& error, std::string_view written);
 // Empty if it is ok.
 std::string error_line(const replication::WriteReply& reply);
+// Of an answer of the HTTP API that has an error; empty if it has none.
+std::string error_line(const HttpReply& reply, bool writes);
+// Of several writes, of which not all are ok. `first`: the error line of the first such one.
+std::string partial_line(std::size_t ok, std::size_t not_written, std::size_t unknown,
+                         const std::string& first);
 
 }  // namespace parley::api

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <map>
 
+#include "base/text.h"
+
 namespace parley::api {
 namespace {
 
@@ -116,6 +118,10 @@ NotServed not_served(const std::string& name) {
   if (refused == nullptr) return {"ERR unknown command '" + name.substr(0, 64) + "'"};
   return {"NOTSUPPORTED " + name + ": " + std::string(refused->why), refused->writes != Writes::No,
           refused->writes == Writes::KeyFirst};
+}
+
+std::string wrong_arguments(const std::string& command) {
+  return "ERR wrong number of arguments for '" + lower_case(command) + "' command";
 }
 
 std::string why_not_set(const std::string& option) {

@@ -15,10 +15,11 @@ namespace parley::api {
 
 enum class RedisKind : std::uint8_t {
   Plain,
-  Waits,   // for all earlier commands of its connection
-  Reads,   // its answer is as large as the values that it finds
-  Writes,  // there is a receipt of it
-  Steers,  // what becomes of other commands depends on it: there is always room for it
+  Waits,    // for all earlier commands of its connection
+  Reads,    // its answer is as large as the values that it finds
+  Writes,   // there is a receipt of it
+  Imports,  // as Writes, of keys that its words do not name: so it runs alone on its connection
+  Steers,   // what becomes of other commands depends on it: there is always room for it
 };
 
 struct RedisWord {
@@ -26,6 +27,8 @@ struct RedisWord {
   std::size_t least = 1, most = 1;  // words, the name included
   std::size_t key_step = 0;         // from the second word on, each so many is a key; 0: none
   RedisKind kind = RedisKind::Plain;
+
+  bool writes() const { return kind == RedisKind::Writes || kind == RedisKind::Imports; }
 };
 
 // Whoever writes a key twice in one pipeline means the second write to be the later one.
@@ -43,6 +46,8 @@ struct NotServed {
 };
 // `name` in capitals.
 NotServed not_served(const std::string& name);
+// The error line for too few or too many words.
+std::string wrong_arguments(const std::string& command);
 // The error line for a word that follows SET's value.
 std::string why_not_set(const std::string& option);
 

@@ -203,7 +203,30 @@ TEST_CASE("scan: HTTP lists pages, and what it exports it takes again", "[scan]"
   CHECK(count_wrong(*cluster.client({2}, 20s), expected) == 0);
 }
 
-TEST_CASE("scan: redis-cli lists and counts", "[scan]") {
+TEST_CASE("scan: the CSV pages of HTTP are the file that parley exports, and are taken again",
+          "[scan]") {
+  LocalCluster cluster(LocalClusterOptions{.nodes = 3});
+  REQUIRE(cluster.start());
+  Expected expected;
+  write_all(*cluster.client({}, 20s), "k;\"\n", 250, "\xff,", expected);
+  std::string csv;
+  for (std::string from = "0"; !from.empty();) {
+    const auto ask = [&](const std::string& format) {
+      const std::string query = "?values&limit=100&from=" + from + "&format=" + format;
+      return http_get(cluster.address(0), 7404, "/v1/default" + query).body;
+    };
+    csv += ask("csv");
+    const Json next = Json::parse(ask("json")).at("next");
+    from = next.is_null() ? "" : next.get<std::string>();
+  }
+  CHECK(csv == cluster.cli(1, {"export", "-", "--form", "csv"}).out);
+  LocalCluster other(LocalClusterOptions{.nodes = 1});
+  REQUIRE(other.start());
+  CHECK(http_ask(other.address(0), 7404, "POST", "/v1/default?format=csv", csv).status == 200);
+  CHECK(count_wrong(*other.client({}, 20s), expected) == 0);
+}
+
+TEST_CASE("scan: redis-cli lists, counts, exports and imports", "[scan]") {
   if (local::run({"sh", "-c", "command -v redis-cli"}).exit_code != 0) {
     WARN("skipped: there is no redis-cli");
     return;
@@ -226,4 +249,7 @@ TEST_CASE("scan: redis-cli lists and counts", "[scan]") {
   CHECK(redis({"scan", "0", "type", "hash"}).out == "0\n\n");
   CHECK(redis({"scan", "x"}).exit_code != 0);
   CHECK(redis({"scan", "0", "novalues"}).exit_code != 0);
+  CHECK(redis({"parley.import", "sku;price\nnew;1,5\n", "format", "csv", "columns", "sku,price"})
+            .out == "1\n");
+  CHECK(says(redis({"parley.export", "0", "match", "new", "format", "csv"}).out, "new,\"1,5\",,"));
 }

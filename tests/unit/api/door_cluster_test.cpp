@@ -1,61 +1,11 @@
 // The HTTP API and the Redis port before real coordinators and stores, in virtual time.
-#include "tests/unit/api/api_world.h"
-#include "tests/unit/api/redis_world.h"
-#include "tests/unit/replication/test_cluster.h"
+#include "tests/unit/api/doors.h"
 
 namespace parley::api {
 namespace {
 
 using fake::has;
 using fake::starts;
-using replication::test::Cluster;
-
-// Both ports of one node.
-class Doors {
- public:
-  Doors(Cluster& cluster, std::size_t at)
-      : cluster_(cluster), address_(Cluster::address(at)), node_(*cluster.nodes[at].host) {
-    const KvWorld world{options_, node_.loop(), cluster.coordinator(at),
-                        [&cluster, at] { return cluster.nodes[at].view; },
-                        [] { return "joining"; }};
-    auto http = open_http_api({address_, 7404}, world, admin_, {8, [] { return 1000; }}, kj_,
-                              node_.network(), {}, registry_);
-    auto redis =
-        open_redis_port({address_, 7403}, world, admin_, 8, node_.network(), {}, registry_);
-    REQUIRE((http.ok() && redis.ok()));
-    http_ = std::move(*http);
-    redis_ = std::move(*redis);
-  }
-
-  std::string http(const std::string& line, const std::string& body = "") {
-    return ask(7404, line + " HTTP/1.1\r\nHost: localhost\r\n" + fake::with_text(body));
-  }
-  std::string redis(const std::string& lines) { return ask(7403, lines + "\r\n"); }
-  // The answer to one line of an import.
-  Json load(const std::string& line, const std::string& query = "") {
-    const std::string answer = http("POST /v1/default?format=jsonl" + query, line);
-    return Json::parse(fake::body_of(answer)).at("answers").at(0);
-  }
-
- private:
-  std::string ask(std::uint16_t port, const std::string& bytes) {
-    const auto visitor =
-        fake::visit(cluster_.world, cluster_.world.node("127.0.0.9"), {address_, port});
-    visitor->connection->send(bytes);
-    cluster_.world.run_for(1s);
-    return visitor->received;
-  }
-
-  Cluster& cluster_;
-  const std::string address_;
-  fake::Node& node_;
-  MetricRegistry registry_;
-  ServeOptions options_;
-  runtime::KjPort kj_{node_.loop()};
-  fake::ClusterAdmin admin_{node_.loop()};
-  std::unique_ptr<HttpApi> http_;
-  std::unique_ptr<RedisPort> redis_;
-};
 
 // How many replicas each level needs.
 const std::map<std::string, std::size_t> kRequired = {
@@ -193,58 +143,6 @@ TEST_CASE("doors: the writes of a Redis pipeline are one group for the store", "
   const int before = commits_at(cluster, 0);
   CHECK(doors.redis(pipeline) == answers);
   CHECK(commits_at(cluster, 0) - before == 1);
-}
-
-constexpr const char* kSiblings =
-    R"({"key":"k","values":[{"value":""},{"value":"b"},{"value_base64":"/w=="}]})";
-
-std::multiset<Bytes> values_in(Cluster& cluster) {
-  std::multiset<Bytes> values;
-  for (const auto& one : cluster.get(0, "k", "all").values) values.insert(one.value);
-  return values;
-}
-
-TEST_CASE("doors: the values of an imported line become siblings in place of what was there",
-          "[api][doors]") {
-  Cluster cluster;
-  Doors doors(cluster, 0);
-  if (GENERATE(false, true)) REQUIRE(doors.redis("SET k old") == "+OK\r\n");
-  const std::multiset<Bytes> all = {"", "b", "\xff"};
-  CHECK(doors.load(kSiblings).at("status") == 200);
-  CHECK(values_in(cluster) == all);
-  CHECK(doors.load(kSiblings).at("status") == 409);
-  CHECK(doors.load(kSiblings, "&replace").at("status") == 200);
-  CHECK(values_in(cluster) == all);
-}
-
-TEST_CASE("doors: a line that is imported in part ends as unknown (too many siblings)",
-          "[api][doors]") {
-  Cluster cluster;
-  Doors doors(cluster, 0);
-  Json line = {{"key", "k"}};
-  for (int i = 0; i < 65; ++i) line["values"].push_back({{"value", std::to_string(i)}});
-  const Json answer = doors.load(line.dump());
-  CHECK(answer.at("status") == 504);
-  CHECK(answer.at("body").at("outcome") == "unknown");
-  CHECK(has(answer.dump(), "written in part; value 65: "));
-}
-
-TEST_CASE("doors: a line whose values cannot be siblings writes none of them", "[api][doors]") {
-  Cluster cluster;
-  Doors doors(cluster, 0);
-  for (const char* rest :
-       {"[]", "1", "[{}]", R"([{"value":"a"},{"value":1}])", R"([{"value":"a","level":"one"}])",
-        R"([{"value":"a"}],"value":"b")", R"([{"value":"a"}],"method":"DELETE")",
-        R"([{"value":"a"}],"blind":true,"op_id":"7d0a3f52-5f0e-4b61-9d0e-0b3f5a1c2d3e")"}) {
-    INFO(rest);
-    CHECK(doors.load(std::string(R"({"key":"k","values":)") + rest + "}").at("status") == 400);
-  }
-  Json large = Json::parse(kSiblings);
-  large["values"][1]["value"] = std::string(1001, 'x');
-  CHECK(doors.load(large.dump()).at("status") == 413);
-  cluster.let_the_last_writer_win();
-  CHECK(doors.load(kSiblings).at("status") == 400);
-  CHECK(values_in(cluster).empty());
 }
 
 }  // namespace

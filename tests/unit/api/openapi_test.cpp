@@ -168,6 +168,15 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   if (target.ends_with("/k") && method != "PUT" && method != "DELETE") {
     for (const char* query : {"?format=json", "?inspect", "?endpoints"}) ask(http, query, sound);
   }
+  if (target.ends_with("/default") && !posts) {
+    ask(http, "?values&format=csv&skip_siblings", sound);
+    http.coordinator.on_scan = [](const replication::ScanRequest&) {
+      replication::ScanReply page;
+      page.rows = {{"k", {{"a", "v1"}, {"b", "v2"}}}};
+      return page;
+    };
+    ask(http, "?values&format=csv", sound);
+  }
   http.hold({{"a", "v1"}, {"b", "v2"}});
   ask(http, "", sound);
   http.coordinator.on_read = nullptr;

@@ -1,5 +1,9 @@
 // The Redis port in the virtual world, before a coordinator of one value a key.
+#include <set>
+#include <sstream>
 #include "api/server/connection_room.h"
+
+#include "ring/ring.h"
 #include "tests/unit/api/redis_world.h"
 
 namespace parley::api {
@@ -207,6 +211,26 @@ TEST_CASE("redis: each key of a large command has time of its own", "[api][redis
   CHECK(*last <= *failed + 2s);
 }
 
+TEST_CASE("redis: SCAN lists each key once (two of them share a cursor)", "[api][redis]") {
+  RedisWorld redis;
+  std::multiset<std::string> keys = {"k472091796", "k578810258"};
+  REQUIRE(ring::token_of(*keys.begin()) >> 11 == ring::token_of(*keys.rbegin()) >> 11);
+  for (int i = 0; i < 10; ++i) keys.insert("k" + std::to_string(i));
+  for (const std::string& key : keys) redis.coordinator.values[key] = "v";
+  const std::size_t count = GENERATE(range<std::size_t>(1, 13));
+  CAPTURE(count);
+  std::multiset<std::string> listed;
+  std::string cursor = "0", word;
+  for (std::size_t page = 0; page == 0 || cursor != "0"; ++page) {
+    REQUIRE(page <= keys.size());
+    std::istringstream answer(
+        redis.ask(fake::resp({"SCAN", cursor, "COUNT", std::to_string(count)})));
+    answer >> word >> word >> cursor >> word;  // the lengths are of no interest
+    while (answer >> word >> word) listed.insert(word);
+  }
+  CHECK(listed == keys);
+}
+
 TEST_CASE("redis: keys are listed and counted", "[api][redis]") {
   RedisWorld redis;
   CHECK(redis.ask("SCAN 0\r\nDBSIZE\r\nKEYS *\r\n") == "*2\r\n$1\r\n0\r\n*0\r\n:0\r\n*0\r\n");
@@ -319,7 +343,10 @@ TEST_CASE("redis: COMMAND tells what is served", "[api][redis]") {
   CHECK(has(all, get));
   CHECK(starts(names, "*" + count));
   CHECK(has(names, "$4\r\nmget\r\n"));
-  CHECK(redis.ask("COMMAND DOCS\r\n") == "*0\r\n");
+  CHECK(starts(redis.ask("COMMAND DOCS\r\n"), "*" + std::to_string(2 * std::stoi(count)) + "\r\n"));
+  CHECK(redis.ask("COMMAND DOCS incr Get\r\n") ==
+        "*2\r\n$3\r\nget\r\n" +
+            fake::resp({"summary", "Reads the value of a key.", "group", "string"}));
 }
 
 TEST_CASE("redis: who is no Redis client is told so, or cut off", "[api][redis]") {

@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "api/client.h"
-#include "tools/cli/transfer/rows.h"
+#include "api/rows/rows.h"
 
 namespace parley::cli {
+
+using api::Row;
 
 struct ImportTerms {
   bool replaces = false;   // what is there gives way

@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "api/rows/rows.h"
 #include "base/text.h"
 
 namespace parley::cli {
@@ -71,10 +72,11 @@ std::optional<std::string> understand_scan(const TypedScan& typed, CommandLine& 
     return "--form must be jsonl or csv, not '" + typed.form + "'";
   }
   line.scan.csv = form.empty() ? ends_with(line.scan.file, ".csv") : form == "csv";
-  line.scan.columns = split_list(typed.columns);
-  if (!typed.columns.empty() && line.scan.columns.size() != 2) {
+  const auto columns = api::read_columns(typed.columns);
+  if (!columns) {
     return "--columns wants two, as in --columns sku,price, not '" + typed.columns + "'";
   }
+  line.scan.columns = *columns;
   if (line.verb == "import" && line.scan.file == "-" && line.input_taken) {
     return "a file of - is standard input, which holds the shell's lines";
   }

@@ -228,9 +228,9 @@ class Import {
 ExitCode import_keys(client::Client& client, const CommandLine& given) {
   auto file = TextFile::open(given.scan.file);
   if (!file) return fail(given, file.error());
-  auto text = (*file)->read(kStartBytes);
+  auto text = (*file)->read(api::kStartBytes);
   if (!text) return fail(given, text.error());
-  const auto rows = read_rows(*text, given.scan.columns);
+  const auto rows = api::read_rows(*text, given.scan.columns);
   if (!rows) return fail(given, {rows.error().code, given.scan.file + ": " + rows.error().message});
   CommandLine line = given;
   const auto keyspace = client.keyspace(line.keyspace);

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "api/json/row_json.h"
+#include "api/rows/rows.h"
 #include "base/text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
 #include "tools/cli/transfer/key_walk.h"
-#include "tools/cli/transfer/rows.h"
 #include "tools/cli/transfer/text_file.h"
 #include "tools/cli/verbs/verbs.h"
 
@@ -99,9 +99,8 @@ class Export {
   Status begin() {
     Status opened = file_.open();
     if (!opened || !line_.scan.csv) return opened;
-    // Without it Excel takes the file for one in an old encoding.
-    constexpr const char* kByteOrderMark = "\xef\xbb\xbf";
-    return file_.write((line_.scan.file == "-" ? "" : kByteOrderMark) + std::string(kCsvHead));
+    return file_.write(std::string(line_.scan.file == "-" ? "" : api::kByteOrderMark) +
+                       api::kCsvHead);
   }
   bool take(const ScanPage& page) {
     for (const client::ScannedKey& row : page.rows) {
@@ -109,8 +108,8 @@ class Export {
         leave_out(row);
         continue;
       }
-      written_ = file_.write(line_.scan.csv ? csv_line(row.key, row.values.front().value)
-                                            : json_line(row));
+      written_ = file_.write(line_.scan.csv ? api::csv_line(row.key, row.values.front().value)
+                                            : api::json_line(row));
       if (!written_) return false;
       ++keys_;
     }

@@ -6,13 +6,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "api/client.h"
+#include "api/schema/requests.h"
 #include "base/bytes.h"
 #include "base/result.h"
 
-namespace parley::cli {
+namespace parley::api {
 
 struct Row {
   std::size_t line = 0;  // where it begins, from 1 on
@@ -30,6 +31,9 @@ class RowReader {
   virtual std::optional<Row> next() = 0;
 };
 
+// The two names or numbers of "sku,unit price"; none of an empty text. nullopt: they are not two.
+std::optional<std::vector<std::string>> read_columns(std::string_view text);
+
 // `start`: the beginning of the file, which add() is given once more; all of it if it is shorter
 // than kStartBytes. `columns`: which ones of a CSV file have the keys and the values, as names or,
 // where no line names them, as numbers; empty: key and value, or key_base64 and value_base64.
@@ -37,11 +41,17 @@ class RowReader {
 inline constexpr std::size_t kStartBytes = 65536;
 Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
                                              const std::vector<std::string>& columns);
+// The same for what can only be CSV. `option`: what a user writes in front of the columns.
+Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start,
+                                                 const std::vector<std::string>& columns,
+                                                 const std::string& option);
 
 // What read_rows() reads. `values` has one at least.
 std::string json_line(const client::ScannedKey& row);
+// Excel needs it in front of a file to know that this is UTF-8.
+inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 inline constexpr const char* kCsvHead = "key,value,key_base64,value_base64\r\n";
 // Of one value.
 std::string csv_line(ByteView key, ByteView value);
 
-}  // namespace parley::cli
+}  // namespace parley::api

@@ -1,11 +1,11 @@
-#include "tools/cli/transfer/csv_reader.h"
+#include "api/rows/csv_reader.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/text.h"
 
-namespace parley::cli {
+namespace parley::api {
 
 bool CsvRecord::is_blank() const {
   return wrong.empty() && !quotes &&
@@ -14,7 +14,11 @@ bool CsvRecord::is_blank() const {
 }
 
 void CsvReader::end_field() {
-  if (bytes_ <= kRecordBytesMost) record_.fields.push_back(std::move(field_));
+  if (record_.fields.size() == kFieldsMost) {
+    if (record_.wrong.empty()) record_.wrong = "the row has too many columns";
+  } else if (bytes_ <= kRecordBytesMost) {
+    record_.fields.push_back(std::move(field_));
+  }
   field_.clear();
   state_ = State::Begin;
 }
@@ -84,4 +88,4 @@ std::optional<CsvRecord> CsvReader::next() {
   return finish();
 }
 
-}  // namespace parley::cli
+}  // namespace parley::api

@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/units.h"
 
-namespace parley::cli {
+namespace parley::api {
 
 struct CsvRecord {
   std::size_t line = 0;  // where it begins, from 1 on
@@ -34,6 +34,7 @@ class CsvReader {
 
  private:
   static constexpr std::size_t kRecordBytesMost = 32_MiB;
+  static constexpr std::size_t kFieldsMost = 16384;  // as in a spreadsheet
   enum class State { Begin, Plain, Quoted, AfterQuote };
 
   bool take(char c);  // true: the record is whole
@@ -53,4 +54,4 @@ class CsvReader {
   std::size_t bytes_ = 0;  // of the record
 };
 
-}  // namespace parley::cli
+}  // namespace parley::api

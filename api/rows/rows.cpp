@@ -1,17 +1,15 @@
-#include "tools/cli/transfer/rows.h"
+#include "api/rows/rows.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "api/json/row_json.h"
+#include "api/rows/csv_reader.h"
 #include "base/text.h"
-#include "tools/cli/transfer/csv_reader.h"
 
-namespace parley::cli {
+namespace parley::api {
 namespace {
-
-using api::Json;
 
 constexpr std::size_t kLineBytesMost = 32_MiB;
 
@@ -26,7 +24,7 @@ void add_value(Row& row, Bytes value) {
 
 Status take_values(const Json& json, Row& row) {
   const auto several = json.find("values");
-  auto one = api::take_bytes(json, "value");
+  auto one = take_bytes(json, "value");
   if (!one) return one.error();
   if (one->has_value() == (several != json.end())) return invalid("a value is wanted, or values");
   if (*one) {
@@ -36,7 +34,7 @@ Status take_values(const Json& json, Row& row) {
   if (!several->is_array() || several->empty()) return invalid("values must be a list");
   for (const Json& item : *several) {
     if (!item.is_object()) return invalid("each of the values must be an object with a value");
-    auto value = api::take_bytes(item, "value");
+    auto value = take_bytes(item, "value");
     if (!value) return value.error();
     if (!*value) return invalid("each of the values must be an object with a value");
     add_value(row, std::move(**value));
@@ -54,7 +52,7 @@ Row row_of(const Json& json, std::size_t line) {
     }
   }
   Row row{line, {}, {}, {}};
-  auto key = api::take_bytes(json, "key");
+  auto key = take_bytes(json, "key");
   if (!key) return wrong_row(line, key.error().message);
   if (!*key || (*key)->empty()) return wrong_row(line, "there is no key");
   row.key = std::move(**key);
@@ -134,7 +132,7 @@ class CsvRows final : public RowReader {
   static Result<Bytes> cell(const CsvRecord& record, const std::optional<std::size_t>& text,
                             const std::optional<std::size_t>& coded, const char* what) {
     if (coded && *coded < record.fields.size() && !record.fields[*coded].empty()) {
-      auto bytes = api::from_base64(record.fields[*coded]);
+      auto bytes = from_base64(record.fields[*coded]);
       if (!bytes) return invalid(std::string(what) + "_base64 is no base64");
       return std::move(*bytes);
     }
@@ -211,32 +209,6 @@ std::size_t number_in(const std::string& text) {
   return digits ? std::stoul(text) : 0;
 }
 
-Result<std::unique_ptr<RowReader>> csv_rows(ByteView start,
-                                            const std::vector<std::string>& columns) {
-  const bool named = !columns.empty();
-  const std::string key = named ? columns[0] : "key", value = named ? columns[1] : "value";
-  if (number_in(key) > 0 && number_in(value) > 0) {
-    return numbered_rows(start, number_in(key), number_in(value));
-  }
-  for (const char separator : {',', ';', '\t', '|'}) {
-    for (const CsvRecord& head : first_records(start, separator)) {
-      Columns found{place_of(head, key), place_of(head, value), {}, {}};
-      if (!named) found.key_base64 = place_of(head, "key_base64");
-      if (!named) found.value_base64 = place_of(head, "value_base64");
-      if (!found.are_enough()) continue;
-      // Who writes "key, value" goes on like that.
-      const bool spaced = std::any_of(head.fields.begin() + 1, head.fields.end(),
-                                      [](const auto& name) { return name.starts_with(' '); });
-      return std::unique_ptr<RowReader>(
-          std::make_unique<CsvRows>(CsvReader(separator, spaced), found, head.line + 1));
-    }
-  }
-  return invalid("this is no JSON Lines, and no line names the columns '" + key + "' and '" +
-                 value +
-                 "': say which ones hold keys and values by --columns NAME,NAME, or by --columns "
-                 "1,2 where no line names them");
-}
-
 // A field that any program reads back as it was.
 std::string csv_field(ByteView text) {
   if (text.find_first_of("\",;\t\r\n") == text.npos && trimmed(text).size() == text.size()) {
@@ -257,6 +229,41 @@ bool is_plain_text(ByteView bytes) {
 
 }  // namespace
 
+std::optional<std::vector<std::string>> read_columns(std::string_view text) {
+  if (text.empty()) return std::vector<std::string>{};
+  const auto comma = text.find(',');
+  if (comma == text.npos || comma != text.rfind(',')) return std::nullopt;
+  const std::string key(trimmed(text.substr(0, comma))), value(trimmed(text.substr(comma + 1)));
+  if (key.empty() || value.empty()) return std::nullopt;
+  return std::vector{key, value};
+}
+
+Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start,
+                                                 const std::vector<std::string>& columns,
+                                                 const std::string& option) {
+  const bool named = !columns.empty();
+  const std::string key = named ? columns[0] : "key", value = named ? columns[1] : "value";
+  if (number_in(key) > 0 && number_in(value) > 0) {
+    return numbered_rows(start, number_in(key), number_in(value));
+  }
+  for (const char separator : {',', ';', '\t', '|'}) {
+    for (const CsvRecord& head : first_records(start, separator)) {
+      Columns found{place_of(head, key), place_of(head, value), {}, {}};
+      if (!named) found.key_base64 = place_of(head, "key_base64");
+      if (!named) found.value_base64 = place_of(head, "value_base64");
+      if (!found.are_enough()) continue;
+      // Who writes "key, value" goes on like that.
+      const bool spaced = std::any_of(head.fields.begin() + 1, head.fields.end(),
+                                      [](const auto& name) { return name.starts_with(' '); });
+      return std::unique_ptr<RowReader>(
+          std::make_unique<CsvRows>(CsvReader(separator, spaced), found, head.line + 1));
+    }
+  }
+  return invalid("this is no JSON Lines, and no line names the columns '" + key + "' and '" +
+                 value + "': say which ones hold keys and values by " + option +
+                 "NAME,NAME, or by " + option + "1,2 where no line names them");
+}
+
 Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
                                              const std::vector<std::string>& columns) {
   const std::string_view text = trimmed(start);
@@ -266,12 +273,10 @@ Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
   if (columns.empty() && text.starts_with('[')) {
     return invalid("this is one JSON list, and an object on each line is wanted: jq -c '.[]'");
   }
-  return csv_rows(start, columns);
+  return read_csv_rows(start, columns, "--columns ");
 }
 
-std::string json_line(const client::ScannedKey& row) {
-  return api::json_text(api::row_json(row)) + "\n";
-}
+std::string json_line(const client::ScannedKey& row) { return json_text(row_json(row)) + "\n"; }
 
 std::string csv_line(ByteView key, ByteView value) {
   const bool plain_key = is_plain_text(key), plain_value = is_plain_text(value);
@@ -279,4 +284,4 @@ std::string csv_line(ByteView key, ByteView value) {
          (plain_key ? "" : to_base64(key)) + "," + (plain_value ? "" : to_base64(value)) + "\r\n";
 }
 
-}  // namespace parley::cli
+}  // namespace parley::api

@@ -1,0 +1,29 @@
+// Carries out the requests of a batch, some at a time. A driver over KvWork; loop thread only.
+#pragma once
+
+#include <kj/async.h>
+
+#include <cstddef>
+#include <functional>
+#include <vector>
+
+#include "api/http/batch.h"
+#include "api/http/kv_work.h"
+#include "api/server/call_gate.h"
+
+namespace parley::api {
+
+struct BatchTerms {
+  KvWork& work;    // outlives the run
+  CallGate& gate;  // too; it counts what is read
+  std::size_t value_bytes_most = 0;
+  // Told of each write that was begun.
+  std::function<void(const Bytes& key, const replication::WriteReply&)> wrote = {};
+  // Told of each answer, in the order of the requests.
+  std::function<void(const HttpReply&, std::size_t line)> answered = {};
+};
+
+// Requests on the same key follow each other. None begins later than `serve.timeout_most` from now.
+kj::Promise<HttpReply> run_batch(BatchTerms terms, std::vector<BatchItem> items);
+
+}  // namespace parley::api

@@ -1,0 +1,162 @@
+// Export and import through the HTTP API and the Redis port, in virtual time.
+#include "tests/unit/api/doors.h"
+
+namespace parley::api {
+namespace {
+
+using fake::body_of;
+using fake::has;
+using fake::resp;
+using fake::starts;
+
+constexpr const char* kSiblings =
+    R"({"key":"k","values":[{"value":""},{"value":"b"},{"value_base64":"/w=="}]})";
+
+std::multiset<Bytes> values_in(Cluster& cluster) {
+  std::multiset<Bytes> values;
+  for (const auto& one : cluster.get(0, "k", "all").values) values.insert(one.value);
+  return values;
+}
+
+TEST_CASE("doors: the values of an imported line become siblings in place of what was there",
+          "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  if (GENERATE(false, true)) REQUIRE(doors.redis("SET k old") == "+OK\r\n");
+  const std::multiset<Bytes> all = {"", "b", "\xff"};
+  CHECK(doors.load(kSiblings).at("status") == 200);
+  CHECK(values_in(cluster) == all);
+  CHECK(doors.load(kSiblings).at("status") == 409);
+  CHECK(doors.load(kSiblings, "&replace").at("status") == 200);
+  CHECK(values_in(cluster) == all);
+}
+
+TEST_CASE("doors: a line that is imported in part ends as unknown (too many siblings)",
+          "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  Json line = {{"key", "k"}};
+  for (int i = 0; i < 65; ++i) line["values"].push_back({{"value", std::to_string(i)}});
+  const Json answer = doors.load(line.dump());
+  CHECK(answer.at("status") == 504);
+  CHECK(answer.at("body").at("outcome") == "unknown");
+  CHECK(has(answer.dump(), "written in part; value 65: "));
+}
+
+TEST_CASE("doors: a line whose values cannot be siblings writes none of them", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  for (const char* rest :
+       {"[]", "1", "[{}]", R"([{"value":"a"},{"value":1}])", R"([{"value":"a","level":"one"}])",
+        R"([{"value":"a"}],"value":"b")", R"([{"value":"a"}],"method":"DELETE")",
+        R"([{"value":"a"}],"blind":true,"op_id":"7d0a3f52-5f0e-4b61-9d0e-0b3f5a1c2d3e")"}) {
+    INFO(rest);
+    CHECK(doors.load(std::string(R"({"key":"k","values":)") + rest + "}").at("status") == 400);
+  }
+  Json large = Json::parse(kSiblings);
+  large["values"][1]["value"] = std::string(1001, 'x');
+  CHECK(doors.load(large.dump()).at("status") == 413);
+  cluster.let_the_last_writer_win();
+  CHECK(doors.load(kSiblings).at("status") == 400);
+  CHECK(values_in(cluster).empty());
+}
+
+Json answers_to_csv(Doors& doors, const std::string& csv, const std::string& query = "") {
+  return Json::parse(body_of(doors.http("POST /v1/default?format=csv" + query, csv))).at("answers");
+}
+
+TEST_CASE("doors: CSV is written row by row, and a wrong row is named (as a spreadsheet saves it)",
+          "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  const std::string csv =
+      "\xef\xbb\xbfStock\r\n\r\nPrice €;sku\r\n1,5;a/b?\r\n2;\r\n\"x\r\ny\";c\r\n3;a/b?\r\n";
+  if (GENERATE(false, true)) {
+    const Json answers = answers_to_csv(doors, csv, "&columns=sku,price+%E2%82%AC&level=all");
+    REQUIRE(answers.size() == 4);
+    CHECK(answers[0].at("body").at("level") == "all");
+    CHECK(answers[1].at("status") == 400);
+    CHECK(answers[1].at("line") == 5);
+    CHECK(answers[3].at("line") == 8);
+  } else {
+    CHECK(doors.redis(resp({"parley.import", csv, "format", "CSV", "columns", "sku,price €"})) ==
+          "-PARTIAL ok=3 not_written=1 unknown=0; the first: line 5: INVALIDARGUMENT written=no: "
+          "there is no key\r\n");
+  }
+  CHECK(doors.redis("MGET a/b? c") == resp({"3", "x\r\ny"}));
+}
+
+TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  std::string many = "key,value\n";
+  for (std::size_t i = 0; i <= 1000; ++i) many += "k,v\n";
+  struct Wrong {
+    std::string text, format, columns, why;
+  };
+  for (const Wrong& wrong :
+       std::vector<Wrong>{{"k,v\n", "csv", "", "no line names the columns 'key' and 'value'"},
+                          {"k,v\n", "csv", "1", "columns wants two"},
+                          {"k,v\n", "jsonl", "1,2", "only the format csv has columns"},
+                          {"k,v\n", "xml", "", "format must be"},
+                          {"\xff\xfek", "csv", "", "this is UTF-16"},
+                          {many, "csv", "", "at most 1000"}}) {
+    const std::string http = doors.http(
+        "POST /v1/default?format=" + wrong.format + "&columns=" + wrong.columns, wrong.text);
+    const std::string redis = doors.redis(
+        resp({"PARLEY.IMPORT", wrong.text, "FORMAT", wrong.format, "COLUMNS", wrong.columns}));
+    INFO(http << redis);
+    CHECK((starts(http, "HTTP/1.1 4") && has(http, "not_written") && has(http, wrong.why)));
+    CHECK((starts(redis, "-") && has(redis, "written=no") && has(redis, wrong.why)));
+  }
+  const std::string line = R"({"key":"k","value":"v"})";
+  CHECK(starts(doors.redis(resp({"PARLEY.IMPORT", line, "NX"})), "-ERR syntax error written=no"));
+  CHECK(
+      starts(doors.redis(resp({"PARLEY.IMPORT", line, "LEVEL"})), "-ERR syntax error written=no"));
+  CHECK_FALSE(has(doors.redis(resp({"PARLEY.IMPORT", line, "NX"}) + "PARLEY.RECEIPT"), "\"key\""));
+  CHECK(has(doors.redis(resp({"PARLEY.IMPORT", R"({"key":"k"})"})), "there is no value"));
+  CHECK(values_in(cluster).empty());
+}
+
+TEST_CASE("doors: an import keeps its place in a Redis pipeline, and WAIT counts it",
+          "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  const std::string import = resp({"PARLEY.IMPORT", "key,value\nk,new\n", "FORMAT", "csv"});
+  CHECK(doors.redis("SET k old\r\n" + import + "GET k") == "+OK\r\n:1\r\n$3\r\nnew\r\n");
+  CHECK(doors.redis(import + "WAIT 2 500") == ":1\r\n:2\r\n");
+  CHECK(has(doors.redis("SELECT 4\r\n" + import + "PARLEY.RECEIPT"), R"("level":"all")"));
+  for (const std::size_t owner : cluster.owners("k")) {
+    if (owner != 0) cluster.kill(owner);
+  }
+  cluster.publish();
+  CHECK(starts(doors.redis(import),
+               "-PARTIAL ok=0 not_written=1 unknown=0; the first: line 2: UNAV"));
+}
+
+TEST_CASE("doors: CSV leaves out a key with siblings only when it is told to", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  REQUIRE(doors.redis(resp({"PARLEY.IMPORT", kSiblings}) + "SET one 1") == ":1\r\n+OK\r\n");
+  const std::string why = "the key k has several values";
+  const std::string refused = doors.http("GET /v1/default?values&format=csv");
+  CHECK((starts(refused, "HTTP/1.1 409 ") && has(refused, why)));
+  CHECK(starts(doors.redis("PARLEY.EXPORT 0 FORMAT csv"), "-CONFLICT: " + why));
+  const std::string csv = "key,value,key_base64,value_base64\r\none,1,,\r\n";
+  const std::string page = doors.http("GET /v1/default?values&format=csv&skip_siblings");
+  CHECK(has(page, "Parley-Skipped: 1\r\n"));
+  CHECK(body_of(page) == csv);
+  CHECK(doors.redis("PARLEY.EXPORT 0 FORMAT csv SKIP_SIBLINGS") ==
+        "*3" + resp({"0", csv}).substr(2) + ":1\r\n");
+  CHECK(has(doors.redis("PARLEY.EXPORT 0 MATCH k"), R"({"key":"k","values":[)"));
+  for (const char* query : {"format=csv", "count&format=csv", "values&skip_siblings"}) {
+    CHECK(starts(doors.http(std::string("GET /v1/default?") + query), "HTTP/1.1 400 "));
+  }
+  for (const char* words :
+       {"x", "0 FORMAT json", "0 COUNT", "0 COUNT x", "0 VALUES", "0 SKIP_SIBLINGS"}) {
+    CHECK(starts(doors.redis(std::string("PARLEY.EXPORT ") + words), "-ERR "));
+  }
+}
+
+}  // namespace
+}  // namespace parley::api
