@@ -31,9 +31,21 @@ std::optional<LiveNode> first_stand_in(const membership::View& view,
   return std::nullopt;
 }
 
+// Where too few nodes remain, one gives a key up and nobody gains it. Until that change is over, it
+// may have writes that the `n` others lack, and may step back and answer reads again.
+std::size_t owners_with_leaver(const membership::View& view, Slot slot, std::size_t n,
+                               std::size_t factor) {
+  if (n == factor || view.change == nullptr || !view.change->is_made()) return n;
+  return std::max(n, std::min(factor, view.change->before().walk(slot).size()));
+}
+
 std::optional<Error> refusal_of(const ReplicaPlan& plan) {
   // `any` needs no replica: a hint on this very node will do, or be found.
   if (plan.level.kind == Level::Kind::Any || plan.up_count() >= plan.required) return std::nullopt;
+  if (plan.level.kind == Level::Kind::All && plan.required > plan.owners.size()) {
+    return Error{ErrorCode::Unavailable,
+                 "level all is refused until a node has handed over its copies of this key"};
+  }
   return Error{ErrorCode::Unavailable, "level " + to_text(plan.level) + " needs " +
                                            std::to_string(plan.required) + " replicas and " +
                                            std::to_string(plan.up_count()) + " of " +
@@ -130,7 +142,8 @@ Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& ke
       plan.owners.begin(), plan.owners.end(), [](const auto& owner) { return owner.entering; }));
   plan.majority = majority_of(n - entering);
   const bool quorum = level.kind == Level::Kind::Quorum;
-  plan.required = required_replicas(level, quorum ? n - entering : n);
+  plan.required =
+      required_replicas(level, quorum ? n - entering : owners_with_leaver(view, slot, n, factor));
   plan.stand_in = first_stand_in(view, walk, n);
   plan.self_node = view.self;
   if (const auto* self = view.find(view.self)) plan.self_address = self->record.address;

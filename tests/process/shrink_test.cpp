@@ -167,6 +167,21 @@ TEST_CASE("shrink: the only node stays", "[shrink]") {
   CHECK(cluster.status_of(0, 0) == "UN");
 }
 
+TEST_CASE("shrink: three nodes become one while clients go on at all levels", "[shrink]") {
+  Shrinking cluster(3, 3);
+  REQUIRE(eventually(10s, [&] { return cluster.consists_of({0, 1, 2}); }));
+  Load load(cluster, {0});
+  REQUIRE(eventually(20s, [&] { return load.done() > 100; }));
+  CHECK(says(cluster.decommission(0, 2, {"--yes"}), "each key will have 2 instead of 3 copies"));
+  REQUIRE(eventually(10s, [&] { return cluster.consists_of({0, 1}); }));
+  CHECK(cluster.decommission(0, 1, {"--yes"}).exit_code == 0);
+  const Expected expected = load.stop();
+  INFO(load.why());
+  CHECK(load.failed() == 0);
+  REQUIRE(eventually(10s, [&] { return cluster.consists_of({0}); }));
+  CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
+}
+
 TEST_CASE("shrink: an old plan is refused, and too few nodes are said and allowed", "[shrink]") {
   Shrinking cluster(4, 4);
   Expected expected;

@@ -24,6 +24,9 @@ inline constexpr std::size_t kRecordsMost = 5;  // that the mover tells
 using Nodes = std::uint8_t;                     // a set
 inline Nodes one(std::size_t node) { return static_cast<Nodes>(1U << node); }
 
+// Who is not there in a cluster of three nodes with the mover, and in one of two.
+inline constexpr Nodes kOfThree = 1U << kSpare, kOfTwo = 1U << kX | 1U << kY;
+
 // What the mover does; or the others take it for lost, and remove it.
 enum class Way : std::uint8_t { Joins, Leaves, IsRemoved, Grows, Shrinks };
 inline const char* to_text(Way way) {
@@ -63,8 +66,12 @@ struct Known {
 
 class RingDeciders {
  public:
-  explicit RingDeciders(Way way)
-      : way_(way), joins_(way == Way::Joins), gains_(joins_ || way == Way::Grows) {
+  RingDeciders(Way way, Nodes absent)
+      : way_(way),
+        joins_(way == Way::Joins),
+        gains_(joins_ || way == Way::Grows),
+        absent_(absent),
+        asker_(is_there(kX) ? kX : kSpare) {
     for (std::size_t node = 0; node < kNodes; ++node) {
       ring::RingRecord record{node_id(node), 1, ring::RingStatus::Normal, "default", {}};
       record.slots = ring::allocate_slots(*ring::Ring::build(rings_), record.node, 8);
@@ -72,17 +79,17 @@ class RingDeciders {
     }
     const auto& many = rings_[kMover].slots;
     few_ = {many.begin(), many.begin() + 1};
-    const auto with = view_of(kX, 0, gains_ ? Phase::After : Phase::Before).ring;
-    const auto without = view_of(kX, 0, gains_ ? Phase::Before : Phase::After).ring;
+    const auto with = view_of(asker_, 0, gains_ ? Phase::After : Phase::Before).ring;
+    const auto without = view_of(asker_, 0, gains_ ? Phase::Before : Phase::After).ring;
     const auto is_it = [&] {
       return !with->owns(node_id(kSpare), slot(), 3) && !without->owns(node_id(kMover), slot(), 3);
     };
-    for (int i = 0; !is_it(); ++i) key_ = "key" + std::to_string(i);
+    for (int i = 0; absent == 0 && !is_it(); ++i) key_ = "key" + std::to_string(i);
     for (const LevelKind level : {LevelKind::One, LevelKind::Quorum, LevelKind::All}) {
       for (const Phase phase : kPhases) make_plan(level, phase);
     }
     for (std::size_t node = 0; node < kNodes; ++node) {
-      for (std::size_t number = 0; number < kRecordsMost; ++number) {
+      for (std::size_t number = 0; number < kRecordsMost && is_there(node); ++number) {
         for (const Phase phase : kPhases) know(node, number, phase);
       }
     }
@@ -91,6 +98,7 @@ class RingDeciders {
     }
   }
 
+  bool is_there(std::size_t node) const { return (absent_ & one(node)) == 0; }
   ring::RingStatus status(Phase phase) const {
     using ring::RingStatus;
     constexpr std::array joining = {RingStatus::Joining, RingStatus::Entering, RingStatus::Normal};
@@ -153,6 +161,7 @@ class RingDeciders {
     keyspace.name = "default";
     view.keyspaces = {keyspace};
     for (std::size_t node = 0; node < kNodes; ++node) {
+      if (!is_there(node)) continue;
       const auto record = record_of(node, number, phase);
       (void)records.merge(record);
       if (!record.ring.has_left() || node == self) view.members.push_back({record, 0, {}});
@@ -176,10 +185,10 @@ class RingDeciders {
   }
 
   void make_plan(LevelKind level, Phase phase) {
-    plans_[level][at(phase)] = plan_of(level, view_of(kX, 0, phase));
+    plans_[level][at(phase)] = plan_of(level, view_of(asker_, 0, phase));
     // Whoever makes it, and however often the mover came this far.
     for (std::size_t node = 0; node < kNodes; ++node) {
-      REQUIRE(plan_of(level, view_of(node, 1, phase)) == plan(level, phase));
+      if (is_there(node)) REQUIRE(plan_of(level, view_of(node, 1, phase)) == plan(level, phase));
     }
   }
 
@@ -204,7 +213,7 @@ class RingDeciders {
     known.owns = view.ring->owns(view.self, slot(), 3);
     repair::SharedCache cache;
     for (std::size_t peer = 0; peer < kNodes; ++peer) {
-      if (peer == node) continue;
+      if (peer == node || !is_there(peer)) continue;
       known.digests[peer] = repair::SharedCache::digest(view, node_id(peer));
       const auto shared = cache.get(view, storage::kDefaultKeyspace, node_id(peer));
       // As AntiEntropy has it, nothing is had from one that is lost.
@@ -213,7 +222,7 @@ class RingDeciders {
       if (shared->contains(slot())) known.sharers |= one(peer);
     }
     for (const Phase planned : kPhases) {
-      const auto asker = view_of(kX, 0, planned);
+      const auto asker = view_of(asker_, 0, planned);
       const auto plan = replication::plan_replicas(asker, keyspace, key_, {});
       known.admits[at(planned)] =
           replication::same_owners(view, keyspace, key_, plan->ring_digest, plan->owner_ids());
@@ -222,7 +231,9 @@ class RingDeciders {
 
   const Way way_;
   const bool joins_, gains_;  // the mover gains the key
-  std::vector<Slot> few_;     // of the mover
+  const Nodes absent_;
+  const std::size_t asker_;  // any node but the mover
+  std::vector<Slot> few_;    // of the mover
   std::vector<ring::RingRecord> rings_;
   std::string key_ = "key";
   std::map<LevelKind, std::array<Plan, kPhases.size()>> plans_;

@@ -60,11 +60,12 @@ struct Scope {
   bool repeats = true;  // a write may begin again under another plan
   bool reduced = true;
   LevelKind write = LevelKind::Quorum, read = LevelKind::Quorum;
+  Nodes absent = 0;  // then the change also alters how many replicas a key has
 };
 
 class RingExplorer {
  public:
-  explicit RingExplorer(const Scope& scope) : scope_(scope), deciders_(scope.way) {}
+  explicit RingExplorer(const Scope& scope) : scope_(scope), deciders_(scope.way, scope.absent) {}
 
   // The shortest story in which a read misses an acknowledged write; empty: there is none.
   std::string find_loss() {
@@ -125,6 +126,7 @@ class RingExplorer {
 
   void go_on(const State& state) {
     for (std::size_t node = 0; node < kNodes; ++node) {
+      if (!deciders_.is_there(node)) continue;
       if (node != kMover) hear(state, node);
       save(state, node);
       crash(state, node);
@@ -224,6 +226,7 @@ class RingExplorer {
   // Comparing.
 
   bool may_compare(const State& state, std::size_t node, std::size_t peer) const {
+    if (!deciders_.is_there(node) || !deciders_.is_there(peer)) return false;
     const bool all_gain = is_shift(scope_.way);
     if (node == peer || (!all_gain && (scope_.way == Way::Joins) != (node == kMover))) return false;
     if (scope_.way == Way::IsRemoved && peer == kMover) return false;
@@ -296,7 +299,7 @@ class RingExplorer {
   }
   // Whose word the mover waits for, its own among them where it stays.
   Nodes takers() const {
-    const Nodes others = one(kX) | one(kY) | one(kSpare);
+    const auto others = static_cast<Nodes>((one(kX) | one(kY) | one(kSpare)) & ~scope_.absent);
     return is_shift(scope_.way) ? static_cast<Nodes>(others | one(kMover)) : others;
   }
   // Or shift.
@@ -329,7 +332,8 @@ class RingExplorer {
     if (!next) return;
     const Phase phase = *next == ring::RingStatus::Dropped ? second() : Phase::After;
     for (const std::size_t teller : {kX, kY, kSpare}) {
-      if (state.nodes[teller].knows == state.newest()) move(state, phase, teller);
+      if (deciders_.is_there(teller) && state.nodes[teller].knows == state.newest())
+        move(state, phase, teller);
     }
   }
 

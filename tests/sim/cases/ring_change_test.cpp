@@ -100,6 +100,31 @@ TEST_CASE("a changing ring: the levels one and all still meet (every interleavin
   }
 }
 
+TEST_CASE("a changing ring: levels meet while keys gain or lose a replica (every interleaving)",
+          "[ring_change]") {
+  const Nodes absent = GENERATE(kOfThree, kOfTwo);
+  const Way way = GENERATE(Way::Joins, Way::Leaves);
+  INFO(to_text(way) << (absent == kOfTwo ? " of the second node" : " of the third node"));
+  for (const auto& [write, read] :
+       {std::pair(LevelKind::Quorum, LevelKind::Quorum), std::pair(LevelKind::All, LevelKind::One),
+        std::pair(LevelKind::One, LevelKind::All)}) {
+    const Scope scope{.way = way, .write = write, .read = read, .absent = absent};
+    CHECK(RingExplorer(scope).find_loss() == "");
+  }
+  // The exploration gets as far as the end of the change.
+  const bool joins = way == Way::Joins;
+  const Scope careless{.way = way,
+                       .without = Without::AnyCopy,
+                       .write = joins ? LevelKind::All : LevelKind::One,
+                       .read = joins ? LevelKind::One : LevelKind::All,
+                       .absent = absent};
+  CHECK(RingExplorer(careless).find_loss() != "");
+}
+
+TEST_CASE("a removed node: no read at quorum misses a write (two nodes remain)", "[ring_change]") {
+  CHECK(RingExplorer({.way = Way::IsRemoved, .absent = kOfThree}).find_loss() == "");
+}
+
 TEST_CASE("a changing ring: each rule is needed", "[ring_change]") {
   for (const auto& [rule, without, way, records_most] : kWeakened) {
     INFO(rule << " (" << to_text(way) << ")");

@@ -240,4 +240,23 @@ TEST_CASE("replica plan: whoever gains a key by a change does not count before i
   }
 }
 
+TEST_CASE("replica plan: all is refused while a node hands over what nobody gains",
+          "[replication][plan]") {
+  auto view = make_view(3);
+  std::vector<ring::RingRecord> records;
+  for (std::uint8_t n = 1; n <= 3; ++n) {
+    records.push_back({node(n), 1, ring::RingStatus::Normal, "default", {n}});
+  }
+  const auto plan_while = [&](ring::RingStatus status, const char* level) {
+    records[2].status = status;
+    view.ring = ring::Ring::build(records);
+    view.change = ring::Change::find(records, [](const NodeId&) { return std::uint64_t{1}; });
+    return *plan_of(view, level);
+  };
+  CHECK_FALSE(plan_while(ring::RingStatus::Leaving, "all").refusal);
+  CHECK(plan_while(ring::RingStatus::Emptying, "all").refusal);
+  CHECK_FALSE(plan_while(ring::RingStatus::Emptying, "quorum").refusal);
+  CHECK_FALSE(plan_while(ring::RingStatus::Left, "all").refusal);
+}
+
 }  // namespace parley::replication
