@@ -18,11 +18,17 @@ void RingEntry::start() {
   await_copies();
 }
 
-void RingEntry::await_copies() {
-  world_.repair.when_compared(lifetime_.guard([this] {
+void RingEntry::await_copies() { world_.repair.when_compared(after_copying(Duration::max())); }
+
+std::function<void()> RingEntry::after_copying(Duration took_before) {
+  return lifetime_.guard([this, took_before, begun = world_.loop.now()] {
     world_.replication.trust_earlier_lives();
+    const Duration took = world_.loop.now() - begun;
+    if (!stopping_ && Arrival::copies_again(world_.gossiper.ring_status(), took, took_before)) {
+      return world_.repair.when_compared_anew(after_copying(took));
+    }
     advance(true);
-  }));
+  });
 }
 
 void RingEntry::advance(bool has_all) {

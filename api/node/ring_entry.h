@@ -42,6 +42,7 @@ class RingEntry {
 
  private:
   void await_copies();
+  std::function<void()> after_copying(Duration took_before);
   void advance(bool has_all);
   void look_again(bool has_all);
   void enter();
