@@ -69,8 +69,18 @@ std::function<bool(const NodeId&)> AntiEntropy::liveness() const {
 
 std::function<bool(const NodeId&)> AntiEntropy::is_free() const {
   return [this, is_up = liveness()](const NodeId& node) {
-    return !runs_.contains(node) && is_up(node);
+    return !runs_.contains(node) && is_up(node) && !waits_for_nearer(node);
   };
+}
+
+// What a nearer node is giving just now need not come from further away.
+bool AntiEntropy::waits_for_nearer(const NodeId& node) const {
+  const auto view = world_.view();
+  return view != nullptr && std::any_of(runs_.begin(), runs_.end(), [&](const auto& run) {
+           const auto peer = schedule_.peers().find(run.first);
+           const bool gives = peer != schedule_.peers().end() && !peer->second.took_all;
+           return gives && steps_to(*view, run.first) < steps_to(*view, node);
+         });
 }
 
 bool AntiEntropy::all_begun(const membership::View& view) const {

@@ -70,6 +70,7 @@ class AntiEntropy {
   std::function<bool(const NodeId&)> liveness() const;
   // And no comparison with it is under way.
   std::function<bool(const NodeId&)> is_free() const;
+  bool waits_for_nearer(const NodeId& node) const;
   bool all_begun(const membership::View& view) const;
   static std::vector<NodeId> peers_of(const membership::View& view, bool rebuilds);
 

@@ -80,6 +80,12 @@ void Cluster::set_serving(std::size_t i, bool serves) {
   publish();
 }
 
+void Cluster::set_place(std::size_t i, const std::string& dc, const std::string& rack) {
+  members_[i].record.dc = dc;
+  members_[i].record.rack = rack;
+  publish();
+}
+
 void Cluster::take_off_ring(std::size_t i) {
   members_[i].record.ring.status = ring::RingStatus::Left;
   ++members_[i].record.ring.version;

@@ -165,6 +165,27 @@ TEST_CASE("anti-entropy: a slow disk has no more than 4 MiB of copies before it"
   REQUIRE(cluster.soon([&] { return cluster.all_equal(expected); }, 5s));
 }
 
+TEST_CASE("anti-entropy: a node that rebuilds itself takes from afar only what is not near",
+          "[repair]") {
+  Cluster cluster(3);
+  const std::size_t near = GENERATE(1U, 2U), far = 3 - near;
+  const bool other_dc = GENERATE(false, true);
+  cluster.set_place(0, "here", "r1");
+  cluster.set_place(near, "here", other_dc ? "r2" : "r1");
+  cluster.set_place(far, other_dc ? "there" : "here", "r3");
+  for (std::size_t i = 0; i < 5000; ++i) {
+    for (const std::size_t node : {near, far}) cluster.nodes[node].store->put(key_name(i), "v");
+  }
+  cluster.set_serving(0, false);
+  cluster.start();
+  bool done = false;
+  cluster.nodes[0].repair->when_compared([&] { done = true; });
+  REQUIRE(cluster.soon([&] { return done; }, 20s));
+  for (const SyncRow& row : cluster.nodes[0].repair->status()) {
+    CHECK(row.keys_total == (row.peer == cluster.nodes[near].id ? 5000 : 0));
+  }
+}
+
 TEST_CASE("anti-entropy: copies wait for a node that clients use, and go on", "[repair]") {
   Cluster cluster(2);
   REQUIRE(cluster.options.copies_least.set(1000).ok());
