@@ -2,6 +2,7 @@
 #include "tests/process/load.h"
 #include "tests/process/metrics.h"
 #include "tests/process/shrinking.h"
+#include "tests/process/sockets.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -138,6 +139,8 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   };
   REQUIRE(copies(3));
   CHECK(says(cluster.cli(0, {"status"}).err, cluster.address(3) + " joins the cluster"));
+  CHECK(eventually(10s, [&] { return says(cluster.cli(0, {"status"}).err, "% copied"); }));
+  CHECK(http_get(cluster.address(3), 7402, "/readyz").status == 503);
   // Whoever wants to join meanwhile waits for that one.
   cluster.launch(5);
   const std::string waits =
@@ -158,6 +161,7 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   CHECK(says(cluster.cli(0, {"status"}).err, "joins the cluster; it waits until all nodes serve"));
   const auto removed = cluster.cli(1, {"remove", cluster.address(4), "--yes"});
   INFO(removed.err);
+  CHECK(says(removed.err, "lost with its disk is what only"));
   CHECK(removed.out == cluster.address(4) + " is removed from the cluster\n");
 
   REQUIRE(cluster.cli(0, {"fault", "heal"}).exit_code == 0);

@@ -194,11 +194,7 @@ void print_rows(const Way& way, const RingPlan& plan) {
   if (rows.size() > 1) print_table(rows);
 }
 
-void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan) {
-  if (line.output == OutputForm::Json) return print_json(plan_json(way, "planned", plan));
-  print_rows(way, plan);
-  if (plan.is_over) return say(plan.address + way.over);
-  if (plan.state.empty()) tell_time(plan);
+void tell_effects(const CommandLine& line, const Way& way, const RingPlan& plan) {
   warn_of_copies(plan);
   warn_of_racks(plan);
   if (is_removal(way) && !plan.others.empty()) {
@@ -207,6 +203,14 @@ void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan) {
     say("all levels are served as ever, but near the end requests at level all are refused for a "
         "moment if their key moves");
   }
+}
+
+void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan) {
+  if (line.output == OutputForm::Json) return print_json(plan_json(way, "planned", plan));
+  print_rows(way, plan);
+  if (plan.is_over) return say(plan.address + way.over);
+  if (plan.state.empty()) tell_time(plan);
+  tell_effects(line, way, plan);
   if (!plan.state.empty()) say(plan.address + way.begun + ": " + plan.state);
   const std::string absent = absent_of(plan);
   if (plan.others.empty()) {
@@ -388,7 +392,8 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const W
     return not_found(client, line, way, begun.error());
   }
   if (!begun) return refused(line, begun.error());
-  warn_of_copies(*begun);
+  tell_time(*begun);
+  tell_effects(line, way, *begun);
   if (line.change.no_wait || everybody == nullptr) {
     const char* outcome = is_shift(way) ? "shifts" : "leaves";
     print_outcome(line, way, outcome, *begun, begun->address + way.begun);
