@@ -1,6 +1,7 @@
 // Programs of a released version beside those of this one. `./dev test --beside COMMIT` builds the
 // former (tools/dev/released.sh), and says where they are.
 #include <cstdlib>
+#include <filesystem>
 
 #include "tests/process/load.h"
 #include "tests/process/shrinking.h"
@@ -8,7 +9,7 @@
 using namespace parley;
 using namespace parley::process_test;
 
-TEST_CASE("beside: a released cluster is upgraded node by node, and grows, and no client notices",
+TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
           "[beside]") {
   const char* const folder = std::getenv("PARLEY_RELEASED");
   if (folder == nullptr) {
@@ -16,7 +17,7 @@ TEST_CASE("beside: a released cluster is upgraded node by node, and grows, and n
     return;
   }
   const std::string released = folder;
-  Shrinking cluster(4, 0);
+  Shrinking cluster(6, 0);
   for (const std::size_t i : {0U, 1U, 2U}) {
     cluster.use_program(i, released + "/parleyd");
     cluster.launch(i);
@@ -40,14 +41,27 @@ TEST_CASE("beside: a released cluster is upgraded node by node, and grows, and n
     CHECK(cluster.process(3)->wait(20s) == 1);
     CHECK(says(cluster.log(3), "joining a cluster with data is not supported yet"));
   }
-  cluster.launch(3);
-  REQUIRE(cluster.wait_ready(3, 60s));
+  for (const std::size_t i : {3U, 4U, 5U}) {
+    cluster.launch(i);
+    REQUIRE(cluster.wait_ready(i, 60s));
+  }
+  REQUIRE(eventually(20s, [&] { return cluster.consists_of({0, 1, 2, 3, 4, 5}); }));
+  cluster.kill9(1);
+  std::filesystem::remove_all(cluster.data_dir(1));
+  cluster.launch(1);
+  REQUIRE(cluster.wait_ready(1, 60s));
+  std::vector<std::size_t> members = {0, 1, 2, 3, 4, 5};
+  for (const std::size_t i : {0U, 2U, 5U}) {
+    REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
+    REQUIRE(cluster.decommission(3, i, {"--yes"}).exit_code == 0);
+    std::erase(members, i);
+  }
   const std::size_t then = load.done();
   REQUIRE(eventually(20s, [&] { return load.done() > then + 100; }));
-  expected.merge(load.stop());
+  expected.merge(load.stop({cluster.address(1)}));
   INFO(load.why());
   CHECK(load.failed() == 0);
-  REQUIRE(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 3}); }));
+  REQUIRE(eventually(10s, [&] { return cluster.consists_of(members); }));
   CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
 
   // Whoever has not upgraded yet works with the new nodes.
@@ -57,6 +71,6 @@ TEST_CASE("beside: a released cluster is upgraded node by node, and grows, and n
   CHECK(put.exit_code == 0);
   CHECK(local::run({released + "/parley", "get", "old", "-e", node}).out == "value\n");
   const auto status = local::run({released + "/parley", "status", "-o", "json", "-e", node});
-  CHECK(Json::parse(status.out).at("nodes").size() == 4);
+  CHECK(Json::parse(status.out).at("nodes").size() == 3);
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
 }

@@ -8,6 +8,7 @@
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
 #include "tests/process/sockets.h"
+#include "tests/unit/storage/raw_database.h"
 #include "tools/daemon/ending.h"
 
 using namespace parley;
@@ -163,6 +164,9 @@ TEST_CASE("daemon: unusable data directories are refused with one line", "[daemo
   REQUIRE(cluster.wait_ready(0));
   CHECK(cluster.cli(0, {"get", "k", "-o", "raw"}).out == "v");
   REQUIRE(cluster.terminate(0) == 0);
+  storage_test::raw_sql(cluster.data_dir(0) + "/parley.db", "PRAGMA user_version=3");
+  check_refusal(parleyd({"--data-dir", cluster.data_dir(0), "--listen", cluster.address(0)}),
+                "newer version");
   std::fstream db(cluster.data_dir(0) + "/parley.db",
                   std::ios::in | std::ios::out | std::ios::binary);
   db.seekp(0);
