@@ -3,7 +3,8 @@
 //
 // Copies may have all of a node that clients leave alone. While clients use it they get a share of
 // what those get, so that requests hardly wait for them; but never less than a rate at which a
-// change of the ring still ends.
+// change of the ring still ends. And they come in small portions then: whoever asks just behind one
+// waits for all of it.
 #pragma once
 
 #include <algorithm>
@@ -31,6 +32,11 @@ class CopyPace {
     return std::max<Duration>(free_at_ - now, Duration{0});
   }
 
+  // How many of these keys are read in one go. As of the last wait().
+  std::size_t portion_of(std::size_t keys) const {
+    return served_a_second_ < kInUse ? keys : std::min(keys, kPortion);
+  }
+
   // So many were moved; `bytes` are those of their sets.
   void moved(Instant now, std::size_t copies, std::size_t bytes) {
     const double weight = static_cast<double>(copies) + static_cast<double>(bytes) / kBytesOfOne;
@@ -41,6 +47,7 @@ class CopyPace {
 
  private:
   static constexpr double kInUse = 100;  // served a second; fewer do not count
+  static constexpr std::size_t kPortion = 64;
   static constexpr double kShare = 0.2;
   static constexpr double kBytesOfOne = 16 * 1024;  // what weighs as much as one copy more
   static constexpr Duration kMeasured = 100ms, kWaitMost = 1s;

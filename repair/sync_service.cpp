@@ -144,8 +144,9 @@ void SyncService::fetch(const runtime::RpcRequest& request, const membership::Vi
   if (!keyspace) return respond(no_keyspace());
   ReadOrder order{*keyspace, std::move(asked->keys),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
-  when_free(request.deadline, respond, [this, order = std::move(order), respond] {
-    read_copies(world_.store, alive_, order,
+  when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
+    order.keys.resize(pace_.portion_of(order.keys.size()));
+    read_copies(world_.store, alive_, std::move(order),
                 [this, respond](Result<std::vector<FetchedCopy>> copies) {
                   if (!copies) return respond(copies.error());
                   const std::size_t count = copies->size();

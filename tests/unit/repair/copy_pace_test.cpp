@@ -44,6 +44,15 @@ TEST_CASE("copy pace: a fifth of what clients get, but never less than asked for
   CHECK(stage.copies_in(1s, 0) == 10'000);  // at once, when they have gone
 }
 
+TEST_CASE("copy pace: portions are small only while clients are there", "[repair]") {
+  Stage stage;
+  stage.copies_in(200ms, 2000);
+  CHECK(stage.pace.portion_of(512) == 64);
+  CHECK(stage.pace.portion_of(3) == 3);
+  stage.copies_in(300ms, 0);
+  CHECK(stage.pace.portion_of(512) == 512);
+}
+
 TEST_CASE("copy pace: large values weigh more, and nobody waits for longer than a second",
           "[repair]") {
   Stage stage;
