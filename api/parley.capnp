@@ -10,7 +10,7 @@
 #   Set TCP_NODELAY on your socket. A call consists of several small messages, and without this
 #   option the kernel may hold one back until the one before is acknowledged, which can take 40 ms.
 #
-#   A node closes a connection
+#   A node closes a connection (* marks a default that its options can change)
 #     - that has sent no whole message 10 s* after it was opened, or whose later message is not
 #       whole 30 s* after its first byte;
 #     - whose client takes next to none of its waiting answers for 30 s*;
@@ -111,8 +111,8 @@ enum Outcome {
 }
 
 # What went wrong. Only `internal`, `unknown` and `noAnswer` leave open whether something was
-# changed; all others say that everything is as it was. Those with a + are answered alike by every
-# node. After the others it may help to ask another node.
+# changed; all others say that everything is as it was. In calls of KeyValue every node gives the
+# same answer where a code has a +. After the other codes it may help to ask another node.
 enum ErrorCode {
   none @0;               # nothing
   internal @1;           # a bug, or an answer that should not exist; MAY HAVE CHANGED SOMETHING
@@ -160,9 +160,9 @@ interface KeyValue {
   # empty, and nothing was written. Batches are not traced.
   putMany @3 (writes :List(Write), options :WriteOptions)
       -> (results :List(WriteResult), failure :Failure);
-  # As putMany. One reply holds at most 7 MiB of values, versions and contexts. Keys that found no
-  # more room are answered `overloaded`: ask for them again. Ask for a key by get() if it is refused
-  # even when it is the first: its siblings alone are larger than that.
+  # As putMany. One reply holds at most 7 MiB of values, versions and contexts. Keys that do not
+  # fit are answered `overloaded`: ask for them again. If the first key of a call does not fit, its
+  # siblings alone exceed the limit: read it with get().
   getMany @4 (keys :List(Data), options :ReadOptions)
       -> (results :List(ReadResult), failure :Failure);
 
@@ -292,7 +292,7 @@ struct ReadResult {
                                # Deletes are left out.
   context @4 :Data;            # Covers all that was read, deletes too: send it with your next write
                                # of the key. Empty if the replicas that answered never had the key.
-  level @5 :Level;             # as in WriteResult, like `required`
+  level @5 :Level;             # `level` and `required` are as in WriteResult
   required @6 :UInt32;
   asked @7 :UInt32;            # replicas that were asked
   answered @8 :UInt32;         # those that answered
@@ -336,7 +336,7 @@ struct Topology {
 
 # ---------------------------------------------------------------------------------------------
 # Administration. `timeoutMs` is as in WriteOptions. Where a call asks other nodes too, it asks all
-# that are up, and `noAnswer` names the addresses of those that did not answer shortly: what these
+# that are up, and `noAnswer` names the addresses of those that did not answer in time: what these
 # know is missing in the result.
 
 interface Admin {
@@ -393,10 +393,10 @@ interface Admin {
   # one value each, and not the same one, appears once repair has made them equal.
   conflicts @16 (keyspace :Text, after :Data, limit :UInt32, timeoutMs :UInt32)
       -> (rows :List(ConflictRow), next :Data, failure :Failure, noAnswer :List(Text));
-  # Only one node at a time can join, leave or change its share of the keys.
-  # Any node may be asked. An order may be repeated. Ask how far it is with `tell` or, of
-  # lost nodes, with `tellRemoval`: notFound means that the node is no member any more. Ask another
-  # node than the one that leaves, as its process ends soon after.
+  # Plans, begins or takes back a change of the ring; RingOrder.word says which. Only one node can
+  # change at a time. Any node may be asked, and an order may be repeated. To follow a change, send
+  # `tell` again and again (`tellRemoval` for lost nodes): notFound means that the node is no member
+  # any more. Do not ask the node that leaves, as its process ends soon after.
   changeRing @17 (order :RingOrder, timeoutMs :UInt32) -> (plan :RingPlan, failure :Failure);
   # What changes at the moment, and how far it is.
   ringChange @18 (timeoutMs :UInt32)
@@ -408,7 +408,8 @@ interface Admin {
 
 struct RingOrder {
   word @0 :Word;
-  nodes @1 :List(Text);        # address, address with a port, or id; several only of lost nodes
+  nodes @1 :List(Text);        # Each is an address, an address with a port, or an id. Only orders
+                               # about lost nodes may name several.
   rack @2 :Text;               # shift and plans: the wanted rack; empty: the present one
   vnodes @3 :UInt32;           # the same: the wanted number of virtual nodes; 0: the present one
   ring @4 :Text;               # `ring` of the plan that was looked at. Refused, with nothing begun, if
@@ -430,8 +431,8 @@ struct RingOrder {
     tellJoin @8;               # What a new node would take over; `nodes` is empty.
     recover @9;                # Like `remove`, but also if the remaining nodes are not a majority.
                                # Use it only for nodes that are lost for ever.
-    undo @10;                  # Do not join, leave or shift after all, whichever it is. Refused when
-                               # that is over, or too far.
+    undo @10;                  # Take back the node's join, leave or shift. Refused if that has
+                               # ended or gone too far.
   }
 }
 
@@ -663,7 +664,7 @@ struct NodeInfo {
 struct WorkRow {
   op @0 :Text;                 # get, put, ...
   level @1 :Text;
-  ok @2 :UInt64;               # how many ended so; so with the next two
+  ok @2 :UInt64;               # how many ended as ok; the next two count the other outcomes
   refused @3 :UInt64;          # Nothing was written, or read.
   unknown @4 :UInt64;
   secondsSum @5 :Float64;      # the time from arrival to reply, of all of them together

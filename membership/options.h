@@ -52,12 +52,14 @@ struct MembershipOptions : OptionGroup {
       *this, "join_retry", 200ms, {10ms, 30s}, "Pause between two attempts to found or join."};
   DurationOption join_lease{
       *this, "join_lease", 3s, {200ms, 60s}, "How long a member's consent to one joiner holds."};
-  DurationOption copy_patience{*this,
-                               "copy_patience",
-                               60s,
-                               {0s, 24h},
-                               "Longest wait for a node's earlier process before a restart "
-                               "elsewhere, a copy or an empty node takes its place."};
+  DurationOption copy_patience{
+      *this,
+      "copy_patience",
+      60s,
+      {0s, 24h},
+      "How long a node waits before it takes the place of a process that may still run or come "
+      "back. This applies to a crashed node at a new address, to a copied data directory, and to "
+      "an empty node at the address of a stopped member."};
   DurationOption clock_off_most{*this,
                                 "clock_off_most",
                                 5s,

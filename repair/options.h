@@ -25,8 +25,8 @@ struct RepairOptions : OptionGroup {
       "copies_least",
       4000,
       {100, 10'000'000},
-      "Copies a second that this node gives its peers at least while clients use it; of large "
-      "values fewer. Without clients nothing holds them back."};
+      "Least number of copies a second that this node gives its peers while it serves clients; "
+      "fewer if values are large. Without clients there is no limit."};
   CountOption list_keys{*this, "list_keys", 1024, {16, 65536}, "Keys in one listing message."};
   CountOption background_most{*this,
                               "background_most",

@@ -65,7 +65,8 @@ class Client {
   void del_async(Bytes key, WriteOptions options, std::function<void(WriteResult)> done);
   void get_async(Bytes key, ReadOptions options, std::function<void(ReadResult)> done);
 
-  // Admin: answered by the first endpoint given that answers. Error Unreachable: none did.
+  // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if
+  // none does.
   Result<ClusterStatus> status();
   Result<RingInfo> ring();
   Result<NodeInfo> info();
@@ -97,14 +98,14 @@ class Client {
   // What changes at the moment.
   Result<RingChange> ring_change();
   Result<Gathered<RingEvent>> ring_history();
-  // Of the node that answers alone. Error Refused: it does not allow faults.
+  // Concerns only the node that answers. Error Refused: it does not allow faults.
   Result<std::vector<FaultRow>> faults();
   // Its id; 0 for a pause. InvalidArgument, Overloaded, Refused: nothing changed.
   Result<std::uint64_t> inject_fault(FaultSpec spec);
-  // One by its id; with id 0 all with exactly this note; with an empty note all on links to `peer`;
-  // with an empty peer all. How many.
+  // Heals the fault with this id. If `id` is 0, it heals all with this note; without a note, all on
+  // links to `peer`; and without a peer, all. Returns how many.
   Result<std::uint64_t> heal_faults(std::uint64_t id, std::string peer, std::string note = "");
-  // Of the node that answers alone.
+  // Concerns only the node that answers.
   Result<NodeLatencies> latencies();
 
  private:

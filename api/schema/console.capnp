@@ -146,7 +146,7 @@ struct Key {
 
   struct Replica {
     address @0 :Text;
-    state @1 :Text;             # equal words to `parley inspect`: "has it", "deleted", ...
+    state @1 :Text;             # as in `parley consistency explain`: "has it", "deleted", ...
     version @2 :Text;
     digest @3 :Text;
     hintsPending @4 :Float64;

@@ -12,8 +12,8 @@ struct ServeOptions : OptionGroup {
                                "connections_most",
                                1024,
                                {1, 65536},
-                               "Client connections at once, if as many files may be open (ulimit "
-                               "-n); for one more the longest idle is closed."};
+                               "Most client connections at once; ulimit -n limits them too. A "
+                               "further one closes the connection that has been idle longest."};
   CountOption api_connections_most{*this,
                                    "api_connections_most",
                                    256,
@@ -46,12 +46,13 @@ struct ServeOptions : OptionGroup {
                              "long, or has not caught up after four times as long, is "
                              "disconnected."};
   // At least what one reply may bring.
-  CountOption unread_bytes_most{*this,
-                                "unread_bytes_most",
-                                256_MiB,
-                                {8_MiB, 1024_MiB},
-                                "Past this many bytes of answers that one client left unread, or "
-                                "twice as many on the node, its reads are overloaded."};
+  CountOption unread_bytes_most{
+      *this,
+      "unread_bytes_most",
+      256_MiB,
+      {8_MiB, 1024_MiB},
+      "A client's reads are refused as overloaded once it leaves this many bytes of answers "
+      "unread, or all clients together twice as many."};
   DurationOption timeout_most{
       *this, "timeout_most", 60s, {100ms, 3600s}, "Longest deadline that a client may ask for."};
   DurationOption drain{*this,

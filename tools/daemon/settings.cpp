@@ -24,7 +24,8 @@ const std::vector<Setting>& all_settings() {
   using Kind = Setting::Kind;
   static const std::vector<Setting> settings = {
       {"data-dir", Kind::Text, "Where this node keeps everything [parley-data]"},
-      {"listen", Kind::Text, "Address to listen on; 0.0.0.0 and :: are all [127.0.0.1]"},
+      {"listen", Kind::Text,
+       "Address to listen on; 0.0.0.0 or :: means every address of this machine [127.0.0.1]"},
       {"advertise", Kind::Text,
        "ADDRESS[:PORT] of the peer port as others reach it, if that is not where this node "
        "listens; "
@@ -43,7 +44,8 @@ const std::vector<Setting>& all_settings() {
        "place"},
       {"cluster", Kind::Text, "Name of the cluster [parley]"},
       {"conflict-rule", Kind::Text,
-       "Of a cluster that this node founds: siblings, or lww (the last writer wins; concurrent "
+       "Conflict rule, if this node founds the cluster: siblings, or lww (the last writer wins; "
+       "concurrent "
        "writes are lost) [siblings]"},
       {"rack", Kind::Text, "Rack of this node [default]"},
       {"dc", Kind::Text, "Data centre of this node [default]"},
@@ -52,9 +54,8 @@ const std::vector<Setting>& all_settings() {
       {"log-level", Kind::Text, "debug, info, warn or error [info]"},
       {"allow-faults", Kind::Switch, "Let `parley fault` break this node"},
       {"console-token", Kind::Text,
-       "With --allow-faults: what orders of the console must bring, 16 bytes at least [made anew "
-       "at "
-       "each start, in DATA-DIR/console-token]"},
+       "Secret of at least 16 bytes that the console must send to inject faults; needs "
+       "--allow-faults [made anew at each start, in DATA-DIR/console-token]"},
       {"insecure", Kind::Switch, "Allow an address that is not loopback"}};
   return settings;
 }

@@ -133,12 +133,12 @@ void declare_cluster_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
       app.add_subcommand("consistency", "A keyspace's default levels; what each level gives now");
   consistency->add_option("-k,--keyspace", line.keyspace, "Keyspace [default]")
       ->type_name("KEYSPACE");
-  consistency->add_subcommand("show", "Show them");
+  consistency->add_subcommand("show", "Show the default levels");
   CLI::App* explain = consistency->add_subcommand(
       "explain", "A key's replicas, and what each level would answer at this moment, and why");
   explain->add_option("KEY", typed.key, "The key")->required()->type_name("");
   explain->add_flag("--hex", typed.hex, "KEY is hexadecimal");
-  CLI::App* set = consistency->add_subcommand("set", "Change them, for every client");
+  CLI::App* set = consistency->add_subcommand("set", "Change the default levels, for every client");
   set->add_option("--read", line.read_level, "Default level of reads")->type_name("LEVEL");
   set->add_option("--write", line.write_level, "Default level of writes")->type_name("LEVEL");
   declare_tuning_verbs(*consistency, typed.tuning, line);
