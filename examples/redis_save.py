@@ -7,5 +7,5 @@ import redis
 server = redis.Redis.from_url(sys.argv[1], socket_timeout=15)
 cursor = 0
 while cursor != b"0":
-    cursor, rows, _ = server.execute_command("PARLEY.EXPORT", cursor, "LEVEL", "quorum", "TIMEOUT", "10s")
+    cursor, rows, _ = server.execute_command("PARLEY.EXPORT", cursor, "TIMEOUT", "10s")
     sys.stdout.buffer.write(rows)

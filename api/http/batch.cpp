@@ -15,6 +15,8 @@ namespace {
 
 // JSON values in a whole batch, where an item without siblings has up to eleven, and in one line.
 constexpr std::size_t kValuesMost = 13 * kRequestsMost, kLineValuesMost = 1000;
+constexpr std::size_t kQueryBytesMost = 1_KiB;  // it is read again for each item
+constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
 
 // Discarded if it is no JSON. TooLarge: what is past so many values was not kept.
 Result<Json> parse(std::string_view text, std::size_t values_most) {
@@ -136,7 +138,11 @@ Result<std::vector<BatchItem>> read_table(const std::string& path, const std::st
   if (!columns) return invalid("columns wants two, as in sku,price");
   std::vector<BatchItem> items;
   if (trimmed(body).empty()) return items;
-  const auto rows = read_csv_rows(body.substr(0, kStartBytes), *columns, "the option columns: ");
+  const auto rows = read_csv_rows(body.substr(0, kStartBytes),
+                                  {*columns,
+                                   "give the option columns the names of those with keys and "
+                                   "values, or 1,2 where no line names them",
+                                   kBlankRowsMost});
   if (!rows) return rows.error();
   (*rows)->add(body);
   (*rows)->end();
@@ -191,6 +197,7 @@ Result<std::vector<BatchItem>> read_batch(std::string_view target, std::string_v
   std::string query(query_of(target));
   const auto format = take_parameter(query, "format"), columns = take_parameter(query, "columns");
   if (!format || !columns) return format ? columns.error() : format.error();
+  if (query.size() > kQueryBytesMost) return invalid("the parameters are too long");
   if (body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff")) {
     return invalid("this is UTF-16: save it as UTF-8, or give it to parley import");
   }

@@ -43,8 +43,8 @@ kj::Promise<HttpReply> run_item(const BatchTerms& terms, BatchItem& item) {
   return terms.work.carry_out(std::move(*job), std::move(item.value));
 }
 
-// Each read has room for the largest value before it begins. Without any room for a first one it is
-// refused.
+// Each read has room for the largest value before it begins. A read that finds no room waits for
+// the requests in front of it, and is refused if there are none.
 kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
   const std::size_t value_most = std::max<std::size_t>(batch->terms.value_bytes_most, 1);
   const std::size_t reads_most = std::max<std::size_t>(kBatchBytesMost / value_most, 1);
@@ -78,9 +78,8 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
              rooms = std::move(rooms)](kj::Array<HttpReply>&& all) mutable {
         rooms.clear();
         for (std::size_t i = 0; i < all.size(); ++i) {
-          const std::size_t line = batch->items[first + i].line;
-          if (batch->terms.answered) batch->terms.answered(all[i], line);
-          batch->reply.add(all[i], reads[i], line);
+          if (batch->terms.answered) batch->terms.answered(all[i]);
+          batch->reply.add(all[i], reads[i], batch->items[first + i].line);
           if (const auto room = batch->room_for(all[i].body.size()))
             batch->answered.push_back(*room);
         }

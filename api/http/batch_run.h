@@ -20,7 +20,7 @@ struct BatchTerms {
   // Told of each write that was begun.
   std::function<void(const Bytes& key, const replication::WriteReply&)> wrote = {};
   // Told of each answer, in the order of the requests.
-  std::function<void(const HttpReply&, std::size_t line)> answered = {};
+  std::function<void(const HttpReply&)> answered = {};
 };
 
 // Requests on the same key follow each other. None begins later than `serve.timeout_most` from now.

@@ -123,13 +123,15 @@ kj::Promise<HttpReply> KvWork::write_siblings(KvJob job, std::size_t next) {
   auto one = write_one(job, std::move(job.request.siblings[next]));
   return one.then(
       [this, next, job = std::move(job)](WriteReply&& written) mutable -> kj::Promise<HttpReply> {
-        if (job.wrote) job.wrote(written);
-        if (written.outcome != replication::Outcome::Ok) {
+        const bool is_ok = written.outcome == replication::Outcome::Ok;
+        if (!is_ok) {
           const std::string why = written.error ? written.error->message : "it failed";
           written.outcome = replication::Outcome::Unknown;
           written.error = Error{ErrorCode::Unknown,
                                 "written in part; value " + std::to_string(next + 2) + ": " + why};
-        } else if (next + 1 < job.request.siblings.size()) {
+        }
+        if (job.wrote) job.wrote(written);
+        if (is_ok && next + 1 < job.request.siblings.size()) {
           return write_siblings(std::move(job), next + 1);
         }
         return write_reply(written);

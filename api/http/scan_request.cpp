@@ -41,7 +41,7 @@ Status read_format(const std::string& text, ListFormat& out) {
   }
   out = text == "csv"     ? ListFormat::Csv
         : text == "jsonl" ? ListFormat::JsonLines
-                          : ListFormat::Json;
+                          : ListFormat::Object;
   return Done{};
 }
 
@@ -90,19 +90,19 @@ Result<ListRequest> read_list_request(std::string_view target) {
 ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
     : page_(std::move(page)),
       has_rows_(request.scan.wants != ScanWants::Count),
-      format_(has_rows_ ? request.format : ListFormat::Json),
+      format_(has_rows_ ? request.format : ListFormat::Object),
       skips_siblings_(request.skips_siblings) {
   switch (format_) {
-    case ListFormat::Json: reply_.body = has_rows_ ? "{\"keys\":[" : "{"; break;
+    case ListFormat::Object: reply_.body = has_rows_ ? "{\"keys\":[" : "{"; break;
     case ListFormat::JsonLines: reply_.type = "application/x-ndjson"; break;
     case ListFormat::Csv:
       reply_.type = "text/csv; charset=utf-8";
-      if (request.scan.from == 0) reply_.body = kCsvHead;  // so all pages in a row are one file
+      reply_.body = kCsvHead;  // so each page can be imported by itself
   }
 }
 
 void ListAnswer::write_row(const replication::ScannedKey& row) {
-  if (format_ == ListFormat::Json) {
+  if (format_ == ListFormat::Object) {
     reply_.body += (at_ > 0 ? "," : "") + json_text(row_json(row_of(row)));
   } else if (format_ == ListFormat::JsonLines) {
     reply_.body += json_line(row_of(row));
@@ -132,7 +132,7 @@ HttpReply ListAnswer::take() {
   }
   if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
   const std::string next = page_.next == 0 ? "" : std::to_string(page_.next);
-  if (format_ == ListFormat::Json) {
+  if (format_ == ListFormat::Object) {
     if (has_rows_) reply_.body += "],";
     Json end = {{"count", page_.count}, {"next", next.empty() ? Json(nullptr) : Json(next)}};
     end["level"] = level_json(page_.level ? to_text(*page_.level) : "");

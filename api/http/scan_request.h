@@ -18,15 +18,15 @@ inline constexpr const char* kNextHeader = "Parley-Next";
 inline constexpr const char* kSkippedHeader = "Parley-Skipped";
 
 // The last two are as `parley export` writes them.
-enum class ListFormat : std::uint8_t { Json, JsonLines, Csv };
+enum class ListFormat : std::uint8_t { Object, JsonLines, Csv };
 
 struct ListRequest {
   std::string keyspace;
   std::optional<replication::Level> level;  // nullopt: the keyspace's default
   std::optional<Duration> timeout;
   replication::ScanRequest scan;  // without keyspace, level and deadline
-  ListFormat format = ListFormat::Json;
-  bool skips_siblings = false;  // CSV holds one value: else a key with several fails its page
+  ListFormat format = ListFormat::Object;
+  bool skips_siblings = false;  // else a CSV page is refused if one of its keys has several values
 };
 
 // NotFound, InvalidArgument: with one line that says what is wrong.

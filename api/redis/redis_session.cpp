@@ -23,7 +23,6 @@ struct Profile {
 const std::array<Profile, 5> kProfiles = {
     {{}, {kOne, kOne}, {kQuorum, kQuorum}, {kOne, kQuorum}, {kOne, kAll}}};
 
-constexpr std::size_t kKeyKeptMost = 4_KiB;
 constexpr std::size_t kClientNameMost = 1_KiB;
 
 // The error line for a name that a connection cannot have. CLIENT INFO shows it as one word.

@@ -57,6 +57,8 @@ class RedisSession {
   std::optional<Instant> refused_since() const { return refused_since_; }
 
  private:
+  static constexpr std::size_t kKeyKeptMost = 4_KiB;  // for a receipt
+
   struct Entry {
     RedisWord word;
     void (RedisSession::*run)(Call&&);
@@ -150,6 +152,8 @@ class RedisSession {
 
   // redis_transfer.cpp: all keys with their values
   void parley_export(Call&& call);
+  void parley_count(Call&& call);
+  void list_page(Call&& call, const std::string& wanted);
   void parley_import(Call&& call);
 
   // redis_wait.cpp: on how many disks the writes are

@@ -1,4 +1,5 @@
-// RedisSession: export and import. They are requests of the HTTP API, and take its parameters.
+// RedisSession: export, count and import. They are requests of the HTTP API, and take its
+// parameters.
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -7,6 +8,7 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/redis/redis_session.h"
+#include "api/server/kv_codec.h"
 #include "api/server/kv_scan.h"
 #include "base/text.h"
 
@@ -15,7 +17,9 @@ namespace {
 
 using Parameters = std::map<std::string, std::string>;
 
-// `given` holds what counts unless an option behind the second word says something else.
+constexpr std::size_t kOptionBytesMost = 1_KiB;
+
+// The target of the HTTP request. The options of the command overrule the `given` parameters.
 Result<std::string> target_of(const std::vector<Bytes>& words, Parameters given,
                               const std::vector<std::string>& known) {
   for (std::size_t i = 2; i < words.size(); ++i) {
@@ -26,8 +30,12 @@ Result<std::string> target_of(const std::vector<Bytes>& words, Parameters given,
     const bool is_switch = name == "replace" || name == "skip_siblings";
     if (!is_switch && i + 1 == words.size()) return invalid(name + " needs a value");
     const Bytes value = is_switch ? Bytes() : words[++i];
+    if (value.size() > kOptionBytesMost) return invalid(name + " is too long");
+    if (name == "match" && value.empty()) return invalid("match needs a pattern");
     given[name == "count" ? "limit" : name] = name == "format" ? lower_case(value) : value;
   }
+  if (given["format"] != "jsonl" && given["format"] != "csv")
+    return invalid("format must be jsonl or csv");
   std::string target = std::string(kKeysPath) + "default?";
   for (const auto& [name, value] : given) target += name + "=" + uri_encoded(value) + "&";
   return target;
@@ -42,35 +50,50 @@ std::string header_in(const HttpReply& reply, std::string_view name) {
 
 // What became of the rows of an import.
 struct Imported {
+  std::vector<std::pair<std::size_t, Bytes>> rows;  // their lines and keys
   std::size_t ok = 0, not_written = 0, unknown = 0;
   std::string first;  // the error line of the first one that is not ok
+  Bytes first_key;
 
-  void add(const HttpReply& reply, std::size_t line) {
+  void add(const HttpReply& reply) {
+    const auto& [line, key] = rows.at(ok + not_written + unknown);
     ++(reply.status == 200 ? ok : may_be_written(reply) ? unknown : not_written);
     if (reply.status == 200 || !first.empty()) return;
     first = "line " + std::to_string(line) + ": " + error_line(reply, true);
+    first_key = key;
   }
 };
 
 }  // namespace
 
-void RedisSession::parley_export(Call&& call) {
-  Parameters usual = {{"from", call.words[1]}, {"values", ""}, {"format", "jsonl"}};
+void RedisSession::parley_export(Call&& call) { list_page(std::move(call), "values"); }
+
+void RedisSession::parley_count(Call&& call) { list_page(std::move(call), "count"); }
+
+// At `one` keys could be missing, so that has to be asked for by the command itself.
+void RedisSession::list_page(Call&& call, const std::string& wanted) {
   if (!number_of(call.words[1])) return refuse(call, "ERR invalid cursor");
-  if (terms_.read) usual["level"] = to_text(*terms_.read);
-  const auto target = target_of(call.words, std::move(usual),
-                                {"match", "count", "format", "skip_siblings", "level", "timeout"});
+  const bool counts = wanted == "count";
+  Parameters usual = {
+      {"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}, {"level", "quorum"}};
+  std::vector<std::string> known = {"match", "level", "timeout"};
+  if (!counts) known.insert(known.end(), {"count", "format", "skip_siblings"});
+  const auto target = target_of(call.words, std::move(usual), known);
   auto list = target ? read_list_request(*target) : target.error();
-  if (list && list->format == ListFormat::Json) list = invalid("format must be jsonl or csv");
   if (!list) return refuse(call, "ERR syntax error: " + list.error().message);
   const auto room = gate_.enter(calls_, 0, scan_bytes_of(list->scan.wants));
   if (!room) return refuse(call, error_line(room.error(), ""));
   keep(work_.list(std::move(*list))
-           .then([this, out = answer(), call = std::move(call),
+           .then([this, out = answer(), call = std::move(call), counts,
                   room = *room](HttpReply&& page) mutable {
              if (page.status != 200) return refuse(call, error_line(page, false));
-             out.array(3).bytes(header_in(page, kNextHeader)).bytes(page.body);
-             call.done(out.number(std::stoll(header_in(page, kSkippedHeader))).take());
+             out.array(counts ? 2 : 3).bytes(header_in(page, kNextHeader));
+             if (counts) {
+               out.number(Json::parse(page.body).at("count").get<std::int64_t>());
+             } else {
+               out.bytes(page.body).number(std::stoll(header_in(page, kSkippedHeader)));
+             }
+             call.done(out.take());
            }));
 }
 
@@ -86,12 +109,14 @@ void RedisSession::parley_import(Call&& call) {
   if (!target) return refuse(call, "ERR syntax error written=no: " + target.error().message);
   auto items = read_batch(*target, call.words[1]);
   if (!items) return refuse(call, error_line(items.error(), "no"));
+  const auto all = std::make_shared<Imported>();
   for (BatchItem& item : *items) {
+    all->rows.emplace_back(item.line,
+                           item.request ? item.request->key.substr(0, kKeyKeptMost) : "");
     if (item.request && item.request->verb != KvVerb::Put)
       item.request = invalid("there is no value");
   }
   call.words.resize(1);  // the values are in the items
-  const auto all = std::make_shared<Imported>();
   // The coordinator refuses a value that is too large.
   BatchTerms terms{work_, gate_, kBatchBytesMost};
   terms.wrote = std::bind_front(&RedisSession::note, this, call.number);
@@ -100,7 +125,9 @@ void RedisSession::parley_import(Call&& call) {
            .then([this, out = answer(), call = std::move(call), all](HttpReply&&) mutable {
              if (all->first.empty())
                return call.done(out.number(static_cast<std::int64_t>(all->ok)).take());
-             refuse(call, partial_line(all->ok, all->not_written, all->unknown, all->first));
+             keep_receipt(call.number, all->first_key, refused_write({}, std::nullopt), all->first);
+             call.done(out.error(partial_line(all->ok, all->not_written, all->unknown, all->first))
+                           .take());
            }));
 }
 

@@ -148,10 +148,9 @@ bool RedisVisit::may_begin() const {
   if (under_way_ >= kAtOnceMost || slots_.size() >= 4 * kAtOnceMost) return false;
   if (under_way_ > 0 && bytes_under_way_ + expected_bytes() > kBytesAtOnce) return false;
   if (connection_->unsent_bytes() >= kUnsentMost) return false;
-  if (under_way_ > 0 && imports_) return false;
+  if (under_way_ > 0 && runs_alone_) return false;
   if (next_word_ == nullptr) return true;
-  const RedisKind kind = next_word_->kind;
-  if (kind == RedisKind::Waits || kind == RedisKind::Imports) return under_way_ == 0;
+  if (next_word_->kind == RedisKind::Waits || next_word_->runs_alone()) return under_way_ == 0;
   const auto keys = keys_of(*next_word_, next_->words);
   return keys_.empty() || std::none_of(keys.begin(), keys.end(),
                                        [this](ByteView key) { return keys_.contains(Bytes(key)); });
@@ -162,7 +161,7 @@ void RedisVisit::begin() {
   const auto slot = std::make_shared<Slot>();
   slots_.push_back(slot);
   has_asked_ = true;
-  imports_ = next_word_ != nullptr && next_word_->kind == RedisKind::Imports;
+  runs_alone_ = next_word_ != nullptr && next_word_->runs_alone();
   slot->reads = next_reads();
   slot->bytes = expected_bytes();
   ++under_way_;

@@ -71,7 +71,7 @@ class RedisVisit {
   std::multiset<Bytes> keys_;                // of commands that have not ended
   std::size_t under_way_ = 0, bytes_under_way_ = 0;
   std::size_t value_bytes_ = 0;  // how large the next answer to a read may be
-  bool imports_ = false;         // the command that began last
+  bool runs_alone_ = false;      // the command that began last
   bool closing_ = false, going_on_ = false, is_over_ = false;
   Instant quiet_since_;
   std::size_t piece_ = 0;  // bytes received since the last whole piece

@@ -18,7 +18,8 @@ enum class RedisKind : std::uint8_t {
   Waits,    // for all earlier commands of its connection
   Reads,    // its answer is as large as the values that it finds
   Writes,   // there is a receipt of it
-  Imports,  // as Writes, of keys that its words do not name: so it runs alone on its connection
+  Lists,    // it reads keys that its words do not name
+  Imports,  // it writes such keys, and there is a receipt of it
   Steers,   // what becomes of other commands depends on it: there is always room for it
 };
 
@@ -28,6 +29,8 @@ struct RedisWord {
   std::size_t key_step = 0;         // from the second word on, each so many is a key; 0: none
   RedisKind kind = RedisKind::Plain;
 
+  // No other command of its connection is under way beside it.
+  bool runs_alone() const { return kind == RedisKind::Lists || kind == RedisKind::Imports; }
   bool writes() const { return kind == RedisKind::Writes || kind == RedisKind::Imports; }
 };
 

@@ -11,7 +11,7 @@
 namespace parley::api {
 namespace {
 
-constexpr std::size_t kLineBytesMost = 32_MiB;
+constexpr std::size_t kLineBytesMost = 32_MiB, kColumnsBytesMost = 512;
 
 Row wrong_row(std::size_t line, std::string why) { return {line, {}, {}, std::move(why)}; }
 
@@ -113,16 +113,25 @@ struct Columns {
   bool are_enough() const { return (key || key_base64) && (value || value_base64); }
 };
 
+// Exported pages that were put together into one file each begin with it.
+bool is_export_head(const CsvRecord& record) {
+  static const std::vector<std::string> kNames = split_list(kCsvHead);
+  return record.fields == kNames;
+}
+
 class CsvRows final : public RowReader {
  public:
-  CsvRows(const CsvReader& reader, Columns columns, std::size_t first_line)
-      : reader_(reader), columns_(columns), first_line_(first_line) {}
+  CsvRows(const CsvReader& reader, Columns columns, std::size_t first_line, std::size_t blank_most)
+      : reader_(reader), columns_(columns), first_line_(first_line), blank_left_(blank_most) {}
 
   void add(ByteView text) override { reader_.add(text); }
   void end() override { reader_.end(); }
   std::optional<Row> next() override {
     while (auto record = reader_.next()) {
-      if (record->line >= first_line_ && !record->is_blank()) return row_of(*record);
+      if (record->line < first_line_) continue;
+      if (!record->is_blank() && !is_export_head(*record)) return row_of(*record);
+      if (blank_left_ == 0) return wrong_row(record->line, "there are too many blank rows");
+      --blank_left_;
     }
     return std::nullopt;
   }
@@ -159,11 +168,13 @@ class CsvRows final : public RowReader {
   CsvReader reader_;
   const Columns columns_;
   const std::size_t first_line_;
+  std::size_t blank_left_;
 };
 
 std::optional<std::size_t> place_of(const CsvRecord& head, const std::string& name) {
+  const std::string wanted = lower_case(name);
   for (std::size_t i = 0; i < head.fields.size(); ++i) {
-    if (lower_case(trimmed(head.fields[i])) == lower_case(name)) return i;
+    if (lower_case(trimmed(head.fields[i])) == wanted) return i;
   }
   return std::nullopt;
 }
@@ -182,8 +193,8 @@ std::vector<CsvRecord> first_records(ByteView start, char separator) {
   return records;
 }
 
-Result<std::unique_ptr<RowReader>> numbered_rows(ByteView start, std::size_t key,
-                                                 std::size_t value) {
+Result<std::unique_ptr<RowReader>> numbered_rows(ByteView start, std::size_t key, std::size_t value,
+                                                 std::size_t blank_most) {
   char best = ',';
   std::size_t most = 0, possible = 0;
   for (const char separator : {',', ';', '\t', '|'}) {
@@ -199,8 +210,8 @@ Result<std::unique_ptr<RowReader>> numbered_rows(ByteView start, std::size_t key
     return invalid(
         "it is not clear what separates the columns: name them in a first line, such as key,value");
   }
-  return std::unique_ptr<RowReader>(
-      std::make_unique<CsvRows>(CsvReader(best), Columns{key - 1, value - 1, {}, {}}, 1));
+  return std::unique_ptr<RowReader>(std::make_unique<CsvRows>(
+      CsvReader(best), Columns{key - 1, value - 1, {}, {}}, 1, blank_most));
 }
 
 std::size_t number_in(const std::string& text) {
@@ -232,19 +243,19 @@ bool is_plain_text(ByteView bytes) {
 std::optional<std::vector<std::string>> read_columns(std::string_view text) {
   if (text.empty()) return std::vector<std::string>{};
   const auto comma = text.find(',');
-  if (comma == text.npos || comma != text.rfind(',')) return std::nullopt;
+  if (text.size() > kColumnsBytesMost || comma == text.npos || comma != text.rfind(','))
+    return std::nullopt;
   const std::string key(trimmed(text.substr(0, comma))), value(trimmed(text.substr(comma + 1)));
   if (key.empty() || value.empty()) return std::nullopt;
   return std::vector{key, value};
 }
 
-Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start,
-                                                 const std::vector<std::string>& columns,
-                                                 const std::string& option) {
+Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start, const CsvTerms& terms) {
+  const std::vector<std::string>& columns = terms.columns;
   const bool named = !columns.empty();
   const std::string key = named ? columns[0] : "key", value = named ? columns[1] : "value";
   if (number_in(key) > 0 && number_in(value) > 0) {
-    return numbered_rows(start, number_in(key), number_in(value));
+    return numbered_rows(start, number_in(key), number_in(value), terms.blank_rows_most);
   }
   for (const char separator : {',', ';', '\t', '|'}) {
     for (const CsvRecord& head : first_records(start, separator)) {
@@ -255,13 +266,11 @@ Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start,
       // Who writes "key, value" goes on like that.
       const bool spaced = std::any_of(head.fields.begin() + 1, head.fields.end(),
                                       [](const auto& name) { return name.starts_with(' '); });
-      return std::unique_ptr<RowReader>(
-          std::make_unique<CsvRows>(CsvReader(separator, spaced), found, head.line + 1));
+      return std::unique_ptr<RowReader>(std::make_unique<CsvRows>(
+          CsvReader(separator, spaced), found, head.line + 1, terms.blank_rows_most));
     }
   }
-  return invalid("this is no JSON Lines, and no line names the columns '" + key + "' and '" +
-                 value + "': say which ones hold keys and values by " + option +
-                 "NAME,NAME, or by " + option + "1,2 where no line names them");
+  return invalid("no line names the columns '" + key + "' and '" + value + "': " + terms.advice);
 }
 
 Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
@@ -273,7 +282,10 @@ Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
   if (columns.empty() && text.starts_with('[')) {
     return invalid("this is one JSON list, and an object on each line is wanted: jq -c '.[]'");
   }
-  return read_csv_rows(start, columns, "--columns ");
+  return read_csv_rows(start,
+                       {columns,
+                        "this is taken for CSV, so say which ones hold keys and values by "
+                        "--columns NAME,NAME, or by --columns 1,2 where no line names them"});
 }
 
 std::string json_line(const client::ScannedKey& row) { return json_text(row_json(row)) + "\n"; }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,7 +32,8 @@ class RowReader {
   virtual std::optional<Row> next() = 0;
 };
 
-// The two names or numbers of "sku,unit price"; none of an empty text. nullopt: they are not two.
+// The two names or numbers of "sku,unit price"; none of an empty text. nullopt: they are not two,
+// or far too long.
 std::optional<std::vector<std::string>> read_columns(std::string_view text);
 
 // `start`: the beginning of the file, which add() is given once more; all of it if it is shorter
@@ -41,10 +43,13 @@ std::optional<std::vector<std::string>> read_columns(std::string_view text);
 inline constexpr std::size_t kStartBytes = 65536;
 Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
                                              const std::vector<std::string>& columns);
-// The same for what can only be CSV. `option`: what a user writes in front of the columns.
-Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start,
-                                                 const std::vector<std::string>& columns,
-                                                 const std::string& option);
+// The same for what can only be CSV.
+struct CsvTerms {
+  std::vector<std::string> columns;
+  std::string advice;                      // for the user, if the columns are not found
+  std::size_t blank_rows_most = SIZE_MAX;  // further ones are wrong
+};
+Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start, const CsvTerms& terms);
 
 // What read_rows() reads. `values` has one at least.
 std::string json_line(const client::ScannedKey& row);

@@ -55,6 +55,66 @@ void check_once(const std::multiset<std::string>& listed, const Expected& expect
   CHECK(doubled == 0);
 }
 
+std::string next_of(const HttpAnswer& page) {
+  const std::string name = "Parley-Next: ";
+  const auto at = page.head.find(name);
+  return at == std::string::npos ? "0"
+                                 : std::to_string(std::stoull(page.head.substr(at + name.size())));
+}
+
+const Words kRedisPort = {"--redis-port", "7403"};
+
+// Three more listings of the keys that begin with "before-": by HTTP, SCAN and PARLEY.EXPORT.
+class DoorScans {
+ public:
+  DoorScans(std::string address, int rows)
+      : address_(std::move(address)), rows_(std::to_string(rows)) {}
+
+  // One page of each. False: all have ended.
+  bool go_on() {
+    if (!http_.ended) {
+      const auto page =
+          http_get(address_, 7404,
+                   "/v1/default?format=jsonl&timeout=10s&limit=" + rows_ + "&from=" + http_.from);
+      if (page.status == 200) http_.take(next_of(page), page.body);
+    }
+    ask_redis(scan_, "SCAN");
+    ask_redis(export_, "PARLEY.EXPORT");
+    return !http_.ended || !scan_.ended || !export_.ended;
+  }
+  void check_rest(const Expected& expected) {
+    CHECK(eventually(60s, [this] { return !go_on(); }));
+    for (const Walk* walk : {&http_, &scan_, &export_}) check_once(walk->keys, expected);
+  }
+
+ private:
+  // A page that is refused is asked for again.
+  struct Walk {
+    void take(std::string next, const std::string& text) {
+      from = std::move(next);
+      ended = from == "0";
+      for (auto at = text.find("before-"); at != text.npos; at = text.find("before-", at + 1)) {
+        keys.insert(text.substr(at, text.find_first_of("\"\r", at) - at));
+      }
+    }
+    std::string from = "0";
+    bool ended = false;
+    std::multiset<std::string> keys;
+  };
+  void ask_redis(Walk& walk, const std::string& command) {
+    if (walk.ended) return;
+    const std::string lines = command + " " + walk.from + " COUNT " + rows_ + "\r\nQUIT\r\n";
+    const std::string answer = send_tcp(address_, 7403, lines, 10s).answer;
+    if (!answer.starts_with('*')) return;
+    std::string next;
+    std::istringstream(answer) >> next >> next >> next;  // behind two lengths
+    walk.take(next, answer);
+  }
+
+  const std::string address_, rows_;
+  Walk http_, scan_, export_;
+};
+
 }  // namespace
 
 TEST_CASE("scan: every key is listed and counted by each node", "[scan]") {
@@ -95,12 +155,14 @@ TEST_CASE("scan: every key is listed and counted by each node", "[scan]") {
 }
 
 TEST_CASE("scan: goes on while nodes are killed and started again, and clients write", "[scan]") {
-  LocalCluster cluster;
+  LocalCluster cluster(LocalClusterOptions{.flags = kRedisPort});
   REQUIRE(cluster.start());
   Expected expected;
   write_all(*cluster.client({}, 20s), "before-", 3000, "value ", expected);
   Load load(cluster);
+  DoorScans doors(cluster.address(2), 50);
   const auto listed = scan(*cluster.client({}, 10s), 50, [&](std::size_t page) {
+    doors.go_on();
     if (page == 5) cluster.kill9(3);
     if (page == 20) cluster.launch(3);
     if (page == 22) REQUIRE(cluster.wait_ready(3));
@@ -108,6 +170,7 @@ TEST_CASE("scan: goes on while nodes are killed and started again, and clients w
     if (page == 40) cluster.launch(0);
   });
   load.stop();
+  doors.check_rest(expected);
   check_once(listed, expected);
   // The command line goes on, too, though the node that it was told dies under it.
   REQUIRE(cluster.wait_ready(0));
@@ -122,13 +185,15 @@ TEST_CASE("scan: goes on while nodes are killed and started again, and clients w
 }
 
 TEST_CASE("scan: goes on while nodes join and leave", "[scan]") {
-  Shrinking cluster(6, 4);
+  Shrinking cluster(6, 4, kRedisPort);
   Expected expected;
   write_all(*cluster.client({0, 1}, 20s), "before-", 4000, "value ", expected);
   const auto client = cluster.client({0, 1}, 10s);
+  DoorScans doors(cluster.address(1), 40);
   // Slow enough that it all happens under it.
   bool joined = false, left = false;
   const auto listed = scan(*client, 40, [&](std::size_t page) {
+    doors.go_on();
     if (page == 5) cluster.launch(4);
     if (page >= 5 && page % 5 == 0 && !joined) {
       joined = cluster.wait_ready(4, 5s);
@@ -143,6 +208,7 @@ TEST_CASE("scan: goes on while nodes join and leave", "[scan]") {
   });
   CHECK(joined);
   CHECK(left);
+  doors.check_rest(expected);
   check_once(listed, expected);
   CHECK(cluster.cli(3, {"count"}).out == "4000\n");
 }
@@ -203,27 +269,23 @@ TEST_CASE("scan: HTTP lists pages, and what it exports it takes again", "[scan]"
   CHECK(count_wrong(*cluster.client({2}, 20s), expected) == 0);
 }
 
-TEST_CASE("scan: the CSV pages of HTTP are the file that parley exports, and are taken again",
-          "[scan]") {
-  LocalCluster cluster(LocalClusterOptions{.nodes = 3});
+TEST_CASE("scan: the CSV pages of HTTP are imported one by one, or as one file", "[scan]") {
+  LocalCluster cluster(LocalClusterOptions{.nodes = 3}), other(LocalClusterOptions{.nodes = 1});
   REQUIRE(cluster.start());
-  Expected expected;
-  write_all(*cluster.client({}, 20s), "k;\"\n", 250, "\xff,", expected);
-  std::string csv;
-  for (std::string from = "0"; !from.empty();) {
-    const auto ask = [&](const std::string& format) {
-      const std::string query = "?values&limit=100&from=" + from + "&format=" + format;
-      return http_get(cluster.address(0), 7404, "/v1/default" + query).body;
-    };
-    csv += ask("csv");
-    const Json next = Json::parse(ask("json")).at("next");
-    from = next.is_null() ? "" : next.get<std::string>();
-  }
-  CHECK(csv == cluster.cli(1, {"export", "-", "--form", "csv"}).out);
-  LocalCluster other(LocalClusterOptions{.nodes = 1});
   REQUIRE(other.start());
-  CHECK(http_ask(other.address(0), 7404, "POST", "/v1/default?format=csv", csv).status == 200);
+  Expected expected;
+  write_all(*cluster.client({}, 20s), "k;\"\n", 2100, "\xff,", expected);
+  std::string file, from = "0";
+  do {
+    const auto page =
+        http_get(cluster.address(0), 7404, "/v1/default?values&format=csv&from=" + from);
+    CHECK(http_ask(other.address(0), 7404, "POST", "/v1/default?format=csv", page.body).status ==
+          200);
+    file += page.body;
+    from = next_of(page);
+  } while (from != "0");
   CHECK(count_wrong(*other.client({}, 20s), expected) == 0);
+  CHECK(says(other.cli(0, {"import", "-"}, file).err, "0 written, 2100 were there already"));
 }
 
 TEST_CASE("scan: redis-cli lists, counts, exports and imports", "[scan]") {
@@ -233,7 +295,7 @@ TEST_CASE("scan: redis-cli lists, counts, exports and imports", "[scan]") {
   }
   LocalClusterOptions options;
   options.nodes = 3;
-  options.flags = {"--redis-port", "7403"};
+  options.flags = kRedisPort;
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
   Expected expected;

@@ -41,6 +41,11 @@ TEST_CASE("doors: a line that is imported in part ends as unknown (too many sibl
   CHECK(answer.at("status") == 504);
   CHECK(answer.at("body").at("outcome") == "unknown");
   CHECK(has(answer.dump(), "written in part; value 65: "));
+  const std::string redis =
+      doors.redis(resp({"PARLEY.IMPORT", line.dump(), "REPLACE"}) + "PARLEY.RECEIPT");
+  CHECK(starts(redis,
+               "-PARTIAL ok=0 not_written=0 unknown=1; the first: line 1: UNKNOWN written=maybe"));
+  CHECK(has(redis, R"("outcome":"unknown")"));
 }
 
 TEST_CASE("doors: a line whose values cannot be siblings writes none of them", "[api][doors]") {
@@ -94,13 +99,15 @@ TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "
   struct Wrong {
     std::string text, format, columns, why;
   };
-  for (const Wrong& wrong :
-       std::vector<Wrong>{{"k,v\n", "csv", "", "no line names the columns 'key' and 'value'"},
-                          {"k,v\n", "csv", "1", "columns wants two"},
-                          {"k,v\n", "jsonl", "1,2", "only the format csv has columns"},
-                          {"k,v\n", "xml", "", "format must be"},
-                          {"\xff\xfek", "csv", "", "this is UTF-16"},
-                          {many, "csv", "", "at most 1000"}}) {
+  for (const Wrong& wrong : std::vector<Wrong>{
+           {"k,v\n", "csv", "", "no line names the columns 'key' and 'value'"},
+           {"k,v\n", "csv", "1", "columns wants two"},
+           {"k,v\n", "jsonl", "1,2", "only the format csv has columns"},
+           {"k,v\n", "xml", "", "format must be"},
+           {"\xff\xfek", "csv", "", "this is UTF-16"},
+           {many, "csv", "", "at most 1000"},
+           {"key,value" + std::string(20'000, '\n') + "k,v", "csv", "", "at most 1000"},
+           {"k,v\n", "csv", std::string(600, 'x') + ",2", "columns wants two"}}) {
     const std::string http = doors.http(
         "POST /v1/default?format=" + wrong.format + "&columns=" + wrong.columns, wrong.text);
     const std::string redis = doors.redis(
@@ -114,6 +121,9 @@ TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "
   CHECK(
       starts(doors.redis(resp({"PARLEY.IMPORT", line, "LEVEL"})), "-ERR syntax error written=no"));
   CHECK_FALSE(has(doors.redis(resp({"PARLEY.IMPORT", line, "NX"}) + "PARLEY.RECEIPT"), "\"key\""));
+  const std::string endless(2000, 'x');
+  CHECK(has(doors.redis(resp({"PARLEY.IMPORT", line, "TIMEOUT", endless})), "timeout is too long"));
+  CHECK(has(doors.http("POST /v1/default?format=jsonl&timeout=" + endless, line), "are too long"));
   CHECK(has(doors.redis(resp({"PARLEY.IMPORT", R"({"key":"k"})"})), "there is no value"));
   CHECK(values_in(cluster).empty());
 }
@@ -132,6 +142,31 @@ TEST_CASE("doors: an import keeps its place in a Redis pipeline, and WAIT counts
   cluster.publish();
   CHECK(starts(doors.redis(import),
                "-PARTIAL ok=0 not_written=1 unknown=0; the first: line 2: UNAV"));
+}
+
+TEST_CASE("doors: the receipt of an import is that of the row that failed", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  REQUIRE(doors.load(kSiblings).at("status") == 200);
+  const std::string import = resp({"PARLEY.IMPORT", "key,value\na,1\nk,2\nb,3", "FORMAT", "csv"});
+  CHECK(has(doors.redis(import + "PARLEY.RECEIPT"), R"({"key":"k","outcome":"not_written")"));
+}
+
+TEST_CASE("doors: a later command of a pipeline does not overtake a listing", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  std::string set = "MSET", del = "DEL";
+  for (int i = 0; i < 50; ++i) {
+    set += " k" + std::to_string(i) + " v";
+    del += " k" + std::to_string(i);
+  }
+  const std::string list =
+      GENERATE("PARLEY.EXPORT 0", "PARLEY.COUNT 0", "SCAN 0 COUNT 99", "KEYS *");
+  CAPTURE(list);
+  REQUIRE(doors.redis(set) == "+OK\r\n");
+  CHECK(doors.redis("PARLEY.COUNT 0 MATCH k1*") == "*2\r\n$1\r\n0\r\n:11\r\n");
+  const std::string whole = doors.redis(list);
+  CHECK(doors.redis(list + "\r\n" + del) == whole + ":50\r\n");
 }
 
 TEST_CASE("doors: CSV leaves out a key with siblings only when it is told to", "[api][doors]") {
