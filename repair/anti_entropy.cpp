@@ -15,12 +15,18 @@ constexpr Duration kPeerMends = 300ms;
 constexpr std::size_t kTogetherMost = 4;
 constexpr std::array<SyncOrder, kTogetherMost> kOrders = {
     {{0, 1}, {64, 101}, {128, 173}, {192, 229}}};
-// So much later is a node asked for each step further away: those that are near come first.
-constexpr Duration kStepAway = 1ms;
+// After so many comparisons with a near node have failed, those further away need not wait for it.
+constexpr std::uint32_t kNearFailuresMost = 3;
 
 bool is_rebuilding(const membership::View& view) {
   const auto* self = view.find(view.self);
   return self != nullptr && !self->record.serves;
+}
+
+bool copies_in_bulk(const membership::View& view) {
+  const ring::Change* change = view.change.get();
+  if (change != nullptr && change->is_made()) return false;
+  return is_rebuilding(view) || (change != nullptr && !change->is_join());
 }
 
 // Steps to another node: none within a rack, two to another data center.
@@ -68,19 +74,23 @@ std::function<bool(const NodeId&)> AntiEntropy::liveness() const {
 }
 
 std::function<bool(const NodeId&)> AntiEntropy::is_free() const {
-  return [this, is_up = liveness()](const NodeId& node) {
-    return !runs_.contains(node) && is_up(node) && !waits_for_nearer(node);
+  return [this, is_up = liveness(), view = world_.view(), most = steps_most()](const NodeId& node) {
+    return !runs_.contains(node) && is_up(node) && (!most || steps_to(*view, node) <= *most);
   };
 }
 
-// What a nearer node is giving just now need not come from further away.
-bool AntiEntropy::waits_for_nearer(const NodeId& node) const {
+// What a nearer node can give need not come from further away. In the last step of a change there
+// is little to copy, and no time to lose.
+std::optional<int> AntiEntropy::steps_most() const {
   const auto view = world_.view();
-  return view != nullptr && std::any_of(runs_.begin(), runs_.end(), [&](const auto& run) {
-           const auto peer = schedule_.peers().find(run.first);
-           const bool gives = peer != schedule_.peers().end() && !peer->second.took_all;
-           return gives && steps_to(*view, run.first) < steps_to(*view, node);
-         });
+  if (view == nullptr || !copies_in_bulk(*view)) return std::nullopt;
+  const auto is_up = liveness();
+  std::optional<int> most;
+  for (const auto& [node, peer] : schedule_.peers()) {
+    if (peer.took_all || peer.failures >= kNearFailuresMost || !is_up(node)) continue;
+    most = std::min(most.value_or(steps_to(*view, node)), steps_to(*view, node));
+  }
+  return most;
 }
 
 bool AntiEntropy::all_begun(const membership::View& view) const {
@@ -123,7 +133,7 @@ void AntiEntropy::view_changed() {
     // shifts.
     const bool fetches = all_gain || rebuilds;
     for (const NodeId& peer : fetches ? peers : std::vector<NodeId>()) {
-      schedule_.want(peer, now + steps_to(*view, peer) * kStepAway);
+      schedule_.want(peer, now);
     }
   }
   drop_the_gone(*view);

@@ -8,6 +8,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -70,7 +71,8 @@ class AntiEntropy {
   std::function<bool(const NodeId&)> liveness() const;
   // And no comparison with it is under way.
   std::function<bool(const NodeId&)> is_free() const;
-  bool waits_for_nearer(const NodeId& node) const;
+  // How far away a node may be that is asked now; nullopt: any distance.
+  std::optional<int> steps_most() const;
   bool all_begun(const membership::View& view) const;
   static std::vector<NodeId> peers_of(const membership::View& view, bool rebuilds);
 

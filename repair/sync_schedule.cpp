@@ -23,6 +23,7 @@ void SyncSchedule::set_peers(const std::vector<NodeId>& peers, Instant now) {
   for (const NodeId& node : wanted) {
     const auto [at, fresh] = peers_.try_emplace(node);
     at->second.took_all = false;  // the two may share other slots now
+    at->second.failures = 0;
     if (!fresh) continue;
     at->second.known_since = at->second.in_turn_since = now;
     const auto spread = static_cast<std::uint64_t>(kSoon.count());
@@ -95,6 +96,7 @@ void SyncSchedule::failed(const NodeId& node, Instant now) {
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.equal = false;
+  ++peer.failures;
   peer.in_turn_since = now;
   peer.soon = now + peer.pause;
   peer.pause = std::min(2 * peer.pause, std::max(interval_, kSoon));
@@ -110,6 +112,7 @@ void SyncSchedule::took_all(const NodeId& node, std::uint64_t damaged_there) {
 void SyncSchedule::take_anew(Instant now) {
   for (auto& [node, peer] : peers_) {
     peer.took_all = false;
+    peer.failures = 0;
     want(node, now);
   }
 }

@@ -44,7 +44,7 @@ std::optional<Error> refusal_of(const ReplicaPlan& plan) {
   if (plan.level.kind == Level::Kind::Any || plan.up_count() >= plan.required) return std::nullopt;
   if (plan.level.kind == Level::Kind::All && plan.required > plan.owners.size()) {
     return Error{ErrorCode::Unavailable,
-                 "level all is refused until a node has handed over its copies of this key"};
+                 "level all is refused for this key until a change of the ring has ended"};
   }
   return Error{ErrorCode::Unavailable, "level " + to_text(plan.level) + " needs " +
                                            std::to_string(plan.required) + " replicas and " +

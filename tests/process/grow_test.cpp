@@ -161,7 +161,6 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   CHECK(says(cluster.cli(0, {"status"}).err, "joins the cluster; it waits until all nodes serve"));
   const auto removed = cluster.cli(1, {"remove", cluster.address(4), "--yes"});
   INFO(removed.err);
-  CHECK(says(removed.err, "lost with its disk is what only"));
   CHECK(removed.out == cluster.address(4) + " is removed from the cluster\n");
 
   REQUIRE(cluster.cli(0, {"fault", "heal"}).exit_code == 0);

@@ -48,6 +48,7 @@ TEST_CASE("remove: five nodes lose one, and four own all", "[remove]") {
 
   Load load(cluster, {0, 1, 2, 3});
   const auto done = cluster.remove(1, 4, {"--yes"});
+  CHECK(says(done.err, "lost with its disk is what only " + cluster.address(4)));
   INFO(done.err << cluster.log(0) << cluster.log(1));
   CHECK(done.exit_code == 0);
   CHECK(done.out == cluster.address(4) + " is removed from the cluster\n");

@@ -201,7 +201,7 @@ void tell_effects(const CommandLine& line, const Way& way, const RingPlan& plan)
     warn_of_loss(line, plan);
   } else if (way.tell != RingWord::TellJoin && !plan.others.empty()) {
     say("all levels are served as ever, but near the end requests at level all are refused for a "
-        "moment if their key moves");
+        "moment if the replicas of their key change");
   }
 }
 
