@@ -1,10 +1,11 @@
-// CopyPace: when a node gives its peers the next copies, or takes more of those that they send. A
-// decider.
+// CopyPace: when a node gives its peers the next copies or listing, or takes more of the copies
+// that they send. A decider.
 //
-// Copies may have all of a node that clients leave alone. While clients use it they get a share of
-// what those get, so that requests hardly wait for them; but never less than a rate at which a
-// change of the ring still ends. And they come in small portions then: whoever asks just behind one
-// waits for all of it.
+// Copies may have all of a node that clients leave alone. While clients use it, copies come in
+// small portions, since whoever asks just behind one waits for all of it. After each portion the
+// node rests for much longer than that took. A portion takes longer the more requests are in front
+// of it, so the rate falls as the node gets busy; but never below one at which a change of the ring
+// ends.
 #pragma once
 
 #include <algorithm>
@@ -17,43 +18,51 @@ namespace parley::repair {
 
 class CopyPace {
  public:
+  // What was done in one go.
+  struct Portion {
+    std::size_t copies = 0, bytes = 0;  // bytes of their sets
+    std::size_t listed = 0;             // keys
+    Duration took{};
+  };
+  static constexpr std::size_t kCopiesMost = 64, kListedMost = 256;  // while clients are there
+
   // `least`: copies a second; of large values fewer.
   explicit CopyPace(double least) : least_(least) {}
 
-  // How long the next ones have to wait. `served`: what was done for clients, since the start.
+  // How long the next portion has to wait. `served`: what was done for clients, since the start.
   Duration wait(Instant now, std::uint64_t served) {
     const Duration span = now - measured_;
     if (span >= kMeasured) {
-      served_a_second_ = static_cast<double>(served - served_) / to_seconds(span);
+      in_use_ = static_cast<double>(served - served_) / to_seconds(span) >= kInUse;
       served_ = served;
       measured_ = now;
     }
-    if (served_a_second_ < kInUse) free_at_ = now;
+    if (!in_use_) free_at_ = now;
     return std::max<Duration>(free_at_ - now, Duration{0});
   }
+  // By clients, as of the last wait().
+  bool is_in_use() const { return in_use_; }
 
-  // How many of these keys are read in one go. As of the last wait().
-  std::size_t portion_of(std::size_t keys) const {
-    return served_a_second_ < kInUse ? keys : std::min(keys, kPortion);
-  }
-
-  // So many were moved; `bytes` are those of their sets.
-  void moved(Instant now, std::size_t copies, std::size_t bytes) {
-    const double weight = static_cast<double>(copies) + static_cast<double>(bytes) / kBytesOfOne;
-    const double seconds = weight / std::max(least_, kShare * served_a_second_);
+  void done(Instant now, const Portion& portion) {
+    const double weight = static_cast<double>(portion.copies) +
+                          static_cast<double>(portion.bytes) / kBytesOfOne +
+                          static_cast<double>(portion.listed) / kListedOfOne;
+    const double slowest = weight / least_;
+    const double seconds = std::clamp(kRest * to_seconds(portion.took), slowest / kRange, slowest);
     free_at_ = std::max(free_at_, now) + Duration(static_cast<Duration::rep>(seconds * 1e9));
     free_at_ = std::min(free_at_, now + kWaitMost);  // whoever asks gives up after some seconds
   }
 
  private:
   static constexpr double kInUse = 100;  // served a second; fewer do not count
-  static constexpr std::size_t kPortion = 64;
-  static constexpr double kShare = 0.2;
-  static constexpr double kBytesOfOne = 16 * 1024;  // what weighs as much as one copy more
+  static constexpr double kRest = 30;    // times as long as a portion took
+  static constexpr double kRange = 16;   // the highest rate, in times the least
+  // What weighs as much as one copy more.
+  static constexpr double kBytesOfOne = 16 * 1024, kListedOfOne = 8;
   static constexpr Duration kMeasured = 100ms, kWaitMost = 1s;
 
   const double least_;
-  double served_a_second_ = 0;
+  bool in_use_ = false;
   std::uint64_t served_ = 0;  // at `measured_`
   Instant measured_{}, free_at_{};
 };

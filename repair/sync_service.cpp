@@ -130,9 +130,15 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
   ListOrder order{*keyspace, std::move(asked->slots), std::move(asked->after),
                   std::min<std::size_t>(asked->keys_most, kListEntriesMost),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
-  list_slots(world_.store, index_, alive_, std::move(order), [respond](Result<ListReply> reply) {
-    if (!reply) return respond(reply.error());
-    respond(encode_list_reply(*reply));
+  when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
+    if (pace_.is_in_use()) order.keys_most = std::min(order.keys_most, CopyPace::kListedMost);
+    list_slots(world_.store, index_, alive_, std::move(order),
+               [this, respond, begun = world_.loop.now()](Result<ListReply> reply) {
+                 if (!reply) return respond(reply.error());
+                 const Instant now = world_.loop.now();
+                 pace_.done(now, {.listed = reply->keys.size(), .took = now - begun});
+                 respond(encode_list_reply(*reply));
+               });
   });
 }
 
@@ -145,15 +151,17 @@ void SyncService::fetch(const runtime::RpcRequest& request, const membership::Vi
   ReadOrder order{*keyspace, std::move(asked->keys),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
-    order.keys.resize(pace_.portion_of(order.keys.size()));
-    read_copies(world_.store, alive_, std::move(order),
-                [this, respond](Result<std::vector<FetchedCopy>> copies) {
-                  if (!copies) return respond(copies.error());
-                  const std::size_t count = copies->size();
-                  const Bytes reply = encode_fetch_reply({std::move(*copies)});
-                  pace_.moved(world_.loop.now(), count, reply.size());
-                  respond(reply);
-                });
+    if (pace_.is_in_use()) order.keys.resize(std::min(order.keys.size(), CopyPace::kCopiesMost));
+    read_copies(
+        world_.store, alive_, std::move(order),
+        [this, respond, begun = world_.loop.now()](Result<std::vector<FetchedCopy>> copies) {
+          if (!copies) return respond(copies.error());
+          const std::size_t count = copies->size();
+          const Bytes reply = encode_fetch_reply({std::move(*copies)});
+          const Instant now = world_.loop.now();
+          pace_.done(now, {.copies = count, .bytes = reply.size(), .took = now - begun});
+          respond(reply);
+        });
   });
 }
 
@@ -164,8 +172,10 @@ void SyncService::store(const runtime::RpcRequest& request, const membership::Vi
   // Taken at once, as whoever compares itself with this node has to find it; the answer waits.
   const std::size_t copies = asked->copies.size(), bytes = request.body.size();
   merge_all(*asked, true,
-            [this, copies, bytes, deadline = request.deadline, respond](Result<Bytes> reply) {
-              pace_.moved(world_.loop.now(), copies, bytes);
+            [this, copies, bytes, begun = world_.loop.now(), deadline = request.deadline,
+             respond](Result<Bytes> reply) {
+              const Instant now = world_.loop.now();
+              pace_.done(now, {.copies = copies, .bytes = bytes, .took = now - begun});
               when_free(deadline, respond, [respond, reply = std::move(reply)] { respond(reply); });
             });
 }
