@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <tuple>
 #include <vector>
@@ -44,12 +45,15 @@ class RecordIndex {
         ->record.get();
   }
 
-  // nullptr: the end.
-  Record* at(Cursor& cursor) const {
-    while (cursor.list < lists_.size() && cursor.at >= lists_[cursor.list].size()) {
+  // nullptr: the end, or none comes up to the token `last`. Without that bound, a look at one slot
+  // of an index that is nearly empty would go through all lists behind it.
+  Record* at(Cursor& cursor, Token last = UINT64_MAX) const {
+    const std::size_t end = (last >> (64 - bits_)) + 1;
+    while (cursor.list < end && cursor.at >= lists_[cursor.list].size()) {
       cursor = {cursor.list + 1, 0};
     }
-    return cursor.list == lists_.size() ? nullptr : lists_[cursor.list][cursor.at].record.get();
+    if (cursor.list >= end || lists_[cursor.list][cursor.at].token > last) return nullptr;
+    return lists_[cursor.list][cursor.at].record.get();
   }
   Cursor behind(const RecordKey& key) const { return place_of(key, true); }
   // Of a key that is there; it may be the record's own.

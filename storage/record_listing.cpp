@@ -8,15 +8,16 @@ namespace parley::storage {
 namespace {
 
 Token first_token(Slot slot) { return static_cast<Token>(slot) << 48; }
+Token last_token(Slot slot) { return first_token(slot) | UINT64_MAX >> 16; }
 
-// Gives `add` every record behind `after` that there is, in order: one of memory's, for which
-// `within` must be true, or a row. It says whether to go on.
+// Gives `add` every record behind `after` that there is, in order: a row, or one of memory's up
+// to the token `last`, for which `within` must be true. It says whether to go on.
 template <typename Row, typename Within, typename Add>
-void lay_over(const RecordMemory& memory, const RecordKey& after, std::vector<Row>& rows,
-              const Within& within, const Add& add) {
+void lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
+              std::vector<Row>& rows, const Within& within, const Add& add) {
   auto row = rows.begin();
   bool going_on = true;
-  memory.walk(after, [&](const RecordKey& key, const Found& found) {
+  memory.walk(after, last, [&](const RecordKey& key, const Found& found) {
     if (!within(key)) return false;
     for (; row != rows.end() && row->key < key; ++row) {
       going_on = add(std::move(*row));
@@ -64,10 +65,8 @@ void RecordKeeper::go_on(const std::shared_ptr<SlotListing>& listing) {
     const bool more = wanted > 0 && rows->size() == wanted;
     const RecordKey last = more ? rows->back().key : RecordKey{};
     lay_over(
-        memory_, listing->after, *rows,
-        [&](const RecordKey& key) {
-          return slot_of(key.token) == listing->slot && (!more || key <= last);
-        },
+        memory_, listing->after, last_token(listing->slot), *rows,
+        [&](const RecordKey& key) { return !more || key <= last; },
         [&](SlotRow row) {
           if (listing->keys.size() == listing->limit) return false;
           listing->keys.push_back({std::move(row.key.key), row.digest});
@@ -100,7 +99,8 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
     std::vector<ListedRecord> out;
     std::size_t bytes = 0;
     lay_over(
-        memory_, listing->after, *rows, [&](const RecordKey& key) { return !more || key <= last; },
+        memory_, listing->after, more ? last.token : UINT64_MAX, *rows,
+        [&](const RecordKey& key) { return !more || key <= last; },
         [&](RecordRow row) {
           bytes += row.found.value.size();
           if (out.size() == listing->limit) return false;

@@ -90,12 +90,12 @@ class RecordMemory {
   // A listing of the table begins; it ends when what memory knows was laid over it.
   std::uint64_t begin_listing();
   void end_listing(std::uint64_t listing);
-  // Calls `see(key, found)` with the committed records of the keyspace behind `after`, in order,
-  // until it says false. Some are known to be missing.
+  // Calls `see(key, found)` with the committed records of the keyspace behind `after` and up to
+  // the token `last`, in order, until it says false. Some are known to be missing.
   template <typename See>
-  void walk(const RecordKey& after, const See& see) const {
+  void walk(const RecordKey& after, Token last, const See& see) const {
     auto cursor = records_.behind(after);
-    for (; const Place place = records_.at(cursor); ++cursor.at) {
+    for (; const Place place = records_.at(cursor, last); ++cursor.at) {
       if (place->key.keyspace != after.keyspace) continue;
       if (!see(place->key, *place->state.committed)) return;
     }
