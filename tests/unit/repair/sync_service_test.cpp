@@ -59,15 +59,39 @@ TEST_CASE("sync service: garbage and strangers' keyspaces are refused clearly", 
   }
 }
 
-TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
+TEST_CASE("sync service: answers are small only while clients use the node", "[repair]") {
   Cluster cluster(2);
-  REQUIRE(cluster.options.copies_least.set(100).ok());
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 400; ++i) {
     keys.push_back(key_name(i));
     for (auto& node : cluster.nodes) node.store->put(keys.back(), "v");
   }
-  // Clients use the node: after 400 copies it gives none for a second.
+  cluster.start();
+  const auto fetched = [&] {
+    std::size_t count = 0;
+    const auto call = cluster.nodes[0].rpc->call(cluster.nodes[1].at, runtime::Verb::SyncFetch,
+                                                 encode_fetch_request({keyspace_id(), keys, 1_MiB}),
+                                                 {}, [&count](const Result<Bytes>& answer) {
+                                                   count =
+                                                       decode_fetch_reply(*answer)->copies.size();
+                                                 });
+    cluster.world.run_for(500ms);
+    return count;
+  };
+  CHECK(fetched() == 400);
+  cluster.served = [] { return 1000; };
+  CHECK(fetched() == 64);
+}
+
+TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
+  Cluster cluster(2);
+  REQUIRE(cluster.options.copies_least.set(100).ok());
+  std::vector<Bytes> keys;
+  for (std::size_t i = 0; i < 64; ++i) {
+    keys.push_back(key_name(i));
+    for (auto& node : cluster.nodes) node.store->put(keys.back(), Bytes(64_KiB, 'v'));
+  }
+  // Clients use the node: after these copies it gives none for 200 ms.
   cluster.served = [&, begun = cluster.world.now()] {
     return static_cast<std::uint64_t>(1000 * to_seconds(cluster.world.now() - begun));
   };
@@ -78,7 +102,7 @@ TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repa
     options.timeout = patience;
     calls.push_back(cluster.nodes[0].rpc->call(
         cluster.nodes[1].at, runtime::Verb::SyncFetch,
-        encode_fetch_request({keyspace_id(), std::move(wanted), 1_MiB}), options,
+        encode_fetch_request({keyspace_id(), std::move(wanted), 4_MiB}), options,
         [&answered](const Result<Bytes>& answer) { answered = answer.ok(); }));
   };
   bool at_once = false, late = false, last = false, next = false;
@@ -86,17 +110,17 @@ TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repa
   cluster.world.run_for(500ms);
   REQUIRE(std::exchange(at_once, false));
   fetch(keys, 5s, at_once);
-  cluster.world.run_for(50ms);
+  cluster.world.run_for(10ms);
   REQUIRE(at_once);
-  for (int i = 0; i < 3; ++i) fetch(keys, 300ms, late);
+  for (int i = 0; i < 3; ++i) fetch(keys, 60ms, late);
   fetch({keys.front()}, 5s, last);
-  cluster.world.run_for(500ms);
+  cluster.world.run_for(100ms);
   CHECK_FALSE(last);
-  cluster.world.run_for(500ms);
+  cluster.world.run_for(100ms);
   CHECK(last);
   // As if the late ones had never asked.
   fetch({keys.front()}, 5s, next);
-  cluster.world.run_for(50ms);
+  cluster.world.run_for(10ms);
   CHECK(next);
 }
 
