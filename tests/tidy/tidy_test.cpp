@@ -289,6 +289,19 @@ TEST_CASE("tree: the changelog has its shape") {
   CHECK(text.find("## Unreleased") != std::string::npos);
 }
 
+TEST_CASE("tree: each example stands on a page as it is") {
+  const auto text_of = [](const fs::path& path) {
+    std::ifstream in(path);
+    return std::string(std::istreambuf_iterator<char>(in), {});
+  };
+  std::string pages;
+  for (const auto& page : fs::directory_iterator(kRoot / "docs/examples")) pages += text_of(page);
+  for (const auto& example : fs::directory_iterator(kRoot / "examples")) {
+    INFO(example.path());
+    CHECK(pages.find(text_of(example)) != std::string::npos);
+  }
+}
+
 TEST_CASE("tree: every option is documented in docs/options.md") {
   std::ifstream in(kRoot / "docs/options.md");
   const std::string text((std::istreambuf_iterator<char>(in)), {});
