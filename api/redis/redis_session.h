@@ -62,7 +62,6 @@ class RedisSession {
   struct Entry {
     RedisWord word;
     void (RedisSession::*run)(Call&&);
-    const char *group, *summary;  // for COMMAND DOCS
   };
   static const std::map<std::string, Entry>& entries();
 
