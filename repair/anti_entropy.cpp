@@ -16,7 +16,7 @@ constexpr std::size_t kTogetherMost = 4;
 constexpr std::array<SyncOrder, kTogetherMost> kOrders = {
     {{0, 1}, {64, 101}, {128, 173}, {192, 229}}};
 // After so many comparisons with a near node have failed, those further away need not wait for it.
-constexpr std::uint32_t kNearFailuresMost = 3;
+constexpr std::uint32_t kNearFailuresMost = 6;
 
 bool is_rebuilding(const membership::View& view) {
   const auto* self = view.find(view.self);

@@ -4,8 +4,11 @@
 // Copies may have all of a node that clients leave alone. While clients use it, copies come in
 // small portions, since whoever asks just behind one waits for all of it. After each portion the
 // node rests for much longer than that took. A portion takes longer the more requests are in front
-// of it, so the rate falls as the node gets busy; but never below one at which a change of the ring
-// ends.
+// of it, so the rate falls as the node gets busy, down to a least one.
+//
+// The last step of a change of the ring is urgent: keys have one owner less while it lasts, and a
+// leave that takes too long over it steps back. So copies go at the highest rate then, and listings
+// are free.
 #pragma once
 
 #include <algorithm>
@@ -23,6 +26,7 @@ class CopyPace {
     std::size_t copies = 0, bytes = 0;  // bytes of their sets
     std::size_t listed = 0;             // keys
     Duration took{};
+    bool urgent = false;
   };
   static constexpr std::size_t kCopiesMost = 64, kListedMost = 256;  // while clients are there
 
@@ -46,9 +50,10 @@ class CopyPace {
   void done(Instant now, const Portion& portion) {
     const double weight = static_cast<double>(portion.copies) +
                           static_cast<double>(portion.bytes) / kBytesOfOne +
-                          static_cast<double>(portion.listed) / kListedOfOne;
+                          static_cast<double>(portion.urgent ? 0 : portion.listed) / kListedOfOne;
     const double slowest = weight / least_;
-    const double seconds = std::clamp(kRest * to_seconds(portion.took), slowest / kRange, slowest);
+    const double rest = portion.urgent ? 0 : kRest * to_seconds(portion.took);
+    const double seconds = std::clamp(rest, slowest / kRange, slowest);
     free_at_ = std::max(free_at_, now) + Duration(static_cast<Duration::rep>(seconds * 1e9));
     free_at_ = std::min(free_at_, now + kWaitMost);  // whoever asks gives up after some seconds
   }
@@ -56,9 +61,9 @@ class CopyPace {
  private:
   static constexpr double kInUse = 100;  // served a second; fewer do not count
   static constexpr double kRest = 30;    // times as long as a portion took
-  static constexpr double kRange = 16;   // the highest rate, in times the least
+  static constexpr double kRange = 8;    // the highest rate, in times the least
   // What weighs as much as one copy more.
-  static constexpr double kBytesOfOne = 16 * 1024, kListedOfOne = 8;
+  static constexpr double kBytesOfOne = 16 * 1024, kListedOfOne = 64;
   static constexpr Duration kMeasured = 100ms, kWaitMost = 1s;
 
   const double least_;

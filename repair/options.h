@@ -23,7 +23,7 @@ struct RepairOptions : OptionGroup {
   CountOption copies_least{
       *this,
       "copies_least",
-      500,
+      1000,
       {100, 10'000'000},
       "Least number of copies a second that this node gives its peers while it serves clients; "
       "fewer if values are large. Without clients there is no limit."};

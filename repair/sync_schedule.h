@@ -30,7 +30,7 @@ class SyncSchedule {
     std::uint64_t keys_total = 0;
     bool equal = false;
     bool took_all = false;       // see took_all()
-    std::uint32_t failures = 0;  // since all of its copies were wanted
+    std::uint32_t failures = 0;  // counted from set_peers() or take_anew()
     std::uint64_t damaged_there = 0;
   };
 

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kServedMost = 64;
 constexpr std::size_t kReplyBytesMost = 4_MiB;
+constexpr std::size_t kSmallStoreBytes = 8_KiB;  // as of a read repair: its answer never waits
 constexpr std::array kVerbs = {runtime::Verb::SyncCompare, runtime::Verb::SyncList,
                                runtime::Verb::SyncFetch, runtime::Verb::SyncStore,
                                runtime::Verb::DeliverHints};
@@ -67,6 +68,18 @@ void SyncService::when_free(Instant deadline, const runtime::Responder& respond,
                             runtime::Task task) {
   waiting_.push_back({deadline, respond, std::move(task)});
   if (waiting_.size() == 1) go_on();
+}
+
+bool SyncService::is_urgent() const {
+  const auto view = world_.view();
+  return view != nullptr && view->change != nullptr && view->change->is_made();
+}
+
+void SyncService::charge(CopyPace::Portion portion, Instant begun) {
+  const Instant now = world_.loop.now();
+  portion.took = now - begun;
+  portion.urgent = is_urgent();
+  pace_.done(now, portion);
 }
 
 void SyncService::go_on() {
@@ -131,12 +144,11 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
                   std::min<std::size_t>(asked->keys_most, kListEntriesMost),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
-    if (pace_.is_in_use()) order.keys_most = std::min(order.keys_most, CopyPace::kListedMost);
+    if (is_sparing()) order.keys_most = std::min(order.keys_most, CopyPace::kListedMost);
     list_slots(world_.store, index_, alive_, std::move(order),
                [this, respond, begun = world_.loop.now()](Result<ListReply> reply) {
                  if (!reply) return respond(reply.error());
-                 const Instant now = world_.loop.now();
-                 pace_.done(now, {.listed = reply->keys.size(), .took = now - begun});
+                 charge({.listed = reply->keys.size()}, begun);
                  respond(encode_list_reply(*reply));
                });
   });
@@ -151,15 +163,14 @@ void SyncService::fetch(const runtime::RpcRequest& request, const membership::Vi
   ReadOrder order{*keyspace, std::move(asked->keys),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
-    if (pace_.is_in_use()) order.keys.resize(std::min(order.keys.size(), CopyPace::kCopiesMost));
+    if (is_sparing()) order.keys.resize(std::min(order.keys.size(), CopyPace::kCopiesMost));
     read_copies(
         world_.store, alive_, std::move(order),
         [this, respond, begun = world_.loop.now()](Result<std::vector<FetchedCopy>> copies) {
           if (!copies) return respond(copies.error());
           const std::size_t count = copies->size();
           const Bytes reply = encode_fetch_reply({std::move(*copies)});
-          const Instant now = world_.loop.now();
-          pace_.done(now, {.copies = count, .bytes = reply.size(), .took = now - begun});
+          charge({.copies = count, .bytes = reply.size()}, begun);
           respond(reply);
         });
   });
@@ -174,8 +185,8 @@ void SyncService::store(const runtime::RpcRequest& request, const membership::Vi
   merge_all(*asked, true,
             [this, copies, bytes, begun = world_.loop.now(), deadline = request.deadline,
              respond](Result<Bytes> reply) {
-              const Instant now = world_.loop.now();
-              pace_.done(now, {.copies = copies, .bytes = bytes, .took = now - begun});
+              charge({.copies = copies, .bytes = bytes}, begun);
+              if (bytes <= kSmallStoreBytes) return respond(reply);
               when_free(deadline, respond, [respond, reply = std::move(reply)] { respond(reply); });
             });
 }

@@ -51,6 +51,9 @@ class SyncService {
   // answer.
   void when_free(Instant deadline, const runtime::Responder& respond, runtime::Task task);
   void go_on();
+  bool is_urgent() const;
+  bool is_sparing() const { return pace_.is_in_use() && !is_urgent(); }  // portions are small
+  void charge(CopyPace::Portion portion, Instant begun);
 
   const RepairWorld& world_;
   SlotIndex& index_;

@@ -148,6 +148,7 @@ Result<std::vector<BatchItem>> read_table(const std::string& path, const std::st
   (*rows)->end();
   while (auto row = (*rows)->next()) {
     if (items.size() == kRequestsMost) return too_many();
+    if (row->wrong == kTooManyBlankRows) return invalid(row->wrong + ": take them out");
     if (!row->wrong.empty()) {
       items.push_back({invalid(row->wrong), {}, row->line});
       continue;

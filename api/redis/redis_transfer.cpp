@@ -70,7 +70,7 @@ void RedisSession::parley_export(Call&& call) { list_page(std::move(call), "valu
 
 void RedisSession::parley_count(Call&& call) { list_page(std::move(call), "count"); }
 
-// At `one` keys could be missing, so that has to be asked for by the command itself.
+// It reads at quorum unless LEVEL is given, since at `one` keys could be missing.
 void RedisSession::list_page(Call&& call, const std::string& wanted) {
   if (!number_of(call.words[1])) return refuse(call, "ERR invalid cursor");
   const bool counts = wanted == "count";

@@ -130,7 +130,7 @@ class CsvRows final : public RowReader {
     while (auto record = reader_.next()) {
       if (record->line < first_line_) continue;
       if (!record->is_blank() && !is_export_head(*record)) return row_of(*record);
-      if (blank_left_ == 0) return wrong_row(record->line, "there are too many blank rows");
+      if (blank_left_ == 0) return wrong_row(record->line, kTooManyBlankRows);
       --blank_left_;
     }
     return std::nullopt;

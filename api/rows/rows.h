@@ -47,8 +47,9 @@ Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
 struct CsvTerms {
   std::vector<std::string> columns;
   std::string advice;                      // for the user, if the columns are not found
-  std::size_t blank_rows_most = SIZE_MAX;  // further ones are wrong
+  std::size_t blank_rows_most = SIZE_MAX;  // further ones are wrong, with kTooManyBlankRows
 };
+inline constexpr const char* kTooManyBlankRows = "there are too many blank rows";
 Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start, const CsvTerms& terms);
 
 // What read_rows() reads. `values` has one at least.

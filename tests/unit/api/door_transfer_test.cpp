@@ -106,7 +106,7 @@ TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "
            {"k,v\n", "xml", "", "format must be"},
            {"\xff\xfek", "csv", "", "this is UTF-16"},
            {many, "csv", "", "at most 1000"},
-           {"key,value" + std::string(20'000, '\n') + "k,v", "csv", "", "at most 1000"},
+           {"key,value" + std::string(20'000, '\n') + "k,v", "csv", "", "too many blank rows"},
            {"k,v\n", "csv", std::string(600, 'x') + ",2", "columns wants two"}}) {
     const std::string http = doors.http(
         "POST /v1/default?format=" + wrong.format + "&columns=" + wrong.columns, wrong.text);

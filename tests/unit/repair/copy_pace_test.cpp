@@ -43,17 +43,24 @@ TEST_CASE("copy pace: nothing waits on a node that clients leave alone", "[repai
 
 TEST_CASE("copy pace: the longer portions take the fewer go, between two bounds", "[repair]") {
   Stage stage;
-  CHECK(stage.busy_rate({.copies = 160, .took = 0ms}) == Approx(100).epsilon(0.02));
+  CHECK(stage.busy_rate({.copies = 160, .took = 0ms}) == Approx(50).epsilon(0.02));
   CHECK(stage.busy_rate({.copies = 160, .took = 1ms}) == Approx(33.3).epsilon(0.04));
   CHECK(stage.busy_rate({.copies = 160, .took = 4ms}) == Approx(8.3).epsilon(0.04));
   CHECK(stage.busy_rate({.copies = 160, .took = 1s}) == Approx(6.25).epsilon(0.04));
+}
+
+TEST_CASE("copy pace: what is urgent goes at the highest rate, and its listings are free",
+          "[repair]") {
+  Stage stage;
+  CHECK(stage.busy_rate({.copies = 160, .took = 1s, .urgent = true}) == Approx(50).epsilon(0.02));
+  CHECK(stage.busy_rate({.listed = 1024, .took = 1s, .urgent = true}) == Approx(1000));
 }
 
 TEST_CASE("copy pace: large values and listings count, and nobody waits for longer than a second",
           "[repair]") {
   Stage stage;
   CHECK(stage.busy_rate({.copies = 10, .bytes = 480_KiB, .took = 1s}) == Approx(25).epsilon(0.04));
-  CHECK(stage.busy_rate({.listed = 320, .took = 1s}) == Approx(25).epsilon(0.04));
+  CHECK(stage.busy_rate({.listed = 2560, .took = 1s}) == Approx(25).epsilon(0.04));
   stage.pace.done(stage.now, {.copies = 1'000'000});
   const auto served = static_cast<std::uint64_t>(stage.served);
   CHECK(stage.pace.wait(stage.now, served) == 1s);

@@ -188,14 +188,14 @@ TEST_CASE("anti-entropy: a node that rebuilds itself takes from afar only what i
 
 TEST_CASE("anti-entropy: copies wait for a node that clients use, and go on", "[repair]") {
   Cluster cluster(2);
-  REQUIRE(cluster.options.copies_least.set(100).ok());
+  REQUIRE(cluster.options.copies_least.set(125).ok());
   std::map<Bytes, Bytes> expected;
   for (std::size_t i = 0; i < 20'000; ++i) {
     expected[key_name(i)] = "v";
     cluster.nodes[1].store->put(key_name(i), "v");
   }
   const Instant begun = cluster.world.now();
-  // 2,000 requests a second. No time passes in this store, so the pace is 16 times the least.
+  // 2,000 requests a second. No time passes in this store, so the pace is 8 times the least.
   cluster.served = [&] {
     return static_cast<std::uint64_t>(2000 * to_seconds(cluster.world.now() - begun));
   };
@@ -205,8 +205,8 @@ TEST_CASE("anti-entropy: copies wait for a node that clients use, and go on", "[
   const std::size_t before = cluster.nodes[0].store->size();
   cluster.world.run_for(4s);
   const std::size_t copied = cluster.nodes[0].store->size() - before;
-  CHECK(copied > 4000);
-  CHECK(copied < 6400);
+  CHECK(copied > 3000);
+  CHECK(copied < 5000);
   cluster.served = nullptr;
   cluster.world.run_for(2s);
   CHECK(cluster.all_equal(expected));

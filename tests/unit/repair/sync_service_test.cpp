@@ -85,7 +85,7 @@ TEST_CASE("sync service: answers are small only while clients use the node", "[r
 
 TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
   Cluster cluster(2);
-  REQUIRE(cluster.options.copies_least.set(100).ok());
+  REQUIRE(cluster.options.copies_least.set(200).ok());
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 64; ++i) {
     keys.push_back(key_name(i));
