@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "base/metric.h"
 #include "base/random.h"
 #include "replication/hint_minter.h"
@@ -67,6 +68,15 @@ struct AdmittedWrite {
   membership::ViewPtr view;  // that it was admitted with
   RequestTrace trace;
 };
+
+// Whoever gets a reply may destroy the node at once. So `told` is taken out of its operation first,
+// and `end` is called only if that is still alive.
+template <typename Reply, typename End>
+void reply_and_end(std::function<void(Reply)>& told, Reply reply, const Lifetime& alive, End end) {
+  auto if_alive = alive.guard(std::move(end));
+  std::exchange(told, nullptr)(std::move(reply));
+  if_alive();
+}
 
 // One request under way. Owned by the coordinator; asks to be destroyed by calling `ended` (the
 // destruction comes in a later turn).

@@ -83,8 +83,7 @@ void InspectOperation::answer(std::optional<Error> error) {
   result_.error = std::move(error);
   for (InspectRow& row : result_.replicas) row.hints_pending = search_.count_for(row.node);
   result_.diverged = has_diverged(result_.replicas);
-  reply_(std::move(result_));
-  ended_();
+  reply_and_end(reply_, std::move(result_), alive_, [this] { ended_(); });
 }
 
 }  // namespace parley::replication

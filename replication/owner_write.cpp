@@ -214,13 +214,17 @@ void OwnerWrite::evaluate() {
   const bool own_ended = stored_ || past_patience_;
   if (!replied_ && own_ended && quorum_.hints_settled()) {
     if (reached()) {
-      answer(Outcome::Ok);
+      return answer(Outcome::Ok);
     } else if (is_undone() && quorum_.is_nowhere() && round_ == 0) {
       return decline();
     } else if (quorum_.settled()) {
-      answer(Outcome::Unknown);
+      return answer(Outcome::Unknown);
     }
   }
+  end_if_complete();
+}
+
+void OwnerWrite::end_if_complete() {
   if (!replied_ || !complete()) return;
   over_ = true;
   events_.ended();
@@ -261,7 +265,7 @@ void OwnerWrite::answer(Outcome outcome) {
     if (hinted) reply.hint_holders = {plan_.self_address};
   }
   replied_ = true;
-  events_.reply(std::move(reply));
+  reply_and_end(events_.reply, std::move(reply), alive_, [this] { end_if_complete(); });
 }
 
 }  // namespace parley::replication

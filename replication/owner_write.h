@@ -41,6 +41,7 @@ class OwnerWrite {
   bool needs_hint(std::size_t owner) const;
   void on_deadline();
   void evaluate();
+  void end_if_complete();
   bool is_undone() const;
   bool reached() const;
   void answer(Outcome outcome);
@@ -50,7 +51,7 @@ class OwnerWrite {
   Coordination& parts_;
   AdmittedWrite& write_;
   ReplicaPlan& plan_;
-  const Events events_;
+  Events events_;
   const WriteHere here_;
 
   WriteQuorum quorum_;

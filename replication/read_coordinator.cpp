@@ -234,8 +234,7 @@ void ReadOperation::finish(ReadReply reply) {
     timer->cancel();
   }
   reply.trace = trace_.rows();
-  reply_(std::move(reply));
-  ended_();
+  reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
 }
 
 }  // namespace parley::replication

@@ -254,8 +254,7 @@ void ScanOperation::finish() {
   }
   result_.level = request_.level;
   for (runtime::Timer* timer : {&deadline_timer_, &hedge_timer_, &ring_timer_}) timer->cancel();
-  reply_(std::move(result_));
-  ended_();
+  reply_and_end(reply_, std::move(result_), alive_, [this] { ended_(); });
 }
 
 }  // namespace parley::replication

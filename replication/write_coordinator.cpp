@@ -193,10 +193,11 @@ void WriteOperation::finish(WriteReply reply) {
     reply.error->code = ErrorCode::Unavailable;
   }
   reply.trace = write_.trace.rows();
-  reply_(std::move(reply));
-  // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by
-  // itself.
-  if (owner_write_ == nullptr || own_trouble_) ended_();
+  reply_and_end(reply_, std::move(reply), alive_, [this] {
+    // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by
+    // itself.
+    if (owner_write_ == nullptr || own_trouble_) ended_();
+  });
 }
 
 }  // namespace parley::replication

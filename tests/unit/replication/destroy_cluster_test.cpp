@@ -89,10 +89,21 @@ TEST_CASE("cluster: a client may destroy its node from within the answer",
   Cluster cluster;
   const auto at = cluster.owners("k")[0];
   bool told = false;
-  cluster.coordinator(at).write(cluster.request("k", "v", "quorum"), [&](const WriteReply&) {
-    told = true;
+  const auto destroy = [&](const auto&) {
     cluster.kill(at);
-  });
+    told = true;
+  };
+  Coordinator& coordinator = cluster.coordinator(at);
+  const Instant deadline = cluster.world.now() + 500ms;
+  SECTION("write") { coordinator.write(cluster.request("k", "v", "quorum"), destroy); }
+  SECTION("read") { coordinator.read({cluster.keyspace(), "k", {}, deadline}, destroy); }
+  SECTION("inspect") { coordinator.inspect(cluster.keyspace(), "k", deadline, destroy); }
+  SECTION("scan") {
+    ScanRequest request;
+    request.keyspace = cluster.keyspace();
+    request.deadline = deadline;
+    coordinator.scan(request, destroy);
+  }
   cluster.world.run_for(3s);
   CHECK(told);
 }
