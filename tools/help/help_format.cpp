@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/help/own_options.h"
+
 namespace parley::help {
 namespace {
 
@@ -39,19 +41,11 @@ std::string entry(const std::string& name, const std::string& text) {
   return out + "\n";
 }
 
-// Newer versions count those of the verb above too, which that one's help tells.
 Options options_of(const CLI::App& app, bool positional) {
-  const auto wanted = [positional](const CLI::Option* option) {
-    return !option->get_group().empty() && option->get_positional() == positional;
-  };
-  Options own = app.get_options(wanted);
-  const CLI::App* above = app.get_parent();
-  const Options others = above == nullptr ? Options() : above->get_options(wanted);
-  own.erase(std::remove_if(own.begin(), own.end(),
-                           [&others](const CLI::Option* option) {
-                             return std::find(others.begin(), others.end(), option) != others.end();
-                           }),
-            own.end());
+  Options own = own_options(app);
+  std::erase_if(own, [positional](const CLI::Option* option) {
+    return option->get_group().empty() || option->get_positional() != positional;
+  });
   return own;
 }
 

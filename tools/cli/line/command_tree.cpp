@@ -7,6 +7,8 @@
 
 #include "tools/cli/line/split.h"
 
+#include "tools/help/own_options.h"
+
 namespace parley::cli {
 namespace {
 
@@ -76,7 +78,7 @@ const CommandNode* CommandNode::find(const std::string& verb) const {
 CommandNode tree_of(const CLI::App& app) {
   CommandNode node;
   node.name = app.get_name();
-  for (const CLI::Option* option : app.get_options({})) {
+  for (const CLI::Option* option : help::own_options(app)) {
     if (option->get_positional()) {
       const auto most = static_cast<std::size_t>(option->get_items_expected_max());
       const std::string name = option->get_name(true) + (most > 1 ? "..." : "");

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/help/own_options.h"
+
 namespace parley::cli {
 namespace {
 
@@ -23,7 +25,7 @@ std::string why_no_number(const std::string& typed, bool is_signed) {
 
 // Each mark becomes its text again before anything is made of it.
 void reveal(CLI::App& app, const std::shared_ptr<Words>& texts) {
-  for (CLI::Option* option : app.get_options()) {
+  for (CLI::Option* option : help::own_options(app)) {
     if (option->get_items_expected_max() == 0) continue;  // a flag
     if (option->get_items_expected_max() == 1) option->take_last();
     const std::string type = option->get_type_name();
