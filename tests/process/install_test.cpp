@@ -104,8 +104,8 @@ TEST_CASE("install: two nodes run as the unit says, and serve the installed prog
   run_installed({"cmake", "--build", app + "/build"});
   run_installed({"sh", "-c",
                  "c++ -std=c++20 " + app + "/program.cpp -o " + app +
-                     "/program $(pkg-config --cflags --libs parley-client)"},
-                {"PKG_CONFIG_PATH=" + installed.file("lib/pkgconfig")});
+                     "/program $(PKG_CONFIG_PATH=" + installed.file("lib/pkgconfig") +
+                     ":$PKG_CONFIG_PATH pkg-config --cflags --libs parley-client)"});
   for (const std::string& program : {app + "/build/app", app + "/program"}) {
     INFO(program);
     CHECK(run_installed({program, first, program}) == "from a program\n");
