@@ -188,9 +188,12 @@ bool OwnerWrite::needs_hint(std::size_t owner) const {
 
 void OwnerWrite::on_deadline() {
   past_deadline_ = true;
+  auto go_on = alive_.guard([this] {  // whoever gets the answer may end this node
+    if (minted_) keep_missing_hints();
+    evaluate();
+  });
   if (!replied_) answer(reached() ? Outcome::Ok : Outcome::Unknown);
-  if (minted_) keep_missing_hints();
-  evaluate();
+  go_on();
 }
 
 bool OwnerWrite::complete() const {
@@ -225,7 +228,7 @@ void OwnerWrite::evaluate() {
 }
 
 void OwnerWrite::end_if_complete() {
-  if (!replied_ || !complete()) return;
+  if (!minted_ || !replied_ || !complete()) return;
   over_ = true;
   events_.ended();
 }

@@ -88,8 +88,8 @@ void ReadOperation::ask_one(std::size_t owner) {
 
 void ReadOperation::hedge() {
   if (finished_ || merge_->step() != ReadMerge::Step::Ask) return;
-  ask(merge_->to_ask(1));
   hedge_timer_.after(parts_.world.options.read_hedge(), [this] { hedge(); });
+  ask(merge_->to_ask(1));
 }
 
 void ReadOperation::on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer> answer) {

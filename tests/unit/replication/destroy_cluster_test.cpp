@@ -96,6 +96,12 @@ TEST_CASE("cluster: a client may destroy its node from within the answer",
   Coordinator& coordinator = cluster.coordinator(at);
   const Instant deadline = cluster.world.now() + 500ms;
   SECTION("write") { coordinator.write(cluster.request("k", "v", "quorum"), destroy); }
+  SECTION("write that runs out of time") {
+    for (const std::size_t other : cluster.owners("k")) {
+      if (other != at) cluster.nodes[other].host->pause();
+    }
+    coordinator.write(cluster.request("k", "v", "quorum"), destroy);
+  }
   SECTION("read") { coordinator.read({cluster.keyspace(), "k", {}, deadline}, destroy); }
   SECTION("inspect") { coordinator.inspect(cluster.keyspace(), "k", deadline, destroy); }
   SECTION("scan") {
