@@ -139,6 +139,7 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json) {
   if (result.values.size() == 1) {
     out.headers.emplace_back("Parley-Version", result.values.front().version);
   }
+  if (result.from_hint) out.headers.emplace_back("Parley-From-Hint", "true");
   tell_context(result.context, result.level, out);
   return out;
 }

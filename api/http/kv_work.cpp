@@ -11,6 +11,7 @@ namespace parley::api {
 namespace {
 
 using replication::ReadReply;
+using replication::ScanWants;
 using replication::WriteReply;
 
 // A write with less left than this would most likely end as "may have been written".
@@ -166,8 +167,11 @@ kj::Promise<HttpReply> KvWork::list(ListRequest request) {
   if (!listed) return refusal_reply(listed.error());
   replication::ScanRequest scan = request.scan;
   scan.keyspace = listed->id;
-  const auto usual = replication::level_from_code(listed->read_level);
-  scan.level = request.level.value_or(usual.value_or(replication::Level{}));
+  auto usual = replication::level_from_code(listed->read_level).value_or(replication::Level{});
+  // An export shall have every key, and a single replica may lack some.
+  const bool is_single = replication::required_replicas(usual, listed->replication_factor) <= 1;
+  if (is_single && scan.wants == ScanWants::Values) usual = {replication::Level::Kind::Quorum, 0};
+  scan.level = request.level.value_or(usual);
   scan.deadline = world_.loop.now() + time_of(request.timeout);
   return later<replication::ScanReply>(
              [&](auto done) { world_.coordinator.scan(std::move(scan), std::move(done)); })

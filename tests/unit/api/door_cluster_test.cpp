@@ -71,6 +71,8 @@ void check_reads(Doors& doors, const std::string& key, const std::string& level,
     return;
   }
   CHECK(starts(http, "HTTP/1.1 200 "));
+  const std::string raw = doors.http("GET /v1/default/" + key + "?level=" + level);
+  CHECK(has(raw, "Parley-From-Hint: true") == !is_met);
   for (const std::string& answer : {http, own}) {
     const Json read = json_in(answer);
     check_level(read, level);

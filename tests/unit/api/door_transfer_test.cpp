@@ -66,6 +66,22 @@ TEST_CASE("doors: a line whose values cannot be siblings writes none of them", "
   CHECK(values_in(cluster).empty());
 }
 
+TEST_CASE("doors: an export reads at quorum unless it is told otherwise (the default is one)",
+          "[api][doors]") {
+  Cluster cluster;
+  cluster.base.keyspaces[0].read_level =
+      replication::level_code({replication::Level::Kind::One, 0});
+  cluster.publish();
+  Doors doors(cluster, 0);
+  const auto level_of = [&doors](const std::string& query) {
+    const Json page = Json::parse(body_of(doors.http("GET /v1/default" + query)));
+    return page.at("level").get<std::string>();
+  };
+  CHECK(level_of("") == "one");
+  CHECK(level_of("?values") == "quorum");
+  CHECK(level_of("?values&level=one") == "one");
+}
+
 Json answers_to_csv(Doors& doors, const std::string& csv, const std::string& query = "") {
   return Json::parse(body_of(doors.http("POST /v1/default?format=csv" + query, csv))).at("answers");
 }

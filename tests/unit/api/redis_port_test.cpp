@@ -26,6 +26,16 @@ TEST_CASE("redis: plain commands read and write", "[api][redis]") {
         "+PONG\r\n$1\r\nx\r\n$1\r\ny\r\n+OK\r\n-ERR DB index is out of range\r\n+OK\r\n");
 }
 
+TEST_CASE("redis: HELLO chooses the version of the protocol until RESET", "[api][redis]") {
+  RedisWorld redis;
+  const std::string third = redis.ask("HELLO 3\r\nSET a 1\r\nMGET a b\r\nRESET\r\nGET b\r\n");
+  CHECK(starts(third, "%7\r\n$6\r\nserver\r\n$6\r\nparley\r\n"));
+  CHECK(has(third, "$5\r\nproto\r\n:3\r\n"));
+  CHECK(third.ends_with("+OK\r\n*2\r\n$1\r\n1\r\n_\r\n+RESET\r\n$-1\r\n"));
+  CHECK(starts(redis.ask("HELLO 2\r\n"), "*14\r\n"));
+  CHECK(redis.ask("HELLO 4\r\nGET b\r\n") == "-NOPROTO unsupported protocol version\r\n$-1\r\n");
+}
+
 TEST_CASE("redis: who has just come is not closed for the next one", "[api][redis]") {
   RedisWorld redis(2);
   const auto first = redis.visit(), second = redis.visit(), third = redis.visit();
