@@ -82,6 +82,9 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
         MetricLabels{{"state", to_text(liveness)}}));
   }
   gauges_.push_back(std::make_unique<Gauge>(
+      metrics, "ring_changing", "1 while this node joins, leaves, or gets another weight or rack.",
+      [this] { return self_.ring.moves() ? 1.0 : 0.0; }));
+  gauges_.push_back(std::make_unique<Gauge>(
       metrics, "membership_clock_off_seconds",
       "How far this node's wall clock is ahead of the median of the members' clocks; 0: not known.",
       [this] { return to_seconds(clock_off().value_or(Duration{0})); }));

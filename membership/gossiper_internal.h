@@ -1,6 +1,6 @@
-// The driver behind Gossiper. It only moves bytes and time between the deciders (Swim, Join,
-// GrantDesk, OwnLife, RecordExchange, KeyspacePlan) and the runtime. Split over gossiper*.cpp by
-// what drives it.
+// The driver behind Gossiper. It moves bytes and time between the deciders (Swim, Join, GrantDesk,
+// OwnLife, RecordExchange, KeyspacePlan) and the runtime, and remembers how far this life has come.
+// Split over gossiper*.cpp by what drives it.
 #pragma once
 
 #include <array>

@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
       - alert: ParleyNodeNotReady
-        expr: parley_ready == 0
+        expr: parley_ready == 0 unless parley_ring_changing == 1
         for: 5m
         labels: {severity: page}
         annotations:
@@ -45,6 +45,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "a member has been dead for half an hour, and hints for it pile up"
+      - alert: ParleyChangeTakesLong
+        expr: parley_ring_changing == 1
+        for: 2h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has been joining, leaving or changing its share for two hours"
       - alert: ParleyHintsLost
         expr: >-
           increase(parley_hints_expired_total[1h]) + increase(parley_hints_dropped_total[1h])

@@ -81,6 +81,7 @@ TEST_CASE("explain: a key that nobody has, and bad words", "[explain]") {
   CHECK(said.exit_code == 0);
   CHECK(said.json.at("replicas")[0].at("state") == "has nothing");
   CHECK(said.json.at("default_read") == "quorum");
+  CHECK(said.json.at("changing").empty());
   CHECK(cluster.cli(0, {"consistency", "explain", ""}).exit_code == 2);
   CHECK(cluster.cli(0, {"consistency", "explain"}).exit_code == 2);
   CHECK(cluster.cli(0, {"consistency", "explain", "k", "-k", "nowhere"}).exit_code == 2);

@@ -126,6 +126,26 @@ TEST_CASE("grow: a node that is killed while it copies goes on, and clients do n
   CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
 }
 
+TEST_CASE("grow: a join goes on when a member is back (it is restarted in the middle)", "[grow]") {
+  Shrinking cluster(4, 3, {"--allow-faults"});
+  Expected expected;
+  write_all(*cluster.client({0, 1, 2}, 20s), "before-", 200, "value ", expected);
+  REQUIRE(cluster.cli(0, {"fault", "slow-disk", "all", "300ms"}).exit_code == 0);
+  Load load(cluster, {0, 1, 2});
+  cluster.launch(3);
+  REQUIRE(eventually(20s, [&] { return cluster.status_of(0, 3) == "UJ"; }));
+  CHECK(cluster.terminate(1) == 0);
+  CHECK(cluster.status_of(0, 3) == "UJ");
+  cluster.launch(1);
+  REQUIRE(cluster.wait_ready(1, 60s));
+  REQUIRE(eventually(20s, [&] { return cluster.cli(0, {"fault", "heal"}).exit_code == 0; }));
+  REQUIRE(cluster.wait_ready(3, 60s));
+  expected.merge(load.stop());
+  INFO(load.why());
+  CHECK(load.failed() == 0);
+  CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
+}
+
 TEST_CASE("grow: a join is taken back while it copies, and a new node that is lost is removed",
           "[grow]") {
   Shrinking cluster(6, 3, {"--allow-faults"});
@@ -141,6 +161,10 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   CHECK(says(cluster.cli(0, {"status"}).err, cluster.address(3) + " joins the cluster"));
   CHECK(eventually(10s, [&] { return says(cluster.cli(0, {"status"}).err, "% copied"); }));
   CHECK(http_get(cluster.address(3), 7402, "/readyz").status == 503);
+  CHECK(metric(http_get(cluster.address(3), 7402, "/metrics").body, "parley_ring_changing") == 1);
+  const std::vector<std::string> explain = {"consistency", "explain", "key"};
+  CHECK(says(cluster.cli(0, explain).err, cluster.address(3) + " joins, leaves or shifts"));
+  CHECK(cli_json(cluster, 0, explain).json.at("changing") == Json::array({cluster.address(3)}));
   // Whoever wants to join meanwhile waits for that one.
   cluster.launch(5);
   const std::string waits =
@@ -162,6 +186,7 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   const auto removed = cluster.cli(1, {"remove", cluster.address(4), "--yes"});
   INFO(removed.err);
   CHECK(removed.out == cluster.address(4) + " is removed from the cluster\n");
+  CHECK(says(removed.err, "no key loses a copy"));
 
   REQUIRE(cluster.cli(0, {"fault", "heal"}).exit_code == 0);
   cluster.launch(5);

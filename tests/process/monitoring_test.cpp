@@ -50,6 +50,7 @@ TEST_CASE("monitoring: every metric that the dashboard and the alerts name is se
            served.find("\n" + name + "{") != served.npos));
   }
   CHECK(metric(served, "parley_ready ") == 1);
+  CHECK(metric(served, "parley_ring_changing ") == 0);
   CHECK(metric(served, "parley_build_info{version=\"") == 1);
   CHECK(metric(served, "process_cpu_seconds_total ") > 0);
   CHECK(metric(served, "process_resident_memory_bytes ") > 1e6);

@@ -288,8 +288,8 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
       "\n"
       "Data goes to standard output, everything else to standard error. Ends with:\n"
       "0 ok, 1 not found or replicas differ, 2 usage, 3 cannot connect, 4 unavailable\n"
-      "(nothing was written), 5 may have been written, 6 conflict, 7 overloaded, 8 refused,\n"
-      "9 internal, 130 interrupted.");
+      "(nothing was written), 5 may have been written, 6 conflict, 7 overloaded,\n"
+      "8 refused, 9 internal, 130 interrupted.");
 }
 
 }  // namespace

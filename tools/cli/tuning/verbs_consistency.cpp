@@ -17,6 +17,15 @@ bool is_named_above(const Forecast& one, const std::vector<Forecast>& levels) {
   });
 }
 
+// The addresses of those that join, leave or shift.
+std::vector<std::string> changing_nodes(const client::ClusterStatus& status) {
+  std::vector<std::string> out;
+  for (const auto& node : status.nodes) {
+    if (!node.status.ends_with('N')) out.push_back(node.address);
+  }
+  return out;
+}
+
 Json json_of(const client::InspectResult& inspected, const std::vector<ReplicaNow>& replicas,
              const std::vector<Forecast>& levels, const client::KeyspaceInfo& keyspace) {
   Json rows = Json::array();
@@ -88,8 +97,11 @@ ExitCode consistency_explain(client::Client&, const CommandLine& line) {
   if (!view) return fail_read(line, view.error(), view.error().code != ErrorCode::Unreachable);
   const auto replicas = replicas_now(view->inspected, view->status);
   const auto levels = forecast(replicas);
+  const auto changing = changing_nodes(view->status);
   if (line.output == OutputForm::Json) {
-    print_json(json_of(view->inspected, replicas, levels, view->keyspace));
+    Json out = json_of(view->inspected, replicas, levels, view->keyspace);
+    out["changing"] = changing;
+    print_json(out);
     return kOk;
   }
   std::vector<std::vector<std::string>> rows = {{"REPLICA", "HERE", "STATE", "DIGEST", "HINTS"}};
@@ -110,6 +122,12 @@ ExitCode consistency_explain(client::Client&, const CommandLine& line) {
   print_table(table);
   std::fprintf(stderr, "as %s sees it now; the default levels are get %s, put %s\n", asked.c_str(),
                view->keyspace.read_level.c_str(), view->keyspace.write_level.c_str());
+  if (!changing.empty()) {
+    std::fprintf(stderr,
+                 "%s joins, leaves or shifts: if the replicas of this key change, one fewer counts "
+                 "near the end, and level all is refused then, whatever this table says\n",
+                 changing.front().c_str());
+  }
   return kOk;
 }
 
