@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "tests/catch.h"
+#include "tests/process/installed.h"
 #include "tools/local/local_cluster.h"
 #include "tools/local/process.h"
 
@@ -36,7 +37,8 @@ TEST_CASE("fetch content: a project builds the client library alone, under both 
                                  "-DCMAKE_BUILD_TYPE=None",
                                  "-DPARLEY_REPOSITORY=file://" + repository},
         std::vector<std::string>{"cmake", "--build", build, "--parallel", "2"}}) {
-    const auto run = local::run(step, {}, std::chrono::minutes(12), environment);
+    const auto run =
+        local::run(process_test::without_checkout(step), {}, std::chrono::minutes(12), environment);
     INFO(run.out << run.err);
     REQUIRE(run.exit_code == 0);
   }

@@ -6,6 +6,7 @@
 
 #include "tests/process/expected.h"
 #include "tests/process/own_cluster.h"
+#include "tests/process/typing_terminal.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -52,6 +53,21 @@ std::vector<std::string> sorted_lines(const std::string& text) {
 }
 
 }  // namespace
+
+TEST_CASE("import: a terminal shows how far it is, and a pipe does not", "[transfer]") {
+  Transfer transfer({"--allow-faults"});
+  REQUIRE(transfer.run({"fault", "slow-disk", "all", "300ms"}).exit_code == 0);
+  std::string rows = "key,value\n";
+  for (int i = 0; i < 1500; ++i) rows += std::to_string(i) + ",v\n";
+  const std::string file = transfer.save("many.csv", rows);
+  Terminal terminal(
+      {PARLEY_BINARY_DIR "/bin/parley", "import", file, "-e", transfer.cluster.client_endpoint(0)},
+      {});
+  CHECK(terminal.shows(" a second"));
+  CHECK(terminal.end(std::chrono::seconds(60)) == 0);
+  CHECK(terminal.screen().rfind("\r\x1b[K") > terminal.screen().rfind(" %, "));  // it is gone
+  CHECK(transfer.run({"import", file}).err.find('\x1b') == std::string::npos);
+}
 
 TEST_CASE("transfer: what was exported is the same in another cluster", "[transfer]") {
   Transfer from;

@@ -56,6 +56,10 @@ void MemoryStore::update(storage::RecordKey key, storage::Decide decide, storage
     if (disk_full) return done(Error{ErrorCode::DiskFull, "full"});
     const storage::Found found = find(key);
     const auto next = decide(found);
+    if (next && next->empty()) {
+      remove(key.key);
+      return done(storage::Updated{found.condition, true, 0});
+    }
     const bool changed =
         next && (found.condition != storage::Condition::Sound || *next != found.value);
     if (changed) set(key, *next, false);
