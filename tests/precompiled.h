@@ -1,5 +1,5 @@
-// What most tests include. The build compiles it once for each test program. Every file still
-// includes what it uses: clang-tidy reads it without this header.
+// What most tests include. The build compiles it once for each test program, and once for
+// clang-tidy. Every file still includes what it uses.
 #pragma once
 
 #include <algorithm>

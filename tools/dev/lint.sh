@@ -53,7 +53,8 @@ say "clang-tidy over $count sources: those $since"
 
 # The plugin needs the headers of this very clang-tidy. Without it the same is found.
 options=--quiet
-headers=$(dirname "$(readlink -f "$(command -v clang-tidy)")")/../include
+programs=$(dirname "$(readlink -f "$(command -v clang-tidy)")")
+headers=$programs/../include
 if [ -e "$headers/clang/AST/ASTConsumer.h" ] && [ -e "$headers/llvm/ADT/StringRef.h" ]; then
   options+=" --load=$build_dir/own_code.so"
   g++ -std=c++17 -O1 -fPIC -shared -fno-rtti -isystem "$headers" -o "$build_dir/own_code.so" \
@@ -62,12 +63,23 @@ else
   say "this takes three times as long without libclang-dev and llvm-dev"
 fi
 
-# Prints nothing for a clean file: clang-tidy counts what it does not show.
+# Half of the time for a test goes into the headers of libraries, so these are read once.
+for_tests=
+if "$programs/clang++" -std=c++20 -O1 -DFMT_SHARED -fpch-instantiate-templates -I. \
+  -include fmt/format.h -include nlohmann/json.hpp -include capnp/rpc-twoparty.h \
+  -x c++-header tests/precompiled.h -o "$build_dir/tests.pch" 2>/dev/null; then
+  for_tests="--extra-arg=-include-pch --extra-arg=tests.pch"  # it works in the build folder
+fi
+
+# Prints nothing for a clean file: clang-tidy counts what it does not show. A test that fails with
+# those headers is judged without them, as their names may be in its way.
 # shellcheck disable=SC2016  # the inner shell's own words
 one='
-  found=$(clang-tidy -p "$0" $1 "$2" 2>&1) && exit
+  case $2:$3 in ?*:*_test.cpp) clang-tidy -p "$0" $1 $2 "$3" >/dev/null 2>&1 && exit ;; esac
+  found=$(clang-tidy -p "$0" $1 "$3" 2>&1) && exit
   printf "%s\n" "$found" | grep -Ev "^[0-9]+ warnings? (and|generated|treated)|^Error while processing "
   exit 1'
 # What is wrong in a header is found with each source that includes it.
-printf '%s\n' "$files" | xargs -P "$jobs" -n 1 sh -c "$one" "$build_dir" "$options" |
+printf '%s\n' "$files" |
+  xargs -P "$jobs" -n 1 sh -c "$one" "$build_dir" "$options" "$for_tests" |
   awk 'BEGIN { new = 1 } /^[^ ].*: (warning|error): / { new = !seen[$0]++ } new { print; fflush() }'

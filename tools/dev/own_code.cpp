@@ -17,7 +17,8 @@ class OwnCode : public clang::ASTConsumer {
   void HandleTranslationUnit(clang::ASTContext& context) override {
     const clang::SourceManager& places = context.getSourceManager();
     std::vector<clang::Decl*> own;
-    for (clang::Decl* declaration : context.getTranslationUnitDecl()->decls()) {
+    // What a precompiled header declares stays on the disk.
+    for (clang::Decl* declaration : context.getTranslationUnitDecl()->noload_decls()) {
       const auto place = places.getExpansionLoc(declaration->getLocation());
       if (place.isValid() && !places.isInSystemHeader(place)) own.push_back(declaration);
     }
