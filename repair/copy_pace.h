@@ -60,7 +60,7 @@ class CopyPace {
 
  private:
   static constexpr double kInUse = 100;  // served a second; fewer do not count
-  static constexpr double kRest = 30;    // times as long as a portion took
+  static constexpr double kRest = 100;   // times as long as a portion took
   static constexpr double kRange = 8;    // the highest rate, in times the least
   // What weighs as much as one copy more.
   static constexpr double kBytesOfOne = 16 * 1024, kListedOfOne = 64;

@@ -44,8 +44,8 @@ TEST_CASE("copy pace: nothing waits on a node that clients leave alone", "[repai
 TEST_CASE("copy pace: the longer portions take the fewer go, between two bounds", "[repair]") {
   Stage stage;
   CHECK(stage.busy_rate({.copies = 160, .took = 0ms}) == Approx(50).epsilon(0.02));
-  CHECK(stage.busy_rate({.copies = 160, .took = 1ms}) == Approx(33.3).epsilon(0.04));
-  CHECK(stage.busy_rate({.copies = 160, .took = 4ms}) == Approx(8.3).epsilon(0.04));
+  CHECK(stage.busy_rate({.copies = 160, .took = 300us}) == Approx(33.3).epsilon(0.04));
+  CHECK(stage.busy_rate({.copies = 160, .took = 1200us}) == Approx(8.3).epsilon(0.04));
   CHECK(stage.busy_rate({.copies = 160, .took = 1s}) == Approx(6.25).epsilon(0.04));
 }
 
