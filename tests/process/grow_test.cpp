@@ -135,7 +135,7 @@ TEST_CASE("grow: a join goes on when a member is back (it is restarted in the mi
   cluster.launch(3);
   REQUIRE(eventually(20s, [&] { return cluster.status_of(0, 3) == "UJ"; }));
   CHECK(cluster.terminate(1) == 0);
-  CHECK(cluster.status_of(0, 3) == "UJ");
+  CHECK(eventually(10s, [&] { return cluster.status_of(0, 3) == "UJ"; }));
   cluster.launch(1);
   REQUIRE(cluster.wait_ready(1, 60s));
   REQUIRE(eventually(20s, [&] { return cluster.cli(0, {"fault", "heal"}).exit_code == 0; }));

@@ -69,6 +69,8 @@ if "$programs/clang++" -std=c++20 -O1 -DFMT_SHARED -fpch-instantiate-templates -
   -include fmt/format.h -include nlohmann/json.hpp -include capnp/rpc-twoparty.h \
   -x c++-header tests/precompiled.h -o "$build_dir/tests.pch" 2>/dev/null; then
   for_tests="--extra-arg=-include-pch --extra-arg=tests.pch"  # it works in the build folder
+else
+  say "tests take twice as long, since their headers could not be precompiled"
 fi
 
 # Prints nothing for a clean file: clang-tidy counts what it does not show. A test that fails with

@@ -1,4 +1,7 @@
 // Records that a node has and does not own: when they are erased, and when they stay.
+#include <algorithm>
+#include <vector>
+
 #include "tests/catch.h"
 #include "tests/unit/repair/repair_cluster.h"
 

@@ -123,10 +123,11 @@ ExitCode consistency_explain(client::Client&, const CommandLine& line) {
   std::fprintf(stderr, "as %s sees it now; the default levels are get %s, put %s\n", asked.c_str(),
                view->keyspace.read_level.c_str(), view->keyspace.write_level.c_str());
   if (!changing.empty()) {
-    std::fprintf(stderr,
-                 "%s joins, leaves or shifts: if the replicas of this key change, one fewer counts "
-                 "near the end, and level all is refused then, whatever this table says\n",
-                 changing.front().c_str());
+    std::fprintf(
+        stderr,
+        "%s joins, leaves or shifts: if the replicas of this key change, one of them does "
+        "not count near the end, and level all is refused then, whatever this table says\n",
+        changing.front().c_str());
   }
   return kOk;
 }

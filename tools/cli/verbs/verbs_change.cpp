@@ -167,7 +167,7 @@ void tell_time(const RingPlan& plan) {
 
 void warn_of_loss(const CommandLine& line, const RingPlan& plan) {
   if (plan.lost_some == 0) {
-    return say("no key loses a copy, as none is owned there; hints that were kept there are lost");
+    return say("no key loses a copy that counts; hints that were kept there are lost");
   }
   const auto keys = [](double share) { return fmt::format("{:.1f}% of the keys", share * 100); };
   if (plan.lost_all > 0) say("lost are " + keys(plan.lost_all) + ": no copy of them is left");
@@ -203,9 +203,8 @@ void tell_effects(const CommandLine& line, const Way& way, const RingPlan& plan)
   if (is_removal(way) && !plan.others.empty()) {
     warn_of_loss(line, plan);
   } else if (!plan.others.empty()) {
-    say("all levels are served as ever, but for a moment near the end: if the replicas of a key "
-        "change, requests at level all are refused then, and at quorum no other replica may be "
-        "down");
+    say("all levels are served as ever, but for a moment near the end a key whose replicas change "
+        "is refused at level all, and needs all its other replicas for quorum");
   }
 }
 
