@@ -78,6 +78,7 @@ endfunction()
 parley_process_tests()
 # Writers that have to wait for a core share fewer fsyncs.
 set_tests_properties(process.group_commit PROPERTIES RUN_SERIAL ON)
+set_tests_properties(process.readme PROPERTIES TIMEOUT 900)  # it compiles a floor
 if(TEST process.fetch_content)  # it compiles the client library
   set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
 endif()

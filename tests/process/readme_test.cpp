@@ -238,7 +238,7 @@ TEST_CASE("readme: another project may add the folder and link parley_client", "
   // Not all of it, which takes as long as a build: what is linked, and what is generated.
   const RunResult built = local::run(
       {"cmake", "--build", into, "--target", "part", "parley/generated/membership/gossip.capnp.h"},
-      {}, 300s);
+      {}, 720s);
   INFO(built.out << built.err);
   REQUIRE(built.exit_code == 0);
   CHECK(local::run({into + "/part"}).exit_code == 0);

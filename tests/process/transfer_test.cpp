@@ -60,9 +60,8 @@ TEST_CASE("import: a terminal shows how far it is, and a pipe does not", "[trans
   std::string rows = "key,value\n";
   for (int i = 0; i < 1500; ++i) rows += std::to_string(i) + ",v\n";
   const std::string file = transfer.save("many.csv", rows);
-  Terminal terminal(
-      {PARLEY_BINARY_DIR "/bin/parley", "import", file, "-e", transfer.cluster.client_endpoint(0)},
-      {});
+  const std::string program = PARLEY_BINARY_DIR "/bin/parley";
+  Terminal terminal({program, "import", file, "-e", transfer.cluster.client_endpoint(0)}, {});
   CHECK(terminal.shows(" a second"));
   CHECK(terminal.end(std::chrono::seconds(60)) == 0);
   CHECK(terminal.screen().rfind("\r\x1b[K") > terminal.screen().rfind(" %, "));  // it is gone
