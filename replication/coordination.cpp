@@ -28,6 +28,8 @@ CoordinationMetrics::CoordinationMetrics(MetricRegistry& registry)
       hints_dropped(registry, "hints_dropped_total", "Hints that could not be kept."),
       read_repairs(registry, "read_repairs_total", "Stale replicas that reads found.", {"kind"}),
       sibling_reads(registry, "sibling_reads_total", "Reads that returned more than one value."),
+      slow_passes(registry, "slow_disk_passes_total",
+                  "Writes passed to another replica because this node's disk is much slower."),
       discarded(registry, "read_discarded_total",
                 "Writes that a read found, and lost to a later one that had not seen them (lww).") {
   // Shown from the start: a rate needs its zero.

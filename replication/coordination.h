@@ -14,6 +14,7 @@
 #include "replication/replica_client.h"
 #include "replication/request_counts.h"
 #include "replication/request_trace.h"
+#include "replication/slow_owners.h"
 #include "replication/world.h"
 
 namespace parley::replication {
@@ -28,6 +29,7 @@ struct CoordinationMetrics {
   Counter hints_dropped;
   MetricFamily<Counter> read_repairs;  // kind
   Counter sibling_reads;
+  Counter slow_passes;
   Counter discarded;  // where the last writer wins
 };
 
@@ -38,6 +40,7 @@ struct Coordination {
   HintMinter& hint_minter;
   ReplicaClient& peers;
   LatencyBook& latencies;
+  SlowOwners& slow_owners;
   Random& random;
   CoordinationMetrics& metrics;
   DivergenceObserver* observer = nullptr;

@@ -32,6 +32,7 @@ bool OwnReads::begin(ReadRequest& request, Done& done) {
   const Instant now = parts_.world.loop.now();
   // The only timer here is that of the hedge.
   if (request.deadline <= now + parts_.world.options.read_hedge()) return false;
+  if (parts_.slow_owners.is_behind_here(now)) return false;
   auto view = parts_.world.view();
   if (view == nullptr) return false;
   const auto key = own_key(*view, request, parts_.world.options.key_bytes_most());

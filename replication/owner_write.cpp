@@ -24,17 +24,23 @@ void OwnerWrite::start() {
   quorum_.asked(*plan_.self);
   if (auto trouble = stamp_trouble(parts_.world, plan_)) return on_stored(std::move(*trouble));
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "mint");
+  auto then = alive_.guard([this, row](const Status& stored) {
+    write_.trace.answered(row, stored);
+    on_stored(stored);
+  });
+  const bool on_disk = write_.request.durability == storage::Durability::Fsync;
   parts_.replica.mint(
       mint_request(parts_.world, plan_, write_, write_.request.durability),
       alive_.guard([this](Minted minted) { on_minted(std::move(minted)); }),
-      alive_.guard([this, asked = parts_.world.loop.now(), row](const Status& stored) {
-        const Instant now = parts_.world.loop.now();
-        const bool on_disk = write_.request.durability == storage::Durability::Fsync;
+      // The disk is timed also if it is so slow that this write has ended without it.
+      [&parts = parts_, asked = parts_.world.loop.now(), on_disk,
+       then = std::move(then)](const Status& stored) mutable {
+        const Instant now = parts.world.loop.now();
         const auto elapsed = on_disk ? std::optional<Duration>(now - asked) : std::nullopt;
-        if (stored) parts_.latencies.served(LatencyBook::Own::Mint, elapsed, now);
-        write_.trace.answered(row, stored);
-        on_stored(stored);
-      }));
+        if (stored) parts.latencies.served(LatencyBook::Own::Mint, elapsed, now);
+        if (stored && on_disk) parts.slow_owners.wrote(SlowOwners::kHere, now - asked, now);
+        then(stored);
+      });
 }
 
 void OwnerWrite::on_minted(Minted minted) {

@@ -1,4 +1,4 @@
-// PassLedger: what a coordinator that is no replica knows of a write that it passes to owners: whom
+// PassLedger: what a coordinator that does not mint knows of a write that it passes to owners: whom
 // to try next, and what may be said once no more is to come. A value; pure.
 //
 // Outcomes are per client call: once one attempt may have reached an owner, only ok or unknown

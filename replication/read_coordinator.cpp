@@ -42,7 +42,8 @@ void ReadOperation::plan_and_ask() {
   repairing_.clear();  // places in the old plan
   failures_.clear();
   if (plan_.refusal) return refuse(*plan_.refusal);
-  merge_.emplace(request_.key, plan_.owners.size(), plan_.asking_order(), plan_.required,
+  merge_.emplace(request_.key, plan_.owners.size(),
+                 parts_.slow_owners.reading_order(plan_, parts_.world.loop.now()), plan_.required,
                  plan_.majority);
   hedge_timer_.after(parts_.world.options.read_hedge(), [this] { hedge(); });
   // Once for all rounds: rings that stay different must not keep the hints from answering.

@@ -15,8 +15,12 @@ Status as_status(const auto& result) {
 }  // namespace
 
 ReplicaClient::ReplicaClient(const ReplicationWorld& world, Replica& replica, HintLog& hints,
-                             LatencyBook& latencies)
-    : world_(world), replica_(replica), hints_(hints), latencies_(latencies) {}
+                             LatencyBook& latencies, SlowOwners& slow_owners)
+    : world_(world),
+      replica_(replica),
+      hints_(hints),
+      latencies_(latencies),
+      slow_owners_(slow_owners) {}
 
 template <typename T, typename Then>
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, unseen in a template
@@ -40,9 +44,17 @@ void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb
       }));
 }
 
+template <typename Reply>
 void ReplicaClient::note(const NodeId& peer, LatencyBook::Question question, Instant sent,
-                         const ServiceTimes& times) {
-  latencies_.asked(peer, question, {sent, world_.loop.now(), times.received, times.answered});
+                         const Result<Reply>& reply) {
+  // A refusal tells nothing of how long the work takes, but silence does.
+  if (!reply && reply.error().code != ErrorCode::NoAnswer) return;
+  const Instant now = world_.loop.now();
+  if (reply) {
+    latencies_.asked(peer, question, {sent, now, reply->times.received, reply->times.answered});
+  }
+  if (question == LatencyBook::Question::Read) return slow_owners_.read(peer, now - sent, now);
+  slow_owners_.wrote(peer, now - sent, now);
 }
 
 const Bytes& OutgoingCopy::body() {
@@ -64,8 +76,8 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
        [this, done = std::move(done), node = to.node, sent = world_.loop.now(),
         durability = copy.durability()](Result<StoreCopyReply> reply) {
          // Copies that wait for no disk would hide what those take that do.
-         if (reply && durability == storage::Durability::Fsync) {
-           note(node, LatencyBook::Question::Write, sent, reply->times);
+         if (durability == storage::Durability::Fsync) {
+           note(node, LatencyBook::Question::Write, sent, reply);
          }
          done(as_status(reply));
        });
@@ -79,6 +91,7 @@ void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, I
       if (!copy) return done(copy.error());
       const Instant now = world_.loop.now();
       latencies_.served(LatencyBook::Own::Read, now - asked, now);
+      slow_owners_.read(SlowOwners::kHere, now - asked, now);
       done(ReadAnswer::decoded(copy->digest, std::move(copy->set)));
     };
     if (auto copy = replica_.known(plan.key)) return answer(std::move(*copy));
@@ -88,8 +101,8 @@ void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, I
        deadline, decode_read_copy_reply,
        [this, done = std::move(done), key = plan.key.key, node = to.node,
         sent = world_.loop.now()](Result<ReadCopyReply> reply) {
+         note(node, LatencyBook::Question::Read, sent, reply);
          if (!reply) return done(reply.error());
-         note(node, LatencyBook::Question::Read, sent, reply->times);
          done(ReadAnswer::received(key, std::move(reply->set)));
        });
 }
@@ -132,8 +145,19 @@ void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& pl
                                    std::function<void(Result<WriteReply>)> done) {
   CoordinatePutRequest message{copy_of(plan),      request.value, request.level, request.context,
                                request.durability, request.op,    request.trace};
+  // A write that needs all owners is as slow as the slowest, whoever mints it.
+  const bool tells =
+      request.durability == storage::Durability::Fsync && plan.required < plan.up_count();
   call(to.node, to.peer, runtime::Verb::CoordinatePut, encode_coordinate_put_request(message), plan,
-       deadline, decode_coordinate_put_reply, std::move(done));
+       deadline, decode_coordinate_put_reply,
+       [this, done = std::move(done), node = to.node, sent = world_.loop.now(),
+        tells](Result<WriteReply> reply) {
+         const Instant now = world_.loop.now();
+         const bool waited =
+             reply ? reply->outcome == Outcome::Ok : reply.error().code == ErrorCode::NoAnswer;
+         if (tells && waited) slow_owners_.wrote(node, now - sent, now);
+         done(std::move(reply));
+       });
 }
 
 Result<InspectCopyReply> describe_copy(const Result<LocalCopy>& copy) {

@@ -15,6 +15,7 @@
 #include "replication/replica.h"
 #include "replication/replica_codec.h"
 #include "replication/replica_plan.h"
+#include "replication/slow_owners.h"
 #include "replication/world.h"
 
 namespace parley::replication {
@@ -42,7 +43,7 @@ class OutgoingCopy {
 class ReplicaClient {
  public:
   ReplicaClient(const ReplicationWorld& world, Replica& replica, HintLog& hints,
-                LatencyBook& latencies);
+                LatencyBook& latencies, SlowOwners& slow_owners);
 
   // Durable (as asked for) when it succeeds.
   void store_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
@@ -65,13 +66,15 @@ class ReplicaClient {
   template <typename T, typename Then>
   void call(const NodeId& node, const Endpoint& peer, runtime::Verb verb, Bytes body,
             const ReplicaPlan& plan, Instant deadline, Result<T> (*decode)(ByteView), Then done);
+  template <typename Reply>
   void note(const NodeId& peer, LatencyBook::Question question, Instant sent,
-            const ServiceTimes& times);
+            const Result<Reply>& reply);
 
   const ReplicationWorld& world_;
   Replica& replica_;
   HintLog& hints_;
   LatencyBook& latencies_;
+  SlowOwners& slow_owners_;
   std::uint64_t calls_made_ = 0;
   std::unordered_map<std::uint64_t, runtime::CallHandle> calls_;
   Lifetime alive_;

@@ -7,11 +7,13 @@
 namespace parley::replication {
 
 ReplicaService::ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
-                               LatencyBook& latencies, CoordinateFn coordinate)
+                               LatencyBook& latencies, SlowOwners& slow_owners,
+                               CoordinateFn coordinate)
     : world_(world),
       replica_(replica),
       hints_(hints),
       latencies_(latencies),
+      slow_owners_(slow_owners),
       coordinate_(std::move(coordinate)) {
   using runtime::Verb;
   serve(Verb::StoreCopy, true, decode_store_copy_request, &ReplicaService::store_copy);
@@ -89,6 +91,8 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
                        LatencyBook::Own::Merge,
                        on_disk ? std::optional<Duration>(answered - received) : std::nullopt,
                        answered);
+                   if (on_disk)
+                     slow_owners_.wrote(SlowOwners::kHere, answered - received, answered);
                    respond(encode_store_copy_reply({merged ? merged->digest : 0, times}));
                  }),
                  std::move(still_owned));

@@ -16,7 +16,7 @@ class ReplicaService {
 
   // `coordinate` must not pass the write on.
   ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
-                 LatencyBook& latencies, CoordinateFn coordinate);
+                 LatencyBook& latencies, SlowOwners& slow_owners, CoordinateFn coordinate);
   ~ReplicaService();
 
  private:
@@ -47,6 +47,7 @@ class ReplicaService {
   Replica& replica_;
   HintLog& hints_;
   LatencyBook& latencies_;
+  SlowOwners& slow_owners_;
   CoordinateFn coordinate_;
   std::vector<runtime::Verb> served_;
   Lifetime alive_;

@@ -202,11 +202,12 @@ class StoreReplication final : public Replication {
         hints_(world_),
         minter_(world_, hints_, identity.id, epochs_),
         latencies_(world_.options.latency_half_life()),
-        peers_(world_, *replica_, hints_, latencies_),
+        peers_(world_, *replica_, hints_, latencies_, slow_owners_),
         metrics_(world_.metrics),
-        parts_{world_, *replica_, hints_, minter_, peers_, latencies_, random_, metrics_},
+        parts_{world_,     *replica_,    hints_,  minter_, peers_,
+               latencies_, slow_owners_, random_, metrics_},
         coordinator_(parts_),
-        service_(world_, *replica_, hints_, latencies_,
+        service_(world_, *replica_, hints_, latencies_, slow_owners_,
                  [this](WriteRequest request, std::function<void(WriteReply)> done) {
                    coordinator_.coordinate_here(std::move(request), std::move(done));
                  }),
@@ -257,6 +258,7 @@ class StoreReplication final : public Replication {
   StoreHintLog hints_;
   StoreHintMinter minter_;
   LatencyBook latencies_;
+  SlowOwners slow_owners_;
   ReplicaClient peers_;
   CoordinationMetrics metrics_;
   Coordination parts_;

@@ -66,26 +66,34 @@ void WriteOperation::choose_way() {
   if (!plan) return refuse(plan.error());
   plan_ = std::move(*plan);
   if (plan_.refusal) return refuse(*plan_.refusal, true);
-  if (plan_.self && !own_trouble_) {
-    deadline_timer_.cancel();
-    hedge_timer_.cancel();
-    owner_write_ = std::make_unique<OwnerWrite>(
-        parts_, write_, plan_,
-        OwnerWrite::Events{[this](WriteReply reply) { finish(std::move(reply)); },
-                           [this](Error error) { on_declined(std::move(error)); }, ended_});
-    return owner_write_->start();
-  }
+  const bool can_mint = plan_.self && !own_trouble_;
+  is_lagging_ = can_mint && lags_here();
+  if (can_mint && !is_lagging_) return mint_here();
+  if (is_lagging_) parts_.metrics.slow_passes.add();
   if (pass_on_ == PassOn::No) {
     return refuse({ErrorCode::WrongRing, "this node does not own the key"});
   }
   pass_around();
 }
 
+bool WriteOperation::lags_here() const {
+  return pass_on_ == PassOn::Yes && write_.request.durability == storage::Durability::Fsync &&
+         parts_.slow_owners.lags_here(plan_, parts_.world.loop.now());
+}
+
+void WriteOperation::mint_here() {
+  deadline_timer_.cancel();
+  hedge_timer_.cancel();
+  owner_write_ = std::make_unique<OwnerWrite>(
+      parts_, write_, plan_,
+      OwnerWrite::Events{[this](WriteReply reply) { finish(std::move(reply)); },
+                         [this](Error error) { on_declined(std::move(error)); }, ended_});
+  owner_write_->start();
+}
+
 void WriteOperation::pass_around() {
   deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
-  std::vector<std::size_t> order = plan_.asking_order();
-  if (plan_.self) std::erase(order, *plan_.self);
-  ledger_.plan(std::move(order));
+  ledger_.plan(parts_.slow_owners.minting_order(plan_, parts_.world.loop.now()));
   after_pass();
 }
 
@@ -126,7 +134,14 @@ void WriteOperation::on_passed(std::size_t row, Result<WriteReply> answer) {
 }
 
 void WriteOperation::after_pass() {
-  switch (ledger_.step()) {
+  const PassLedger::Step step = ledger_.step();
+  const bool is_over = step == PassLedger::Step::Give || step == PassLedger::Step::NobodyReached;
+  if (is_over && std::exchange(is_lagging_, false)) {
+    const Outcome outcome = ledger_.best() ? ledger_.best()->outcome : Outcome::NotWritten;
+    if (outcome == Outcome::NotWritten) return mint_here();  // slowly is better than not at all
+    if (outcome == Outcome::Unknown) parts_.slow_owners.passing_failed();
+  }
+  switch (step) {
     case PassLedger::Step::Wait: return;
     case PassLedger::Step::TryNext:
       if (hint_write_ == nullptr) pass_to_next();

@@ -27,6 +27,8 @@ class WriteOperation final : public Operation {
   void refuse(Error error, bool with_receipt = false);
   void choose_way();
   void on_declined(Error error);
+  bool lags_here() const;
+  void mint_here();
   void pass_around();
   void pass_to_next();
   void on_passed(std::size_t row, Result<WriteReply> answer);
@@ -45,6 +47,7 @@ class WriteOperation final : public Operation {
   PassLedger ledger_;
   bool finished_ = false;
   std::optional<Error> own_trouble_;  // why this owner could not mint
+  bool is_lagging_ = false;           // it could, but passes the write to a quicker owner
   std::unique_ptr<OwnerWrite> owner_write_;
   std::unique_ptr<HintWrite> hint_write_;
   runtime::Timer deadline_timer_, hedge_timer_, ring_timer_;

@@ -27,8 +27,9 @@ struct ClientCore::Running {
 
   std::unique_ptr<ClientCall> call;
   CallPlan plan;
-  std::vector<kj::Promise<void>> attempts;  // by number; dropping one cancels it
-  std::vector<bool> others_left;            // by number: whether another node would be asked
+  std::vector<kj::Promise<void>> attempts;      // by number; dropping one cancels it
+  std::vector<bool> others_left;                // by number: whether another node would be asked
+  std::vector<std::optional<Instant>> sent_at;  // by number
   RunningList::iterator self;
   bool ended = false;
   runtime::Timer timer;
@@ -76,7 +77,9 @@ void ClientCore::advance(Running& running) {
 void ClientCore::ask(Running& running, Instant now) {
   for (std::size_t i = 0; i < running.attempts.size(); ++i) {
     // Another is asked because this one keeps silent.
-    if (running.plan.is_live(i)) router_.failed(running.plan.endpoint(i), now);
+    if (!running.plan.is_live(i)) continue;
+    router_.failed(running.plan.endpoint(i), now);
+    note_wait(running, i);
   }
   const auto& terms = running.call->terms();
   const auto order = router_.order(terms.purpose, terms.slot, now);
@@ -85,6 +88,7 @@ void ClientCore::ask(Running& running, Instant now) {
   if (running.plan.adds_load() && !budget_.take(now)) return running.plan.put_off(now);
   const std::size_t attempt = running.plan.begin(*endpoint, now);
   running.attempts.emplace_back(nullptr);
+  running.sent_at.emplace_back();
   running.others_left.push_back(running.plan.goes_on(order));
   connection(*endpoint).when_ready(running.lifetime.guard(
       [this, &running, attempt](const Status& status) { ready(running, attempt, status); }));
@@ -102,6 +106,7 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
   if (left <= Duration{}) return advance(running);
   ClientConnection& to = connection(endpoint);
   running.plan.sent(attempt);
+  running.sent_at[attempt] = loop_.now();
   running.call->set_others_left(running.others_left[attempt]);
   running.attempts[attempt] =
       running.call->send(to, attempt, timeout_for_node(left))
@@ -113,6 +118,14 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
   learn_from(to);
 }
 
+void ClientCore::note_wait(const Running& running, std::size_t attempt) {
+  const auto& terms = running.call->terms();
+  const std::optional<Instant>& sent = running.sent_at[attempt];
+  if (!terms.one_key || !sent) return;
+  const Instant now = loop_.now();
+  router_.waited(running.plan.endpoint(attempt), terms.purpose, now - *sent, now);
+}
+
 void ClientCore::verdict(Running& running, std::size_t attempt, Verdict said) {
   if (running.ended) return;
   const Endpoint& endpoint = running.plan.endpoint(attempt);
@@ -121,6 +134,7 @@ void ClientCore::verdict(Running& running, std::size_t attempt, Verdict said) {
   } else {
     router_.answered(endpoint);
   }
+  if (said.outcome == Outcome::Ok) note_wait(running, attempt);
   running.plan.answered(attempt, std::move(said));
   advance(running);
 }

@@ -31,6 +31,7 @@ class ClientCall {
     std::optional<Slot> slot;
     Duration timeout{};
     bool hedging = true;
+    bool one_key = false;  // only such calls can be compared by the time that they take
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;
@@ -78,6 +79,7 @@ class ClientCore {
   void advance(Running& running);
   void ask(Running& running, Instant now);
   void ready(Running& running, std::size_t attempt, const Status& status);
+  void note_wait(const Running& running, std::size_t attempt);
   void verdict(Running& running, std::size_t attempt, Verdict verdict);
   void lost(Running& running, std::size_t attempt, const kj::Exception& exception);
   void end(Running& running);

@@ -40,7 +40,10 @@ Slot home_slot(ByteView key) { return slot_of(ring::token_of(key)); }
 class WriteCall final : public ClientCall {
  public:
   WriteCall(PutItem item, WriteOptions options, Duration timeout, Then<WriteResult> done)
-      : ClientCall({Purpose::Write, home_slot(item.key), timeout}),
+      : ClientCall({.purpose = Purpose::Write,
+                    .slot = home_slot(item.key),
+                    .timeout = timeout,
+                    .one_key = true}),
         item_(std::move(item)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -79,7 +82,10 @@ class WriteCall final : public ClientCall {
 class ReadCall final : public ClientCall {
  public:
   ReadCall(Bytes key, ReadOptions options, Duration timeout, Then<ReadResult> done)
-      : ClientCall({Purpose::Read, home_slot(key), timeout}),
+      : ClientCall({.purpose = Purpose::Read,
+                    .slot = home_slot(key),
+                    .timeout = timeout,
+                    .one_key = true}),
         key_(std::move(key)),
         options_(std::move(options)),
         done_(std::move(done)) {}

@@ -1,6 +1,7 @@
 #include "api/client/client_router.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace parley::client {
 
@@ -32,6 +33,11 @@ std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> s
         const auto shift = static_cast<std::ptrdiff_t>(turn_++ % wanted.size());
         std::rotate(wanted.begin(), wanted.begin() + shift, wanted.end());
       }
+      using Probe = Laggards<Endpoint>::Probe;
+      // Reads need not find out for themselves what writes have shown.
+      if (purpose == Purpose::Read)
+        slow_writers_.put_last(wanted, 1, std::identity(), Probe::No, now);
+      laggards(purpose).put_last(wanted, 1, std::identity(), Probe::Yes, now);
     }
     for (const bool up : {true, false}) {
       std::vector<Endpoint> rest;
@@ -113,6 +119,10 @@ void ClientRouter::learned(const Topology& topology, Instant now) {
 }
 
 void ClientRouter::answered(const Endpoint& endpoint) { penalties_.erase(endpoint); }
+
+void ClientRouter::waited(const Endpoint& endpoint, Purpose purpose, Duration time, Instant now) {
+  laggards(purpose).answered(endpoint, time, now);
+}
 
 void ClientRouter::failed(const Endpoint& endpoint, Instant now) {
   doubted_ = true;

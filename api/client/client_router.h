@@ -10,6 +10,7 @@
 
 #include "api/schema/topology.h"
 #include "base/ids.h"
+#include "base/laggards.h"
 #include "base/units.h"
 #include "ring/ring.h"
 
@@ -30,6 +31,7 @@ class ClientRouter {
   // Every endpoint worth a try, best first, each once. Reads take the up replicas in turn; writes
   // the first up replica, so that few actors mint versions of one key. Endpoints that failed lately
   // come last; when their penalty is over, one request at a time tries them again.
+  // Among the replicas, one that is much slower than another comes last.
   // Admin: the given ones, in the order given.
   std::vector<Endpoint> order(Purpose purpose, std::optional<Slot> slot, Instant now);
   // The first healthy replica: items with equal homes can share one message.
@@ -41,6 +43,8 @@ class ClientRouter {
   bool has_ring() const { return ring_ != nullptr; }
 
   void answered(const Endpoint& endpoint);
+  // How long a request for a key has waited there: until it went well, or in vain.
+  void waited(const Endpoint& endpoint, Purpose purpose, Duration time, Instant now);
   // It could not be reached, its connection broke, it is not serving, or it keeps silent.
   void failed(const Endpoint& endpoint, Instant now);
 
@@ -58,6 +62,9 @@ class ClientRouter {
 
   std::vector<Endpoint> healthy_first(std::vector<Endpoint> wanted, Instant now);
   std::vector<Endpoint> replicas(Slot slot, bool up) const;
+  Laggards<Endpoint>& laggards(Purpose purpose) {
+    return purpose == Purpose::Read ? slow_readers_ : slow_writers_;
+  }
 
   const std::vector<Endpoint> given_;
   const bool learn_;
@@ -66,6 +73,7 @@ class ClientRouter {
   std::uint32_t replication_factor_ = 0;
   std::map<NodeId, KnownNode> nodes_;
   std::map<Endpoint, Penalty> penalties_;
+  Laggards<Endpoint> slow_readers_, slow_writers_;
   std::uint64_t turn_ = 0;
   std::optional<Instant> learned_at_, asked_at_;
   bool doubted_ = false;

@@ -51,6 +51,30 @@ TEST_CASE("router: up replicas first; writes to the first, reads in turn", "[api
   CHECK(router.order(Purpose::Admin, std::nullopt, kNow) == Order{node_at(1)});
 }
 
+TEST_CASE("router: a replica that is much slower than another is asked last", "[api][router]") {
+  ClientRouter router({node_at(1)}, true);
+  router.learned(five_nodes(), kNow);
+  Instant now = kNow;
+  for (int i = 0; i < 30; ++i) router.waited(node_at(2), Purpose::Write, 500ms, now += 10ms);
+  // Slot 1500 belongs to 2, 3, 4. It is still better than a node that has to pass the write on.
+  const Order writes{node_at(3), node_at(4), node_at(2), node_at(1), node_at(5)};
+  CHECK(router.order(Purpose::Write, Slot{1500}, now) == writes);
+  std::set<Endpoint> readers;
+  for (int i = 0; i < 3; ++i) readers.insert(router.order(Purpose::Read, Slot{1500}, now).front());
+  CHECK(readers == std::set<Endpoint>{node_at(3), node_at(4)});
+
+  now += Laggards<Endpoint>::kProbePause;
+  REQUIRE(router.order(Purpose::Write, Slot{1500}, now).front() == node_at(2));
+  CHECK(router.order(Purpose::Write, Slot{1500}, now) == writes);
+  router.waited(node_at(2), Purpose::Write, 1ms, now);
+  CHECK(router.order(Purpose::Write, Slot{1500}, now).front() == node_at(2));
+
+  // Slow reads alone move no write: few actors are to mint the versions of a key.
+  for (int i = 0; i < 30; ++i) router.waited(node_at(2), Purpose::Read, 500ms, now += 10ms);
+  for (int i = 0; i < 3; ++i) CHECK(router.order(Purpose::Read, Slot{1500}, now)[2] == node_at(2));
+  CHECK(router.order(Purpose::Write, Slot{1500}, now).front() == node_at(2));
+}
+
 TEST_CASE("router: with no key, or no replica up, the other nodes that are up come first",
           "[api][router]") {
   ClientRouter router({node_at(9)}, true);
