@@ -2,9 +2,9 @@
 // A decider.
 //
 // A node lags if its answers have been late for a while, and enough others answer four times as
-// quickly. So one stall changes nothing, and neither does a load under which all answers are late.
-// Whoever is not asked cannot show that it is quick again: now and then one request still goes to
-// it.
+// quickly. So a short stall changes nothing, and neither does a load under which all answers are
+// late. Whoever is not asked cannot show that it is quick again: now and then one request still
+// goes to it.
 #pragma once
 
 #include <algorithm>
@@ -30,6 +30,11 @@ class Laggards {
   // Whether the request that is ordered would tell how quick a laggard is now.
   enum class Probe : bool { No, Yes };
 
+  // By the mean times of two nodes.
+  static constexpr bool is_far_behind(Duration mean, Duration other) {
+    return mean >= kLate && other * 4 <= mean;
+  }
+
   void answered(const Node& node, Duration took, Instant now) {
     if (records_.size() >= kNodesMost && !records_.contains(node)) records_.clear();
     Record& record = records_[node];
@@ -45,7 +50,6 @@ class Laggards {
     if (record.late++ == 0) record.late_since = now;
     if (record.is_late()) late_until_ = now + kRemembered;
   }
-  void forget(const Node& node) { records_.erase(node); }
   // False: no order would be changed.
   bool has_any(Instant now) const { return now < late_until_; }
   // Whatever the others are.
@@ -66,7 +70,7 @@ class Laggards {
       const auto is_quicker = [&](const Item& other) {
         const Record* const theirs = find(node_of(other), now);
         // One that was not asked lately is worth a try, but not for a small gain.
-        return (theirs == nullptr ? kLate : theirs->mean) * 4 <= record->mean;
+        return is_far_behind(record->mean, theirs == nullptr ? kLate : theirs->mean);
       };
       bool lags = record != nullptr && record->is_late() &&
                   static_cast<std::size_t>(std::ranges::count_if(order, is_quicker)) >= needed;

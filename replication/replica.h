@@ -80,6 +80,7 @@ class Replica {
   // DiskFull after `minted`: the write is not here, whoever was told of it. Without `minted`
   // nothing was written: DiskFull, SiblingCap, TooLarge, Overloaded (the store's queue is full),
   // NotReady (no epoch is leased), Damaged, Expired (given up), InvalidArgument (as decide_mint).
+  // Neither is called once this replica is gone.
   virtual void mint(MintRequest request, std::function<void(Minted)> minted,
                     std::function<void(Status)> stored) = 0;
 

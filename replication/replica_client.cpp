@@ -74,7 +74,7 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
   call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline,
        decode_store_copy_reply,
        [this, done = std::move(done), node = to.node, sent = world_.loop.now(),
-        durability = copy.durability()](Result<StoreCopyReply> reply) {
+        durability = copy.durability()](const Result<StoreCopyReply>& reply) {
          // Copies that wait for no disk would hide what those take that do.
          if (durability == storage::Durability::Fsync) {
            note(node, LatencyBook::Question::Write, sent, reply);
@@ -150,11 +150,14 @@ void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& pl
       request.durability == storage::Durability::Fsync && plan.required < plan.up_count();
   call(to.node, to.peer, runtime::Verb::CoordinatePut, encode_coordinate_put_request(message), plan,
        deadline, decode_coordinate_put_reply,
-       [this, done = std::move(done), node = to.node, sent = world_.loop.now(),
-        tells](Result<WriteReply> reply) {
+       [this, done = std::move(done), node = to.node, sent = world_.loop.now(), tells,
+        owns = plan.self.has_value()](Result<WriteReply> reply) {
          const Instant now = world_.loop.now();
-         const bool waited =
-             reply ? reply->outcome == Outcome::Ok : reply.error().code == ErrorCode::NoAnswer;
+         // The time of a write is also that of the minter's copies. It counts only for an owner
+         // that passes
+         // its writes on, which hears nothing else of the others.
+         const bool waited = reply ? owns && reply->outcome == Outcome::Ok
+                                   : reply.error().code == ErrorCode::NoAnswer;
          if (tells && waited) slow_owners_.wrote(node, now - sent, now);
          done(std::move(reply));
        });

@@ -25,12 +25,13 @@ std::vector<std::size_t> SlowOwners::reading_order(const ReplicaPlan& plan, Inst
 std::vector<std::size_t> SlowOwners::minting_order(const ReplicaPlan& plan, Instant now) {
   std::vector<std::size_t> order = plan.asking_order();
   if (plan.self) std::erase(order, *plan.self);
-  put_last(writes_, order, plan, Probe::Yes, now);
+  // The copies of other keys show how quick a laggard is now.
+  put_last(writes_, order, plan, Probe::No, now);
   return order;
 }
 
 bool SlowOwners::lags_here(const ReplicaPlan& plan, Instant now) {
-  if (plan.required < 2 || !writes_.has_any(now)) return false;
+  if (plan.required < 2 || !writes_.has_any(now) || now < passes_from_) return false;
   std::vector<std::size_t> order = plan.asking_order();
   // The copy of each write that it passes on comes back, and shows how quick its disk is now.
   put_last(writes_, order, plan, Probe::No, now);

@@ -21,9 +21,9 @@ class SlowOwners {
   void wrote(const NodeId& owner, Duration took, Instant now) {
     writes_.answered(owner, took, now);
   }
-  // Nobody knows what became of a write that this owner passed on for its slow disk. It mints by
-  // itself until that disk has been late for a while again.
-  void passing_failed() { writes_.forget(kHere); }
+  // Another owner could not tell what became of a write that this one passed on for its slow disk.
+  // Perhaps the others do not reach each other: for a while this owner mints by itself.
+  void passing_failed(Instant now) { passes_from_ = now + kPassingPause; }
 
   // An owner that is slow to write comes last too, even if it reads quickly: it lacks the newest
   // writes, and the read would wait for its repair.
@@ -37,7 +37,10 @@ class SlowOwners {
   bool is_behind_here(Instant now) { return writes_.is_late(kHere, now); }
 
  private:
+  static constexpr Duration kPassingPause = 2s;
+
   Laggards<NodeId> reads_, writes_;
+  Instant passes_from_{};
 };
 
 }  // namespace parley::replication

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/laggards.h"
 
 namespace parley::replication {
 namespace {
@@ -17,7 +18,13 @@ class Sampler {
  public:
   Sampler() = default;
   explicit Sampler(const LatencyBuckets& buckets) : buckets_(buckets) {
-    for (const LatencyBucket& one : buckets_) sums_.push_back(total_ += one.weight);
+    for (const LatencyBucket& one : buckets_) {
+      sums_.push_back(total_ += one.weight);
+      weighed_ms_ += one.weight * (one.from_ms + one.to_ms) / 2;
+    }
+  }
+  Duration mean() const {
+    return Duration(total_ > 0 ? static_cast<Duration::rep>(weighed_ms_ / total_ * 1e6) : 0);
   }
   double draw(Random& random) const {
     if (total_ <= 0) return 0;
@@ -31,7 +38,7 @@ class Sampler {
  private:
   LatencyBuckets buckets_;
   std::vector<double> sums_;
-  double total_ = 0;
+  double total_ = 0, weighed_ms_ = 0;
 };
 
 struct LinkSamplers {
@@ -84,11 +91,49 @@ class OneTrial {
     std::vector<std::vector<double>> seen_from;
   };
   Written write(std::size_t coordinator) {
+    Written out, drawn;
+    Order before;
+    for (std::size_t w = 1; w <= owners_.size(); ++w) {
+      const Order order = minting_order(coordinator, w);
+      if (w == 1 || order != before) drawn = write_by(coordinator, order);
+      out.acked.push_back(drawn.acked[w - 1]);
+      out.seen_from.push_back(drawn.seen_from[w - 1]);
+      before = order;
+    }
+    return out;
+  }
+
+  // One entry for each number of answers required, 1..n.
+  std::vector<ReadAttempt> read(std::size_t coordinator) {
+    const Order usual = asking_order(coordinator);
+    std::vector<double> ways(owners_.size()), answers(owners_.size());  // after an owner was asked
+    for (const std::size_t owner : usual) {
+      const std::size_t node = owners_[owner];
+      const bool self = node == coordinator;
+      const double served = samplers_[node].read.draw(random_);
+      ways[owner] = self ? 0 : link(coordinator, node).read_out.draw(random_);
+      const double back = self ? 0 : link(coordinator, node).read_back.draw(random_);
+      answers[owner] = ways[owner] + served + back;
+    }
+    std::vector<ReadAttempt> out(owners_.size());
+    for (std::size_t r = 1; r <= usual.size(); ++r) {
+      Order order = usual;
+      put_laggards_last(order, r, coordinator, &OneTrial::write_time);
+      put_laggards_last(order, r, coordinator, &OneTrial::read_time);
+      out[r - 1] = read_requiring(r, order, ways, answers);
+    }
+    return out;
+  }
+
+ private:
+  using Order = std::vector<std::size_t>;  // of owners, by place
+  using MeanTime = Duration (OneTrial::*)(std::size_t, std::size_t) const;
+
+  Written write_by(std::size_t coordinator, const Order& order) {
     const std::size_t n = owners_.size();
     Written out{std::vector<double>(n, kNever),
                 std::vector<std::vector<double>>(n, std::vector<double>(n, kNever))};
-    const auto own = place_of(coordinator);
-    std::vector<std::size_t> order = own ? std::vector<std::size_t>{*own} : up_owners();
+    const bool own = !order.empty() && owners_[order.front()] == coordinator;
     for (std::size_t tried = 0; tried < order.size(); ++tried) {
       const double begun = own ? 0 : static_cast<double>(tried) * model_.pass_hedge_ms;
       // The next owner is asked only where the first ones are silent for that long.
@@ -110,26 +155,6 @@ class OneTrial {
     return out;
   }
 
-  // One entry for each number of answers required, 1..n.
-  std::vector<ReadAttempt> read(std::size_t coordinator) {
-    const std::vector<std::size_t> order = asking_order(coordinator);
-    std::vector<double> ways, answers;  // after an owner was asked
-    for (const std::size_t owner : order) {
-      const std::size_t node = owners_[owner];
-      const bool self = node == coordinator;
-      const double served = samplers_[node].read.draw(random_);
-      ways.push_back(self ? 0 : link(coordinator, node).read_out.draw(random_));
-      const double back = self ? 0 : link(coordinator, node).read_back.draw(random_);
-      answers.push_back(ways.back() + served + back);
-    }
-    std::vector<ReadAttempt> out(owners_.size());
-    for (std::size_t r = 1; r <= owners_.size(); ++r) {
-      if (r <= order.size()) out[r - 1] = read_requiring(r, order, ways, answers);
-    }
-    return out;
-  }
-
- private:
   const LinkSamplers& link(std::size_t from, std::size_t to) const {
     return samplers_[from].to[to];
   }
@@ -152,6 +177,41 @@ class OneTrial {
     return out;
   }
 
+  Duration write_time(std::size_t from, std::size_t to) const {
+    if (from == to) return std::max(samplers_[to].mint.mean(), samplers_[to].merge.mean());
+    const LinkSamplers& way = link(from, to);
+    return way.write_out.mean() + samplers_[to].merge.mean() + way.write_back.mean();
+  }
+  Duration read_time(std::size_t from, std::size_t to) const {
+    if (from == to) return samplers_[to].read.mean();
+    const LinkSamplers& way = link(from, to);
+    return way.read_out.mean() + samplers_[to].read.mean() + way.read_back.mean();
+  }
+  void put_laggards_last(Order& order, std::size_t required, std::size_t coordinator,
+                         MeanTime time) const {
+    const auto time_of = [&](std::size_t owner) {
+      return (this->*time)(coordinator, owners_[owner]);
+    };
+    const Order all = order;
+    std::ranges::stable_partition(order, [&](std::size_t owner) {
+      const auto quicker = std::ranges::count_if(all, [&](std::size_t other) {
+        return Laggards<std::size_t>::is_far_behind(time_of(owner), time_of(other));
+      });
+      return static_cast<std::size_t>(quicker) < required;
+    });
+  }
+  // The coordinator alone, or those that it passes the write to.
+  Order minting_order(std::size_t coordinator, std::size_t required) const {
+    Order order = asking_order(coordinator);
+    const auto own = place_of(coordinator);
+    if (own && required < 2) return {*own};
+    put_laggards_last(order, required, coordinator, &OneTrial::write_time);
+    if (!own) return order;
+    if (order.front() == *own) return {*own};
+    std::erase(order, *own);
+    return order;
+  }
+
   OwnerAttempt mint_at(std::size_t place, double begun) {
     const std::size_t minter = owners_[place];
     OwnerAttempt out{std::vector<double>(owners_.size(), kNever), {}, 0};
@@ -171,18 +231,18 @@ class OneTrial {
   ReadAttempt read_requiring(std::size_t required, const std::vector<std::size_t>& order,
                              const std::vector<double>& ways,
                              const std::vector<double>& answers) const {
-    std::vector<double> asked(required, 0),
-        arrived(answers.begin(), answers.begin() + static_cast<std::ptrdiff_t>(required));
+    std::vector<double> asked(required, 0), arrived(required);
+    for (std::size_t i = 0; i < required; ++i) arrived[i] = answers[order[i]];
     for (std::size_t more = 1; required + more <= order.size(); ++more) {
       const double when = static_cast<double>(more) * model_.read_hedge_ms;
       if (smallest(arrived, required) <= when) break;
       asked.push_back(when);
-      arrived.push_back(when + answers[required + more - 1]);
+      arrived.push_back(when + answers[order[required + more - 1]]);
     }
     ReadAttempt out;
     out.done = smallest(arrived, required);
     for (std::size_t i = 0; i < asked.size() && out.asked_at.size() < required; ++i) {
-      if (arrived[i] <= out.done) out.asked_at.emplace_back(order[i], asked[i] + ways[i]);
+      if (arrived[i] <= out.done) out.asked_at.emplace_back(order[i], asked[i] + ways[order[i]]);
     }
     return out;
   }

@@ -6,11 +6,11 @@
 // write also waits for the disk of the owner that mints it (owner_write.h); a coordinator that is
 // no owner passes a write to one first (write_coordinator.h); a read asks only as many owners as it
 // requires, the coordinator's own copy first, then in preference order, and one more for each
-// read_hedge that it waits (read_coordinator.h). Whoever changes these changes this. That a
-// much slower owner is asked last (slow_owners.h) is left out. Replicas are
-// made equal by nothing but the write's own copies: hints, read repair and anti-entropy come later
-// than what is asked here. A copy is seen when it is durable, and a replica's answer is what it has
-// when the question arrives: where the truth is in between, the prediction is on the stale side.
+// read_hedge that it waits (read_coordinator.h); an owner that is much slower than enough others
+// comes last (slow_owners.h). Whoever changes these changes this. Replicas are made equal by
+// nothing but the write's own copies: hints, read repair and anti-entropy come later than what is
+// asked here. A copy is seen when it is durable, and a replica's answer is what it has when the
+// question arrives: where the truth is in between, the prediction is on the stale side.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
 #include "replication/write_coordinator.h"
 
+#include "base/final_error.h"
 #include "replication/context_token.h"
 
 namespace parley::replication {
@@ -67,9 +68,13 @@ void WriteOperation::choose_way() {
   plan_ = std::move(*plan);
   if (plan_.refusal) return refuse(*plan_.refusal, true);
   const bool can_mint = plan_.self && !own_trouble_;
-  is_lagging_ = can_mint && lags_here();
+  // It tries that once: the next plan has it mint.
+  is_lagging_ = can_mint && !has_lagged_ && lags_here();
   if (can_mint && !is_lagging_) return mint_here();
-  if (is_lagging_) parts_.metrics.slow_passes.add();
+  if (is_lagging_) {
+    has_lagged_ = true;
+    parts_.metrics.slow_passes.add();
+  }
   if (pass_on_ == PassOn::No) {
     return refuse({ErrorCode::WrongRing, "this node does not own the key"});
   }
@@ -137,9 +142,12 @@ void WriteOperation::after_pass() {
   const PassLedger::Step step = ledger_.step();
   const bool is_over = step == PassLedger::Step::Give || step == PassLedger::Step::NobodyReached;
   if (is_over && std::exchange(is_lagging_, false)) {
-    const Outcome outcome = ledger_.best() ? ledger_.best()->outcome : Outcome::NotWritten;
-    if (outcome == Outcome::NotWritten) return mint_here();  // slowly is better than not at all
-    if (outcome == Outcome::Unknown) parts_.slow_owners.passing_failed();
+    const std::optional<WriteReply>& best = ledger_.best();
+    const bool is_refused = !best || best->outcome == Outcome::NotWritten;
+    // Slowly is better than not at all. The ring may have changed meanwhile, so it plans anew.
+    if (is_refused && !(best && best->error && is_final(best->error->code))) return choose_way();
+    if (best->outcome == Outcome::Unknown)
+      parts_.slow_owners.passing_failed(parts_.world.loop.now());
   }
   switch (step) {
     case PassLedger::Step::Wait: return;

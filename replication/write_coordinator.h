@@ -48,6 +48,7 @@ class WriteOperation final : public Operation {
   bool finished_ = false;
   std::optional<Error> own_trouble_;  // why this owner could not mint
   bool is_lagging_ = false;           // it could, but passes the write to a quicker owner
+  bool has_lagged_ = false;
   std::unique_ptr<OwnerWrite> owner_write_;
   std::unique_ptr<HintWrite> hint_write_;
   runtime::Timer deadline_timer_, hedge_timer_, ring_timer_;

@@ -82,7 +82,7 @@ void ClientCore::ask(Running& running, Instant now) {
     note_wait(running, i);
   }
   const auto& terms = running.call->terms();
-  const auto order = router_.order(terms.purpose, terms.slot, now);
+  const auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed);
   const auto endpoint = running.plan.pick(order);
   if (!endpoint) return running.plan.exhausted();
   if (running.plan.adds_load() && !budget_.take(now)) return running.plan.put_off(now);
@@ -121,7 +121,7 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
 void ClientCore::note_wait(const Running& running, std::size_t attempt) {
   const auto& terms = running.call->terms();
   const std::optional<Instant>& sent = running.sent_at[attempt];
-  if (!terms.one_key || !sent) return;
+  if (!terms.is_timed || !sent) return;
   const Instant now = loop_.now();
   router_.waited(running.plan.endpoint(attempt), terms.purpose, now - *sent, now);
 }

@@ -31,7 +31,9 @@ class ClientCall {
     std::optional<Slot> slot;
     Duration timeout{};
     bool hedging = true;
-    bool one_key = false;  // only such calls can be compared by the time that they take
+    // Its time tells how quick the node is: it is about one key, and needs not all replicas. A
+    // write also waits for disks.
+    bool is_timed = false;
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;

@@ -43,7 +43,7 @@ class WriteCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Write,
                     .slot = home_slot(item.key),
                     .timeout = timeout,
-                    .one_key = true}),
+                    .is_timed = options.level != "all" && !options.memory_durability}),
         item_(std::move(item)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -85,7 +85,7 @@ class ReadCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Read,
                     .slot = home_slot(key),
                     .timeout = timeout,
-                    .one_key = true}),
+                    .is_timed = options.level != "all"}),
         key_(std::move(key)),
         options_(std::move(options)),
         done_(std::move(done)) {}

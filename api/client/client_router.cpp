@@ -24,7 +24,8 @@ std::vector<Endpoint> ClientRouter::replicas(Slot slot, bool up) const {
   return out;
 }
 
-std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> slot, Instant now) {
+std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> slot, Instant now,
+                                          bool is_timed) {
   std::vector<Endpoint> wanted;
   if (learn_ && ring_ != nullptr && (purpose == Purpose::Read || purpose == Purpose::Write)) {
     if (slot) {
@@ -37,7 +38,8 @@ std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> s
       // Reads need not find out for themselves what writes have shown.
       if (purpose == Purpose::Read)
         slow_writers_.put_last(wanted, 1, std::identity(), Probe::No, now);
-      laggards(purpose).put_last(wanted, 1, std::identity(), Probe::Yes, now);
+      laggards(purpose).put_last(wanted, 1, std::identity(), is_timed ? Probe::Yes : Probe::No,
+                                 now);
     }
     for (const bool up : {true, false}) {
       std::vector<Endpoint> rest;

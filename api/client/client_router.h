@@ -31,9 +31,11 @@ class ClientRouter {
   // Every endpoint worth a try, best first, each once. Reads take the up replicas in turn; writes
   // the first up replica, so that few actors mint versions of one key. Endpoints that failed lately
   // come last; when their penalty is over, one request at a time tries them again.
-  // Among the replicas, one that is much slower than another comes last.
+  // Among the replicas, one that is much slower than another comes last; only a request that
+  // `is_timed` may go there first, to find out whether that is still so.
   // Admin: the given ones, in the order given.
-  std::vector<Endpoint> order(Purpose purpose, std::optional<Slot> slot, Instant now);
+  std::vector<Endpoint> order(Purpose purpose, std::optional<Slot> slot, Instant now,
+                              bool is_timed = true);
   // The first healthy replica: items with equal homes can share one message.
   std::optional<Endpoint> home(Slot slot, Instant now) const;
 

@@ -90,10 +90,10 @@ void play_slow_node(Stage& stage) {
   stage.claim(after.served == 2 * kPatient && is_much_faster(after, all),
               "all: " + in_words(after));
   stage.verdict(
-      "A slow replica is harder to notice than a dead one, and requests do not wait for that: a "
-      "write at quorum ends with the two fast acks, a read asks another replica after 30 ms. Only "
-      "a level that wants every replica waits for the slowest. Whoever asks the slow node itself "
-      "waits until that node has noticed.");
+      "A slow replica is harder to notice than a dead one, and most requests need not wait until "
+      "it is noticed: a write at quorum ends with the two fast acks, a read asks another replica "
+      "after 30 ms. Only a level that wants every replica waits for the slowest, and at first "
+      "whoever asks the slow node itself.");
 }
 
 }  // namespace parley::demo

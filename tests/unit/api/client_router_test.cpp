@@ -64,6 +64,7 @@ TEST_CASE("router: a replica that is much slower than another is asked last", "[
   CHECK(readers == std::set<Endpoint>{node_at(3), node_at(4)});
 
   now += Laggards<Endpoint>::kProbePause;
+  CHECK(router.order(Purpose::Write, Slot{1500}, now, false) == writes);
   REQUIRE(router.order(Purpose::Write, Slot{1500}, now).front() == node_at(2));
   CHECK(router.order(Purpose::Write, Slot{1500}, now) == writes);
   router.waited(node_at(2), Purpose::Write, 1ms, now);

@@ -71,6 +71,16 @@ TEST_CASE("slow owner: requests at quorum do not wait for its disk, whoever is a
   SECTION("no owner") { at = cluster.others("k")[0]; }
   cluster.disk[slow] = kSlower;
   if (at == slow) CHECK(cluster.timed_write(at) >= kSlower);
+  // A node learns from the copies that it sends, here of a key that it shares with the slow one.
+  std::string shared = "k";
+  while (std::ranges::count(cluster.owners(shared), at) == 0 ||
+         std::ranges::count(cluster.owners(shared), slow) == 0) {
+    shared = "k" + std::to_string(++cluster.writes);
+  }
+  for (int i = 0; i < 30 && shared != "k"; ++i) {
+    cluster.put(at, shared, "v", "quorum");
+    cluster.world.run_for(50ms);
+  }
   cluster.write_for_a_while(at);
   int late = 0;
   for (int i = 0; i < 20; ++i) {
@@ -133,6 +143,27 @@ TEST_CASE("slow owner: it mints a write itself that the others refuse to mint",
   cluster.world.run_for(3s);
   CHECK(cluster.coordinator(slow).in_flight() == 0);
   CHECK(cluster.coordinator(slow).writes_here() == 0);
+}
+
+TEST_CASE("slow owner: it mints no refused write under a ring that has changed meanwhile",
+          "[replication][cluster]") {
+  SlowCluster cluster;
+  const std::size_t slow = cluster.three[0];
+  cluster.disk[slow] = kSlower;
+  cluster.write_for_a_while(slow);
+  cluster.world.run_for(2s);
+  const Bytes before = cluster.record(slow, "k").value;
+  for (const std::size_t other : {cluster.three[1], cluster.three[2]}) {
+    cluster.refuse(other, Verb::CoordinatePut, ErrorCode::NotReady);
+  }
+  std::optional<WriteReply> reply;
+  cluster.coordinator(slow).write(cluster.request("k", "late", "quorum"),
+                                  [&](WriteReply got) { reply = std::move(got); });
+  cluster.publish_to(slow, cluster.ring_without(slow));
+  cluster.world.run_for(4s);
+  REQUIRE(reply);
+  CHECK(reply->outcome == Outcome::NotWritten);
+  CHECK(cluster.record(slow, "k").value == before);
 }
 
 TEST_CASE("slow owner: it notices a disk that is slower than any write waits for it",

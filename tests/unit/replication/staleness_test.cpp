@@ -12,6 +12,8 @@ constexpr std::size_t kTrials = 40'000;
 constexpr double kClose = 0.01;  // four times the deviation of a share of so many trials
 
 LatencyBuckets constant(double ms) { return {{ms, ms, 1}}; }
+// So seldom that the mean stays low: whoever is always slow is not asked first.
+LatencyBuckets seldom(double ms) { return {{0, 0, 199}, {ms, ms, 1}}; }
 
 // In 4000 buckets of equal weight; the mean is `ms`.
 LatencyBuckets exponential(double ms) {
@@ -133,7 +135,7 @@ TEST_CASE("staleness: a write waits for the minter's disk and for the others' at
 
 TEST_CASE("staleness: a read asks one owner more for each hedge", "[replication]") {
   auto model = still(4, {{0, 1, 2}});
-  model.nodes[3].to[0].read_out = constant(1000);
+  model.nodes[3].to[0].read_out = seldom(1000);
   model.nodes[3].to[1].read_back = constant(45);
   model.nodes[3].to[2].read_out = constant(7);
   // Read by the fourth node: the first owner is silent, 30 ms later the second is asked, which
@@ -149,12 +151,25 @@ TEST_CASE("staleness: a read asks one owner more for each hedge", "[replication]
 TEST_CASE("staleness: a passed write is passed again where the first owner is silent",
           "[replication]") {
   auto model = still(3, {{0, 1}});
-  model.nodes[2].to[0].write_out = constant(5000);
+  model.nodes[2].to[0].write_out = seldom(5000);
   model.nodes[2].to[1].write_out = constant(2);
   model.nodes[2].to[1].write_back = constant(3);
   const Staleness out = predict(model);
   CHECK(out.write_ms(1).quantile(0.6) == 0);
   CHECK(out.write_ms(1).quantile(1) == 300 + 2 + 3);
+}
+
+TEST_CASE("staleness: requests that can do without a slow disk do not wait for it",
+          "[replication]") {
+  auto model = still(3, {{0, 1, 2}});
+  ModelNode& slow = model.nodes[0];
+  slow.mint = slow.merge = slow.read = constant(500);
+  const Staleness out = predict(model);
+  CHECK(out.write_ms(2).quantile(0.999) == 0);
+  CHECK(out.read_ms(2).quantile(0.999) == 0);
+  CHECK(out.write_ms(3).quantile(0.001) == 500);
+  // A write at one is never passed on.
+  CHECK(std::abs(out.write_ms(1).share_within(0) - 2.0 / 3) < kClose);
 }
 
 TEST_CASE("staleness: an owner that is down is not asked, and its hint takes no time of its own",
