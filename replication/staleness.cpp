@@ -193,7 +193,7 @@ class OneTrial {
       return (this->*time)(coordinator, owners_[owner]);
     };
     const Order all = order;
-    std::ranges::stable_partition(order, [&](std::size_t owner) {
+    std::stable_partition(order.begin(), order.end(), [&](std::size_t owner) {
       const auto quicker = std::ranges::count_if(all, [&](std::size_t other) {
         return Laggards<std::size_t>::is_far_behind(time_of(owner), time_of(other));
       });
