@@ -749,9 +749,9 @@ struct ConflictRow {
   versions @1 :List(Text);     # of its values, in the order in which a read returns them
 }
 
-# One thing that the node that carries out a request asked of a node, or did itself. If a node holds
-# no copy, it passes the request on to a replica. The rows that follow `pass on` are then what that
-# replica did, and their times count from when the request was sent there.
+# One thing that the node that carries out a request asked of a node, or did itself. A node passes a
+# write on to a replica if it holds no copy, or if its disk is full or slow. The rows that follow
+# `pass on` are then what that replica did, and their times count from when the write was sent there.
 struct TraceRow {
   node @0 :Text;
   address @1 :Text;
