@@ -48,13 +48,18 @@ std::size_t ascii_words(ByteView bytes) {
 
 }  // namespace
 
+char* write_hex(ByteView bytes, char* out) {
+  for (const char c : bytes) {
+    const auto b = static_cast<std::uint8_t>(c);
+    *out++ = kHexDigits[b >> 4];
+    *out++ = kHexDigits[b & 15];
+  }
+  return out;
+}
+
 std::string to_hex(ByteView bytes) {
   std::string out(bytes.size() * 2, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    const auto b = static_cast<std::uint8_t>(bytes[i]);
-    out[2 * i] = kHexDigits[b >> 4];
-    out[2 * i + 1] = kHexDigits[b & 15];
-  }
+  write_hex(bytes, out.data());
   return out;
 }
 

@@ -13,6 +13,8 @@ using ByteView = std::string_view;
 
 // Lower-case hexadecimal, two digits a byte.
 std::string to_hex(ByteView bytes);
+// The same into memory with room for it. Gives the end of what it wrote.
+char* write_hex(ByteView bytes, char* out);
 // Accepts both cases; nullopt for an odd length or a character that is no hex digit.
 std::optional<Bytes> from_hex(std::string_view text);
 

@@ -2,11 +2,10 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/params.h>
+#include <openssl/sha.h>
 #include <xxhash.h>
 
 #include <array>
-#include <memory>
 #include <optional>
 
 #include "base/check.h"
@@ -14,54 +13,46 @@
 namespace parley {
 namespace {
 
-struct FreeMac {
-  void operator()(EVP_MAC* mac) const { EVP_MAC_free(mac); }
-  void operator()(EVP_MAC_CTX* context) const { EVP_MAC_CTX_free(context); }
-};
+using Mac = std::array<char, SHA256_DIGEST_LENGTH>;
 
-// Looking the algorithm up takes longer than a short message: once a thread. So does preparing a
-// key, and nearly always it is the one before.
-struct Hmac {
-  std::unique_ptr<EVP_MAC_CTX, FreeMac> context;
-  std::optional<Bytes> key;
-};
+// HMAC (RFC 2104) over OpenSSL's plain SHA-256, whose states can be copied. OpenSSL 3 would have
+// programs use EVP_MAC, which allocates twice for each message and so takes three times as long.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 
-Hmac& hmac_sha256() {
-  static thread_local Hmac hmac{
-      [] {
-        const std::unique_ptr<EVP_MAC, FreeMac> mac(EVP_MAC_fetch(nullptr, "HMAC", nullptr));
-        std::unique_ptr<EVP_MAC_CTX, FreeMac> made(EVP_MAC_CTX_new(mac.get()));
-        char digest[] = "SHA256";
-        const OSSL_PARAM params[] = {OSSL_PARAM_construct_utf8_string("digest", digest, 0),
-                                     OSSL_PARAM_construct_end()};
-        PARLEY_CHECK(made != nullptr && EVP_MAC_CTX_set_params(made.get(), params) == 1);
-        return made;
-      }(),
-      std::nullopt};
-  return hmac;
+SHA256_CTX begun_with(Bytes block, char pad) {
+  block.resize(SHA256_CBLOCK, '\0');
+  for (char& byte : block) byte = static_cast<char>(byte ^ pad);
+  SHA256_CTX state;
+  PARLEY_CHECK(SHA256_Init(&state) == 1 && SHA256_Update(&state, block.data(), block.size()) == 1);
+  return state;
 }
 
-using Mac = std::array<char, 32>;
-
-Mac mac_of(ByteView key, ByteView message) {
-  static constexpr unsigned char kNone = 0;
-  Hmac& hmac = hmac_sha256();
-  EVP_MAC_CTX* const context = hmac.context.get();
-  // Without a key it is the one before; so an empty view, which may have no address, needs one.
-  const unsigned char* bytes = nullptr;
-  if (hmac.key != key) {
-    bytes = key.empty() ? &kNone : reinterpret_cast<const unsigned char*>(key.data());
-    hmac.key = Bytes(key);
-  }
-  Mac out{};
-  std::size_t length = 0;
-  const bool done = EVP_MAC_init(context, bytes, bytes == nullptr ? 0 : key.size(), nullptr) == 1 &&
-                    EVP_MAC_update(context, reinterpret_cast<const unsigned char*>(message.data()),
-                                   message.size()) == 1 &&
-                    EVP_MAC_final(context, reinterpret_cast<unsigned char*>(out.data()), &length,
-                                  out.size()) == 1;
-  PARLEY_CHECK(done && length == out.size());
+Mac ended_with(SHA256_CTX state, ByteView bytes) {
+  Mac out;
+  PARLEY_CHECK(SHA256_Update(&state, bytes.data(), bytes.size()) == 1 &&
+               SHA256_Final(reinterpret_cast<unsigned char*>(out.data()), &state) == 1);
   return out;
+}
+
+#pragma GCC diagnostic pop
+
+struct PreparedKey {
+  explicit PreparedKey(ByteView its_key) : key(its_key) {
+    const Bytes block = key.size() > SHA256_CBLOCK ? sha256(key) : key;
+    inner = begun_with(block, 0x36);
+    outer = begun_with(block, 0x5c);
+  }
+  Bytes key;
+  SHA256_CTX inner{}, outer{};
+};
+
+// Preparing a key takes as long as a short message, and nearly always it is the one before.
+Mac mac_of(ByteView key, ByteView message) {
+  static thread_local std::optional<PreparedKey> last;
+  if (!last || last->key != key) last.emplace(key);
+  const Mac inner = ended_with(last->inner, message);
+  return ended_with(last->outer, {inner.data(), inner.size()});
 }
 
 }  // namespace

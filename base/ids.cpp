@@ -7,14 +7,11 @@ namespace parley {
 
 std::string uuid_text(ByteView sixteen_bytes) {
   PARLEY_CHECK(sixteen_bytes.size() == 16);
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text(36, '-');
-  std::size_t at = 0;
-  for (std::size_t i = 0; i < 16; ++i) {
-    if (i == 4 || i == 6 || i == 8 || i == 10) ++at;
-    const auto byte = static_cast<std::uint8_t>(sixteen_bytes[i]);
-    text[at++] = kDigits[byte >> 4];
-    text[at++] = kDigits[byte & 15];
+  char* out = text.data();
+  for (const std::size_t bytes : {4U, 2U, 2U, 2U, 6U}) {
+    out = write_hex(sixteen_bytes.substr(0, bytes), out) + 1;
+    sixteen_bytes.remove_prefix(bytes);
   }
   return text;
 }

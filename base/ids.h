@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <compare>
 #include <cstdint>
+#include <cstring>
 #include <functional>
 #include <optional>
 #include <string>
@@ -19,7 +21,9 @@ template <typename Tag>
 struct Id128 {
   std::array<std::uint8_t, 16> octets{};
 
-  bool operator==(const Id128&) const = default;
+  bool operator==(const Id128& other) const {
+    return half(0) == other.half(0) && half(8) == other.half(8);
+  }
   // As their bytes, eight at a time: maps are full of ids.
   auto operator<=>(const Id128& other) const {
     const auto order = half(0) <=> other.half(0);
@@ -31,16 +35,15 @@ struct Id128 {
   static std::optional<Id128> from_bytes(ByteView bytes) {
     if (bytes.size() != 16) return std::nullopt;
     Id128 id;
-    for (std::size_t i = 0; i < 16; ++i) id.octets[i] = static_cast<std::uint8_t>(bytes[i]);
+    std::memcpy(id.octets.data(), bytes.data(), id.octets.size());
     return id;
   }
 
  private:
-  // Written out: one load and a swap, where a loop stays a loop.
   std::uint64_t half(std::size_t from) const {
-    const auto at = [this, from](std::size_t i) { return std::uint64_t{octets[from + i]}; };
-    return at(0) << 56 | at(1) << 48 | at(2) << 40 | at(3) << 32 | at(4) << 24 | at(5) << 16 |
-           at(6) << 8 | at(7);
+    std::uint64_t word = 0;
+    std::memcpy(&word, octets.data() + from, sizeof word);
+    return std::endian::native == std::endian::little ? __builtin_bswap64(word) : word;
   }
 };
 

@@ -61,7 +61,7 @@ void SocketSet::wait() {
 // Where several were ready, more will be soon: looking again is cheaper than waiting again.
 void SocketSet::dispatch() {
   const auto end = std::chrono::steady_clock::now() + kSocketsTurnMost;
-  while (dispatch_batch() > 0 && std::chrono::steady_clock::now() < end) {
+  while (dispatch_batch() > 1 && std::chrono::steady_clock::now() < end) {
   }
   wait();
 }

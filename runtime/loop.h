@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "base/units.h"
 
@@ -42,19 +43,22 @@ class Timer {
   Timer(const Timer&) = delete;
   Timer& operator=(const Timer&) = delete;
 
-  // Replaces a pending wake-up.
-  void at(Instant when, Task task) {
+  // Replaces a pending wake-up. A task that holds no more than a pointer needs no allocation.
+  template <typename F>
+  void at(Instant when, F task) {
     cancel();
-    id_ = loop_.start_timer(when, [this, task = std::move(task)] {
+    id_ = loop_.start_timer(when, [this, task = std::move(task)]() mutable {
       id_ = TimerId::None;
-      const Task run = task;  // the task may set this timer again, which destroys the closure
+      F run = std::move(task);  // the task may set this timer again, which destroys the closure
       run();
     });
   }
-  void after(Duration delay, Task task) { at(loop_.now() + delay, std::move(task)); }
+  template <typename F>
+  void after(Duration delay, F task) {
+    at(loop_.now() + delay, std::move(task));
+  }
   void cancel() {
-    loop_.cancel_timer(id_);
-    id_ = TimerId::None;
+    if (pending()) loop_.cancel_timer(std::exchange(id_, TimerId::None));
   }
   bool pending() const { return id_ != TimerId::None; }
 

@@ -29,7 +29,8 @@ std::uint64_t RpcChannel::call(Verb verb, Bytes body, const CallOptions& options
                    .emplace(id, Call{verb, std::move(body), options.ring_digest, options.callee,
                                      deadline, std::move(done)})
                    .first->second;
-  timeouts_->add(deadline, id, weak_from_this());
+  // No call outlives the channel: it is dropped only when it is idle or stopped.
+  call.timeout = timeouts_->add(deadline, [this, id] { on_deadline(id); });
   // A call that is refused never waits: the hello of a dial under way could send it after all.
   if (const auto room = admit(call); !room) {
     Bytes().swap(call.body);
@@ -100,7 +101,7 @@ void RpcChannel::forget(std::uint64_t id) {
     --admitted_;
     --context_->metrics.outstanding_now;
   }
-  timeouts_->remove(call.deadline, id);
+  timeouts_->remove(call.timeout);
   if (waiting_.erase(id) != 0) waiting_bytes_ -= call.body.size();
 }
 
@@ -120,6 +121,7 @@ void RpcChannel::finish_later(std::uint64_t id, const Error& error) {
 }
 
 void RpcChannel::on_deadline(std::uint64_t id) {
+  const auto self = shared_from_this();
   const auto found = calls_.find(id);
   if (found == calls_.end()) return;
   if (found->second.sent) {
@@ -254,6 +256,7 @@ void RpcChannel::stop() {
   context_->metrics.outstanding_now -= std::exchange(admitted_, 0);
   waiting_.clear();
   waiting_bytes_ = 0;
+  for (const auto& [id, call] : calls_) timeouts_->remove(call.timeout);
   // What the callbacks own may come back here with forget(): let it find nothing.
   const auto dropped = std::exchange(calls_, {});
 }

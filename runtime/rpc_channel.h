@@ -24,7 +24,6 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   // The call's number, for forget().
   std::uint64_t call(Verb verb, Bytes body, const CallOptions& options, Callback done);
   void forget(std::uint64_t id);
-  void on_deadline(std::uint64_t id);
   void on_identity_changed();
   void on_peer_recovered();
   // kTendsPerSilence times per silence_max: heartbeats, silence, retries.
@@ -42,6 +41,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
     NodeId callee;
     Instant deadline;
     Callback done;
+    TimerId timeout = TimerId::None;
     bool admitted = false;  // else refused, and not told yet
     bool sent = false;
   };
@@ -57,6 +57,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   void dial();
   void on_dialled(std::uint64_t attempt, Result<std::unique_ptr<Connection>> outcome);
   void on_dial_failed(const std::string& why);
+  void on_deadline(std::uint64_t id);
   void finish(std::uint64_t id, Result<Bytes> outcome);
   void finish_later(std::uint64_t id, const Error& error);
   std::vector<std::uint64_t> calls_that_were(bool sent) const;

@@ -1,22 +1,18 @@
 // The deadlines of all outstanding calls behind one timer of the loop.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <memory>
-#include <utility>
 
 #include "runtime/loop.h"
+#include "runtime/timer_queue.h"
 
 namespace parley::runtime {
-
-class RpcChannel;
 
 class RpcTimeouts : public std::enable_shared_from_this<RpcTimeouts> {
  public:
   explicit RpcTimeouts(Loop& loop) : loop_(loop), timer_(loop) {}
-  void add(Instant at, std::uint64_t call, std::weak_ptr<RpcChannel> channel);
-  void remove(Instant at, std::uint64_t call) { pending_.erase({at, call}); }
+  TimerId add(Instant at, Task task);
+  void remove(TimerId id) { pending_.cancel(id); }
   void stop();
 
  private:
@@ -24,7 +20,7 @@ class RpcTimeouts : public std::enable_shared_from_this<RpcTimeouts> {
   void fire();
 
   Loop& loop_;
-  std::map<std::pair<Instant, std::uint64_t>, std::weak_ptr<RpcChannel>> pending_;
+  TimerQueue pending_;
   Instant armed_at_ = Instant::max();
   Timer timer_;
 };

@@ -103,6 +103,15 @@ TEST_CASE("hash: frozen values, for ring and disk depend on them") {
   // RFC 4231, test case 2.
   CHECK(to_hex(mac256("Jefe", "what do ya want for nothing?")) ==
         "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
+  // Test case 6: the key is longer than a block.
+  CHECK(to_hex(
+            mac256(Bytes(131, '\xaa'), "Test Using Larger Than Block-Size Key - Hash Key First")) ==
+        "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54");
+  // By `openssl dgst -sha256 -hmac`: no key, and one of just a block.
+  CHECK(to_hex(mac256("", "")) ==
+        "b613679a0814d9ec772f95d778c35fc5ff1697c493715653c6c712144292c5ad");
+  CHECK(to_hex(mac256(Bytes(64, 'k'), Bytes(200, 'm'))) ==
+        "cbe7a7476313c59aa81a2a0a723c9f793d20d82b544e788bf308f39922b3d12c");
   CHECK(mac128("k", "m") == mac256("k", "m").substr(0, 16));
   CHECK(equal_constant_time("abc", "abc"));
   CHECK_FALSE(equal_constant_time("abc", "abd"));
