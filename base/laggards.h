@@ -52,10 +52,10 @@ class Laggards {
   }
   // False: no order would be changed.
   bool has_any(Instant now) const { return now < late_until_; }
-  // Whatever the others are.
-  bool is_late(const Node& node, Instant now) {
+  // Whatever the others are. `below`: and its mean is less than this.
+  bool is_late(const Node& node, Instant now, Duration below = Duration::max()) {
     const Record* const record = has_any(now) ? find(node, now) : nullptr;
-    return record != nullptr && record->is_late();
+    return record != nullptr && record->is_late() && record->mean < below;
   }
 
   // Moves those to the end that lag behind `needed` others in `order`, and keeps the order

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "base/lifetime.h"
@@ -63,7 +64,7 @@ class WriteHere {
 
 // A write that may be carried out, whatever the way.
 struct AdmittedWrite {
-  AdmittedWrite(WriteRequest its_request, runtime::Loop& loop)
+  AdmittedWrite(WriteRequest&& its_request, runtime::Loop& loop)
       : request(std::move(its_request)), trace(loop, request.trace) {}
 
   WriteRequest request;
@@ -75,19 +76,12 @@ struct AdmittedWrite {
 // Whoever gets a reply may destroy the node at once. So `told` is taken out of its operation first,
 // and `end` is called only if that is still alive.
 template <typename Reply, typename End>
-void reply_and_end(std::function<void(Reply)>& told, Reply reply, const Lifetime& alive, End end) {
+void reply_and_end(std::function<void(Reply)>& told, std::type_identity_t<Reply>&& reply,
+                   const Lifetime& alive, End end) {
   auto if_alive = alive.guard(std::move(end));
   std::exchange(told, nullptr)(std::move(reply));
   if_alive();
 }
-
-// One request under way. Owned by the coordinator; asks to be destroyed by calling `ended` (the
-// destruction comes in a later turn).
-class Operation {
- public:
-  virtual ~Operation() = default;
-  virtual void start() = 0;
-};
 
 Error not_ready();
 // ClockSkew, where the last writer wins and this node's clock is too far off.

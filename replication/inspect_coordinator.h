@@ -10,11 +10,11 @@ namespace parley::replication {
 // Unless all owners are reachable, sound and hold the same record, they have diverged. Pure.
 bool has_diverged(const std::vector<InspectRow>& rows);
 
-class InspectOperation final : public Operation {
+class InspectOperation {
  public:
   InspectOperation(Coordination& parts, KeyspaceId keyspace, Bytes key, Instant deadline,
                    std::function<void(InspectReply)> reply, std::function<void()> ended);
-  void start() override;
+  void start();
 
  private:
   void on_row(std::size_t owner, const Result<InspectCopyReply>& copy);

@@ -22,23 +22,26 @@ struct ReplicationOptions : OptionGroup {
                              "Bytes of all siblings of a key before a write is refused."};
   CountOption epoch_lease{
       *this, "epoch_lease", 4096, {16, 1048576}, "Key epochs leased ahead with one fsync."};
-  DurationOption replica_patience{*this,
-                                  "replica_patience",
-                                  500ms,
-                                  {1ms, 30s},
-                                  "A replica that has not acked a write for this long gets a hint "
-                                  "(the ack is still awaited until the deadline)."};
+  DurationOption replica_patience{
+      *this,
+      "replica_patience",
+      500ms,
+      {1ms, 30s},
+      "A replica that has not acked a write for this long gets a hint "
+      "(the ack is still awaited until the deadline). If it is known to be slow "
+      "but to ack within twice this time, the hint may wait that long."};
   DurationOption read_hedge{*this,
                             "read_hedge",
                             30ms,
                             {1ms, 10s},
                             "A read asks one more replica when an asked one is silent this long."};
-  DurationOption pass_hedge{*this,
-                            "pass_hedge",
-                            300ms,
-                            {1ms, 10s},
-                            "A coordinator that is no replica passes the write to a second replica "
-                            "(same op-id) when the first is silent this long."};
+  DurationOption pass_hedge{
+      *this,
+      "pass_hedge",
+      300ms,
+      {1ms, 10s},
+      "A node that passes a write on, because it is no replica or its disk is "
+      "slow, asks a second replica (same op-id) when the first is silent this long."};
   CountOption hint_bytes_most{*this,
                               "hint_bytes_most",
                               256_MiB,

@@ -27,24 +27,23 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
 OwnReads::OwnReads(Coordination& parts, PassOn pass_on)
     : parts_(parts), pass_on_(std::move(pass_on)), late_timer_(parts.world.loop) {}
 
-bool OwnReads::begin(ReadRequest& request, Done& done) {
-  if (request.level.kind != Level::Kind::One || request.trace) return false;
-  const Instant now = parts_.world.loop.now();
+std::optional<OwnReads::Own> OwnReads::take(const ReadRequest& request, Instant now) const {
+  if (request.level.kind != Level::Kind::One || request.trace) return std::nullopt;
   // The only timer here is that of the hedge.
-  if (request.deadline <= now + parts_.world.options.read_hedge()) return false;
-  if (parts_.slow_owners.is_behind_here(now)) return false;
+  if (request.deadline <= now + parts_.world.options.read_hedge()) return std::nullopt;
+  if (parts_.slow_owners.is_behind_here(now)) return std::nullopt;
   auto view = parts_.world.view();
-  if (view == nullptr) return false;
-  const auto key = own_key(*view, request, parts_.world.options.key_bytes_most());
-  if (!key) return false;
-  Read asked{std::move(request), std::move(done), std::move(view), now};
-  if (const auto copy = parts_.replica.known(*key)) {
-    finish(asked, *copy);
-    return true;
-  }
-  const auto read = std::make_shared<Read>(std::move(asked));
+  if (view == nullptr) return std::nullopt;
+  auto key = own_key(*view, request, parts_.world.options.key_bytes_most());
+  if (!key) return std::nullopt;
+  return Own{std::move(*key), std::move(view), now};
+}
+
+void OwnReads::begin(ReadRequest request, Own own, Done done) {
+  const auto read =
+      std::make_shared<Read>(Read{std::move(request), std::move(done), std::move(own)});
   ++under_way_;
-  parts_.replica.read(*key, alive_.guard([this, read](const Result<LocalCopy>& copy) {
+  parts_.replica.read(read->own.key, alive_.guard([this, read](const Result<LocalCopy>& copy) {
     if (std::exchange(read->over, true)) return;
     --under_way_;
     drop_finished();
@@ -54,19 +53,25 @@ bool OwnReads::begin(ReadRequest& request, Done& done) {
   if (!late_timer_.pending()) {
     late_timer_.after(parts_.world.options.read_hedge(), [this] { look_at_late(); });
   }
-  return true;
+}
+
+std::optional<ReadReply> OwnReads::reply_from(const ReadRequest& request, const Own& own,
+                                              const Result<LocalCopy>& copy) {
+  if (!copy) return std::nullopt;
+  const Instant now = parts_.world.loop.now();
+  parts_.latencies.served(LatencyBook::Own::Read, now - own.begun, now);
+  auto reply = read_reply(*own.view, request, copy->set);
+  if (!reply) return std::nullopt;
+  if (reply->values.size() > 1) parts_.metrics.sibling_reads.add();
+  reply->level = request.level;
+  reply->required = reply->asked = reply->answered = reply->agreed = 1;
+  return std::move(*reply);
 }
 
 void OwnReads::finish(Read& read, const Result<LocalCopy>& copy) {
   Done done = std::move(read.done);
-  if (!copy) return pass_on_(std::move(read.request), std::move(done), false);
-  const Instant now = parts_.world.loop.now();
-  parts_.latencies.served(LatencyBook::Own::Read, now - read.begun, now);
-  auto reply = read_reply(*read.view, read.request, copy->set);
+  auto reply = reply_from(read.request, read.own, copy);
   if (!reply) return pass_on_(std::move(read.request), std::move(done), false);
-  if (reply->values.size() > 1) parts_.metrics.sibling_reads.add();
-  reply->level = read.request.level;
-  reply->required = reply->asked = reply->answered = reply->agreed = 1;
   done(std::move(*reply));
 }
 
@@ -75,8 +80,8 @@ void OwnReads::look_at_late() {
   const Duration patience = parts_.world.options.read_hedge();
   for (drop_finished(); !waiting_.empty(); drop_finished()) {
     const std::shared_ptr<Read> read = waiting_.front();
-    if (now < read->begun + patience) {
-      return late_timer_.at(read->begun + patience, [this] { look_at_late(); });
+    if (now < read->own.begun + patience) {
+      return late_timer_.at(read->own.begun + patience, [this] { look_at_late(); });
     }
     read->over = true;
     --under_way_;

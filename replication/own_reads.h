@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "base/lifetime.h"
 #include "replication/coordination.h"
@@ -20,16 +21,26 @@ class OwnReads {
   using PassOn = std::function<void(ReadRequest, Done, bool late)>;
   OwnReads(Coordination& parts, PassOn pass_on);
 
-  // False: it is none of these, and nothing has happened. `done` may come inside the call.
-  bool begin(ReadRequest& request, Done& done);
+  // What a read of the copy here is made from.
+  struct Own {
+    storage::RecordKey key;
+    membership::ViewPtr view;
+    Instant begun;
+  };
+  // nullopt: it is none of these reads.
+  std::optional<Own> take(const ReadRequest& request, Instant now) const;
+  // nullopt: the copy is no answer, and the read needs an operation.
+  std::optional<ReadReply> reply_from(const ReadRequest& request, const Own& own,
+                                      const Result<LocalCopy>& copy);
+  // Of a copy that is not in memory.
+  void begin(ReadRequest request, Own own, Done done);
   std::size_t under_way() const { return under_way_; }
 
  private:
   struct Read {
     ReadRequest request;
     Done done;
-    membership::ViewPtr view;
-    Instant begun;
+    Own own;
     bool over = false;
   };
   void finish(Read& read, const Result<LocalCopy>& copy);

@@ -7,10 +7,12 @@
 
 namespace parley::replication {
 
-OwnerWrite::OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan, Events events)
+OwnerWrite::OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan,
+                       const Lifetime& alive, Events events)
     : parts_(parts),
       write_(write),
       plan_(plan),
+      alive_(alive),
       events_(std::move(events)),
       here_(parts_),
       quorum_(plan_.owners.size(), plan_.required, plan_.level.kind == Level::Kind::Any),
@@ -31,7 +33,7 @@ void OwnerWrite::start() {
   const bool on_disk = write_.request.durability == storage::Durability::Fsync;
   parts_.replica.mint(
       mint_request(parts_.world, plan_, write_, write_.request.durability),
-      alive_.guard([this](Minted minted) { on_minted(std::move(minted)); }),
+      alive_.guard([this](Minted&& minted) { on_minted(std::move(minted)); }),
       // The disk is timed also if it is so slow that this write has ended without it.
       [&parts = parts_, asked = parts_.world.loop.now(), on_disk,
        then = std::move(then)](const Status& stored) mutable {
@@ -43,7 +45,7 @@ void OwnerWrite::start() {
       });
 }
 
-void OwnerWrite::on_minted(Minted minted) {
+void OwnerWrite::on_minted(Minted&& minted) {
   minted_ = std::move(minted);
   context_ = context_after_write(write_.seen, minted_->dot, minted_->versions);
   minted_->versions = {};  // the values are in `set` too
@@ -79,13 +81,8 @@ void OwnerWrite::fan_out() {
       keep_hint(i);
     }
   }
-  const Duration patience = parts_.world.options.replica_patience();
   past_patience_ = false;
-  patience_timer_.after(patience, [this] {
-    past_patience_ = true;
-    keep_missing_hints();
-    evaluate();
-  });
+  patience_timer_.after(parts_.world.options.replica_patience(), [this] { on_patience(); });
   if (past_deadline_) keep_missing_hints();
   evaluate();
 }
@@ -190,6 +187,31 @@ void OwnerWrite::keep_missing_hints() {
 
 bool OwnerWrite::needs_hint(std::size_t owner) const {
   return !plan_.owners[owner].self && quorum_.needs_hint(owner);
+}
+
+// A hint for each write of an owner that acks a little later anyway would make the quick nodes
+// slow.
+void OwnerWrite::on_patience() {
+  past_patience_ = true;
+  const auto give_up = [this] {
+    keep_missing_hints();
+    evaluate();
+  };
+  const Duration patience = parts_.world.options.replica_patience();
+  if (replied_ && awaits_only_laggards(2 * patience))
+    return patience_timer_.after(patience, give_up);
+  give_up();
+}
+
+bool OwnerWrite::awaits_only_laggards(Duration within) const {
+  const Instant now = parts_.world.loop.now();
+  bool awaits = false;
+  for (std::size_t i = 0; i < quorum_.size(); ++i) {
+    if (!needs_hint(i)) continue;
+    if (!parts_.slow_owners.acks_late_within(plan_.owners[i].node, within, now)) return false;
+    awaits = true;
+  }
+  return awaits;
 }
 
 void OwnerWrite::on_deadline() {

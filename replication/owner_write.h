@@ -15,19 +15,20 @@ namespace parley::replication {
 class OwnerWrite {
  public:
   struct Events {
-    std::function<void(WriteReply)> reply;
+    std::function<void(WriteReply&&)> reply;
     // Instead of `reply`: the write could not be minted here, or no disk took it. This object has
     // nothing left to do then, and does not call `ended`.
     std::function<void(Error)> declined;
     std::function<void()> ended;
   };
   // The plan has the coordinator among its owners and no refusal. It is borrowed, and made anew
-  // when some owner's ring differs.
-  OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan, Events events);
+  // when some owner's ring differs. `alive`: of the operation that this is a part of.
+  OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan, const Lifetime& alive,
+             Events events);
   void start();
 
  private:
-  void on_minted(Minted minted);
+  void on_minted(Minted&& minted);
   void on_stored(const Status& stored);
   void decline();
   void fan_out();
@@ -39,6 +40,8 @@ class OwnerWrite {
   void keep_hint(std::size_t owner);
   void keep_missing_hints();
   bool needs_hint(std::size_t owner) const;
+  void on_patience();
+  bool awaits_only_laggards(Duration within) const;
   void on_deadline();
   void evaluate();
   void end_if_complete();
@@ -51,6 +54,7 @@ class OwnerWrite {
   Coordination& parts_;
   AdmittedWrite& write_;
   ReplicaPlan& plan_;
+  const Lifetime& alive_;
   Events events_;
   const WriteHere here_;
 
@@ -64,7 +68,6 @@ class OwnerWrite {
   bool past_patience_ = false, past_deadline_ = false;
   bool over_ = false;
   runtime::Timer deadline_timer_, patience_timer_, ring_timer_;
-  Lifetime alive_;
 };
 
 }  // namespace parley::replication

@@ -6,8 +6,8 @@
 
 namespace parley::replication {
 
-ReadOperation::ReadOperation(Coordination& parts, ReadRequest request, bool is_late,
-                             std::function<void(ReadReply)> reply, std::function<void()> ended)
+ReadOperation::ReadOperation(Coordination& parts, ReadRequest&& request, bool is_late,
+                             std::function<void(ReadReply&&)> reply, std::function<void()> ended)
     : parts_(parts),
       request_(std::move(request)),
       is_late_(is_late),
@@ -81,7 +81,7 @@ void ReadOperation::ask_one(std::size_t owner) {
   const std::size_t row = trace_.sent(to.node, to.peer.address, "read");
   parts_.peers.read_copy(
       to, plan_, request_.deadline,
-      alive_.guard([this, owner, row, round = round_](Result<ReadAnswer> answer) {
+      alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
         trace_.answered(row, answer);
         on_read(owner, round, std::move(answer));
       }));
@@ -93,7 +93,7 @@ void ReadOperation::hedge() {
   ask(merge_->to_ask(1));
 }
 
-void ReadOperation::on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer> answer) {
+void ReadOperation::on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer) {
   if (finished_ || round != round_) return;
   const Status read = answer ? merge_->answered(owner, std::move(*answer)) : Status(answer.error());
   if (!read) {
@@ -196,7 +196,7 @@ void ReadOperation::on_deadline() {
 void ReadOperation::answer(const VersionSet& set, bool from_hint) {
   auto told = read_reply(*view_, request_, set);
   if (!told) return refuse(told.error());
-  ReadReply reply = std::move(*told);
+  ReadReply& reply = *told;
   if (reply.values.size() > 1) parts_.metrics.sibling_reads.add();
   reply.from_hint = from_hint;
   std::vector<NodeId> stale;
@@ -219,7 +219,7 @@ void ReadOperation::refuse(Error error) {
   finish(std::move(reply));
 }
 
-void ReadOperation::finish(ReadReply reply) {
+void ReadOperation::finish(ReadReply&& reply) {
   if (finished_) return;
   finished_ = true;
   reply.level = request_.level;

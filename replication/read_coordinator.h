@@ -14,12 +14,12 @@
 
 namespace parley::replication {
 
-class ReadOperation final : public Operation {
+class ReadOperation {
  public:
   // `is_late`: the copy here was asked before, and keeps silent.
-  ReadOperation(Coordination& parts, ReadRequest request, bool is_late,
-                std::function<void(ReadReply)> reply, std::function<void()> ended);
-  void start() override;
+  ReadOperation(Coordination& parts, ReadRequest&& request, bool is_late,
+                std::function<void(ReadReply&&)> reply, std::function<void()> ended);
+  void start();
 
  private:
   void plan_and_ask();
@@ -27,7 +27,7 @@ class ReadOperation final : public Operation {
   void ask(const std::vector<std::size_t>& owners);
   void ask_one(std::size_t owner);
   void hedge();
-  void on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer> answer);
+  void on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer);
   void repair(const std::vector<std::size_t>& owners);
   void pass_over_repairs();
   void on_unavailable();
@@ -38,12 +38,12 @@ class ReadOperation final : public Operation {
   void on_deadline();
   void answer(const VersionSet& set, bool from_hint);
   void refuse(Error error);
-  void finish(ReadReply reply);
+  void finish(ReadReply&& reply);
 
   Coordination& parts_;
   const ReadRequest request_;
   const bool is_late_;
-  std::function<void(ReadReply)> reply_;
+  std::function<void(ReadReply&&)> reply_;
   std::function<void()> ended_;
 
   membership::ViewPtr view_;

@@ -1,6 +1,6 @@
 #include "replication/read_reply.h"
 
-#include <utility>
+#include <vector>
 
 #include "replication/context_token.h"
 #include "replication/write_context.h"
@@ -11,7 +11,9 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
                              const VersionSet& set) {
   ReadReply reply;
   reply.outcome = Outcome::Ok;
-  for (Sibling& sibling : set.visible()) {
+  const std::vector<Sibling> several =
+      set.siblings().size() > 1 ? set.visible() : std::vector<Sibling>();
+  for (const Sibling& sibling : several.empty() ? set.siblings() : several) {
     if (!sibling.is_understood()) {
       return Error{ErrorCode::Unsupported,
                    "the value was written by a later version of Parley than this node runs: "
@@ -19,7 +21,7 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
                        view.find(view.self)->record.address};
     }
     if (sibling.tombstone) continue;
-    reply.values.push_back({std::move(sibling.value), to_text(sibling.dot)});
+    reply.values.push_back({sibling.value, to_text(sibling.dot)});
   }
   reply.found = !reply.values.empty();
   if (!set.empty()) {

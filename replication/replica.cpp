@@ -61,6 +61,15 @@ struct Merge {
   int raises_left = kFloorRaisesMost;
   Result<MergeDecision> decision{undecided()};
   bool replaced = false;  // a damaged record
+
+  // What only another attempt would need does not wait for the disk: the next merge takes this
+  // memory while the processor's caches have it.
+  void slim_down() {
+    if (!decision || decision->forgotten) return;
+    set = {};
+    still_owned = nullptr;
+    if (!replaced) Bytes().swap(key.key);
+  }
 };
 
 class StoreReplica final : public Replica {
@@ -154,6 +163,8 @@ class StoreReplica final : public Replica {
       mint->replaced = replaced;
       mint->set = mint->decision->set.encode();
       if (!mint->decision->again) out = mint->set;
+      mint->request.value.reset();  // it is in the set
+      mint->request.seen = {};
       return out;
     };
     // It has the set twice then: encoded and decoded.
@@ -242,6 +253,7 @@ class StoreReplica final : public Replica {
                   alive_.guard([this, merge](const Result<storage::Updated>& updated) {
                     end_merge(merge, updated);
                   }));
+    merge->slim_down();
   }
 
   void end_merge(const std::shared_ptr<Merge>& merge, const Result<storage::Updated>& updated) {

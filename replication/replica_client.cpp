@@ -31,17 +31,19 @@ void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb
   options.timeout = std::max<Duration>(deadline - world_.loop.now(), 1ms);
   options.ring_digest = plan.ring_digest;
   options.callee = node;
-  const std::uint64_t id = ++calls_made_;
-  calls_[id] = world_.rpc.call(
+  const auto place = calls_.add();
+  calls_[place] = world_.rpc.call(
       peer, verb, std::move(body), options,
-      alive_.guard([this, id, node, decode, done = std::move(done)](Result<Bytes> answer) {
-        const auto handle = calls_.extract(id);
-        if (answer) return done(decode(*answer));
-        const ErrorCode code = answer.error().code;
-        const bool silent = code == ErrorCode::Unreachable || code == ErrorCode::NoAnswer;
-        if (silent && world_.call_failed) world_.call_failed(node);
-        done(answer.error());
-      }));
+      alive_.guard(
+          [this, place, node, decode, done = std::move(done)](const Result<Bytes>& answer) {
+            const runtime::CallHandle handle = std::move(calls_[place]);
+            calls_.erase(place);
+            if (answer) return done(decode(*answer));
+            const ErrorCode code = answer.error().code;
+            const bool silent = code == ErrorCode::Unreachable || code == ErrorCode::NoAnswer;
+            if (silent && world_.call_failed) world_.call_failed(node);
+            done(answer.error());
+          }));
 }
 
 template <typename Reply>
@@ -87,7 +89,7 @@ void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, I
                               std::function<void(Result<ReadAnswer>)> done) {
   if (to.self) {
     auto answer = [this, done = std::move(done),
-                   asked = world_.loop.now()](Result<LocalCopy> copy) {
+                   asked = world_.loop.now()](Result<LocalCopy>&& copy) {
       if (!copy) return done(copy.error());
       const Instant now = world_.loop.now();
       latencies_.served(LatencyBook::Own::Read, now - asked, now);
@@ -100,7 +102,7 @@ void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, I
   call(to.node, to.peer, runtime::Verb::ReadCopy, encode_read_copy_request({copy_of(plan)}), plan,
        deadline, decode_read_copy_reply,
        [this, done = std::move(done), key = plan.key.key, node = to.node,
-        sent = world_.loop.now()](Result<ReadCopyReply> reply) {
+        sent = world_.loop.now()](Result<ReadCopyReply>&& reply) {
          note(node, LatencyBook::Question::Read, sent, reply);
          if (!reply) return done(reply.error());
          done(ReadAnswer::received(key, std::move(reply->set)));

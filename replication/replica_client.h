@@ -6,9 +6,9 @@
 #pragma once
 
 #include <functional>
-#include <unordered_map>
 
 #include "base/lifetime.h"
+#include "base/pool.h"
 #include "replication/hint_log.h"
 #include "replication/latency_book.h"
 #include "replication/read_answer.h"
@@ -75,8 +75,7 @@ class ReplicaClient {
   HintLog& hints_;
   LatencyBook& latencies_;
   SlowOwners& slow_owners_;
-  std::uint64_t calls_made_ = 0;
-  std::unordered_map<std::uint64_t, runtime::CallHandle> calls_;
+  Pool<runtime::CallHandle> calls_;
   Lifetime alive_;
 };
 

@@ -33,10 +33,9 @@ std::optional<LiveNode> first_stand_in(const membership::View& view,
 
 // Where too few nodes remain, one gives a key up and nobody gains it. Until that change is over, it
 // may have writes that the `n` others lack, and may step back and answer reads again.
-std::size_t owners_with_leaver(const membership::View& view, Slot slot, std::size_t n,
-                               std::size_t factor) {
+std::size_t owners_with_leaver(const membership::View& view, std::size_t n, std::size_t factor) {
   if (n == factor || view.change == nullptr || !view.change->is_made()) return n;
-  return std::max(n, std::min(factor, view.change->before().walk(slot).size()));
+  return std::max(n, std::min(factor, view.change->before().nodes().size()));
 }
 
 std::optional<Error> refusal_of(const ReplicaPlan& plan) {
@@ -123,7 +122,9 @@ Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& ke
   plan.conflict_rule = record.conflict_rule;
   plan.key.keyspace = *number;
   plan.ring_digest = view.ring->digest();
-  const auto walk = view.ring->walk(slot);
+  // The whole walk takes the longer the more nodes there are. So two more than the owners: one of
+  // these may be this node, which is no stand-in.
+  const auto walk = view.ring->preference_list(slot, factor + 2);
   const std::size_t n = std::min(factor, walk.size());
   plan.owners.reserve(n);
   for (std::size_t i = 0; i < n; ++i) {
@@ -143,8 +144,11 @@ Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& ke
   plan.majority = majority_of(n - entering);
   const bool quorum = level.kind == Level::Kind::Quorum;
   plan.required =
-      required_replicas(level, quorum ? n - entering : owners_with_leaver(view, slot, n, factor));
+      required_replicas(level, quorum ? n - entering : owners_with_leaver(view, n, factor));
   plan.stand_in = first_stand_in(view, walk, n);
+  if (!plan.stand_in && walk.size() < view.ring->nodes().size()) {
+    plan.stand_in = first_stand_in(view, view.ring->walk(slot), n);
+  }
   plan.self_node = view.self;
   if (const auto* self = view.find(view.self)) plan.self_address = self->record.address;
   plan.refusal = refusal_of(plan);

@@ -36,7 +36,7 @@ void ReplicaService::serve(runtime::Verb verb, bool owners_only,
   served_.push_back(verb);
   world_.rpc.serve(verb, runtime::Admission::Members,
                    alive_.guard([this, owners_only, decode, handle](const runtime::RpcRequest& rpc,
-                                                                    runtime::Responder respond) {
+                                                                    runtime::Responder&& respond) {
                      auto request = decode(rpc.body);
                      if (!request) return respond(request.error());
                      const auto key = admitted(request->copy, rpc.ring_digest, owners_only);
@@ -102,7 +102,7 @@ void ReplicaService::read_copy(const runtime::RpcRequest&, ReadCopyRequest&&,
                                const storage::RecordKey& key, runtime::Responder respond) {
   const Instant received = world_.loop.now();
   replica_.read_stored(
-      key, alive_.guard([this, respond = std::move(respond), received](Result<StoredCopy> copy) {
+      key, alive_.guard([this, respond = std::move(respond), received](Result<StoredCopy>&& copy) {
         if (!copy) return respond(copy.error());
         const ServiceTimes times = times_since(received);
         const Instant answered{times.answered};

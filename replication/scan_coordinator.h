@@ -17,13 +17,13 @@
 
 namespace parley::replication {
 
-class ScanOperation final : public Operation {
+class ScanOperation {
  public:
   using Read = std::function<void(ReadRequest, std::function<void(ReadReply)>)>;
   // `read`: its `done` never comes inside the call.
   ScanOperation(Coordination& parts, CopyLister& lister, Read read, ScanRequest request,
                 std::function<void(ScanReply)> reply, std::function<void()> ended);
-  void start() override;
+  void start();
 
  private:
   // A key of the part that is being taken, with its values once they are known.

@@ -35,6 +35,10 @@ class SlowOwners {
   bool lags_here(const ReplicaPlan& plan, Instant now);
   // The own copy may lack writes that this node has acknowledged.
   bool is_behind_here(Instant now) { return writes_.is_late(kHere, now); }
+  // Its writes have been late for a while, but have taken less than `span`.
+  bool acks_late_within(const NodeId& owner, Duration span, Instant now) {
+    return writes_.is_late(owner, now, span);
+  }
 
  private:
   static constexpr Duration kPassingPause = 2s;

@@ -1,6 +1,8 @@
 #include "replication/version.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <iterator>
 #include <set>
 #include <tuple>
@@ -122,14 +124,13 @@ Stamp next_stamp(WallTime wall, Stamp seen) {
 
 std::string to_text(const Dot& dot) {
   constexpr std::size_t kNumberMost = 21;  // with its colon
-  std::string text;
-  text.reserve(32 + 2 * kNumberMost);
-  text += to_hex(dot.actor.storage.view());
+  std::array<char, 32 + 2 * kNumberMost> text;
+  char* end = write_hex(dot.actor.storage.view(), text.data());
   for (const std::uint64_t number : {dot.actor.epoch, dot.counter}) {
-    text += ':';
-    text += std::to_string(number);
+    *end++ = ':';
+    end = std::to_chars(end, end + kNumberMost - 1, number).ptr;
   }
-  return text;
+  return {text.data(), end};
 }
 
 std::uint64_t VersionVector::counter(const Actor& actor) const {

@@ -5,8 +5,8 @@
 
 namespace parley::replication {
 
-WriteOperation::WriteOperation(Coordination& parts, WriteRequest request, PassOn pass_on,
-                               std::function<void(WriteReply)> reply, std::function<void()> ended)
+WriteOperation::WriteOperation(Coordination& parts, WriteRequest&& request, PassOn pass_on,
+                               std::function<void(WriteReply&&)> reply, std::function<void()> ended)
     : parts_(parts),
       write_(std::move(request), parts.world.loop),
       pass_on_(pass_on),
@@ -89,9 +89,9 @@ bool WriteOperation::lags_here() const {
 void WriteOperation::mint_here() {
   deadline_timer_.cancel();
   hedge_timer_.cancel();
-  owner_write_ = std::make_unique<OwnerWrite>(
-      parts_, write_, plan_,
-      OwnerWrite::Events{[this](WriteReply reply) { finish(std::move(reply)); },
+  owner_write_.emplace(
+      parts_, write_, plan_, alive_,
+      OwnerWrite::Events{[this](WriteReply&& reply) { finish(std::move(reply)); },
                          [this](Error error) { on_declined(std::move(error)); }, ended_});
   owner_write_->start();
 }
@@ -163,7 +163,7 @@ void WriteOperation::after_pass() {
       return;
     case PassLedger::Step::Give:
       if (hint_write_ != nullptr && ledger_.best()->outcome != Outcome::Ok) return;
-      return finish(*ledger_.best());
+      return finish(WriteReply(*ledger_.best()));
     case PassLedger::Step::NobodyReached:
       if (plan_.level.kind == Level::Kind::Any) return write_hints();
       if (ledger_.last_error()) return refuse(*ledger_.last_error(), true);
@@ -192,11 +192,11 @@ void WriteOperation::write_hints() {
 void WriteOperation::on_deadline() {
   if (finished_) return;
   if (hint_write_ != nullptr) return hint_write_->give_up();
-  if (ledger_.best()) return finish(*ledger_.best());
+  if (ledger_.best()) return finish(WriteReply(*ledger_.best()));
   refuse({ErrorCode::Unavailable, "no owner of the key answered before the deadline"}, true);
 }
 
-void WriteOperation::finish(WriteReply reply) {
+void WriteOperation::finish(WriteReply&& reply) {
   if (finished_) return;
   finished_ = true;
   deadline_timer_.cancel();
@@ -219,7 +219,7 @@ void WriteOperation::finish(WriteReply reply) {
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by
     // itself.
-    if (owner_write_ == nullptr || own_trouble_) ended_();
+    if (!owner_write_ || own_trouble_) ended_();
   });
 }
 

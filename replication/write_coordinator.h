@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "base/lifetime.h"
 #include "replication/coordination.h"
@@ -14,13 +15,13 @@ namespace parley::replication {
 
 enum class PassOn : bool { No, Yes };
 
-class WriteOperation final : public Operation {
+class WriteOperation {
  public:
   // `PassOn::No`: another node passed it here; never passed on again (WrongRing in the reply's
   // error if this node is no owner).
-  WriteOperation(Coordination& parts, WriteRequest request, PassOn pass_on,
-                 std::function<void(WriteReply)> reply, std::function<void()> ended);
-  void start() override;
+  WriteOperation(Coordination& parts, WriteRequest&& request, PassOn pass_on,
+                 std::function<void(WriteReply&&)> reply, std::function<void()> ended);
+  void start();
 
  private:
   std::optional<Error> inadmissible(const membership::View& view);
@@ -35,12 +36,12 @@ class WriteOperation final : public Operation {
   void after_pass();
   void write_hints();
   void on_deadline();
-  void finish(WriteReply reply);
+  void finish(WriteReply&& reply);
 
   Coordination& parts_;
   AdmittedWrite write_;  // before those who carry it out
   const PassOn pass_on_;
-  std::function<void(WriteReply)> reply_;
+  std::function<void(WriteReply&&)> reply_;
   std::function<void()> ended_;
 
   ReplicaPlan plan_;
@@ -49,7 +50,7 @@ class WriteOperation final : public Operation {
   std::optional<Error> own_trouble_;  // why this owner could not mint
   bool is_lagging_ = false;           // it could, but passes the write to a quicker owner
   bool has_lagged_ = false;
-  std::unique_ptr<OwnerWrite> owner_write_;
+  std::optional<OwnerWrite> owner_write_;
   std::unique_ptr<HintWrite> hint_write_;
   runtime::Timer deadline_timer_, hedge_timer_, ring_timer_;
   Lifetime alive_;

@@ -119,8 +119,8 @@ void RecordKeeper::refuse(Update update, const Error& error) {
 
 bool RecordKeeper::has_room_for(const Update& update) {
   const DiskRoom::Left left = room_.look();
-  const bool makes_room = update.decide.target<EraseIf>() != nullptr;
-  return left == DiskRoom::Left::Enough || (left == DiskRoom::Left::Reserve && makes_room);
+  if (left != DiskRoom::Left::Reserve) return left == DiskRoom::Left::Enough;
+  return update.decide.target<EraseIf>() != nullptr;  // it makes room
 }
 
 void RecordKeeper::decide(Update update, RecordMemory::Place place) {
@@ -175,6 +175,13 @@ void RecordKeeper::append(Pending pending, RecordKey key) {
 
 bool RecordKeeper::commit(std::size_t records) {
   const auto alive = world_.alive;
+  // The caches have lost them during the sync. Asked for together, they come back together.
+  for (std::size_t i = committed_; i < committed_ + records; ++i) {
+    if (pending_[i].place == nullptr) continue;
+    __builtin_prefetch(pending_[i].place);
+    __builtin_prefetch(&pending_[i].place->state);
+    __builtin_prefetch(pending_[i].version.get());
+  }
   for (; records > 0; --records) {
     const Pending& one = pending_[committed_++];
     if (one.place == nullptr) continue;

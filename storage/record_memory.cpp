@@ -106,7 +106,7 @@ void RecordMemory::stage(Place place, Version version) {
 void RecordMemory::commit(Place place, const Version& version) {
   State& state = place->state;
   PARLEY_CHECK(state.on_the_way > 0);
-  note(place->key);
+  if (state.committed->condition != Condition::Sound) note(place->key);
   take_out(place);
   --state.on_the_way;
   state.in_table = false;

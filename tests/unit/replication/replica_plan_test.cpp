@@ -128,6 +128,20 @@ TEST_CASE("replica plan: who rebuilds itself is neither asked nor counted", "[re
   CHECK(plan_of(view, "all", key)->stand_in->node != before->stand_in->node);
 }
 
+TEST_CASE("replica plan: the stand-in is the next node that is up (many are down)",
+          "[replication][plan]") {
+  auto view = make_view(12);
+  const Bytes key = key_where(view, true);
+  const auto walk = view.ring->walk(slot_of(ring::token_of(key)));
+  for (std::size_t i = 3; i < walk.size(); ++i) {
+    const auto plan = plan_of(view, "any", key);
+    REQUIRE(plan->stand_in);
+    CHECK(plan->stand_in->node == walk[i]);
+    member(view, walk[i]).liveness = membership::Liveness::Dead;
+  }
+  CHECK_FALSE(plan_of(view, "any", key)->stand_in);
+}
+
 TEST_CASE("replica plan: a stand-in is up, no owner and not the coordinator",
           "[replication][plan]") {
   auto view = make_view();

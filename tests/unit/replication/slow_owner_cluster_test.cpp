@@ -90,6 +90,32 @@ TEST_CASE("slow owner: requests at quorum do not wait for its disk, whoever is a
   CHECK(late <= 1);  // one may find out whether it is still slow
 }
 
+TEST_CASE("slow owner: it gets no hints while it acks a little after the patience",
+          "[replication][cluster]") {
+  SlowCluster cluster;
+  const std::size_t slow = cluster.three[0], at = cluster.three[1];
+  const auto commits = [&] { return cluster.nodes[at].store->get().commits(); };
+  const auto commits_of_a_write = [&](Duration span) {
+    const auto before = commits();
+    cluster.timed_write(at);
+    cluster.world.run_for(span);
+    return commits() - before;
+  };
+  cluster.disk[slow] = kSlower + 100ms;
+  CHECK(commits_of_a_write(1s) == 2);  // the write and its hint: nobody knows it for slow yet
+  for (int i = 0; i < 20; ++i) commits_of_a_write(1s);
+  CHECK(commits_of_a_write(1s) == 1);
+  cluster.disk[slow] = 1500ms;
+  CHECK(commits_of_a_write(900ms) == 1);
+  const auto before = commits();
+  cluster.world.run_for(200ms);
+  CHECK(commits() == before + 1);
+  cluster.world.run_for(1s);
+  // Once it is known to take longer, nothing is gained by waiting.
+  for (int i = 0; i < 20; ++i) commits_of_a_write(1600ms);
+  CHECK(commits_of_a_write(600ms) == 2);
+}
+
 TEST_CASE("slow owner: it mints again when its disk is quick again", "[replication][cluster]") {
   SlowCluster cluster;
   const std::size_t slow = cluster.three[0];

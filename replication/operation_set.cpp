@@ -1,0 +1,170 @@
+#include "replication/operation_set.h"
+
+#include <type_traits>
+#include <utility>
+
+#include "base/final_error.h"
+
+namespace parley::replication {
+namespace {
+
+// A client that is refused here and asks elsewhere has one request, which another node counts.
+template <typename Reply>
+bool goes_on(const Reply& reply, bool others_left) {
+  return others_left && reply.outcome == Outcome::NotWritten &&
+         !(reply.error && is_final(reply.error->code));
+}
+
+}  // namespace
+
+template <typename Request, typename Reply>
+OperationSet::Asker<Reply> OperationSet::client(RequestCounts::Op op, const Request& request,
+                                                std::function<void(Reply)>&& done) const {
+  return {std::move(done),
+          Counted{op, request.level, request.others_left, parts_.world.loop.now()}};
+}
+
+// Operations that only finish their hints after the reply count too, at half weight: they hold
+// memory, and end within twice the patience.
+bool OperationSet::full() const {
+  const std::size_t most = parts_.world.options.in_flight_most();
+  return in_flight() >= most || operations_ >= 2 * most || !pace_.allows(in_flight());
+}
+
+template <typename Kind, typename Reply, typename... Arguments>
+void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments) {
+  if (full()) return refuse(std::move(asker), level);
+  ++unanswered_;
+  ++operations_;
+  if constexpr (std::is_same_v<Reply, WriteReply>) ++writes_;
+  auto& pool = std::get<Shelf<Kind, Reply>>(shelves_).running;
+  const std::uint32_t place = pool.add(std::move(asker));
+  Running<Kind, Reply>& running = pool[place];
+  const auto on_reply = [this, &running](Reply&& reply) {
+    if (!starting_) return answer(std::move(running.asker), std::move(reply));
+    parts_.world.loop.post(
+        alive_.guard([this, who = std::move(running.asker), reply = std::move(reply)]() mutable {
+          answer(std::move(who), std::move(reply));
+        }));
+  };
+  running.operation.emplace(parts_, std::forward<Arguments>(arguments)..., on_reply,
+                            [this, place] { bury<Kind, Reply>(place); });
+  const bool outer = std::exchange(starting_, true);
+  running.operation->start();
+  starting_ = outer;
+}
+
+template <typename Reply>
+void OperationSet::refuse(Asker<Reply>&& asker, const Level& level) {
+  const std::int64_t wait_ms = to_millis(pace_.wait(in_flight()));
+  parts_.world.loop.post(alive_.guard([this, who = std::move(asker), level, wait_ms] {
+    Reply reply;
+    reply.error = Error{ErrorCode::Overloaded, "too many requests are under way", wait_ms};
+    if constexpr (!std::is_same_v<Reply, InspectReply>) reply.level = level;
+    tell(who, std::move(reply));
+  }));
+}
+
+// The asker is no part of its operation any more: whoever gets a reply may destroy the node.
+template <typename Reply>
+void OperationSet::answer(Asker<Reply> asker, Reply&& reply) {
+  --unanswered_;
+  if constexpr (std::is_same_v<Reply, WriteReply>) {
+    --writes_;
+    for (const auto& replica : reply.replicas) parts_.metrics.requests.replica(replica.state);
+  }
+  pace_.answered(parts_.world.loop.now(), in_flight());
+  tell(asker, std::forward<Reply>(reply));
+}
+
+template <typename Reply>
+void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply) {
+  if constexpr (!std::is_same_v<Reply, InspectReply>) {
+    if (const auto& counted = asker.counted) {
+      parts_.metrics.requests.ended(counted->op, counted->level, reply.outcome,
+                                    goes_on(reply, counted->others_left),
+                                    parts_.world.loop.now() - counted->begun);
+    }
+  }
+  asker.done(std::forward<Reply>(reply));
+}
+
+// It may be at work still.
+template <typename Kind, typename Reply>
+void OperationSet::bury(std::uint32_t place) {
+  auto& shelf = std::get<Shelf<Kind, Reply>>(shelves_);
+  if (std::exchange(shelf.running[place].has_ended, true)) return;
+  shelf.ended.push_back(place);
+  if (std::exchange(buries_, true)) return;
+  parts_.world.loop.post(alive_.guard([this] {
+    buries_ = false;
+    const auto clear = [this](auto& one) {
+      for (const std::uint32_t ended : std::exchange(one.ended, {})) {
+        one.running.erase(ended);
+        --operations_;
+      }
+    };
+    std::apply([&clear](auto&... all) { (clear(all), ...); }, shelves_);
+  }));
+}
+
+OperationSet::OperationSet(Coordination& parts)
+    : parts_(parts),
+      lister_(parts.world),
+      own_reads_(parts,
+                 [this](ReadRequest request, std::function<void(ReadReply)> done, bool late) {
+                   const Level level = request.level;
+                   run<ReadOperation>(Asker<ReadReply>{std::move(done)}, level, std::move(request),
+                                      late);
+                 }),
+      in_flight_gauge_(parts.world.metrics, "in_flight", "Client requests under way.",
+                       [this] { return static_cast<double>(in_flight()); }) {}
+
+void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
+  auto asker = client(RequestCounts::Op::Write, request, std::move(done));
+  const Level level = request.level;
+  run<WriteOperation>(std::move(asker), level, std::move(request), PassOn::Yes);
+}
+
+void OperationSet::coordinate_here(WriteRequest request, std::function<void(WriteReply)> done) {
+  const Level level = request.level;
+  run<WriteOperation>(Asker<WriteReply>{std::move(done)}, level, std::move(request), PassOn::No);
+}
+
+void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done) {
+  auto asker = client(RequestCounts::Op::Read, request, std::move(done));
+  const Level level = request.level;
+  auto own =
+      request.at_once && !full() ? own_reads_.take(request, asker.counted->begun) : std::nullopt;
+  if (own) {
+    const auto copy = parts_.replica.known(own->key);
+    if (!copy) {
+      return own_reads_.begin(
+          std::move(request), std::move(*own),
+          [this, who = std::move(asker)](ReadReply&& reply) { tell(who, std::move(reply)); });
+    }
+    if (auto reply = own_reads_.reply_from(request, *own, *copy)) {
+      return tell(asker, std::move(*reply));
+    }
+  }
+  run<ReadOperation>(std::move(asker), level, std::move(request), false);
+}
+
+void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done) {
+  if (request.level.kind == Level::Kind::Any) request.level = {Level::Kind::One, 0};
+  auto read_one = [this](ReadRequest one, std::function<void(ReadReply)> then) {
+    const Level its_level = one.level;
+    run<ReadOperation>(Asker<ReadReply>{std::move(then)}, its_level, std::move(one), false);
+  };
+  auto asker = client(RequestCounts::Op::Scan, request, std::move(done));
+  const Level level = request.level;
+  run<ScanOperation>(std::move(asker), level, lister_, std::move(read_one), std::move(request));
+}
+
+void OperationSet::inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
+                           std::function<void(InspectReply)> done) {
+  run<InspectOperation>(Asker<InspectReply>{std::move(done)}, Level{}, keyspace, std::move(key),
+                        deadline);
+}
+
+}  // namespace parley::replication

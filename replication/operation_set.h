@@ -1,0 +1,96 @@
+// OperationSet: the Coordinator, as the owner of its operations. It admits them, counts them and
+// ends them. A request under way is one object in a pool, with all that its reply needs.
+//
+// An operation is made with two callbacks and then started. It calls the first one with its reply,
+// and the second one when it has nothing left to do: then it is destroyed in a later turn.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <tuple>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "base/pool.h"
+#include "replication/coordinator.h"
+#include "replication/inspect_coordinator.h"
+#include "replication/own_reads.h"
+#include "replication/pace.h"
+#include "replication/read_coordinator.h"
+#include "replication/scan_coordinator.h"
+#include "replication/write_coordinator.h"
+
+namespace parley::replication {
+
+class OperationSet final : public Coordinator {
+ public:
+  explicit OperationSet(Coordination& parts);
+
+  void write(WriteRequest request, std::function<void(WriteReply)> done) override;
+  // Of a write that another node has passed here.
+  void coordinate_here(WriteRequest request, std::function<void(WriteReply)> done);
+  void read(ReadRequest request, std::function<void(ReadReply)> done) override;
+  void scan(ScanRequest request, std::function<void(ScanReply)> done) override;
+  void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
+               std::function<void(InspectReply)> done) override;
+  std::size_t in_flight() const override { return unanswered_ + own_reads_.under_way(); }
+  std::size_t writes_in_flight() const override { return writes_; }
+  std::size_t writes_here() const override { return parts_.writes_here; }
+
+ private:
+  // What the metrics need of a client's request.
+  struct Counted {
+    RequestCounts::Op op;
+    Level level;
+    bool others_left;
+    Instant begun;
+  };
+  template <typename Reply>
+  struct Asker {
+    std::function<void(Reply)> done;
+    std::optional<Counted> counted = std::nullopt;  // nullopt: somebody else counts it
+  };
+  template <typename Kind, typename Reply>
+  struct Running {
+    explicit Running(Asker<Reply>&& its_asker) : asker(std::move(its_asker)) {}
+    Asker<Reply> asker;
+    std::optional<Kind> operation;
+    bool has_ended = false;
+  };
+  template <typename Kind, typename Reply>
+  struct Shelf {
+    Pool<Running<Kind, Reply>> running;
+    std::vector<std::uint32_t> ended;  // places, which are erased in a later turn
+  };
+
+  template <typename Request, typename Reply>
+  Asker<Reply> client(RequestCounts::Op op, const Request& request,
+                      std::function<void(Reply)>&& done) const;
+  bool full() const;
+  template <typename Kind, typename Reply, typename... Arguments>
+  void run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments);
+  template <typename Reply>
+  void refuse(Asker<Reply>&& asker, const Level& level);
+  template <typename Reply>
+  void answer(Asker<Reply> asker, Reply&& reply);
+  template <typename Reply>
+  void tell(const Asker<Reply>& asker, Reply&& reply);
+  template <typename Kind, typename Reply>
+  void bury(std::uint32_t place);
+
+  Coordination& parts_;
+  CopyLister lister_;
+  std::size_t unanswered_ = 0, writes_ = 0;  // the second are some of the first
+  std::size_t operations_ = 0;               // on all shelves
+  Pace pace_;
+  std::tuple<Shelf<WriteOperation, WriteReply>, Shelf<ReadOperation, ReadReply>,
+             Shelf<ScanOperation, ScanReply>, Shelf<InspectOperation, InspectReply>>
+      shelves_;
+  bool buries_ = false;    // in a later turn
+  bool starting_ = false;  // replies wait: none comes inside the call that asks for it
+  OwnReads own_reads_;
+  Gauge in_flight_gauge_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::replication
