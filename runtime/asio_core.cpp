@@ -13,7 +13,8 @@ namespace {
 
 // A timer this late means that the process was stopped or starved: sockets come first then.
 constexpr Duration kLate = 20ms;
-// Longest that late timers wait for the sockets to be drained.
+// Longest that late timers wait for the sockets to be drained. They wait no longer than they were
+// late: under too much load the sockets are never empty.
 constexpr Duration kDrainMost = 200ms;
 constexpr int kTicksPerWindow = 50;
 // Posted tasks may post others; so often, and for so long, they are run before sockets are looked
@@ -132,7 +133,8 @@ void AsioCore::run_timers() {
   const auto first = timers_.first();
   const Instant start = now();
   if (first && start - *first > kLate) {
-    while (now() - start < kDrainMost && io_.poll_one() != 0) settle();
+    const Duration most = std::min(kDrainMost, start - *first);
+    while (now() - start < most && io_.poll_one() != 0) settle();
   }
   armed_at_ = Instant::max();
   const Instant due_at = now();

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/lifetime.h"
+#include "runtime/arrivals.h"
 #include "runtime/kj_internal.h"
 #include "runtime/kj_port.h"
 #include "runtime/read_buffer.h"
@@ -27,6 +28,8 @@ constexpr std::size_t kAskedAtOnce = 1_KiB;  // by such a client, before what it
 // away takes little time, and should hear so at once.
 constexpr int kShownPerTurn = 16;
 constexpr Duration kShownFor = 500us;
+// So much is read while the door is behind: how long a message waits in the kernel cannot be seen.
+constexpr std::size_t kReadAheadMost = 256_KiB;
 
 class KjStream final : public kj::AsyncIoStream {
  public:
@@ -189,7 +192,12 @@ class KjStream final : public kj::AsyncIoStream {
     if (guard_) {
       const Status verdict = guard_->feed(bytes, received_.tail());
       if (limits_.on_input) limits_.on_input(!guard_->between_messages());
-      show(kShownPerTurn);
+      // A stream that waits for its turn gets no second one by sending more.
+      if (shows_later_ && verdict) {
+        arrivals_.note(received_.unseen().size(), loop_.now());
+      } else {
+        show(kShownPerTurn);
+      }
       hand_over();
       if (!verdict && !ended_) return refuse(verdict.error());
     } else {
@@ -204,12 +212,14 @@ class KjStream final : public kj::AsyncIoStream {
   // Whole messages go past the door, if there is one, and the reader gets what it leaves.
   void show(int most) {
     if (door_ == nullptr) return received_.give(received_.unseen().size());
-    const Instant end = loop_.now() + kShownFor;
+    const Instant begun = loop_.now(), end = begun + kShownFor;
+    arrivals_.note(received_.unseen().size(), begun);
     while (!withholding() && !ended_) {
       const std::size_t size = whole_message(received_.unseen());
       if (size == 0) return;
       if (most-- <= 0 && loop_.now() >= end) return show_later();
-      const auto fate = door_->judge(received_.unseen().substr(0, size), reader_is_done());
+      const Duration waited = begun - arrivals_.take(size);
+      const auto fate = door_->judge(received_.unseen().substr(0, size), reader_is_done(), waited);
       if (!fate) return refuse(fate.error());
       if (*fate == MessageDoor::Fate::Kept) {
         received_.drop(size);
@@ -231,6 +241,7 @@ class KjStream final : public kj::AsyncIoStream {
     show(kShownPerTurn);
     hand_over();
     adjust_reading();
+    if (dead_ && !ended_) end_after_peer();
   }
 
   // Cap'n Proto has dispatched all that it read once KJ has nothing left to do.
@@ -264,7 +275,8 @@ class KjStream final : public kj::AsyncIoStream {
   void adjust_reading() {
     if (connection_ == nullptr || dead_ || discarding_) return;
     const std::size_t most = limits_.buffered_bytes_most / (reading_ ? 1 : 2);
-    const bool wanted = !withholding() && !shows_later_ && received_.size() <= most;
+    const bool is_far_ahead = shows_later_ && received_.unseen().size() > kReadAheadMost;
+    const bool wanted = !withholding() && !is_far_ahead && received_.size() <= most;
     if (wanted == reading_) return;
     reading_ = wanted;
     connection_->set_reading(wanted);
@@ -309,12 +321,17 @@ class KjStream final : public kj::AsyncIoStream {
 
   void peer_gone(const Error& error) {
     // Inside the Connection's own callback: it is dead, and destroyed with the stream.
-    const bool cut = guard_ && !guard_->between_messages();
-    kj::Maybe<kj::Exception> failure;
-    if (cut) failure = KJ_EXCEPTION(DISCONNECTED, "stream cut within a message", peer_);
     dead_ = true;
     gone_reason_ = error.message;
-    end(kj::mv(failure));
+    patience_timer_.cancel();
+    end_after_peer();
+  }
+
+  // Once the door has seen, turn by turn, what came before the end.
+  void end_after_peer() {
+    if (shows_later_ && !ended_) return;
+    if (!guard_ || guard_->between_messages()) return end(nullptr);
+    end(KJ_EXCEPTION(DISCONNECTED, "stream cut within a message", peer_));
   }
 
   // --- writing -----------------------------------------------------------------------------------
@@ -384,6 +401,7 @@ class KjStream final : public kj::AsyncIoStream {
     draining_ = false;
     tell_output(0, 0);
     if (write_ != nullptr) write_->finish(nullptr);
+    arrivals_.forget();  // they have waited for the peer
     show_more();
   }
 
@@ -431,6 +449,7 @@ class KjStream final : public kj::AsyncIoStream {
 
   std::optional<SegmentGuard> guard_;
   ReadBuffer received_;
+  Arrivals arrivals_;  // of what the door has not seen
   PendingRead* read_ = nullptr;
   bool reading_ = true;
   bool discarding_ = false;

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/units.h"
 
 namespace parley::runtime {
 
@@ -23,8 +24,8 @@ class MessageDoor {
   virtual void open(std::function<void(Bytes)> send) = 0;
   // One whole message, aligned for Cap'n Proto. An error ends the connection. `reader_is_done`: the
   // reader has carried out all that was left to it, so that nothing is overtaken if this one is
-  // carried out now.
-  virtual Result<Fate> judge(ByteView message, bool reader_is_done) = 0;
+  // carried out now. `waited`: how long it has been here while the loop had other work.
+  virtual Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) = 0;
   // Whole messages that the reader's side writes, just before they leave.
   virtual void note_written(ByteView messages) = 0;
 };

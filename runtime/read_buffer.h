@@ -18,12 +18,15 @@ class ReadBuffer {
   // The next unseen bytes are the reader's, or nobody's.
   void give(std::size_t size) { seen_ += size; }
   void drop(std::size_t size) {
-    if (begin_ < seen_) {
+    // The gap is closed from the side where less has to be moved.
+    if (seen_ - begin_ > bytes_.size() - seen_) {
       bytes_.erase(seen_, size);
-    } else {
-      begin_ = seen_ += size;
-      tidy();
+      return;
     }
+    std::memmove(bytes_.data() + begin_ + size, bytes_.data() + begin_, seen_ - begin_);
+    begin_ += size;
+    seen_ += size;
+    tidy();
   }
 
   // What the reader may take.

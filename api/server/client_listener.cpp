@@ -150,7 +150,11 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
       messages_refused_(metrics, "client_messages_refused_total",
                         "Client messages over a limit or with a hostile segment table."),
       given_up_(metrics, "client_connections_given_up_total",
-                "Client connections closed for silence where a message or a read was due.") {}
+                "Client connections closed for silence where a message or a read was due."),
+      shed_(metrics, "client_calls_shed_total",
+            "Client calls refused because more came than the node could read in time.") {
+  state_->on_shed = lifetime_.guard([this] { shed_.add(); });
+}
 
 ClientListener::~ClientListener() { state_->open = false; }
 

@@ -69,7 +69,7 @@ class ClientListener {
   std::size_t crowd_ = 0;  // of the sessions: those that came when all places were taken
   LogPause refusals_;
   Gauge connections_gauge_, most_gauge_, calls_gauge_, unread_gauge_;
-  Counter accepted_, displaced_, turned_away_, messages_refused_, given_up_;
+  Counter accepted_, displaced_, turned_away_, messages_refused_, given_up_, shed_;
   Lifetime lifetime_;
 };
 

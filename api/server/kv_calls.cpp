@@ -11,9 +11,6 @@
 namespace parley::api {
 namespace {
 
-using replication::ReadReply;
-using replication::WriteReply;
-
 // Of the bits of `needs`, which a later version of the client library may set, this one knows none.
 Error unknown_needs() {
   return {ErrorCode::Unsupported,
@@ -113,6 +110,19 @@ std::optional<replication::Level> KvCalls::known_level(capnp::Text::Reader keysp
   return default_level(**found, is_read);
 }
 
+std::optional<Error> KvCalls::shed(Duration waited, Instant deadline) const {
+  // That this process has stood still says nothing of the load.
+  constexpr Duration kStall = 400ms;
+  if (const Duration lag = state_->world.loop.lag(); lag >= kStall) waited -= lag;
+  const Instant now = state_->world.loop.now();
+  const auto pause = state_->shedding.refuses(
+      {waited, deadline - now, state_->gate.calls(), connection_->calls}, now);
+  if (!pause) return std::nullopt;
+  state_->on_shed();
+  return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",
+               to_millis(*pause)};
+}
+
 KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,
                                    schema::WriteOptions::Reader options) const {
   const auto shared = terms(options);
@@ -131,34 +141,6 @@ KvCalls::Read KvCalls::read_get(capnp::Data::Reader key,
   return {replication::ReadRequest{shared->keyspace, client::bytes_of(key), shared->level,
                                    shared->deadline, shared->trace, shared->others_left, true},
           key.size(), shared->level};
-}
-
-void KvCalls::start(Write call, std::function<void(WriteReply)> done) const {
-  if (!call.request) return done(refused_write(call.request.error(), call.level));
-  auto ticket = state_->gate.enter(connection_, 1, call.bytes);
-  if (!ticket) return done(refused_write(ticket.error(), call.level));
-  state_->world.coordinator.write(
-      std::move(*call.request),
-      [ticket = std::move(*ticket), done = std::move(done)](WriteReply reply) {
-        ticket->answered();
-        done(std::move(reply));
-      });
-}
-
-void KvCalls::start(Read call, std::function<void(ReadReply)> done) const {
-  if (!call.request) return done(refused_read(call.request.error(), call.level));
-  auto ticket = state_->gate.enter(connection_, 1, call.bytes);
-  if (!ticket) return done(refused_read(ticket.error(), call.level));
-  state_->world.coordinator.read(
-      std::move(*call.request),
-      [weak = std::weak_ptr(state_), connection = connection_, ticket = std::move(*ticket),
-       done = std::move(done)](ReadReply reply) {
-        const auto state = weak.lock();
-        if (state == nullptr || !state->open) return;  // nobody waits any more
-        const Status room =
-            state->gate.admit_answer(*connection, reply_bytes(reply), state->world.loop.now());
-        done(room ? std::move(reply) : refused_read(room.error(), reply.level));
-      });
 }
 
 }  // namespace parley::api

@@ -12,7 +12,9 @@
 
 #include "api/schema/parley.capnp.h"
 #include "api/server/call_gate.h"
+#include "api/server/kv_codec.h"
 #include "api/server/serve_options.h"
+#include "api/server/shedding.h"
 #include "membership/view.h"
 #include "replication/coordinator.h"
 #include "runtime/loop.h"
@@ -41,6 +43,8 @@ struct ServeState {
   ServeState(KvWorld a_world, const CallLimits& limits) : world(std::move(a_world)), gate(limits) {}
   KvWorld world;
   CallGate gate;
+  Shedding shedding;
+  std::function<void()> on_shed = [] {};  // of each call
   bool open = true;
   // Where one small answer at a time is built (short_way.h). All zero between two.
   std::array<capnp::word, 1024> scratch{};
@@ -80,15 +84,27 @@ class KvCalls {
                    schema::WriteOptions::Reader options) const;
   Read read_get(capnp::Data::Reader key, schema::ReadOptions::Reader options) const;
 
+  // Makes it a refusal if the node sheds it, and says so. `waited`: for its turn.
+  template <typename Request>
+  bool shed_if_due(Call<Request>& call, Duration waited) const {
+    if (!state_->shedding.may_refuse(waited) || !call.request) return false;
+    auto refusal = shed(waited, call.request->deadline);
+    if (refusal) call.request = std::move(*refusal);
+    return refusal.has_value();
+  }
+
   // Carries it out if there is room. `done` may come inside the call, later, or never if the
   // Coordinator goes first.
-  void start(Write call, std::function<void(replication::WriteReply)> done) const;
-  void start(Read call, std::function<void(replication::ReadReply)> done) const;
+  template <typename Then>
+  void start(Write&& call, Then done) const;
+  template <typename Then>
+  void start(Read&& call, Then done) const;
 
   const ServeStatePtr& state() const { return state_; }
   const CallGate::ConnectionPtr& connection() const { return connection_; }
 
  private:
+  std::optional<Error> shed(Duration waited, Instant deadline) const;
   Result<Terms> terms(capnp::Text::Reader keyspace, schema::Level::Reader level,
                       std::uint32_t timeout_ms, bool is_read) const;
   // What was asked for, else the keyspace's default; nullopt while that is not known.
@@ -98,6 +114,37 @@ class KvCalls {
   ServeStatePtr state_;
   CallGate::ConnectionPtr connection_;
 };
+
+template <typename Then>
+void KvCalls::start(Write&& call, Then done) const {
+  if (!call.request) return done(refused_write(call.request.error(), call.level));
+  auto ticket = state_->gate.enter(connection_, 1, call.bytes);
+  if (!ticket) return done(refused_write(ticket.error(), call.level));
+  state_->world.coordinator.write(
+      std::move(*call.request), [ticket = std::move(*ticket),
+                                 done = std::move(done)](replication::WriteReply&& reply) mutable {
+        ticket->answered();
+        done(std::move(reply));
+      });
+}
+
+template <typename Then>
+void KvCalls::start(Read&& call, Then done) const {
+  if (!call.request) return done(refused_read(call.request.error(), call.level));
+  auto ticket = state_->gate.enter(connection_, 1, call.bytes);
+  if (!ticket) return done(refused_read(ticket.error(), call.level));
+  state_->world.coordinator.read(
+      std::move(*call.request),
+      [weak = std::weak_ptr(state_), connection = connection_, ticket = std::move(*ticket),
+       done = std::move(done)](replication::ReadReply&& reply) mutable {
+        const auto state = weak.lock();
+        if (state == nullptr || !state->open) return;  // nobody waits any more
+        const Status room =
+            state->gate.admit_answer(*connection, reply_bytes(reply), state->world.loop.now());
+        if (!room) return done(refused_read(room.error(), reply.level));
+        done(std::move(reply));
+      });
+}
 
 std::size_t bytes_of(schema::Write::Reader write);
 Result<replication::WriteRequest> write_request(schema::Write::Reader write, bool is_delete,

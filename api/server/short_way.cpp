@@ -51,14 +51,17 @@ struct ShortWay::Question {
   std::optional<KvCalls::Read> read;
 };
 
-Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader_is_done) {
+Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader_is_done,
+                                                   Duration waited) {
   const bool free = reader_is_done && words_under_way_ < kFlowWordsMost && serves_();
+  // A refusal overtakes nothing, and keeps nothing under way.
+  const bool may_shed = calls_.state()->shedding.may_refuse(waited) && serves_();
   Question question;
   // Nothing begins before all was read: the library can still take what is malformed, and answers
   // it as it answers such things.
   const auto malformed = kj::runCatchingExceptions([&] {
     capnp::FlatArrayMessageReader reader(words_of(message), reader_options());
-    read(reader.getRoot<capnp::rpc::Message>(), free, question);
+    read(reader.getRoot<capnp::rpc::Message>(), free || may_shed, question);
   });
   if (malformed != nullptr) {
     sorter_.give_up(question.sorted);
@@ -70,7 +73,13 @@ Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader
     return Error{ErrorCode::InvalidArgument,
                  "question id " + std::to_string(question.sorted.question) + " is in use already"};
   }
-  carry_out(std::move(question), message.size() / sizeof(capnp::word));
+  const bool is_shed = (question.write && calls_.shed_if_due(*question.write, waited)) ||
+                       (question.read && calls_.shed_if_due(*question.read, waited));
+  if ((question.write || question.read) && !free && !is_shed) {
+    sorter_.give_up(question.sorted);
+    return Fate::Left;
+  }
+  carry_out(question, message.size() / sizeof(capnp::word));
   return Fate::Kept;
 }
 
@@ -98,7 +107,19 @@ void ShortWay::read(capnp::rpc::Message::Reader message, bool free, Question& qu
   }
 }
 
-void ShortWay::carry_out(Question question, std::size_t words) {
+template <typename Results, typename Reply>
+auto ShortWay::answer_to(const CallSorter::Sorted& asked, std::size_t words) {
+  words_under_way_ += words;
+  return lifetime_.guard([this, asked, words](const Reply& reply) {
+    words_under_way_ -= words;
+    if (!sorter_.answer(asked)) return;
+    send_return(asked.question, reply_bytes(reply), [&reply](Return out) {
+      write_result(reply, out.initResults().getContent().initAs<Results>().initResult());
+    });
+  });
+}
+
+void ShortWay::carry_out(Question& question, std::size_t words) {
   const CallSorter::Sorted& asked = question.sorted;
   switch (asked.way) {
     case Way::Put:
@@ -125,18 +146,6 @@ void ShortWay::carry_out(Question question, std::size_t words) {
     case Way::IdInUse:
     case Way::Library: return;
   }
-}
-
-template <typename Results, typename Reply>
-std::function<void(Reply)> ShortWay::answer_to(const CallSorter::Sorted& asked, std::size_t words) {
-  words_under_way_ += words;
-  return lifetime_.guard([this, asked, words](const Reply& reply) {
-    words_under_way_ -= words;
-    if (!sorter_.answer(asked)) return;
-    send_return(asked.question, reply_bytes(reply), [&reply](Return out) {
-      write_result(reply, out.initResults().getContent().initAs<Results>().initResult());
-    });
-  });
 }
 
 template <typename Fill>

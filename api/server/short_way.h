@@ -22,16 +22,16 @@ class ShortWay final : public runtime::MessageDoor {
       : calls_(std::move(calls)), serves_(std::move(serves)) {}
 
   void open(std::function<void(Bytes)> send) override { send_ = std::move(send); }
-  Result<Fate> judge(ByteView message, bool reader_is_done) override;
+  Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) override;
   void note_written(ByteView messages) override;
 
  private:
   using Return = capnp::rpc::Return::Builder;
   struct Question;
   void read(capnp::rpc::Message::Reader message, bool free, Question& question);
-  void carry_out(Question question, std::size_t words);
+  void carry_out(Question& question, std::size_t words);
   template <typename Results, typename Reply>
-  std::function<void(Reply)> answer_to(const CallSorter::Sorted& asked, std::size_t words);
+  auto answer_to(const CallSorter::Sorted& asked, std::size_t words);
   template <typename Fill>
   void send_return(std::uint32_t question, std::size_t bytes, const Fill& fill);
   void send_exception(std::uint32_t question, kj::StringPtr reason);

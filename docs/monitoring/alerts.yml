@@ -23,6 +23,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "more than 1 % of the clients' requests fail"
+      - alert: ParleyShedsLoad
+        expr: rate(parley_client_calls_shed_total[1m]) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} refuses requests: more come than it can answer"
       - alert: ParleyDiskFull
         expr: increase(parley_store_refused_full_total[5m]) > 0
         labels: {severity: page}

@@ -63,6 +63,7 @@ struct Server {
     std::unique_ptr<runtime::MessageDoor> door;
     if (short_way) {
       door = std::make_unique<ShortWay>(KvCalls(state, calls), [this] { return serves; });
+      its_door = door.get();
     }
     on.connect([&](auto c) { stream = kj_stream(std::move(c), limits, std::move(door)); },
                [&](auto c) { client.take(std::move(c)); });
@@ -128,6 +129,7 @@ struct Server {
   std::vector<std::function<void(replication::ReadReply)>> unanswered;
   const ServeStatePtr state;
   bool serves = true;
+  runtime::MessageDoor* its_door = nullptr;  // in the stream
   runtime::RawEnd client;
   kj::Own<kj::AsyncIoStream> stream;
   kj::Own<capnp::TwoPartyVatNetwork> vats;
@@ -371,6 +373,50 @@ TEST_CASE("short way: it waits behind what the library has not carried out", "[a
   say(fake::get(4, {1, true}, "a") + fake::get(5, {1}, "b") + fake::get(6, {1, true}, "c"));
   say(fake::get(7, {1}, "d"));
   CHECK(order == std::vector<Bytes>{"a", "b", "c", "d"});
+}
+
+TEST_CASE("short way: a call that has waited too long is refused, and nothing is done",
+          "[api][client]") {
+  runtime::KjPair pair;
+  Server server(pair, true);
+  int shed = 0;
+  server.state->on_shed = [&shed] { ++shed; };
+  server.client.connection->send(fake::bootstrap(0) + fake::key_value(1, {0, true, false}));
+  pair.world.run_for(20ms);
+  server.client.received.clear();
+  std::uint32_t question = 2;
+  const auto answer_after = [&](Duration waited, std::uint16_t method) {
+    const Bytes put = fake::rpc_message([&](auto out) {
+      auto call = fake::begin_call<schema::KeyValue>(out, question, fake::kPut, {1});
+      auto params = call.initParams().getContent().template initAs<schema::KeyValue::PutParams>();
+      params.initWrite().setKey(kj::StringPtr("k").asBytes());
+    });
+    const Bytes call = method == fake::kPut ? put : fake::get(question, {1});
+    REQUIRE(server.its_door->judge(call, true, waited).ok());
+    pair.world.run_for(20ms);
+    const auto answers = server.answers({{question, method}});
+    return answers.at(question++).at(0);
+  };
+  pair.here.loop().set_lag(2s);
+  CHECK(answer_after(2s, fake::kPut).find("outcome = ok") != std::string::npos);
+  pair.here.loop().set_lag(0s);
+  CHECK(answer_after(900ms, fake::kPut).find("outcome = ok") != std::string::npos);
+  for (const std::uint16_t method : {fake::kPut, fake::kGet}) {
+    const std::string refusal = answer_after(1s, method);
+    CHECK(refusal.find("outcome = notWritten") != std::string::npos);
+    CHECK(refusal.find("more requests come than") != std::string::npos);
+    CHECK(refusal.find("retryAfterMs = 1") != std::string::npos);
+  }
+  CHECK(shed == 2);
+  CHECK(server.coordinator.writes == 2);
+  CHECK(server.coordinator.reads == 0);
+  CHECK(answer_after(0s, fake::kGet).find("outcome = ok") != std::string::npos);
+  // Behind a call of the library it refuses too, and leaves the others to it.
+  using Fate = runtime::MessageDoor::Fate;
+  CHECK(*server.its_door->judge(fake::get(20, {1}), false, 1s) == Fate::Kept);
+  CHECK(*server.its_door->judge(fake::get(21, {1}), false, 0s) == Fate::Left);
+  CHECK(shed == 3);
+  CHECK(server.coordinator.reads == 1);
 }
 
 TEST_CASE("short way: it takes the next call of a client that the library has served",

@@ -1,6 +1,7 @@
 // What stands before the reader of a stream: a door that keeps some messages.
 #include <kj/async-io.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,8 @@ class FakeDoor final : public MessageDoor {
  public:
   explicit FakeDoor(std::vector<std::string>& log) : log_(log) {}
   void open(std::function<void(Bytes)> send) override { send_ = std::move(send); }
-  Result<Fate> judge(ByteView message, bool reader_is_done) override {
+  Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) override {
+    longest_wait = std::max(longest_wait, waited);
     const char kind = message[8];
     log_.push_back(std::string(1, kind) + (reader_is_done ? "" : " behind"));
     if (kind == 'r') return Error{ErrorCode::InvalidArgument, "not this one"};
@@ -27,6 +29,7 @@ class FakeDoor final : public MessageDoor {
   }
   void note_written(ByteView messages) override { log_.push_back("wrote " + Bytes(messages)); }
   std::size_t answer_bytes = 1;
+  Duration longest_wait{};
 
  private:
   std::vector<std::string>& log_;
@@ -112,6 +115,7 @@ TEST_CASE("message door: the door is shown nothing while its answers are not rea
   CHECK(shown < 100);
   pair.raw.connection->set_reading(true);
   CHECK(pair.world.run_until([&] { return pair.log.size() == 1000; }, 20s));
+  CHECK(pair.door->longest_wait == 0s);  // that was the client's own doing
 }
 
 TEST_CASE("message door: what was sent before the end goes past the door too", "[runtime][kj]") {

@@ -260,6 +260,10 @@ Result<Figures> Driver::run(const Pace& pace, Source source) {
     if (busy_ == 0 && (over || exhausted_)) break;
     end_rests();
     if (pace.rate > 0 && !over) ask_what_is_due();
+    // With a system call for each of them, this thread would be what answers wait for.
+    for (Connection& connection : connections_) {
+      if (!connection.out.empty() && !connection.waits_to_send) flush(connection);
+    }
     const bool waits_for_due = pace.rate > 0 && !over && !free_.empty();
     const Instant rested = resting_.empty() ? ends_ : resting_.begin()->first;
     const Instant next = waits_for_due ? std::min(due(sent_), rested) : rested;
@@ -302,9 +306,7 @@ void Driver::ask_what_is_due() {
   while (!free_.empty() && due(sent_) <= now_) {
     const Free free = free_.front();
     free_.pop_front();
-    Connection& connection = connections_[free.connection];
-    ask(connection, free.slot, due(sent_++));
-    flush(connection);
+    ask(connections_[free.connection], free.slot, due(sent_++));
   }
 }
 
@@ -365,9 +367,7 @@ void Driver::answered(Connection& connection, const Reply& reply) {
 void Driver::end_rests() {
   while (!resting_.empty() && resting_.begin()->first <= now_) {
     const Free free = resting_.extract(resting_.begin()).mapped();
-    Connection& connection = connections_[free.connection];
-    next(connection, free.slot);
-    flush(connection);
+    next(connections_[free.connection], free.slot);
   }
 }
 

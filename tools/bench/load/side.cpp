@@ -43,6 +43,7 @@ Trouble::Trouble(const Figures& figures)
       siblings(figures.siblings),
       never_sent(figures.never_sent),
       wrong_example(figures.wrong_example),
+      refused_p50(in_millis(figures.refusals.at(0.5))),
       refused_p99(in_millis(figures.refusals.at(0.99))) {}
 
 void Trouble::add(const Trouble& other) {
@@ -51,6 +52,7 @@ void Trouble::add(const Trouble& other) {
   siblings += other.siblings;
   never_sent += other.never_sent;
   if (wrong_example.empty()) wrong_example = other.wrong_example;
+  refused_p50 = std::max(refused_p50, other.refused_p50);
   refused_p99 = std::max(refused_p99, other.refused_p99);
 }
 
@@ -59,7 +61,9 @@ std::string Trouble::text() const {
   const auto say = [&out](const std::string& what) { out += (out.empty() ? "" : ", ") + what; };
   if (wrong > 0) say(fmt::format("{} WRONG ANSWERS (key {})", wrong, wrong_example));
   for (const auto& [why, times] : not_ok) say(fmt::format("{} {}", times, why));
-  if (refused_p99 > 0) say(fmt::format("refusals took {:.2f} ms (p99)", refused_p99));
+  if (refused_p99 > 0) {
+    say(fmt::format("refusals took {:.2f} ms (p50) and {:.2f} ms (p99)", refused_p50, refused_p99));
+  }
   if (siblings > 0) say(fmt::format("{} reads found several values", siblings));
   if (never_sent > 0) say(fmt::format("{} were due and found no free connection", never_sent));
   return out;

@@ -1,0 +1,69 @@
+// Shedding: which requests are turned away when more come than a node can read in time. A decider.
+//
+// Such requests wait in their connections, where no limit on the requests under way sees them. That
+// is harmless for a burst. But if it lasts, each client waits until its time is over, and then does
+// not know what became of its write. So once a request has waited for half of its time, the node
+// *sheds* for some seconds: it refuses what has waited at all long, and takes less at a time, so
+// that the rest is answered quickly. Then it stops, whatever happens. For as long again a shorter
+// wait is enough to begin anew. (After controlled delay: Maurer, "Fail at Scale", ACM Queue 2015.)
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "base/units.h"
+
+namespace parley::api {
+
+class Shedding {
+ public:
+  static constexpr Duration kLasts = 5s;
+  // While it sheds, a node with so many calls under way takes no more from a connection with so
+  // many. So a client that asks little is served.
+  static constexpr std::size_t kNodeCallsMost = 1024, kConnectionCallsMost = 16;
+  // What the refused are told to wait. It differs, so that they do not come back together.
+  static constexpr Duration kPauseLeast = 1s, kPauseMost = 2500ms;
+
+  struct Request {
+    Duration waited, timeout;
+    std::size_t node_calls = 0, connection_calls = 0;  // under way
+  };
+
+  // False: refuses() would serve it. That needs no clock.
+  bool may_refuse(Duration waited) const { return sheds_ || waited >= kWaitedLeast; }
+
+  // The time to wait if it is refused; nullopt: it is served.
+  std::optional<Duration> refuses(const Request& request, Instant now) {
+    sheds_ = until_ && now < *until_;
+    if (!sheds_) {
+      const bool has_shed = until_ && now < *until_ + kLasts;
+      if (request.waited < allowed(request, has_shed ? 4 : 16)) return std::nullopt;
+      until_ = now + kLasts;
+      sheds_ = true;
+    }
+    const bool crowds =
+        request.node_calls >= kNodeCallsMost && request.connection_calls >= kConnectionCallsMost;
+    if (!crowds && request.waited < allowed(request, 1)) return std::nullopt;
+    step_ = (step_ + kStride) % kSteps;
+    return kPauseLeast + (kPauseMost - kPauseLeast) * step_ / kSteps;
+  }
+
+ private:
+  // Whatever the timeout: one hasty client does not decide for all.
+  static constexpr Duration kWaitedLeast = 50ms;
+  // Without a common divisor, so all steps come, and each far from the one before.
+  static constexpr std::int64_t kSteps = 1024, kStride = 633;
+
+  // In thirty-seconds of the timeout.
+  static Duration allowed(const Request& request, int parts) {
+    return std::max(request.timeout / 32, kWaitedLeast) * parts;
+  }
+
+  std::optional<Instant> until_;
+  bool sheds_ = false;  // when it was asked last
+  std::int64_t step_ = 0;
+};
+
+}  // namespace parley::api

@@ -1,0 +1,47 @@
+// Arrivals: since when the bytes of a stream have been here that nobody has looked at yet. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/units.h"
+
+namespace parley::runtime {
+
+class Arrivals {
+ public:
+  // Pieces that are told apart. The newest of them then counts as having come with the next piece.
+  static constexpr std::size_t kMost = 64;
+
+  // So many wait now. Those of them that were not known have just come.
+  void note(std::size_t waiting, Instant now) {
+    const std::uint64_t end = taken_ + waiting;
+    if (end == (pieces_.empty() ? taken_ : pieces_.back().end)) return;
+    if (pieces_.size() == kMost) pieces_.pop_back();
+    pieces_.push_back({end, now});
+  }
+
+  // Takes the next `bytes` (noted before, at least one), and says when the last of them came.
+  Instant take(std::size_t bytes) {
+    taken_ += bytes;
+    auto last = pieces_.begin();
+    while (last->end < taken_) ++last;
+    const Instant came = last->came;
+    pieces_.erase(pieces_.begin(), last->end == taken_ ? last + 1 : last);
+    return came;
+  }
+
+  // All that waits counts as new at the next note().
+  void forget() { pieces_.clear(); }
+
+ private:
+  struct Piece {
+    std::uint64_t end;  // in the stream
+    Instant came;
+  };
+  std::vector<Piece> pieces_;
+  std::uint64_t taken_ = 0;
+};
+
+}  // namespace parley::runtime

@@ -1,0 +1,61 @@
+#include "api/server/shedding.h"
+
+#include <array>
+
+#include "tests/catch.h"
+
+namespace parley::api {
+
+TEST_CASE("shedding: a burst is served while its requests have half of their time") {
+  Shedding shedding;
+  const Instant now(1s);
+  CHECK_FALSE(shedding.refuses({999ms, 2s, 8000, 1000}, now));
+  CHECK_FALSE(shedding.refuses({14s, 30s}, now));
+  CHECK_FALSE(shedding.refuses({799ms, 10ms}, now));  // one hasty client does not decide for all
+  CHECK_FALSE(shedding.may_refuse(49ms));
+  CHECK(shedding.may_refuse(50ms));
+}
+
+TEST_CASE("shedding: after a long wait short ones are refused too, and crowds") {
+  Shedding shedding;
+  const Instant begun(100s), now = begun + Shedding::kLasts - 1ms;
+  REQUIRE(shedding.refuses({1s, 2s}, begun));
+  CHECK(shedding.may_refuse(0s));
+  CHECK(shedding.refuses({70ms, 2s}, now));
+  CHECK(shedding.refuses({0s, 2s, 1024, 16}, now));
+  CHECK_FALSE(shedding.refuses({60ms, 2s}, now));
+  CHECK_FALSE(shedding.refuses({49ms, 10ms}, now));
+  CHECK_FALSE(shedding.refuses({900ms, 30s}, now));
+  CHECK_FALSE(shedding.refuses({0s, 2s, 1023, 1000}, now));
+  CHECK_FALSE(shedding.refuses({0s, 2s, 8000, 15}, now));
+}
+
+TEST_CASE("shedding: it ends in time, and begins anew more readily for as long again") {
+  Shedding shedding;
+  const Instant begun(100s), end = begun + Shedding::kLasts;
+  REQUIRE(shedding.refuses({1s, 2s}, begun));
+  REQUIRE(shedding.refuses({1s, 2s}, end - 1ms));
+  CHECK_FALSE(shedding.refuses({249ms, 2s, 8000, 1000}, end));
+  CHECK_FALSE(shedding.may_refuse(0s));
+  SECTION("the load goes on") {
+    CHECK(shedding.refuses({250ms, 2s}, end + Shedding::kLasts - 1ms));
+    CHECK(shedding.refuses({70ms, 2s}, end + Shedding::kLasts));
+  }
+  SECTION("it has passed") { CHECK_FALSE(shedding.refuses({999ms, 2s}, end + Shedding::kLasts)); }
+}
+
+TEST_CASE("shedding: those that are refused together come back spread out") {
+  Shedding shedding;
+  std::array<int, 10> tenths{};
+  for (int i = 0; i < 200; ++i) {
+    const Duration pause = shedding.refuses({1s, 2s}, Instant(100s)).value_or(0s);
+    REQUIRE(pause >= Shedding::kPauseLeast);
+    REQUIRE(pause < Shedding::kPauseMost);
+    const auto tenth =
+        (pause - Shedding::kPauseLeast) * 10 / (Shedding::kPauseMost - Shedding::kPauseLeast);
+    ++tenths.at(static_cast<std::size_t>(tenth));
+  }
+  for (const int count : tenths) CHECK(count >= 15);
+}
+
+}  // namespace parley::api
