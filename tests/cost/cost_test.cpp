@@ -17,7 +17,7 @@ using namespace parley;
 namespace {
 
 constexpr const char* kRecord = "tests/cost/instructions.txt";
-constexpr double kRiseMost = 1.10, kFallMost = 0.90;
+constexpr double kRiseMost = 1.10, kFallMost = 0.90, kGrowthMost = 1.15;
 
 struct Costs {
   double put = 0, get = 0, get_one = 0;
@@ -44,12 +44,13 @@ double collected(const std::string& file) {
   return std::atof(text.c_str() + at + word.size());
 }
 
-Costs counted() {
+Costs counted(int nodes) {
   const local::ScratchDirectory scratch;
   const std::string out = scratch.path() + "/out";
-  const auto run = local::run({"valgrind", "--tool=callgrind", "--instr-atstart=no",
-                               "--callgrind-out-file=" + out, PARLEY_COUNTED_REQUESTS},
-                              {}, std::chrono::minutes(5));
+  const auto run =
+      local::run({"valgrind", "--tool=callgrind", "--instr-atstart=no",
+                  "--callgrind-out-file=" + out, PARLEY_COUNTED_REQUESTS, std::to_string(nodes)},
+                 {}, std::chrono::minutes(5));
   INFO(run.err);
   REQUIRE(run.exit_code == 0);
   const double requests = std::atof(run.out.c_str());
@@ -58,10 +59,15 @@ Costs counted() {
           collected(out + ".3") / requests};
 }
 
+const Costs& on_three_nodes() {
+  static const Costs costs = counted(3);
+  return costs;
+}
+
 }  // namespace
 
 TEST_CASE("cost: a put and a get take at most a tenth more instructions than recorded") {
-  const Costs now = counted(), then = recorded();
+  const Costs now = on_three_nodes(), then = recorded();
   const std::string renewed =
       fmt::format("put {:.0f} get {:.0f} get-one {:.0f}", now.put, now.get, now.get_one);
   INFO("If the change is worth it, write this line to " << kRecord << ": " << renewed);
@@ -72,4 +78,11 @@ TEST_CASE("cost: a put and a get take at most a tenth more instructions than rec
   CHECK(now.put <= then.put * kRiseMost);
   CHECK(now.get <= then.get * kRiseMost);
   CHECK(now.get_one <= then.get_one * kRiseMost);
+}
+
+TEST_CASE("cost: requests take at most 15 % more instructions on nine nodes than on three") {
+  const Costs three = on_three_nodes(), nine = counted(9);
+  CHECK(nine.put <= three.put * kGrowthMost);
+  CHECK(nine.get <= three.get * kGrowthMost);
+  CHECK(nine.get_one <= three.get_one * kGrowthMost);
 }

@@ -1,9 +1,10 @@
-// What cost_test.cpp has counted by callgrind: puts and gets on three nodes in a virtual world, in
-// one thread and with real SQLite. Sixteen connections ask at a time, so that nodes do work in
-// groups, as under load. Every run takes the same instructions.
+// What cost_test.cpp has counted by callgrind: puts and gets in a virtual world, in one thread
+// and with real SQLite. For each three nodes sixteen connections ask at a time, so that nodes do
+// work in groups, as under load. Every run takes the same instructions.
+//
+//   counted_requests NODES
 #include <valgrind/callgrind.h>
 
-#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "ring/ring.h"
 #include "tests/sim/world/sim_process.h"
 #include "tools/bench/load/keys.h"
 #include "tools/bench/load/parley_codec.h"
@@ -18,8 +20,8 @@
 namespace parley::cost {
 namespace {
 
-constexpr std::size_t kNodes = 3, kConnections = 16;
-constexpr std::uint64_t kKeys = 1600, kRequests = 1600;
+constexpr std::size_t kReplicas = 3, kConnections = 16, kKeysOfConnection = 100;
+constexpr std::size_t kRequestsMost = 1600;
 
 void require(bool held, const char* what) {
   if (held) return;
@@ -70,47 +72,74 @@ class Connection {
 
 class Cluster {
  public:
-  Cluster()
-      : kj_(world_.node("kj").loop()),
+  explicit Cluster(std::size_t nodes)
+      : width_(kConnections * nodes / kReplicas),
+        kj_(world_.node("kj").loop()),
         vfs_(2, [this] { return world_.node("kj").loop().wall(); }),
-        keys_(kKeys, 16, 100, Random(3)) {
+        keys_(width_ * kKeysOfConnection, 16, 100, Random(3)),
+        asked_(width_),
+        keys_of_(width_) {
     const std::vector<Endpoint> seeds = {{"127.0.0.1", 7401}};
-    for (std::size_t i = 1; i <= kNodes; ++i) {
+    for (std::size_t i = 1; i <= nodes; ++i) {
       nodes_.push_back(std::make_unique<sim::SimProcess>(
           world_, kj_, vfs_, "127.0.0." + std::to_string(i), seeds, Random(i), nullptr));
+      nodes_.back()->tap = [this](std::unique_ptr<storage::Store> store) {
+        stores_.push_back(store.get());
+        return store;
+      };
       nodes_.back()->start();
       require(world_.run_until([this] { return nodes_.back()->ready(); }, 60s), "no node is ready");
     }
     world_.run_for(10s);
+    require(stores_.size() == nodes, "a node has started anew");
   }
   ~Cluster() { connections_.clear(); }
 
-  // Each key is asked for on one connection only, as clients send it to one node.
-  void ask(bool write, const std::string& level) {
-    connect(level);
-    for (std::uint64_t first = 0; first < kRequests; first += kConnections) {
-      left_ = kConnections;
-      for (std::size_t i = 0; i < kConnections; ++i) begin(i, (first + i) % kKeys, write);
-      require(world_.run_until([this] { return left_ == 0; }, 5s), "a request is not answered");
+  std::size_t requests() const { return kRequestsMost / width_ * width_; }
+
+  // Then each key is there, and all that is made once was made. A key is asked for on one
+  // connection only, and from now on only if its node holds it: that is where clients send it.
+  void write_all_keys() {
+    for (std::uint64_t key = 0; key < keys_.keys(); ++key) keys_of_[key % width_].push_back(key);
+    connect("all");
+    ask(true, kKeysOfConnection);
+    for (std::size_t i = 0; i < width_; ++i) {
+      std::erase_if(keys_of_[i], [&](std::uint64_t key) {
+        const Bytes name(keys_.name(key));
+        const auto* found = stores_[i % stores_.size()]->known(
+            {storage::kDefaultKeyspace, ring::token_of(name), name});
+        return found == nullptr || found->condition != storage::Condition::Sound;
+      });
+      require(!keys_of_[i].empty(), "a node holds none of a connection's keys");
     }
   }
 
-  // Counts only what happens until all are answered.
+  // Counts only what happens from the first request until all are answered.
   void count(const char* name, bool write, const std::string& level) {
+    connect(level);
     CALLGRIND_START_INSTRUMENTATION;
-    ask(write, level);
+    ask(write, requests() / width_);
     CALLGRIND_STOP_INSTRUMENTATION;
     CALLGRIND_DUMP_STATS_AT(name);
   }
 
  private:
+  void ask(bool write, std::size_t rounds) {
+    for (std::size_t round = 0; round < rounds; ++round) {
+      left_ = width_;
+      for (std::size_t i = 0; i < width_; ++i)
+        begin(i, keys_of_[i][round % keys_of_[i].size()], write);
+      require(world_.run_until([this] { return left_ == 0; }, 5s), "a request is not answered");
+    }
+  }
+
   void connect(const std::string& level) {
     const auto calls = bench::prepare_calls({level, level, false, 16, 100});
     connections_.clear();
     fake::Node& host = world_.node("127.0.9.1");
-    for (std::size_t i = 0; i < kConnections; ++i) {
+    for (std::size_t i = 0; i < width_; ++i) {
       connections_.push_back(
-          std::make_unique<Connection>(host, nodes_[i % kNodes]->client_endpoint(),
+          std::make_unique<Connection>(host, nodes_[i % nodes_.size()]->client_endpoint(),
                                        bench::parley_wire(calls, Random(operations_.next())),
                                        [this, i](const bench::Reply& reply) { take(i, reply); }));
     }
@@ -151,6 +180,7 @@ class Cluster {
     bool write = false;
     std::uint64_t key = 0;
   };
+  const std::size_t width_;  // connections
   fake::World world_{1};
   runtime::KjPort kj_;
   sim::SimVfs vfs_;
@@ -158,19 +188,23 @@ class Cluster {
   std::vector<std::unique_ptr<Connection>> connections_;
   Random operations_{4};  // no write is taken for a retry of another one
   bench::KeyBook keys_;
-  std::array<Asked, kConnections> asked_;
+  std::vector<Asked> asked_;
+  std::vector<std::vector<std::uint64_t>> keys_of_;  // each connection
+  std::vector<storage::Store*> stores_;              // of the nodes
   std::size_t left_ = 0;
 };
 
 }  // namespace
 }  // namespace parley::cost
 
-int main() {
-  parley::cost::Cluster cluster;
-  cluster.ask(true, "all");  // each key is there, and all that is made once was made
+int main(int argc, char** argv) {
+  const auto nodes = argc == 2 ? std::strtoul(argv[1], nullptr, 10) : 0;
+  parley::cost::require(nodes >= 3 && nodes <= 30, "how many nodes? 3 to 30");
+  parley::cost::Cluster cluster(nodes);
+  cluster.write_all_keys();
   cluster.count("put", true, "quorum");
   cluster.count("get", false, "quorum");
   cluster.count("get one", false, "one");
-  std::printf("%llu\n", static_cast<unsigned long long>(parley::cost::kRequests));
+  std::printf("%zu\n", cluster.requests());
   return 0;
 }
