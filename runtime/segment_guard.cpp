@@ -65,7 +65,23 @@ Status SegmentGuard::check_sizes() {
   return Done{};
 }
 
+std::size_t SegmentGuard::take_plain(ByteView bytes) {
+  ByteView rest = bytes;
+  while (rest.size() > kWordBytes && number_at(rest, 0) == 0 && segments_most_ > 0) {
+    const std::uint64_t size = kWordBytes + number_at(rest, 1) * kWordBytes;
+    if (size == kWordBytes || size > rest.size() || size > message_bytes_most_) break;
+    rest.remove_prefix(static_cast<std::size_t>(size));
+    ++messages_;
+  }
+  return bytes.size() - rest.size();
+}
+
 Status SegmentGuard::feed(ByteView bytes, Bytes& passed) {
+  if (verdict_ && between_messages()) {
+    const std::size_t plain = take_plain(bytes);
+    passed.append(bytes.substr(0, plain));
+    bytes.remove_prefix(plain);
+  }
   while (verdict_ && !bytes.empty()) {
     if (body_left_ > 0) {
       const auto run = static_cast<std::size_t>(std::min<std::uint64_t>(body_left_, bytes.size()));

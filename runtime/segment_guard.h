@@ -36,6 +36,9 @@ class SegmentGuard {
  private:
   // Bytes of the table that are known to come, as far as `table_` tells: 4 until the count is in.
   std::size_t table_bytes() const;
+  // Bytes at the front that are whole messages of one segment and within the limits, as nearly all
+  // are. It counts these messages.
+  std::size_t take_plain(ByteView bytes);
   Status check_count() const;
   Status check_sizes();
   std::uint32_t word_at(std::size_t index) const;

@@ -67,15 +67,19 @@ CallSorter::Sorted CallSorter::sort_call(capnp::rpc::Call::Reader call, bool fre
   return {*way, id, question->serial};
 }
 
+std::optional<CallSorter::Sorted> CallSorter::finish_ours(std::uint32_t id) {
+  const Question* const question = questions_.find(id);
+  if (question == nullptr || question->serial == 0) return std::nullopt;
+  const Sorted sorted{question->returned ? Way::Finished : Way::Cancelled, id, question->serial};
+  questions_.erase(id);
+  return sorted;
+}
+
 CallSorter::Sorted CallSorter::sort_finish(capnp::rpc::Finish::Reader finish) {
   const std::uint32_t id = finish.getQuestionId();
+  if (const auto ours = finish_ours(id)) return *ours;
   Question* const question = questions_.find(id);
   if (question == nullptr) return {};
-  if (question->serial != 0) {
-    const Sorted sorted{question->returned ? Way::Finished : Way::Cancelled, id, question->serial};
-    questions_.erase(id);
-    return sorted;
-  }
   if (finish.getReleaseResultCaps() && question->asks_service) service_.reset();
   question->finished = true;
   if (question->returned) questions_.erase(id);

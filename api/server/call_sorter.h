@@ -50,6 +50,8 @@ class CallSorter {
   // A message of the client. `free`: the short way may take new questions. Throws kj::Exception
   // where the message is malformed; then it is the library's.
   Sorted sort(capnp::rpc::Message::Reader message, bool free);
+  // The same for a Finish of this question, if it is the short way's; else nothing has happened.
+  std::optional<Sorted> finish_ours(std::uint32_t id);
   // The short way cannot read the question after all: it becomes the library's.
   void give_up(const Sorted& asked);
   // The short way is about to send its Return. False: it was cancelled, and nothing may be sent.

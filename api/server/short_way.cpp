@@ -2,13 +2,13 @@
 
 #include <capnp/serialize.h>
 #include <kj/exception.h>
-#include <kj/io.h>
 
 #include <optional>
 #include <utility>
 
 #include "api/server/kv_codec.h"
 #include "api/server/message_limits.h"
+#include "base/codec.h"
 #include "runtime/segment_guard.h"
 
 namespace parley::api {
@@ -23,23 +23,33 @@ kj::ArrayPtr<const capnp::word> words_of(ByteView message) {
   return {reinterpret_cast<const capnp::word*>(message.data()), message.size() / 8};
 }
 
-class BytesStream final : public kj::OutputStream {
- public:
-  explicit BytesStream(Bytes& out) : out_(out) {}
-  void write(const void* from, std::size_t size) override {
-    out_.append(static_cast<const char*>(from), size);
-  }
-
- private:
-  Bytes& out_;
-};
-
 Bytes framed(capnp::MessageBuilder& message) {
-  Bytes out;
-  out.reserve(capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word));
-  BytesStream stream(out);
-  capnp::writeMessage(stream, message);
-  return out;
+  const auto segments = message.getSegmentsForOutput();
+  if (segments.size() > 1) {
+    const auto words = capnp::messageToFlatArray(segments);
+    return {words.asChars().begin(), words.asChars().size()};
+  }
+  const auto only = segments[0].asChars();
+  ByteWriter out(sizeof(capnp::word) + only.size());
+  out.number(std::uint32_t{0});
+  out.number(static_cast<std::uint32_t>(segments[0].size()));
+  out.raw({only.begin(), only.size()});
+  return out.take();
+}
+
+// Every other message of a client is a Finish. As libraries lay it out, it differs from any other
+// Finish only in its last word, which begins with the question's id. nullopt: it is not such a one.
+std::optional<std::uint32_t> finished_question(ByteView message) {
+  static const Bytes kAny = [] {
+    capnp::MallocMessageBuilder finish(8);
+    finish.initRoot<capnp::rpc::Message>().initFinish();
+    return framed(finish);
+  }();
+  const std::size_t last = kAny.size() - sizeof(capnp::word);
+  if (message.size() != kAny.size() || !message.starts_with(ByteView(kAny).substr(0, last))) {
+    return std::nullopt;
+  }
+  return ByteReader(message.substr(last)).number<std::uint32_t>();
 }
 
 }  // namespace
@@ -53,6 +63,11 @@ struct ShortWay::Question {
 
 Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader_is_done,
                                                    Duration waited) {
+  const auto finished = finished_question(message);
+  if (const auto ours = finished ? sorter_.finish_ours(*finished) : std::nullopt) {
+    if (ours->way == Way::Cancelled) send_cancelled(ours->question);
+    return Fate::Kept;
+  }
   const bool free = reader_is_done && words_under_way_ < kFlowWordsMost && serves_();
   // A refusal overtakes nothing, and keeps nothing under way.
   const bool may_shed = calls_.state()->shedding.may_refuse(waited) && serves_();
@@ -140,8 +155,7 @@ void ShortWay::carry_out(Question& question, std::size_t words) {
                        "Call on the answer of a request that returns no capability.");
       }
       return;
-    case Way::Cancelled:
-      return send_return(asked.question, 0, [](Return out) { out.setCanceled(); });
+    case Way::Cancelled: return send_cancelled(asked.question);
     case Way::Finished:
     case Way::IdInUse:
     case Way::Library: return;
@@ -169,6 +183,10 @@ void ShortWay::send_return(std::uint32_t question, std::size_t bytes, const Fill
     capnp::MallocMessageBuilder message(static_cast<unsigned>(words));
     build(message);
   }
+}
+
+void ShortWay::send_cancelled(std::uint32_t question) {
+  send_return(question, 0, [](Return out) { out.setCanceled(); });
 }
 
 void ShortWay::send_exception(std::uint32_t question, kj::StringPtr reason) {

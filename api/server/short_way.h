@@ -34,6 +34,7 @@ class ShortWay final : public runtime::MessageDoor {
   auto answer_to(const CallSorter::Sorted& asked, std::size_t words);
   template <typename Fill>
   void send_return(std::uint32_t question, std::size_t bytes, const Fill& fill);
+  void send_cancelled(std::uint32_t question);
   void send_exception(std::uint32_t question, kj::StringPtr reason);
 
   const KvCalls calls_;
