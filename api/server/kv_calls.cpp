@@ -111,12 +111,10 @@ std::optional<replication::Level> KvCalls::known_level(capnp::Text::Reader keysp
 }
 
 std::optional<Error> KvCalls::shed(Duration waited, Instant deadline) const {
-  // That this process has stood still says nothing of the load.
-  constexpr Duration kStall = 400ms;
-  if (const Duration lag = state_->world.loop.lag(); lag >= kStall) waited -= lag;
   const Instant now = state_->world.loop.now();
   const auto pause = state_->shedding.refuses(
-      {waited, deadline - now, state_->gate.calls(), connection_->calls}, now);
+      {waited, deadline - now, state_->gate.calls(), connection_->calls, state_->world.loop.lag()},
+      now);
   if (!pause) return std::nullopt;
   state_->on_shed();
   return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",

@@ -29,6 +29,7 @@ class Shedding {
   struct Request {
     Duration waited, timeout;
     std::size_t node_calls = 0, connection_calls = 0;  // under way
+    Duration lag{};                                    // of the loop
   };
 
   // False: refuses() would serve it. That needs no clock.
@@ -36,16 +37,19 @@ class Shedding {
 
   // The time to wait if it is refused; nullopt: it is served.
   std::optional<Duration> refuses(const Request& request, Instant now) {
+    // That the process has stood still says nothing of the load.
+    if (request.lag >= kStall) stalled_ = now;
+    const Duration waited = stalled_ ? std::min(request.waited, now - *stalled_) : request.waited;
     sheds_ = until_ && now < *until_;
     if (!sheds_) {
       const bool has_shed = until_ && now < *until_ + kLasts;
-      if (request.waited < allowed(request, has_shed ? 4 : 16)) return std::nullopt;
+      if (waited < allowed(request, has_shed ? 4 : 16)) return std::nullopt;
       until_ = now + kLasts;
       sheds_ = true;
     }
     const bool crowds =
         request.node_calls >= kNodeCallsMost && request.connection_calls >= kConnectionCallsMost;
-    if (!crowds && request.waited < allowed(request, 1)) return std::nullopt;
+    if (!crowds && waited < allowed(request, 1)) return std::nullopt;
     step_ = (step_ + kStride) % kSteps;
     return kPauseLeast + (kPauseMost - kPauseLeast) * step_ / kSteps;
   }
@@ -53,6 +57,7 @@ class Shedding {
  private:
   // Whatever the timeout: one hasty client does not decide for all.
   static constexpr Duration kWaitedLeast = 50ms;
+  static constexpr Duration kStall = 400ms;
   // Without a common divisor, so all steps come, and each far from the one before.
   static constexpr std::int64_t kSteps = 1024, kStride = 633;
 
@@ -61,7 +66,7 @@ class Shedding {
     return std::max(request.timeout / 32, kWaitedLeast) * parts;
   }
 
-  std::optional<Instant> until_;
+  std::optional<Instant> until_, stalled_;
   bool sheds_ = false;  // when it was asked last
   std::int64_t step_ = 0;
 };

@@ -37,7 +37,7 @@ Bytes framed(capnp::MessageBuilder& message) {
   return out.take();
 }
 
-// Every other message of a client is a Finish. As libraries lay it out, it differs from any other
+// Every second message of a client is a Finish. As libraries lay it out, it differs from any other
 // Finish only in its last word, which begins with the question's id. nullopt: it is not such a one.
 std::optional<std::uint32_t> finished_question(ByteView message) {
   static const Bytes kAny = [] {

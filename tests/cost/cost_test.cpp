@@ -80,7 +80,7 @@ TEST_CASE("cost: a put and a get take at most a tenth more instructions than rec
   CHECK(now.get_one <= then.get_one * kRiseMost);
 }
 
-TEST_CASE("cost: requests take at most 15 % more instructions on nine nodes than on three") {
+TEST_CASE("cost: nine nodes take at most 15 % more instructions than three (an owner is asked)") {
   const Costs three = on_three_nodes(), nine = counted(9);
   CHECK(nine.put <= three.put * kGrowthMost);
   CHECK(nine.get <= three.get * kGrowthMost);

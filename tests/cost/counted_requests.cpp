@@ -97,7 +97,7 @@ class Cluster {
 
   std::size_t requests() const { return kRequestsMost / width_ * width_; }
 
-  // Then each key is there, and all that is made once was made. A key is asked for on one
+  // Afterwards each key exists, and all that is made once was made. A key is asked for on one
   // connection only, and from now on only if its node holds it: that is where clients send it.
   void write_all_keys() {
     for (std::uint64_t key = 0; key < keys_.keys(); ++key) keys_of_[key % width_].push_back(key);

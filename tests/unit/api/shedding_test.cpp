@@ -44,6 +44,14 @@ TEST_CASE("shedding: it ends in time, and begins anew more readily for as long a
   SECTION("it has passed") { CHECK_FALSE(shedding.refuses({999ms, 2s}, end + Shedding::kLasts)); }
 }
 
+TEST_CASE("shedding: a wait counts from the end of a stall") {
+  Shedding shedding;
+  const Instant woke(100s);
+  CHECK_FALSE(shedding.refuses({30s, 2s, 0, 0, 30s}, woke));
+  CHECK_FALSE(shedding.refuses({31s, 2s}, woke + 999ms));
+  CHECK(shedding.refuses({31s, 2s}, woke + 1s));
+}
+
 TEST_CASE("shedding: those that are refused together come back spread out") {
   Shedding shedding;
   std::array<int, 10> tenths{};

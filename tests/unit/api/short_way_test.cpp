@@ -400,6 +400,7 @@ TEST_CASE("short way: a call that has waited too long is refused, and nothing is
   pair.here.loop().set_lag(2s);
   CHECK(answer_after(2s, fake::kPut).find("outcome = ok") != std::string::npos);
   pair.here.loop().set_lag(0s);
+  pair.world.run_for(1s);
   CHECK(answer_after(900ms, fake::kPut).find("outcome = ok") != std::string::npos);
   for (const std::uint16_t method : {fake::kPut, fake::kGet}) {
     const std::string refusal = answer_after(1s, method);
