@@ -62,8 +62,8 @@ struct Merge {
   Result<MergeDecision> decision{undecided()};
   bool replaced = false;  // a damaged record
 
-  // What only another attempt would need does not wait for the disk: the next merge takes this
-  // memory while the processor's caches have it.
+  // Frees what only another attempt would need, before the wait for the disk. The next merge then
+  // takes this memory while the processor's caches have it.
   void slim_down() {
     if (!decision || decision->forgotten) return;
     set = {};

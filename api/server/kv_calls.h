@@ -84,7 +84,7 @@ class KvCalls {
                    schema::WriteOptions::Reader options) const;
   Read read_get(capnp::Data::Reader key, schema::ReadOptions::Reader options) const;
 
-  // Makes it a refusal if the node sheds it, and says so. `waited`: for its turn.
+  // True: the node sheds the call, which is a refusal now. `waited`: how long, for its turn.
   template <typename Request>
   bool shed_if_due(Call<Request>& call, Duration waited) const {
     if (!state_->shedding.may_refuse(waited) || !call.request) return false;

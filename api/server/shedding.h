@@ -3,9 +3,9 @@
 // Such requests wait in their connections, where no limit on the requests under way sees them. That
 // is harmless for a burst. But if it lasts, each client waits until its time is over, and then does
 // not know what became of its write. So once a request has waited for half of its time, the node
-// *sheds* for some seconds: it refuses what has waited at all long, and takes less at a time, so
-// that the rest is answered quickly. Then it stops, whatever happens. For as long again a shorter
-// wait is enough to begin anew. (After controlled delay: Maurer, "Fail at Scale", ACM Queue 2015.)
+// *sheds* for some seconds: it refuses requests after a short wait, and takes fewer at a time, so
+// that the rest are answered quickly. Then it stops, whatever the load. In the next seconds a
+// shorter wait makes it shed again. (After Maurer, "Fail at Scale", ACM Queue 2015.)
 #pragma once
 
 #include <algorithm>
@@ -20,8 +20,8 @@ namespace parley::api {
 class Shedding {
  public:
   static constexpr Duration kLasts = 5s;
-  // While it sheds, a node with so many calls under way takes no more from a connection with so
-  // many. So a client that asks little is served.
+  // While it sheds, a call is refused if both the node and its connection have reached these
+  // numbers of calls under way. So a client that asks little is served.
   static constexpr std::size_t kNodeCallsMost = 1024, kConnectionCallsMost = 16;
   // What the refused are told to wait. It differs, so that they do not come back together.
   static constexpr Duration kPauseLeast = 1s, kPauseMost = 2500ms;
@@ -61,7 +61,7 @@ class Shedding {
   // Without a common divisor, so all steps come, and each far from the one before.
   static constexpr std::int64_t kSteps = 1024, kStride = 633;
 
-  // In thirty-seconds of the timeout.
+  // One part is 1/32 of the timeout.
   static Duration allowed(const Request& request, int parts) {
     return std::max(request.timeout / 32, kWaitedLeast) * parts;
   }
