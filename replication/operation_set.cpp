@@ -56,13 +56,14 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
 
 template <typename Reply>
 void OperationSet::refuse(Asker<Reply>&& asker, const Level& level) {
-  const std::int64_t wait_ms = to_millis(pace_.wait(in_flight()));
-  parts_.world.loop.post(alive_.guard([this, who = std::move(asker), level, wait_ms] {
-    Reply reply;
-    reply.error = Error{ErrorCode::Overloaded, "too many requests are under way", wait_ms};
-    if constexpr (!std::is_same_v<Reply, InspectReply>) reply.level = level;
-    tell(who, std::move(reply));
-  }));
+  Reply refusal;
+  refusal.error = Error{ErrorCode::Overloaded, "too many requests are under way",
+                        to_millis(pace_.wait(in_flight()))};
+  if constexpr (!std::is_same_v<Reply, InspectReply>) refusal.level = level;
+  parts_.world.loop.post(
+      alive_.guard([this, who = std::move(asker), reply = std::move(refusal)]() mutable {
+        tell(who, std::move(reply));
+      }));
 }
 
 // The asker is no part of its operation any more: whoever gets a reply may destroy the node.
