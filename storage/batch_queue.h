@@ -11,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/check.h"
 #include "base/units.h"
 
 namespace parley::storage {
@@ -143,6 +144,7 @@ class BatchQueue {
     lock.unlock();
     run_(batch);
     lock.lock();
+    PARLEY_CHECK(batch.size() <= taken);
     const std::size_t finished = taken - batch.size();
     for (std::size_t i = 0; i < finished; ++i) {
       bytes_ -= sizes_.front();

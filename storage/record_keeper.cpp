@@ -8,13 +8,16 @@
 namespace parley::storage {
 namespace {
 
-// One part of a fold rides in a commit that clients wait for.
+// A slice of the fold rides in a commit that clients wait for.
 constexpr std::size_t kSliceRecords = 256;
 constexpr std::size_t kSliceBytes = 1_MiB;
-// When writers are quicker than the fold, its parts grow.
+// When writers are quicker than the fold, its slices grow.
 constexpr std::size_t kHurry = 8;
 
 constexpr std::uint64_t kRowBytes = 16;  // of a row of the journal, without its entries
+
+// With so many records waiting for the reader, either the disk or the loop has enough to do.
+constexpr std::size_t kGlancesEndAt = 8;
 
 constexpr std::int64_t kRetryAfterMs = 50;
 
@@ -22,25 +25,36 @@ constexpr std::int64_t kRetryAfterMs = 50;
 
 Error queue_full() { return {ErrorCode::Overloaded, "the store's queue is full", kRetryAfterMs}; }
 
-RecordKeeper::RecordKeeper(RecordMemory memory, std::uint64_t journal_bytes, std::uint64_t commits,
+RecordKeeper::RecordKeeper(RecordMemory memory, const FoldMarks& marks, FoldPlan::Moment journal,
                            Limits limits, DiskRoom& room, Counter& refused, World world)
     : memory_(std::move(memory)),
       limits_(limits),
       room_(room),
       refused_(refused),
       world_(std::move(world)),
-      commits_(commits),
-      journal_bytes_(journal_bytes) {}
+      plan_(limits.memory_bytes, marks, journal) {}
 
 // --- reads ---
 
+RecordMemory::Place RecordKeeper::glance(const RecordKey& key) {
+  if (finished_ || loading_.size() >= kGlancesEndAt || loading_.contains(key)) return nullptr;
+  std::optional<Found> found = world_.glance(key);
+  return found ? learn(key, std::move(*found)) : nullptr;
+}
+
+Version RecordKeeper::committed(const RecordKey& key) {
+  if (Version version = memory_.committed(key)) return version;
+  const auto place = glance(key);
+  return place == nullptr ? nullptr : place->state.committed;
+}
+
 const Found* RecordKeeper::known(const RecordKey& key) {
   // Memory holds it, or it is the one for all that are missing.
-  return memory_.committed(key).get();
+  return committed(key).get();
 }
 
 void RecordKeeper::get(const RecordKey& key, Completion<Found> done) {
-  if (Version found = memory_.committed(key)) {
+  if (Version found = committed(key)) {
     return world_.post([done = std::move(done), found = std::move(found)] { done(*found); });
   }
   if (refuse_read(done)) return;
@@ -104,7 +118,8 @@ void RecordKeeper::update(RecordKey key, Decide decide, Durability durability,
   const std::size_t bytes = sizeof(Pending) + key.key.size() + HoldingDecide::bytes_of(decide);
   if (overloaded(bytes)) return world_.post([done = std::move(done)] { done(queue_full()); });
   bytes_ += bytes;
-  const auto place = memory_.find(key);
+  auto place = memory_.find(key);
+  if (place == nullptr) place = glance(key);
   Update update{std::move(key), std::move(decide), durability, std::move(done), bytes};
   if (place != nullptr) return this->decide(std::move(update), place);
   ++updates_;
@@ -248,8 +263,7 @@ void RecordKeeper::marked(const RecordMarked& row) {
 
 void RecordKeeper::wrote(std::uint64_t commits, std::size_t journal_bytes) {
   // A commit that changes only hints adds a row, too.
-  journal_bytes_ += journal_bytes + kRowBytes * (commits - commits_);
-  commits_ = commits;
+  plan_.wrote(commits, journal_bytes + kRowBytes * (commits - plan_.now().commits));
   fold();
   memory_.make_room();
 }
@@ -260,46 +274,35 @@ void RecordKeeper::fold() {
   const DiskRoom::Left left = room_.look();
   // The table may grow by more than the journal gives back, and that only at the end.
   const bool may_write = left == DiskRoom::Left::Enough || left == DiskRoom::Left::Reserve;
-  // What was erased is room again only when the fold has been there.
-  const bool needs_room = journal_bytes_ > 0 && left == DiskRoom::Left::Reserve;
-  const bool is_due = needs_room || unfolded > most / 2 || journal_bytes_ > most;
-  if (fold_began_ == 0 && may_write && is_due) {
-    memory_.begin_fold();
-    fold_began_ = commits_;
-    journal_bytes_ = 0;
-  }
-  RecordMemory::Slice slice;
-  const bool hurried = unfolded > most;
-  if (fold_began_ > 0 && may_write) {
+  const bool is_due = may_write && plan_.is_due(unfolded, left == DiskRoom::Left::Reserve);
+  if (!is_due && trim_to_ == 0) return;
+  const auto slice = std::make_shared<Slice>();
+  const bool hurried = plan_.is_behind(unfolded);
+  if (is_due) {
     const std::size_t behind = unfolded / std::max<std::uint64_t>(most, kSliceBytes);
     const std::size_t pace = hurried ? kHurry * (1 + behind) : 1;
-    slice = memory_.next_to_fold(pace * kSliceRecords, pace * kSliceBytes);
-  } else if (trim_to_ == 0) {
-    return;
+    *slice = {memory_.to_fold(plan_.after(), pace * kSliceRecords, pace * kSliceBytes),
+              plan_.now()};
   }
   at_work_ = true;
-  const auto records = std::make_shared<const std::vector<FoldedRecord>>(std::move(slice.records));
-  const auto done = [this, records, last = slice.last](const Result<bool>& more) {
-    wrote_slice(*records, last, more);
-  };
+  const auto done = [this, slice](const Result<bool>& more) { wrote_slice(*slice, more); };
   // A stretch of memory with nothing for the table.
-  if (records->empty() && trim_to_ == 0) return world_.post([done] { done(false); });
-  world_.write(Fold{records, 0, hurried, trim_to_, done}, sizeof(Fold));
+  if (slice->records.empty() && trim_to_ == 0) return world_.post([done] { done(false); });
+  Bytes marks = std::exchange(marks_moved_, false) ? plan_.marks().encode() : Bytes();
+  world_.write(Fold{{slice, &slice->records}, 0, hurried, trim_to_, std::move(marks), done},
+               sizeof(Fold));
 }
 
-void RecordKeeper::wrote_slice(const std::vector<FoldedRecord>& records, bool last,
-                               const Result<bool>& more) {
+void RecordKeeper::wrote_slice(const Slice& slice, const Result<bool>& more) {
   at_work_ = false;
-  if (!more) {
-    // The disk is full. The next fold begins anew, since this one has passed by what it did not
-    // write, and as soon as there is room.
-    fold_began_ = 0;
-    journal_bytes_ = limits_.memory_bytes + 1;
-    return;
-  }
-  memory_.folded(records);
+  if (!more) return;  // the disk is full: the slice is taken again when there is room
+  memory_.folded(slice.records);
   if (!*more) trim_to_ = 0;
-  if (last && fold_began_ > 0) trim_to_ = std::exchange(fold_began_, 0);
+  if (slice.taken) {
+    const std::uint64_t before = plan_.journal_to();
+    if (plan_.folded(*slice.taken, slice.last)) marks_moved_ = true;
+    if (plan_.journal_to() > before) trim_to_ = plan_.journal_to();
+  }
   fold();
   memory_.make_room();
 }

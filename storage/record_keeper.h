@@ -1,8 +1,8 @@
 // The loop's side of the records: answers what memory knows, decides updates, hands what they
 // changed to the writer, and sees to it that the table follows.
 //
-// An update needs the record as it is. If memory does not know it, the reader is asked, and this
-// update and all later ones of the record wait for it. Other records do not wait.
+// An update needs the record as it is. If neither memory nor a glance at the table tells it, the
+// reader is asked, and this update and all later ones of the record wait. Other records do not.
 #pragma once
 
 #include <deque>
@@ -14,6 +14,7 @@
 #include "base/metric.h"
 #include "runtime/loop.h"
 #include "storage/disk_room.h"
+#include "storage/fold_plan.h"
 #include "storage/record_memory.h"
 #include "storage/sqlite_reader.h"
 #include "storage/write_request.h"
@@ -36,17 +37,19 @@ class RecordKeeper {
     std::function<void(WriteRequest, std::size_t)> write;
     std::function<std::size_t()> writes;    // that wait for the writer
     std::function<void(ReadRequest)> read;  // never refused
-    std::function<void()> undone;           // Store::undone goes up
-    std::shared_ptr<const bool> alive;      // false once the store is gone
+    // The table's record, if that can be had at once.
+    std::function<std::optional<Found>(const RecordKey&)> glance;
+    std::function<void()> undone;       // Store::undone goes up
+    std::shared_ptr<const bool> alive;  // false once the store is gone
   };
 
   // `memory` as the journal left it.
-  RecordKeeper(RecordMemory memory, std::uint64_t journal_bytes, std::uint64_t commits,
-               Limits limits, DiskRoom& room, Counter& refused, World world);
+  RecordKeeper(RecordMemory memory, const FoldMarks& marks, FoldPlan::Moment journal, Limits limits,
+               DiskRoom& room, Counter& refused, World world);
 
   void observe(RecordObserver* observer) { observer_ = observer; }
   const RecordMemory& memory() const { return memory_; }
-  // What memory knows now; nullptr: the table would have to be asked.
+  // What can be known at once; nullptr: the reader would have to be asked.
   const Found* known(const RecordKey& key);
   void get(const RecordKey& key, Completion<Found> done);
   void update(RecordKey key, Decide decide, Durability durability, Completion<Updated> done);
@@ -92,9 +95,14 @@ class RecordKeeper {
     Completion<Updated> done;  // empty: answered before, or nobody asked
     std::size_t bytes = 0;
   };
+  struct Slice : RecordMemory::Slice {
+    std::optional<FoldPlan::Moment> taken;  // nullopt: no slice, only the journal is trimmed
+  };
   struct SlotListing;
   struct RecordListing;
 
+  RecordMemory::Place glance(const RecordKey& key);
+  Version committed(const RecordKey& key);
   Waiting& load(const RecordKey& key);
   void loaded(Loading::iterator at, Result<Found> found);
   RecordMemory::Place learn(const RecordKey& key, Found found);
@@ -104,7 +112,7 @@ class RecordKeeper {
   bool has_room_for(const Update& update);
   bool overloaded(std::size_t bytes) const;
   void fold();
-  void wrote_slice(const std::vector<FoldedRecord>& records, bool last, const Result<bool>& more);
+  void wrote_slice(const Slice& slice, const Result<bool>& more);
   template <typename T>
   bool refuse_read(const Completion<T>& done);  // and say so, or count it
   void go_on(const std::shared_ptr<SlotListing>& listing);
@@ -128,13 +136,10 @@ class RecordKeeper {
   std::uint64_t era_ = 1;
   bool finished_ = false;
 
-  // A fold goes through all records, in parts. When it is through, the table has whatever the
-  // journal held when it began.
-  std::uint64_t commits_;
-  std::uint64_t journal_bytes_;   // written since the last fold began
-  std::uint64_t fold_began_ = 0;  // after so many commits; 0: none is under way
-  std::uint64_t trim_to_ = 0;     // the journal is not needed up to there; 0: it is trimmed
-  bool at_work_ = false;          // a part is with the writer
+  FoldPlan plan_;
+  std::uint64_t trim_to_ = 0;  // the journal is not needed up to there; 0: it is trimmed
+  bool marks_moved_ = false;   // since they were stored
+  bool at_work_ = false;       // a slice is with the writer
 };
 
 template <typename T>

@@ -128,11 +128,12 @@ void RecordMemory::set_in_table(Place place, bool in_table) {
   put_in(place);
 }
 
-RecordMemory::Slice RecordMemory::next_to_fold(std::size_t records_most, std::size_t bytes_most) {
+RecordMemory::Slice RecordMemory::to_fold(const std::optional<RecordKey>& after,
+                                          std::size_t records_most, std::size_t bytes_most) const {
   Slice out;
   std::size_t bytes = 0;
   int looks = 0;
-  auto cursor = folded_to_ ? records_.behind(*folded_to_) : Records::Cursor{};
+  auto cursor = after ? records_.behind(*after) : Records::Cursor{};
   Place last = nullptr, place = records_.at(cursor);
   while (place != nullptr && out.records.size() < records_most && bytes < bytes_most &&
          looks < kFoldLooksMost) {
@@ -145,8 +146,7 @@ RecordMemory::Slice RecordMemory::next_to_fold(std::size_t records_most, std::si
     ++cursor.at;
     place = records_.at(cursor);
   }
-  out.last = place == nullptr;
-  if (last != nullptr) folded_to_ = last->key;
+  if (place != nullptr && last != nullptr) out.last = last->key;
   return out;
 }
 

@@ -75,14 +75,14 @@ class RecordMemory {
   void undo(Place place);
 
   // --- folds ---
-  void begin_fold() { folded_to_ = std::nullopt; }
   struct Slice {
     std::vector<FoldedRecord> records;
-    bool last = false;  // the end was reached
+    std::optional<RecordKey> last;  // that was looked at; nullopt: the end was reached
   };
   // The next records that are newer than the table, in the order of their keys. There may be none
   // in a slice that is not the last.
-  Slice next_to_fold(std::size_t records_most, std::size_t bytes_most);
+  Slice to_fold(const std::optional<RecordKey>& after, std::size_t records_most,
+                std::size_t bytes_most) const;
   // The table has them now.
   void folded(const std::vector<FoldedRecord>& records);
 
@@ -136,7 +136,6 @@ class RecordMemory {
   std::uint64_t bytes_ = 0;             // of what is committed
   std::uint64_t unfolded_bytes_ = 0;    // of that, what the table has not
   std::list<const RecordKey*> cached_;  // what it has, too; the first is the next to be forgotten
-  std::optional<RecordKey> folded_to_;
   std::uint64_t listings_ = 0;
   std::set<std::uint64_t> listing_;  // under way
 };

@@ -34,8 +34,7 @@ SqliteReader::SqliteReader(Connection connection, World world)
     : connection_(std::move(connection)),
       begin_(connection_, "BEGIN"),
       commit_(connection_, "COMMIT"),
-      get_(connection_,
-           "SELECT digest, value FROM records WHERE keyspace=?1 AND token=?2 AND key=?3"),
+      get_(connection_, kGetRecord),
       list_slot_(connection_, kListSlot),
       list_records_(connection_, kListRecords),
       list_hints_(connection_, kListHints),
@@ -102,22 +101,16 @@ Found SqliteReader::load_record(const Statement& row, int digest, int value, con
   return std::move(stored.found);
 }
 
-Found SqliteReader::find_record(const RecordKey& key) {
-  const StatementReset reset(get_);
-  get_.with(static_cast<std::int64_t>(key.keyspace), stored_token(key.token), ByteView(key.key));
-  return get_.step() ? std::move(load_row(get_, 0, 1, key.key).found) : Found{};
-}
-
 Result<Found> SqliteReader::record(const RecordKey& key) {
   try {
-    return find_record(key);
+    return get_record(get_, key).found;
   } catch (const SqliteError& error) {
     return Error{ErrorCode::Internal, "the store cannot read: " + error.text};
   }
 }
 
 bool SqliteReader::read(GetRecord& request, Answers& answers) {
-  Found found = find_record(request.key);
+  Found found = get_record(get_, request.key).found;
   answers.push_back({0, [done = std::move(request.done), found = std::move(found)]() mutable {
                        done(std::move(found));
                      }});

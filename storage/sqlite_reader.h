@@ -83,7 +83,6 @@ class SqliteReader {
   bool read(ListRecords& request, Answers& answers);
   bool read(ListHints& request, Answers& answers);
   bool read(FindHints& request, Answers& answers);
-  Found find_record(const RecordKey& key);
   Found load_record(const Statement& row, int digest, int value, const RecordKey& key);
   HintRow load_hint(const Statement& row);
   void fail(std::deque<ReadRequest>& queue, Answers& answers, const SqliteError& error);

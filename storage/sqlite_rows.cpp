@@ -3,8 +3,6 @@
 namespace parley::storage {
 namespace {
 
-constexpr const char* kGetRecord =
-    "SELECT digest, value FROM records WHERE keyspace=?1 AND token=?2 AND key=?3";
 constexpr const char* kPutRecord =
     "INSERT INTO records(keyspace, token, key, digest, value) VALUES(?1,?2,?3,?4,?5) "
     "ON CONFLICT(keyspace, token, key) DO UPDATE SET digest=excluded.digest, value=excluded.value";
@@ -57,6 +55,12 @@ StoredRow load_row(const Statement& row, int digest_column, int value_column, By
   return out;
 }
 
+StoredRow get_record(Statement& get, const RecordKey& key) {
+  const StatementReset reset(get);
+  get.with(number(key.keyspace), stored_token(key.token), ByteView(key.key));
+  return get.step() ? load_row(get, 0, 1, key.key) : StoredRow{};
+}
+
 WriterRows::WriterRows(const Connection& connection)
     : get_record_(connection, kGetRecord),
       put_record_(connection, kPutRecord),
@@ -74,12 +78,7 @@ WriterRows::WriterRows(const Connection& connection)
       trim_journal_(connection, kTrimJournal),
       connection_(connection) {}
 
-StoredRow WriterRows::record(const RecordKey& key) {
-  const StatementReset reset(get_record_);
-  get_record_.with(number(key.keyspace), stored_token(key.token), ByteView(key.key));
-  if (!get_record_.step()) return {};
-  return load_row(get_record_, 0, 1, key.key);
-}
+StoredRow WriterRows::record(const RecordKey& key) { return get_record(get_record_, key); }
 
 void WriterRows::put_record(const RecordKey& key, std::uint64_t digest, ByteView value) {
   put_record_

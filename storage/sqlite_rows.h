@@ -19,6 +19,11 @@ struct StoredRow {
 // Columns `digest` and `value` of a row that is there.
 StoredRow load_row(const Statement& row, int digest_column, int value_column, ByteView key);
 
+inline constexpr const char* kGetRecord =
+    "SELECT digest, value FROM records WHERE keyspace=?1 AND token=?2 AND key=?3";
+// `get` is that statement.
+StoredRow get_record(Statement& get, const RecordKey& key);
+
 struct StoredHint {
   StoredRow row;
   HintShare share;

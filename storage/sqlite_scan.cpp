@@ -1,21 +1,15 @@
 #include "storage/sqlite_scan.h"
 
+#include <algorithm>
+
 #include "storage/journal_entry.h"
 #include "storage/sqlite_rows.h"
 
 namespace parley::storage {
 namespace {
 
-// Whether the table holds this very record, sound.
-bool in_table(Statement& get, const RecordKey& key, std::uint64_t digest) {
-  const StatementReset reset(get);
-  get.with(static_cast<std::int64_t>(key.keyspace), stored_token(key.token), ByteView(key.key));
-  return get.step() && load_row(get, 0, 1, key.key).found.digest == digest;
-}
-
 void scan_journal(const Connection& connection, RecordMemory& memory, StoredState& state) {
-  Statement get(connection,
-                "SELECT digest, value FROM records WHERE keyspace=?1 AND token=?2 AND key=?3");
+  Statement get(connection, kGetRecord);
   Statement rows(connection, "SELECT number, entries FROM journal ORDER BY number");
   std::map<RecordKey, std::uint64_t> damaged;  // with their digests
   while (rows.step()) {
@@ -28,20 +22,28 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
         state.damaged = "row " + std::to_string(state.commits) + " of the journal";
         return;
       }
+      if (state.marks.covers(entry->key.token, state.commits)) continue;
       damaged.erase(entry->key);
       if (entry->found.condition == Condition::Damaged) damaged[entry->key] = entry->digest;
       memory.replay(entry->key, std::move(entry->found));
     }
   }
+  // If rows were taken away by hand, new ones must not count as folded.
+  state.commits = std::max(state.commits, std::ranges::max(state.marks.commits));
   for (const auto& [key, digest] : damaged) {
-    if (in_table(get, key, digest)) memory.forget_replayed(key);
+    if (get_record(get, key).found.digest == digest) memory.forget_replayed(key);
   }
 }
 
 // The journal is newer than the table.
 void scan_records(const Connection& connection, RecordMemory& memory, StoredState& state) {
+  std::pair<KeyspaceNumber, Slot> summed;  // last, as most likely the next is
+  std::uint64_t* sum = nullptr;
   const auto count = [&](const RecordKey& key, std::uint64_t digest) {
-    state.slot_sums[key.keyspace][slot_of(key.token)] += slot_term(key.token, key.key, digest);
+    const std::pair slot(key.keyspace, slot_of(key.token));
+    if (sum == nullptr || slot != summed) sum = &state.slot_sums[slot.first][slot.second];
+    summed = slot;
+    *sum += slot_term(key.token, key.key, digest);
     ++state.records;
   };
   memory.walk_all([&](const RecordKey& key, const Found& found) {
@@ -75,6 +77,10 @@ void scan_named(const Connection& connection, StoredState& state) {
   while (rows.step()) {
     const Bytes name(rows.blob(0));
     StoredRow row = load_row(rows, 1, 2, name);
+    if (name == FoldMarks::kName) {
+      state.marks = FoldMarks::decode(row.found.value);  // none if it is damaged
+      continue;
+    }
     if (row.found.condition != Condition::Sound) state.damaged = "the named value \"" + name + "\"";
     state.named[name] = std::move(row.found.value);
   }
@@ -84,10 +90,10 @@ void scan_named(const Connection& connection, StoredState& state) {
 
 StoredState scan(const Connection& connection, RecordMemory& memory) {
   StoredState state;
+  scan_named(connection, state);
   scan_journal(connection, memory, state);
   scan_records(connection, memory, state);
   scan_hints(connection, state);
-  scan_named(connection, state);
   return state;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/fold_marks.h"
 #include "storage/hint_ledger.h"
 #include "storage/record_memory.h"
 #include "storage/sqlite_statement.h"
@@ -17,12 +18,13 @@ struct StoredState {
   std::uint64_t records = 0;
   std::uint64_t journal_bytes = 0;
   std::uint64_t commits = 0;  // Store::commits
+  FoldMarks marks;
   HintLedger hints;
   std::map<Bytes, Bytes, std::less<>> named;
   std::string damaged;  // what cannot be used, in words; empty: nothing
 };
 
-// Puts into `memory` what the journal has.
+// Puts into `memory` what the journal has and the table may lack.
 StoredState scan(const Connection& connection, RecordMemory& memory);
 
 }  // namespace parley::storage

@@ -138,9 +138,7 @@ void set_up(const Connection& connection) {
   connection.exec("PRAGMA secure_delete=OFF");
   connection.exec("PRAGMA cache_size=-8192");  // KiB; more adds nothing over the kernel's cache
   connection.exec("PRAGMA cell_size_check=ON");
-  // SQLite 3.7.0 to 3.51.2 can corrupt the database when a checkpoint in one connection races a
-  // commit in another that resets the log. Only the writer's connection checkpoints, and its one
-  // thread does so between two commits: no connection ever checkpoints by itself.
+  // No connection ever checkpoints by itself: sqlite_checkpoints.h tells when that is safe.
   connection.exec("PRAGMA wal_autocheckpoint=0");
   sqlite3_db_config(connection.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
 }
@@ -192,6 +190,8 @@ Connection open_reading(const std::string& path, const std::string& vfs) {
   Connection connection(path, SQLITE_OPEN_READWRITE, vfs);
   set_up(connection);
   connection.exec("PRAGMA query_only=ON");
+  // For the copier. This also opens the log, without which a checkpoint does nothing.
+  connection.exec("PRAGMA synchronous=FULL");
   return connection;
 }
 

@@ -11,7 +11,7 @@
 namespace parley::storage {
 
 enum class StoreThreads : std::uint8_t {
-  Real,    // a writer and a reader thread
+  Real,    // writer, reader and copier have a thread each
   Inline,  // batches run as turns of the loop, in its thread: deterministic
 };
 
@@ -29,6 +29,8 @@ struct SqliteSettings {
   // Bytes free on the directory's file system; empty: asks the system. Asked on the loop and on the
   // writer's thread, never by both at once.
   std::function<std::uint64_t(const std::string& directory)> free_bytes;
+  // False: every record that is not in memory is read by the reader.
+  bool glances = true;
   // False for a VFS whose files are not on this machine's disk: no directory, no lock file.
   bool real_directory = true;
 };

@@ -8,7 +8,10 @@
 #include "storage/data_directory.h"
 #include "storage/directory_lock.h"
 #include "storage/holding_decide.h"
+#include "storage/read_ahead.h"
 #include "storage/record_keeper.h"
+#include "storage/sqlite_glance.h"
+#include "storage/sqlite_no_wait.h"
 #include "storage/sqlite_reader.h"
 #include "storage/sqlite_scan.h"
 #include "storage/sqlite_settings.h"
@@ -28,8 +31,9 @@ std::uint64_t free_bytes_of(const std::string& directory) {
 // What survives open() and the options, by value.
 struct Parts {
   std::unique_ptr<DirectoryLock> lock;
-  std::unique_ptr<SyncCountVfs> vfs;  // outlives the connections
-  Connection writing, reading;
+  std::unique_ptr<ReadAhead> ahead;                // may be none; outlives the connections
+  std::unique_ptr<SyncCountVfs> vfs;               // outlives them, too
+  Connection writing, copying, reading, glancing;  // the last may be none
   RecordMemory memory;
   StoredState state;
 };
@@ -76,6 +80,8 @@ class SqliteStore final : public Store {
     bool alive = true;
     std::atomic<bool> stopped{false};  // fail-stop: nothing is promised any more
   };
+  struct CopyLog {};
+  void copy(std::deque<CopyLog>& queue);
   SqliteWriter::World writer_world(const SqliteSettings& settings);
   SqliteReader::World reader_world(const SqliteSettings& settings);
   RecordKeeper::World records_world();
@@ -100,6 +106,7 @@ class SqliteStore final : public Store {
   const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
   const std::function<void(const Error&)> fatal_;
   std::unique_ptr<DirectoryLock> lock_;
+  std::unique_ptr<ReadAhead> ahead_;
   std::unique_ptr<SyncCountVfs> vfs_;
 
   // Loop only.
@@ -110,11 +117,14 @@ class SqliteStore final : public Store {
   WriterMetrics writer_metrics_;
   DiskRoom room_;
   SqliteWriter writer_;
+  const Connection copying_;
   SqliteReader reader_;
-  RecordKeeper records_;  // loop only
+  std::unique_ptr<SqliteGlance> glance_;  // loop only; may be none
+  RecordKeeper records_;                  // loop only
   // Last, so that the threads end before what they use.
   std::unique_ptr<BatchQueue<WriteRequest>> writes_;
   std::unique_ptr<BatchQueue<ReadRequest>> reads_;
+  std::unique_ptr<BatchQueue<CopyLog>> copier_;
   Gauge write_queue_, read_queue_, disk_bytes_, memory_bytes_, unfolded_bytes_;
 };
 
@@ -136,6 +146,7 @@ SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std:
     : loop_(loop),
       fatal_(std::move(fatal)),
       lock_(std::move(parts.lock)),
+      ahead_(std::move(parts.ahead)),
       vfs_(std::move(parts.vfs)),
       state_(std::move(parts.state)),
       holds_data_(state_.records > 0 || !state_.hints.totals().empty()),
@@ -145,8 +156,14 @@ SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std:
             options.free_bytes_least(), clock(settings), log),
       writer_(std::move(parts.writing), state_.commits, checkpoint_pages(options, directory), room_,
               writer_world(settings), log, writer_metrics_),
+      copying_(std::move(parts.copying)),
       reader_(std::move(parts.reading), reader_world(settings)),
-      records_(std::move(parts.memory), state_.journal_bytes, state_.commits,
+      glance_(parts.glancing.get() == nullptr
+                  ? nullptr
+                  : std::make_unique<SqliteGlance>(
+                        std::move(parts.glancing),
+                        [this](runtime::Task task) { post(std::move(task)); }, metrics)),
+      records_(std::move(parts.memory), state_.marks, {state_.commits, state_.journal_bytes},
                record_limits(options), room_, writer_metrics_.refused, records_world()),
       writes_(std::make_unique<BatchQueue<WriteRequest>>(
           QueueLimits{options.write_queue_most(), options.queued_bytes_most(), options.group_most(),
@@ -155,6 +172,9 @@ SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std:
       reads_(std::make_unique<BatchQueue<ReadRequest>>(
           QueueLimits{options.read_queue_most(), options.queued_bytes_most(), 256, Duration{0}},
           [this](auto& queue) { reader_.run_batch(queue); }, schedule(settings, reads_))),
+      copier_(std::make_unique<BatchQueue<CopyLog>>(
+          QueueLimits{1, 0, 1, Duration{0}}, [this](auto& queue) { copy(queue); },
+          schedule(settings, copier_))),
       write_queue_(metrics, "store_write_queue", "Writes that wait for the writer.",
                    [this] { return static_cast<double>(writes_->size()); }),
       read_queue_(metrics, "store_read_queue", "Reads that wait for the reader.",
@@ -171,11 +191,14 @@ SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std:
 SqliteStore::~SqliteStore() {
   shared_->alive = false;
   finish();
+  glance_.reset();  // its transaction would keep the log from being truncated
   if (!shared_->stopped) writer_.close();
 }
 
 void SqliteStore::finish() {
-  reads_->stop();  // before the writer: it may still send marks
+  // Before the writer, which hears from both.
+  reads_->stop();
+  copier_->stop();
   if (!shared_->stopped) {
     records_.finish([this](const RecordKey& key) { return reader_.record(key); });
   }
@@ -215,10 +238,16 @@ SqliteWriter::World SqliteStore::writer_world(const SqliteSettings& settings) {
     post([this, delivery = std::move(delivery)]() mutable { deliver(shared_, delivery); });
   };
   world.fatal = [this](const Error& error) { stop_for_good(error); };
+  world.call_copier = [this] { copier_->push_always({}, 0); };
   world.bury = [this](std::deque<WriteRequest> queue) {
     loop_.post([buried = std::make_shared<std::deque<WriteRequest>>(std::move(queue))] {});
   };
   return world;
+}
+
+void SqliteStore::copy(std::deque<CopyLog>& queue) {
+  queue.clear();
+  if (!shared_->stopped) writes_->push_always(LogCopied{copy_log(copying_)}, sizeof(WriteRequest));
 }
 
 RecordKeeper::World SqliteStore::records_world() {
@@ -230,6 +259,9 @@ RecordKeeper::World SqliteStore::records_world() {
   world.writes = [this] { return writes_->size(); };
   world.read = [this](ReadRequest request) {
     reads_->push_always(std::move(request), sizeof(ReadRequest));
+  };
+  world.glance = [this](const RecordKey& key) {
+    return glance_ == nullptr ? std::nullopt : glance_->record(key);
   };
   world.undone = [this] { ++undone_; };
   world.alive = std::shared_ptr<const bool>(shared_, &shared_->alive);
@@ -389,7 +421,8 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
                                                       runtime::Loop& loop, Logger log,
                                                       MetricRegistry& metrics,
                                                       std::function<void(const Error&)> fatal) {
-  Parts parts{{}, {}, {}, {}, RecordMemory(options.memory_bytes()), {}};
+  Parts parts{{}, {}, {}, {}, {}, {}, {}, RecordMemory(options.memory_bytes()), {}};
+  const bool glances = settings.glances && settings.real_directory && NoWait::prepare();
   const std::string path = directory + "/parley.db";
   if (settings.real_directory) {
     auto lock = DirectoryLock::take(directory);
@@ -398,6 +431,7 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
     close_to_others(directory, log);
     const Status made = make_private_file(path);
     if (!made) return made.error();
+    parts.ahead = std::make_unique<ReadAhead>(path);
   }
   parts.vfs = std::make_unique<SyncCountVfs>(settings.vfs, metrics);
   if (!parts.vfs->usable()) {
@@ -408,7 +442,10 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
   parts.writing = std::move(*writing);
   try {
     parts.state = scan(parts.writing, parts.memory);
+    if (parts.ahead != nullptr) parts.ahead->stop();
+    parts.copying = open_reading(path, parts.vfs->name());
     parts.reading = open_reading(path, parts.vfs->name());
+    if (glances) parts.glancing = open_reading(path, parts.vfs->name());
     if (!parts.state.damaged.empty()) {
       return Error{ErrorCode::Damaged,
                    path + ": damaged: " + parts.state.damaged + " fails its checksum"};

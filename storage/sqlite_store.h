@@ -1,6 +1,6 @@
 // The SQLite engine behind Store: one database in WAL mode with synchronous=FULL, one thread that
-// writes and checkpoints (natural group commit), one thread that reads. What changes is appended to
-// a journal first, and sorted into the table later (docs/storage.md).
+// writes (natural group commit), one that reads, and one for checkpoints. What changes is appended
+// to a journal first, and sorted into the table later (docs/storage.md).
 #pragma once
 
 #include <functional>
@@ -51,8 +51,8 @@ struct StoreOptions : OptionGroup {
       "memory_bytes",
       128_MiB,
       {0, 1024ULL * 1024_MiB},
-      "Memory for records that were read or written lately. When half of it holds "
-      "writes that are only in the journal, they go into the table."};
+      "Memory for records that were read or written lately. Up to three quarters of it hold "
+      "writes that are only in the journal; more go into the table."};
   CountOption free_bytes_least{
       *this,
       "free_bytes_least",

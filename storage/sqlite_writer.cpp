@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/fold_marks.h"
 #include "storage/journal_entry.h"
 
 namespace parley::storage {
@@ -51,34 +52,31 @@ SqliteWriter::SqliteWriter(Connection connection, std::uint64_t commits,
       begin_(connection_, "BEGIN IMMEDIATE"),
       commit_(connection_, "COMMIT"),
       rows_(std::make_unique<WriterRows>(connection_)),
-      checkpoint_pages_(checkpoint_pages),
       room_(room),
       world_(std::move(world)),
       log_(log),
       metrics_(metrics),
-      checkpoint_at_(checkpoint_pages),
+      checkpoints_(connection_, checkpoint_pages, world_.call_copier, metrics.checkpoints),
       commits_(commits) {
-  sqlite3_wal_hook(
-      connection_.get(),
-      [](void* self, sqlite3*, const char*, int pages) {
-        auto& writer = *static_cast<SqliteWriter*>(self);
-        const auto count = static_cast<std::uint64_t>(pages);
-        // Fewer than before: the log began anew.
-        if (count < writer.log_pages_) writer.checkpoint_at_ = writer.checkpoint_pages_;
-        writer.log_pages_ = count;
-        return SQLITE_OK;
-      },
-      this);
   measure();
 }
 
 SqliteWriter::~SqliteWriter() = default;
 
 void SqliteWriter::run_batch(std::deque<WriteRequest>& queue) {
-  if (failed_) {
-    world_.bury(std::exchange(queue, {}));
-    return;
+  const std::size_t taken = queue.size();
+  if (!failed_) hear_copier(queue);
+  if (failed_) return world_.bury(std::exchange(queue, {}));
+  write(queue);
+  if (!failed_) checkpointed(checkpoints_.go_on());
+  if (failed_) return;
+  if (held_ && !checkpoints_.holds_folds_back() && queue.size() < taken) {
+    queue.emplace_back(*std::exchange(held_, {}));
   }
+  measure();
+}
+
+void SqliteWriter::write(std::deque<WriteRequest>& queue) {
   Group group;
   const char* doing = "write";
   try {
@@ -106,8 +104,6 @@ void SqliteWriter::run_batch(std::deque<WriteRequest>& queue) {
   metrics_.commits.add();
   deliver_committed(group);
   for (auto& request : group.again) queue.push_back(std::move(request));
-  checkpoint_when_due();
-  measure();
 }
 
 void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
@@ -282,11 +278,16 @@ bool SqliteWriter::trim_journal(std::uint64_t to) {
 }
 
 void SqliteWriter::apply(Fold& request, Group& group) {
+  if (checkpoints_.holds_folds_back()) {
+    held_ = std::move(request);
+    return;
+  }
   const Instant begin = world_.now();
   while (request.written < request.records->size()) {
     put_in_table((*request.records)[request.written++]);
     if (!request.hurried && world_.now() - begin >= kFoldMost) break;
   }
+  if (!request.marks.empty()) rows_->put_named(FoldMarks::kName, std::exchange(request.marks, {}));
   const bool more = trim_journal(request.journal_to);
   Finished finished;
   if (request.written == request.records->size()) {
@@ -443,37 +444,26 @@ void SqliteWriter::found_damaged(const char* what, const RecordKey& key) {
 
 // --- checkpoints ---
 
-void SqliteWriter::checkpoint_when_due() {
-  if (failed_ || log_pages_ < checkpoint_at_) return;
-  // PASSIVE copies what no reader holds back and waits for nobody; once all is copied the next
-  // commit starts the log anew. Under readers without a gap it never would: then RESTART waits
-  // for them (their transactions are short), and a log that has grown far gives back its space.
-  const std::uint64_t most = checkpoint_pages_;
-  const int mode = log_pages_ < 4 * most    ? SQLITE_CHECKPOINT_PASSIVE
-                   : log_pages_ < 16 * most ? SQLITE_CHECKPOINT_RESTART
-                                            : SQLITE_CHECKPOINT_TRUNCATE;
-  checkpoint(mode);
-  checkpoint_at_ = log_pages_ + most / 4;
+void SqliteWriter::hear_copier(std::deque<WriteRequest>& queue) {
+  if (!checkpoints_.is_under_way()) return;
+  const auto copied = std::find_if(queue.begin(), queue.end(), [](const WriteRequest& request) {
+    return std::holds_alternative<LogCopied>(request);
+  });
+  if (copied == queue.end()) return;
+  checkpoints_.copier_is_back();
+  checkpointed(std::get<LogCopied>(*copied).error);
+  queue.erase(copied);
 }
 
-void SqliteWriter::checkpoint(int mode) {
-  const int code = sqlite3_wal_checkpoint_v2(connection_.get(), "main", mode, nullptr, nullptr);
-  if (code == SQLITE_OK) {
-    metrics_.checkpoints.add();
-    return;
-  }
-  const SqliteError error{sqlite3_extended_errcode(connection_.get()),
-                          sqlite3_errmsg(connection_.get())};
-  if (error.busy()) return;  // a reader was in the way; there is a next time
-  if (error.disk_full()) {
-    // Nothing is lost: it is all in the log still.
-    return room_.found_none("checkpoint");
-  }
-  fail_stop("checkpoint", error);
+void SqliteWriter::checkpointed(const std::optional<SqliteError>& error) {
+  if (!error) return;
+  // Nothing is lost: it is all in the log still.
+  if (error->disk_full()) return room_.found_none("checkpoint");
+  fail_stop("checkpoint", *error);
 }
 
 void SqliteWriter::close() {
-  if (!failed_) checkpoint(SQLITE_CHECKPOINT_TRUNCATE);
+  if (!failed_) checkpointed(checkpoints_.close());
 }
 
 void SqliteWriter::measure() {

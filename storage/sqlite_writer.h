@@ -1,6 +1,5 @@
 // The writer: one batch of requests is one transaction, and the records in it are one row of the
-// journal. Runs on the writer's thread (or inline); owns the only connection that writes and
-// checkpoints.
+// journal. Runs on the writer's thread (or inline); owns the only connection that writes.
 #pragma once
 
 #include <atomic>
@@ -13,6 +12,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "storage/disk_room.h"
+#include "storage/sqlite_checkpoints.h"
 #include "storage/sqlite_rows.h"
 #include "storage/write_request.h"
 
@@ -32,6 +32,7 @@ class SqliteWriter {
     std::function<void(Delivery)> deliver;    // to the loop, in order
     std::function<void(const Error&)> fatal;  // at most once; nothing is delivered after it
     std::function<void(std::deque<WriteRequest>)> bury;  // destroyed on the loop, never answered
+    std::function<void()> call_copier;                   // answered by LogCopied
   };
   // `commits`: how many the database has had.
   SqliteWriter(Connection connection, std::uint64_t commits, std::uint64_t checkpoint_pages,
@@ -39,7 +40,7 @@ class SqliteWriter {
   ~SqliteWriter();
 
   // One group: takes requests from the front until all are done or the group is large in bytes;
-  // what it leaves is to be run next.
+  // what it leaves is to be run next, and never more than it got.
   void run_batch(std::deque<WriteRequest>& queue);
   // A last checkpoint, so that the log is empty. After the last batch.
   void close();
@@ -71,6 +72,7 @@ class SqliteWriter {
   void refuse(std::deque<WriteRequest>& queue, bool but_needed, Delivery& delivery);
   // Nothing that was decided upon until now is written any more.
   void undo_records(Delivery& delivery);
+  void write(std::deque<WriteRequest>& queue);
   void work(std::deque<WriteRequest>& queue, Group& group);
   void commit(const Group& group);
   void deliver(Delivery delivery);
@@ -91,16 +93,16 @@ class SqliteWriter {
   void apply(PutNamed& request, Group& group);
   void apply(MarkRecord& request, Group& group);
   void apply(MarkHint& request, Group& group);
+  void apply(LogCopied&, Group&) {}  // heard before
   void found_damaged(const char* what, const RecordKey& key);
 
-  void checkpoint_when_due();
-  void checkpoint(int mode);
+  void hear_copier(std::deque<WriteRequest>& queue);
+  void checkpointed(const std::optional<SqliteError>& error);
   void measure();
 
   Connection connection_;
   Statement begin_, commit_;
   std::unique_ptr<WriterRows> rows_;
-  const std::uint64_t checkpoint_pages_;
   DiskRoom& room_;
   const World world_;
   const Logger log_;
@@ -111,8 +113,8 @@ class SqliteWriter {
   std::uint64_t undone_era_ = 0;              // records up to this era are not written any more
   std::size_t new_rows_ = 0, new_bytes_ = 0;  // of the journal, since a fold came by
   Instant measured_{};
-  std::uint64_t log_pages_ = 0;
-  std::uint64_t checkpoint_at_;
+  Checkpoints checkpoints_;
+  std::optional<Fold> held_;  // until the checkpoint is over
   std::atomic<std::uint64_t> bytes_on_disk_{0};
   std::atomic<std::uint64_t> commits_;
 };

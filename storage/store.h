@@ -135,7 +135,7 @@ class Store {
 
   // --- records ---
   virtual void get(RecordKey key, Completion<Found> done) = 0;
-  // What get() would answer if that is in memory; nullptr: ask get(). Valid until the next call.
+  // What get() would answer if that needs no wait; nullptr: ask get(). Valid until the next call.
   virtual const Found* known(const RecordKey& /*key*/) { return nullptr; }
   virtual void update(RecordKey key, Decide decide, Durability durability,
                       Completion<Updated> done) = 0;

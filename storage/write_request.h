@@ -9,6 +9,7 @@
 #include "runtime/loop.h"
 #include "storage/hint_ledger.h"
 #include "storage/record_memory.h"
+#include "storage/sqlite_statement.h"
 #include "storage/store.h"
 
 namespace parley::storage {
@@ -31,6 +32,7 @@ struct Fold {
   std::size_t written = 0;       // of these, by the commits before
   bool hurried = false;          // all in one commit, for writers are to wait
   std::uint64_t journal_to = 0;  // 0: all of it is needed
+  Bytes marks;                   // encoded, of earlier slices; empty: they have not moved
   Completion<bool> done;         // true: more of the journal could go
 };
 struct UpdateHint {
@@ -62,8 +64,12 @@ struct MarkRecord {
 struct MarkHint {
   HintKey key;
 };
+// From the copier (sqlite_checkpoints.h).
+struct LogCopied {
+  std::optional<SqliteError> error;
+};
 using WriteRequest = std::variant<AppendRecord, Fold, UpdateHint, EraseHint, DropHints, PutNamed,
-                                  MarkRecord, MarkHint>;
+                                  MarkRecord, MarkHint, LogCopied>;
 
 // A row of the table failed its checksum.
 struct RecordMarked {

@@ -17,7 +17,7 @@ Found sound(const Bytes& key, const Bytes& value) {
 // Submits writes, listings and reads at random, and compares what comes with a map.
 class Model {
  public:
-  explicit Model(std::uint64_t seed) : random_(seed) {
+  explicit Model(std::uint64_t seed) : random_(seed), test_(settings(seed)) {
     constexpr std::uint64_t kMemory[] = {0, 2000, 20000, 128_MiB};
     REQUIRE(test_.store.options().memory_bytes.set(kMemory[random_.below(4)]).ok());
     test_.store.reopen();
@@ -50,6 +50,11 @@ class Model {
   }
 
  private:
+  static SqliteSettings settings(std::uint64_t seed) {
+    SqliteSettings out = fake::inline_settings();
+    out.glances = seed % 2 == 0;
+    return out;
+  }
   RecordKey any_key() {
     const std::uint64_t number = random_.below(60);
     // Three slots, with several keys of one token.
@@ -160,7 +165,7 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
 }
 
 TEST_CASE("journal: answers are those of a plain map (random writes, listings and restarts)") {
-  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     INFO("seed " << seed);
     Model(seed).run(300);
   }
@@ -224,6 +229,26 @@ TEST_CASE("journal: it is trimmed as quickly as it is written (many commits for 
   CHECK(std::stoi(rows.at(0)) < kWriters * kEach / 4);
 }
 
+TEST_CASE("journal: a start leaves out what is folded (many starts in one round of the fold)") {
+  StoreCase test;
+  REQUIRE(test.store.options().memory_bytes.set(2'000'000).ok());
+  constexpr int kLives = 12, kEach = 1500;
+  for (int life = 0, done = 0; life < kLives; ++life) {
+    test.store.reopen();
+    CHECK(test.metric("parley_store_memory_bytes") < 1'700'000);
+    for (int i = life * kEach; i < (life + 1) * kEach; ++i) {
+      const Token token = static_cast<Token>(i) * 0x9e3779b97f4a7c15ULL;
+      test.store->update(record_key("k" + std::to_string(i), token), put(Bytes(100, 'v')),
+                         Durability::Fsync,
+                         [&](const Result<Updated>& result) { done += result.ok() ? 1 : 0; });
+      if (i % 50 == 49) REQUIRE(test.world.run_until([&] { return done == i + 1; }, 1s));
+    }
+    test.world.run_for(0ms);
+  }
+  test.store.reopen();
+  CHECK(test.list_records({}, 100'000, 16_MiB)->size() == kLives * kEach);
+}
+
 TEST_CASE("memory: records that wait for the table take the place of others") {
   StoreCase test;
   REQUIRE(test.store.options().memory_bytes.set(200'000).ok());
@@ -265,13 +290,30 @@ TEST_CASE("journal: rot in it is a damaged record, unless the table has the same
   }
 }
 
+TEST_CASE("journal: marks that are damaged, or beyond its end, hide no later write") {
+  StoreCase test;
+  test.use_the_table();
+  REQUIRE(test.update(record_key("a"), put("folded")).ok());
+  test.world.run_for(0ms);
+  test.store.close();
+  const std::string path = test.store.directory() + "/parley.db";
+  REQUIRE(raw_sql(path, "SELECT name FROM named").size() == 1);
+  raw_sql(path, GENERATE(as<std::string>{}, "DELETE FROM journal", "UPDATE named SET digest=1"));
+  REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
+  test.store.open();
+  REQUIRE(test.update(record_key("b"), put("later")).ok());
+  test.store.reopen();
+  CHECK(test.get(record_key("a"))->value == "folded");
+  CHECK(test.get(record_key("b"))->value == "later");
+}
+
 TEST_CASE("journal: a file of version 1 gets one when it is opened, and keeps what it has") {
   StoreCase test;
   test.use_the_table();
   REQUIRE(test.update(record_key("a"), put("value")).ok());
   test.store.close();
   const std::string path = test.store.directory() + "/parley.db";
-  raw_sql(path, "DROP TABLE journal; PRAGMA user_version=65537");
+  raw_sql(path, "DROP TABLE journal; DELETE FROM named; PRAGMA user_version=65537");
   test.store.open();
   CHECK(test.store->commits() == 0);
   CHECK(test.get(record_key("a"))->value == "value");

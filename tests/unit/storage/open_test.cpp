@@ -201,8 +201,11 @@ TEST_CASE("format: schema, identity and rows of version 2 are frozen") {
   CHECK(raw_sql(test.path, quoted_hint) ==
         std::vector<std::string>{"ABABABABABABABABABABABABABABABAB|1|-9223372036854775803|6B6579|-"
                                  "1329499749159434815|1234|1|68696E74"});
+  std::string marks = "00";  // of the fold, which has gone round after the first commit
+  for (int stretch = 0; stretch < 64; ++stretch) marks += "0100000000000000";
   CHECK(raw_sql(test.path, "SELECT hex(name), digest, hex(value) FROM named") ==
-        std::vector<std::string>{"6E616D65|-684576687327113960|6E616D6564"});
+        std::vector<std::string>{"666F6C64|2204366569447041549|" + marks,
+                                 "6E616D65|-684576687327113960|6E616D6564"});
   CHECK(raw_sql(test.path, "SELECT number, hex(entries) FROM journal") ==
         std::vector<std::string>{
             "1|0100000001000000000000808E11112E79CF9FB1030000000500000023373A1B6B657976616C7565"});

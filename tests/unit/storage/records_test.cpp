@@ -128,6 +128,7 @@ TEST_CASE("records: updates of one key in one group see each other, completions 
 
 TEST_CASE("records: writes do not wait while another record is read from the disk") {
   SqliteSettings settings = fake::inline_settings();
+  settings.glances = false;
   settings.batch_time = [] { return 1ms; };
   StoreCase test(settings);
   test.use_the_table();

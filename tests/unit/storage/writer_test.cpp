@@ -59,3 +59,40 @@ TEST_CASE("folds: a commit that clients wait for takes no more of one than fits 
     CHECK(commits <= 5);
   }
 }
+
+TEST_CASE(
+    "folds: one that was held back waits for a place in the batch (another request goes on)") {
+  const fake::TempDirectory directory;
+  MetricRegistry registry;
+  WriterMetrics metrics(registry);
+  DiskRoom room([] { return 100_MiB; }, 0, [] { return Instant{}; }, Logger{});
+  SqliteWriter::World world;
+  world.now = [] { return Instant{}; };
+  world.deliver = [](const Delivery& delivery) {
+    for (const Answer& answer : delivery.answers) answer.task();
+  };
+  world.call_copier = [] {};
+  Connection connection = open_new(directory.path() + "/parley.db");
+  connection.exec(
+      "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<2000) "
+      "INSERT INTO hints SELECT zeroblob(16), 1, i, x'6b', 1, 0, 0, x'76' FROM n");
+  SqliteWriter writer(std::move(connection), 0, 1, room, std::move(world), Logger{}, metrics);
+  const auto run = [&](std::deque<WriteRequest> queue) {
+    const std::size_t taken = queue.size();
+    writer.run_batch(queue);
+    REQUIRE(queue.size() <= taken);
+    return queue;
+  };
+  run({PutNamed{"name", "value", [](const Status&) {}}});  // the copier is called
+  bool folded = false;
+  Fold fold;
+  fold.records = std::make_shared<std::vector<FoldedRecord>>();
+  fold.done = [&](const Result<bool>&) { folded = true; };
+  REQUIRE(run({fold}).empty());
+  REQUIRE_FALSE(folded);
+  // The log outgrows the hold while the hints take several commits.
+  auto queue = run({DropHints{{}, {}, 0, [](const auto&) {}}});
+  writer.connection().exec("INSERT INTO named VALUES(x'6e', 1, zeroblob(5000000))");
+  for (int i = 0; i < 10 && !queue.empty(); ++i) queue = run(std::move(queue));
+  CHECK(folded);
+}

@@ -1,0 +1,29 @@
+// Has the kernel read a database into its cache from the beginning on, in a thread of its own.
+//
+// A start reads the table in the order of its keys, which is a page here and a page there, and
+// waits for each. A disk gives the whole file several times as quickly.
+#pragma once
+
+#include <string>
+#include <thread>
+
+namespace parley::storage {
+
+class ReadAhead {
+ public:
+  // Whatever goes wrong, the start is only slower.
+  explicit ReadAhead(const std::string& path);
+  // Not before all connections to the database are closed: closing any descriptor of a file drops
+  // the locks that SQLite has on it.
+  ~ReadAhead();
+  ReadAhead(const ReadAhead&) = delete;
+  ReadAhead& operator=(const ReadAhead&) = delete;
+
+  void stop() { thread_ = {}; }
+
+ private:
+  const int descriptor_;
+  std::jthread thread_;
+};
+
+}  // namespace parley::storage
