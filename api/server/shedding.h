@@ -4,8 +4,10 @@
 // is harmless for a burst. But if it lasts, each client waits until its time is over, and then does
 // not know what became of its write. So once a request has waited for half of its time, the node
 // *sheds* for some seconds: it refuses requests after a short wait, and takes fewer at a time, so
-// that the rest are answered quickly. Then it stops, whatever the load. In the next seconds a
-// shorter wait makes it shed again. (After Maurer, "Fail at Scale", ACM Queue 2015.)
+// that the rest are answered quickly. It goes on as long as the refused are so many that they would
+// bring the long waits back, but not for ever: a client that ignores its time to wait looks like
+// many. In the seconds after that, a shorter wait makes it shed again. (After Maurer, "Fail at
+// Scale", ACM Queue 2015.)
 #pragma once
 
 #include <algorithm>
@@ -19,7 +21,7 @@ namespace parley::api {
 
 class Shedding {
  public:
-  static constexpr Duration kLasts = 5s;
+  static constexpr Duration kLasts = 5s, kLastsMost = 30s;
   // While it sheds, a call is refused if both the node and its connection have reached these
   // numbers of calls under way. So a client that asks little is served.
   static constexpr std::size_t kNodeCallsMost = 1024, kConnectionCallsMost = 16;
@@ -46,10 +48,15 @@ class Shedding {
       if (waited < allowed(request, has_shed ? 4 : 16)) return std::nullopt;
       until_ = now + kLasts;
       sheds_ = true;
+      begun_ = now;
+      counted_ = {now};
     }
+    if (now - counted_.since >= kCounted) go_on_if_needed(now);
+    ++counted_.asked;
     const bool crowds =
         request.node_calls >= kNodeCallsMost && request.connection_calls >= kConnectionCallsMost;
     if (!crowds && waited < allowed(request, 1)) return std::nullopt;
+    ++counted_.refused;
     step_ = (step_ + kStride) % kSteps;
     return kPauseLeast + (kPauseMost - kPauseLeast) * step_ / kSteps;
   }
@@ -57,7 +64,7 @@ class Shedding {
  private:
   // Whatever the timeout: one hasty client does not decide for all.
   static constexpr Duration kWaitedLeast = 50ms;
-  static constexpr Duration kStall = 400ms;
+  static constexpr Duration kStall = 400ms, kCounted = 1s;
   // Without a common divisor, so all steps come, and each far from the one before.
   static constexpr std::int64_t kSteps = 1024, kStride = 633;
 
@@ -66,6 +73,20 @@ class Shedding {
     return std::max(request.timeout / 32, kWaitedLeast) * parts;
   }
 
+  // The refused come back after 1.75 s on average. If they are a quarter of those who ask, more are
+  // waiting outside than the node serves in half a second.
+  void go_on_if_needed(Instant now) {
+    if (counted_.refused >= kNodeCallsMost && 4 * counted_.refused >= counted_.asked) {
+      until_ = std::clamp(counted_.since + kCounted + kPauseMost, *until_, begun_ + kLastsMost);
+    }
+    counted_ = {now};
+  }
+
+  struct Counted {
+    Instant since{};
+    std::size_t asked = 0, refused = 0;
+  } counted_;
+  Instant begun_{};
   std::optional<Instant> until_, stalled_;
   bool sheds_ = false;  // when it was asked last
   std::int64_t step_ = 0;

@@ -44,6 +44,30 @@ TEST_CASE("shedding: it ends in time, and begins anew more readily for as long a
   SECTION("it has passed") { CHECK_FALSE(shedding.refuses({999ms, 2s}, end + Shedding::kLasts)); }
 }
 
+TEST_CASE("shedding: it goes on while the refused are many, and ends when they are not") {
+  Shedding shedding;
+  Instant now(100s);
+  REQUIRE(shedding.refuses({1s, 2s}, now));
+  // 10,000 calls a second, of which every `nth` comes in a crowd. How many of them are refused?
+  const auto load = [&](int seconds, int nth) {
+    int refused = 0;
+    for (int i = 0; i < seconds * 10'000; ++i, now += 100us) {
+      refused += shedding.refuses({0s, 2s, 1024, i % nth == 0 ? 16U : 0U}, now) ? 1 : 0;
+    }
+    return refused;
+  };
+  CHECK(load(20, 2) == 100'000);
+  SECTION("they stay many") { CHECK(load(20, 2) == 50'000); }
+  SECTION("fewer are refused") {
+    CHECK(load(3, 5) > 0);
+    CHECK(load(1, 1) == 0);
+  }
+  SECTION("the load has passed") {
+    now += 3s;
+    CHECK(load(1, 1) == 0);
+  }
+}
+
 TEST_CASE("shedding: a wait counts from the end of a stall") {
   Shedding shedding;
   const Instant woke(100s);
