@@ -43,7 +43,10 @@ Checkpoints::Checkpoints(const Connection& writing, std::uint64_t pages,
         auto& own = *static_cast<Checkpoints*>(self);
         const auto count = static_cast<std::uint64_t>(log_pages);
         // Fewer than before: the log began anew.
-        if (count < own.log_pages_) own.due_at_ = own.pages_;
+        if (count < own.log_pages_) {
+          own.due_at_ = own.pages_;
+          own.called_at_ = 0;
+        }
         own.log_pages_ = count;
         return SQLITE_OK;
       },

@@ -51,8 +51,8 @@ struct StoreOptions : OptionGroup {
       "memory_bytes",
       128_MiB,
       {0, 1024ULL * 1024_MiB},
-      "Memory for records that were read or written lately. Up to three quarters of it hold "
-      "writes that are only in the journal; more go into the table."};
+      "Memory for records that were read or written lately. When writes that are only in the "
+      "journal fill three quarters of it, some go into the table."};
   CountOption free_bytes_least{
       *this,
       "free_bytes_least",

@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "base/codec.h"
+#include "storage/fold_marks.h"
 #include "storage/sqlite_schema.h"
 #include "storage/sqlite_statement.h"
 #include "tests/sim/truth/ledger.h"
@@ -46,6 +47,7 @@ bool is_sound(const storage::Statement& row, ByteView key) {
 // What the newest entry for the key says. storage/journal_entry.h describes the bytes; they are
 // read apart from the store, too.
 struct Entry {
+  Token token = 0;
   std::uint64_t digest = 0;
   ByteView value;
   bool sound = false;
@@ -55,13 +57,14 @@ std::optional<Entry> newest_entry(ByteView entries, ByteView key) {
   ByteReader in(entries);
   while (in.left() > 0) {
     in.number<std::uint32_t>();  // keyspace
-    in.number<std::uint64_t>();  // token
+    const auto token = in.number<std::uint64_t>();
     const auto digest = in.number<std::uint64_t>();
     const auto key_bytes = in.number<std::uint32_t>(), value_bytes = in.number<std::uint32_t>();
     in.number<std::uint32_t>();  // checksum of these
     const ByteView name = in.raw(key_bytes), value = in.raw(value_bytes);
     if (!in.ok()) break;
-    if (name == key) out = {digest, value, digest == 0 || checksum_of(name, value) == digest};
+    if (name == key)
+      out = {token, digest, value, digest == 0 || checksum_of(name, value) == digest};
   }
   return out;
 }
@@ -74,7 +77,8 @@ class DiskReader {
   // Throws storage::SqliteError, as read() does.
   explicit DiskReader(const std::string& path)
       : connection_(storage::open_reading(path, SimVfs::kName)),
-        journal_(connection_, "SELECT entries FROM journal ORDER BY number DESC"),
+        journal_(connection_, "SELECT entries, number FROM journal ORDER BY number DESC"),
+        marks_(connection_, "SELECT digest, value FROM named WHERE name=?"),
         record_(connection_, "SELECT digest, value FROM records WHERE keyspace=1 AND key=?"),
         hint_(connection_, "SELECT digest, value, target FROM hints WHERE keyspace=1 AND key=?") {}
 
@@ -84,6 +88,9 @@ class DiskReader {
     DurableCopy out;
     std::optional<Entry> entry;
     while (!entry && journal_.step()) entry = newest_entry(journal_.blob(0), key);
+    if (entry && marks().covers(entry->token, static_cast<std::uint64_t>(journal_.number(1)))) {
+      entry.reset();  // a start leaves it out
+    }
     const bool in_table = record_.with(ByteView(key)).step();
     const auto digest = static_cast<std::uint64_t>(in_table ? record_.number(0) : 0);
     const bool table_sound = in_table && is_sound(record_, key);
@@ -111,8 +118,15 @@ class DiskReader {
   void forget_pages() { sqlite3_db_release_memory(connection_.get()); }
 
  private:
+  storage::FoldMarks marks() {
+    const storage::StatementReset end(marks_);
+    const ByteView name = storage::FoldMarks::kName;
+    const bool sound = marks_.with(name).step() && is_sound(marks_, name);
+    return storage::FoldMarks::decode(sound ? marks_.blob(1) : ByteView());
+  }
+
   const storage::Connection connection_;
-  storage::Statement journal_, record_, hint_;
+  storage::Statement journal_, marks_, record_, hint_;
 };
 
 Truth::Truth(SimVfs& vfs, History& history, Random random, std::uint64_t sampling)

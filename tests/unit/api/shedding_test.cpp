@@ -68,6 +68,14 @@ TEST_CASE("shedding: it goes on while the refused are many, and ends when they a
   }
 }
 
+TEST_CASE("shedding: a few calls do not make it last longer (all of them are refused)") {
+  Shedding shedding;
+  const Instant begun(100s), end = begun + Shedding::kLasts;
+  REQUIRE(shedding.refuses({1s, 2s}, begun));
+  for (Instant now = begun; now < end; now += 2ms) REQUIRE(shedding.refuses({70ms, 2s}, now));
+  CHECK_FALSE(shedding.refuses({70ms, 2s}, end));
+}
+
 TEST_CASE("shedding: a wait counts from the end of a stall") {
   Shedding shedding;
   const Instant woke(100s);

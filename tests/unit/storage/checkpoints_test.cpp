@@ -58,8 +58,12 @@ struct HeldCheckpoint {
     for (; records > 0; --records) REQUIRE(disk.update(nth(written++), put(value)).ok());
   }
   void write_until_held() {
-    while (!vfs.holds() && written < 5000) write(1);
-    REQUIRE(vfs.holds());
+    // A little more than the most pages at which the copier is called.
+    while (!vfs.holds() && log_bytes() < 120 * 4096) write(1);
+    REQUIRE(disk.world.run_real_until([&] { return vfs.holds(); }, 10s));
+  }
+  std::uintmax_t log_bytes() {
+    return std::filesystem::file_size(disk.store.directory() + "/parley.db-wal");
   }
 
   HoldingVfs vfs;
@@ -87,14 +91,15 @@ TEST_CASE_METHOD(HeldCheckpoint, "checkpoints: memory stays bounded behind a cop
   CHECK(disk.metric("parley_store_unfolded_bytes") < 150'000);
 }
 
-TEST_CASE_METHOD(HeldCheckpoint, "checkpoints: a failed sync of the copier loses no commit") {
+TEST_CASE_METHOD(HeldCheckpoint,
+                 "checkpoints: a failed sync of the copier ends the store, and the log stays") {
   write_until_held();
   write(20);
   vfs.let_go(VfsVerdict::Fail);
   REQUIRE(disk.world.run_real_until([&] { return disk.store.fatal().has_value(); }, 10s));
   disk.store.close();
   // What the database may lack is still in the log.
-  CHECK(std::filesystem::file_size(disk.store.directory() + "/parley.db-wal") > 100 * 4096);
+  CHECK(log_bytes() > 100 * 4096);
   disk.store.open();
   for (int i = 0; i < written; ++i) REQUIRE(disk.get(nth(i))->value == value);
 }

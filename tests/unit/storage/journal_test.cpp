@@ -298,11 +298,15 @@ TEST_CASE("journal: marks that are damaged, or beyond its end, hide no later wri
   test.store.close();
   const std::string path = test.store.directory() + "/parley.db";
   REQUIRE(raw_sql(path, "SELECT name FROM named").size() == 1);
-  raw_sql(path, GENERATE(as<std::string>{}, "DELETE FROM journal", "UPDATE named SET digest=1"));
+  const bool rots = GENERATE(false, true);
+  if (!rots) raw_sql(path, "DELETE FROM journal");
   REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
   test.store.open();
   REQUIRE(test.update(record_key("b"), put("later")).ok());
-  test.store.reopen();
+  test.store.close();
+  // The mark of the first stretch.
+  if (rots) raw_sql(path, "UPDATE named SET value=CAST(x'007f'||substr(value, 3) AS BLOB)");
+  test.store.open();
   CHECK(test.get(record_key("a"))->value == "folded");
   CHECK(test.get(record_key("b"))->value == "later");
 }
