@@ -42,19 +42,17 @@ class BatchQueue {
   // False: full, nothing done. From any thread. `bytes` is the caller's estimate of what the
   // request keeps in memory; a lone request is never too large.
   bool push(Request&& request, std::size_t bytes) {
-    {
-      const std::lock_guard lock(mutex_);
-      const bool full = queue_.size() >= limits_.count_most ||
-                        (!queue_.empty() && bytes_ + bytes > limits_.bytes_most);
-      if (full || stopping_) return false;
-      add(std::move(request), bytes);
-    }
+    std::unique_lock lock(mutex_);
+    const bool full = queue_.size() >= limits_.count_most ||
+                      (!queue_.empty() && bytes_ + bytes > limits_.bytes_most);
+    if (full || stopping_) return false;
+    add(std::move(request), bytes, lock);
     return true;
   }
   // However full it is: for whoever bounds by itself what it sends. Does nothing after stop().
   void push_always(Request&& request, std::size_t bytes) {
-    const std::lock_guard lock(mutex_);
-    if (!stopping_) add(std::move(request), bytes);
+    std::unique_lock lock(mutex_);
+    if (!stopping_) add(std::move(request), bytes, lock);
   }
   std::size_t size() const {
     const std::lock_guard lock(mutex_);
@@ -88,7 +86,7 @@ class BatchQueue {
   static constexpr std::size_t kMany = 8;
   static constexpr std::size_t kNever = std::numeric_limits<std::size_t>::max();
 
-  void add(Request&& request, std::size_t bytes) {
+  void add(Request&& request, std::size_t bytes, std::unique_lock<std::mutex>& lock) {
     bytes_ += bytes;
     sizes_.push_back(bytes);
     queue_.push_back(std::move(request));
@@ -96,6 +94,7 @@ class BatchQueue {
       if (!std::exchange(scheduled_, true)) schedule_();
     } else if (queue_.size() >= wake_at_) {
       wake_at_ = kNever;  // once is enough
+      lock.unlock();      // first, or the worker would wake up only to wait for the lock
       wake_.notify_one();
     }
   }
