@@ -12,20 +12,21 @@ std::uint32_t check_of(ByteView head) { return static_cast<std::uint32_t>(hash64
 
 }  // namespace
 
-std::size_t entry_bytes(const RecordKey& key, const Found& found) {
-  return kHeadBytes + key.key.size() + found.value.size();
+std::size_t entry_bytes(const Version& version) {
+  return kHeadBytes + version.key().key.size() + version.value().size();
 }
 
-void append_entry(ByteWriter& out, const RecordKey& key, const Found& found) {
+void append_entry(ByteWriter& out, const Version& version) {
+  const KeyView key = version.key();
   const std::size_t begin = out.bytes().size();
   out.number(key.keyspace);
   out.number(key.token);
-  out.number(found.digest);
+  out.number(version.digest());
   out.number(static_cast<std::uint32_t>(key.key.size()));
-  out.number(static_cast<std::uint32_t>(found.value.size()));
+  out.number(static_cast<std::uint32_t>(version.value().size()));
   out.number(check_of(out.bytes().substr(begin)));
   out.raw(key.key);
-  out.raw(found.value);
+  out.raw(version.value());
 }
 
 std::optional<JournalEntry> take_entry(ByteView& in) {

@@ -11,7 +11,7 @@
 #include <optional>
 
 #include "base/codec.h"
-#include "storage/store.h"
+#include "storage/record_version.h"
 
 namespace parley::storage {
 
@@ -21,8 +21,8 @@ struct JournalEntry {
   std::uint64_t digest = 0;  // as written, also when damaged
 };
 
-void append_entry(ByteWriter& out, const RecordKey& key, const Found& found);
-std::size_t entry_bytes(const RecordKey& key, const Found& found);
+void append_entry(ByteWriter& out, const Version& version);
+std::size_t entry_bytes(const Version& version);
 
 // Takes the first entry from `in`. nullopt: what stands there is none, and whatever follows cannot
 // be found.

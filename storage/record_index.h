@@ -8,21 +8,20 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <tuple>
+#include <span>
+#include <utility>
 #include <vector>
 
-#include "storage/store.h"
+#include "storage/record_version.h"
 
 namespace parley::storage {
 
-template <typename State>
+// A `Record` has a `token`, and a Version `committed`, which tells its key. Records lie in their
+// lists, so an address or a Cursor is valid only until the next insert() or erase().
+template <typename Record>
 class RecordIndex {
  public:
-  struct Record {
-    RecordKey key;
-    State state;
-  };
-  // Where a walk is. Any change of the index ends the walk.
+  // Where a walk is.
   struct Cursor {
     std::size_t list = 0, at = 0;
   };
@@ -34,67 +33,73 @@ class RecordIndex {
   }
 
   std::size_t size() const { return size_; }
-  Record* find(const RecordKey& key) const { return get(place_of(key, false), key); }
-  // Of a key that is not there. Its address stays until it is erased.
-  Record* insert(const RecordKey& key) {
-    const Cursor place = place_of(key, false);
+  Record* find(const KeyView& key) {
+    const auto same = with_token(lists_[list_of(key.token)], key.token);
+    if (same.empty()) return nullptr;
+    same.front().committed.prefetch();
+    const auto at = std::ranges::lower_bound(same, key, {}, key_of);
+    return at != same.end() && key_of(*at) == key ? &*at : nullptr;
+  }
+  // Nearly always one or none.
+  std::span<Record> with_token(Token token) { return with_token(lists_[list_of(token)], token); }
+
+  // For those who are about to find several. The way to a record has three steps, each of which may
+  // wait for memory: here the waits of all overlap.
+  void prefetch(std::span<const Token> tokens) {
+    for (const Token token : tokens) __builtin_prefetch(&lists_[list_of(token)]);
+    for (const Token token : tokens) __builtin_prefetch(lists_[list_of(token)].data());
+    for (const Token token : tokens) {
+      for (const Record& record : with_token(token)) record.committed.prefetch();
+    }
+  }
+
+  // Of a key that is not there.
+  Record* insert(Record record) {
+    const Cursor place = behind(record.committed.key());
     auto& list = lists_[place.list];
-    const auto at = list.begin() + static_cast<std::ptrdiff_t>(place.at);
+    // A list that doubled would take as much memory as its records.
+    if (list.size() == list.capacity()) list.reserve(list.size() + 1 + list.size() / 4);
     ++size_;
-    return list.insert(at, Item{key.token, std::make_unique<Record>(Record{key, {}})})
-        ->record.get();
+    return &*list.insert(list.begin() + static_cast<std::ptrdiff_t>(place.at), std::move(record));
+  }
+  void erase(const Record* record) {
+    auto& list = lists_[list_of(record->token)];
+    list.erase(list.begin() + (record - list.data()));
+    if (list.empty() || list.capacity() > list.size() + 2 + list.size() / 2) list.shrink_to_fit();
+    --size_;
   }
 
   // nullptr: the end, or none comes up to the token `last`. Without that bound, a look at one slot
   // of an index that is nearly empty would go through all lists behind it.
-  Record* at(Cursor& cursor, Token last = UINT64_MAX) const {
-    const std::size_t end = (last >> (64 - bits_)) + 1;
+  const Record* at(Cursor& cursor, Token last = UINT64_MAX) const {
+    const std::size_t end = list_of(last) + 1;
     while (cursor.list < end && cursor.at >= lists_[cursor.list].size()) {
       cursor = {cursor.list + 1, 0};
     }
     if (cursor.list >= end || lists_[cursor.list][cursor.at].token > last) return nullptr;
-    return lists_[cursor.list][cursor.at].record.get();
+    return &lists_[cursor.list][cursor.at];
   }
-  Cursor behind(const RecordKey& key) const { return place_of(key, true); }
-  // Of a key that is there; it may be the record's own.
-  void erase(const RecordKey& key) {
-    const Cursor place = place_of(key, false);
-    auto& list = lists_[place.list];
-    list.erase(list.begin() + static_cast<std::ptrdiff_t>(place.at));
-    if (list.empty()) list.shrink_to_fit();
-    --size_;
+  // At the first record that stands behind the key.
+  Cursor behind(const KeyView& key) const {
+    const auto& list = lists_[list_of(key.token)];
+    const auto same = with_token(list, key.token);
+    const auto at = std::ranges::upper_bound(same, key, {}, key_of);
+    return {list_of(key.token), static_cast<std::size_t>(std::to_address(at) - list.data())};
   }
 
  private:
   static constexpr std::size_t kListRecords = 4;
   static constexpr int kBitsMost = 24;
-  struct Item {
-    Token token;
-    std::unique_ptr<Record> record;
-  };
 
-  Record* get(const Cursor& place, const RecordKey& key) const {
-    const auto& list = lists_[place.list];
-    if (place.at == list.size() || list[place.at].token != key.token) return nullptr;
-    Record* record = list[place.at].record.get();
-    return record->key == key ? record : nullptr;
-  }
-  // The first that does not stand before the key, or the first behind it.
-  Cursor place_of(const RecordKey& key, bool behind) const {
-    const std::size_t number = key.token >> (64 - bits_);
-    const auto& list = lists_[number];
-    const auto before = [&](const Item& item) {
-      if (item.token != key.token) return item.token < key.token;
-      const RecordKey& other = item.record->key;
-      const auto order = std::tie(other.keyspace, other.key) <=> std::tie(key.keyspace, key.key);
-      return behind ? order <= 0 : order < 0;
-    };
-    const auto at = std::partition_point(list.begin(), list.end(), before);
-    return {number, static_cast<std::size_t>(at - list.begin())};
+  static KeyView key_of(const Record& record) { return record.committed.key(); }
+  std::size_t list_of(Token token) const { return token >> (64 - bits_); }
+  static auto with_token(auto& list, Token token) {
+    __builtin_prefetch(list.data());  // while the search waits for the middle
+    return std::span(std::ranges::equal_range(list, token, {}, &Record::token));
   }
 
   int bits_ = 10;
-  std::vector<std::vector<Item>> lists_;
+  std::vector<std::vector<Record>> lists_;
   std::size_t size_ = 0;
 };
 

@@ -1,9 +1,11 @@
 #include "storage/record_keeper.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "storage/holding_decide.h"
+#include "storage/journal_entry.h"
 
 namespace parley::storage {
 namespace {
@@ -19,6 +21,8 @@ constexpr std::uint64_t kRowBytes = 16;  // of a row of the journal, without its
 // With so many records waiting for the reader, either the disk or the loop has enough to do.
 constexpr std::size_t kGlancesEndAt = 8;
 
+constexpr std::size_t kPrefetched = 32;  // records at a time
+constexpr std::size_t kShownBytesKept = 64_KiB;
 constexpr std::int64_t kRetryAfterMs = 50;
 
 }  // namespace
@@ -39,23 +43,32 @@ RecordKeeper::RecordKeeper(RecordMemory memory, const FoldMarks& marks, FoldPlan
 RecordMemory::Place RecordKeeper::glance(const RecordKey& key) {
   if (finished_ || loading_.size() >= kGlancesEndAt || loading_.contains(key)) return nullptr;
   std::optional<Found> found = world_.glance(key);
-  return found ? learn(key, std::move(*found)) : nullptr;
+  return found ? learn(key, *found) : nullptr;
 }
 
-Version RecordKeeper::committed(const RecordKey& key) {
-  if (Version version = memory_.committed(key)) return version;
+const Version* RecordKeeper::committed(const RecordKey& key) {
+  if (const Version* version = memory_.committed(key)) return version;
   const auto place = glance(key);
-  return place == nullptr ? nullptr : place->state.committed;
+  return place == nullptr ? nullptr : &place->committed;
+}
+
+// Always in the same memory, unless that is large.
+const Found& RecordKeeper::shown(const Version& version) {
+  if (shown_.value.capacity() > kShownBytesKept) Bytes().swap(shown_.value);
+  shown_.condition = version.condition();
+  shown_.value = version.value();
+  shown_.digest = version.digest();
+  return shown_;
 }
 
 const Found* RecordKeeper::known(const RecordKey& key) {
-  // Memory holds it, or it is the one for all that are missing.
-  return committed(key).get();
+  const Version* version = committed(key);
+  return version == nullptr ? nullptr : &shown(*version);
 }
 
 void RecordKeeper::get(const RecordKey& key, Completion<Found> done) {
-  if (Version found = committed(key)) {
-    return world_.post([done = std::move(done), found = std::move(found)] { done(*found); });
+  if (const Version* known = committed(key)) {
+    return world_.post([done = std::move(done), version = *known] { done(version.found()); });
   }
   if (refuse_read(done)) return;
   load(key).reads.push_back(std::move(done));
@@ -70,10 +83,10 @@ RecordKeeper::Waiting& RecordKeeper::load(const RecordKey& key) {
   return at->second;
 }
 
-RecordMemory::Place RecordKeeper::learn(const RecordKey& key, Found found) {
-  const auto place = memory_.learn(key, std::move(found));
+RecordMemory::Place RecordKeeper::learn(const RecordKey& key, const Found& found) {
+  const auto place = memory_.learn(key, found);
   // The writer looks again, and marks the row or mends it.
-  if (place->state.committed->condition == Condition::Damaged) {
+  if (place->committed.condition() == Condition::Damaged) {
     world_.write(MarkRecord{key}, sizeof(WriteRequest));
   }
   return place;
@@ -84,8 +97,8 @@ void RecordKeeper::loaded(Loading::iterator at, Result<Found> found) {
   Waiting& waiting = node.mapped();
   reads_ -= waiting.reads.size();
   updates_ -= waiting.updates.size();
-  const auto place = found ? learn(node.key(), std::move(*found)) : nullptr;
-  const Version version = place == nullptr ? nullptr : place->state.committed;
+  const auto place = found ? learn(node.key(), *found) : nullptr;
+  const Version version = place == nullptr ? Version() : place->committed;
   for (Update& update : waiting.updates) {
     if (place == nullptr) {
       // After another error the store ends, and answers no write.
@@ -99,7 +112,7 @@ void RecordKeeper::loaded(Loading::iterator at, Result<Found> found) {
   memory_.make_room();
   const auto alive = world_.alive;  // an answer may destroy the store
   for (const auto& done : waiting.reads) {
-    version == nullptr ? done(found.error()) : done(*version);
+    version ? done(version.found()) : done(found.error());
     if (!*alive) return;
   }
 }
@@ -143,18 +156,18 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
     refused_.add();
     return refuse(std::move(update), disk_full_error());
   }
-  const Version current = place->state.latest();
-  std::optional<Bytes> value = update.decide(*current);
+  const Found& current = shown(place->latest());
+  std::optional<Bytes> value = update.decide(current);
   if (value && value->size() > kValueBytesMost) {
     return refuse(std::move(update), {ErrorCode::TooLarge, "the record is too large"});
   }
   Pending pending;
-  pending.updated = {current->condition, false, current->digest};
+  pending.updated = {current.condition, false, current.digest};
   pending.done = std::move(update.done);
   pending.bytes = update.bytes;
-  const bool erased = value && value->empty() && current->condition != Condition::Missing;
+  const bool erased = value && value->empty() && current.condition != Condition::Missing;
   const bool written = value && !value->empty() &&
-                       (current->condition != Condition::Sound || *value != current->value);
+                       (current.condition != Condition::Sound || *value != current.value);
   if (erased || written) {
     Found found;
     if (written) {
@@ -167,8 +180,7 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
     bytes_ += made;
     pending.updated.changed = true;
     pending.updated.digest = found.digest;
-    pending.place = place;
-    pending.version = std::make_shared<const Found>(std::move(found));
+    pending.version = Version(update.key, found);
     memory_.stage(place, pending.version);
   }
   if (update.durability == Durability::Memory) {
@@ -176,33 +188,37 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
       done(updated);
     });
   }
-  append(std::move(pending), std::move(update.key));
+  append(std::move(pending));
 }
 
-void RecordKeeper::append(Pending pending, RecordKey key) {
-  std::size_t bytes = sizeof(WriteRequest) + key.key.size();
-  if (pending.version != nullptr) bytes += pending.version->value.size();
-  world_.write(AppendRecord{std::move(key), pending.version, era_}, bytes);
+void RecordKeeper::append(Pending pending) {
+  if (pending.version) pending.token = pending.version.key().token;
+  const std::size_t bytes = pending.version ? entry_bytes(pending.version) : 0;
+  world_.write(AppendRecord{pending.version, era_}, sizeof(WriteRequest) + bytes);
   pending_.push_back(std::move(pending));
 }
 
 // --- what the writer did ---
 
+// The next ones to be committed. The processor's caches have lost them during the sync.
+void RecordKeeper::prefetch(std::size_t records) {
+  std::array<Token, kPrefetched> tokens{};
+  for (std::size_t i = 0; i < records; ++i) {
+    const Pending& one = pending_[committed_ + i];
+    if (one.version) one.version.prefetch();
+    tokens[i] = one.token;
+  }
+  memory_.prefetch(std::span(tokens).first(records));
+}
+
 bool RecordKeeper::commit(std::size_t records) {
   const auto alive = world_.alive;
-  // The caches have lost them during the sync. Asked for together, they come back together.
-  for (std::size_t i = committed_; i < committed_ + records; ++i) {
-    if (pending_[i].place == nullptr) continue;
-    __builtin_prefetch(pending_[i].place);
-    __builtin_prefetch(&pending_[i].place->state);
-    __builtin_prefetch(pending_[i].version.get());
-  }
-  for (; records > 0; --records) {
+  for (std::size_t i = 0; i < records; ++i) {
+    if (i % kPrefetched == 0) prefetch(std::min(kPrefetched, records - i));
     const Pending& one = pending_[committed_++];
-    if (one.place == nullptr) continue;
-    const RecordKey& key = one.place->key;
-    const std::uint64_t before = one.place->state.committed->digest, after = one.version->digest;
-    memory_.commit(one.place, one.version);
+    if (!one.version) continue;
+    const KeyView key = one.version.key();
+    const std::uint64_t before = memory_.commit(one.version), after = one.version.digest();
     if (observer_ == nullptr || before == after) continue;
     observer_->record_changed(key.keyspace, key.token, key.key, before, after);
     if (!*alive) return false;
@@ -227,7 +243,7 @@ void RecordKeeper::undo() {
   const std::deque<Pending> undone = std::exchange(pending_, {});
   ++era_;
   for (const Pending& one : undone) {
-    if (one.place != nullptr) memory_.undo(one.place);
+    if (one.version) memory_.undo(one.version);
     bytes_ -= one.bytes;
   }
   if (!undone.empty()) world_.undone();
@@ -243,20 +259,18 @@ void RecordKeeper::undo() {
 void RecordKeeper::marked(const RecordMarked& row) {
   if (row.mended) return memory_.forget_damage(row.key);
   const auto place = memory_.find(row.key);
-  if (place == nullptr ||
-      (place->state.in_table && place->state.committed->condition == Condition::Damaged)) {
+  if (place == nullptr || (place->in_table && place->committed.condition() == Condition::Damaged)) {
     if (observer_ == nullptr) return;
     return observer_->record_changed(row.key.keyspace, row.key.token, row.key.key, row.before, 0);
   }
-  if (!place->state.in_table) return;
+  if (!place->in_table) return;
   memory_.table_lost(place);
   // The journal may have it no more.
-  if (place->state.on_the_way > 0) return;
+  if (place->staged) return;
   Pending again;
-  again.place = place;
-  again.version = place->state.committed;
+  again.version = place->committed;
   memory_.stage(place, again.version);
-  append(std::move(again), row.key);
+  append(std::move(again));
 }
 
 // --- the fold ---

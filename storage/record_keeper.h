@@ -49,7 +49,8 @@ class RecordKeeper {
 
   void observe(RecordObserver* observer) { observer_ = observer; }
   const RecordMemory& memory() const { return memory_; }
-  // What can be known at once; nullptr: the reader would have to be asked.
+  // What can be known at once; nullptr: the reader would have to be asked. Valid until the
+  // next call.
   const Found* known(const RecordKey& key);
   void get(const RecordKey& key, Completion<Found> done);
   void update(RecordKey key, Decide decide, Durability durability, Completion<Updated> done);
@@ -89,8 +90,8 @@ class RecordKeeper {
   using Loading = std::map<RecordKey, Waiting>;
   // Decided, and on its way to the disk.
   struct Pending {
-    RecordMemory::Place place = nullptr;  // nullptr: nothing changed
-    Version version;
+    Version version;  // none: nothing changed
+    Token token = 0;  // of the version
     Updated updated;
     Completion<Updated> done;  // empty: answered before, or nobody asked
     std::size_t bytes = 0;
@@ -102,13 +103,15 @@ class RecordKeeper {
   struct RecordListing;
 
   RecordMemory::Place glance(const RecordKey& key);
-  Version committed(const RecordKey& key);
+  const Version* committed(const RecordKey& key);
+  const Found& shown(const Version& version);
   Waiting& load(const RecordKey& key);
   void loaded(Loading::iterator at, Result<Found> found);
-  RecordMemory::Place learn(const RecordKey& key, Found found);
+  RecordMemory::Place learn(const RecordKey& key, const Found& found);
   void decide(Update update, RecordMemory::Place place);
   void refuse(Update update, const Error& error);
-  void append(Pending pending, RecordKey key);
+  void append(Pending pending);
+  void prefetch(std::size_t records);
   bool has_room_for(const Update& update);
   bool overloaded(std::size_t bytes) const;
   void fold();
@@ -126,6 +129,7 @@ class RecordKeeper {
   Counter& refused_;
   const World world_;
   RecordObserver* observer_ = nullptr;
+  Found shown_;  // to the last one who asked
 
   Loading loading_;
   std::size_t reads_ = 0;    // that wait for the reader

@@ -17,14 +17,15 @@ void lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
               std::vector<Row>& rows, const Within& within, const Add& add) {
   auto row = rows.begin();
   bool going_on = true;
-  memory.walk(after, last, [&](const RecordKey& key, const Found& found) {
+  memory.walk(after, last, [&](const Version& version) {
+    const KeyView key = version.key();
     if (!within(key)) return false;
-    for (; row != rows.end() && row->key < key; ++row) {
+    for (; row != rows.end() && key > row->key; ++row) {
       going_on = add(std::move(*row));
       if (!going_on) return false;
     }
-    if (row != rows.end() && row->key == key) ++row;
-    if (found.condition != Condition::Missing) going_on = add(Row::of(key, found));
+    if (row != rows.end() && key == row->key) ++row;
+    if (version.condition() != Condition::Missing) going_on = add(Row::of(version));
     return going_on;
   });
   for (; going_on && row != rows.end(); ++row) going_on = add(std::move(*row));
@@ -66,7 +67,7 @@ void RecordKeeper::go_on(const std::shared_ptr<SlotListing>& listing) {
     const RecordKey last = more ? rows->back().key : RecordKey{};
     lay_over(
         memory_, listing->after, last_token(listing->slot), *rows,
-        [&](const RecordKey& key) { return !more || key <= last; },
+        [&](const KeyView& key) { return !more || key <= last; },
         [&](SlotRow row) {
           if (listing->keys.size() == listing->limit) return false;
           listing->keys.push_back({std::move(row.key.key), row.digest});
@@ -100,7 +101,7 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
     std::size_t bytes = 0;
     lay_over(
         memory_, listing->after, more ? last.token : UINT64_MAX, *rows,
-        [&](const RecordKey& key) { return !more || key <= last; },
+        [&](const KeyView& key) { return !more || key <= last; },
         [&](RecordRow row) {
           bytes += row.found.value.size();
           if (out.size() == listing->limit) return false;

@@ -1,5 +1,6 @@
 #include "storage/record_memory.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -7,42 +8,42 @@
 namespace parley::storage {
 namespace {
 
-// Of one record, besides the bytes of key and value: what index, state and allocator add.
-constexpr std::uint64_t kOverhead = 256;
+// Of one record, besides the bytes of key and value: what version, index and allocator add.
+constexpr std::uint64_t kOverhead = 112;
+constexpr std::uint64_t kUsualBytes = 256;  // of a small record, with that
 // How many records make_room() looks at for each call: a turn of the loop must stay short.
 constexpr int kLooksMost = 256;
 constexpr int kFoldLooksMost = 8192;
+constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 61) - 1;  // as Record::settled has it
 
 }  // namespace
 
 RecordMemory::RecordMemory(std::uint64_t bytes_most)
-    : bytes_most_(bytes_most), records_(bytes_most / kOverhead) {}
+    : bytes_most_(bytes_most), records_(bytes_most / kUsualBytes) {}
 
-std::uint64_t RecordMemory::bytes_of(const Records::Record& record) {
-  return kOverhead + record.key.key.size() + record.state.committed->value.size();
+std::uint64_t RecordMemory::bytes_of(const Record& record) {
+  return kOverhead + record.committed.key().key.size() + record.committed.value().size();
 }
 
 RecordMemory::Place RecordMemory::find(const RecordKey& key) {
   const Place place = records_.find(key);
   if (place == nullptr) return filter_.may_hold(key.token) ? nullptr : add(key, Found{}, true);
-  place->state.used = true;
+  place->used = true;
   return place;
 }
 
-Version RecordMemory::committed(const RecordKey& key) {
-  static const Version kNone = std::make_shared<const Found>();
+const Version* RecordMemory::committed(const RecordKey& key) {
+  static const Version kNone(RecordKey{}, Found{});
   const Place place = records_.find(key);
-  if (place == nullptr) return filter_.may_hold(key.token) ? nullptr : kNone;
-  place->state.used = true;
-  return place->state.committed;
+  if (place == nullptr) return filter_.may_hold(key.token) ? nullptr : &kNone;
+  if (!place->used) place->used = true;  // most reads leave the memory as it is
+  return &place->committed;
 }
 
-RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, bool in_table) {
+RecordMemory::Place RecordMemory::add(const RecordKey& key, const Found& found, bool in_table) {
   if (const Place there = records_.find(key)) return there;
   make_room();
-  const Place place = records_.insert(key);
-  place->state.committed = std::make_shared<const Found>(std::move(found));
-  place->state.in_table = in_table;
+  const Place place = records_.insert({key.token, Version(key, found), {}, 0, in_table});
   put_in(place);
   return place;
 }
@@ -50,36 +51,33 @@ RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, bool in
 void RecordMemory::put_in(Place place) {
   const std::uint64_t bytes = bytes_of(*place);
   bytes_ += bytes;
-  if (place->state.in_table) {
-    place->state.cached = cached_.insert(cached_.end(), &place->key);
-  } else {
+  if (!place->in_table) {
     unfolded_bytes_ += bytes;
+  } else if (!place->queued) {
+    place->queued = true;
+    queue_.push_back(place->token);
   }
 }
 
 void RecordMemory::take_out(Place place) {
   const std::uint64_t bytes = bytes_of(*place);
   bytes_ -= bytes;
-  if (place->state.in_table) {
-    cached_.erase(place->state.cached);
-  } else {
-    unfolded_bytes_ -= bytes;
-  }
+  if (!place->in_table) unfolded_bytes_ -= bytes;
 }
 
 void RecordMemory::forget(Place place) {
   take_out(place);
-  records_.erase(place->key);
+  records_.erase(place);
 }
 
-RecordMemory::Place RecordMemory::learn(const RecordKey& key, Found found) {
-  return add(key, std::move(found), true);
+RecordMemory::Place RecordMemory::learn(const RecordKey& key, const Found& found) {
+  return add(key, found, true);
 }
 
-void RecordMemory::replay(const RecordKey& key, Found found) {
+void RecordMemory::replay(const RecordKey& key, const Found& found) {
   forget_replayed(key);
-  note(key);
-  add(key, std::move(found), false);
+  note(key.token);
+  add(key, found, false);
 }
 
 void RecordMemory::forget_replayed(const RecordKey& key) {
@@ -89,42 +87,39 @@ void RecordMemory::forget_replayed(const RecordKey& key) {
 
 void RecordMemory::forget_damage(const RecordKey& key) {
   const Place place = records_.find(key);
-  if (place == nullptr || place->state.committed->condition != Condition::Damaged) return;
-  const State& state = place->state;
-  if (state.in_table && state.on_the_way == 0 && !is_listed(state)) forget(place);
+  if (place == nullptr || place->committed.condition() != Condition::Damaged) return;
+  if (place->in_table && !place->staged && !is_listed(*place)) forget(place);
 }
 
-void RecordMemory::note(const RecordKey& key) {
-  if (!filter_.may_hold(key.token)) filter_.add(key.token);
+void RecordMemory::note(Token token) {
+  if (!filter_.may_hold(token)) filter_.add(token);
 }
 
-void RecordMemory::stage(Place place, Version version) {
-  place->state.staged = std::move(version);
-  ++place->state.on_the_way;
-}
-
-void RecordMemory::commit(Place place, const Version& version) {
-  State& state = place->state;
-  PARLEY_CHECK(state.on_the_way > 0);
-  if (state.committed->condition != Condition::Sound) note(place->key);
+std::uint64_t RecordMemory::commit(const Version& version) {
+  const Place place = records_.find(version.key());
+  PARLEY_CHECK(place != nullptr && place->staged);
+  if (place->committed.condition() != Condition::Sound) note(place->token);
+  const std::uint64_t before = place->committed.digest();
   take_out(place);
-  --state.on_the_way;
-  state.in_table = false;
-  state.committed = version;
-  if (state.staged == version) state.staged = nullptr;
+  place->in_table = false;
+  place->used = false;
+  place->committed = version;
+  if (place->staged == version) place->staged = {};
   put_in(place);
+  return before;
 }
 
-void RecordMemory::undo(Place place) {
-  place->state.staged = nullptr;
-  place->state.on_the_way = 0;
+void RecordMemory::undo(const Version& version) {
+  const Place place = records_.find(version.key());
+  PARLEY_CHECK(place != nullptr);
+  place->staged = {};
 }
 
 // --- folds ---
 
 void RecordMemory::set_in_table(Place place, bool in_table) {
   take_out(place);
-  place->state.in_table = in_table;
+  place->in_table = in_table;
   put_in(place);
 }
 
@@ -134,29 +129,29 @@ RecordMemory::Slice RecordMemory::to_fold(const std::optional<RecordKey>& after,
   std::size_t bytes = 0;
   int looks = 0;
   auto cursor = after ? records_.behind(*after) : Records::Cursor{};
-  Place last = nullptr, place = records_.at(cursor);
-  while (place != nullptr && out.records.size() < records_most && bytes < bytes_most &&
+  const Record *last = nullptr, *record = records_.at(cursor);
+  while (record != nullptr && out.records.size() < records_most && bytes < bytes_most &&
          looks < kFoldLooksMost) {
-    if (!place->state.in_table) {
-      out.records.push_back({place->key, place->state.committed});
-      bytes += bytes_of(*place);
+    if (!record->in_table) {
+      out.records.push_back(record->committed);
+      bytes += bytes_of(*record);
     }
     ++looks;
-    last = place;
+    last = record;
     ++cursor.at;
-    place = records_.at(cursor);
+    record = records_.at(cursor);
   }
-  if (place != nullptr && last != nullptr) out.last = last->key;
+  if (record != nullptr && last != nullptr) out.last = last->committed.key().copy();
   return out;
 }
 
-void RecordMemory::folded(const std::vector<FoldedRecord>& records) {
-  for (const FoldedRecord& record : records) {
-    const Place place = records_.find(record.key);
+void RecordMemory::folded(const std::vector<Version>& records) {
+  for (const Version& version : records) {
+    const Place place = records_.find(version.key());
     // It may have changed again meanwhile.
-    if (place == nullptr || place->state.committed != record.version) continue;
+    if (place == nullptr || place->committed != version) continue;
     set_in_table(place, true);
-    place->state.settled = listings_;
+    place->settled = listings_ & kListingsMost;
   }
 }
 
@@ -171,20 +166,25 @@ void RecordMemory::end_listing(std::uint64_t listing) { listing_.erase(listing);
 
 // --- the cache ---
 
-bool RecordMemory::is_listed(const State& state) const {
-  return !listing_.empty() && *listing_.begin() <= state.settled;
+bool RecordMemory::is_listed(const Record& record) const {
+  return !listing_.empty() && *listing_.begin() <= record.settled;
 }
 
+// First in, first out, with a second chance for a record that was used.
 void RecordMemory::make_room() {
-  for (int looks = 0; looks < kLooksMost && bytes_ > bytes_most_ && !cached_.empty(); ++looks) {
-    const Place place = records_.find(*cached_.front());
-    State& state = place->state;
-    if (is_listed(state)) return;  // until that listing has ended
-    const bool used = std::exchange(state.used, false) && bytes_most_ > 0;
-    if (used || state.on_the_way > 0) {
-      cached_.splice(cached_.end(), cached_, cached_.begin());
+  for (int looks = 0; looks < kLooksMost && bytes_ > bytes_most_ && !queue_.empty(); ++looks) {
+    const auto same = records_.with_token(queue_.front());
+    const auto place = std::ranges::find_if(same, [](const Record& one) { return one.queued; });
+    const bool is_cached = place != same.end() && place->in_table;
+    if (is_cached && is_listed(*place)) return;  // until that listing has ended
+    queue_.pop_front();
+    if (!is_cached) {
+      if (place != same.end()) place->queued = false;
+    } else if ((place->used && bytes_most_ > 0) || place->staged) {
+      place->used = false;
+      queue_.push_back(place->token);
     } else {
-      forget(place);
+      forget(&*place);
     }
   }
 }

@@ -12,8 +12,7 @@
 // A value machine: no I/O, no clock. Loop only.
 #pragma once
 
-#include <list>
-#include <memory>
+#include <deque>
 #include <optional>
 #include <set>
 #include <vector>
@@ -24,43 +23,36 @@
 
 namespace parley::storage {
 
-using Version = std::shared_ptr<const Found>;
-
-// One record for the table, as a fold writes it.
-struct FoldedRecord {
-  RecordKey key;
-  Version version;
-};
-
 class RecordMemory {
  public:
-  struct State {
+  struct Record {
+    Token token = 0;
     Version committed;
-    Version staged;                // nullptr: none
-    std::uint32_t on_the_way = 0;  // versions that are staged, neither committed nor undone
-    bool in_table = true;          // the committed one is
-    bool used = true;              // since make_room() met it
-    std::uint64_t settled = 0;     // the last listing that had begun when the table got it
-    std::list<const RecordKey*>::iterator cached;  // if it is in the table
+    Version staged;                  // none: nothing is on its way
+    std::uint64_t settled : 61 = 0;  // the last listing that had begun when the table got it
+    bool in_table : 1 = true;        // the committed one is
+    bool used : 1 = true;            // since it was committed, and since make_room() met it
+    bool queued : 1 = false;         // make_room() will meet it
     const Version& latest() const { return staged ? staged : committed; }
   };
-  using Records = RecordIndex<State>;
-  // Stays valid until the record is forgotten, which it is not while something is on the way.
-  using Place = Records::Record*;
+  using Records = RecordIndex<Record>;
+  // Valid until the next call that may learn or forget a record.
+  using Place = Record*;
 
   // `bytes_most`: of all that it keeps, as far as it need not keep more. 0: only what it must.
   explicit RecordMemory(std::uint64_t bytes_most);
 
   // nullptr: not known here, so the table is to be asked.
   Place find(const RecordKey& key);
-  // What reads are shown; nullptr as above. It keeps nothing of keys that nobody ever wrote.
-  Version committed(const RecordKey& key);
+  // What reads are shown, valid as long as a Place; nullptr as above. It keeps nothing of keys that
+  // nobody ever wrote: their Version has no key.
+  const Version* committed(const RecordKey& key);
   // The table has this key. Told of all that the journal does not have when the store opens.
-  void note_in_table(const RecordKey& key) { filter_.add(key.token); }
+  void note_in_table(const KeyView& key) { filter_.add(key.token); }
   // As the table has it. What is known already stays.
-  Place learn(const RecordKey& key, Found found);
+  Place learn(const RecordKey& key, const Found& found);
   // As the journal has it when the store opens.
-  void replay(const RecordKey& key, Found found);
+  void replay(const RecordKey& key, const Found& found);
   // What the journal had of it is of no use, and the table has the same.
   void forget_replayed(const RecordKey& key);
   // The table's row was wrong, and is mended by now: what was learnt of it is worth nothing.
@@ -68,15 +60,17 @@ class RecordMemory {
   // The table's row is damaged, and the record here is what was in it.
   void table_lost(Place place) { set_in_table(place, false); }
 
-  void stage(Place place, Version version);
-  // In the order in which they were staged.
-  void commit(Place place, const Version& version);
-  // Every version on the way is undone.
-  void undo(Place place);
+  void stage(Place place, Version version) { place->staged = std::move(version); }
+  // Their records are about to be committed.
+  void prefetch(std::span<const Token> tokens) { records_.prefetch(tokens); }
+  // In the order in which they were staged. Gives the digest of the one before.
+  std::uint64_t commit(const Version& version);
+  // It is undone, with every other one of its record that is on the way.
+  void undo(const Version& version);
 
   // --- folds ---
   struct Slice {
-    std::vector<FoldedRecord> records;
+    std::vector<Version> records;
     std::optional<RecordKey> last;  // that was looked at; nullopt: the end was reached
   };
   // The next records that are newer than the table, in the order of their keys. There may be none
@@ -84,29 +78,27 @@ class RecordMemory {
   Slice to_fold(const std::optional<RecordKey>& after, std::size_t records_most,
                 std::size_t bytes_most) const;
   // The table has them now.
-  void folded(const std::vector<FoldedRecord>& records);
+  void folded(const std::vector<Version>& records);
 
   // --- listings ---
   // A listing of the table begins; it ends when what memory knows was laid over it.
   std::uint64_t begin_listing();
   void end_listing(std::uint64_t listing);
-  // Calls `see(key, found)` with the committed records of the keyspace behind `after` and up to
+  // Calls `see(version)` with the committed records of the keyspace behind `after` and up to
   // the token `last`, in order, until it says false. Some are known to be missing.
   template <typename See>
   void walk(const RecordKey& after, Token last, const See& see) const {
     auto cursor = records_.behind(after);
-    for (; const Place place = records_.at(cursor, last); ++cursor.at) {
-      if (place->key.keyspace != after.keyspace) continue;
-      if (!see(place->key, *place->state.committed)) return;
+    for (; const Record* record = records_.at(cursor, last); ++cursor.at) {
+      if (record->committed.key().keyspace != after.keyspace) continue;
+      if (!see(record->committed)) return;
     }
   }
 
   template <typename See>
   void walk_all(const See& see) const {
     Records::Cursor cursor;
-    for (; const Place place = records_.at(cursor); ++cursor.at) {
-      see(place->key, *place->state.committed);
-    }
+    for (; const Record* record = records_.at(cursor); ++cursor.at) see(record->committed);
   }
 
   // Forgets some of what it need not keep if there is too much of it.
@@ -116,26 +108,28 @@ class RecordMemory {
   std::uint64_t unfolded_bytes() const { return unfolded_bytes_; }
   std::size_t size() const { return records_.size(); }
   // Whether memory is asked for this record, not the table.
-  bool holds(const RecordKey& key) const { return records_.find(key) != nullptr; }
+  bool holds(const KeyView& key) { return records_.find(key) != nullptr; }
 
  private:
-  static std::uint64_t bytes_of(const Records::Record& record);
-  Place add(const RecordKey& key, Found found, bool in_table);
+  static std::uint64_t bytes_of(const Record& record);
+  Place add(const RecordKey& key, const Found& found, bool in_table);
   void set_in_table(Place place, bool in_table);
-  void note(const RecordKey& key);  // that the table may have it from now on
+  void note(Token token);  // that the table may have it from now on
   // Before and after each change of what is committed, or of where it is.
   void take_out(Place place);
   void put_in(Place place);
   void forget(Place place);
   // A listing that is under way may have seen it older.
-  bool is_listed(const State& state) const;
+  bool is_listed(const Record& record) const;
 
   const std::uint64_t bytes_most_;
   Records records_;
-  BloomFilter filter_;                  // every key that is or was in the table, or may come there
-  std::uint64_t bytes_ = 0;             // of what is committed
-  std::uint64_t unfolded_bytes_ = 0;    // of that, what the table has not
-  std::list<const RecordKey*> cached_;  // what it has, too; the first is the next to be forgotten
+  BloomFilter filter_;                // every key that is or was in the table, or may come there
+  std::uint64_t bytes_ = 0;           // of what is committed
+  std::uint64_t unfolded_bytes_ = 0;  // of that, what the table has not
+  // Of each record that the table has, too, and of some that have changed since. The first is the
+  // next to be forgotten.
+  std::deque<Token> queue_;
   std::uint64_t listings_ = 0;
   std::set<std::uint64_t> listing_;  // under way
 };

@@ -21,12 +21,12 @@ struct GetRecord {
 struct SlotRow {
   RecordKey key;
   std::uint64_t digest = 0;
-  static SlotRow of(const RecordKey& key, const Found& found) { return {key, found.digest}; }
+  static SlotRow of(const Version& version) { return {version.key().copy(), version.digest()}; }
 };
 struct RecordRow {
   RecordKey key;
   Found found;
-  static RecordRow of(const RecordKey& key, const Found& found) { return {key, found}; }
+  static RecordRow of(const Version& version) { return {version.key().copy(), version.found()}; }
 };
 struct ListSlot {
   KeyspaceNumber keyspace = 0;

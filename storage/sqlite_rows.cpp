@@ -80,7 +80,7 @@ WriterRows::WriterRows(const Connection& connection)
 
 StoredRow WriterRows::record(const RecordKey& key) { return get_record(get_record_, key); }
 
-void WriterRows::put_record(const RecordKey& key, std::uint64_t digest, ByteView value) {
+void WriterRows::put_record(const KeyView& key, std::uint64_t digest, ByteView value) {
   put_record_
       .with(number(key.keyspace), stored_token(key.token), ByteView(key.key), stored_number(digest),
             value)
@@ -91,7 +91,7 @@ void WriterRows::mark_record(const RecordKey& key) {
   mark_record_.with(number(key.keyspace), stored_token(key.token), ByteView(key.key)).run();
 }
 
-void WriterRows::erase_record(const RecordKey& key) {
+void WriterRows::erase_record(const KeyView& key) {
   erase_record_.with(number(key.keyspace), stored_token(key.token), ByteView(key.key)).run();
 }
 

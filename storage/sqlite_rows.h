@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "storage/hint_ledger.h"
+#include "storage/record_version.h"
 #include "storage/sqlite_schema.h"
 #include "storage/sqlite_statement.h"
 #include "storage/store.h"
@@ -34,9 +35,9 @@ class WriterRows {
   explicit WriterRows(const Connection& connection);
 
   StoredRow record(const RecordKey& key);
-  void put_record(const RecordKey& key, std::uint64_t digest, ByteView value);
+  void put_record(const KeyView& key, std::uint64_t digest, ByteView value);
   void mark_record(const RecordKey& key);
-  void erase_record(const RecordKey& key);
+  void erase_record(const KeyView& key);
   // Of the file, for new records.
   std::uint64_t reusable_bytes();
   // To the file, although it is the same: this connection's pages are sound, the file's are not.

@@ -25,7 +25,7 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
       if (state.marks.covers(entry->key.token, state.commits)) continue;
       damaged.erase(entry->key);
       if (entry->found.condition == Condition::Damaged) damaged[entry->key] = entry->digest;
-      memory.replay(entry->key, std::move(entry->found));
+      memory.replay(entry->key, entry->found);
     }
   }
   // If rows were taken away by hand, new ones must not count as folded.
@@ -39,23 +39,21 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
 void scan_records(const Connection& connection, RecordMemory& memory, StoredState& state) {
   std::pair<KeyspaceNumber, Slot> summed;  // last, as most likely the next is
   std::uint64_t* sum = nullptr;
-  const auto count = [&](const RecordKey& key, std::uint64_t digest) {
+  const auto count = [&](const KeyView& key, std::uint64_t digest) {
     const std::pair slot(key.keyspace, slot_of(key.token));
     if (sum == nullptr || slot != summed) sum = &state.slot_sums[slot.first][slot.second];
     summed = slot;
     *sum += slot_term(key.token, key.key, digest);
     ++state.records;
   };
-  memory.walk_all([&](const RecordKey& key, const Found& found) {
-    if (found.condition != Condition::Missing) count(key, found.digest);
+  memory.walk_all([&](const Version& version) {
+    if (version.condition() != Condition::Missing) count(version.key(), version.digest());
   });
   Statement rows(connection,
                  "SELECT keyspace, token, key, digest FROM records ORDER BY keyspace, token, key");
-  RecordKey key;
   while (rows.step()) {
-    key.keyspace = static_cast<KeyspaceNumber>(rows.number(0));
-    key.token = loaded_token(rows.number(1));
-    key.key = rows.blob(2);
+    const KeyView key(static_cast<KeyspaceNumber>(rows.number(0)), loaded_token(rows.number(1)),
+                      rows.blob(2));
     if (memory.holds(key)) continue;
     memory.note_in_table(key);
     count(key, loaded_number(rows.number(3)));
@@ -79,6 +77,7 @@ void scan_named(const Connection& connection, StoredState& state) {
     StoredRow row = load_row(rows, 1, 2, name);
     if (name == FoldMarks::kName) {
       state.marks = FoldMarks::decode(row.found.value);  // none if it is damaged
+      state.marks_damaged = row.found.condition != Condition::Sound;
       continue;
     }
     if (row.found.condition != Condition::Sound) state.damaged = "the named value \"" + name + "\"";

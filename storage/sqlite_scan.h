@@ -19,6 +19,7 @@ struct StoredState {
   std::uint64_t journal_bytes = 0;
   std::uint64_t commits = 0;  // Store::commits
   FoldMarks marks;
+  bool marks_damaged = false;
   HintLedger hints;
   std::map<Bytes, Bytes, std::less<>> named;
   std::string damaged;  // what cannot be used, in words; empty: nothing

@@ -443,6 +443,7 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
   try {
     parts.state = scan(parts.writing, parts.memory);
     if (parts.ahead != nullptr) parts.ahead->stop();
+    if (parts.state.marks_damaged) log.warn("store.fold_marks_damaged", {{"path", path}});
     parts.copying = open_reading(path, parts.vfs->name());
     parts.reading = open_reading(path, parts.vfs->name());
     if (glances) parts.glancing = open_reading(path, parts.vfs->name());

@@ -249,21 +249,18 @@ void SqliteWriter::deliver_committed(Group& group) {
 void SqliteWriter::apply(AppendRecord& request, Group& group) {
   era_ = std::max(era_, request.era);
   if (request.era <= undone_era_) return;  // the loop knows, or hears of it soon
-  if (request.version != nullptr) {
-    append_entry(group.journal, request.key, *request.version);
-    group.bytes += entry_bytes(request.key, *request.version);
+  if (request.version) {
+    append_entry(group.journal, request.version);
+    group.bytes += entry_bytes(request.version);
   }
   if (group.finished.empty() || group.finished.back().records == 0) group.finished.emplace_back();
   ++group.finished.back().records;
 }
 
-void SqliteWriter::put_in_table(const FoldedRecord& record) {
-  const Found& found = *record.version;
-  switch (found.condition) {
-    case Condition::Missing: return rows_->erase_record(record.key);
-    case Condition::Damaged: return rows_->put_record(record.key, 0, {});
-    case Condition::Sound: return rows_->put_record(record.key, found.digest, found.value);
-  }
+// A damaged one has the digest 0, and no value.
+void SqliteWriter::put_in_table(const Version& version) {
+  if (version.condition() == Condition::Missing) return rows_->erase_record(version.key());
+  rows_->put_record(version.key(), version.digest(), version.value());
 }
 
 // Twice as much as was written meanwhile: otherwise the journal would grow as long as a load lasts.

@@ -81,7 +81,7 @@ class SqliteWriter {
   void fail_stop(const std::string& doing, const SqliteError& error);
   void bury(Group& group, std::deque<WriteRequest>& queue);
 
-  void put_in_table(const FoldedRecord& record);
+  void put_in_table(const Version& version);
   // Deletes what a fold made needless; false: there is no more of it.
   bool trim_journal(std::uint64_t to);
 

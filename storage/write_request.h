@@ -21,14 +21,13 @@ Error disk_full_error();
 
 // A record was decided upon, on the loop, and is to be made durable.
 struct AppendRecord {
-  RecordKey key;
-  Version version;  // nullptr: nothing changed, and the answer waits its turn
+  Version version;  // none: nothing changed, and the answer waits its turn
   // Goes up when the disk was full: whatever was decided before that is not written any more.
   std::uint64_t era = 0;
 };
 // Records for the table, in the order of their keys, and how far the journal is not needed then.
 struct Fold {
-  std::shared_ptr<const std::vector<FoldedRecord>> records;
+  std::shared_ptr<const std::vector<Version>> records;
   std::size_t written = 0;       // of these, by the commits before
   bool hurried = false;          // all in one commit, for writers are to wait
   std::uint64_t journal_to = 0;  // 0: all of it is needed

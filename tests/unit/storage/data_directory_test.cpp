@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "tests/unit/storage/log_lines.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -17,17 +18,6 @@ unsigned mode_of(const std::string& path) {
   struct stat found {};
   return stat(path.c_str(), &found) == 0 ? found.st_mode & 07777 : 0;
 }
-
-struct Lines final : LogSink {
-  bool wants(LogLevel) const override { return true; }
-  void write(LogLevel level, std::string_view, std::string_view event,
-             const std::vector<LogField>& fields) override {
-    std::string line = (level == LogLevel::Warn ? "warn " : "") + std::string(event);
-    for (const LogField& field : fields) line += " " + std::string(field.name) + "=" + field.value;
-    all.push_back(line);
-  }
-  std::vector<std::string> all;
-};
 
 }  // namespace
 

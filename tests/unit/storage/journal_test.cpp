@@ -2,6 +2,7 @@
 // answers are those of one plain map.
 #include "base/random.h"
 #include "storage/journal_entry.h"
+#include "tests/unit/storage/log_lines.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -134,13 +135,13 @@ class Model {
 TEST_CASE("journal entries: what was appended is taken again, and rot is told from an end") {
   ByteWriter out;
   const RecordKey key = record_key("key", 0x0102030405060708);
-  append_entry(out, key, sound("key", "value"));
+  const Version version(key, sound("key", "value")), gone(record_key("gone"), Found{});
+  append_entry(out, version);
   CHECK(to_hex(out.bytes()) ==
         "0100000008070605040302018e11112e79cf9fb10300000005000000809941e76b657976616c7565");
-  append_entry(out, record_key("gone"), Found{});
+  append_entry(out, gone);
   const Bytes bytes = out.take();
-  CHECK(bytes.size() ==
-        entry_bytes(key, sound("key", "value")) + entry_bytes(record_key("gone"), {}));
+  CHECK(bytes.size() == entry_bytes(version) + entry_bytes(gone));
 
   ByteView in = bytes;
   const auto first = take_entry(in);
@@ -150,7 +151,7 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
   CHECK(second->found.condition == Condition::Missing);
   CHECK(in.empty());
 
-  for (std::size_t at = 0; at < entry_bytes(key, sound("key", "value")); ++at) {
+  for (std::size_t at = 0; at < entry_bytes(version); ++at) {
     Bytes rotten = bytes;
     rotten[at] = static_cast<char>(rotten[at] ^ 1);
     ByteView rest = rotten;
@@ -306,6 +307,14 @@ TEST_CASE("journal: marks that are damaged, or beyond its end, hide no later wri
   test.store.close();
   // The mark of the first stretch.
   if (rots) raw_sql(path, "UPDATE named SET value=CAST(x'007f'||substr(value, 3) AS BLOB)");
+  Lines lines;
+  MetricRegistry metrics;
+  REQUIRE(open_sqlite_store_with(fake::inline_settings(), test.store.directory(),
+                                 test.store.options(), test.loop, Logger(lines, "storage"), metrics,
+                                 nullptr)
+              .ok());
+  CHECK(std::ranges::count(lines.all, "warn store.fold_marks_damaged path=" + path) ==
+        (rots ? 1 : 0));
   test.store.open();
   CHECK(test.get(record_key("a"))->value == "folded");
   CHECK(test.get(record_key("b"))->value == "later");

@@ -32,11 +32,11 @@ TEST_CASE("folds: a commit that clients wait for takes no more of one than fits 
   SqliteWriter writer(open_new(directory.path() + "/parley.db"), 0, 1000, room, std::move(world),
                       Logger{}, metrics);
 
-  auto records = std::make_shared<std::vector<FoldedRecord>>();
+  auto records = std::make_shared<std::vector<Version>>();
   for (int i = 0; i < 10; ++i) {
     const Bytes key = "k" + std::to_string(i);
     const Found found{Condition::Sound, "value", record_digest(key, "value")};
-    records->push_back({record_key(key), std::make_shared<const Found>(found)});
+    records->push_back(Version(record_key(key), found));
   }
   int done = 0;
   Fold fold;
@@ -86,7 +86,7 @@ TEST_CASE(
   run({PutNamed{"name", "value", [](const Status&) {}}});  // the copier is called
   bool folded = false;
   Fold fold;
-  fold.records = std::make_shared<std::vector<FoldedRecord>>();
+  fold.records = std::make_shared<std::vector<Version>>();
   fold.done = [&](const Result<bool>&) { folded = true; };
   REQUIRE(run({fold}).empty());
   REQUIRE_FALSE(folded);

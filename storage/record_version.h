@@ -1,0 +1,82 @@
+// Version: one state of one record, with its key. It never changes, and copies share it, also
+// between threads.
+//
+// All of it lies in one piece of memory. A request spends more time waiting for a record to reach
+// the processor's caches than on anything else, and it would wait for each piece in turn.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <utility>
+
+#include "storage/store.h"
+
+namespace parley::storage {
+
+// A RecordKey that borrows its bytes, in the same order.
+struct KeyView {
+  KeyView(KeyspaceNumber its_keyspace, Token its_token, ByteView its_key)
+      : keyspace(its_keyspace), token(its_token), key(its_key) {}
+  KeyView(const RecordKey& whole)  // NOLINT: as a string is a view
+      : KeyView(whole.keyspace, whole.token, whole.key) {}
+  RecordKey copy() const { return {keyspace, token, Bytes(key)}; }
+  auto operator<=>(const KeyView&) const = default;
+
+  KeyspaceNumber keyspace;
+  Token token;
+  ByteView key;
+};
+
+class Version {
+ public:
+  Version() = default;  // none
+  Version(const KeyView& key, const Found& found);
+  Version(const Version& other) noexcept : head_(other.head_) {
+    if (head_ != nullptr) head_->owners.fetch_add(1, std::memory_order_relaxed);
+  }
+  Version(Version&& other) noexcept : head_(std::exchange(other.head_, nullptr)) {}
+  Version& operator=(Version other) noexcept {
+    std::swap(head_, other.head_);
+    return *this;
+  }
+  ~Version() {
+    if (head_ != nullptr) release();
+  }
+
+  explicit operator bool() const { return head_ != nullptr; }
+  // The very same one, not one with equal contents.
+  bool operator==(const Version&) const = default;
+
+  KeyView key() const { return {head_->keyspace, head_->token, {bytes(), head_->key_bytes}}; }
+  Condition condition() const { return head_->condition; }
+  std::uint64_t digest() const { return head_->digest; }
+  ByteView value() const { return {bytes() + head_->key_bytes, head_->value_bytes}; }
+  Found found() const { return {condition(), Bytes(value()), digest()}; }
+
+  // Asks for all of a small one at once.
+  void prefetch() const {
+    constexpr std::uintptr_t kLine = 64, kLines = 5;
+    const auto begin = reinterpret_cast<std::uintptr_t>(head_);
+    for (std::uintptr_t i = 0; i < kLines; ++i) {
+      // NOLINTNEXTLINE(performance-no-int-to-ptr): it may lie behind the end, and is not read
+      __builtin_prefetch(reinterpret_cast<const void*>(begin + i * kLine));
+    }
+  }
+
+ private:
+  // The key and the value stand behind it.
+  struct Head {
+    std::atomic<std::uint32_t> owners;
+    KeyspaceNumber keyspace;
+    Token token;
+    std::uint64_t digest;
+    std::uint32_t key_bytes, value_bytes;
+    Condition condition;
+  };
+  const char* bytes() const { return reinterpret_cast<const char*>(head_ + 1); }
+  void release();
+
+  Head* head_ = nullptr;
+};
+
+}  // namespace parley::storage

@@ -1,0 +1,90 @@
+#include "storage/record_memory.h"
+
+#include "tests/catch.h"
+
+namespace parley::storage {
+namespace {
+
+// Room for ten of these records. With `one_token` all keys have the same.
+struct SmallMemory {
+  explicit SmallMemory(bool its_one_token) : one_token(its_one_token) {}
+  RecordKey key(int number) const {
+    const auto token = one_token ? 0 : static_cast<Token>(number) * 0x9e3779b97f4a7c15ULL;
+    return {kDefaultKeyspace, token, "k" + std::to_string(1000 + number)};
+  }
+  static Found sound(char letter) { return {Condition::Sound, Bytes(10'000, letter), 1}; }
+  void learn(int from, int to) {
+    for (int i = from; i < to; ++i) memory.learn(key(i), sound('a'));
+    memory.make_room();
+  }
+  Version stage(int number, char letter) {
+    Version version(key(number), sound(letter));
+    memory.stage(memory.learn(key(number), sound('a')), version);
+    return version;
+  }
+
+  const bool one_token;
+  RecordMemory memory{105'000};
+};
+
+}  // namespace
+
+TEST_CASE("record memory: a record that is read stays while others come and go") {
+  SmallMemory test(false);
+  test.learn(1, 20);
+  test.learn(0, 1);
+  for (int i = 20; i < 200; ++i) {
+    REQUIRE(test.memory.committed(test.key(0)) != nullptr);
+    test.learn(i, i + 1);
+    REQUIRE(test.memory.holds(test.key(0)));
+    REQUIRE(test.memory.size() == 10);
+  }
+}
+
+TEST_CASE("record memory: a changed record stays until the table has it, and then goes") {
+  SmallMemory test(GENERATE(false, true));
+  const Version version = test.stage(0, 'b');
+  test.learn(1, 30);
+  REQUIRE(test.memory.holds(test.key(0)));
+  CHECK(test.memory.commit(version) == 1);
+  test.learn(30, 60);
+  REQUIRE(test.memory.holds(test.key(0)));
+  CHECK(test.memory.size() == 10);
+  test.memory.folded({version});
+  CHECK(test.memory.unfolded_bytes() == 0);
+  test.learn(60, 90);
+  CHECK_FALSE(test.memory.holds(test.key(0)));
+  CHECK(test.memory.size() == 10);
+}
+
+TEST_CASE("record memory: a listing keeps what was folded after it began") {
+  SmallMemory test(GENERATE(false, true));
+  const Version version = test.stage(0, 'b');
+  test.memory.commit(version);
+  const std::uint64_t listing = test.memory.begin_listing();
+  test.memory.folded({version});
+  test.learn(1, 30);
+  CHECK(test.memory.holds(test.key(0)));
+  test.memory.end_listing(listing);
+  test.learn(30, 60);
+  CHECK_FALSE(test.memory.holds(test.key(0)));
+  CHECK(test.memory.size() == 10);
+}
+
+TEST_CASE("record memory: the newest version stays staged until it is committed or undone") {
+  SmallMemory test(false);
+  const Version first = test.stage(0, 'b'), second = test.stage(0, 'c');
+  test.memory.commit(first);
+  CHECK(*test.memory.committed(test.key(0)) == first);
+  CHECK(test.memory.find(test.key(0))->latest() == second);
+  const bool undone = GENERATE(false, true);
+  if (undone) {
+    test.memory.undo(second);
+  } else {
+    test.memory.commit(second);
+  }
+  CHECK(test.memory.find(test.key(0))->latest() == (undone ? first : second));
+  CHECK_FALSE(test.memory.find(test.key(0))->staged);
+}
+
+}  // namespace parley::storage
