@@ -95,7 +95,8 @@ class RecordIndex {
   std::size_t list_of(Token token) const { return token >> (64 - bits_); }
   static auto with_token(auto& list, Token token) {
     __builtin_prefetch(list.data());  // while the search waits for the middle
-    return std::span(std::ranges::equal_range(list, token, {}, &Record::token));
+    const auto first = std::ranges::lower_bound(list, token, {}, &Record::token);
+    return std::span(first, std::ranges::upper_bound(first, list.end(), token, {}, &Record::token));
   }
 
   int bits_ = 10;

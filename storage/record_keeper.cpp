@@ -52,9 +52,10 @@ const Version* RecordKeeper::committed(const RecordKey& key) {
   return place == nullptr ? nullptr : &place->committed;
 }
 
-// Always in the same memory, unless that is large.
+// Copies it into a buffer that is used again and again. A small value gives a large buffer back.
 const Found& RecordKeeper::shown(const Version& version) {
-  if (shown_.value.capacity() > kShownBytesKept) Bytes().swap(shown_.value);
+  const bool is_small = version.value().size() <= kShownBytesKept;
+  if (is_small && shown_.value.capacity() > kShownBytesKept) Bytes().swap(shown_.value);
   shown_.condition = version.condition();
   shown_.value = version.value();
   shown_.digest = version.digest();

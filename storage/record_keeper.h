@@ -50,7 +50,7 @@ class RecordKeeper {
   void observe(RecordObserver* observer) { observer_ = observer; }
   const RecordMemory& memory() const { return memory_; }
   // What can be known at once; nullptr: the reader would have to be asked. Valid until the
-  // next call.
+  // next call of anything here, or the end of this turn.
   const Found* known(const RecordKey& key);
   void get(const RecordKey& key, Completion<Found> done);
   void update(RecordKey key, Decide decide, Durability durability, Completion<Updated> done);

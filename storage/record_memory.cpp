@@ -175,11 +175,12 @@ void RecordMemory::make_room() {
   for (int looks = 0; looks < kLooksMost && bytes_ > bytes_most_ && !queue_.empty(); ++looks) {
     const auto same = records_.with_token(queue_.front());
     const auto place = std::ranges::find_if(same, [](const Record& one) { return one.queued; });
-    const bool is_cached = place != same.end() && place->in_table;
-    if (is_cached && is_listed(*place)) return;  // until that listing has ended
     queue_.pop_front();
-    if (!is_cached) {
-      if (place != same.end()) place->queued = false;
+    if (place == same.end()) continue;
+    if (!place->in_table) {
+      place->queued = false;
+    } else if (is_listed(*place)) {
+      return queue_.push_back(place->token);  // those behind it may all be listed, too
     } else if ((place->used && bytes_most_ > 0) || place->staged) {
       place->used = false;
       queue_.push_back(place->token);

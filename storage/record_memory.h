@@ -31,12 +31,12 @@ class RecordMemory {
     Version staged;                  // none: nothing is on its way
     std::uint64_t settled : 61 = 0;  // the last listing that had begun when the table got it
     bool in_table : 1 = true;        // the committed one is
-    bool used : 1 = true;            // since it was committed, and since make_room() met it
+    bool used : 1 = true;            // asked for since its last commit and its last second chance
     bool queued : 1 = false;         // make_room() will meet it
     const Version& latest() const { return staged ? staged : committed; }
   };
   using Records = RecordIndex<Record>;
-  // Valid until the next call that may learn or forget a record.
+  // Valid until the next call that may learn or forget a record, as find() does.
   using Place = Record*;
 
   // `bytes_most`: of all that it keeps, as far as it need not keep more. 0: only what it must.
@@ -127,8 +127,8 @@ class RecordMemory {
   BloomFilter filter_;                // every key that is or was in the table, or may come there
   std::uint64_t bytes_ = 0;           // of what is committed
   std::uint64_t unfolded_bytes_ = 0;  // of that, what the table has not
-  // Of each record that the table has, too, and of some that have changed since. The first is the
-  // next to be forgotten.
+  // The token of each record that may be forgotten, the next one first. Some of these records have
+  // changed or gone since. Records with one token take each other's places.
   std::deque<Token> queue_;
   std::uint64_t listings_ = 0;
   std::set<std::uint64_t> listing_;  // under way

@@ -26,7 +26,7 @@ using storage::RecordKey;
 constexpr int kTransactions = 200;
 constexpr int kKeys = 12;
 // Pages of the log after which it is copied into the database, and memory for records, which is
-// folded into the table when it is half full: in this workload never, or again and again.
+// folded into the table when it is three quarters full: in this workload never, or again and again.
 struct Upkeep {
   std::uint64_t checkpoint_pages, memory_bytes;
 };

@@ -93,7 +93,7 @@ double position(Random random) {
 void draw_options(api::NodeConfig& config, const std::string& address, Mode mode,
                   const Draw& draw) {
   // A run writes too little for the usual one: nothing would ever be folded into a table.
-  PARLEY_CHECK(config.storage.memory_bytes.set(16_KiB).ok());
+  PARLEY_CHECK(config.storage.memory_bytes.set(10_KiB).ok());
   for (OptionGroup* group : config.groups()) {
     for (OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();

@@ -19,7 +19,7 @@ Found sound(const Bytes& key, const Bytes& value) {
 class Model {
  public:
   explicit Model(std::uint64_t seed) : random_(seed), test_(settings(seed)) {
-    constexpr std::uint64_t kMemory[] = {0, 2000, 20000, 128_MiB};
+    constexpr std::uint64_t kMemory[] = {0, 1000, 6000, 128_MiB};
     REQUIRE(test_.store.options().memory_bytes.set(kMemory[random_.below(4)]).ok());
     test_.store.reopen();
   }
@@ -202,8 +202,8 @@ TEST_CASE("journal: it is folded into the table, and does not grow without end")
                         put(Bytes(100, 'v') + std::to_string(i)))
                 .ok());
   }
-  CHECK(test.metric("parley_store_unfolded_bytes") < 150'000);
-  CHECK(test.metric("parley_store_memory_bytes") < 300'000);
+  CHECK(test.metric("parley_store_unfolded_bytes") < 90'000);
+  CHECK(test.metric("parley_store_memory_bytes") < 105'000);
   const std::uint64_t commits = test.store->commits();
   CHECK(commits >= 3000);
   test.store.close();

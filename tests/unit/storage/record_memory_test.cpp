@@ -65,6 +65,7 @@ TEST_CASE("record memory: a listing keeps what was folded after it began") {
   test.memory.folded({version});
   test.learn(1, 30);
   CHECK(test.memory.holds(test.key(0)));
+  if (!test.one_token) CHECK(test.memory.size() <= 11);  // it keeps no others from going
   test.memory.end_listing(listing);
   test.learn(30, 60);
   CHECK_FALSE(test.memory.holds(test.key(0)));
