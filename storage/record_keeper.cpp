@@ -22,7 +22,6 @@ constexpr std::uint64_t kRowBytes = 16;  // of a row of the journal, without its
 constexpr std::size_t kGlancesEndAt = 8;
 
 constexpr std::size_t kPrefetched = 32;  // records at a time
-constexpr std::size_t kShownBytesKept = 64_KiB;
 constexpr std::int64_t kRetryAfterMs = 50;
 
 }  // namespace
@@ -43,7 +42,7 @@ RecordKeeper::RecordKeeper(RecordMemory memory, const FoldMarks& marks, FoldPlan
 RecordMemory::Place RecordKeeper::glance(const RecordKey& key) {
   if (finished_ || loading_.size() >= kGlancesEndAt || loading_.contains(key)) return nullptr;
   std::optional<Found> found = world_.glance(key);
-  return found ? learn(key, *found) : nullptr;
+  return found ? learn(key, std::move(*found)) : nullptr;
 }
 
 const Version* RecordKeeper::committed(const RecordKey& key) {
@@ -52,19 +51,9 @@ const Version* RecordKeeper::committed(const RecordKey& key) {
   return place == nullptr ? nullptr : &place->committed;
 }
 
-// Copies it into a buffer that is used again and again. A small value gives a large buffer back.
-const Found& RecordKeeper::shown(const Version& version) {
-  const bool is_small = version.value().size() <= kShownBytesKept;
-  if (is_small && shown_.value.capacity() > kShownBytesKept) Bytes().swap(shown_.value);
-  shown_.condition = version.condition();
-  shown_.value = version.value();
-  shown_.digest = version.digest();
-  return shown_;
-}
-
 const Found* RecordKeeper::known(const RecordKey& key) {
   const Version* version = committed(key);
-  return version == nullptr ? nullptr : &shown(*version);
+  return version == nullptr ? nullptr : &version->found(shown_);
 }
 
 void RecordKeeper::get(const RecordKey& key, Completion<Found> done) {
@@ -84,8 +73,8 @@ RecordKeeper::Waiting& RecordKeeper::load(const RecordKey& key) {
   return at->second;
 }
 
-RecordMemory::Place RecordKeeper::learn(const RecordKey& key, const Found& found) {
-  const auto place = memory_.learn(key, found);
+RecordMemory::Place RecordKeeper::learn(const RecordKey& key, Found found) {
+  const auto place = memory_.learn(key, std::move(found));
   // The writer looks again, and marks the row or mends it.
   if (place->committed.condition() == Condition::Damaged) {
     world_.write(MarkRecord{key}, sizeof(WriteRequest));
@@ -98,7 +87,7 @@ void RecordKeeper::loaded(Loading::iterator at, Result<Found> found) {
   Waiting& waiting = node.mapped();
   reads_ -= waiting.reads.size();
   updates_ -= waiting.updates.size();
-  const auto place = found ? learn(node.key(), *found) : nullptr;
+  const auto place = found ? learn(node.key(), std::move(*found)) : nullptr;
   const Version version = place == nullptr ? Version() : place->committed;
   for (Update& update : waiting.updates) {
     if (place == nullptr) {
@@ -157,7 +146,7 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
     refused_.add();
     return refuse(std::move(update), disk_full_error());
   }
-  const Found& current = shown(place->latest());
+  const Found& current = place->latest().found(shown_);
   std::optional<Bytes> value = update.decide(current);
   if (value && value->size() > kValueBytesMost) {
     return refuse(std::move(update), {ErrorCode::TooLarge, "the record is too large"});
@@ -181,7 +170,7 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
     bytes_ += made;
     pending.updated.changed = true;
     pending.updated.digest = found.digest;
-    pending.version = Version(update.key, found);
+    pending.version = Version(update.key, std::move(found));
     memory_.stage(place, pending.version);
   }
   if (update.durability == Durability::Memory) {

@@ -104,10 +104,9 @@ class RecordKeeper {
 
   RecordMemory::Place glance(const RecordKey& key);
   const Version* committed(const RecordKey& key);
-  const Found& shown(const Version& version);
   Waiting& load(const RecordKey& key);
   void loaded(Loading::iterator at, Result<Found> found);
-  RecordMemory::Place learn(const RecordKey& key, const Found& found);
+  RecordMemory::Place learn(const RecordKey& key, Found found);
   void decide(Update update, RecordMemory::Place place);
   void refuse(Update update, const Error& error);
   void append(Pending pending);
@@ -129,7 +128,7 @@ class RecordKeeper {
   Counter& refused_;
   const World world_;
   RecordObserver* observer_ = nullptr;
-  Found shown_;  // to the last one who asked
+  Found shown_;  // a small record, to the last one who asked
 
   Loading loading_;
   std::size_t reads_ = 0;    // that wait for the reader

@@ -40,10 +40,10 @@ const Version* RecordMemory::committed(const RecordKey& key) {
   return &place->committed;
 }
 
-RecordMemory::Place RecordMemory::add(const RecordKey& key, const Found& found, bool in_table) {
+RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, bool in_table) {
   if (const Place there = records_.find(key)) return there;
   make_room();
-  const Place place = records_.insert({key.token, Version(key, found), {}, 0, in_table});
+  const Place place = records_.insert({key.token, Version(key, std::move(found)), {}, 0, in_table});
   put_in(place);
   return place;
 }
@@ -70,14 +70,14 @@ void RecordMemory::forget(Place place) {
   records_.erase(place);
 }
 
-RecordMemory::Place RecordMemory::learn(const RecordKey& key, const Found& found) {
-  return add(key, found, true);
+RecordMemory::Place RecordMemory::learn(const RecordKey& key, Found found) {
+  return add(key, std::move(found), true);
 }
 
-void RecordMemory::replay(const RecordKey& key, const Found& found) {
+void RecordMemory::replay(const RecordKey& key, Found found) {
   forget_replayed(key);
   note(key.token);
-  add(key, found, false);
+  add(key, std::move(found), false);
 }
 
 void RecordMemory::forget_replayed(const RecordKey& key) {

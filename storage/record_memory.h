@@ -50,9 +50,9 @@ class RecordMemory {
   // The table has this key. Told of all that the journal does not have when the store opens.
   void note_in_table(const KeyView& key) { filter_.add(key.token); }
   // As the table has it. What is known already stays.
-  Place learn(const RecordKey& key, const Found& found);
+  Place learn(const RecordKey& key, Found found);
   // As the journal has it when the store opens.
-  void replay(const RecordKey& key, const Found& found);
+  void replay(const RecordKey& key, Found found);
   // What the journal had of it is of no use, and the table has the same.
   void forget_replayed(const RecordKey& key);
   // The table's row was wrong, and is mended by now: what was learnt of it is worth nothing.
@@ -112,7 +112,7 @@ class RecordMemory {
 
  private:
   static std::uint64_t bytes_of(const Record& record);
-  Place add(const RecordKey& key, const Found& found, bool in_table);
+  Place add(const RecordKey& key, Found found, bool in_table);
   void set_in_table(Place place, bool in_table);
   void note(Token token);  // that the table may have it from now on
   // Before and after each change of what is committed, or of where it is.

@@ -1,12 +1,14 @@
 // Version: one state of one record, with its key. It never changes, and copies share it, also
 // between threads.
 //
-// All of it lies in one piece of memory. A request spends more time waiting for a record to reach
-// the processor's caches than on anything else, and it would wait for each piece in turn.
+// A small one lies in one piece of memory, since a request would wait for each piece in turn to
+// reach the processor's caches. A large value stays in the Found that it came in, since copying it
+// would cost more than that wait.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <new>
 #include <utility>
 
 #include "storage/store.h"
@@ -29,8 +31,10 @@ struct KeyView {
 
 class Version {
  public:
+  static constexpr std::size_t kSmallBytesMost = 2_KiB;  // of a value
+
   Version() = default;  // none
-  Version(const KeyView& key, const Found& found);
+  Version(const KeyView& key, Found found);
   Version(const Version& other) noexcept : head_(other.head_) {
     if (head_ != nullptr) head_->owners.fetch_add(1, std::memory_order_relaxed);
   }
@@ -47,11 +51,18 @@ class Version {
   // The very same one, not one with equal contents.
   bool operator==(const Version&) const = default;
 
-  KeyView key() const { return {head_->keyspace, head_->token, {bytes(), head_->key_bytes}}; }
+  KeyView key() const {
+    const char* const begin = behind() + (is_large() ? sizeof(Found) : 0);
+    return {head_->keyspace, head_->token, {begin, head_->key_bytes}};
+  }
   Condition condition() const { return head_->condition; }
   std::uint64_t digest() const { return head_->digest; }
-  ByteView value() const { return {bytes() + head_->key_bytes, head_->value_bytes}; }
+  ByteView value() const {
+    return {is_large() ? large()->value.data() : behind() + head_->key_bytes, head_->value_bytes};
+  }
   Found found() const { return {condition(), Bytes(value()), digest()}; }
+  // The same without an allocation: a small one is copied to `buffer`, a large one is not copied.
+  const Found& found(Found& buffer) const;
 
   // Asks for all of a small one at once.
   void prefetch() const {
@@ -64,7 +75,7 @@ class Version {
   }
 
  private:
-  // The key and the value stand behind it.
+  // Behind it stand the key and the value, or a large one's Found and the key.
   struct Head {
     std::atomic<std::uint32_t> owners;
     KeyspaceNumber keyspace;
@@ -73,7 +84,10 @@ class Version {
     std::uint32_t key_bytes, value_bytes;
     Condition condition;
   };
-  const char* bytes() const { return reinterpret_cast<const char*>(head_ + 1); }
+  static_assert(sizeof(Head) % alignof(Found) == 0);
+  bool is_large() const { return head_->value_bytes > kSmallBytesMost; }
+  char* behind() const { return reinterpret_cast<char*>(head_ + 1); }
+  Found* large() const { return std::launder(reinterpret_cast<Found*>(behind())); }
   void release();
 
   Head* head_ = nullptr;

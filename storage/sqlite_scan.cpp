@@ -25,7 +25,7 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
       if (state.marks.covers(entry->key.token, state.commits)) continue;
       damaged.erase(entry->key);
       if (entry->found.condition == Condition::Damaged) damaged[entry->key] = entry->digest;
-      memory.replay(entry->key, entry->found);
+      memory.replay(entry->key, std::move(entry->found));
     }
   }
   // If rows were taken away by hand, new ones must not count as folded.
