@@ -46,6 +46,15 @@ void BloomFilter::add(Token token) {
   });
 }
 
+void BloomFilter::add(std::span<const Token> tokens) {
+  if (!layers_.empty()) {
+    const auto& lines = layers_.back().lines;
+    for (const Token token : tokens)
+      __builtin_prefetch(&lines[line_of(mixed(token), lines.size())]);
+  }
+  for (const Token token : tokens) add(token);
+}
+
 bool BloomFilter::may_hold(Token token) const {
   const std::uint64_t hash = mixed(token);
   return std::any_of(layers_.rbegin(), layers_.rend(), [&](const Layer& layer) {

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "base/ids.h"
@@ -19,10 +20,12 @@ class BloomFilter {
  public:
   // Once for each key: a second time would take the room of another one.
   void add(Token token);
+  // Quicker than one by one: their waits for memory overlap.
+  void add(std::span<const Token> tokens);
   bool may_hold(Token token) const;
 
  private:
-  using Line = std::array<std::uint64_t, 8>;
+  struct alignas(64) Line : std::array<std::uint64_t, 8> {};
   struct Layer {
     std::vector<Line> lines;
     std::size_t left;  // keys that it still takes

@@ -47,8 +47,8 @@ class RecordMemory {
   // What reads are shown, valid as long as a Place; nullptr as above. It keeps nothing of keys that
   // nobody ever wrote: their Version has no key.
   const Version* committed(const RecordKey& key);
-  // The table has this key. Told of all that the journal does not have when the store opens.
-  void note_in_table(const KeyView& key) { filter_.add(key.token); }
+  // The table has keys with these. Told of all that the journal does not have when the store opens.
+  void note_in_table(std::span<const Token> tokens) { filter_.add(tokens); }
   // As the table has it. What is known already stays.
   Place learn(const RecordKey& key, Found found);
   // As the journal has it when the store opens.

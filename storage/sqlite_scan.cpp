@@ -8,6 +8,8 @@
 namespace parley::storage {
 namespace {
 
+constexpr std::size_t kNotedAtOnce = 64;  // keys of the table
+
 void scan_journal(const Connection& connection, RecordMemory& memory, StoredState& state) {
   Statement get(connection, kGetRecord);
   Statement rows(connection, "SELECT number, entries FROM journal ORDER BY number");
@@ -51,13 +53,18 @@ void scan_records(const Connection& connection, RecordMemory& memory, StoredStat
   });
   Statement rows(connection,
                  "SELECT keyspace, token, key, digest FROM records ORDER BY keyspace, token, key");
+  std::vector<Token> tokens;
   while (rows.step()) {
     const KeyView key(static_cast<KeyspaceNumber>(rows.number(0)), loaded_token(rows.number(1)),
                       rows.blob(2));
     if (memory.holds(key)) continue;
-    memory.note_in_table(key);
     count(key, loaded_number(rows.number(3)));
+    tokens.push_back(key.token);
+    if (tokens.size() < kNotedAtOnce) continue;
+    memory.note_in_table(tokens);
+    tokens.clear();
   }
+  memory.note_in_table(tokens);
 }
 
 void scan_hints(const Connection& connection, StoredState& state) {

@@ -12,9 +12,12 @@ TEST_CASE("Bloom filter: knows every key that it was told, and few others") {
   // Of one slot each, as on a node that owns few.
   const auto token = [&](Token slot) { return slot << 48 | random.next() >> 16; };
   std::vector<Token> told;
-  for (int i = 0; i < 50'000; ++i) {
-    told.push_back(token(static_cast<Token>(i % 5)));
-    filter.add(told.back());
+  for (int i = 0; i < 50'000; ++i) told.push_back(token(static_cast<Token>(i % 5)));
+  if (GENERATE(false, true)) {
+    for (std::size_t at = 0; at < told.size(); at += 1000)
+      filter.add(std::span(told).subspan(at, 1000));
+  } else {
+    for (const Token one : told) filter.add(one);
   }
   int known = 0, wrong = 0;
   for (const Token one : told) known += filter.may_hold(one) ? 1 : 0;
