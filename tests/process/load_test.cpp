@@ -40,6 +40,15 @@ TEST_CASE("load: every request is answered, and every answer is right", "[load]"
   CHECK(loads == 6);
 }
 
+TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {
+  const auto result = bench({"get:one", "--shape", "2x1", "--keys", "600", "--against-keys", "20",
+                             "--nodes", "1", "--rounds", "1", "--seconds", "0.2"});
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  CHECK(result.out.find(" with 600 keys / ") != std::string::npos);
+  CHECK(result.out.find(" with 20 keys, median") != std::string::npos);
+}
+
 TEST_CASE("load: what it cannot do it says in one line", "[load]") {
   const std::vector<std::vector<std::string>> asked = {{"take"},
                                                        {"get:most"},
@@ -52,6 +61,7 @@ TEST_CASE("load: what it cannot do it says in one line", "[load]") {
                                                        {"--nodes", "0"},
                                                        {"--rate", "-5"},
                                                        {"--against", "/none"},
+                                                       {"--against-keys", "100"},
                                                        {"--parleyd", "/none"},
                                                        {"--", "--listen"},
                                                        {"--", "--no-such-flag"}};

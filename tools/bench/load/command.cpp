@@ -37,6 +37,7 @@ struct Asked {
   std::string writes = "replace", durability = "fsync", against, parleyd;
   double reads_percent = 50;
   std::size_t nodes = 3;
+  std::uint64_t against_keys = 0;  // 0: as many as the first side has
   std::vector<std::string> connect, flags;
   bool json = false;
 };
@@ -75,6 +76,9 @@ void add_flags(CLI::App& app, Asked& asked) {
       ->delimiter(',')
       ->allow_extra_args(false);
   app.add_option("--against", asked.against, "Compare with redis, or with another parleyd: PATH");
+  app.add_option("--against-keys", asked.against_keys,
+                 "Compare with nodes that have this many keys")
+      ->check(CLI::Range(1, 100'000'000));
   app.add_flag("--json", asked.json, "One JSON object for each load instead of tables");
 }
 
@@ -104,6 +108,17 @@ struct Plan {
   std::vector<Endpoint> connect;
 };
 
+// `most`: requests in flight. `flag` is the one that says how many keys there are.
+Status check_keys(const Population& population, std::uint64_t keys, std::size_t most,
+                  const std::string& flag) {
+  if (const auto draw = Draw::parse(population.drawn, keys); !draw) return draw.error();
+  if (keys >= 2 * most || population.writes != Writes::Replace) return Done{};
+  return Error{ErrorCode::InvalidArgument,
+               "each key takes one write at a time: " + std::to_string(most) +
+                   " requests in flight need " + flag + " " + std::to_string(2 * most) +
+                   " or more, or --writes fresh"};
+}
+
 Result<Plan> understand(Asked& asked) {
   Plan out;
   for (const std::string& text : asked.works) {
@@ -132,17 +147,15 @@ Result<Plan> understand(Asked& asked) {
     return Error{ErrorCode::InvalidArgument, "nodes that run already take no flags"};
   }
   Population& population = asked.population;
-  if (const auto draw = Draw::parse(population.drawn, population.keys); !draw) return draw.error();
   population.reads = asked.reads_percent / 100;
   population.writes = asked.writes == "fresh"   ? Writes::Fresh
                       : asked.writes == "blind" ? Writes::Blind
                                                 : Writes::Replace;
-  if (population.keys < 2 * most && population.writes == Writes::Replace) {
-    return Error{ErrorCode::InvalidArgument,
-                 "each key takes one write at a time: " + std::to_string(most) +
-                     " requests in flight need --keys " + std::to_string(2 * most) +
-                     " or more, or --writes fresh"};
+  Status enough = check_keys(population, population.keys, most, "--keys");
+  if (enough && asked.against_keys > 0) {
+    enough = check_keys(population, asked.against_keys, most, "--against-keys");
   }
+  if (!enough) return enough.error();
   return out;
 }
 
@@ -168,8 +181,9 @@ Result<std::vector<std::unique_ptr<Servers>>> make_sides(const Asked& asked, con
   }
   if (asked.against == "redis") {
     out.push_back(redis_nodes());
-  } else if (!asked.against.empty()) {
-    if (const Status added = add_nodes(asked.against); !added) return added.error();
+  } else if (!asked.against.empty() || asked.against_keys > 0) {
+    const Status added = add_nodes(asked.against.empty() ? asked.parleyd : asked.against);
+    if (!added) return added.error();
   }
   return out;
 }
@@ -234,9 +248,15 @@ int run(Asked& asked) {
   Report report(asked.json);
   std::vector<std::unique_ptr<Side>> sides;
   for (auto& one : *servers) {
-    report.name_side(one->name());
-    report.progress("keys are written to " + one->name());
-    sides.push_back(std::make_unique<Side>(std::move(one), asked.population, stopped_by_hand));
+    Population population = asked.population;
+    std::string name = one->name();
+    if (asked.against_keys > 0) {
+      if (!sides.empty()) population.keys = asked.against_keys;
+      name += fmt::format(" with {} keys", population.keys);
+    }
+    report.name_side(name);
+    report.progress("keys are written to " + name);
+    sides.push_back(std::make_unique<Side>(std::move(one), population, stopped_by_hand));
     if (const Status ready = sides.back()->prepare(); !ready) return fail(ready.error());
   }
   const auto failure = measure(asked, *plan, sides, report);

@@ -120,8 +120,8 @@ void Report::print_side(std::size_t side) const {
 // Of each round by itself, as the machine changes between them.
 void Report::print_ratios() const {
   fmt::print("{} / {}, median of the rounds' ratios\n", sides_[0], sides_[1]);
-  fmt::print("{:<{}}{:<{}}{:<{}}  server us  p50 ms  p99 ms\n", "", kWorkWidth, "", kWorkWidth, "",
-             kShapeWidth);
+  fmt::print("{:<{}}{:<{}}{:<{}}  server us  p50 ms  p99 ms  requests/s\n", "", kWorkWidth, "",
+             kWorkWidth, "", kShapeWidth);
   for (const auto& [ours, theirs] : pairs_) {
     const auto ratio = [&, &a = loads_, &ours = ours, &theirs = theirs](Row::Column column) {
       if (!a.contains(ours) || !a.contains(theirs)) return std::string("-");
@@ -133,9 +133,9 @@ void Report::print_ratios() const {
       }
       return number(median(std::move(ratios)), 2);
     };
-    fmt::print("{:<{}}{:<{}}{:<{}}  {:>9}  {:>6}  {:>6}\n", ours.work, kWorkWidth, theirs.work,
-               kWorkWidth, ours.shape, kShapeWidth, ratio(Row::ServerCpu), ratio(Row::P50),
-               ratio(Row::P99));
+    fmt::print("{:<{}}{:<{}}{:<{}}  {:>9}  {:>6}  {:>6}  {:>10}\n", ours.work, kWorkWidth,
+               theirs.work, kWorkWidth, ours.shape, kShapeWidth, ratio(Row::ServerCpu),
+               ratio(Row::P50), ratio(Row::P99), ratio(Row::PerSecond));
   }
 }
 
