@@ -58,6 +58,17 @@ class Laggards {
     return record != nullptr && record->is_late() && record->mean < below;
   }
 
+  // Since its last answer.
+  Duration silence(const Node& node, Instant now) {
+    const Record* const record = find(node, now);
+    return record == nullptr ? kRemembered : now - record->heard;
+  }
+  // The mean time of its latest answers; 0 if none came within kProbePause.
+  Duration recent_mean(const Node& node, Instant now) {
+    const Record* const record = find(node, now);
+    return record != nullptr && now - record->heard < kProbePause ? record->mean : Duration{0};
+  }
+
   // Moves those to the end that lag behind `needed` others in `order`, and keeps the order
   // otherwise. `node_of` gives the node of an item.
   template <typename Item, typename NodeOf>

@@ -34,7 +34,8 @@ struct ReplicationOptions : OptionGroup {
                             "read_hedge",
                             30ms,
                             {1ms, 10s},
-                            "A read asks one more replica when an asked one is silent this long."};
+                            "A read asks one more replica when an asked one is silent this long, "
+                            "or later if all are overloaded."};
   DurationOption pass_hedge{
       *this,
       "pass_hedge",

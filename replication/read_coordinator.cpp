@@ -1,5 +1,6 @@
 #include "replication/read_coordinator.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "replication/read_reply.h"
@@ -42,10 +43,11 @@ void ReadOperation::plan_and_ask() {
   repairing_.clear();  // places in the old plan
   failures_.clear();
   if (plan_.refusal) return refuse(*plan_.refusal);
+  asked_at_ = parts_.world.loop.now();
   merge_.emplace(request_.key, plan_.owners.size(),
-                 parts_.slow_owners.reading_order(plan_, parts_.world.loop.now()), plan_.required,
+                 parts_.slow_owners.reading_order(plan_, asked_at_), plan_.required,
                  plan_.majority);
-  hedge_timer_.after(parts_.world.options.read_hedge(), [this] { hedge(); });
+  hedge_timer_.at(asked_at_ + parts_.world.options.read_hedge(), [this] { hedge(); });
   // Once for all rounds: rings that stay different must not keep the hints from answering.
   if (plan_.level.kind == Level::Kind::Any && round_ == 1) {
     patience_timer_.after(parts_.world.options.replica_patience(), [this] { search_hints(); });
@@ -63,24 +65,29 @@ void ReadOperation::advance() {
   }
 }
 
+// The own copy first, if it can be had at once: the others then need not send the same again.
 void ReadOperation::ask(const std::vector<std::size_t>& owners) {
-  bool own = false;
+  const bool has_own = std::ranges::find(owners, plan_.self) != owners.end() && read_at_once();
   for (const std::size_t owner : owners) {
-    if (owner == plan_.self) {
-      own = true;
-    } else {
-      ask_one(owner);
-    }
+    if (!has_own || owner != plan_.self) ask_one(owner);
   }
-  // Last, for it may answer inside the call, and that may be the end of this read.
-  if (own) ask_one(*plan_.self);
+  if (has_own) advance();
+}
+
+bool ReadOperation::read_at_once() {
+  auto answer = parts_.peers.known_copy(plan_);
+  if (!answer) return false;
+  trace_.answered(trace_.sent(plan_.self_node, plan_.owners[*plan_.self].peer.address, "read"),
+                  *answer);
+  count(*plan_.self, std::move(*answer));
+  return true;
 }
 
 void ReadOperation::ask_one(std::size_t owner) {
   const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = trace_.sent(to.node, to.peer.address, "read");
   parts_.peers.read_copy(
-      to, plan_, request_.deadline,
+      to, plan_, merge_->digest(), request_.deadline,
       alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
         trace_.answered(row, answer);
         on_read(owner, round, std::move(answer));
@@ -89,18 +96,28 @@ void ReadOperation::ask_one(std::size_t owner) {
 
 void ReadOperation::hedge() {
   if (finished_ || merge_->step() != ReadMerge::Step::Ask) return;
-  hedge_timer_.after(parts_.world.options.read_hedge(), [this] { hedge(); });
-  ask(merge_->to_ask(1));
+  const Instant now = parts_.world.loop.now();
+  const Duration pause = parts_.world.options.read_hedge();
+  hedge_timer_.at(now + pause, [this] { hedge(); });
+  const auto next = merge_->next();
+  if (!next) return;
+  const Instant since = is_late_ ? asked_at_ - pause : asked_at_;
+  const SlowOwners::LateRead late{merge_->awaited(), *next, now - since, request_.deadline - since,
+                                  parts_.peers.open_calls()};
+  if (!parts_.slow_owners.hedge_waits(plan_, late, now)) ask(merge_->to_ask(1));
 }
 
 void ReadOperation::on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer) {
   if (finished_ || round != round_) return;
-  const Status read = answer ? merge_->answered(owner, std::move(*answer)) : Status(answer.error());
-  if (!read) {
-    note_failure(owner, read.error().code);
-    merge_->failed(owner);
-  }
+  count(owner, std::move(answer));
   advance();
+}
+
+void ReadOperation::count(std::size_t owner, Result<ReadAnswer>&& answer) {
+  const Status read = answer ? merge_->answered(owner, std::move(*answer)) : Status(answer.error());
+  if (read) return;
+  note_failure(owner, read.error().code);
+  merge_->failed(owner);
 }
 
 void ReadOperation::repair(const std::vector<std::size_t>& owners) {

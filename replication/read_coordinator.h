@@ -25,9 +25,11 @@ class ReadOperation {
   void plan_and_ask();
   void advance();
   void ask(const std::vector<std::size_t>& owners);
+  bool read_at_once();
   void ask_one(std::size_t owner);
   void hedge();
   void on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer);
+  void count(std::size_t owner, Result<ReadAnswer>&& answer);
   void repair(const std::vector<std::size_t>& owners);
   void pass_over_repairs();
   void on_unavailable();
@@ -52,6 +54,7 @@ class ReadOperation {
   RequestTrace trace_;
   std::vector<std::size_t> repairing_;         // not answered yet, nor late
   std::map<std::size_t, ErrorCode> failures_;  // of the present plan
+  Instant asked_at_{};                         // when the present plan began to ask
   std::uint64_t round_ = 0;
   bool wrong_ring_ = false;
   bool finished_ = false;

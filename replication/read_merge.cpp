@@ -65,11 +65,25 @@ std::vector<std::size_t> ReadMerge::to_ask(std::size_t extra) {
   return next;
 }
 
+std::optional<std::size_t> ReadMerge::next() const {
+  const auto at =
+      std::ranges::find(order_, State::Unasked, [this](std::size_t i) { return slots_[i].state; });
+  return at == order_.end() ? std::nullopt : std::optional(*at);
+}
+
+std::vector<std::size_t> ReadMerge::awaited() const {
+  std::vector<std::size_t> out;
+  for (const std::size_t i : order_) {
+    if (slots_[i].state == State::Asked) out.push_back(i);
+  }
+  return out;
+}
+
 Status ReadMerge::answered(std::size_t owner, ReadAnswer answer) {
   Slot& slot = slots_.at(owner);
   // What comes after repair began changes nothing: the answer is settled by then.
   if (slot.state != State::Asked || mending_) return Done{};
-  if (answer.digest != 0 && answer.digest != merged_digest_) {
+  if (answer.digest != 0 && answer.digest != merged_digest_ && answer.has_set()) {
     Status taken = take(answer);
     if (!taken) {
       slot.state = State::Failed;

@@ -32,6 +32,9 @@ class ReadMerge {
   Step step() const;
   // The owners to ask now: as many as the level still needs, and `extra` hedges.
   std::vector<std::size_t> to_ask(std::size_t extra = 0);
+  // Who would be asked next, and who was asked and has not answered.
+  std::optional<std::size_t> next() const;
+  std::vector<std::size_t> awaited() const;
 
   // InvalidArgument: the bytes are no version set; the owner has failed then.
   Status answered(std::size_t owner, ReadAnswer answer);
@@ -45,6 +48,8 @@ class ReadMerge {
   void repair_late(std::size_t owner);
 
   const VersionSet& merged() const { return merged_; }
+  // Of the merged set; 0 while it is empty. An owner that has just that need not send it.
+  std::uint64_t digest() const { return merged_digest_; }
   const Bytes& merged_bytes();  // canonical; encoded when first asked for, if they never came
   std::size_t asked() const;
   std::size_t answer_count() const;

@@ -32,12 +32,14 @@ struct StoreCopyReply {
 
 struct ReadCopyRequest {
   copy @0 :CopyOf;
+  held @1 :UInt64;  # the digest of a set that the asker has already; 0: none
 }
 
 struct ReadCopyReply {
-  set @0 :Data;  # empty: there is no record
+  set @0 :Data;  # empty: there is no record, unless `isHeld`
   receivedNs @1 :Int64;  # as in StoreCopyReply
   answeredNs @2 :Int64;
+  isHeld @3 :Bool;  # the record is the set that the asker has
 }
 
 struct StoreHintRequest {

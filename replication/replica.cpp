@@ -108,13 +108,14 @@ class StoreReplica final : public Replica {
     return look_inside(key, *found);
   }
 
-  void read_stored(const storage::RecordKey& key,
+  void read_stored(const storage::RecordKey& key, std::uint64_t unwanted,
                    std::function<void(Result<StoredCopy>)> done) override {
-    if (const storage::Found* found = store_.known(key)) return done(as_stored(key, *found));
-    store_.get(
-        key, alive_.guard([this, key = key, done = std::move(done)](Result<storage::Found> found) {
-          found ? done(as_stored(key, std::move(*found))) : done(found.error());
-        }));
+    if (const storage::Found* found = store_.known(key))
+      return done(as_stored(key, *found, unwanted));
+    store_.get(key, alive_.guard([this, key = key, unwanted,
+                                  done = std::move(done)](const Result<storage::Found>& found) {
+      found ? done(as_stored(key, *found, unwanted)) : done(found.error());
+    }));
   }
 
   void merge(const storage::RecordKey& key, Bytes encoded_set, storage::Durability durability,
@@ -204,11 +205,12 @@ class StoreReplica final : public Replica {
     if (local.condition == storage::Condition::Damaged) return told_damage(key);
     return LocalCopy{std::move(local.set), found.digest};
   }
-  Result<StoredCopy> as_stored(const storage::RecordKey& key, storage::Found found) {
+  Result<StoredCopy> as_stored(const storage::RecordKey& key, const storage::Found& found,
+                               std::uint64_t unwanted) {
     const bool is_there = found.condition != storage::Condition::Missing;
     const bool sound = found.condition == storage::Condition::Sound;
     if (is_there && !(sound && VersionSet::may_be_set(found.value))) return told_damage(key);
-    return StoredCopy{std::move(found.value), found.digest};
+    return StoredCopy{found.digest == unwanted ? Bytes() : found.value, found.digest};
   }
 
   OnDamage on_damage(const storage::RecordKey& key) const {

@@ -23,7 +23,7 @@ struct LocalCopy {
 
 // The same without a look inside.
 struct StoredCopy {
-  Bytes set;  // encoded; empty when there is no record
+  Bytes set;  // encoded; empty when there is no record, or when it is not wanted
   std::uint64_t digest = 0;
 };
 
@@ -63,8 +63,9 @@ class Replica {
   virtual std::optional<Result<LocalCopy>> known(const storage::RecordKey& /*key*/) {
     return std::nullopt;
   }
-  // For those who only pass it on. `done` comes inside the call if memory has it.
-  virtual void read_stored(const storage::RecordKey& key,
+  // For those who only pass it on. `done` comes inside the call if memory has it. A set with the
+  // digest `unwanted` is left out.
+  virtual void read_stored(const storage::RecordKey& key, std::uint64_t unwanted,
                            std::function<void(Result<StoredCopy>)> done) = 0;
   // Merges a version set received from elsewhere. `done` has the digest after the merge. Errors:
   // Overloaded, DiskFull, Damaged (the local record is), InvalidArgument (the bytes are no version

@@ -25,10 +25,10 @@ ReplicaClient::ReplicaClient(const ReplicationWorld& world, Replica& replica, Hi
 template <typename T, typename Then>
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, unseen in a template
 void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb verb, Bytes body,
-                         const ReplicaPlan& plan, Instant deadline, Result<T> (*decode)(ByteView),
+                         const ReplicaPlan& plan, Duration left, Result<T> (*decode)(ByteView),
                          Then done) {
   runtime::CallOptions options;
-  options.timeout = std::max<Duration>(deadline - world_.loop.now(), 1ms);
+  options.timeout = std::max<Duration>(left, 1ms);
   options.ring_digest = plan.ring_digest;
   options.callee = node;
   const auto place = calls_.add();
@@ -73,9 +73,10 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
                             done(as_status(merged));
                           });
   }
-  call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline,
+  const Instant sent = world_.loop.now();
+  call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline - sent,
        decode_store_copy_reply,
-       [this, done = std::move(done), node = to.node, sent = world_.loop.now(),
+       [this, done = std::move(done), node = to.node, sent,
         durability = copy.durability()](const Result<StoreCopyReply>& reply) {
          // Copies that wait for no disk would hide what those take that do.
          if (durability == storage::Durability::Fsync) {
@@ -85,27 +86,39 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
        });
 }
 
-void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, Instant deadline,
-                              std::function<void(Result<ReadAnswer>)> done) {
+Result<ReadAnswer> ReplicaClient::own_answer(Result<LocalCopy>&& copy, Instant asked) {
+  if (!copy) return copy.error();
+  const Instant now = world_.loop.now();
+  latencies_.served(LatencyBook::Own::Read, now - asked, now);
+  slow_owners_.read(SlowOwners::kHere, now - asked, now);
+  return ReadAnswer::decoded(copy->digest, std::move(copy->set));
+}
+
+std::optional<Result<ReadAnswer>> ReplicaClient::known_copy(const ReplicaPlan& plan) {
+  const Instant asked = world_.loop.now();
+  auto copy = replica_.known(plan.key);
+  if (!copy) return std::nullopt;
+  return own_answer(std::move(*copy), asked);
+}
+
+void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, std::uint64_t held,
+                              Instant deadline, std::function<void(Result<ReadAnswer>)> done) {
+  const Instant asked = world_.loop.now();
   if (to.self) {
-    auto answer = [this, done = std::move(done),
-                   asked = world_.loop.now()](Result<LocalCopy>&& copy) {
-      if (!copy) return done(copy.error());
-      const Instant now = world_.loop.now();
-      latencies_.served(LatencyBook::Own::Read, now - asked, now);
-      slow_owners_.read(SlowOwners::kHere, now - asked, now);
-      done(ReadAnswer::decoded(copy->digest, std::move(copy->set)));
-    };
-    if (auto copy = replica_.known(plan.key)) return answer(std::move(*copy));
-    return replica_.read(plan.key, alive_.guard(std::move(answer)));
+    return replica_.read(
+        plan.key, alive_.guard([this, done = std::move(done), asked](Result<LocalCopy>&& copy) {
+          done(own_answer(std::move(copy), asked));
+        }));
   }
-  call(to.node, to.peer, runtime::Verb::ReadCopy, encode_read_copy_request({copy_of(plan)}), plan,
-       deadline, decode_read_copy_reply,
-       [this, done = std::move(done), key = plan.key.key, node = to.node,
-        sent = world_.loop.now()](Result<ReadCopyReply>&& reply) {
-         note(node, LatencyBook::Question::Read, sent, reply);
+  call(to.node, to.peer, runtime::Verb::ReadCopy, encode_read_copy_request({copy_of(plan), held}),
+       plan, deadline - asked, decode_read_copy_reply,
+       [this, done = std::move(done), key = plan.key.key, node = to.node, held,
+        asked](Result<ReadCopyReply>&& reply) {
+         note(node, LatencyBook::Question::Read, asked, reply);
          if (!reply) return done(reply.error());
-         done(ReadAnswer::received(key, std::move(reply->set)));
+         if (!reply->is_held) return done(ReadAnswer::received(key, std::move(reply->set)));
+         if (held == 0) return done(invalid("it left out a set that the read does not have"));
+         done(ReadAnswer::held(held));
        });
 }
 
@@ -117,7 +130,7 @@ void ReplicaClient::inspect_copy(const PlannedOwner& to, const ReplicaPlan& plan
     });
   }
   call(to.node, to.peer, runtime::Verb::InspectCopy, encode_inspect_copy_request({copy_of(plan)}),
-       plan, deadline, decode_inspect_copy_reply, std::move(done));
+       plan, deadline - world_.loop.now(), decode_inspect_copy_reply, std::move(done));
 }
 
 void ReplicaClient::store_hint(const LiveNode& to, const ReplicaPlan& plan, const NodeId& target,
@@ -125,7 +138,7 @@ void ReplicaClient::store_hint(const LiveNode& to, const ReplicaPlan& plan, cons
                                std::function<void(Status)> done) {
   StoreHintRequest request{{plan.keyspace, plan.key.key, {}}, set, target, sole};
   call(to.node, to.peer, runtime::Verb::StoreHint, encode_store_hint_request(request), plan,
-       deadline, decode_store_hint_reply, std::move(done));
+       deadline - world_.loop.now(), decode_store_hint_reply, std::move(done));
 }
 
 void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan& plan,
@@ -139,7 +152,7 @@ void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan&
   }
   FindHintsRequest request{{plan.keyspace, plan.key.key, {}}, targets_only};
   call(to.node, to.peer, runtime::Verb::FindHints, encode_find_hints_request(request), plan,
-       deadline, decode_find_hints_reply, std::move(done));
+       deadline - world_.loop.now(), decode_find_hints_reply, std::move(done));
 }
 
 void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan,
@@ -151,7 +164,7 @@ void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& pl
   const bool tells =
       request.durability == storage::Durability::Fsync && plan.required < plan.up_count();
   call(to.node, to.peer, runtime::Verb::CoordinatePut, encode_coordinate_put_request(message), plan,
-       deadline, decode_coordinate_put_reply,
+       deadline - world_.loop.now(), decode_coordinate_put_reply,
        [this, done = std::move(done), node = to.node, sent = world_.loop.now(), tells,
         owns = plan.self.has_value()](Result<WriteReply> reply) {
          const Instant now = world_.loop.now();

@@ -48,9 +48,11 @@ class ReplicaClient {
   // Durable (as asked for) when it succeeds.
   void store_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
                   std::function<void(Status)> done);
-  // Of the own copy `done` comes inside the call if memory has it.
-  void read_copy(const PlannedOwner& to, const ReplicaPlan& plan, Instant deadline,
-                 std::function<void(Result<ReadAnswer>)> done);
+  // What read_copy() would answer of the own copy, if that can be had at once.
+  std::optional<Result<ReadAnswer>> known_copy(const ReplicaPlan& plan);
+  // Another node does not send a set with the digest `held`.
+  void read_copy(const PlannedOwner& to, const ReplicaPlan& plan, std::uint64_t held,
+                 Instant deadline, std::function<void(Result<ReadAnswer>)> done);
   void inspect_copy(const PlannedOwner& to, const ReplicaPlan& plan, Instant deadline,
                     std::function<void(Result<InspectCopyReply>)> done);
   void store_hint(const LiveNode& to, const ReplicaPlan& plan, const NodeId& target,
@@ -60,12 +62,14 @@ class ReplicaClient {
                   Instant deadline, std::function<void(Result<FindHintsReply>)> done);
   void coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan, const WriteRequest& request,
                       Instant deadline, std::function<void(Result<WriteReply>)> done);
+  std::size_t open_calls() const { return calls_.size(); }
 
  private:
   // `done` takes a Result<T>.
   template <typename T, typename Then>
   void call(const NodeId& node, const Endpoint& peer, runtime::Verb verb, Bytes body,
-            const ReplicaPlan& plan, Instant deadline, Result<T> (*decode)(ByteView), Then done);
+            const ReplicaPlan& plan, Duration left, Result<T> (*decode)(ByteView), Then done);
+  Result<ReadAnswer> own_answer(Result<LocalCopy>&& copy, Instant asked);
   template <typename Reply>
   void note(const NodeId& peer, LatencyBook::Question question, Instant sent,
             const Result<Reply>& reply);

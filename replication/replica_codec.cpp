@@ -55,25 +55,28 @@ Result<StoreCopyReply> decode_store_copy_reply(ByteView bytes) {
 
 Bytes encode_read_copy_request(const ReadCopyRequest& message) {
   using Root = wire::ReadCopyRequest;
-  return build_flat<Root>(copy_bytes(message.copy),
-                          [&](Root::Builder out) { put_copy(out.initCopy(), message.copy); });
+  return build_flat<Root>(copy_bytes(message.copy), [&](Root::Builder out) {
+    put_copy(out.initCopy(), message.copy);
+    out.setHeld(message.held);
+  });
 }
 
 Result<ReadCopyRequest> decode_read_copy_request(ByteView bytes) {
   using Root = wire::ReadCopyRequest;
-  return decode_flat<ReadCopyRequest, Root>(bytes,
-                                            [](Root::Reader in) -> std::optional<ReadCopyRequest> {
-                                              auto copy = take_copy(in.getCopy());
-                                              if (!copy) return std::nullopt;
-                                              return ReadCopyRequest{std::move(*copy)};
-                                            });
+  return decode_flat<ReadCopyRequest, Root>(
+      bytes, [](Root::Reader in) -> std::optional<ReadCopyRequest> {
+        auto copy = take_copy(in.getCopy());
+        if (!copy) return std::nullopt;
+        return ReadCopyRequest{std::move(*copy), in.getHeld()};
+      });
 }
 
 Bytes encode_read_copy_reply(const ReadCopyReply& message) {
   using Root = wire::ReadCopyReply;
   return build_flat<Root>(message.set.size(), [&](Root::Builder out) {
-    out.setSet(data_of(message.set));
+    if (!message.is_held) out.setSet(data_of(message.set));
     put_times(message.times, out);
+    out.setIsHeld(message.is_held);
   });
 }
 
@@ -81,7 +84,7 @@ Result<ReadCopyReply> decode_read_copy_reply(ByteView bytes) {
   using Root = wire::ReadCopyReply;
   return decode_flat<ReadCopyReply, Root>(
       bytes, [](Root::Reader in) -> std::optional<ReadCopyReply> {
-        return ReadCopyReply{bytes_of(in.getSet()), take_times(in)};
+        return ReadCopyReply{bytes_of(in.getSet()), take_times(in), in.getIsHeld()};
       });
 }
 

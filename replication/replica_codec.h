@@ -37,10 +37,12 @@ struct StoreCopyReply {
 
 struct ReadCopyRequest {
   CopyOf copy;
+  std::uint64_t held = 0;  // the digest of a set that the asker has; 0: none
 };
 struct ReadCopyReply {
-  Bytes set;  // empty: no record
+  Bytes set;  // empty: no record, unless `is_held`
   ServiceTimes times = {};
+  bool is_held = false;  // the record is that set. The first release sends it all the same.
 };
 
 struct StoreHintRequest {

@@ -98,17 +98,19 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
                  std::move(still_owned));
 }
 
-void ReplicaService::read_copy(const runtime::RpcRequest&, ReadCopyRequest&&,
+void ReplicaService::read_copy(const runtime::RpcRequest&, ReadCopyRequest&& request,
                                const storage::RecordKey& key, runtime::Responder respond) {
   const Instant received = world_.loop.now();
-  replica_.read_stored(
-      key, alive_.guard([this, respond = std::move(respond), received](Result<StoredCopy>&& copy) {
-        if (!copy) return respond(copy.error());
-        const ServiceTimes times = times_since(received);
-        const Instant answered{times.answered};
-        latencies_.served(LatencyBook::Own::Read, answered - received, answered);
-        respond(encode_read_copy_reply({std::move(copy->set), times}));
-      }));
+  replica_.read_stored(key, request.held,
+                       alive_.guard([this, respond = std::move(respond), received,
+                                     held = request.held](Result<StoredCopy>&& copy) {
+                         if (!copy) return respond(copy.error());
+                         const ServiceTimes times = times_since(received);
+                         const Instant answered{times.answered};
+                         latencies_.served(LatencyBook::Own::Read, answered - received, answered);
+                         const bool is_held = held != 0 && copy->digest == held;
+                         respond(encode_read_copy_reply({std::move(copy->set), times, is_held}));
+                       }));
 }
 
 void ReplicaService::store_hint(const runtime::RpcRequest&, StoreHintRequest&& request,

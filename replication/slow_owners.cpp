@@ -1,25 +1,38 @@
 #include "replication/slow_owners.h"
 
+#include <algorithm>
+
 namespace parley::replication {
 namespace {
 
 using Probe = Laggards<NodeId>::Probe;
 
+NodeId node_of(const ReplicaPlan& plan, std::size_t owner) {
+  return owner == plan.self ? SlowOwners::kHere : plan.owners[owner].node;
+}
+
 void put_last(Laggards<NodeId>& laggards, std::vector<std::size_t>& order, const ReplicaPlan& plan,
               Probe probe, Instant now) {
-  const auto node_of = [&plan](std::size_t owner) {
-    return owner == plan.self ? SlowOwners::kHere : plan.owners[owner].node;
-  };
-  laggards.put_last(order, plan.required, node_of, probe, now);
+  const auto node = [&plan](std::size_t owner) { return node_of(plan, owner); };
+  laggards.put_last(order, plan.required, node, probe, now);
 }
 
 }  // namespace
 
 std::vector<std::size_t> SlowOwners::reading_order(const ReplicaPlan& plan, Instant now) {
-  std::vector<std::size_t> order = plan.asking_order();
+  std::vector<std::size_t> order = plan.reading_order();
   put_last(writes_, order, plan, Probe::No, now);
   put_last(reads_, order, plan, Probe::Yes, now);
   return order;
+}
+
+bool SlowOwners::hedge_waits(const ReplicaPlan& plan, const LateRead& read, Instant now) {
+  if (read.open_calls < kBusyCalls) return false;
+  const Duration patience =
+      std::min(2 * reads_.recent_mean(node_of(plan, read.next), now), read.timeout / 4);
+  return read.waited < patience && std::ranges::all_of(read.awaited, [&](std::size_t owner) {
+           return reads_.silence(node_of(plan, owner), now) < patience;
+         });
 }
 
 std::vector<std::size_t> SlowOwners::minting_order(const ReplicaPlan& plan, Instant now) {

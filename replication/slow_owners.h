@@ -1,6 +1,6 @@
 // SlowOwners: in which order a coordinator asks the owners of a key, given how quickly they have
 // answered lately. Pure. Who counts for a level is the plan's business, and never changes by it.
-// The reasons stand in docs/decisions/0030-a-slow-owner-is-asked-last.md.
+// The reasons stand in docs/decisions/, 0030 and 0031.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,7 @@ class SlowOwners {
  public:
   // This node's own store.
   static constexpr NodeId kHere{};
+  static constexpr std::size_t kBusyCalls = 256;
 
   void read(const NodeId& owner, Duration took, Instant now) { reads_.answered(owner, took, now); }
   // Of durable writes only.
@@ -28,6 +29,15 @@ class SlowOwners {
   // An owner that is slow to write comes last too, even if it reads quickly: it lacks the newest
   // writes, and the read would wait for its repair.
   std::vector<std::size_t> reading_order(const ReplicaPlan& plan, Instant now);
+  struct LateRead {
+    std::vector<std::size_t> awaited;  // owners
+    std::size_t next = 0;              // whom a hedge would ask
+    Duration waited{}, timeout{};
+    std::size_t open_calls = 0;  // of this node to other nodes, for all its requests
+  };
+  // Whether the hedge had better wait. Under too much load all owners answer late, and a hedge for
+  // each read would make them later still. An owner that answers nothing at all is not waited for.
+  bool hedge_waits(const ReplicaPlan& plan, const LateRead& read, Instant now);
   // For a write that is passed to another owner.
   std::vector<std::size_t> minting_order(const ReplicaPlan& plan, Instant now);
   // Had this owner better pass a write on than mint it? Never one that it could complete alone:

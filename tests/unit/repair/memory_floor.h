@@ -91,7 +91,7 @@ class MemoryReplica final : public replication::Replica {
   StorageId storage_id() const override { return {}; }
   void read(const storage::RecordKey&,
             std::function<void(Result<replication::LocalCopy>)>) override;
-  void read_stored(const storage::RecordKey&,
+  void read_stored(const storage::RecordKey&, std::uint64_t,
                    std::function<void(Result<replication::StoredCopy>)>) override {
     PARLEY_UNREACHABLE();
   }

@@ -90,9 +90,11 @@ std::vector<Sample> samples() {
            by(decode_store_copy_request, encode_store_copy_request)},
           {"store_copy_reply", encode_store_copy_reply({0x1122334455667788, {5ns, 6ns}}),
            by(decode_store_copy_reply, encode_store_copy_reply)},
-          {"read_copy_request", encode_read_copy_request({copy()}),
+          {"read_copy_request", encode_read_copy_request({copy(), 0x1122334455667788}),
            by(decode_read_copy_request, encode_read_copy_request)},
           {"read_copy_reply", encode_read_copy_reply({"set", {7ns, 8ns}}),
+           by(decode_read_copy_reply, encode_read_copy_reply)},
+          {"read_copy_held_reply", encode_read_copy_reply({{}, {7ns, 8ns}, true}),
            by(decode_read_copy_reply, encode_read_copy_reply)},
           {"store_hint_request", encode_store_hint_request(hint()),
            by(decode_store_hint_request, encode_store_hint_request)},
@@ -130,6 +132,18 @@ TEST_CASE("replica codec: the bytes are frozen", "[replication][golden]") {
     CHECK(std::string(all[i].name) == kGoldenMessages[i].name);
     CHECK(to_hex(all[i].bytes) == kGoldenMessages[i].hex);
   }
+}
+
+TEST_CASE("replica codec: reads of the first release are understood", "[replication][golden]") {
+  const auto request = decode_read_copy_request(*from_hex(kFirstReadCopyRequest));
+  REQUIRE(request);
+  CHECK(request->copy == copy());
+  CHECK(request->held == 0);
+  const auto reply = decode_read_copy_reply(*from_hex(kFirstReadCopyReply));
+  REQUIRE(reply);
+  CHECK(reply->set == "set");
+  CHECK(reply->times.answered == 8ns);
+  CHECK_FALSE(reply->is_held);
 }
 
 TEST_CASE("replica codec: copies and hints come back as they were sent", "[replication]") {

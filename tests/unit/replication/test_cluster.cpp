@@ -8,7 +8,12 @@ runtime::CallHandle CountingRpc::call(const Endpoint& to, runtime::Verb verb, By
                                       const runtime::CallOptions& options,
                                       std::function<void(Result<Bytes>)> done) {
   ++calls[verb];
-  return real_->call(to, verb, std::move(body), options, std::move(done));
+  ++calls_to[to];
+  return real_->call(to, verb, std::move(body), options,
+                     [this, done = std::move(done)](Result<Bytes> answer) {
+                       if (answer) answer_bytes += answer->size();
+                       done(std::move(answer));
+                     });
 }
 
 void CountingRpc::serve(runtime::Verb verb, runtime::Admission admission,

@@ -41,6 +41,8 @@ class CountingRpc final : public runtime::Rpc {
   int total() const;
 
   std::map<runtime::Verb, int> calls;
+  std::map<Endpoint, int> calls_to;
+  std::size_t answer_bytes = 0;  // of all these calls
 
  private:
   std::unique_ptr<runtime::Rpc> real_;
