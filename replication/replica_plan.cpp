@@ -1,7 +1,6 @@
 #include "replication/replica_plan.h"
 
 #include <algorithm>
-#include <tuple>
 
 #include "ring/ring.h"
 
@@ -77,16 +76,6 @@ std::vector<std::size_t> ReplicaPlan::asking_order() const {
       if (owners[i].up && rank(owners[i]) == wanted) order.push_back(i);
     }
   }
-  return order;
-}
-
-std::vector<std::size_t> ReplicaPlan::reading_order() const {
-  std::vector<std::size_t> order = asking_order();
-  if (!self) return order;
-  std::ranges::sort(order, {}, [this](std::size_t place) {
-    const PlannedOwner& owner = owners[place];
-    return std::tuple(owner.suspect, owner.node < self_node, owner.node);
-  });
   return order;
 }
 

@@ -51,11 +51,6 @@ struct ReplicaPlan {
   std::vector<NodeId> owner_ids() const;
   // Owners that are up, self first, then alive before suspect, otherwise in preference order.
   std::vector<std::size_t> asking_order() const;
-  // The same, but an owner asks the others by their ids, starting after its own and wrapping
-  // around. So its questions about different keys go to the same nodes and share packets. A
-  // coordinator that is no owner keeps the preference order: the first owner has minted the writes
-  // that it passed on.
-  std::vector<std::size_t> reading_order() const;
 };
 
 // The local number of a keyspace that this node can serve (only `default` for now).

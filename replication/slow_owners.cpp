@@ -20,7 +20,7 @@ void put_last(Laggards<NodeId>& laggards, std::vector<std::size_t>& order, const
 }  // namespace
 
 std::vector<std::size_t> SlowOwners::reading_order(const ReplicaPlan& plan, Instant now) {
-  std::vector<std::size_t> order = plan.reading_order();
+  std::vector<std::size_t> order = plan.asking_order();
   put_last(writes_, order, plan, Probe::No, now);
   put_last(reads_, order, plan, Probe::Yes, now);
   return order;

@@ -105,7 +105,7 @@ class OneTrial {
 
   // One entry for each number of answers required, 1..n.
   std::vector<ReadAttempt> read(std::size_t coordinator) {
-    const Order usual = reading_order(coordinator);
+    const Order usual = asking_order(coordinator);
     std::vector<double> ways(owners_.size()), answers(owners_.size());  // after an owner was asked
     for (const std::size_t owner : usual) {
       const std::size_t node = owners_[owner];
@@ -175,15 +175,6 @@ class OneTrial {
     std::stable_partition(out.begin(), out.end(),
                           [&](std::size_t place) { return owners_[place] == coordinator; });
     return out;
-  }
-
-  Order reading_order(std::size_t coordinator) const {
-    Order order = asking_order(coordinator);
-    if (!place_of(coordinator)) return order;
-    std::ranges::sort(order, {}, [&](std::size_t place) {
-      return std::pair(owners_[place] < coordinator, owners_[place]);
-    });
-    return order;
   }
 
   Duration write_time(std::size_t from, std::size_t to) const {

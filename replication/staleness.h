@@ -5,13 +5,12 @@
 // It does what Parley's coordinators do, which is not what the paper's Dynamo does: the reply to a
 // write also waits for the disk of the owner that mints it (owner_write.h); a coordinator that is
 // no owner passes a write to one first (write_coordinator.h); a read asks only as many owners as it
-// requires, in the plan's reading order (replica_plan.h), and one more for each
+// requires, the coordinator's own copy first, then in preference order, and one more for each
 // read_hedge that it waits (read_coordinator.h); an owner that is much slower than enough others
-// comes last (slow_owners.h). Whoever changes these changes this. That hedges wait under too much
-// load is left out. Replicas are made equal by nothing but the write's own copies: hints, read
-// repair and anti-entropy come later than what is asked here. A copy is seen when it is durable,
-// and a replica's answer is what it has when the question arrives: where the truth is in between,
-// the prediction is on the stale side.
+// comes last (slow_owners.h). Whoever changes these changes this. Replicas are made equal by
+// nothing but the write's own copies: hints, read repair and anti-entropy come later than what is
+// asked here. A copy is seen when it is durable, and a replica's answer is what it has when the
+// question arrives: where the truth is in between, the prediction is on the stale side.
 #pragma once
 
 #include <cstddef>
@@ -44,7 +43,7 @@ struct ModelRange {
 // Clients write through a node that is up and read through another one, each as likely. Without
 // any measurement of something it is taken to last no time.
 struct StalenessModel {
-  std::vector<ModelNode> nodes;  // in the order of their ids
+  std::vector<ModelNode> nodes;
   std::vector<ModelRange> ranges;
   double read_hedge_ms = 30, pass_hedge_ms = 300;
 };

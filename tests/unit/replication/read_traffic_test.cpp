@@ -1,4 +1,4 @@
-// What reads put on the network: whom a coordinator asks, and what the answers carry.
+// What reads put on the network: how many replicas a coordinator asks, and what the answers carry.
 #include "tests/unit/replication/test_cluster.h"
 
 #include "replication/replica_codec.h"
@@ -55,13 +55,6 @@ Wave read_at_once(Cluster& cluster, std::size_t at, int reads) {
 }
 
 constexpr int kMany = 300;
-
-// The owners of "k" in the order in which the first of them reads.
-std::vector<std::size_t> owners_by_id(const Cluster& cluster) {
-  auto owners = cluster.owners("k");
-  std::ranges::sort(owners);
-  return owners;
-}
 
 }  // namespace
 
@@ -127,27 +120,10 @@ TEST_CASE("read traffic: a set that is left out unasked is no answer", "[replica
   CHECK(got.error->code == ErrorCode::Unavailable);
 }
 
-TEST_CASE("read traffic: each of three owners asks one other, and is asked by one",
-          "[replication][cluster]") {
-  Cluster cluster;
-  cluster.records.resize(3);
-  for (std::size_t at = 0; at < 3; ++at) cluster.publish_to(at, ring::Ring::build(cluster.records));
-  std::set<Endpoint> asked;
-  for (std::size_t at = 0; at < 3; ++at) {
-    for (int key = 0; key < 40; ++key) {
-      REQUIRE(cluster.get(at, std::to_string(key), "quorum").outcome == Outcome::Ok);
-    }
-    const auto& calls = cluster.nodes[at].rpc->calls_to;
-    REQUIRE(calls.size() == 1);
-    asked.insert(calls.begin()->first);
-  }
-  CHECK(asked.size() == 3);
-}
-
 TEST_CASE("read traffic: many reads are not hedged while all owners answer late",
           "[replication][cluster]") {
   Cluster cluster;
-  const auto owners = owners_by_id(cluster);
+  const auto owners = cluster.owners("k");
   for (const std::size_t owner : owners) cluster.delay(owner, runtime::Verb::ReadCopy, 100ms);
   CHECK(read_at_once(cluster, owners[0], kMany).calls == 2 * kMany);  // nobody knows it yet
   CHECK(read_at_once(cluster, owners[0], kMany).calls == kMany);
@@ -158,7 +134,7 @@ TEST_CASE("read traffic: many reads are not hedged while all owners answer late"
 
 TEST_CASE("read traffic: many reads pass a silent owner in time", "[replication][cluster]") {
   Cluster cluster;
-  const auto owners = owners_by_id(cluster);
+  const auto owners = cluster.owners("k");
   // What both others take, how long the first has been silent, and what the reads take at most.
   const auto [usual, silent, most] = GENERATE(table<Duration, Duration, Duration>(
       {{0ms, 0ms, 40ms}, {100ms, 0ms, 350ms}, {100ms, 300ms, 140ms}, {900ms, 0ms, 1450ms}}));

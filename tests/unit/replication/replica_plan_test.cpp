@@ -92,24 +92,6 @@ TEST_CASE("replica plan: asks itself first and suspects last", "[replication][pl
   CHECK(plan->asking_order() == std::vector<std::size_t>{*calm->self, rest[1], rest[0]});
 }
 
-TEST_CASE("replica plan: an owner reads from the next ids, others from the first owners",
-          "[replication][plan]") {
-  ReplicaPlan plan;
-  const auto id = [](std::uint8_t number) { return NodeId{{number}}; };
-  for (const std::uint8_t number : std::vector<std::uint8_t>{2, 9, 5, 1, 7}) {
-    plan.owners.push_back({id(number), {}, true});
-  }
-  plan.self_node = id(6);
-  CHECK(plan.reading_order() == std::vector<std::size_t>{0, 1, 2, 3, 4});
-  plan.self_node = id(5);
-  plan.self = 2;
-  plan.owners[2].self = true;
-  CHECK(plan.reading_order() == std::vector<std::size_t>{2, 4, 1, 3, 0});
-  plan.owners[4].suspect = true;
-  plan.owners[3].up = false;
-  CHECK(plan.reading_order() == std::vector<std::size_t>{2, 1, 0, 4});
-}
-
 TEST_CASE("replica plan: too few owners are up", "[replication][plan]") {
   auto view = make_view();
   const Bytes key = key_where(view, false);

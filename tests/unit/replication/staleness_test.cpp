@@ -133,14 +133,6 @@ TEST_CASE("staleness: a write waits for the minter's disk and for the others' at
   CHECK(out.fresh_after(1, 1).share_within(2.1) == 1);
 }
 
-TEST_CASE("staleness: an owner asks the owner with the next id first", "[replication]") {
-  auto model = still(3, {{0, 2, 1}});
-  each_link(model, [](ModelLink& link) { link.read_out = constant(9); });
-  for (std::size_t node = 0; node < 3; ++node)
-    model.nodes[node].to[(node + 1) % 3].read_out = constant(2);
-  CHECK(predict(model).read_ms(2).quantile(1) == 2);
-}
-
 TEST_CASE("staleness: a read asks one owner more for each hedge", "[replication]") {
   auto model = still(4, {{0, 1, 2}});
   model.nodes[3].to[0].read_out = seldom(1000);

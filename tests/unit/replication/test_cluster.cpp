@@ -8,7 +8,6 @@ runtime::CallHandle CountingRpc::call(const Endpoint& to, runtime::Verb verb, By
                                       const runtime::CallOptions& options,
                                       std::function<void(Result<Bytes>)> done) {
   ++calls[verb];
-  ++calls_to[to];
   return real_->call(to, verb, std::move(body), options,
                      [this, done = std::move(done)](Result<Bytes> answer) {
                        if (answer) answer_bytes += answer->size();

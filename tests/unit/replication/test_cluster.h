@@ -41,7 +41,6 @@ class CountingRpc final : public runtime::Rpc {
   int total() const;
 
   std::map<runtime::Verb, int> calls;
-  std::map<Endpoint, int> calls_to;
   std::size_t answer_bytes = 0;  // of all these calls
 
  private:

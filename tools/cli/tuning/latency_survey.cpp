@@ -151,9 +151,7 @@ std::map<std::string, std::size_t> ask_nodes(const CommandLine& line,
                                              const client::ClusterStatus& status,
                                              const client::RingInfo& ring, LatencySurvey& out) {
   std::map<std::string, std::size_t> places;
-  auto rows = status.nodes;
-  std::ranges::sort(rows, {}, [](const auto& row) { return row.node; });
-  for (const auto& row : rows) {
+  for (const auto& row : status.nodes) {
     const bool on_ring = std::any_of(ring.vnodes.begin(), ring.vnodes.end(),
                                      [&row](const auto& one) { return one.node == row.node; });
     if (!on_ring) continue;

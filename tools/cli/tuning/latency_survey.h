@@ -25,7 +25,7 @@ struct SurveyGaps {
 };
 
 struct LatencySurvey {
-  std::vector<SurveyedNode> nodes;                            // on the ring, by id
+  std::vector<SurveyedNode> nodes;                            // on the ring
   std::vector<std::pair<std::uint32_t, std::size_t>> vnodes;  // slot and node, by slot
   std::size_t replication_factor = 0;
   double read_hedge_ms = 0, pass_hedge_ms = 0;
