@@ -12,6 +12,7 @@ TEST_CASE("Bloom filter: knows every key that it was told, and few others") {
   // Of one slot each, as on a node that owns few.
   const auto token = [&](Token slot) { return slot << 48 | random.next() >> 16; };
   std::vector<Token> told;
+  told.reserve(50'000);
   for (int i = 0; i < 50'000; ++i) told.push_back(token(static_cast<Token>(i % 5)));
   if (GENERATE(false, true)) {
     for (std::size_t at = 0; at < told.size(); at += 1000)
