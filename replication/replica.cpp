@@ -113,8 +113,8 @@ class StoreReplica final : public Replica {
     if (const storage::Found* found = store_.known(key))
       return done(as_stored(key, *found, unwanted));
     store_.get(key, alive_.guard([this, key = key, unwanted,
-                                  done = std::move(done)](const Result<storage::Found>& found) {
-      found ? done(as_stored(key, *found, unwanted)) : done(found.error());
+                                  done = std::move(done)](Result<storage::Found> found) {
+      found ? done(as_stored(key, std::move(*found), unwanted)) : done(found.error());
     }));
   }
 
@@ -205,12 +205,15 @@ class StoreReplica final : public Replica {
     if (local.condition == storage::Condition::Damaged) return told_damage(key);
     return LocalCopy{std::move(local.set), found.digest};
   }
-  Result<StoredCopy> as_stored(const storage::RecordKey& key, const storage::Found& found,
+  template <typename Found>
+  Result<StoredCopy> as_stored(const storage::RecordKey& key, Found&& found,
                                std::uint64_t unwanted) {
     const bool is_there = found.condition != storage::Condition::Missing;
     const bool sound = found.condition == storage::Condition::Sound;
     if (is_there && !(sound && VersionSet::may_be_set(found.value))) return told_damage(key);
-    return StoredCopy{found.digest == unwanted ? Bytes() : found.value, found.digest};
+    const std::uint64_t digest = found.digest;
+    if (digest == unwanted) return StoredCopy{{}, digest};
+    return StoredCopy{std::forward<Found>(found).value, digest};
   }
 
   OnDamage on_damage(const storage::RecordKey& key) const {

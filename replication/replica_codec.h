@@ -42,7 +42,7 @@ struct ReadCopyRequest {
 struct ReadCopyReply {
   Bytes set;  // empty: no record, unless `is_held`
   ServiceTimes times = {};
-  bool is_held = false;  // the record is that set. The first release sends it all the same.
+  bool is_held = false;  // the record is the asker's set; never true from the first release
 };
 
 struct StoreHintRequest {

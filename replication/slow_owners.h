@@ -36,8 +36,7 @@ class SlowOwners {
     std::size_t open_calls = 0;  // of this node to other nodes, for all its requests
   };
   // Whether the hedge had better wait. Under too much load all owners answer late, and a hedge for
-  // each read would make them later still. It does not wait for an owner whose reads have all
-  // stayed open.
+  // each read would make them later still. It does not wait if an awaited owner has fallen silent.
   bool hedge_waits(const ReplicaPlan& plan, const LateRead& read, Instant now);
   // For a write that is passed to another owner.
   std::vector<std::size_t> minting_order(const ReplicaPlan& plan, Instant now);
