@@ -1,5 +1,6 @@
 #include "storage/sqlite_checkpoints.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace parley::storage {
@@ -48,6 +49,8 @@ Checkpoints::Checkpoints(const Connection& writing, std::uint64_t pages,
           own.called_at_ = 0;
         }
         own.log_pages_ = count;
+        if (count > own.longest_) own.sizes_changed_ = true;
+        own.longest_ = std::max(own.longest_, count);
         return SQLITE_OK;
       },
       this);
@@ -56,6 +59,7 @@ Checkpoints::Checkpoints(const Connection& writing, std::uint64_t pages,
 std::optional<SqliteError> Checkpoints::go_on() {
   if (step_ == Step::Copier) return std::nullopt;
   const bool is_copied = std::exchange(step_, Step::None) == Step::Writer;
+  if (is_copied) sizes_changed_ = true;
   if (log_pages_ < due_at_) {
     if (is_copied) made_.add();  // the copier reached the end, and the log has begun anew
     return std::nullopt;
@@ -76,6 +80,7 @@ std::optional<SqliteError> Checkpoints::go_on() {
 }
 
 std::optional<SqliteError> Checkpoints::make(int mode) {
+  if (mode == SQLITE_CHECKPOINT_TRUNCATE) longest_ = 0;
   try {
     if (checkpoint(writing_, mode)) made_.add();
     return std::nullopt;

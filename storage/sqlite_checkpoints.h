@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <utility>
 
 #include "base/metric.h"
 #include "storage/sqlite_statement.h"
@@ -37,6 +38,8 @@ class Checkpoints {
   // must not fill up behind a copier that hangs.
   bool holds_folds_back() const { return is_under_way() && log_pages_ < called_at_ + kHeldFor; }
   void copier_is_back() { step_ = Step::Writer; }
+  // Since the last call. A log that has begun anew is written over, and grows only at its old end.
+  bool sizes_may_have_changed() { return std::exchange(sizes_changed_, false); }
   // Takes the step that is due, if any.
   std::optional<SqliteError> go_on();
   // The last one, which leaves the log empty. The copier has ended.
@@ -55,6 +58,8 @@ class Checkpoints {
   std::uint64_t log_pages_ = 0;
   std::uint64_t due_at_;
   std::uint64_t called_at_ = 0;  // the copier
+  std::uint64_t longest_ = 0;    // the log, since it was truncated
+  bool sizes_changed_ = true;
 };
 
 }  // namespace parley::storage

@@ -1,5 +1,5 @@
 // Counts and times every fsync that SQLite makes, by kind of file: what the promise "acked means
-// fsynced" is checked against.
+// fsynced" is checked against. As the one shim of a running node, it also gathers frames.
 #pragma once
 
 #include "base/metric.h"
@@ -11,6 +11,7 @@ class SyncCountVfs final : public VfsShim {
  public:
   SyncCountVfs(const std::string& base, MetricRegistry& metrics);
 
+  bool gathers_frames() const override { return true; }
   void after(const VfsEvent& event, Duration elapsed) override;
   std::uint64_t wal_syncs() const { return wal_.value(); }
   std::uint64_t database_syncs() const { return database_.value(); }

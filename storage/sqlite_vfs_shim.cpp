@@ -9,6 +9,8 @@
 #include <new>
 
 #include "base/check.h"
+#include "storage/log_frames.h"
+#include "storage/sqlite_schema.h"
 
 namespace parley::storage {
 
@@ -25,6 +27,7 @@ struct ShimFile {
   VfsFile kind;
   sqlite3_file* real;          // in the same allocation, behind this struct
   std::int64_t unsynced_from;  // the least offset written since the last sync; -1: none
+  LogFrames* frames;           // owned; only of a log
 };
 
 ShimFile& shim_of(sqlite3_file* file) { return *reinterpret_cast<ShimFile*>(file); }
@@ -94,30 +97,53 @@ int guarded(sqlite3_file* file, VfsCall call, ByteView data, sqlite3_int64 offse
   return code;
 }
 
+int write_through(sqlite3_file* file, ByteView data, sqlite3_int64 offset) {
+  return guarded(file, VfsCall::Write, data, offset, [&](sqlite3_file* real) {
+    return real->pMethods->xWrite(real, data.data(), static_cast<int>(data.size()), offset);
+  });
+}
+
+// Before anything else is done with the file. If it fails, frames are lost that SQLite takes for
+// written. So the writer must roll back the whole transaction after any error, as it does.
+int write_held(sqlite3_file* file) {
+  LogFrames* const frames = shim_of(file).frames;
+  if (frames == nullptr || frames->bytes().empty()) return SQLITE_OK;
+  const int code = write_through(file, frames->bytes(), frames->offset());
+  frames->clear();
+  return code;
+}
+
 int file_close(sqlite3_file* file) {
+  delete shim_of(file).frames;  // what it holds was never committed
   const int code = real_of(file)->pMethods->xClose(real_of(file));
   file->pMethods = nullptr;
   return code;
 }
 int file_read(sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
+  if (const int code = write_held(file)) return code;
+  if (LogFrames* const frames = shim_of(file).frames) frames->note_read(offset);
   return guarded(file, VfsCall::Read, {}, offset,
                  [&](sqlite3_file* real) { return real->pMethods->xRead(real, to, size, offset); });
 }
 int file_write(sqlite3_file* file, const void* from, int size, sqlite3_int64 offset) {
   const ByteView data(static_cast<const char*>(from), static_cast<std::size_t>(size));
-  return guarded(file, VfsCall::Write, data, offset, [&](sqlite3_file* real) {
-    return real->pMethods->xWrite(real, from, size, offset);
-  });
+  LogFrames* const frames = shim_of(file).frames;
+  if (frames == nullptr) return write_through(file, data, offset);
+  if (const int code = frames->continues(offset) ? SQLITE_OK : write_held(file)) return code;
+  return frames->hold(offset, data) ? SQLITE_OK : write_held(file);
 }
 int file_truncate(sqlite3_file* file, sqlite3_int64 size) {
+  if (const int code = write_held(file)) return code;
   return guarded(file, VfsCall::Truncate, {}, size,
                  [&](sqlite3_file* real) { return real->pMethods->xTruncate(real, size); });
 }
 int file_sync(sqlite3_file* file, int flags) {
+  if (const int code = write_held(file)) return code;
   return guarded(file, VfsCall::Sync, {}, 0,
                  [&](sqlite3_file* real) { return real->pMethods->xSync(real, flags); });
 }
 int file_size(sqlite3_file* file, sqlite3_int64* size) {
+  if (const int code = write_held(file)) return code;
   return real_of(file)->pMethods->xFileSize(real_of(file), size);
 }
 int file_lock(sqlite3_file* file, int level) {
@@ -186,7 +212,10 @@ int vfs_open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, 
   own->real = reinterpret_cast<sqlite3_file*>(own + 1);
   const int code = base_of(vfs)->xOpen(base_of(vfs), path, own->real, flags, out_flags);
   // Without methods SQLite does not close it. A base that fails may still want its close.
-  if (own->real->pMethods != nullptr) own->base.pMethods = &kMethods;
+  if (own->real->pMethods == nullptr) return code;
+  own->base.pMethods = &kMethods;
+  if (own->kind == VfsFile::Wal && own->shim->gathers_frames())
+    own->frames = new LogFrames(kPageBytes);
   return code;
 }
 int vfs_delete(sqlite3_vfs* vfs, const char* path, int sync) {

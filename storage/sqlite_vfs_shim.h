@@ -40,6 +40,8 @@ class VfsShim {
   bool usable() const;
   const std::string& name() const { return name_; }
 
+  // True: the frames of a log are passed on several at a time (log_frames.h).
+  virtual bool gathers_frames() const { return false; }
   // Called by whatever thread uses the connection. Fail is an I/O error of the call's kind.
   virtual VfsVerdict before(const VfsEvent&) { return VfsVerdict::Proceed; }
   // Only after calls that were let through and succeeded.

@@ -184,6 +184,7 @@ void SqliteWriter::roll_back_full(Group& group, std::deque<WriteRequest>& queue)
     }
   }
   room_.found_none("write");
+  measured_ = {};  // the log may have grown
   Delivery delivery;
   bool records = false;
   for (auto& finished : group.finished) {
@@ -463,7 +464,7 @@ void SqliteWriter::close() {
   if (!failed_) checkpointed(checkpoints_.close());
 }
 
-void SqliteWriter::measure() {
+void SqliteWriter::measure_files() {
   std::uint64_t total = 0;
   for (const int which : {SQLITE_FCNTL_FILE_POINTER, SQLITE_FCNTL_JOURNAL_POINTER}) {
     sqlite3_file* file = nullptr;
@@ -473,8 +474,14 @@ void SqliteWriter::measure() {
     if (file->pMethods->xFileSize(file, &size) == SQLITE_OK) total += loaded_number(size);
   }
   bytes_on_disk_.store(total, std::memory_order_relaxed);
+}
+
+// Not after each commit: a file whose size was asked for has its inode written at its next change.
+void SqliteWriter::measure() {
   const Instant now = world_.now();
-  if (now - measured_ < kMeasurePause) return;
+  const bool is_due = now - measured_ >= kMeasurePause;
+  if (checkpoints_.sizes_may_have_changed() || is_due) measure_files();
+  if (!is_due) return;
   measured_ = now;
   room_.set_reusable(rows_->reusable_bytes());
 }

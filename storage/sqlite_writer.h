@@ -99,6 +99,7 @@ class SqliteWriter {
   void hear_copier(std::deque<WriteRequest>& queue);
   void checkpointed(const std::optional<SqliteError>& error);
   void measure();
+  void measure_files();
 
   Connection connection_;
   Statement begin_, commit_;

@@ -58,16 +58,17 @@ void FaultVfs::after(const storage::VfsEvent& event, Duration) {
 }
 
 bool synced_before(const std::vector<Trace>& trace, ByteView marker, std::uint64_t acked) {
-  bool written = false, commit_header = false;
+  constexpr std::size_t kFrameBytes = 24 + 4096;
+  bool written = false;
   std::uint64_t committed = 0;  // when the commit frame's page had been handed over
   for (const Trace& event : trace) {
     if (event.file != storage::VfsFile::Wal) continue;
     if (event.call == storage::VfsCall::Write && committed == 0) {
-      if (event.data.size() == 24) {
-        commit_header = event.data.substr(4, 4) != Bytes(4, '\0');
-      } else {
-        written = written || event.data.find(marker) != Bytes::npos;
-        if (written && commit_header) committed = event.ended;
+      // Whole frames, unless it is the header of the log.
+      for (ByteView rest = event.data; rest.size() >= kFrameBytes;
+           rest.remove_prefix(kFrameBytes)) {
+        written = written || rest.substr(0, kFrameBytes).find(marker) != Bytes::npos;
+        if (written && rest.substr(4, 4) != Bytes(4, '\0')) committed = event.ended;
       }
     } else if (event.call == storage::VfsCall::Sync && committed != 0) {
       if (event.begun > committed && event.ended != 0 && event.ended < acked) return true;

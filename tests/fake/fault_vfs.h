@@ -61,8 +61,8 @@ class FaultVfs final : public storage::VfsShim {
 // Whether the bytes `marker`, written to the log, were in it and fsynced before the event
 // `acked`: a sync of the log that began after their commit frame and ended before `acked`.
 //
-// The log's format (SQLite, "The Write-Ahead Log"): a frame is a header of 24 bytes, written by
-// itself, and a page. Bytes 4 to 7 of the header of a transaction's last frame are not 0.
+// The log's format (SQLite, "The Write-Ahead Log"): a frame is a header of 24 bytes and a
+// page. Bytes 4 to 7 of the header of a transaction's last frame are not 0.
 bool synced_before(const std::vector<Trace>& trace, ByteView marker, std::uint64_t acked);
 
 }  // namespace parley::fake

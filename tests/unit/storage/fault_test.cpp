@@ -3,6 +3,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "storage/log_frames.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
@@ -14,6 +15,9 @@ using storage::VfsFile;
 using storage::VfsVerdict;
 
 namespace {
+
+// A value that reaches the log in more than one call.
+const Bytes kTwoWrites(LogFrames::kBytesMost, 'v');
 
 struct Sums final : RecordObserver {
   void record_changed(KeyspaceNumber, Token token, ByteView key, std::uint64_t before,
@@ -61,7 +65,7 @@ TEST_CASE("full disk: the group rolls back, writes are refused, reads go on, it 
   vfs.inject({VfsFile::Wal, VfsCall::Write, VfsVerdict::NoSpace, 2});
   std::vector<ErrorCode> codes;
   for (const char* key : {"a", "b", "c"}) {
-    test.store->update(record_key(key), put("lost"), Durability::Fsync,
+    test.store->update(record_key(key), put(kTwoWrites), Durability::Fsync,
                        [&](const Result<Updated>& r) {
                          REQUIRE_FALSE(r.ok());
                          codes.push_back(r.error().code);
@@ -216,7 +220,7 @@ TEST_CASE("fail-stop: after a failed sync or write nothing is reported as succes
   vfs.inject({VfsFile::Wal, broken.call, VfsVerdict::Fail, broken.first, 1});
   int answers = 0;
   for (int i = 0; i < 10; ++i) {
-    test.store->update(record_key("k" + std::to_string(i)), put("lost"), Durability::Fsync,
+    test.store->update(record_key("k" + std::to_string(i)), put(kTwoWrites), Durability::Fsync,
                        [&](const Result<Updated>&) { ++answers; });
   }
   REQUIRE(test.world.run_real_until([&] { return test.store.fatal().has_value(); }, 10s));

@@ -76,6 +76,8 @@ class Stress {
       failing_ = true;
       using storage::VfsCall, storage::VfsFile, storage::VfsVerdict;
       vfs_.inject({VfsFile::Wal, VfsCall::Write, VfsVerdict::Fail, 1 + random_.below(8)});
+      // So that the failure may come in the middle of a transaction, which small ones do not have.
+      if (random_.below(2) == 0) test_->store->put_named("large", Bytes(1_MiB, 'v'), [](auto) {});
     }
     if (ending_ == Ending::DestroyedByCompletion) close_in_completion_ = true;
   }
