@@ -184,6 +184,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
     if (!request.seen.covers(first) && !local.set.context().covers(first)) dot = first;
   }
   MintDecision decision{*dot, std::move(local.set), false};
+  decision.adds_only_dot = decision.set.context().covers(request.seen);
   Sibling sibling{*dot, !request.value, request.op, request.value.value_or(Bytes{})};
   if (request.last_writer) {
     const auto& [wall, seen] = *request.last_writer;
@@ -191,6 +192,11 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   }
   decision.set.write(request.seen, std::move(sibling));
   return decision;
+}
+
+bool may_replace_unread(const VersionSet& incoming, const StorageId& own) {
+  return std::ranges::none_of(incoming.siblings(),
+                              [&](const Sibling& one) { return one.dot.actor.storage == own; });
 }
 
 Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& incoming,

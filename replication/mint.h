@@ -81,11 +81,17 @@ struct MintDecision {
   Dot dot;
   VersionSet set;      // to be stored unless `again`
   bool again = false;  // the write is live here: `dot` is its least, nothing is to be written
+  bool adds_only_dot = false;  // to the context of the record that it was minted onto
 };
 // Errors: Damaged, InvalidArgument (another write's op-id), Expired (not if the write is there),
 // SiblingCap, TooLarge (all before an epoch is drawn), NotReady (no epoch leased).
 Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, const StorageId& own,
                                  EpochSource& epochs, const MintLimits& limits);
+
+// For a set that was minted onto a record equal to the one here, and added only its dot. True:
+// decide_merge() would store it as it came, so the record need not be read. The new dot is that of
+// a sibling, so a set without a sibling of `own` proves nothing forgotten.
+bool may_replace_unread(const VersionSet& incoming, const StorageId& own);
 
 struct MergeDecision {
   bool changed = false;

@@ -68,7 +68,7 @@ void OwnerWrite::decline() {
 }
 
 void OwnerWrite::fan_out() {
-  OutgoingCopy copy(plan_, minted_->set, write_.request.durability);
+  OutgoingCopy copy(plan_, minted_->set, write_.request.durability, minted_->onto);
   for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
     if (owner.self) {

@@ -20,7 +20,7 @@ struct ReadAnswer {
   static ReadAnswer decoded(std::uint64_t digest, VersionSet set) {
     return set.empty() ? none() : ReadAnswer{digest, {}, std::move(set)};
   }
-  // The replica has the set that the read had merged when it asked, and did not send it.
+  // The replica has the set whose digest the read has sent, and did not send it.
   static ReadAnswer held(std::uint64_t digest) { return {digest, {}, std::nullopt}; }
   bool has_set() const { return set || !bytes.empty(); }
   // Not yet known to be a version set at all.

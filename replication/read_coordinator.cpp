@@ -65,11 +65,19 @@ void ReadOperation::advance() {
   }
 }
 
-// The own copy first, if it can be had at once: the others then need not send the same again.
+// The own copy first, if it can be had at once: the others then need not send the same again. If it
+// cannot, its digest may be known. Only the first questions name that digest: later ones must bring
+// a set, so that the read can end while the own disk hangs.
 void ReadOperation::ask(const std::vector<std::size_t>& owners) {
-  const bool has_own = std::ranges::find(owners, plan_.self) != owners.end() && read_at_once();
+  const bool asks_own = std::ranges::find(owners, plan_.self) != owners.end();
+  const bool has_own = asks_own && read_at_once();
+  std::uint64_t held = merge_->digest();
+  if (asks_own && !has_own && owners.size() > 1 && merge_->asked() == owners.size()) {
+    held = parts_.peers.likely_digest(plan_);
+    merge_->guess(held);
+  }
   for (const std::size_t owner : owners) {
-    if (!has_own || owner != plan_.self) ask_one(owner);
+    if (!has_own || owner != plan_.self) ask_one(owner, held);
   }
   if (has_own) advance();
 }
@@ -83,11 +91,11 @@ bool ReadOperation::read_at_once() {
   return true;
 }
 
-void ReadOperation::ask_one(std::size_t owner) {
+void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
   const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = trace_.sent(to.node, to.peer.address, "read");
   parts_.peers.read_copy(
-      to, plan_, merge_->digest(), request_.deadline,
+      to, plan_, held, request_.deadline,
       alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
         trace_.answered(row, answer);
         on_read(owner, round, std::move(answer));
@@ -173,7 +181,7 @@ void ReadOperation::note_failure(std::size_t owner, ErrorCode code) {
 
 // Which of the two is missing: answers, or replicas that hold what was read.
 std::string ReadOperation::shortfall(const std::string& when) const {
-  const std::size_t answers = merge_->answer_count();
+  const std::size_t answers = merge_->answer_count() + merge_->claims();
   std::string text = std::to_string(answers) + " of " + std::to_string(plan_.required) +
                      " required replicas answered";
   if (answers < plan_.required) {
@@ -243,7 +251,7 @@ void ReadOperation::finish(ReadReply&& reply) {
   reply.required = plan_.required;
   if (merge_) {
     reply.asked = merge_->asked();
-    reply.answered = merge_->answer_count();
+    reply.answered = merge_->answer_count() + merge_->claims();
     reply.agreed = merge_->agreed();
     reply.repaired = merge_->repaired_count();
     parts_.metrics.discarded.add(merge_->discarded());

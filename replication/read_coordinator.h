@@ -26,7 +26,7 @@ class ReadOperation {
   void advance();
   void ask(const std::vector<std::size_t>& owners);
   bool read_at_once();
-  void ask_one(std::size_t owner);
+  void ask_one(std::size_t owner, std::uint64_t held);
   void hedge();
   void on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer);
   void count(std::size_t owner, Result<ReadAnswer>&& answer);

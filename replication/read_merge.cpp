@@ -74,7 +74,7 @@ std::optional<std::size_t> ReadMerge::next() const {
 std::vector<std::size_t> ReadMerge::awaited() const {
   std::vector<std::size_t> out;
   for (const std::size_t i : order_) {
-    if (slots_[i].state == State::Asked) out.push_back(i);
+    if (slots_[i].state == State::Asked && !slots_[i].claims) out.push_back(i);
   }
   return out;
 }
@@ -83,16 +83,36 @@ Status ReadMerge::answered(std::size_t owner, ReadAnswer answer) {
   Slot& slot = slots_.at(owner);
   // What comes after repair began changes nothing: the answer is settled by then.
   if (slot.state != State::Asked || mending_) return Done{};
+  if (guess_ != 0 && answer.digest == guess_ && !answer.has_set() && guessed_ != Guess::Right) {
+    slot.claims = guessed_ == Guess::Open;
+    if (!slot.claims) slot.state = State::Unasked;
+    return Done{};
+  }
   if (answer.digest != 0 && answer.digest != merged_digest_ && answer.has_set()) {
     Status taken = take(answer);
     if (!taken) {
-      slot.state = State::Failed;
+      failed(owner);
       return taken;
     }
   }
   slot.state = State::Answered;
   slot.digest = answer.digest;
+  settle_claims(answer.digest);
   return Done{};
+}
+
+void ReadMerge::settle_claims(std::uint64_t answered) {
+  if (guess_ == 0 || guessed_ == Guess::Right) return;
+  const bool is_right = answered == guess_ || merged_digest_ == guess_;
+  guessed_ = is_right ? Guess::Right : Guess::Wrong;
+  for (Slot& slot : slots_) {
+    if (!slot.claims) continue;
+    slot = is_right ? Slot{.state = State::Answered, .digest = guess_} : Slot{};
+  }
+}
+
+std::size_t ReadMerge::claims() const {
+  return static_cast<std::size_t>(std::ranges::count(slots_, true, &Slot::claims));
 }
 
 // Joins a set that differs from the merged one.
@@ -121,7 +141,9 @@ const Bytes& ReadMerge::merged_bytes() {
 
 void ReadMerge::failed(std::size_t owner) {
   Slot& slot = slots_.at(owner);
-  if (slot.state == State::Asked) slot.state = State::Failed;
+  if (slot.state != State::Asked) return;
+  slot.state = State::Failed;
+  settle_claims(0);
 }
 
 std::vector<std::size_t> ReadMerge::to_repair() {

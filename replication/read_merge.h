@@ -36,6 +36,12 @@ class ReadMerge {
   std::optional<std::size_t> next() const;
   std::vector<std::size_t> awaited() const;
 
+  // Before any answer: the copy here, which is asked and has to come from the disk, probably has
+  // this digest. An owner that is told so may *claim* to hold it, and send no set. A claim counts
+  // once that set has come. After any other answer or failure, the owner is to be asked again.
+  void guess(std::uint64_t digest) { guess_ = digest; }
+  std::size_t claims() const;  // that do not count yet
+
   // InvalidArgument: the bytes are no version set; the owner has failed then.
   Status answered(std::size_t owner, ReadAnswer answer);
   void failed(std::size_t owner);
@@ -64,9 +70,11 @@ class ReadMerge {
  private:
   enum class State : std::uint8_t { Unasked, Asked, Answered, Failed };
   enum class Mend : std::uint8_t { None, Sent, Late, Done, Failed };
+  enum class Guess : std::uint8_t { Open, Right, Wrong };
   struct Slot {
     State state = State::Unasked;
     Mend mend = Mend::None;
+    bool claims = false;       // Asked only
     std::uint64_t digest = 0;  // of what it answered
   };
   bool agrees(const Slot& slot) const {
@@ -79,6 +87,7 @@ class ReadMerge {
     return slot.mend == Mend::Sent || slot.mend == Mend::Late;
   }
   Status take(ReadAnswer& answer);
+  void settle_claims(std::uint64_t answered);
   bool repairs() const { return required_ >= majority_; }
   std::size_t count(State state) const;
   std::size_t count(Mend mend) const;
@@ -88,6 +97,8 @@ class ReadMerge {
   std::vector<std::size_t> order_;
   std::size_t required_, majority_;
   bool mending_ = false;  // the merged set is final
+  Guess guessed_ = Guess::Open;
+  std::uint64_t guess_ = 0;
   std::size_t discarded_ = 0;
   VersionSet merged_;
   std::uint64_t merged_digest_ = 0;

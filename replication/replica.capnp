@@ -22,6 +22,9 @@ struct StoreCopyRequest {
   copy @0 :CopyOf;
   set @1 :Data;
   durability @2 :Durability;
+  # The digest of the record that `set` was minted onto, if it adds only the dot of one of its
+  # siblings to that record's context; otherwise 0.
+  onto @3 :UInt64;
 }
 
 struct StoreCopyReply {
@@ -33,6 +36,7 @@ struct StoreCopyReply {
 struct ReadCopyRequest {
   copy @0 :CopyOf;
   held @1 :UInt64;  # the digest of a set that the asker has already; 0: none
+  verify @2 :Bool;  # the record is to be read, also if its digest is known to be `held`
 }
 
 struct ReadCopyReply {

@@ -31,7 +31,8 @@ struct Mint {
   void tell() {
     if (!minted) return;
     const auto told = std::exchange(minted, nullptr);
-    told({decision->dot, std::move(set), decision->again, std::move(decision->set)});
+    told({decision->dot, std::move(set), decision->again, std::move(decision->set),
+          decision->adds_only_dot ? before : 0});
   }
 };
 
@@ -91,7 +92,9 @@ class StoreReplica final : public Replica {
                    "Writes that lost to a later one that had not seen them, when a copy was merged "
                    "(lww)."),
         forgotten_(metrics, "replica_forgotten_total",
-                   "Merges that proved that a record had been forgotten here") {}
+                   "Merges that proved that a record had been forgotten here"),
+        spared_(metrics, "replica_reads_spared_total",
+                "Reads of the table that were not needed, since the record's digest was known.") {}
 
   StorageId storage_id() const override { return storage_id_; }
 
@@ -108,8 +111,13 @@ class StoreReplica final : public Replica {
     return look_inside(key, *found);
   }
 
-  void read_stored(const storage::RecordKey& key, std::uint64_t unwanted,
+  std::uint64_t likely_digest(const storage::RecordKey& key) override {
+    return store_.known_digest(key);
+  }
+
+  void read_stored(const storage::RecordKey& key, std::uint64_t unwanted, bool verify,
                    std::function<void(Result<StoredCopy>)> done) override {
+    if (!verify && spares_read(key, unwanted)) return done(StoredCopy{{}, unwanted});
     if (const storage::Found* found = store_.known(key))
       return done(as_stored(key, *found, unwanted));
     store_.get(key, alive_.guard([this, key = key, unwanted,
@@ -119,10 +127,10 @@ class StoreReplica final : public Replica {
   }
 
   void merge(const storage::RecordKey& key, Bytes encoded_set, storage::Durability durability,
-             std::function<void(Result<storage::Updated>)> done,
-             std::function<bool()> still_owned) override {
+             std::function<void(Result<storage::Updated>)> done, std::function<bool()> still_owned,
+             std::uint64_t onto) override {
     take_in(key, std::move(encoded_set), durability, on_damage(key), std::move(done),
-            std::move(still_owned));
+            std::move(still_owned), onto);
   }
 
   void mend(const storage::RecordKey& key, Bytes encoded_set,
@@ -196,6 +204,13 @@ class StoreReplica final : public Replica {
     mint.stored(Done{});
   }
 
+  // True if the store knows this digest for the record, which then need not be read.
+  bool spares_read(const storage::RecordKey& key, std::uint64_t digest) {
+    if (digest == 0 || store_.known_digest(key) != digest) return false;
+    spared_.add();
+    return true;
+  }
+
   Error told_damage(const storage::RecordKey& key) {
     tell_damage(key);
     return {ErrorCode::Damaged, "the local record is damaged", 0};
@@ -229,11 +244,18 @@ class StoreReplica final : public Replica {
   }
 
   void take_in(const storage::RecordKey& key, Bytes encoded_set, storage::Durability durability,
-               OnDamage damage, MergeDone done, std::function<bool()> still_owned = nullptr) {
+               OnDamage damage, MergeDone done, std::function<bool()> still_owned = nullptr,
+               std::uint64_t onto = 0) {
     Result<VersionSet> set = VersionSet::decode(encoded_set);
     if (!set) return done(set.error());
     if (set->empty()) {
       return done(Error{ErrorCode::InvalidArgument, "an empty version set to merge", 0});
+    }
+    if (onto != 0 && may_replace_unread(*set, storage_id_) && spares_read(key, onto)) {
+      return store_.replace(
+          key, onto, std::move(encoded_set), durability,
+          alive_.guard([batch = merges_, done = std::move(done)](
+                           const Result<storage::Updated>& updated) { done(updated); }));
     }
     submit(
         std::make_shared<Merge>(Merge{key, std::move(encoded_set), std::move(*set), durability,
@@ -303,6 +325,7 @@ class StoreReplica final : public Replica {
   Counter damaged_replaced_;
   Counter discarded_;
   Counter forgotten_;
+  Counter spared_;
   Lifetime alive_;
 };
 

@@ -32,6 +32,9 @@ struct Minted {
   Bytes set;            // encoded; what every other replica and hint gets
   bool again = false;   // the write was live already: nothing new was minted
   VersionSet versions;  // `set`, decoded
+  // The digest of the record that it was minted onto, if it adds only `dot` to that one's context;
+  // otherwise 0.
+  std::uint64_t onto = 0;
 };
 
 // Where the last writer wins: the minter's clock, and the latest stamp that the client saw.
@@ -63,19 +66,22 @@ class Replica {
   virtual std::optional<Result<LocalCopy>> known(const storage::RecordKey& /*key*/) {
     return std::nullopt;
   }
+  // What the digest of a copy on the disk probably is; 0: unknown.
+  virtual std::uint64_t likely_digest(const storage::RecordKey& /*key*/) { return 0; }
   // For those who only pass it on. `done` comes inside the call if memory has it. A set with the
-  // digest `unwanted` is left out.
-  virtual void read_stored(const storage::RecordKey& key, std::uint64_t unwanted,
+  // digest `unwanted` is left out, and it need not be read unless `verify` is set.
+  virtual void read_stored(const storage::RecordKey& key, std::uint64_t unwanted, bool verify,
                            std::function<void(Result<StoredCopy>)> done) = 0;
   // Merges a version set received from elsewhere. `done` has the digest after the merge. Errors:
   // Overloaded, DiskFull, Damaged (the local record is), InvalidArgument (the bytes are no version
   // set: `done` comes inside the call); nothing was done in each case.
   // `still_owned` (empty: always) is asked before a set that could not be stored at once is stored
-  // later; WrongRing if it is false.
-  virtual void merge(
-      const storage::RecordKey& key, Bytes encoded_set, storage::Durability durability,
-      std::function<void(Result<storage::Updated>)> done,
-      std::function<bool()> still_owned = nullptr) = 0;  // NOLINT: one default for all
+  // later; WrongRing if it is false. `onto`: as in Minted.
+  virtual void merge(const storage::RecordKey& key, Bytes encoded_set,
+                     storage::Durability durability,
+                     std::function<void(Result<storage::Updated>)> done,
+                     std::function<bool()> still_owned = nullptr,
+                     std::uint64_t onto = 0) = 0;  // NOLINT: one default for all
   // `minted` comes first, and inside the call if all else in the set is durable: then others may be
   // told at once. `stored` comes when the write is here as durably as was asked for. Errors of it:
   // DiskFull after `minted`: the write is not here, whoever was told of it. Without `minted`

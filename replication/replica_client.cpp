@@ -60,7 +60,7 @@ void ReplicaClient::note(const NodeId& peer, LatencyBook::Question question, Ins
 }
 
 const Bytes& OutgoingCopy::body() {
-  if (body_.empty()) body_ = encode_store_copy_request({copy_of(plan_), set_, durability_});
+  if (body_.empty()) body_ = encode_store_copy_request({copy_of(plan_), set_, durability_, onto_});
   return body_;
 }
 
@@ -110,8 +110,11 @@ void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, s
           done(own_answer(std::move(copy), asked));
         }));
   }
-  call(to.node, to.peer, runtime::Verb::ReadCopy, encode_read_copy_request({copy_of(plan), held}),
-       plan, deadline - asked, decode_read_copy_reply,
+  // Whoever asks all owners wants to hear of rot on any of their disks.
+  const bool verify = plan.required == plan.owners.size();
+  call(to.node, to.peer, runtime::Verb::ReadCopy,
+       encode_read_copy_request({copy_of(plan), held, verify}), plan, deadline - asked,
+       decode_read_copy_reply,
        [this, done = std::move(done), key = plan.key.key, node = to.node, held,
         asked](Result<ReadCopyReply>&& reply) {
          note(node, LatencyBook::Question::Read, asked, reply);

@@ -24,9 +24,10 @@ namespace parley::replication {
 // encoded once, when the first of them is not this node.
 class OutgoingCopy {
  public:
-  // Both are borrowed.
-  OutgoingCopy(const ReplicaPlan& plan, const Bytes& set, storage::Durability durability)
-      : plan_(plan), set_(set), durability_(durability) {}
+  // Plan and set are borrowed. `onto`: as in Minted.
+  OutgoingCopy(const ReplicaPlan& plan, const Bytes& set, storage::Durability durability,
+               std::uint64_t onto = 0)
+      : plan_(plan), set_(set), durability_(durability), onto_(onto) {}
 
   const ReplicaPlan& plan() const { return plan_; }
   const Bytes& set() const { return set_; }
@@ -37,6 +38,7 @@ class OutgoingCopy {
   const ReplicaPlan& plan_;
   const Bytes& set_;
   const storage::Durability durability_;
+  const std::uint64_t onto_;
   Bytes body_;
 };
 
@@ -50,6 +52,7 @@ class ReplicaClient {
                   std::function<void(Status)> done);
   // What read_copy() would answer of the own copy, if that can be had at once.
   std::optional<Result<ReadAnswer>> known_copy(const ReplicaPlan& plan);
+  std::uint64_t likely_digest(const ReplicaPlan& plan) { return replica_.likely_digest(plan.key); }
   // Another node does not send a set with the digest `held`.
   void read_copy(const PlannedOwner& to, const ReplicaPlan& plan, std::uint64_t held,
                  Instant deadline, std::function<void(Result<ReadAnswer>)> done);

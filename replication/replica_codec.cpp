@@ -22,6 +22,7 @@ Bytes encode_store_copy_request(const StoreCopyRequest& message) {
     put_copy(out.initCopy(), message.copy);
     out.setSet(data_of(message.set));
     out.setDurability(to_wire(message.durability));
+    out.setOnto(message.onto);
   });
 }
 
@@ -33,7 +34,7 @@ Result<StoreCopyRequest> decode_store_copy_request(ByteView bytes) {
         const auto durability = from_wire(in.getDurability());
         const auto set = in.getSet();
         if (!copy || !durability || set.size() == 0) return std::nullopt;
-        return StoreCopyRequest{std::move(*copy), bytes_of(set), *durability};
+        return StoreCopyRequest{std::move(*copy), bytes_of(set), *durability, in.getOnto()};
       });
 }
 
@@ -58,6 +59,7 @@ Bytes encode_read_copy_request(const ReadCopyRequest& message) {
   return build_flat<Root>(copy_bytes(message.copy), [&](Root::Builder out) {
     put_copy(out.initCopy(), message.copy);
     out.setHeld(message.held);
+    out.setVerify(message.verify);
   });
 }
 
@@ -67,7 +69,7 @@ Result<ReadCopyRequest> decode_read_copy_request(ByteView bytes) {
       bytes, [](Root::Reader in) -> std::optional<ReadCopyRequest> {
         auto copy = take_copy(in.getCopy());
         if (!copy) return std::nullopt;
-        return ReadCopyRequest{std::move(*copy), in.getHeld()};
+        return ReadCopyRequest{std::move(*copy), in.getHeld(), in.getVerify()};
       });
 }
 

@@ -24,6 +24,7 @@ struct StoreCopyRequest {
   CopyOf copy;
   Bytes set;
   storage::Durability durability = storage::Durability::Fsync;
+  std::uint64_t onto = 0;  // as in Minted
 };
 // When a replica had the question and when it answered, by its own clock.
 struct ServiceTimes {
@@ -38,6 +39,7 @@ struct StoreCopyReply {
 struct ReadCopyRequest {
   CopyOf copy;
   std::uint64_t held = 0;  // the digest of a set that the asker has; 0: none
+  bool verify = false;     // the record is to be read, also if its digest is known to be `held`
 };
 struct ReadCopyReply {
   Bytes set;  // empty: no record, unless `is_held`

@@ -95,13 +95,13 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
                      slow_owners_.wrote(SlowOwners::kHere, answered - received, answered);
                    respond(encode_store_copy_reply({merged ? merged->digest : 0, times}));
                  }),
-                 std::move(still_owned));
+                 std::move(still_owned), request.onto);
 }
 
 void ReplicaService::read_copy(const runtime::RpcRequest&, ReadCopyRequest&& request,
                                const storage::RecordKey& key, runtime::Responder respond) {
   const Instant received = world_.loop.now();
-  replica_.read_stored(key, request.held,
+  replica_.read_stored(key, request.held, request.verify,
                        alive_.guard([this, respond = std::move(respond), received,
                                      held = request.held](Result<StoredCopy>&& copy) {
                          if (!copy) return respond(copy.error());

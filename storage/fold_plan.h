@@ -45,6 +45,7 @@ class FoldPlan {
   Moment now() const { return now_; }
   void wrote(std::uint64_t commits, std::uint64_t bytes) { now_ = {commits, now_.bytes + bytes}; }
 
+  // `unfolded_bytes`: with whatever else is to make the fold begin earlier.
   // `needs_room`: on the disk. What was erased is room again only when the fold has been there.
   bool is_due(std::uint64_t unfolded_bytes, bool needs_room) const {
     return unfolded_bytes > memory_bytes_ - memory_bytes_ / 4 ||

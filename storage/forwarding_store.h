@@ -21,6 +21,11 @@ class ForwardingStore : public Store {
               Completion<Updated> done) override {
     store_->update(std::move(key), std::move(decide), durability, std::move(done));
   }
+  std::uint64_t known_digest(const RecordKey& key) override { return store_->known_digest(key); }
+  void replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
+               Completion<Updated> done) override {
+    store_->replace(std::move(key), digest, std::move(value), durability, std::move(done));
+  }
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
                  std::size_t limit, Completion<std::vector<ListedKey>> done) override {
     store_->list_slot(keyspace, slot, std::move(after), limit, std::move(done));

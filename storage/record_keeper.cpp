@@ -47,6 +47,7 @@ RecordMemory::Place RecordKeeper::glance(const RecordKey& key) {
 
 const Version* RecordKeeper::committed(const RecordKey& key) {
   if (const Version* version = memory_.committed(key)) return version;
+  if (memory_.is_unread(key)) return nullptr;
   const auto place = glance(key);
   return place == nullptr ? nullptr : &place->committed;
 }
@@ -61,7 +62,22 @@ void RecordKeeper::get(const RecordKey& key, Completion<Found> done) {
     return world_.post([done = std::move(done), version = *known] { done(version.found()); });
   }
   if (refuse_read(done)) return;
+  if (memory_.is_unread(key)) return get_unread(key, std::move(done));
   load(key).reads.push_back(std::move(done));
+}
+
+// Memory does not learn the answer: the new version may be committed before it comes.
+void RecordKeeper::get_unread(const RecordKey& key, Completion<Found> done) {
+  world_.read(GetRecord{key, [this, key = key, done = std::move(done)](Result<Found> found) {
+                          --reads_;
+                          if (found && found->condition == Condition::Damaged) mark(key);
+                          done(std::move(found));
+                        }});
+}
+
+std::uint64_t RecordKeeper::known_digest(const RecordKey& key) {
+  const std::uint64_t digest = memory_.known_digest(key);
+  return digest != 0 && loading_.contains(key) ? 0 : digest;  // updates that wait there come first
 }
 
 RecordKeeper::Waiting& RecordKeeper::load(const RecordKey& key) {
@@ -75,11 +91,13 @@ RecordKeeper::Waiting& RecordKeeper::load(const RecordKey& key) {
 
 RecordMemory::Place RecordKeeper::learn(const RecordKey& key, Found found) {
   const auto place = memory_.learn(key, std::move(found));
-  // The writer looks again, and marks the row or mends it.
-  if (place->committed.condition() == Condition::Damaged) {
-    world_.write(MarkRecord{key}, sizeof(WriteRequest));
-  }
+  if (place->committed.condition() == Condition::Damaged) mark(key);
   return place;
+}
+
+// The writer looks again, and marks the row or mends it.
+void RecordKeeper::mark(const RecordKey& key) {
+  world_.write(MarkRecord{key}, sizeof(WriteRequest));
 }
 
 void RecordKeeper::loaded(Loading::iterator at, Result<Found> found) {
@@ -128,6 +146,16 @@ void RecordKeeper::update(RecordKey key, Decide decide, Durability durability,
   ++updates_;
   auto& waiting = load(update.key).updates;
   waiting.push_back(std::move(update));
+}
+
+void RecordKeeper::replace(const RecordKey& key, std::uint64_t digest, Bytes value,
+                           Durability durability, Completion<Updated> done) {
+  memory_.stand_in(key, digest);
+  // Memory has the record now, so this is decided, or refused, inside the call.
+  const std::size_t bytes = value.size();
+  update(key, HoldingDecide([&value](const Found&) { return std::move(value); }, bytes), durability,
+         std::move(done));
+  memory_.forget_unread(key);
 }
 
 void RecordKeeper::refuse(Update update, const Error& error) {
@@ -248,6 +276,7 @@ void RecordKeeper::undo() {
 
 void RecordKeeper::marked(const RecordMarked& row) {
   if (row.mended) return memory_.forget_damage(row.key);
+  memory_.learn_of_damage(row.key);
   const auto place = memory_.find(row.key);
   if (place == nullptr || (place->in_table && place->committed.condition() == Condition::Damaged)) {
     if (observer_ == nullptr) return;
@@ -274,7 +303,9 @@ void RecordKeeper::wrote(std::uint64_t commits, std::size_t journal_bytes) {
 
 void RecordKeeper::fold() {
   if (at_work_ || finished_) return;
-  const std::uint64_t unfolded = memory_.unfolded_bytes(), most = limits_.memory_bytes;
+  // Digests make the fold begin earlier, so that the cache of records pays only half of their room.
+  const std::uint64_t unfolded = memory_.unfolded_bytes() + memory_.digest_bytes() / 2;
+  const std::uint64_t most = limits_.memory_bytes;
   const DiskRoom::Left left = room_.look();
   // The table may grow by more than the journal gives back, and that only at the end.
   const bool may_write = left == DiskRoom::Left::Enough || left == DiskRoom::Left::Reserve;

@@ -3,6 +3,7 @@
 //
 // An update needs the record as it is. If neither memory nor a glance at the table tells it, the
 // reader is asked, and this update and all later ones of the record wait. Other records do not.
+// Only replace() needs no more than the record's digest.
 #pragma once
 
 #include <deque>
@@ -54,6 +55,9 @@ class RecordKeeper {
   const Found* known(const RecordKey& key);
   void get(const RecordKey& key, Completion<Found> done);
   void update(RecordKey key, Decide decide, Durability durability, Completion<Updated> done);
+  std::uint64_t known_digest(const RecordKey& key);
+  void replace(const RecordKey& key, std::uint64_t digest, Bytes value, Durability durability,
+               Completion<Updated> done);
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
                  std::size_t limit, Completion<std::vector<ListedKey>> done);
   void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
@@ -104,9 +108,11 @@ class RecordKeeper {
 
   RecordMemory::Place glance(const RecordKey& key);
   const Version* committed(const RecordKey& key);
+  void get_unread(const RecordKey& key, Completion<Found> done);
   Waiting& load(const RecordKey& key);
   void loaded(Loading::iterator at, Result<Found> found);
   RecordMemory::Place learn(const RecordKey& key, Found found);
+  void mark(const RecordKey& key);
   void decide(Update update, RecordMemory::Place place);
   void refuse(Update update, const Error& error);
   void append(Pending pending);

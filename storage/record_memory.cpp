@@ -14,12 +14,12 @@ constexpr std::uint64_t kUsualBytes = 256;  // of a small record, with that
 // How many records make_room() looks at for each call: a turn of the loop must stay short.
 constexpr int kLooksMost = 256;
 constexpr int kFoldLooksMost = 8192;
-constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 61) - 1;  // as Record::settled has it
+constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 60) - 1;  // as Record::settled has it
 
 }  // namespace
 
 RecordMemory::RecordMemory(std::uint64_t bytes_most)
-    : bytes_most_(bytes_most), records_(bytes_most / kUsualBytes) {}
+    : bytes_most_(bytes_most), records_(bytes_most / kUsualBytes), digests_(bytes_most / 3) {}
 
 std::uint64_t RecordMemory::bytes_of(const Record& record) {
   return kOverhead + record.committed.key().key.size() + record.committed.value().size();
@@ -36,6 +36,7 @@ const Version* RecordMemory::committed(const RecordKey& key) {
   static const Version kNone(RecordKey{}, Found{});
   const Place place = records_.find(key);
   if (place == nullptr) return filter_.may_hold(key.token) ? nullptr : &kNone;
+  if (place->unread) return nullptr;
   if (!place->used) place->used = true;  // most reads leave the memory as it is
   return &place->committed;
 }
@@ -43,6 +44,7 @@ const Version* RecordMemory::committed(const RecordKey& key) {
 RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, bool in_table) {
   if (const Place there = records_.find(key)) return there;
   make_room();
+  digests_.erase(key.token);
   const Place place = records_.insert({key.token, Version(key, std::move(found)), {}, 0, in_table});
   put_in(place);
   return place;
@@ -68,6 +70,35 @@ void RecordMemory::take_out(Place place) {
 void RecordMemory::forget(Place place) {
   take_out(place);
   records_.erase(place);
+}
+
+void RecordMemory::keep_only_digest(Place place) {
+  const Version& version = place->committed;
+  if (version.condition() == Condition::Sound) digests_.add(version.key(), version.digest());
+  forget(place);
+}
+
+void RecordMemory::stand_in(const RecordKey& key, std::uint64_t digest) {
+  PARLEY_CHECK(!holds(key));
+  add(key, {Condition::Sound, {}, digest}, true)->unread = true;
+}
+
+bool RecordMemory::is_unread(const KeyView& key) {
+  const Place place = records_.find(key);
+  return place != nullptr && place->unread;
+}
+
+void RecordMemory::forget_unread(const KeyView& key) {
+  const Place place = records_.find(key);
+  if (place != nullptr && place->unread && !place->staged) keep_only_digest(place);
+}
+
+void RecordMemory::learn_of_damage(const RecordKey& key) {
+  digests_.erase(key.token);
+  const Place place = records_.find(key);
+  if (place == nullptr || !place->unread) return;
+  place->committed = Version(key, {Condition::Damaged, {}, 0});  // as many bytes as before
+  place->unread = false;
 }
 
 RecordMemory::Place RecordMemory::learn(const RecordKey& key, Found found) {
@@ -103,6 +134,7 @@ std::uint64_t RecordMemory::commit(const Version& version) {
   take_out(place);
   place->in_table = false;
   place->used = false;
+  place->unread = false;
   place->committed = version;
   if (place->staged == version) place->staged = {};
   put_in(place);
@@ -111,8 +143,9 @@ std::uint64_t RecordMemory::commit(const Version& version) {
 
 void RecordMemory::undo(const Version& version) {
   const Place place = records_.find(version.key());
-  PARLEY_CHECK(place != nullptr);
+  if (place == nullptr) return;  // it was unread, and went with an earlier version
   place->staged = {};
+  if (place->unread) keep_only_digest(place);
 }
 
 // --- folds ---
@@ -172,7 +205,7 @@ bool RecordMemory::is_listed(const Record& record) const {
 
 // First in, first out, with a second chance for a record that was used.
 void RecordMemory::make_room() {
-  for (int looks = 0; looks < kLooksMost && bytes_ > bytes_most_ && !queue_.empty(); ++looks) {
+  for (int looks = 0; looks < kLooksMost && bytes() > bytes_most_ && !queue_.empty(); ++looks) {
     const auto same = records_.with_token(queue_.front());
     const auto place = std::ranges::find_if(same, [](const Record& one) { return one.queued; });
     queue_.pop_front();
@@ -185,7 +218,7 @@ void RecordMemory::make_room() {
       place->used = false;
       queue_.push_back(place->token);
     } else {
-      forget(&*place);
+      keep_only_digest(&*place);
     }
   }
 }

@@ -9,6 +9,9 @@
 // So nothing may be forgotten that is staged, or newer than the table; nor what a listing of the
 // table that is under way may have seen older than it is now. All else is a cache.
 //
+// Of a record that is forgotten the digest stays, if there is room. It goes when the record comes
+// back, and a record changes only while it is here. So a digest that is known is never out of date.
+//
 // A value machine: no I/O, no clock. Loop only.
 #pragma once
 
@@ -18,6 +21,7 @@
 #include <vector>
 
 #include "storage/bloom_filter.h"
+#include "storage/digest_cache.h"
 #include "storage/record_index.h"
 #include "storage/store.h"
 
@@ -29,10 +33,11 @@ class RecordMemory {
     Token token = 0;
     Version committed;
     Version staged;                  // none: nothing is on its way
-    std::uint64_t settled : 61 = 0;  // the last listing that had begun when the table got it
+    std::uint64_t settled : 60 = 0;  // the last listing that had begun when the table got it
     bool in_table : 1 = true;        // the committed one is
     bool used : 1 = true;            // asked for since its last commit and its last second chance
     bool queued : 1 = false;         // make_room() will meet it
+    bool unread : 1 = false;         // the committed one is only a digest: see stand_in()
     const Version& latest() const { return staged ? staged : committed; }
   };
   using Records = RecordIndex<Record>;
@@ -44,11 +49,29 @@ class RecordMemory {
 
   // nullptr: not known here, so the table is to be asked.
   Place find(const RecordKey& key);
-  // What reads are shown, valid as long as a Place; nullptr as above. It keeps nothing of keys that
-  // nobody ever wrote: their Version has no key.
+  // What reads are shown, valid as long as a Place; nullptr: as above, or unread. It keeps nothing
+  // of keys that nobody ever wrote: their Version has no key.
   const Version* committed(const RecordKey& key);
+  // As Store::known_digest.
+  std::uint64_t known_digest(const KeyView& key) {
+    return digests_.is_empty() || holds(key) ? 0 : digests_.find(key);
+  }
+  // For the record with that digest, so that another version can be staged at once. Until that is
+  // committed, the record is *unread*: reads find nothing here, and listings take it from the
+  // table.
+  void stand_in(const RecordKey& key, std::uint64_t digest);
+  bool is_unread(const KeyView& key);
+  // If nothing was staged after all, the record is only in the table again.
+  void forget_unread(const KeyView& key);
+  // The table's row is damaged: its digest goes, and an unread record becomes a damaged one.
+  void learn_of_damage(const RecordKey& key);
+
   // The table has keys with these. Told of all that the journal does not have when the store opens.
   void note_in_table(std::span<const Token> tokens) { filter_.add(tokens); }
+  // The table has this record, and the journal has not. Its digest is kept if there is room.
+  void note_digest(const KeyView& key, std::uint64_t digest) {
+    if (digest != 0 && bytes() < bytes_most_) digests_.add(key, digest);
+  }
   // As the table has it. What is known already stays.
   Place learn(const RecordKey& key, Found found);
   // As the journal has it when the store opens.
@@ -90,7 +113,7 @@ class RecordMemory {
   void walk(const RecordKey& after, Token last, const See& see) const {
     auto cursor = records_.behind(after);
     for (; const Record* record = records_.at(cursor, last); ++cursor.at) {
-      if (record->committed.key().keyspace != after.keyspace) continue;
+      if (record->unread || record->committed.key().keyspace != after.keyspace) continue;
       if (!see(record->committed)) return;
     }
   }
@@ -104,7 +127,9 @@ class RecordMemory {
   // Forgets some of what it need not keep if there is too much of it.
   void make_room();
 
-  std::uint64_t bytes() const { return bytes_; }
+  std::uint64_t bytes_most() const { return bytes_most_; }
+  std::uint64_t bytes() const { return bytes_ + digests_.bytes(); }
+  std::uint64_t digest_bytes() const { return digests_.bytes(); }
   std::uint64_t unfolded_bytes() const { return unfolded_bytes_; }
   std::size_t size() const { return records_.size(); }
   // Whether memory is asked for this record, not the table.
@@ -119,11 +144,13 @@ class RecordMemory {
   void take_out(Place place);
   void put_in(Place place);
   void forget(Place place);
+  void keep_only_digest(Place place);
   // A listing that is under way may have seen it older.
   bool is_listed(const Record& record) const;
 
   const std::uint64_t bytes_most_;
   Records records_;
+  DigestCache digests_;
   BloomFilter filter_;                // every key that is or was in the table, or may come there
   std::uint64_t bytes_ = 0;           // of what is committed
   std::uint64_t unfolded_bytes_ = 0;  // of that, what the table has not

@@ -54,8 +54,11 @@ void SlowStore::get(RecordKey key, Completion<Found> done) {
 }
 
 const Found* SlowStore::known(const RecordKey& key) {
-  const bool slow = table_.disk() != runtime::SlowDisk{} || !reads_.waiting.empty();
-  return slow ? nullptr : ForwardingStore::known(key);
+  return is_slow() ? nullptr : ForwardingStore::known(key);
+}
+
+std::uint64_t SlowStore::known_digest(const RecordKey& key) {
+  return is_slow() ? 0 : ForwardingStore::known_digest(key);
 }
 
 void SlowStore::update(RecordKey key, Decide decide, Durability durability,
@@ -63,6 +66,13 @@ void SlowStore::update(RecordKey key, Decide decide, Durability durability,
   if (refuse(done)) return;
   ForwardingStore::update(std::move(key), std::move(decide), durability,
                           later(writes_, std::move(done)));
+}
+
+void SlowStore::replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
+                        Completion<Updated> done) {
+  if (refuse(done)) return;
+  ForwardingStore::replace(std::move(key), digest, std::move(value), durability,
+                           later(writes_, std::move(done)));
 }
 
 void SlowStore::list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,

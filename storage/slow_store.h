@@ -35,6 +35,9 @@ class SlowStore final : public ForwardingStore {
   const Found* known(const RecordKey& key) override;
   void update(RecordKey key, Decide decide, Durability durability,
               Completion<Updated> done) override;
+  std::uint64_t known_digest(const RecordKey& key) override;
+  void replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
+               Completion<Updated> done) override;
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
                  std::size_t limit, Completion<std::vector<ListedKey>> done) override;
   void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
@@ -63,6 +66,7 @@ class SlowStore final : public ForwardingStore {
   bool refuse(const Completion<T>& done);  // and say so
   template <typename T>
   Completion<T> later(Line& line, Completion<T> done);
+  bool is_slow() const { return table_.disk() != runtime::SlowDisk{} || !reads_.waiting.empty(); }
   void arm(Line& line);
   void give_one(Line& line);
 

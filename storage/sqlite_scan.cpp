@@ -54,11 +54,16 @@ void scan_records(const Connection& connection, RecordMemory& memory, StoredStat
   Statement rows(connection,
                  "SELECT keyspace, token, key, digest FROM records ORDER BY keyspace, token, key");
   std::vector<Token> tokens;
+  // A table that fits into memory is read once, and then stays there.
+  const bool is_large =
+      loaded_number(connection.number("PRAGMA page_count")) * kPageBytes > memory.bytes_most();
   while (rows.step()) {
     const KeyView key(static_cast<KeyspaceNumber>(rows.number(0)), loaded_token(rows.number(1)),
                       rows.blob(2));
     if (memory.holds(key)) continue;
-    count(key, loaded_number(rows.number(3)));
+    const std::uint64_t digest = loaded_number(rows.number(3));
+    count(key, digest);
+    if (is_large) memory.note_digest(key, digest);
     tokens.push_back(key.token);
     if (tokens.size() < kNotedAtOnce) continue;
     memory.note_in_table(tokens);

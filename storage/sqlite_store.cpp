@@ -50,6 +50,9 @@ class SqliteStore final : public Store {
   void update(RecordKey key, Decide decide, Durability durability,
               Completion<Updated> done) override;
   const Found* known(const RecordKey& key) override;
+  std::uint64_t known_digest(const RecordKey& key) override;
+  void replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
+               Completion<Updated> done) override;
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
                  std::size_t limit, Completion<std::vector<ListedKey>> done) override;
   void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
@@ -125,7 +128,7 @@ class SqliteStore final : public Store {
   std::unique_ptr<BatchQueue<WriteRequest>> writes_;
   std::unique_ptr<BatchQueue<ReadRequest>> reads_;
   std::unique_ptr<BatchQueue<CopyLog>> copier_;
-  Gauge write_queue_, read_queue_, disk_bytes_, memory_bytes_, unfolded_bytes_;
+  Gauge write_queue_, read_queue_, disk_bytes_, memory_bytes_, unfolded_bytes_, digest_bytes_;
 };
 
 // Nodes of one cluster, started together, would all stop for their checkpoints at the same time:
@@ -181,12 +184,17 @@ SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std:
                   [this] { return static_cast<double>(reads_->size()); }),
       disk_bytes_(metrics, "store_disk_bytes", "Bytes of the database and its log.",
                   [this] { return static_cast<double>(bytes_on_disk()); }),
-      memory_bytes_(metrics, "store_memory_bytes", "Bytes of the records that are in memory.",
+      memory_bytes_(metrics, "store_memory_bytes",
+                    "Bytes of the records and digests that are in memory.",
                     [this] { return static_cast<double>(records_.memory().bytes()); }),
       unfolded_bytes_(
           metrics, "store_unfolded_bytes",
           "Of these, bytes of records that are in the journal and not yet in the table.",
-          [this] { return static_cast<double>(records_.memory().unfolded_bytes()); }) {}
+          [this] { return static_cast<double>(records_.memory().unfolded_bytes()); }),
+      digest_bytes_(
+          metrics, "store_digest_bytes",
+          "Of the bytes in memory, those of digests of records that are only in the table.",
+          [this] { return static_cast<double>(records_.memory().digest_bytes()); }) {}
 
 SqliteStore::~SqliteStore() {
   shared_->alive = false;
@@ -355,6 +363,16 @@ void SqliteStore::update(RecordKey key, Decide decide, Durability durability,
                          Completion<Updated> done) {
   if (shared_->stopped) return;
   records_.update(std::move(key), std::move(decide), durability, std::move(done));
+}
+
+std::uint64_t SqliteStore::known_digest(const RecordKey& key) {
+  return shared_->stopped ? 0 : records_.known_digest(key);
+}
+
+void SqliteStore::replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
+                          Completion<Updated> done) {
+  if (shared_->stopped) return;
+  records_.replace(key, digest, std::move(value), durability, std::move(done));
 }
 
 void SqliteStore::list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,

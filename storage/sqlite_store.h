@@ -46,13 +46,13 @@ struct StoreOptions : OptionGroup {
                                400,
                                {100, 1000000},
                                "Pages in the write-ahead log that start a checkpoint."};
-  CountOption memory_bytes{
-      *this,
-      "memory_bytes",
-      128_MiB,
-      {0, 1024ULL * 1024_MiB},
-      "Memory for records that were read or written lately. When writes that are only in the "
-      "journal fill three quarters of it, some go into the table."};
+  CountOption memory_bytes{*this,
+                           "memory_bytes",
+                           128_MiB,
+                           {0, 1024ULL * 1024_MiB},
+                           "Memory for records that were read or written lately, and up to a third "
+                           "of it for digests of the others. When writes that are only in the "
+                           "journal fill most of it, some go into the table."};
   CountOption free_bytes_least{
       *this,
       "free_bytes_least",

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"
@@ -139,6 +140,15 @@ class Store {
   virtual const Found* known(const RecordKey& /*key*/) { return nullptr; }
   virtual void update(RecordKey key, Decide decide, Durability durability,
                       Completion<Updated> done) = 0;
+  // The digest of a record that only the disk has, if it is known without a read; otherwise 0. In
+  // rare cases it is that of another key, so it tells only this: if it equals the digest of some
+  // value of this key, the record is that value. Rot that nobody has met yet does not show.
+  virtual std::uint64_t known_digest(const RecordKey& /*key*/) { return 0; }
+  // Right after known_digest() gave `digest`: as an update that decides on `value`, without a read.
+  virtual void replace(RecordKey /*key*/, std::uint64_t /*digest*/, Bytes /*value*/,  // NOLINT
+                       Durability /*durability*/, Completion<Updated> /*done*/) {     // NOLINT
+    PARLEY_UNREACHABLE();
+  }
   // Keys of one slot in (token, key) order, after `after` (nullopt: from the start), at most
   // `limit`. Fewer than `limit` means the end.
   virtual void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,

@@ -38,6 +38,13 @@ class TapOfCopy final : public storage::ForwardingStore {
     };
     storage::ForwardingStore::update(std::move(key), std::move(heard), durability, std::move(done));
   }
+  void replace(storage::RecordKey key, std::uint64_t digest, Bytes value,
+               storage::Durability durability,
+               storage::Completion<storage::Updated> done) override {
+    if (const auto set = replication::VersionSet::decode(value)) written_(key.key, *set);
+    storage::ForwardingStore::replace(std::move(key), digest, std::move(value), durability,
+                                      std::move(done));
+  }
 
  private:
   const Written written_;

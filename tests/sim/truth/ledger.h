@@ -51,6 +51,14 @@ class Ledger {
             const replication::VersionVector& context) {
     there_[{node, key}].merge(context);
   }
+  // Of each record that some store was given; an empty set for any other digest.
+  void has_digest(const replication::VersionSet& set, std::uint64_t digest) {
+    sets_.try_emplace(digest, set);
+  }
+  replication::VersionSet set_with(std::uint64_t digest) const {
+    const auto found = sets_.find(digest);
+    return found == sets_.end() ? replication::VersionSet() : found->second;
+  }
   Instant last_change() const { return last_change_; }
   Instant last_mint() const { return last_mint_; }
   // The same of a hint.
@@ -115,6 +123,7 @@ class Ledger {
   std::set<std::pair<std::string, replication::Dot>> own_dots_;  // that a node has ever held
   std::set<replication::Dot> hinted_;  // in some hint, perhaps of another node
   std::map<NodeId, std::string> addresses_;
+  std::map<std::uint64_t, replication::VersionSet> sets_;
   std::map<std::pair<std::string, std::string>, replication::VersionVector> stored_;
   // The same with what need not be durable at once, and without what was given back.
   std::map<std::pair<std::string, std::string>, replication::VersionVector> there_;

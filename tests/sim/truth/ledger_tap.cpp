@@ -32,36 +32,28 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
-    // Filled by the decision, told of by the completion.
-    auto after = std::make_shared<VersionSet>();
-    auto erases = std::make_shared<bool>(false);
-    auto judged = [this, name = key.key, after, erases,
-                   decide = std::move(decide)](const storage::Found& current) {
+    const auto change = std::make_shared<Change>(Change{key.key, durability});
+    auto judged = [this, change, decide = std::move(decide)](const storage::Found& current) {
       auto next = decide(current);
-      *erases = next && next->empty();
-      if (*erases) {
-        ledger_.judge_erased(node_.address, name, set_of(current), node_.now());
-        return next;
-      }
-      *after = next ? decoded(*next) : set_of(current);
-      // Now: a power cut may leave on the disk what nobody was told of any more.
-      ledger_.came(node_.address, name, after->context());
-      if (next) ledger_.judge({node_.address, name, own(), set_of(current), *after}, node_.now());
+      judge(change, set_of(current), next);
       return next;
     };
-    const bool lasts = durability == storage::Durability::Fsync;
-    auto told = [this, name = key.key, after, erases, lasts,
-                 done = std::move(done)](Result<storage::Updated> result) {
-      if (result.ok() && *erases) {
-        ledger_.erased(node_.address, name, node_.now());
-      } else if (result.ok()) {
-        if (ledger_.on_commit) ledger_.on_commit(node_.address, name, after->context());
-        if (lasts) ledger_.stored(node_.address, name, after->context(), node_.now());
-      }
-      done(std::move(result));
-    };
     storage::ForwardingStore::update(std::move(key), std::move(judged), durability,
-                                     std::move(told));
+                                     told(change, std::move(done)));
+  }
+
+  // Judged against what this life stored last, or else what the store takes itself to hold.
+  void replace(storage::RecordKey key, std::uint64_t digest, Bytes value,
+               storage::Durability durability,
+               storage::Completion<storage::Updated> done) override {
+    const auto change = std::make_shared<Change>(Change{key.key, durability});
+    const std::shared_ptr<const Change> last = last_[key.key];
+    const VersionSet before =
+        last && last->is_durable ? last->after : ledger_.set_with(known_digest(key));
+    storage::ForwardingStore::replace(key, digest, value, durability,
+                                      told(change, std::move(done)));
+    // Otherwise it was refused at once, and the record is as it was.
+    if (known_digest(key) == 0) judge(change, before, value);
   }
 
   void update_hint(storage::HintKey key, bool sole, WallTime now, storage::Decide decide,
@@ -120,6 +112,42 @@ class LedgerTap final : public storage::ForwardingStore {
   }
 
  private:
+  // Filled by the decision, told of by the completion.
+  struct Change {
+    Bytes key;
+    storage::Durability durability;
+    VersionSet after = {};
+    bool erases = false, is_durable = false;
+  };
+  void judge(const std::shared_ptr<Change>& decided, const VersionSet& before,
+             const std::optional<Bytes>& next) {
+    Change& change = *decided;
+    last_[change.key] = decided;
+    change.erases = next && next->empty();
+    if (change.erases) return ledger_.judge_erased(node_.address, change.key, before, node_.now());
+    change.after = next ? decoded(*next) : before;
+    // Now: a power cut may leave on the disk what nobody was told of any more.
+    ledger_.came(node_.address, change.key, change.after.context());
+    if (!next) return;
+    ledger_.judge({node_.address, change.key, own(), before, change.after}, node_.now());
+    ledger_.has_digest(change.after, storage::record_digest(change.key, *next));
+  }
+  storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
+                                             storage::Completion<storage::Updated> done) {
+    return [this, change = std::move(change),
+            done = std::move(done)](Result<storage::Updated> result) {
+      auto& [key, durability, after, erases, is_durable] = *change;
+      is_durable = result.ok() && durability == storage::Durability::Fsync;
+      if (result.ok() && erases) {
+        ledger_.erased(node_.address, key, node_.now());
+      } else if (result.ok()) {
+        if (ledger_.on_commit) ledger_.on_commit(node_.address, key, after.context());
+        if (is_durable) ledger_.stored(node_.address, key, after.context(), node_.now());
+      }
+      done(std::move(result));
+    };
+  }
+
   static VersionSet decoded(const Bytes& bytes) {
     auto set = VersionSet::decode(bytes);
     return set.ok() ? std::move(*set) : VersionSet{};
@@ -137,8 +165,9 @@ class LedgerTap final : public storage::ForwardingStore {
 
   const TappedNode node_;
   Ledger& ledger_;
-  std::set<storage::HintKey> sole_;            // in this life
-  std::map<storage::HintKey, WallTime> kept_;  // in this life; when first
+  std::map<Bytes, std::shared_ptr<const Change>> last_;  // in this life, by key
+  std::set<storage::HintKey> sole_;                      // in this life
+  std::map<storage::HintKey, WallTime> kept_;            // in this life; when first
 };
 
 }  // namespace

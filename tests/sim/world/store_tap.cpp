@@ -34,6 +34,10 @@ std::string text_of(const storage::Found& found) {
   return text_of_set(found.value);
 }
 
+std::string text_of(storage::Durability durability) {
+  return durability == storage::Durability::Fsync ? "durable" : "in memory";
+}
+
 class StoreTap final : public storage::ForwardingStore {
  public:
   StoreTap(std::unique_ptr<storage::Store> store, std::string node, Bytes key, Tell tell)
@@ -45,12 +49,21 @@ class StoreTap final : public storage::ForwardingStore {
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
     if (key.key == key_) {
-      const auto how = durability == storage::Durability::Fsync ? "durable" : "in memory";
       decide = listen(std::move(decide), "record");
-      done = listen(std::move(done), std::string("record ") + how);
+      done = listen(std::move(done), "record " + text_of(durability));
     }
     storage::ForwardingStore::update(std::move(key), std::move(decide), durability,
                                      std::move(done));
+  }
+  void replace(storage::RecordKey key, std::uint64_t digest, Bytes value,
+               storage::Durability durability,
+               storage::Completion<storage::Updated> done) override {
+    if (key.key == key_) {
+      tell_(node_ + " record: unread -> " + text_of_set(value));
+      done = listen(std::move(done), "record " + text_of(durability));
+    }
+    storage::ForwardingStore::replace(std::move(key), digest, std::move(value), durability,
+                                      std::move(done));
   }
   void update_hint(storage::HintKey key, bool sole, WallTime now, storage::Decide decide,
                    storage::Completion<storage::Updated> done) override {

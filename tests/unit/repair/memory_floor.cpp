@@ -159,8 +159,8 @@ void MemoryReplica::read(const storage::RecordKey&,
 }
 
 void MemoryReplica::merge(const storage::RecordKey& key, Bytes set, storage::Durability durability,
-                          std::function<void(Result<storage::Updated>)> done,
-                          std::function<bool()>) {
+                          std::function<void(Result<storage::Updated>)> done, std::function<bool()>,
+                          std::uint64_t) {
   PARLEY_CHECK(durability == storage::Durability::Fsync);
   if (!is_letters(set)) return done(Error{ErrorCode::InvalidArgument, "no letters"});
   if (stands_still) {

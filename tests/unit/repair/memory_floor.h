@@ -91,13 +91,13 @@ class MemoryReplica final : public replication::Replica {
   StorageId storage_id() const override { return {}; }
   void read(const storage::RecordKey&,
             std::function<void(Result<replication::LocalCopy>)>) override;
-  void read_stored(const storage::RecordKey&, std::uint64_t,
+  void read_stored(const storage::RecordKey&, std::uint64_t, bool,
                    std::function<void(Result<replication::StoredCopy>)>) override {
     PARLEY_UNREACHABLE();
   }
   void merge(const storage::RecordKey& key, Bytes set, storage::Durability durability,
              std::function<void(Result<storage::Updated>)> done,
-             std::function<bool()> still_owned = nullptr) override;
+             std::function<bool()> still_owned = nullptr, std::uint64_t onto = 0) override;
   void mend(const storage::RecordKey&, Bytes,
             std::function<void(Result<storage::Updated>)>) override;
   void write_off(const storage::RecordKey&) override { PARLEY_UNREACHABLE(); }

@@ -32,6 +32,49 @@ ReadMerge reading(std::size_t required, Owners order = {0, 1, 2}) {
 
 }  // namespace
 
+TEST_CASE("read merge: a claim counts once the guessed set has come", "[replication][merge]") {
+  auto merge = reading(2);
+  const std::uint64_t guess = from_afar(set_of(1)).digest;
+  REQUIRE(merge.to_ask() == Owners{0, 1});
+  merge.guess(guess);
+  if (GENERATE(false, true)) {
+    REQUIRE(merge.answered(0, from_here(set_of(1))));
+    REQUIRE(merge.answered(1, ReadAnswer::held(guess)));
+  } else {
+    REQUIRE(merge.answered(1, ReadAnswer::held(guess)));
+    CHECK(merge.answer_count() == 0);
+    CHECK(merge.claims() == 1);
+    CHECK(merge.awaited() == Owners{0});
+    CHECK(merge.to_ask().empty());
+    // From the own disk, or from a hedge.
+    const std::size_t from = GENERATE(false, true) ? 0 : merge.to_ask(1).at(0);
+    REQUIRE(merge.answered(from, from_afar(set_of(1))));
+  }
+  CHECK(merge.step() == Step::Answer);
+  CHECK(merge.agreed() == 2);
+  CHECK(merge.merged() == set_of(1));
+}
+
+TEST_CASE("read merge: who claims a set that does not come is asked again",
+          "[replication][merge]") {
+  auto merge = reading(2);
+  const std::uint64_t guess = from_afar(set_of(1)).digest;
+  REQUIRE(merge.to_ask() == Owners{0, 1});
+  merge.guess(guess);
+  const bool claims_first = GENERATE(false, true);
+  if (claims_first) REQUIRE(merge.answered(1, ReadAnswer::held(guess)));
+  SECTION("another set") { REQUIRE(merge.answered(0, from_here(set_of(2)))); }
+  SECTION("no record") { REQUIRE(merge.answered(0, ReadAnswer::none())); }
+  SECTION("no version set") { REQUIRE_FALSE(merge.answered(0, ReadAnswer::received(kKey, "x"))); }
+  SECTION("a failure") { merge.failed(0); }
+  if (!claims_first) REQUIRE(merge.answered(1, ReadAnswer::held(guess)));
+  CHECK(merge.claims() == 0);
+  REQUIRE(merge.step() == Step::Ask);
+  CHECK(merge.to_ask().at(0) == 1);
+  REQUIRE(merge.answered(1, from_afar(set_of(1))));
+  CHECK(merge.merged().context().covers(set_of(1).context()));
+}
+
 TEST_CASE("read merge: asks as many as the level needs, then hedges", "[replication][merge]") {
   auto merge = reading(2, {2, 0, 1});
   CHECK(merge.step() == Step::Ask);

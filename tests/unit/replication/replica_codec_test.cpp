@@ -86,11 +86,12 @@ WriteReply traced() {
 
 std::vector<Sample> samples() {
   const auto durable = storage::Durability::Fsync;
-  return {{"store_copy_request", encode_store_copy_request({copy(), "set", durable}),
+  return {{"store_copy_request",
+           encode_store_copy_request({copy(), "set", durable, 0x1122334455667788}),
            by(decode_store_copy_request, encode_store_copy_request)},
           {"store_copy_reply", encode_store_copy_reply({0x1122334455667788, {5ns, 6ns}}),
            by(decode_store_copy_reply, encode_store_copy_reply)},
-          {"read_copy_request", encode_read_copy_request({copy(), 0x1122334455667788}),
+          {"read_copy_request", encode_read_copy_request({copy(), 0x1122334455667788, true}),
            by(decode_read_copy_request, encode_read_copy_request)},
           {"read_copy_reply", encode_read_copy_reply({"set", {7ns, 8ns}}),
            by(decode_read_copy_reply, encode_read_copy_reply)},
@@ -134,11 +135,17 @@ TEST_CASE("replica codec: the bytes are frozen", "[replication][golden]") {
   }
 }
 
-TEST_CASE("replica codec: reads of the first release are understood", "[replication][golden]") {
+TEST_CASE("replica codec: messages of the first release are understood", "[replication][golden]") {
+  const auto stored = decode_store_copy_request(*from_hex(kFirstStoreCopyRequest));
+  REQUIRE(stored);
+  CHECK(stored->copy == copy());
+  CHECK(stored->set == "set");
+  CHECK(stored->onto == 0);
   const auto request = decode_read_copy_request(*from_hex(kFirstReadCopyRequest));
   REQUIRE(request);
   CHECK(request->copy == copy());
   CHECK(request->held == 0);
+  CHECK_FALSE(request->verify);
   const auto reply = decode_read_copy_reply(*from_hex(kFirstReadCopyReply));
   REQUIRE(reply);
   CHECK(reply->set == "set");
@@ -148,8 +155,9 @@ TEST_CASE("replica codec: reads of the first release are understood", "[replicat
 
 TEST_CASE("replica codec: copies and hints come back as they were sent", "[replication]") {
   const auto stored = decode_store_copy_request(
-      encode_store_copy_request({copy(), "set", storage::Durability::Memory}));
+      encode_store_copy_request({copy(), "set", storage::Durability::Memory, 9}));
   REQUIRE(stored);
+  CHECK(stored->onto == 9);
   CHECK(stored->copy == copy());
   CHECK(stored->set == "set");
   CHECK(stored->durability == storage::Durability::Memory);

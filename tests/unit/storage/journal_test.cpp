@@ -50,6 +50,8 @@ class Model {
     CHECK(sums.empty());
   }
 
+  int replaced = 0;  // writes that needed no read
+
  private:
   static SqliteSettings settings(std::uint64_t seed) {
     SqliteSettings out = fake::inline_settings();
@@ -59,23 +61,39 @@ class Model {
   RecordKey any_key() {
     const std::uint64_t number = random_.below(60);
     // Three slots, with several keys of one token.
-    return record_key("k" + std::to_string(number), number % 3 << 62 | number / 6);
+    return record_key("k" + std::to_string(number), number % 3 << 62 | number / 6 << 44);
   }
   void write() {
     const RecordKey key = any_key();
     const Bytes value = random_.below(4) == 0
                             ? Bytes()
                             : Bytes(random_.below(50) + 1, 'v') + std::to_string(++written_);
+    const std::uint64_t digest = known_digest(key);
     if (value.empty()) {
       records_.erase(key);
     } else {
       records_[key] = value;
     }
     ++open_;
-    test_.store->update(key, put(value), Durability::Fsync, [this](const Result<Updated>& done) {
-      CHECK(done.ok());
+    const auto done = [this](const Result<Updated>& updated) {
+      CHECK(updated.ok());
       --open_;
-    });
+    };
+    if (digest == 0) return test_.store->update(key, put(value), Durability::Fsync, done);
+    ++replaced;
+    test_.store->replace(key, digest, value, Durability::Fsync, done);
+  }
+  // 0: none, or that of another key. It is never that of an older value.
+  std::uint64_t known_digest(const RecordKey& key) {
+    const std::uint64_t digest = test_.store->known_digest(key);
+    const auto found = records_.find(key);
+    if (found != records_.end() && record_digest(key.key, found->second) == digest) {
+      older_[key].insert(digest);
+      return digest;
+    }
+    CHECK_FALSE(older_[key].contains(digest));
+    if (found != records_.end()) older_[key].insert(record_digest(key.key, found->second));
+    return 0;
   }
   void settle() {
     REQUIRE(test_.world.run_until([this] { return open_ == 0; }, 1s));
@@ -127,6 +145,7 @@ class Model {
   Random random_;
   StoreCase test_;
   std::map<RecordKey, Bytes> records_;
+  std::map<RecordKey, std::set<std::uint64_t>> older_;
   int written_ = 0, open_ = 0;
 };
 
@@ -166,10 +185,14 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
 }
 
 TEST_CASE("journal: answers are those of a plain map (random writes, listings and restarts)") {
+  int replaced = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     INFO("seed " << seed);
-    Model(seed).run(300);
+    Model model(seed);
+    model.run(300);
+    replaced += model.replaced;
   }
+  CHECK(replaced > 30);
 }
 
 TEST_CASE("journal: reads show what is durable, decisions build on what is on its way") {

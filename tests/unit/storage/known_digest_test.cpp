@@ -1,0 +1,182 @@
+// Records of which memory has only the digest: what the store tells of them, and how they are
+// replaced without a read.
+#include "tests/fake/fault_vfs.h"
+#include "tests/unit/storage/raw_database.h"
+#include "tests/unit/storage/store_case.h"
+
+using namespace parley;
+using namespace parley::storage_test;
+
+namespace {
+
+constexpr int kRecords = 20;
+
+RecordKey nth(int number) {
+  return record_key("k" + std::to_string(number), static_cast<Token>(number) << 50);
+}
+
+// A store that has just started, with a table that is larger than its memory. It observes itself.
+struct LargeTable : StoreCase, RecordObserver {
+  explicit LargeTable(SqliteSettings settings = fake::inline_settings())
+      : StoreCase(std::move(settings)) {
+    use_the_table();
+    for (int i = 0; i < kRecords; ++i) REQUIRE(update(nth(i), put("old")).ok());
+    world.run_for(0ms);
+    REQUIRE(store.options().memory_bytes.set(1500).ok());
+    start();
+  }
+  void start() {
+    store.reopen();
+    store->observe(this);
+  }
+  void record_changed(KeyspaceNumber, Token, ByteView changed, std::uint64_t before,
+                      std::uint64_t after) override {
+    if (changed == key.key) told.emplace_back(before, after);
+  }
+  // The value of its row changes on the disk.
+  void rot() {
+    store.close();
+    raw_sql(store.directory() + "/parley.db", "UPDATE records SET value=x'00' WHERE key=x'6b30'");
+    start();
+  }
+  void begin_to_replace() {
+    REQUIRE(store->known_digest(key) == old_digest);
+    store->replace(key, old_digest, "new", Durability::Fsync,
+                   [this](Result<Updated> result) { replaced = std::move(result); });
+  }
+  const Result<Updated>& end_of_replace() {
+    REQUIRE(world.run_until([this] { return replaced.has_value(); }, 1s));
+    return *replaced;
+  }
+  void push_it_out_of_memory() {
+    for (int i = 1; i < 200; ++i) {
+      REQUIRE(update(nth(1 + i % (kRecords - 1)), put(std::to_string(i))).ok());
+    }
+  }
+
+  using Told = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
+  const RecordKey key = nth(0);
+  const std::uint64_t old_digest = record_digest(key.key, "old");
+  const std::uint64_t new_digest = record_digest(key.key, "new");
+  std::optional<Result<Updated>> replaced;
+  Told told;
+};
+
+}  // namespace
+
+TEST_CASE("known digest: it is there after a start, and whenever the record has left memory") {
+  LargeTable test;
+  CHECK(test.store->known_digest(test.key) == test.old_digest);
+  CHECK(test.store->known_digest(nth(kRecords)) == 0);
+  CHECK(test.metric("parley_store_digest_bytes") > 0);
+  REQUIRE(test.update(test.key, put("new")).ok());
+  CHECK(test.store->known_digest(test.key) == 0);
+  test.push_it_out_of_memory();
+  CHECK(test.store->known_digest(test.key) == test.new_digest);
+  REQUIRE(test.update(test.key, put("")).ok());
+  test.push_it_out_of_memory();
+  CHECK(test.store->known_digest(test.key) == 0);
+}
+
+TEST_CASE("known digest: a start keeps none (the table fits into memory)") {
+  LargeTable test;
+  REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
+  test.start();
+  CHECK(test.store->known_digest(test.key) == 0);
+  CHECK(test.metric("parley_store_digest_bytes") == 0);
+}
+
+TEST_CASE("known digest: there is none while an update waits for the reader") {
+  SqliteSettings settings = fake::inline_settings();
+  settings.glances = false;
+  LargeTable test(settings);
+  test.store->update(test.key, put("new"), Durability::Fsync, [](const Result<Updated>&) {});
+  CHECK(test.store->known_digest(test.key) == 0);
+}
+
+TEST_CASE("replace: it reads nothing, and is an update like any other") {
+  LargeTable test;
+  test.begin_to_replace();
+  const auto& replaced = test.end_of_replace();
+  REQUIRE(replaced.ok());
+  CHECK(replaced->changed);
+  CHECK(replaced->digest == test.new_digest);
+  CHECK(test.told == LargeTable::Told{{test.old_digest, test.new_digest}});
+  CHECK(test.metric("parley_store_glances_total") == 0);
+  test.start();
+  CHECK(test.get(test.key)->value == "new");
+}
+
+TEST_CASE("replace: until its commit, reads and listings show the old, and updates see the new") {
+  LargeTable test;
+  std::optional<Result<std::vector<ListedRecord>>> listed;
+  test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB,
+                           [&](auto rows) { listed = std::move(rows); });
+  test.begin_to_replace();
+  CHECK(test.store->known(test.key) == nullptr);
+  std::optional<Result<Found>> read;
+  test.store->get(test.key, [&read](Result<Found> found) { read = std::move(found); });
+  Bytes seen;
+  const auto look = [&seen](const Found& found) -> std::optional<Bytes> {
+    seen = found.value;
+    return std::nullopt;
+  };
+  test.store->update(test.key, look, Durability::Fsync, [](const Result<Updated>&) {});
+  CHECK(seen == "new");
+  REQUIRE(test.end_of_replace().ok());
+  CHECK(test.get(test.key)->value == "new");
+  REQUIRE((read && listed));
+  CHECK((*read)->value == "old");
+  CHECK((*listed)->at(0).found.value == "old");
+}
+
+TEST_CASE("replace: the old record stays (the disk is known to be full, or turns out so)") {
+  fake::FaultVfs vfs;
+  std::uint64_t free_bytes = 1024_MiB;
+  SqliteSettings settings;
+  settings.vfs = vfs.name();
+  settings.threads = StoreThreads::Inline;
+  settings.free_bytes = [&free_bytes](const std::string&) { return free_bytes; };
+  LargeTable test(settings);
+  if (GENERATE(false, true)) {
+    free_bytes = 0;
+    test.world.run_for(150ms);
+  } else {
+    vfs.inject({VfsFile::Wal, VfsCall::Write, VfsVerdict::NoSpace, 1, 1});
+  }
+  test.begin_to_replace();
+  test.store->update(test.key, put("newer"), Durability::Fsync, [](const Result<Updated>&) {});
+  CHECK(test.get(test.key)->value == "old");
+  REQUIRE_FALSE(test.end_of_replace().ok());
+  CHECK(test.replaced->error().code == ErrorCode::DiskFull);
+  CHECK(test.told.empty());
+}
+
+TEST_CASE("known digest: it goes when rot is met (by a read, or by a listing)") {
+  LargeTable test;
+  test.rot();
+  REQUIRE(test.store->known_digest(test.key) == test.old_digest);
+  const Found met = GENERATE(false, true) ? *test.get(test.key) : test.list_records()->at(0).found;
+  CHECK(met.condition == Condition::Damaged);
+  test.push_it_out_of_memory();
+  CHECK(test.store->known_digest(test.key) == 0);
+  CHECK(test.told == LargeTable::Told{{test.old_digest, 0}});
+}
+
+TEST_CASE("replace: it mends a rotten row, and observers can follow (a listing meets the rot)") {
+  LargeTable test;
+  test.rot();
+  test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB, [](const auto&) {});
+  // Before the listing, or between it and the mark that it asks for.
+  if (GENERATE(false, true)) {
+    test.loop.post([&test] { test.begin_to_replace(); });
+  } else {
+    test.begin_to_replace();
+  }
+  REQUIRE(test.end_of_replace().ok());
+  test.push_it_out_of_memory();
+  std::uint64_t digest = test.old_digest;
+  for (const auto& [before, after] : test.told) CHECK(before == std::exchange(digest, after));
+  CHECK(digest == test.new_digest);
+  CHECK(test.get(test.key)->value == "new");
+}
