@@ -19,7 +19,7 @@ constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 60) - 1;  // as Rec
 }  // namespace
 
 RecordMemory::RecordMemory(std::uint64_t bytes_most)
-    : bytes_most_(bytes_most), records_(bytes_most / kUsualBytes), digests_(bytes_most / 3) {}
+    : bytes_most_(bytes_most), records_(bytes_most / kUsualBytes), digests_(bytes_most / 5 * 2) {}
 
 std::uint64_t RecordMemory::bytes_of(const Record& record) {
   return kOverhead + record.committed.key().key.size() + record.committed.value().size();
@@ -27,7 +27,8 @@ std::uint64_t RecordMemory::bytes_of(const Record& record) {
 
 RecordMemory::Place RecordMemory::find(const RecordKey& key) {
   const Place place = records_.find(key);
-  if (place == nullptr) return filter_.may_hold(key.token) ? nullptr : add(key, Found{}, true);
+  if (place == nullptr)
+    return filter_.may_hold(key.token) ? nullptr : add(key, Found{}, Source::Table);
   place->used = true;
   return place;
 }
@@ -41,11 +42,13 @@ const Version* RecordMemory::committed(const RecordKey& key) {
   return &place->committed;
 }
 
-RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, bool in_table) {
+RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, Source source) {
   if (const Place there = records_.find(key)) return there;
   make_room();
   digests_.erase(key.token);
-  const Place place = records_.insert({key.token, Version(key, std::move(found)), {}, 0, in_table});
+  const Place place = records_.insert({key.token, Version(key, std::move(found)), {}});
+  place->in_table = source != Source::Journal;
+  place->unread = source == Source::Digest;
   put_in(place);
   return place;
 }
@@ -55,7 +58,7 @@ void RecordMemory::put_in(Place place) {
   bytes_ += bytes;
   if (!place->in_table) {
     unfolded_bytes_ += bytes;
-  } else if (!place->queued) {
+  } else if (!place->queued && !place->unread) {
     place->queued = true;
     queue_.push_back(place->token);
   }
@@ -80,7 +83,7 @@ void RecordMemory::keep_only_digest(Place place) {
 
 void RecordMemory::stand_in(const RecordKey& key, std::uint64_t digest) {
   PARLEY_CHECK(!holds(key));
-  add(key, {Condition::Sound, {}, digest}, true)->unread = true;
+  add(key, {Condition::Sound, {}, digest}, Source::Digest);
 }
 
 bool RecordMemory::is_unread(const KeyView& key) {
@@ -97,18 +100,20 @@ void RecordMemory::learn_of_damage(const RecordKey& key) {
   digests_.erase(key.token);
   const Place place = records_.find(key);
   if (place == nullptr || !place->unread) return;
-  place->committed = Version(key, {Condition::Damaged, {}, 0});  // as many bytes as before
+  take_out(place);
+  place->committed = Version(key, {Condition::Damaged, {}, 0});
   place->unread = false;
+  put_in(place);
 }
 
 RecordMemory::Place RecordMemory::learn(const RecordKey& key, Found found) {
-  return add(key, std::move(found), true);
+  return add(key, std::move(found), Source::Table);
 }
 
 void RecordMemory::replay(const RecordKey& key, Found found) {
   forget_replayed(key);
   note(key.token);
-  add(key, std::move(found), false);
+  add(key, std::move(found), Source::Journal);
 }
 
 void RecordMemory::forget_replayed(const RecordKey& key) {

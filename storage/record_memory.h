@@ -136,8 +136,10 @@ class RecordMemory {
   bool holds(const KeyView& key) { return records_.find(key) != nullptr; }
 
  private:
+  enum class Source : std::uint8_t { Table, Journal, Digest };
+
   static std::uint64_t bytes_of(const Record& record);
-  Place add(const RecordKey& key, Found found, bool in_table);
+  Place add(const RecordKey& key, Found found, Source source);
   void set_in_table(Place place, bool in_table);
   void note(Token token);  // that the table may have it from now on
   // Before and after each change of what is committed, or of where it is.

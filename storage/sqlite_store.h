@@ -50,9 +50,9 @@ struct StoreOptions : OptionGroup {
                            "memory_bytes",
                            128_MiB,
                            {0, 1024ULL * 1024_MiB},
-                           "Memory for records that were read or written lately, and up to a third "
-                           "of it for digests of the others. When writes that are only in the "
-                           "journal fill most of it, some go into the table."};
+                           "Memory for records that were read or written lately, and up to two "
+                           "fifths of it for digests of the others. When writes that are only in "
+                           "the journal fill most of it, some go into the table."};
   CountOption free_bytes_least{
       *this,
       "free_bytes_least",

@@ -51,9 +51,6 @@ struct HeldCheckpoint {
     out.vfs = vfs.name();
     return out;
   }
-  static RecordKey nth(int number) {
-    return record_key("k" + std::to_string(number), static_cast<Token>(number) << 50);
-  }
   void write(int records) {
     for (; records > 0; --records) REQUIRE(disk.update(nth(written++), put(value)).ok());
   }

@@ -15,10 +15,6 @@ namespace {
 
 constexpr int kRecords = 100;
 
-RecordKey nth(int number) {
-  return record_key("k" + std::to_string(number), static_cast<Token>(number) << 50);
-}
-
 // A store that has just started, with all its records in the table.
 struct Table : StoreCase {
   explicit Table(std::size_t value_bytes) : value(value_bytes, 'v') {

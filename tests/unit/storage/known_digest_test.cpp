@@ -11,10 +11,6 @@ namespace {
 
 constexpr int kRecords = 20;
 
-RecordKey nth(int number) {
-  return record_key("k" + std::to_string(number), static_cast<Token>(number) << 50);
-}
-
 // A store that has just started, with a table that is larger than its memory. It observes itself.
 struct LargeTable : StoreCase, RecordObserver {
   explicit LargeTable(SqliteSettings settings = fake::inline_settings())

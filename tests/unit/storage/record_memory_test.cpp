@@ -57,6 +57,24 @@ TEST_CASE("record memory: a changed record stays until the table has it, and the
   CHECK(test.memory.size() == 10);
 }
 
+TEST_CASE("record memory: stand-ins that came to nothing leave no work behind") {
+  SmallMemory test(false);
+  for (int i = 0; i < 10'000; ++i) {
+    test.memory.stand_in(test.key(0), 1);
+    test.memory.forget_unread(test.key(0));
+  }
+  test.learn(1, 20);
+  CHECK(test.memory.size() == 10);
+}
+
+TEST_CASE("record memory: a stand-in that turns out damaged can be forgotten") {
+  SmallMemory test(false);
+  test.memory.stand_in(test.key(0), 1);
+  test.memory.learn_of_damage(test.key(0));
+  test.learn(1, 40);
+  CHECK_FALSE(test.memory.holds(test.key(0)));
+}
+
 TEST_CASE("record memory: a listing keeps what was folded after it began") {
   SmallMemory test(GENERATE(false, true));
   const Version version = test.stage(0, 'b');

@@ -4,6 +4,10 @@ namespace parley::storage_test {
 
 RecordKey record_key(const Bytes& key, Token token) { return {kDefaultKeyspace, token, key}; }
 
+RecordKey nth(int number) {
+  return record_key("k" + std::to_string(number), static_cast<Token>(number) << 50);
+}
+
 Decide put(Bytes value) {
   return [value = std::move(value)](const Found&) { return std::optional<Bytes>(value); };
 }

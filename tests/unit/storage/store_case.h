@@ -11,6 +11,7 @@ namespace parley::storage_test {
 using namespace parley::storage;
 
 RecordKey record_key(const Bytes& key, Token token = 0);
+RecordKey nth(int number);  // "k0", "k1", ..., in this order on the ring
 Decide put(Bytes value);
 Decide keep();
 NodeId node_id(std::uint8_t number);
