@@ -59,6 +59,13 @@ class BatchQueue {
     return queue_.size();
   }
 
+  // For `run`, on its way: adds to its batch what waits at the front by now, as long as it is
+  // `wanted` and the batch has room.
+  void take_more(std::deque<Request>& batch, bool (*wanted)(const Request&)) {
+    const std::lock_guard lock(mutex_);
+    while (!queue_.empty() && taken_ < limits_.batch_most && wanted(queue_.front())) take(batch);
+  }
+
   // Inline mode: one batch.
   void run_inline() {
     std::unique_lock lock(mutex_);
@@ -131,20 +138,23 @@ class BatchQueue {
     wake_at_ = kNever;
   }
 
+  void take(std::deque<Request>& batch) {
+    batch.push_back(std::move(queue_.front()));
+    queue_.pop_front();
+    ++taken_;
+  }
+
   // How many the batch finished.
   std::size_t run_one(std::unique_lock<std::mutex>& lock) {
     std::deque<Request> batch;
     if (queue_.size() <= limits_.batch_most) batch.swap(queue_);
-    while (!queue_.empty() && batch.size() < limits_.batch_most) {
-      batch.push_back(std::move(queue_.front()));
-      queue_.pop_front();
-    }
-    const std::size_t taken = batch.size();
+    taken_ = batch.size();
+    while (!queue_.empty() && taken_ < limits_.batch_most) take(batch);
     lock.unlock();
     run_(batch);
     lock.lock();
-    PARLEY_CHECK(batch.size() <= taken);
-    const std::size_t finished = taken - batch.size();
+    PARLEY_CHECK(batch.size() <= taken_);
+    const std::size_t finished = taken_ - batch.size();
     for (std::size_t i = 0; i < finished; ++i) {
       bytes_ -= sizes_.front();
       sizes_.pop_front();
@@ -162,6 +172,7 @@ class BatchQueue {
   std::deque<Request> queue_;
   std::deque<std::size_t> sizes_;  // of the batch that runs, and of the queue
   std::size_t bytes_ = 0;          // all of them together
+  std::size_t taken_ = 0;          // by the batch that runs
   std::size_t wake_at_ = kNever;
   std::size_t in_flight_ = 0;  // requesters seen around the last batch
   std::size_t active_ = 0;     // the most of these lately: falls by a sixteenth a batch

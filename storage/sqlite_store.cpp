@@ -247,6 +247,11 @@ SqliteWriter::World SqliteStore::writer_world(const SqliteSettings& settings) {
   };
   world.fatal = [this](const Error& error) { stop_for_good(error); };
   world.call_copier = [this] { copier_->push_always({}, 0); };
+  world.take_late_records = [this](std::deque<WriteRequest>& batch) {
+    writes_->take_more(batch, [](const WriteRequest& request) {
+      return std::holds_alternative<AppendRecord>(request);
+    });
+  };
   world.bury = [this](std::deque<WriteRequest> queue) {
     loop_.post([buried = std::make_shared<std::deque<WriteRequest>>(std::move(queue))] {});
   };

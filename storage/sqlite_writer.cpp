@@ -89,6 +89,10 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
     if (queue.empty()) return;
     begin_.with().run();
     work(queue, group);
+    if (group.takes_late_records && queue.empty()) {
+      world_.take_late_records(queue);
+      work(queue, group);
+    }
     doing = "commit";
     commit(group);
   } catch (const SqliteError& error) {
@@ -285,6 +289,8 @@ void SqliteWriter::apply(Fold& request, Group& group) {
     put_in_table((*request.records)[request.written++]);
     if (!request.hurried && world_.now() - begin >= kFoldMost) break;
   }
+  // That took a while, and whoever came meanwhile need not wait for another commit.
+  group.takes_late_records = !request.hurried;
   if (!request.marks.empty()) rows_->put_named(FoldMarks::kName, std::exchange(request.marks, {}));
   const bool more = trim_journal(request.journal_to);
   Finished finished;

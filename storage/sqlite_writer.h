@@ -33,6 +33,8 @@ class SqliteWriter {
     std::function<void(const Error&)> fatal;  // at most once; nothing is delivered after it
     std::function<void(std::deque<WriteRequest>)> bury;  // destroyed on the loop, never answered
     std::function<void()> call_copier;                   // answered by LogCopied
+    // Adds the records that have come since the batch began, up to the first other request.
+    std::function<void(std::deque<WriteRequest>&)> take_late_records;
   };
   // `commits`: how many the database has had.
   SqliteWriter(Connection connection, std::uint64_t commits, std::uint64_t checkpoint_pages,
@@ -61,6 +63,7 @@ class SqliteWriter {
     std::vector<Finished> finished;
     ByteWriter journal;  // entries
     std::size_t bytes = 0;
+    bool takes_late_records = false;
     std::vector<WriteRequest> again;  // the rest of sliced requests
     // Sound to this connection, rotten in the file: written anew once, however many readers met it.
     std::set<RecordKey> records_anew;

@@ -29,6 +29,7 @@ TEST_CASE("folds: a commit that clients wait for takes no more of one than fits 
   world.deliver = [](const Delivery& delivery) {
     for (const Answer& answer : delivery.answers) answer.task();
   };
+  world.take_late_records = [](std::deque<WriteRequest>&) {};
   SqliteWriter writer(open_new(directory.path() + "/parley.db"), 0, 1000, room, std::move(world),
                       Logger{}, metrics);
 
@@ -60,6 +61,34 @@ TEST_CASE("folds: a commit that clients wait for takes no more of one than fits 
   }
 }
 
+TEST_CASE("folds: a record that comes during one shares its commit, unless writers are to wait") {
+  const bool hurried = GENERATE(false, true);
+  const fake::TempDirectory directory;
+  MetricRegistry registry;
+  WriterMetrics metrics(registry);
+  DiskRoom room([] { return 100_MiB; }, 0, [] { return Instant{}; }, Logger{});
+  const Version version(nth(0), {Condition::Sound, "value", record_digest(nth(0).key, "value")});
+  std::size_t durable = 0;
+  SqliteWriter::World world;
+  world.now = [] { return Instant{}; };
+  world.deliver = [&](const Delivery& delivery) {
+    for (const Answer& answer : delivery.answers) durable += answer.records;
+  };
+  world.take_late_records = [&](std::deque<WriteRequest>& queue) {
+    queue.emplace_back(AppendRecord{version, 1});
+  };
+  SqliteWriter writer(open_new(directory.path() + "/parley.db"), 0, 1000, room, std::move(world),
+                      Logger{}, metrics);
+  Fold fold;
+  fold.records = std::make_shared<std::vector<Version>>(1, version);
+  fold.hurried = hurried;
+  std::deque<WriteRequest> queue{fold};
+  writer.run_batch(queue);
+  CHECK(queue.empty());
+  CHECK(durable == (hurried ? 0 : 1));
+  CHECK(writer.connection().number("SELECT count(*) FROM journal") == (hurried ? 0 : 1));
+}
+
 TEST_CASE(
     "folds: one that was held back waits for a place in the batch (another request goes on)") {
   const fake::TempDirectory directory;
@@ -72,6 +101,7 @@ TEST_CASE(
     for (const Answer& answer : delivery.answers) answer.task();
   };
   world.call_copier = [] {};
+  world.take_late_records = [](std::deque<WriteRequest>&) {};
   Connection connection = open_new(directory.path() + "/parley.db");
   connection.exec(
       "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<2000) "
