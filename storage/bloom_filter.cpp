@@ -32,6 +32,14 @@ bool all_bits(std::uint64_t hash, const See& see) {
 }  // namespace
 
 void BloomFilter::add(Token token) {
+  if (newest_) set_bits(*newest_);
+  newest_ = token;
+  if (layers_.empty()) return;
+  const auto& lines = layers_.back().lines;
+  __builtin_prefetch(&lines[line_of(mixed(token), lines.size())]);
+}
+
+void BloomFilter::set_bits(Token token) {
   if (layers_.empty() || layers_.back().left == 0) {
     const std::size_t lines = layers_.empty() ? kFirstLines : 2 * layers_.back().lines.size();
     layers_.push_back({std::vector<Line>(lines), lines * kLineKeys});
@@ -46,16 +54,8 @@ void BloomFilter::add(Token token) {
   });
 }
 
-void BloomFilter::add(std::span<const Token> tokens) {
-  if (!layers_.empty()) {
-    const auto& lines = layers_.back().lines;
-    for (const Token token : tokens)
-      __builtin_prefetch(&lines[line_of(mixed(token), lines.size())]);
-  }
-  for (const Token token : tokens) add(token);
-}
-
 bool BloomFilter::may_hold(Token token) const {
+  if (newest_ == token) return true;
   const std::uint64_t hash = mixed(token);
   return std::any_of(layers_.rbegin(), layers_.rend(), [&](const Layer& layer) {
     const Line& line = layer.lines[line_of(hash, layer.lines.size())];

@@ -9,7 +9,7 @@
 
 #include <array>
 #include <cstdint>
-#include <span>
+#include <optional>
 #include <vector>
 
 #include "base/ids.h"
@@ -20,8 +20,6 @@ class BloomFilter {
  public:
   // Once for each key: a second time would take the room of another one.
   void add(Token token);
-  // Quicker than one by one: their waits for memory overlap.
-  void add(std::span<const Token> tokens);
   bool may_hold(Token token) const;
 
  private:
@@ -30,7 +28,11 @@ class BloomFilter {
     std::vector<Line> lines;
     std::size_t left;  // keys that it still takes
   };
+  void set_bits(Token token);
+
   std::vector<Layer> layers_;
+  // Its bits are set when the next one comes. By then its line is in the processor's cache.
+  std::optional<Token> newest_;
 };
 
 }  // namespace parley::storage

@@ -66,8 +66,8 @@ class RecordMemory {
   // The table's row is damaged: its digest goes, and an unread record becomes a damaged one.
   void learn_of_damage(const RecordKey& key);
 
-  // The table has keys with these. Told of all that the journal does not have when the store opens.
-  void note_in_table(std::span<const Token> tokens) { filter_.add(tokens); }
+  // The table has a key with it. Told of all that the journal does not have when the store opens.
+  void note_in_table(Token token) { filter_.add(token); }
   // The table has this record, and the journal has not. Its digest is kept if there is room.
   void note_digest(const KeyView& key, std::uint64_t digest) {
     if (digest != 0 && bytes() < bytes_most_) digests_.add(key, digest);

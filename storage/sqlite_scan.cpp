@@ -1,14 +1,13 @@
 #include "storage/sqlite_scan.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "storage/journal_entry.h"
 #include "storage/sqlite_rows.h"
 
 namespace parley::storage {
 namespace {
-
-constexpr std::size_t kNotedAtOnce = 64;  // keys of the table
 
 void scan_journal(const Connection& connection, RecordMemory& memory, StoredState& state) {
   Statement get(connection, kGetRecord);
@@ -37,6 +36,46 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
   }
 }
 
+// Calls `see(key, digest)` for each row of `records`. It must not throw. SQLite gives a function
+// its arguments in less time than a caller takes to fetch the columns of each row.
+template <typename See>
+void walk_table(const Connection& connection, See see) {
+  const auto call = [](sqlite3_context* context, int, sqlite3_value** row) noexcept {
+    const auto* const bytes = static_cast<const char*>(sqlite3_value_blob(row[2]));
+    const auto size = static_cast<std::size_t>(sqlite3_value_bytes(row[2]));
+    if (bytes == nullptr && size > 0) return sqlite3_result_error_nomem(context);
+    const KeyView key(static_cast<KeyspaceNumber>(sqlite3_value_int64(row[0])),
+                      loaded_token(sqlite3_value_int64(row[1])), {bytes, size});
+    (*static_cast<See*>(sqlite3_user_data(context)))(key,
+                                                     loaded_number(sqlite3_value_int64(row[3])));
+  };
+  const auto define = [&](decltype(+call) function) {
+    const int code = sqlite3_create_function(connection.get(), "see", 4, SQLITE_UTF8, &see,
+                                             function, nullptr, nullptr);
+    if (code != SQLITE_OK) connection.fail(code);
+  };
+  define(call);
+  connection.exec("SELECT 1 FROM records WHERE see(keyspace, token, key, digest)");
+  define(nullptr);
+}
+
+// Tells whether a token is among some, and is quick for one that comes just behind the last.
+class SortedTokens {
+ public:
+  void add(Token token) { tokens_.push_back(token); }  // in order
+  bool has(Token token) {
+    if (at_ > 0 && tokens_[at_ - 1] >= token) {
+      at_ = static_cast<std::size_t>(std::ranges::lower_bound(tokens_, token) - tokens_.begin());
+    }
+    while (at_ < tokens_.size() && tokens_[at_] < token) ++at_;
+    return at_ < tokens_.size() && tokens_[at_] == token;
+  }
+
+ private:
+  std::vector<Token> tokens_;
+  std::size_t at_ = 0;  // the first that is not less than the last one asked for
+};
+
 // The journal is newer than the table.
 void scan_records(const Connection& connection, RecordMemory& memory, StoredState& state) {
   std::pair<KeyspaceNumber, Slot> summed;  // last, as most likely the next is
@@ -48,28 +87,20 @@ void scan_records(const Connection& connection, RecordMemory& memory, StoredStat
     *sum += slot_term(key.token, key.key, digest);
     ++state.records;
   };
+  SortedTokens in_journal;
   memory.walk_all([&](const Version& version) {
+    in_journal.add(version.key().token);
     if (version.condition() != Condition::Missing) count(version.key(), version.digest());
   });
-  Statement rows(connection,
-                 "SELECT keyspace, token, key, digest FROM records ORDER BY keyspace, token, key");
-  std::vector<Token> tokens;
   // A table that fits into memory is read once, and then stays there.
   const bool is_large =
       loaded_number(connection.number("PRAGMA page_count")) * kPageBytes > memory.bytes_most();
-  while (rows.step()) {
-    const KeyView key(static_cast<KeyspaceNumber>(rows.number(0)), loaded_token(rows.number(1)),
-                      rows.blob(2));
-    if (memory.holds(key)) continue;
-    const std::uint64_t digest = loaded_number(rows.number(3));
+  walk_table(connection, [&](const KeyView& key, std::uint64_t digest) {
+    if (in_journal.has(key.token) && memory.holds(key)) return;
     count(key, digest);
     if (is_large) memory.note_digest(key, digest);
-    tokens.push_back(key.token);
-    if (tokens.size() < kNotedAtOnce) continue;
-    memory.note_in_table(tokens);
-    tokens.clear();
-  }
-  memory.note_in_table(tokens);
+    memory.note_in_table(key.token);
+  });
 }
 
 void scan_hints(const Connection& connection, StoredState& state) {

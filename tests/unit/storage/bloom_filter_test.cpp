@@ -14,12 +14,7 @@ TEST_CASE("Bloom filter: knows every key that it was told, and few others") {
   std::vector<Token> told;
   told.reserve(50'000);
   for (int i = 0; i < 50'000; ++i) told.push_back(token(static_cast<Token>(i % 5)));
-  if (GENERATE(false, true)) {
-    for (std::size_t at = 0; at < told.size(); at += 1000)
-      filter.add(std::span(told).subspan(at, 1000));
-  } else {
-    for (const Token one : told) filter.add(one);
-  }
+  for (const Token one : told) filter.add(one);
   int known = 0, wrong = 0;
   for (const Token one : told) known += filter.may_hold(one) ? 1 : 0;
   for (int i = 0; i < 50'000; ++i)

@@ -273,6 +273,37 @@ TEST_CASE("journal: a start leaves out what is folded (many starts in one round 
   CHECK(test.list_records({}, 100'000, 16_MiB)->size() == kLives * kEach);
 }
 
+TEST_CASE("journal: a start counts a record once (it is in the table too, in any keyspace)") {
+  StoreCase test;
+  const std::vector<KeyspaceNumber> keyspaces{kDefaultKeyspace, kDefaultKeyspace + 1};
+  constexpr int kRecords = 6;
+  const auto write = [&](int step, const Bytes& value) {
+    for (const KeyspaceNumber keyspace : keyspaces) {
+      for (int i = 0; i < kRecords; i += step) {
+        REQUIRE(test.update({keyspace, nth(i).token, nth(i).key}, put(value)).ok());
+      }
+    }
+    test.world.run_for(0ms);
+  };
+  test.use_the_table();
+  write(1, "old");
+  REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
+  test.store.reopen();
+  write(2, "new");
+  test.store.reopen();
+  for (const KeyspaceNumber keyspace : keyspaces) {
+    const auto sums = test.store->take_slot_digests(keyspace);
+    REQUIRE(sums.size() == kRecords);
+    for (int i = 0; i < kRecords; ++i) {
+      const Bytes value = i % 2 == 0 ? "new" : "old";
+      const RecordKey key{keyspace, nth(i).token, nth(i).key};
+      CHECK(sums[static_cast<std::size_t>(i)].sum ==
+            slot_term(key.token, key.key, record_digest(key.key, value)));
+      CHECK(test.get(key)->value == value);
+    }
+  }
+}
+
 TEST_CASE("memory: records that wait for the table take the place of others") {
   StoreCase test;
   REQUIRE(test.store.options().memory_bytes.set(200'000).ok());
