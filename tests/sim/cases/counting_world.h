@@ -120,6 +120,18 @@ class CountingStore final : public storage::Store {
     calls_.callbacks += 2;
     counted().update(std::move(key), std::move(decide), durability, std::move(done));
   }
+  const storage::Found* known(const storage::RecordKey& key) override {
+    return counted().known(key);
+  }
+  std::uint64_t known_digest(const storage::RecordKey& key) override {
+    return counted().known_digest(key);
+  }
+  void replace(storage::RecordKey key, std::uint64_t digest, Bytes value,
+               storage::Durability durability,
+               storage::Completion<storage::Updated> done) override {
+    ++calls_.callbacks;
+    counted().replace(std::move(key), digest, std::move(value), durability, std::move(done));
+  }
   void list_slot(storage::KeyspaceNumber keyspace, Slot slot,
                  std::optional<storage::RecordKey> after, std::size_t limit,
                  storage::Completion<std::vector<storage::ListedKey>> done) override {
