@@ -303,8 +303,8 @@ void RecordKeeper::wrote(std::uint64_t commits, std::size_t journal_bytes) {
 
 void RecordKeeper::fold() {
   if (at_work_ || finished_) return;
-  // Digests make the fold begin earlier, so that the cache of records pays only half of their room.
-  const std::uint64_t unfolded = memory_.unfolded_bytes() + memory_.digest_bytes() / 2;
+  // Digests make the fold begin earlier, so that some memory is left for the cache of records.
+  const std::uint64_t unfolded = memory_.unfolded_bytes() + memory_.digest_bytes() / 5 * 3;
   const std::uint64_t most = limits_.memory_bytes;
   const DiskRoom::Left left = room_.look();
   // The table may grow by more than the journal gives back, and that only at the end.

@@ -66,7 +66,7 @@ class RecordMemory {
   // The table's row is damaged: its digest goes, and an unread record becomes a damaged one.
   void learn_of_damage(const RecordKey& key);
 
-  // The table has a key with it. Told of all that the journal does not have when the store opens.
+  // The table has a key with this token. Told at the start, of all keys that the journal lacks.
   void note_in_table(Token token) { filter_.add(token); }
   // The table has this record, and the journal has not. Its digest is kept if there is room.
   void note_digest(const KeyView& key, std::uint64_t digest) {

@@ -36,8 +36,8 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
   }
 }
 
-// Calls `see(key, digest)` for each row of `records`. It must not throw. SQLite gives a function
-// its arguments in less time than a caller takes to fetch the columns of each row.
+// Calls `see(key, digest)` for each row of `records`; an exception from it ends the process. SQLite
+// gives a function its arguments in less time than a caller takes to fetch the columns of each row.
 template <typename See>
 void walk_table(const Connection& connection, See see) {
   const auto call = [](sqlite3_context* context, int, sqlite3_value** row) noexcept {

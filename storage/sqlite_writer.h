@@ -42,7 +42,7 @@ class SqliteWriter {
   ~SqliteWriter();
 
   // One group: takes requests from the front until all are done or the group is large in bytes;
-  // what it leaves is to be run next, and never more than it got.
+  // what it leaves is to be run next, and never more than it got, late records included.
   void run_batch(std::deque<WriteRequest>& queue);
   // A last checkpoint, so that the log is empty. After the last batch.
   void close();

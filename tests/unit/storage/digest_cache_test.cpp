@@ -31,7 +31,7 @@ TEST_CASE("digest cache: it never has a digest that is out of date (random chang
   CHECK((found > 0) == (bytes_most > 0));
 }
 
-TEST_CASE("digest cache: a digest takes 12 bytes, in all parts of the ring alike (it is full)") {
+TEST_CASE("digest cache: a digest takes under 12 bytes, all over the ring (it is full)") {
   constexpr std::uint64_t kKeys = 200'000;
   const bool in_order = GENERATE(false, true);  // as during a start
   const auto token = [&](std::uint64_t i) { return in_order ? i * (UINT64_MAX / kKeys) : nth(i); };

@@ -40,6 +40,8 @@ class Stress {
     REQUIRE(test_->store.options().read_queue_most.set(16 + random_.below(64)).ok());
     REQUIRE(test_->store.options().group_most.set(1 + random_.below(16)).ok());
     REQUIRE(test_->store.options().gather.set(random_.below(2) * 1ms).ok());
+    // Without memory each write is folded at once, so others arrive during folds.
+    if (random_.below(2) == 0) REQUIRE(test_->store.options().memory_bytes.set(0).ok());
     test_->store.reopen();
   }
 
