@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <optional>
 #include <vector>
 
 #include "storage/record_version.h"
@@ -17,7 +19,7 @@ class DigestCache {
   explicit DigestCache(std::uint64_t bytes_most);
 
   bool is_empty() const { return size_ == 0; }
-  std::uint64_t bytes() const { return bytes_; }  // of the entries
+  std::uint64_t bytes() const { return size_ * kEntryBytes; }
   // 0: none. It may be that of another key with the same tag.
   std::uint64_t find(const KeyView& key) const;
   void add(const KeyView& key, std::uint64_t digest);
@@ -30,22 +32,23 @@ class DigestCache {
     std::uint16_t tag;
     std::uint64_t digest;  // plus the keyspace, on which a digest does not depend
   };
-  using List = std::vector<Entry>;  // by tag
+  // By tag. Its blocks have one size. Lists in one piece would all grow through the allocator's
+  // sizes together, and leave as much unused memory behind as they hold.
+  using List = std::deque<Entry>;
+  // With its share of what a full list takes besides: half a block at each end, and addresses.
+  static constexpr std::uint64_t kEntryBytes = sizeof(Entry) + 1;
 
   std::size_t list_of(Token token) const { return token >> (64 - bits_); }
   std::uint16_t tag_of(Token token) const {
     return static_cast<std::uint16_t>(token >> (48 - bits_));
   }
-  static std::size_t place_of(const List& list, std::uint16_t tag);
-  static std::uint64_t bytes_of(const List& list);
-  void resize(List& list, std::size_t capacity);
-  void thin_out(List& list);
+  void thin_out(std::optional<List>& list);
 
   const std::uint64_t bytes_most_;
   int bits_ = 1;
-  std::vector<List> lists_;
+  std::vector<std::optional<List>> lists_;  // an empty one would still take a block
   std::size_t next_thinned_ = 0;
-  std::uint64_t size_ = 0, bytes_ = 0;
+  std::uint64_t size_ = 0;
 };
 
 }  // namespace parley::storage

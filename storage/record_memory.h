@@ -124,7 +124,7 @@ class RecordMemory {
     for (; const Record* record = records_.at(cursor); ++cursor.at) see(record->committed);
   }
 
-  // Forgets some of what it need not keep if there is too much of it.
+  // Forgets some of what it need not keep if there is too much of it, or was lately.
   void make_room();
 
   std::uint64_t bytes_most() const { return bytes_most_; }
@@ -159,6 +159,7 @@ class RecordMemory {
   // The token of each record that may be forgotten, the next one first. Some of these records have
   // changed or gone since. Records with one token take each other's places.
   std::deque<Token> queue_;
+  bool is_making_room_ = false;
   std::uint64_t listings_ = 0;
   std::set<std::uint64_t> listing_;  // under way
 };

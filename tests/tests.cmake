@@ -17,6 +17,13 @@ parley_test_program(test_daemon ${daemon_tests})
 target_link_libraries(test_daemon PRIVATE parley_local parley_daemon)
 add_test(NAME unit.daemon COMMAND test_daemon)
 
+# What a store's memory really takes, with the allocator of parleyd.
+if(PARLEY_ALLOCATOR AND NOT PARLEY_ASAN AND NOT PARLEY_TSAN)
+  parley_test_program(test_heap tests/heap/heap_test.cpp)
+  target_link_libraries(test_heap PRIVATE parley_storage ${PARLEY_ALLOCATOR})
+  add_test(NAME heap COMMAND test_heap)
+endif()
+
 file(GLOB cli_tests CONFIGURE_DEPENDS tests/unit/cli/*.cpp)
 parley_test_program(test_cli ${cli_tests})
 target_link_libraries(test_cli PRIVATE parley_cli)

@@ -41,6 +41,22 @@ TEST_CASE("record memory: a record that is read stays while others come and go")
   }
 }
 
+TEST_CASE("record memory: it makes room for many records, a few at a time (it is large)") {
+  RecordMemory memory(16_MiB);
+  const SmallMemory keys(false);
+  std::uint64_t least = UINT64_MAX;
+  for (int i = 0; i < 100'000; ++i) {
+    const std::size_t before = memory.size();
+    const bool had_room = memory.bytes() <= 16_MiB;
+    memory.learn(keys.key(i), {Condition::Sound, Bytes(400, 'a'), 1});
+    if (had_room) REQUIRE(memory.size() + 10 > before);
+    REQUIRE(memory.bytes() < 16_MiB + 100_KiB);  // while second chances are used up
+    if (i > 50'000) least = std::min(least, memory.bytes());
+  }
+  CHECK(least > 15_MiB - 1_KiB);
+  CHECK(least < 15_MiB + 1_KiB);
+}
+
 TEST_CASE("record memory: a changed record stays until the table has it, and then goes") {
   SmallMemory test(GENERATE(false, true));
   const Version version = test.stage(0, 'b');
