@@ -8,7 +8,7 @@ namespace {
 constexpr std::uint64_t kListBytes = 8_KiB;  // a full cache has lists of up to this size
 constexpr int kBitsMost = 24;
 
-// The first entry whose tag is not less. Tags are hashes, so a guess is only a few entries off.
+// The first entry whose tag is not less. Tags are hashes, so a guess is about ten entries off.
 auto place_of(auto& list, std::uint16_t tag) {
   auto at = list.begin() + static_cast<std::ptrdiff_t>(list.size() * tag >> 16);
   while (at != list.begin() && std::prev(at)->tag >= tag) --at;

@@ -32,10 +32,10 @@ class DigestCache {
     std::uint16_t tag;
     std::uint64_t digest;  // plus the keyspace, on which a digest does not depend
   };
-  // By tag. Its blocks have one size. Lists in one piece would all grow through the allocator's
+  // Sorted by tag. A deque has blocks of one size. Vectors would all grow through the allocator's
   // sizes together, and leave as much unused memory behind as they hold.
   using List = std::deque<Entry>;
-  // With its share of what a full list takes besides: half a block at each end, and addresses.
+  // A list takes about 700 bytes besides its entries. In a full cache that is a byte for each.
   static constexpr std::uint64_t kEntryBytes = sizeof(Entry) + 1;
 
   std::size_t list_of(Token token) const { return token >> (64 - bits_); }

@@ -13,15 +13,9 @@ constexpr std::uint64_t kOverhead = 112;
 constexpr std::uint64_t kUsualBytes = 256;  // of a small record, with that
 // How many records make_room() looks at for each call: a turn of the loop must stay short.
 constexpr int kLooksMost = 256;
-constexpr int kLooksAhead = 8;  // while there is room already
+constexpr int kLooksAhead = 8;  // while memory is under its limit
 constexpr int kFoldLooksMost = 8192;
 constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 60) - 1;  // as Record::settled has it
-
-// The room that make_room() makes. It is to be more than an allocator keeps at hand, which is a few
-// megabytes. A small memory cannot spare that, and has little to lose.
-std::uint64_t room_bytes(std::uint64_t bytes_most) {
-  return bytes_most < 16_MiB ? 0 : std::min<std::uint64_t>(bytes_most / 16, 8_MiB);
-}
 
 }  // namespace
 
@@ -215,17 +209,23 @@ bool RecordMemory::is_listed(const Record& record) const {
   return !listing_.empty() && *listing_.begin() <= record.settled;
 }
 
+// If one record went for each that came, the allocator would give the new one the place of the old
+// one. Its pages would never become empty, so digests or records of another size could not use what
+// records give up. So a full memory frees more than an allocator keeps at hand, but leaves a
+// third of its cache. A small memory would gain nothing by it.
+std::uint64_t RecordMemory::low_mark() const {
+  if (bytes_most_ < 16_MiB) return bytes_most_;
+  const std::uint64_t cache = bytes_most_ - std::min(bytes_most_, unfolded_bytes_ + digest_bytes());
+  return bytes_most_ - std::min<std::uint64_t>({8_MiB, bytes_most_ / 16, cache / 3 * 2});
+}
+
 // First in, first out, with a second chance for a record that was used.
-//
-// Once memory is full, it goes on until there is room for many records. If one went for each that
-// came, the allocator would give the new one the place of the old one. Its pages would never become
-// empty, and what records give up could not be used for digests or for records of another size.
 void RecordMemory::make_room() {
   if (bytes() > bytes_most_) is_making_room_ = true;
-  const std::uint64_t enough = bytes_most_ - room_bytes(bytes_most_);
-  for (int looks = 0; is_making_room_; ++looks) {
-    is_making_room_ = bytes() > enough && !queue_.empty();
-    if (!is_making_room_ || looks >= (bytes() > bytes_most_ ? kLooksMost : kLooksAhead)) return;
+  if (!is_making_room_) return;
+  const std::uint64_t mark = low_mark();
+  for (int looks = 0; bytes() > mark && !queue_.empty(); ++looks) {
+    if (looks >= (bytes() > bytes_most_ ? kLooksMost : kLooksAhead)) return;
     const auto same = records_.with_token(queue_.front());
     const auto place = std::ranges::find_if(same, [](const Record& one) { return one.queued; });
     queue_.pop_front();
@@ -241,6 +241,7 @@ void RecordMemory::make_room() {
       keep_only_digest(&*place);
     }
   }
+  is_making_room_ = false;
 }
 
 }  // namespace parley::storage

@@ -124,7 +124,7 @@ class RecordMemory {
     for (; const Record* record = records_.at(cursor); ++cursor.at) see(record->committed);
   }
 
-  // Forgets some of what it need not keep if there is too much of it, or was lately.
+  // Forgets some of what it need not keep: from when memory is full until it is at its low mark.
   void make_room();
 
   std::uint64_t bytes_most() const { return bytes_most_; }
@@ -149,6 +149,7 @@ class RecordMemory {
   void keep_only_digest(Place place);
   // A listing that is under way may have seen it older.
   bool is_listed(const Record& record) const;
+  std::uint64_t low_mark() const;
 
   const std::uint64_t bytes_most_;
   Records records_;

@@ -22,6 +22,7 @@ if(PARLEY_ALLOCATOR AND NOT PARLEY_ASAN AND NOT PARLEY_TSAN)
   parley_test_program(test_heap tests/heap/heap_test.cpp)
   target_link_libraries(test_heap PRIVATE parley_storage ${PARLEY_ALLOCATOR})
   add_test(NAME heap COMMAND test_heap)
+  set_tests_properties(heap PROPERTIES TIMEOUT 900)
 endif()
 
 file(GLOB cli_tests CONFIGURE_DEPENDS tests/unit/cli/*.cpp)

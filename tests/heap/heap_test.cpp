@@ -13,11 +13,13 @@ namespace {
 
 constexpr std::uint64_t kMemoryBytes = 128_MiB;
 
-std::uint64_t heap_bytes() {
+std::uint64_t allocator_bytes(const char* name) {
   std::size_t bytes = 0;
-  REQUIRE(MallocExtension::instance()->GetNumericProperty("generic.heap_size", &bytes));
+  REQUIRE(MallocExtension::instance()->GetNumericProperty(name, &bytes));
   return bytes;
 }
+std::uint64_t heap_bytes() { return allocator_bytes("generic.heap_size"); }
+std::uint64_t used_bytes() { return allocator_bytes("generic.current_allocated_bytes"); }
 
 // Writes new keys, and folds as a store does.
 struct Writer {
@@ -27,7 +29,7 @@ struct Writer {
       const Version version(key, {Condition::Sound, Bytes(value_bytes, 'v'), written + 1});
       memory.stage(memory.learn(key, {}), version);
       memory.commit(version);
-      while (memory.unfolded_bytes() > kMemoryBytes / 2) {
+      while (memory.unfolded_bytes() + memory.digest_bytes() / 5 * 3 > kMemoryBytes / 4 * 3) {
         const RecordMemory::Slice slice = memory.to_fold(after, 128, 1_MiB);
         memory.folded(slice.records);
         after = slice.last;
@@ -48,9 +50,18 @@ TEST_CASE("heap: it stays flat while digests take the place of records (keys are
   writer.write(1'000'000, 200);
   const std::uint64_t full = heap_bytes();
   CHECK(full > kMemoryBytes);
-  writer.write(4'000'000, 200);
+  writer.write(4'400'000, 200);
   CHECK(writer.memory.digest_bytes() > kMemoryBytes / 3);
-  CHECK(heap_bytes() < full + full / 7);
+  CHECK(heap_bytes() < full + full / 7);  // the Bloom filter alone has grown by 6 MB
+}
+
+TEST_CASE("heap: a digest takes under 12 bytes (the cache is full)") {
+  const std::uint64_t before = used_bytes();
+  DigestCache cache(12_MiB);
+  Random random(1);
+  for (int i = 0; i < 2'000'000; ++i) cache.add({kDefaultKeyspace, random.next(), "k"}, 1 + i);
+  CHECK(cache.bytes() > 11_MiB);
+  CHECK(used_bytes() - before < cache.bytes() / 11 * 12);
 }
 
 }  // namespace parley::storage

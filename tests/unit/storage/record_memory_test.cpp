@@ -57,6 +57,19 @@ TEST_CASE("record memory: it makes room for many records, a few at a time (it is
   CHECK(least < 15_MiB + 1_KiB);
 }
 
+TEST_CASE("record memory: it keeps a third of its cache (it is large, and the fold is behind)") {
+  RecordMemory memory(16_MiB);
+  const SmallMemory keys(false);
+  int next = 0;
+  while (memory.unfolded_bytes() < 15_MiB) memory.replay(keys.key(++next), SmallMemory::sound('a'));
+  memory.learn(keys.key(0), SmallMemory::sound('a'));
+  for (int i = 0; i < 1000; ++i) {
+    REQUIRE(memory.committed(keys.key(0)) != nullptr);
+    memory.learn(keys.key(++next), SmallMemory::sound('a'));
+    if (i > 100) REQUIRE(memory.bytes() > 15_MiB + 320_KiB);
+  }
+}
+
 TEST_CASE("record memory: a changed record stays until the table has it, and then goes") {
   SmallMemory test(GENERATE(false, true));
   const Version version = test.stage(0, 'b');
