@@ -59,7 +59,7 @@ TEST_CASE("heap: a digest takes under 12 bytes (the cache is full)") {
   const std::uint64_t before = used_bytes();
   DigestCache cache(12_MiB);
   Random random(1);
-  for (int i = 0; i < 2'000'000; ++i) cache.add({kDefaultKeyspace, random.next(), "k"}, 1 + i);
+  for (int i = 0; i < 2'000'000; ++i) cache.add({kDefaultKeyspace, random.next(), "k"}, 7);
   CHECK(cache.bytes() > 11_MiB);
   CHECK(used_bytes() - before < cache.bytes() / 11 * 12);
 }
