@@ -51,10 +51,10 @@ TEST_CASE("client: every write carries an op-id, the same over its retries", "[a
   auto client = client_of({silent.at(), node.at()}, 2s, false);
   const auto put = client->put("key", "value");
   CHECK(put.outcome == Outcome::Ok);
-  REQUIRE(silent.coordinator().ops.size() == 1);
-  REQUIRE(node.coordinator().ops.size() == 1);
-  CHECK(silent.coordinator().ops == node.coordinator().ops);
-  CHECK_FALSE(node.coordinator().ops[0].is_nil());
+  REQUIRE(silent.coordinator().ops().size() == 1);
+  REQUIRE(node.coordinator().ops().size() == 1);
+  CHECK(silent.coordinator().ops() == node.coordinator().ops());
+  CHECK_FALSE(node.coordinator().ops()[0].is_nil());
 }
 
 TEST_CASE("client: a write to a silent node is unknown at its deadline", "[api][client]") {

@@ -15,8 +15,8 @@ void Coordinator::write(replication::WriteRequest request,
                         std::function<void(replication::WriteReply)> done) {
   ++writes;
   {
-    const std::lock_guard lock(mutex);
-    ops.push_back(request.op);
+    const std::lock_guard lock(mutex_);
+    ops_.push_back(request.op);
   }
   if (on_write) return on_write(std::move(request), std::move(done));
   loop_.post([this, request = std::move(request), done = std::move(done)]() mutable {

@@ -52,10 +52,14 @@ class Coordinator final : public replication::Coordinator {
   std::function<replication::ScanReply(const replication::ScanRequest&)> on_scan;
   std::map<Bytes, Bytes> values;
   std::atomic<int> writes{0}, reads{0};
-  std::mutex mutex;
-  std::vector<OpId> ops;
+  std::vector<OpId> ops() {  // of the writes so far; for any thread
+    const std::lock_guard lock(mutex_);
+    return ops_;
+  }
 
  private:
+  std::mutex mutex_;
+  std::vector<OpId> ops_;
   runtime::Loop& loop_;
 };
 

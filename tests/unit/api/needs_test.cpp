@@ -42,7 +42,7 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
       needs == 0 ? api::schema::ErrorCode::NONE : api::schema::ErrorCode::UNSUPPORTED;
   CHECK(wrote == expected);
   CHECK(read == expected);
-  CHECK(coordinator.ops.size() == (needs == 0 ? 1 : 0));
+  CHECK(coordinator.ops().size() == (needs == 0 ? 1 : 0));
 }
 
 }  // namespace
