@@ -30,7 +30,8 @@ class CallGate {
     std::size_t calls = 0;
     std::size_t unread = 0;      // bytes of answers that wait in the stream
     std::size_t on_the_way = 0;  // and of those that are not there yet
-    Instant counted_since{};     // the latter
+    std::size_t recent = 0;      // of the latter, those that came since `counted_since`
+    Instant counted_since{}, last_answer{};
   };
   using ConnectionPtr = std::shared_ptr<ConnectionCalls>;
 
@@ -92,6 +93,7 @@ class CallGate {
   // From a connection's stream: what was written to it, and what its client leaves unread.
   void note_output(ConnectionCalls& connection, std::size_t written, std::size_t unread) {
     connection.on_the_way -= std::min(connection.on_the_way, written);
+    connection.recent -= std::min(connection.recent, written);
     totals_->unread += unread - connection.unread;
     connection.unread = unread;
   }
@@ -101,12 +103,7 @@ class CallGate {
   // size.
   Status admit_answer(ConnectionCalls& connection, std::size_t bytes, Instant now) {
     constexpr std::int64_t kRetryMs = 100;
-    // An answer whose call was cancelled never arrives; what is older than this is not waited for.
-    constexpr Duration kOnTheWayMost = 1s;
-    if (now - connection.counted_since > kOnTheWayMost) {
-      connection.counted_since = now;
-      connection.on_the_way = 0;
-    }
+    forget_cancelled(connection, now);
     const std::size_t owed = connection.unread + connection.on_the_way;
     const bool most_here = owed > 0 && owed + bytes > limits_.connection_unread_most;
     const bool most_in_all = connection.unread > 0 && totals_->unread + bytes > limits_.unread_most;
@@ -114,6 +111,8 @@ class CallGate {
       return Error{ErrorCode::Overloaded, "too many answers wait to be read", kRetryMs};
     }
     connection.on_the_way += bytes;
+    connection.recent += bytes;
+    connection.last_answer = now;
     return Done{};
   }
   void close() { closed_ = true; }
@@ -121,6 +120,15 @@ class CallGate {
   std::size_t unread() const { return totals_->unread; }
 
  private:
+  // An answer whose call was cancelled never arrives. So each is waited for only a second or two.
+  static void forget_cancelled(ConnectionCalls& connection, Instant now) {
+    constexpr Duration kPeriod = 1s;
+    if (now - connection.counted_since <= kPeriod) return;
+    connection.on_the_way = now - connection.last_answer > kPeriod ? 0 : connection.recent;
+    connection.recent = 0;
+    connection.counted_since = now;
+  }
+
   const CallLimits limits_;
   const TotalsPtr totals_ = std::make_shared<Totals>();
   bool closed_ = false;

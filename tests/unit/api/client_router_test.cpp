@@ -279,6 +279,22 @@ TEST_CASE("call gate: answers left unread are bounded, for those who leave them"
   CHECK(gate.admit_answer(d, 50, now + 1001ms).ok());
 }
 
+TEST_CASE("call gate: an answer on its way counts, whenever it came", "[api][gate]") {
+  api::CallGate gate({2, 3, 100, 50, 70});
+  api::CallGate::ConnectionCalls calls;
+  const Instant now = Instant{} + 1000s;
+  REQUIRE(gate.admit_answer(calls, 1, now).ok());
+  gate.note_output(calls, 1, 0);
+  REQUIRE(gate.admit_answer(calls, 40, now + 999ms).ok());
+  CHECK_FALSE(gate.admit_answer(calls, 40, now + 1001ms).ok());
+  // If it was cancelled, it is forgotten although other answers keep coming and going.
+  for (Duration after = 1100ms; after <= 2100ms; after += 100ms) {
+    REQUIRE(gate.admit_answer(calls, 10, now + after).ok());
+    gate.note_output(calls, 10, 0);
+  }
+  CHECK(gate.admit_answer(calls, 40, now + 2101ms).ok());
+}
+
 TEST_CASE("batch pace: bounded, and refilled by halves", "[api][client]") {
   BatchPace pace;
   CHECK(pace.room(10) == 10);
