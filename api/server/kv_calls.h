@@ -139,8 +139,8 @@ void KvCalls::start(Read&& call, Then done) const {
        done = std::move(done)](replication::ReadReply&& reply) mutable {
         const auto state = weak.lock();
         if (state == nullptr || !state->open) return;  // nobody waits any more
-        const Status room =
-            state->gate.admit_answer(*connection, reply_bytes(reply), state->world.loop.now());
+        const Status room = state->gate.admit_answer(*connection, reply_bytes_least(reply),
+                                                     state->world.loop.now());
         if (!room) return done(refused_read(room.error(), reply.level));
         done(std::move(reply));
       });

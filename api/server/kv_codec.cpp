@@ -165,6 +165,12 @@ std::size_t reply_bytes(const replication::ReadReply& reply) {
   return bytes;
 }
 
+std::size_t reply_bytes_least(const replication::ReadReply& reply) {
+  std::size_t bytes = reply.context.size();
+  for (const auto& value : reply.values) bytes += value.value.size() + value.version.size();
+  return bytes;
+}
+
 Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& view,
                                                         std::string_view name) {
   const auto* found = view.keyspace(name.empty() ? std::string_view("default") : name);

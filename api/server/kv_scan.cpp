@@ -54,11 +54,13 @@ void write_page(const ScanReply& reply, schema::ScanPage::Builder out) {
   if (reply.level) write_level(*reply.level, out.initLevel());
 }
 
-std::size_t page_bytes(const ScanReply& reply) {
-  std::size_t bytes = 256;
+// `overhead`: what a row or a value is taken to need besides its bytes.
+std::size_t page_bytes(const ScanReply& reply, std::size_t overhead) {
+  std::size_t bytes = 0;
   for (const auto& row : reply.rows) {
-    bytes += row.key.size() + 40;
-    for (const auto& value : row.values) bytes += value.value.size() + value.version.size() + 40;
+    bytes += row.key.size() + overhead;
+    for (const auto& value : row.values)
+      bytes += value.value.size() + value.version.size() + overhead;
   }
   return bytes;
 }
@@ -91,12 +93,12 @@ kj::Promise<void> KvService::scan(ScanContext context) {
   return pair.promise.then([state, connection = calls_.connection(),
                             context](ScanReply&& reply) mutable {
     state->require_open();
-    const std::size_t bytes = page_bytes(reply);
+    const std::size_t bytes = page_bytes(reply, 0);  // at least
     const Status room = reply.error
                             ? Status(*reply.error)
                             : state->gate.admit_answer(*connection, bytes, state->world.loop.now());
     if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
-    write_page(reply, context.getResults(room_for(bytes)).initPage());
+    write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 40))).initPage());
   });
 }
 

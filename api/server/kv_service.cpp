@@ -170,10 +170,10 @@ kj::Promise<void> KvService::getMany(GetManyContext context) {
     std::size_t used = 0;
     for (unsigned i = 0; i < replies.size(); ++i) {
       const std::size_t more = reply_bytes(replies[i]);
-      const Status room =
-          used + more > kReplyBytesMost
-              ? Error{ErrorCode::Overloaded, "no more room in this reply", 1}
-              : state->gate.admit_answer(*connection, more, state->world.loop.now());
+      const Status room = used + more > kReplyBytesMost
+                              ? Error{ErrorCode::Overloaded, "no more room in this reply", 1}
+                              : state->gate.admit_answer(*connection, reply_bytes_least(replies[i]),
+                                                         state->world.loop.now());
       if (!room) replies[i] = refused_read(room.error(), replies[i].level);
       used += reply_bytes(replies[i]);
       write_result(replies[i], results[i]);

@@ -440,6 +440,18 @@ TEST_CASE("codec: a topology goes through; nodes that cannot be dialled are left
   CHECK(read_topology(racked.getRoot<schema::Topology>().asReader()).nodes[0].rack == "r1");
 }
 
+TEST_CASE("codec: an answer counts no more while it is on its way than it takes", "[api][client]") {
+  replication::ReadReply reply;
+  reply.outcome = replication::Outcome::Ok;
+  reply.values.resize(GENERATE(as<std::size_t>{}, 0, 1, 20), {Bytes(104, 'v'), "v1"});
+  reply.found = !reply.values.empty();
+  capnp::MallocMessageBuilder message;
+  const auto result = message.initRoot<api::schema::ReadResult>();
+  api::write_result(reply, result);
+  CHECK(api::reply_bytes_least(reply) >= 104 * reply.values.size());
+  CHECK(api::reply_bytes_least(reply) <= result.totalSize().wordCount * sizeof(capnp::word));
+}
+
 TEST_CASE("client codec: every text is UTF-8, whatever users' bytes were put into it", "[api]") {
   const std::vector<std::pair<std::string, std::string>> texts = {
       {"", ""},
