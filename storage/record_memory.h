@@ -124,7 +124,7 @@ class RecordMemory {
     for (; const Record* record = records_.at(cursor); ++cursor.at) see(record->committed);
   }
 
-  // Forgets some of what it need not keep: from when memory is full until it is at its low mark.
+  // Once memory is full, each call forgets some records, until memory is down to its low mark.
   void make_room();
 
   std::uint64_t bytes_most() const { return bytes_most_; }

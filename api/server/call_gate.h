@@ -120,7 +120,7 @@ class CallGate {
   std::size_t unread() const { return totals_->unread; }
 
  private:
-  // An answer whose call was cancelled never arrives. So none is waited for more than 3 s.
+  // An answer whose call was cancelled never arrives. So each is forgotten within 3 s.
   static void forget_cancelled(ConnectionCalls& connection, Instant now) {
     constexpr Duration kPeriod = 1s;
     if (now - connection.counted_since <= kPeriod) return;

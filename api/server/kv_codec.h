@@ -28,7 +28,7 @@ replication::ReadReply refused_read(Error error, std::optional<replication::Leve
 // What a reply takes in a message, about.
 std::size_t reply_bytes(const replication::WriteReply& reply);
 std::size_t reply_bytes(const replication::ReadReply& reply);
-// What it takes at least. CallGate would take an excess for answers that are still on their way.
+// What it takes at least. For CallGate, which keeps counting the bytes that are never written.
 std::size_t reply_bytes_least(const replication::ReadReply& reply);
 // Room for it in one piece: Cap'n Proto clears 8 KiB for a message whose size it is not told.
 inline capnp::MessageSize room_for(std::size_t reply_bytes) {
