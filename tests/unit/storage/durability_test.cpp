@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <filesystem>
 
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/store_case.h"
@@ -97,6 +98,26 @@ TEST_CASE("durability: the proof notices an ack one step early (memory durabilit
   const Acks acks = write_and_judge(Synchronous::Full, Durability::Memory, StoreThreads::Inline);
   CHECK(acks.acked == 60);
   CHECK(acks.synced_first == 0);
+}
+
+TEST_CASE("durability: a start that finds no room to sync the log leaves it whole") {
+  StoreCase killed;
+  REQUIRE(killed.update(record_key("k"), put("acked")).ok());
+  fake::FaultVfs vfs;
+  SqliteSettings settings = fake::inline_settings();
+  settings.vfs = vfs.name();
+  StoreCase test(settings);
+  test.store.close();
+  for (const char* name : {"/parley.db", "/parley.db-wal"}) {
+    std::filesystem::copy_file(killed.store.directory() + name, test.store.directory() + name,
+                               std::filesystem::copy_options::overwrite_existing);
+  }
+  vfs.inject({VfsFile::Wal, VfsCall::Sync, VfsVerdict::NoSpace, 1, 1});
+  const Status refused = test.store.try_open();
+  REQUIRE_FALSE(refused.ok());
+  CHECK(refused.error().code == ErrorCode::DiskFull);
+  test.store.open();
+  CHECK(test.get(record_key("k"))->value == "acked");
 }
 
 TEST_CASE("group commit: 64 writers in a closed loop share their syncs") {
