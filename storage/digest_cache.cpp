@@ -36,8 +36,11 @@ void DigestCache::add(const KeyView& key, std::uint64_t digest) {
   std::optional<List>& list = lists_[list_of(key.token)];
   if (!list) list.emplace();
   const Entry entry{tag_of(key.token), digest + key.keyspace};
-  if (list->empty() || list->back().tag < entry.tag) {  // as for each one during a start
+  // During a start, nearly each one comes at one of the ends.
+  if (list->empty() || list->back().tag < entry.tag) {
     list->push_back(entry);
+  } else if (list->front().tag > entry.tag) {
+    list->push_front(entry);
   } else if (const auto at = place_of(*list, entry.tag); at->tag != entry.tag) {
     list->insert(at, entry);
   } else {

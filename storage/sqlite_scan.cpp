@@ -5,6 +5,7 @@
 
 #include "storage/journal_entry.h"
 #include "storage/sqlite_rows.h"
+#include "storage/sqlite_table_walk.h"
 
 namespace parley::storage {
 namespace {
@@ -36,38 +37,14 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
   }
 }
 
-// Calls `see(key, digest)` for each row of `records`; an exception from it ends the process. SQLite
-// gives a function its arguments in less time than a caller takes to fetch the columns of each row.
-template <typename See>
-void walk_table(const Connection& connection, See see) {
-  const auto call = [](sqlite3_context* context, int, sqlite3_value** row) noexcept {
-    const auto* const bytes = static_cast<const char*>(sqlite3_value_blob(row[2]));
-    const auto size = static_cast<std::size_t>(sqlite3_value_bytes(row[2]));
-    if (bytes == nullptr && size > 0) return sqlite3_result_error_nomem(context);
-    const KeyView key(static_cast<KeyspaceNumber>(sqlite3_value_int64(row[0])),
-                      loaded_token(sqlite3_value_int64(row[1])), {bytes, size});
-    (*static_cast<See*>(sqlite3_user_data(context)))(key,
-                                                     loaded_number(sqlite3_value_int64(row[3])));
-  };
-  const auto define = [&](decltype(+call) function) {
-    const int code = sqlite3_create_function(connection.get(), "see", 4, SQLITE_UTF8, &see,
-                                             function, nullptr, nullptr);
-    if (code != SQLITE_OK) connection.fail(code);
-  };
-  define(call);
-  connection.exec("SELECT 1 FROM records WHERE see(keyspace, token, key, digest)");
-  define(nullptr);
-}
-
-// Tells whether a token is among some, and is quick for one that comes just behind the last.
+// Tells whether a token is among some, and is quick for one that lies close to the last.
 class SortedTokens {
  public:
   void add(Token token) { tokens_.push_back(token); }  // in order
   bool has(Token token) {
-    if (at_ > 0 && tokens_[at_ - 1] >= token) {
+    if ((at_ > 0 && tokens_[at_ - 1] >= token) || (at_ < tokens_.size() && tokens_[at_] < token)) {
       at_ = static_cast<std::size_t>(std::ranges::lower_bound(tokens_, token) - tokens_.begin());
     }
-    while (at_ < tokens_.size() && tokens_[at_] < token) ++at_;
     return at_ < tokens_.size() && tokens_[at_] == token;
   }
 
@@ -77,7 +54,8 @@ class SortedTokens {
 };
 
 // The journal is newer than the table.
-void scan_records(const Connection& connection, RecordMemory& memory, StoredState& state) {
+void scan_records(const Connection& connection, const Connection* second, RecordMemory& memory,
+                  StoredState& state) {
   std::pair<KeyspaceNumber, Slot> summed;  // last, as most likely the next is
   std::uint64_t* sum = nullptr;
   const auto count = [&](const KeyView& key, std::uint64_t digest) {
@@ -95,7 +73,7 @@ void scan_records(const Connection& connection, RecordMemory& memory, StoredStat
   // A table that fits into memory is read once, and then stays there.
   const bool is_large =
       loaded_number(connection.number("PRAGMA page_count")) * kPageBytes > memory.bytes_most();
-  walk_table(connection, [&](const KeyView& key, std::uint64_t digest) {
+  walk_table(connection, second, [&](const KeyView& key, std::uint64_t digest) {
     if (in_journal.has(key.token) && memory.holds(key)) return;
     count(key, digest);
     if (is_large) memory.note_digest(key, digest);
@@ -130,11 +108,11 @@ void scan_named(const Connection& connection, StoredState& state) {
 
 }  // namespace
 
-StoredState scan(const Connection& connection, RecordMemory& memory) {
+StoredState scan(const Connection& connection, const Connection* second, RecordMemory& memory) {
   StoredState state;
   scan_named(connection, state);
   scan_journal(connection, memory, state);
-  scan_records(connection, memory, state);
+  scan_records(connection, second, memory, state);
   scan_hints(connection, state);
   return state;
 }

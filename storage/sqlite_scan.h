@@ -25,7 +25,8 @@ struct StoredState {
   std::string damaged;  // what cannot be used, in words; empty: nothing
 };
 
-// Puts into `memory` what the journal has and the table may lack.
-StoredState scan(const Connection& connection, RecordMemory& memory);
+// Puts into `memory` what the journal has and the table may lack. With `second`, two threads
+// read the table.
+StoredState scan(const Connection& connection, const Connection* second, RecordMemory& memory);
 
 }  // namespace parley::storage

@@ -464,11 +464,12 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
   if (!writing) return writing.error();
   parts.writing = std::move(*writing);
   try {
-    parts.state = scan(parts.writing, parts.memory);
+    parts.reading = open_reading(path, parts.vfs->name());
+    const bool has_threads = settings.threads == StoreThreads::Real;
+    parts.state = scan(parts.writing, has_threads ? &parts.reading : nullptr, parts.memory);
     if (parts.ahead != nullptr) parts.ahead->stop();
     if (parts.state.marks_damaged) log.warn("store.fold_marks_damaged", {{"path", path}});
     parts.copying = open_reading(path, parts.vfs->name());
-    parts.reading = open_reading(path, parts.vfs->name());
     if (glances) parts.glancing = open_reading(path, parts.vfs->name());
     if (!parts.state.damaged.empty()) {
       return Error{ErrorCode::Damaged,
