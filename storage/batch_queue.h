@@ -2,6 +2,8 @@
 // turns of the loop) and nothing else. The worker decides; this waits.
 #pragma once
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <condition_variable>
 #include <deque>
@@ -9,6 +11,7 @@
 #include <limits>
 #include <mutex>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -20,7 +23,8 @@ struct QueueLimits {
   std::size_t count_most = 0;
   std::size_t bytes_most = 0;
   std::size_t batch_most = 0;
-  Duration gather{0};  // how long a batch may wait for company; 0: never
+  Duration gather{0};          // how long a batch may wait for company; 0: never
+  bool in_background = false;  // its thread gives way to others that want the processor
 };
 
 template <typename Request>
@@ -91,6 +95,8 @@ class BatchQueue {
 
  private:
   static constexpr std::size_t kMany = 8;
+  // Such a thread still gets a tenth of a processor that another thread keeps busy.
+  static constexpr int kBackgroundNice = 10;
   static constexpr std::size_t kNever = std::numeric_limits<std::size_t>::max();
 
   void add(Request&& request, std::size_t bytes, std::unique_lock<std::mutex>& lock) {
@@ -107,6 +113,8 @@ class BatchQueue {
   }
 
   void work() {
+    // On Linux this concerns only the calling thread. If it is refused, nothing is lost.
+    if (limits_.in_background) std::ignore = ::nice(kBackgroundNice);
     std::unique_lock lock(mutex_);
     for (;;) {
       wait_for(lock, 1, nullptr);

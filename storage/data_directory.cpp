@@ -69,6 +69,13 @@ void sync_directory(const fs::path& path) {
   ::close(descriptor);
 }
 
+std::uint64_t free_bytes_of(const std::string& directory) {
+  std::error_code code;
+  const auto space = fs::space(directory, code);
+  // Unknown is not full: a write that finds no room fails by itself.
+  return code ? std::uint64_t{1} << 62 : space.available;
+}
+
 Error refused_directory(const std::string& directory, int number) {
   const bool full = number == ENOSPC || number == EDQUOT;
   return {full ? ErrorCode::DiskFull : ErrorCode::InvalidArgument,

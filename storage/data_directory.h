@@ -1,6 +1,7 @@
 // The data directory as a place: there after a power cut, and for its owner alone.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <string>
@@ -26,6 +27,9 @@ void close_to_others(const std::string& directory, const Logger& log);
 // An empty file for SQLite to fill, mode 0600, which the files beside it copy; no effect if there
 // is one. DiskFull; other trouble is SQLite's to tell.
 Status make_private_file(const std::string& path);
+
+// The bytes that are free on its file system; very many if that is unknown.
+std::uint64_t free_bytes_of(const std::string& directory);
 
 // For what the system says of a path in, or above, a data directory.
 Error refused_directory(const std::string& directory, int number);

@@ -20,8 +20,8 @@ enum class Synchronous : std::uint8_t { Normal = 1, Full = 2 };
 
 struct SqliteSettings {
   std::string vfs;  // name of a registered SQLite VFS; empty: SQLite's default
-  // Normal does not fsync the log at commit: it breaks the contract of Durability::Fsync, and
-  // exists to show that the tests notice.
+  // Normal does not fsync the log at commit: it breaks the contract of Durability::Fsync, and a
+  // power cut may damage the file. It exists for tests, and to show that they notice.
   Synchronous synchronous = Synchronous::Full;
   StoreThreads threads = StoreThreads::Real;
   // Inline only: how long a batch takes, asked for each; empty: no time.

@@ -1,7 +1,6 @@
 #include "storage/sqlite_store.h"
 
 #include <chrono>
-#include <filesystem>
 
 #include "base/hash.h"
 #include "storage/batch_queue.h"
@@ -20,13 +19,6 @@
 
 namespace parley::storage {
 namespace {
-
-std::uint64_t free_bytes_of(const std::string& directory) {
-  std::error_code code;
-  const auto space = std::filesystem::space(directory, code);
-  // Unknown is not full: a write that finds no room fails by itself.
-  return code ? std::uint64_t{1} << 62 : space.available;
-}
 
 // What survives open() and the options, by value.
 struct Parts {
@@ -176,8 +168,8 @@ SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std:
           QueueLimits{options.read_queue_most(), options.queued_bytes_most(), 256, Duration{0}},
           [this](auto& queue) { reader_.run_batch(queue); }, schedule(settings, reads_))),
       copier_(std::make_unique<BatchQueue<CopyLog>>(
-          QueueLimits{1, 0, 1, Duration{0}}, [this](auto& queue) { copy(queue); },
-          schedule(settings, copier_))),
+          QueueLimits{.count_most = 1, .batch_most = 1, .in_background = true},
+          [this](auto& queue) { copy(queue); }, schedule(settings, copier_))),
       write_queue_(metrics, "store_write_queue", "Writes that wait for the writer.",
                    [this] { return static_cast<double>(writes_->size()); }),
       read_queue_(metrics, "store_read_queue", "Reads that wait for the reader.",
@@ -456,7 +448,8 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
     if (!made) return made.error();
     parts.ahead = std::make_unique<ReadAhead>(path);
   }
-  parts.vfs = std::make_unique<SyncCountVfs>(settings.vfs, metrics);
+  parts.vfs = std::make_unique<SyncCountVfs>(
+      settings.vfs, settings.real_directory ? send_pages_of(path) : [] { return 0; }, metrics);
   if (!parts.vfs->usable()) {
     return Error{ErrorCode::InvalidArgument, "there is no SQLite VFS named " + settings.vfs};
   }

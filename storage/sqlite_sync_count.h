@@ -1,22 +1,26 @@
-// Counts and times every fsync that SQLite makes, by kind of file: what the promise "acked means
-// fsynced" is checked against. As the one shim of a running node, it also gathers frames.
+// Counts and times every fsync of the store, by kind of file: what the promise "acked means
+// fsynced" is checked against. As the one shim of a running node, it also spares calls to the log,
+// and sends a checkpoint's pages to the disk in portions.
 #pragma once
 
 #include "base/metric.h"
 #include "storage/sqlite_vfs_shim.h"
+#include "storage/write_behind.h"
 
 namespace parley::storage {
 
 class SyncCountVfs final : public VfsShim {
  public:
-  SyncCountVfs(const std::string& base, MetricRegistry& metrics);
+  SyncCountVfs(const std::string& base, WriteBehind::Send send, MetricRegistry& metrics);
 
-  bool gathers_frames() const override { return true; }
+  bool spares_log_calls() const override { return true; }
+  VfsVerdict before(const VfsEvent& event) override;
   void after(const VfsEvent& event, Duration elapsed) override;
   std::uint64_t wal_syncs() const { return wal_.value(); }
   std::uint64_t database_syncs() const { return database_.value(); }
 
  private:
+  WriteBehind behind_;  // the copier and the writer take turns with the database
   Counter wal_, database_, other_;
   Histogram seconds_;
 };

@@ -28,7 +28,7 @@ struct ShimFile {
   bool writes_transactions;    // false: it only mends what is there, as rewrite_log() does
   sqlite3_file* real;          // in the same allocation, behind this struct
   std::int64_t unsynced_from;  // the least offset written since the last sync; -1: none
-  LogFrames* frames;           // owned; only of a log
+  LogFrames* frames;           // owned; only of a log, if spares_log_calls()
 };
 
 ShimFile& shim_of(sqlite3_file* file) { return *reinterpret_cast<ShimFile*>(file); }
@@ -140,6 +140,8 @@ int file_truncate(sqlite3_file* file, sqlite3_int64 size) {
 }
 int file_sync(sqlite3_file* file, int flags) {
   if (const int code = write_held(file)) return code;
+  const bool is_spared = shim_of(file).frames != nullptr && shim_of(file).unsynced_from < 0;
+  if (is_spared) return SQLITE_OK;  // VfsShim::spares_log_calls() tells why that is safe
   return guarded(file, VfsCall::Sync, {}, 0,
                  [&](sqlite3_file* real) { return real->pMethods->xSync(real, flags); });
 }
@@ -216,7 +218,7 @@ int vfs_open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, 
   // Without methods SQLite does not close it. A base that fails may still want its close.
   if (own->real->pMethods == nullptr) return code;
   own->base.pMethods = &kMethods;
-  if (own->kind == VfsFile::Wal && own->shim->gathers_frames())
+  if (own->kind == VfsFile::Wal && own->shim->spares_log_calls())
     own->frames = new LogFrames(kPageBytes);
   return code;
 }

@@ -40,8 +40,11 @@ class VfsShim {
   bool usable() const;
   const std::string& name() const { return name_; }
 
-  // True: the frames of a log are passed on several at a time (log_frames.h).
-  virtual bool gathers_frames() const { return false; }
+  // True: the frames of a log are passed on several at a time (log_frames.h), and a connection
+  // syncs the log only for what it has written itself. Each commit is synced before others can see
+  // it, and a start syncs the log that it finds. So the sync that SQLite asks for before a
+  // checkpoint is needless.
+  virtual bool spares_log_calls() const { return false; }
   // Called by whatever thread uses the connection. Fail is an I/O error of the call's kind.
   virtual VfsVerdict before(const VfsEvent&) { return VfsVerdict::Proceed; }
   // Only after calls that were let through and succeeded.

@@ -1,5 +1,7 @@
 #include "storage/batch_queue.h"
 
+#include <sys/resource.h>
+
 #include <vector>
 
 #include "tests/catch.h"
@@ -39,6 +41,22 @@ TEST_CASE("batch queue: a batch that takes more keeps its limit, and gives all r
   CHECK(test.batches == std::vector<std::vector<int>>{{0, 2, 4, 6}});
   CHECK_FALSE(test.queue.push(1, 91));
   CHECK(test.queue.push(1, 90));
+}
+
+TEST_CASE("batch queue: a worker in the background lowers its own priority, and nobody else's") {
+  const int before = getpriority(PRIO_PROCESS, 0);
+  const bool in_background = GENERATE(false, true);
+  int of_worker = 0;
+  const auto run = [&](std::deque<int>& batch) {
+    of_worker = getpriority(PRIO_PROCESS, 0);
+    batch.clear();
+  };
+  BatchQueue<int> queue({.count_most = 1, .batch_most = 1, .in_background = in_background}, run,
+                        {});
+  REQUIRE(queue.push(1, 0));
+  queue.stop();
+  CHECK(of_worker == std::min(before + (in_background ? 10 : 0), 19));
+  CHECK(getpriority(PRIO_PROCESS, 0) == before);
 }
 
 }  // namespace parley::storage

@@ -141,6 +141,27 @@ TEST_CASE("group commit: a lone writer makes one commit and one log sync a write
   CHECK(test.metric("parley_fsync_seconds_count") >= 20);
 }
 
+TEST_CASE("checkpoints: the log is synced only when something was written to it") {
+  fake::FaultVfs vfs;
+  SqliteSettings settings = fake::inline_settings();
+  settings.vfs = vfs.name();
+  settings.synchronous = Synchronous::Full;
+  StoreCase test(settings);
+  REQUIRE(test.store.options().checkpoint_pages.set(100).ok());
+  test.store.reopen();
+  vfs.start_trace();
+  for (int i = 0; i < 40; ++i) REQUIRE(test.update(nth(i), put(Bytes(30'000, 'v'))).ok());
+  REQUIRE(test.metric("parley_store_checkpoints_total") >= 2);
+  bool unsynced = false;
+  for (const fake::Trace& event : vfs.trace()) {
+    // The database takes only what the log has for good.
+    if (event.file == VfsFile::Database) REQUIRE_FALSE(unsynced);
+    if (event.file != VfsFile::Wal) continue;
+    if (event.call == VfsCall::Sync) REQUIRE(unsynced);
+    unsynced = event.call == VfsCall::Write;
+  }
+}
+
 TEST_CASE("checkpoints: the log stays short under steady writing, also beside readers") {
   StoreCase test(threaded_settings());
   REQUIRE(test.store.options().checkpoint_pages.set(100).ok());
