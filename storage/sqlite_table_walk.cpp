@@ -24,8 +24,9 @@ constexpr const char* kBackward =
 
 struct Walk {
   const SeeRow& see;
-  std::mutex turn{};                                         // guards `see` and what follows
-  std::optional<RecordKey> last_forward{}, last_backward{};  // that was told
+  std::mutex turn{};  // guards `see` and what follows
+  // The last row that each thread has given to `see`.
+  std::optional<RecordKey> last_forward{}, last_backward{};
 };
 
 // One of the two threads. It stops at the last row that the other one has told.
