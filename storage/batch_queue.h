@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "storage/gathering.h"
 
 namespace parley::storage {
 
@@ -36,7 +37,10 @@ class BatchQueue {
   using Schedule = std::function<void()>;
 
   BatchQueue(QueueLimits limits, Run run, Schedule schedule)
-      : limits_(limits), run_(std::move(run)), schedule_(std::move(schedule)) {
+      : limits_(limits),
+        run_(std::move(run)),
+        schedule_(std::move(schedule)),
+        gathering_(limits.gather) {
     if (!schedule_) thread_ = std::thread([this] { work(); });
   }
   ~BatchQueue() { stop(); }
@@ -61,6 +65,11 @@ class BatchQueue {
   std::size_t size() const {
     const std::lock_guard lock(mutex_);
     return queue_.size();
+  }
+  // The answers of a batch waited so long for the loop.
+  void answered_after(Duration lag) {
+    const std::lock_guard lock(mutex_);
+    gathering_.answered_after(lag);
   }
 
   // For `run`, on its way: adds to its batch what waits at the front by now, as long as it is
@@ -94,7 +103,6 @@ class BatchQueue {
   }
 
  private:
-  static constexpr std::size_t kMany = 8;
   // Such a thread still gets a tenth of a processor that another thread keeps busy.
   static constexpr int kBackgroundNice = 10;
   static constexpr std::size_t kNever = std::numeric_limits<std::size_t>::max();
@@ -119,18 +127,11 @@ class BatchQueue {
     for (;;) {
       wait_for(lock, 1, nullptr);
       if (queue_.empty()) return;
-      // Those answered by the last batches come again, together with those that queued meanwhile.
-      // Of many, seven eighths of the most that were active lately are company enough (of the last
-      // batch alone would let batches shrink without end); of few, half, so that two or three
-      // never wait for each other. A lone requester is never made to wait.
-      const std::size_t company = active_ < kMany ? active_ / 2 : active_ - active_ / 8;
-      if (in_flight_ > 1 && limits_.gather > Duration{0}) {
-        wait_for(lock, company < limits_.batch_most ? company : limits_.batch_most,
-                 &limits_.gather);
+      if (const Duration most = gathering_.wait_most(); most > Duration{0}) {
+        wait_for(lock, std::min(gathering_.company(), limits_.batch_most), &most);
       }
       const std::size_t ran = run_one(lock);
-      in_flight_ = ran + queue_.size();
-      active_ = std::max(in_flight_, active_ - (active_ + 15) / 16);
+      gathering_.ran(ran, queue_.size());
     }
   }
 
@@ -182,8 +183,7 @@ class BatchQueue {
   std::size_t bytes_ = 0;          // all of them together
   std::size_t taken_ = 0;          // by the batch that runs
   std::size_t wake_at_ = kNever;
-  std::size_t in_flight_ = 0;  // requesters seen around the last batch
-  std::size_t active_ = 0;     // the most of these lately: falls by a sixteenth a batch
+  Gathering gathering_;
   bool stopping_ = false;
   bool scheduled_ = false;
   std::thread thread_;

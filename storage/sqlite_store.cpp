@@ -234,8 +234,11 @@ std::function<void()> SqliteStore::schedule(const SqliteSettings& settings,
 SqliteWriter::World SqliteStore::writer_world(const SqliteSettings& settings) {
   SqliteWriter::World world;
   world.now = clock(settings);
-  world.deliver = [this](Delivery delivery) {
-    post([this, delivery = std::move(delivery)]() mutable { deliver(shared_, delivery); });
+  world.deliver = [this, now = world.now](Delivery delivery) {
+    post([this, now, sent = now(), delivery = std::move(delivery)]() mutable {
+      writes_->answered_after(now() - sent);
+      deliver(shared_, delivery);
+    });
   };
   world.fatal = [this](const Error& error) { stop_for_good(error); };
   world.call_copier = [this] { copier_->push_always({}, 0); };

@@ -37,10 +37,11 @@ struct StoreOptions : OptionGroup {
   CountOption group_most{*this, "group_most", 1024, {1, 65536}, "Updates in one commit."};
   DurationOption gather{*this,
                         "gather",
-                        2ms,
+                        8ms,
                         {0ms, 100ms},
                         "While more than one writer is active, how long a commit may wait for "
-                        "company. A lone writer never waits."};
+                        "company. It waits over 2 ms only while the processors are busy. A lone "
+                        "writer never waits."};
   CountOption checkpoint_pages{*this,
                                "checkpoint_pages",
                                400,
