@@ -66,7 +66,7 @@ class BatchQueue {
     const std::lock_guard lock(mutex_);
     return queue_.size();
   }
-  // The answers of a batch waited so long for the loop.
+  // The answers of a batch waited this long for the loop.
   void answered_after(Duration lag) {
     const std::lock_guard lock(mutex_);
     gathering_.answered_after(lag);
@@ -125,6 +125,10 @@ class BatchQueue {
     if (limits_.in_background) std::ignore = ::nice(kBackgroundNice);
     std::unique_lock lock(mutex_);
     for (;;) {
+      if (gathering_.wait_most() > Duration{0}) {
+        wait_for(lock, 1, &limits_.gather);
+        if (queue_.empty()) gathering_.paused();
+      }
       wait_for(lock, 1, nullptr);
       if (queue_.empty()) return;
       if (const Duration most = gathering_.wait_most(); most > Duration{0}) {

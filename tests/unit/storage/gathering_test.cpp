@@ -44,7 +44,22 @@ TEST_CASE("gathering: a lone requester never waits (also on busy processors)") {
   Gathering gathering = settled(8ms, 1s);
   gathering.ran(1, 0);
   CHECK(gathering.wait_most() == 0ms);
+}
+
+TEST_CASE("gathering: the first request after a pause does not wait (the processors were busy)") {
+  Gathering gathering = settled(8ms, 1s);
+  gathering.paused();
+  CHECK(gathering.wait_most() == 0ms);
+}
+
+TEST_CASE(
+    "gathering: a few requesters wait only briefly (bulk work beside them, busy processors)") {
+  Gathering gathering = settled(8ms, 1s);
   gathering.ran(1, 1);
+  CHECK(gathering.wait_most() == 2ms);
+  gathering.ran(4, 3);
+  CHECK(gathering.wait_most() == 2ms);
+  gathering.ran(4, 4);
   CHECK(gathering.wait_most() == 8ms);
 }
 
