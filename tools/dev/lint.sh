@@ -63,25 +63,56 @@ else
   say "this takes three times as long without libclang-dev and llvm-dev"
 fi
 
-# Half of the time for a test goes into the headers of libraries, so these are read once.
-for_tests=
-if "$programs/clang++" -std=c++20 -O1 -DFMT_SHARED -fpch-instantiate-templates -I. \
-  -include fmt/format.h -include nlohmann/json.hpp -include capnp/rpc-twoparty.h \
-  -x c++-header tests/precompiled.h -o "$build_dir/tests.pch" 2>/dev/null; then
-  for_tests="--extra-arg=-include-pch --extra-arg=tests.pch"  # it works in the build folder
-else
-  say "tests take twice as long, since their headers could not be precompiled"
-fi
+# Half of the time goes into the headers of libraries, so these are read once.
+declare -A precompiled_for  # by source: a file in the build folder, where clang-tidy works
 
-# Prints nothing for a clean file: clang-tidy counts what it does not show. A test that fails with
+# precompile NAME SOURCES HEADER...: clang-tidy is to read these sources after these headers.
+precompile() {
+  local name=$1 users=$2 source
+  shift 2
+  [ -n "$users" ] || return 0
+  printf '#include <%s>\n' "$@" >"$build_dir/$name.h"
+  if "$programs/clang++" -std=c++20 -O1 -DFMT_SHARED -fpch-instantiate-templates -I. \
+    -x c++-header "$build_dir/$name.h" -o "$build_dir/$name.pch" 2>/dev/null; then
+    for source in $users; do precompiled_for[$source]=$name.pch; done
+  else
+    say "some sources take twice as long, since $name.h could not be precompiled"
+  fi
+}
+
+# having HEADER SOURCES: those of them that include it, perhaps through other headers.
+having() {
+  local known='' lines="#include <$1>"
+  while [ "$lines" != "$known" ]; do
+    known=$lines
+    lines=$(echo "#include <$1>"
+      git grep -lF "$known" -- '*.h' | sed 's/.*/#include "&"/') || true
+  done
+  git grep -lF "$known" -- '*.cpp' | grep -xF "$2" || true
+}
+
+precompile tests "$(grep '_test\.cpp$' <<<"$files")" \
+  fmt/format.h nlohmann/json.hpp capnp/rpc-twoparty.h tests/precompiled.h
+
+# Other sources get only headers that they include anyway: the last of these sets that fits.
+common=(algorithm chrono functional optional string vector)
+others=$(grep -v '_test\.cpp$' <<<"$files") || true
+for header in "${common[@]}"; do others=$(having "$header" "$others"); done
+precompile common "$others" "${common[@]}"
+for header in memory fmt/format.h nlohmann/json.hpp CLI/CLI.hpp; do
+  precompile "${header%/*}" "$(having $header "$others")" "${common[@]}" $header
+done
+
+# Prints nothing for a clean file: clang-tidy counts what it does not show. A source that fails with
 # those headers is judged without them, as their names may be in its way.
 # shellcheck disable=SC2016  # the inner shell's own words
 one='
-  case $2:$3 in ?*:*_test.cpp) clang-tidy -p "$0" $1 $2 "$3" >/dev/null 2>&1 && exit ;; esac
-  found=$(clang-tidy -p "$0" $1 "$3" 2>&1) && exit
+  [ "$3" != none ] &&
+    clang-tidy -p "$0" $1 --extra-arg=-include-pch --extra-arg="$3" "$2" >/dev/null 2>&1 && exit
+  found=$(clang-tidy -p "$0" $1 "$2" 2>&1) && exit
   printf "%s\n" "$found" | grep -Ev "^[0-9]+ warnings? (and|generated|treated)|^Error while processing "
   exit 1'
 # What is wrong in a header is found with each source that includes it.
-printf '%s\n' "$files" |
-  xargs -P "$jobs" -n 1 sh -c "$one" "$build_dir" "$options" "$for_tests" |
+for source in $files; do echo "$source" "${precompiled_for[$source]:-none}"; done |
+  xargs -P "$jobs" -n 2 sh -c "$one" "$build_dir" "$options" |
   awk 'BEGIN { new = 1 } /^[^ ].*: (warning|error): / { new = !seen[$0]++ } new { print; fflush() }'
