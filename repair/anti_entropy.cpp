@@ -18,6 +18,10 @@ constexpr std::array<SyncOrder, kTogetherMost> kOrders = {
 // After so many comparisons with a near node have failed, those further away need not wait for it.
 constexpr std::uint32_t kNearFailuresMost = 6;
 
+constexpr const char* kLate = "some comparisons did not end in time; they go on in the background";
+constexpr const char* kSurveying =
+    "this node still reads its keys after a start; the comparisons follow in the background";
+
 bool is_rebuilding(const membership::View& view) {
   const auto* self = view.find(view.self);
   return self != nullptr && !self->record.serves;
@@ -154,7 +158,7 @@ void AntiEntropy::compared_by(const NodeId& peer, bool equal) {
 }
 
 void AntiEntropy::schedule_next() {
-  if (!started_) return;
+  if (!started_ || !index_.is_complete()) return;
   // Without a view (this node doubts its own life) there is nobody to compare with, and what is due
   // stays due: the next view goes on.
   const auto view = world_.view();
@@ -235,8 +239,7 @@ void AntiEntropy::run_round(Duration timeout, std::function<void(Result<std::uin
   if (round->waiting.empty()) timeout = Duration{0};
   round->timer.after(timeout, [this, round] {
     if (round->waiting.empty()) return end_round(round, result_of(*round));
-    end_round(round, Error{ErrorCode::Unknown,
-                           "some comparisons did not end in time; they go on in the background"});
+    end_round(round, Error{ErrorCode::Unknown, index_.is_complete() ? kLate : kSurveying});
   });
   schedule_next();
 }

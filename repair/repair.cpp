@@ -28,8 +28,12 @@ class RepairFloor final : public Repair {
                      [this](const NodeId& node) { anti_entropy_.compare_soon(node); }),
         damage_mender_(world_),
         surplus_(world_, index_, sender_) {
-    index_.load(storage::kDefaultKeyspace,
-                world_.store.take_slot_digests(storage::kDefaultKeyspace));
+    index_.await_load();
+    world_.store.when_surveyed(alive_.guard([this] {
+      index_.load(storage::kDefaultKeyspace,
+                  world_.store.take_slot_digests(storage::kDefaultKeyspace));
+      anti_entropy_.view_changed();
+    }));
   }
 
   void start() override {
@@ -90,6 +94,7 @@ class RepairFloor final : public Repair {
   ReadRepair read_repair_;
   DamageMender damage_mender_;
   Surplus surplus_;
+  Lifetime alive_;
 };
 
 }  // namespace

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
-
 namespace parley::repair {
 
 namespace {
@@ -41,14 +39,13 @@ void SlotIndex::touch(Sums& sums, Slot slot) {
 }
 
 void SlotIndex::load(storage::KeyspaceNumber keyspace, std::span<const storage::SlotDigest> sums) {
+  is_complete_ = true;
   if (sums.empty()) return;
-  PARLEY_CHECK(!keyspaces_.contains(keyspace));
   Sums& into = keyspaces_[keyspace];
   for (const auto& [slot, sum] : sums) {
     into.group(slot).sum[within_group(slot)] += sum;
-    into.group_changes[group_of(slot)] = 1;
+    touch(into, slot);
   }
-  into.changes = 1;
 }
 
 void SlotIndex::change(storage::KeyspaceNumber keyspace, Token token, ByteView key,
@@ -91,7 +88,7 @@ std::uint32_t SlotIndex::slot_changes(storage::KeyspaceNumber keyspace, Slot slo
 
 bool SlotIndex::recount(storage::KeyspaceNumber keyspace, Slot slot, std::uint64_t listed,
                         std::uint32_t changes) {
-  if (slot_changes(keyspace, slot) != changes) return false;
+  if (!is_complete_ || slot_changes(keyspace, slot) != changes) return false;
   const auto at = std::pair(keyspace, slot);
   const auto doubt = doubts_.find(at);
   if (sum(keyspace, slot) == listed) {

@@ -27,8 +27,10 @@ std::uint64_t index_term(Token token, ByteView key, std::uint64_t digest);
 
 class SlotIndex {
  public:
-  // As the store scanned them; in a damaged file a slot may come twice. Before any change in the
-  // keyspace, and once.
+  // Until load(), the sums are only those of the changes, and must not be compared.
+  void await_load() { is_complete_ = false; }
+  bool is_complete() const { return is_complete_; }
+  // Adds the sums as they were when the store opened. Once, before or after changes.
   void load(storage::KeyspaceNumber keyspace, std::span<const storage::SlotDigest> sums);
   void change(storage::KeyspaceNumber keyspace, Token token, ByteView key,
               std::uint64_t digest_before, std::uint64_t digest_after);
@@ -74,6 +76,7 @@ class SlotIndex {
   const Group* find_group(storage::KeyspaceNumber keyspace, std::size_t group) const;
   static void touch(Sums& sums, Slot slot);
 
+  bool is_complete_ = true;
   std::map<storage::KeyspaceNumber, Sums> keyspaces_;
   std::map<std::pair<storage::KeyspaceNumber, Slot>, Doubt> doubts_;
 };

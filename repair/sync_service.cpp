@@ -104,6 +104,9 @@ void SyncService::compare(const runtime::RpcRequest& request, const membership::
                           const runtime::Responder& respond) {
   auto asked = decode_compare_request(request.body);
   if (!asked) return respond(asked.error());
+  if (!index_.is_complete()) {
+    return respond(Error{ErrorCode::NotReady, "still reading its keys after a start", 1000});
+  }
   const bool is_first = asked->groups.empty();
   auto answer = alive_.guard([this, asked = std::move(*asked), from = request.from,
                               ring_digest = request.ring_digest,

@@ -31,7 +31,7 @@ ReadAhead::ReadAhead(const std::string& path)
 }
 
 ReadAhead::~ReadAhead() {
-  stop();
+  thread_ = {};
   if (descriptor_ >= 0) ::close(descriptor_);
 }
 

@@ -1,6 +1,6 @@
 // Has the kernel read a database into its cache from the beginning on, in a thread of its own.
 //
-// A start reads the table in the order of its keys, which is a page here and a page there, and
+// The survey reads the table in the order of its keys, which is a page here and a page there, and
 // waits for each. A disk gives the whole file several times as quickly.
 #pragma once
 
@@ -19,7 +19,7 @@ class ReadAhead {
   ReadAhead(const ReadAhead&) = delete;
   ReadAhead& operator=(const ReadAhead&) = delete;
 
-  void stop() { thread_ = {}; }
+  void stop() { thread_.request_stop(); }
 
  private:
   const int descriptor_;

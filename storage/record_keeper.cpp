@@ -125,6 +125,11 @@ void RecordKeeper::loaded(Loading::iterator at, Result<Found> found) {
   }
 }
 
+void RecordKeeper::take_page(const SurveyPage& page) {
+  memory_.take_page(page);
+  memory_.make_room();  // for its digests
+}
+
 // --- updates ---
 
 bool RecordKeeper::overloaded(std::size_t bytes) const {
@@ -279,6 +284,7 @@ void RecordKeeper::marked(const RecordMarked& row) {
   memory_.learn_of_damage(row.key);
   const auto place = memory_.find(row.key);
   if (place == nullptr || (place->in_table && place->committed.condition() == Condition::Damaged)) {
+    memory_.survey().marked(row.key, row.before);
     if (observer_ == nullptr) return;
     return observer_->record_changed(row.key.keyspace, row.key.token, row.key.key, row.before, 0);
   }

@@ -63,6 +63,9 @@ class RecordKeeper {
   void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
                     std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done);
 
+  void take_page(const SurveyPage& page);
+  Survey& survey() { return memory_.survey(); }
+
   // --- what the writer did, in its order ---
   // Appended records are durable: what changed becomes visible, and observers are told. False if
   // one of them ended the store.

@@ -28,8 +28,9 @@ std::uint64_t RecordMemory::bytes_of(const Record& record) {
 
 RecordMemory::Place RecordMemory::find(const RecordKey& key) {
   const Place place = records_.find(key);
-  if (place == nullptr)
-    return filter_.may_hold(key.token) ? nullptr : add(key, Found{}, Source::Table);
+  if (place == nullptr) {
+    return table_may_have(key.token) ? nullptr : add(key, Found{}, Source::Table);
+  }
   place->used = true;
   return place;
 }
@@ -37,7 +38,7 @@ RecordMemory::Place RecordMemory::find(const RecordKey& key) {
 const Version* RecordMemory::committed(const RecordKey& key) {
   static const Version kNone(RecordKey{}, Found{});
   const Place place = records_.find(key);
-  if (place == nullptr) return filter_.may_hold(key.token) ? nullptr : &kNone;
+  if (place == nullptr) return table_may_have(key.token) ? nullptr : &kNone;
   if (place->unread) return nullptr;
   if (!place->used) place->used = true;  // most reads leave the memory as it is
   return &place->committed;
@@ -50,6 +51,7 @@ RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, Source 
   const Place place = records_.insert({key.token, Version(key, std::move(found)), {}});
   place->in_table = source != Source::Journal;
   place->unread = source == Source::Digest;
+  survey_.enters(place->committed);
   put_in(place);
   return place;
 }
@@ -73,6 +75,7 @@ void RecordMemory::take_out(Place place) {
 
 void RecordMemory::forget(Place place) {
   take_out(place);
+  survey_.leaves(place->committed);
   records_.erase(place);
 }
 
@@ -102,6 +105,7 @@ void RecordMemory::learn_of_damage(const RecordKey& key) {
   const Place place = records_.find(key);
   if (place == nullptr || !place->unread) return;
   take_out(place);
+  survey_.leaves(place->committed);
   place->committed = Version(key, {Condition::Damaged, {}, 0});
   place->unread = false;
   put_in(place);
@@ -152,6 +156,48 @@ void RecordMemory::undo(const Version& version) {
   if (place == nullptr) return;  // it was unread, and went with an earlier version
   place->staged = {};
   if (place->unread) keep_only_digest(place);
+}
+
+// --- the survey ---
+
+void RecordMemory::begin_survey(bool keeps_digests) {
+  PARLEY_CHECK(size() == 0);
+  survey_.begin();
+  survey_listing_ = begin_listing();
+  survey_keeps_digests_ = keeps_digests;
+}
+
+void RecordMemory::take_row(const KeyView& key, std::uint64_t digest) {
+  const Place place = records_.find(key);
+  if (place != nullptr) {
+    note(key.token);
+    // Damage that a read has found is no change: until the row is marked, its digest counts.
+    const bool as_read = place->in_table && !is_listed(*place);
+    if (!as_read || place->committed.condition() != Condition::Damaged) return;
+  } else {
+    filter_.add(key.token);
+  }
+  survey_counted_ = true;
+  if (!survey_.count(key, digest) || digest == 0 || place != nullptr) return;
+  const bool has_room = unfolded_bytes_ + digest_bytes() < bytes_most_;
+  if (survey_keeps_digests_ && has_room) digests_.add(key, digest);
+}
+
+void RecordMemory::take_page(const SurveyPage& page) {
+  page.for_each([this](const KeyView& key, std::uint64_t digest) { take_row(key, digest); });
+  survey_.passed(page);
+  if (page.keeps_snapshot) return;
+  end_listing(survey_listing_);
+  if (!page.is_last) survey_listing_ = begin_listing();
+}
+
+bool RecordMemory::may_have_records() const {
+  if (!survey_.is_over() || survey_counted_) return true;
+  Records::Cursor cursor;
+  for (; const Record* record = records_.at(cursor); ++cursor.at) {
+    if (record->committed.condition() != Condition::Missing) return true;
+  }
+  return false;
 }
 
 // --- folds ---

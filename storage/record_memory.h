@@ -24,6 +24,7 @@
 #include "storage/digest_cache.h"
 #include "storage/record_index.h"
 #include "storage/store.h"
+#include "storage/survey.h"
 
 namespace parley::storage {
 
@@ -66,12 +67,6 @@ class RecordMemory {
   // The table's row is damaged: its digest goes, and an unread record becomes a damaged one.
   void learn_of_damage(const RecordKey& key);
 
-  // The table has a key with this token. Told at the start, of all keys that the journal lacks.
-  void note_in_table(Token token) { filter_.add(token); }
-  // The table has this record, and the journal has not. Its digest is kept if there is room.
-  void note_digest(const KeyView& key, std::uint64_t digest) {
-    if (digest != 0 && bytes() < bytes_most_) digests_.add(key, digest);
-  }
   // As the table has it. What is known already stays.
   Place learn(const RecordKey& key, Found found);
   // As the journal has it when the store opens.
@@ -90,6 +85,15 @@ class RecordMemory {
   std::uint64_t commit(const Version& version);
   // It is undone, with every other one of its record that is on the way.
   void undo(const Version& version);
+
+  // --- the survey ---
+  // Before anything is here. Until it is over, the table may have any key.
+  void begin_survey(bool keeps_digests);
+  // Its pages in their order. Each was read after the one before was taken, or from its snapshot.
+  void take_page(const SurveyPage& page);
+  Survey& survey() { return survey_; }
+  // Whether any record exists, or may exist as far as the survey has come. At the start only.
+  bool may_have_records() const;
 
   // --- folds ---
   struct Slice {
@@ -118,12 +122,6 @@ class RecordMemory {
     }
   }
 
-  template <typename See>
-  void walk_all(const See& see) const {
-    Records::Cursor cursor;
-    for (; const Record* record = records_.at(cursor); ++cursor.at) see(record->committed);
-  }
-
   // Once memory is full, each call forgets some records, until memory is down to its low mark.
   void make_room();
 
@@ -142,6 +140,8 @@ class RecordMemory {
   Place add(const RecordKey& key, Found found, Source source);
   void set_in_table(Place place, bool in_table);
   void note(Token token);  // that the table may have it from now on
+  bool table_may_have(Token token) const { return !survey_.is_over() || filter_.may_hold(token); }
+  void take_row(const KeyView& key, std::uint64_t digest);
   // Before and after each change of what is committed, or of where it is.
   void take_out(Place place);
   void put_in(Place place);
@@ -163,6 +163,11 @@ class RecordMemory {
   bool is_making_room_ = false;
   std::uint64_t listings_ = 0;
   std::set<std::uint64_t> listing_;  // under way
+
+  Survey survey_;
+  std::uint64_t survey_listing_ = 0;  // each page is a listing
+  bool survey_keeps_digests_ = false;
+  bool survey_counted_ = false;  // any row
 };
 
 }  // namespace parley::storage

@@ -1,11 +1,9 @@
 #include "storage/sqlite_scan.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "storage/journal_entry.h"
 #include "storage/sqlite_rows.h"
-#include "storage/sqlite_table_walk.h"
 
 namespace parley::storage {
 namespace {
@@ -37,48 +35,17 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
   }
 }
 
-// Tells whether a token is among some, and is quick for one that lies close to the last.
-class SortedTokens {
- public:
-  void add(Token token) { tokens_.push_back(token); }  // in order
-  bool has(Token token) {
-    if ((at_ > 0 && tokens_[at_ - 1] >= token) || (at_ < tokens_.size() && tokens_[at_] < token)) {
-      at_ = static_cast<std::size_t>(std::ranges::lower_bound(tokens_, token) - tokens_.begin());
-    }
-    return at_ < tokens_.size() && tokens_[at_] == token;
+// Gives the last key that it has read, if that was not the table's last.
+std::optional<RecordKey> scan_records(const Connection& connection, RecordMemory& memory,
+                                      const TableWalk::Pages& pages, Instant deadline) {
+  TableWalk walk(connection, std::nullopt, pages);
+  for (;;) {
+    const SurveyPage page = walk.next_page();
+    memory.take_page(page);
+    if (page.is_last) return std::nullopt;
+    // No other connection could go on in this one's snapshot.
+    if (!page.keeps_snapshot && pages.now() >= deadline) return page.back().copy();
   }
-
- private:
-  std::vector<Token> tokens_;
-  std::size_t at_ = 0;  // the first that is not less than the last one asked for
-};
-
-// The journal is newer than the table.
-void scan_records(const Connection& connection, const Connection* second, RecordMemory& memory,
-                  StoredState& state) {
-  std::pair<KeyspaceNumber, Slot> summed;  // last, as most likely the next is
-  std::uint64_t* sum = nullptr;
-  const auto count = [&](const KeyView& key, std::uint64_t digest) {
-    const std::pair slot(key.keyspace, slot_of(key.token));
-    if (sum == nullptr || slot != summed) sum = &state.slot_sums[slot.first][slot.second];
-    summed = slot;
-    *sum += slot_term(key.token, key.key, digest);
-    ++state.records;
-  };
-  SortedTokens in_journal;
-  memory.walk_all([&](const Version& version) {
-    in_journal.add(version.key().token);
-    if (version.condition() != Condition::Missing) count(version.key(), version.digest());
-  });
-  // A table that fits into memory is read once, and then stays there.
-  const bool is_large =
-      loaded_number(connection.number("PRAGMA page_count")) * kPageBytes > memory.bytes_most();
-  walk_table(connection, second, [&](const KeyView& key, std::uint64_t digest) {
-    if (in_journal.has(key.token) && memory.holds(key)) return;
-    count(key, digest);
-    if (is_large) memory.note_digest(key, digest);
-    memory.note_in_table(key.token);
-  });
 }
 
 void scan_hints(const Connection& connection, StoredState& state) {
@@ -108,11 +75,15 @@ void scan_named(const Connection& connection, StoredState& state) {
 
 }  // namespace
 
-StoredState scan(const Connection& connection, const Connection* second, RecordMemory& memory) {
+StoredState scan(const Connection& connection, RecordMemory& memory, const TableWalk::Pages& pages,
+                 Instant deadline) {
   StoredState state;
+  // A table that fits into memory is read once, and then stays there: it needs no digests.
+  const std::uint64_t bytes = loaded_number(connection.number("PRAGMA page_count")) * kPageBytes;
+  memory.begin_survey(bytes > memory.bytes_most());
   scan_named(connection, state);
   scan_journal(connection, memory, state);
-  scan_records(connection, second, memory, state);
+  state.surveyed_to = scan_records(connection, memory, pages, deadline);
   scan_hints(connection, state);
   return state;
 }

@@ -1,21 +1,20 @@
-// What a store reads once, at open: the journal, the sums of the slots, the totals of the hints,
-// the named values. Throws SqliteError.
+// What a store reads once, at open: the journal, the totals of the hints, the named values, and as
+// much of the survey as it has time for. Throws SqliteError.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "storage/fold_marks.h"
 #include "storage/hint_ledger.h"
 #include "storage/record_memory.h"
-#include "storage/sqlite_statement.h"
+#include "storage/sqlite_table_walk.h"
 
 namespace parley::storage {
 
 struct StoredState {
-  std::map<KeyspaceNumber, std::map<Slot, std::uint64_t>> slot_sums;
-  std::uint64_t records = 0;
+  std::optional<RecordKey> surveyed_to;  // nullopt: the survey is over
   std::uint64_t journal_bytes = 0;
   std::uint64_t commits = 0;  // Store::commits
   FoldMarks marks;
@@ -25,8 +24,9 @@ struct StoredState {
   std::string damaged;  // what cannot be used, in words; empty: nothing
 };
 
-// Puts into `memory` what the journal has and the table may lack. With `second`, two threads
-// read the table.
-StoredState scan(const Connection& connection, const Connection* second, RecordMemory& memory);
+// Puts into `memory` what the journal has and the table may lack. The survey reads one page,
+// and more until `deadline`.
+StoredState scan(const Connection& connection, RecordMemory& memory, const TableWalk::Pages& pages,
+                 Instant deadline);
 
 }  // namespace parley::storage

@@ -4,35 +4,27 @@
 
 #include "base/hash.h"
 #include "storage/batch_queue.h"
-#include "storage/data_directory.h"
-#include "storage/directory_lock.h"
 #include "storage/holding_decide.h"
-#include "storage/read_ahead.h"
 #include "storage/record_keeper.h"
 #include "storage/sqlite_glance.h"
-#include "storage/sqlite_no_wait.h"
+#include "storage/sqlite_parts.h"
 #include "storage/sqlite_reader.h"
-#include "storage/sqlite_scan.h"
 #include "storage/sqlite_settings.h"
-#include "storage/sqlite_sync_count.h"
+#include "storage/sqlite_surveyor.h"
 #include "storage/sqlite_writer.h"
 
 namespace parley::storage {
 namespace {
 
-// What survives open() and the options, by value.
-struct Parts {
-  std::unique_ptr<DirectoryLock> lock;
-  std::unique_ptr<ReadAhead> ahead;                // may be none; outlives the connections
-  std::unique_ptr<SyncCountVfs> vfs;               // outlives them, too
-  Connection writing, copying, reading, glancing;  // the last may be none
-  RecordMemory memory;
-  StoredState state;
-};
+std::function<Instant()> clock_of(const SqliteSettings& settings, runtime::Loop& loop) {
+  if (settings.threads == StoreThreads::Inline) return [&loop] { return loop.now(); };
+  // The loop's clock may only be asked on the loop.
+  return [] { return Instant{std::chrono::steady_clock::now().time_since_epoch()}; };
+}
 
 class SqliteStore final : public Store {
  public:
-  SqliteStore(Parts parts, const SqliteSettings& settings, const std::string& directory,
+  SqliteStore(SqliteParts&& parts, const SqliteSettings& settings, const std::string& directory,
               const StoreOptions& options, runtime::Loop& loop, Logger log, MetricRegistry& metrics,
               std::function<void(const Error&)> fatal);
   ~SqliteStore() override;
@@ -54,6 +46,7 @@ class SqliteStore final : public Store {
   std::uint64_t bytes_on_disk() const override { return writer_.bytes_on_disk(); }
   std::uint64_t commits() const override { return writer_.commits(); }
   void observe(RecordObserver* observer) override { records_.observe(observer); }
+  void when_surveyed(const std::function<void()>& done) override;
   std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override;
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
@@ -80,7 +73,7 @@ class SqliteStore final : public Store {
   SqliteWriter::World writer_world(const SqliteSettings& settings);
   SqliteReader::World reader_world(const SqliteSettings& settings);
   RecordKeeper::World records_world();
-  std::function<Instant()> clock(const SqliteSettings& settings) const;
+  void go_on_surveying(Connection connection, const SqliteSettings& settings, const Logger& log);
   template <typename Queue>
   std::function<void()> schedule(const SqliteSettings& settings, std::unique_ptr<Queue>& queue);
   // Runs `task` on the loop unless the store is gone by then. From any thread.
@@ -120,7 +113,9 @@ class SqliteStore final : public Store {
   std::unique_ptr<BatchQueue<WriteRequest>> writes_;
   std::unique_ptr<BatchQueue<ReadRequest>> reads_;
   std::unique_ptr<BatchQueue<CopyLog>> copier_;
+  std::unique_ptr<SqliteSurveyor> surveyor_;  // none if the start has finished the survey
   Gauge write_queue_, read_queue_, disk_bytes_, memory_bytes_, unfolded_bytes_, digest_bytes_;
+  Gauge surveyed_;
 };
 
 // Nodes of one cluster, started together, would all stop for their checkpoints at the same time:
@@ -135,20 +130,21 @@ RecordKeeper::Limits record_limits(const StoreOptions& options) {
           options.memory_bytes()};
 }
 
-SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std::string& directory,
-                         const StoreOptions& options, runtime::Loop& loop, Logger log,
-                         MetricRegistry& metrics, std::function<void(const Error&)> fatal)
+SqliteStore::SqliteStore(SqliteParts&& parts, const SqliteSettings& settings,
+                         const std::string& directory, const StoreOptions& options,
+                         runtime::Loop& loop, Logger log, MetricRegistry& metrics,
+                         std::function<void(const Error&)> fatal)
     : loop_(loop),
       fatal_(std::move(fatal)),
       lock_(std::move(parts.lock)),
       ahead_(std::move(parts.ahead)),
       vfs_(std::move(parts.vfs)),
       state_(std::move(parts.state)),
-      holds_data_(state_.records > 0 || !state_.hints.totals().empty()),
+      holds_data_(parts.memory.may_have_records() || !state_.hints.totals().empty()),
       writer_metrics_(metrics),
       room_([free_bytes = settings.free_bytes ? settings.free_bytes : free_bytes_of,
              directory] { return free_bytes(directory); },
-            options.free_bytes_least(), clock(settings), log),
+            options.free_bytes_least(), clock_of(settings, loop_), log),
       writer_(std::move(parts.writing), state_.commits, checkpoint_pages(options, directory), room_,
               writer_world(settings), log, writer_metrics_),
       copying_(std::move(parts.copying)),
@@ -186,7 +182,15 @@ SqliteStore::SqliteStore(Parts parts, const SqliteSettings& settings, const std:
       digest_bytes_(
           metrics, "store_digest_bytes",
           "Of the bytes in memory, those of digests of records that are only in the table.",
-          [this] { return static_cast<double>(records_.memory().digest_bytes()); }) {}
+          [this] { return static_cast<double>(records_.memory().digest_bytes()); }),
+      surveyed_(metrics, "store_surveyed_ratio",
+                "Share of the table that was read since the start. Anti-entropy waits for 1.",
+                [this] { return records_.survey().share_passed(); }) {
+  if (state_.surveyed_to) go_on_surveying(std::move(parts.surveying), settings, log);
+  when_surveyed([this] {
+    if (ahead_ != nullptr) ahead_->stop();
+  });
+}
 
 SqliteStore::~SqliteStore() {
   shared_->alive = false;
@@ -196,6 +200,7 @@ SqliteStore::~SqliteStore() {
 }
 
 void SqliteStore::finish() {
+  if (surveyor_ != nullptr) surveyor_->stop();
   // Before the writer, which hears from both.
   reads_->stop();
   copier_->stop();
@@ -213,12 +218,6 @@ void SqliteStore::post(runtime::Task task) const {
   });
 }
 
-std::function<Instant()> SqliteStore::clock(const SqliteSettings& settings) const {
-  if (settings.threads == StoreThreads::Inline) return [&loop = loop_] { return loop.now(); };
-  // The loop's clock may only be asked on the loop.
-  return [] { return Instant{std::chrono::steady_clock::now().time_since_epoch()}; };
-}
-
 template <typename Queue>
 std::function<void()> SqliteStore::schedule(const SqliteSettings& settings,
                                             std::unique_ptr<Queue>& queue) {
@@ -233,7 +232,7 @@ std::function<void()> SqliteStore::schedule(const SqliteSettings& settings,
 
 SqliteWriter::World SqliteStore::writer_world(const SqliteSettings& settings) {
   SqliteWriter::World world;
-  world.now = clock(settings);
+  world.now = clock_of(settings, loop_);
   world.deliver = [this, now = world.now](Delivery delivery) {
     post([this, now, sent = now(), delivery = std::move(delivery)]() mutable {
       writes_->answered_after(now() - sent);
@@ -278,7 +277,7 @@ RecordKeeper::World SqliteStore::records_world() {
 
 SqliteReader::World SqliteStore::reader_world(const SqliteSettings& settings) {
   SqliteReader::World world;
-  world.now = clock(settings);
+  world.now = clock_of(settings, loop_);
   world.deliver = [this](std::vector<Answer> answers) {
     Delivery delivery;
     delivery.answers = std::move(answers);
@@ -289,6 +288,26 @@ SqliteReader::World SqliteStore::reader_world(const SqliteSettings& settings) {
   };
   world.fatal = [this](const Error& error) { stop_for_good(error); };
   return world;
+}
+
+void SqliteStore::go_on_surveying(Connection connection, const SqliteSettings& settings,
+                                  const Logger& log) {
+  SqliteSurveyor::World world;
+  world.post = [this](runtime::Task task) { post(std::move(task)); };
+  if (settings.threads == StoreThreads::Inline) {
+    world.later = [this, time = settings.survey_time](const runtime::Task& task) {
+      loop_.start_timer(loop_.now() + time, [shared = shared_, task] {
+        if (shared->alive) task();
+      });
+    };
+  }
+  world.take = [this](const SurveyPage& page) { records_.take_page(page); };
+  world.fatal = [this](const Error& error) { stop_for_good(error); };
+  world.log = log;
+  log.info("store.survey_goes_on", {});
+  surveyor_ = std::make_unique<SqliteSurveyor>(
+      std::move(connection), *state_.surveyed_to,
+      TableWalk::Pages{settings.survey_rows, clock_of(settings, loop_)}, std::move(world));
 }
 
 void SqliteStore::stop_for_good(const Error& error) {
@@ -388,12 +407,12 @@ void SqliteStore::list_records(KeyspaceNumber keyspace, std::optional<RecordKey>
   records_.list_records(keyspace, std::move(after), limit, bytes_limit, std::move(done));
 }
 
+void SqliteStore::when_surveyed(const std::function<void()>& done) {
+  records_.survey().is_over() ? done() : surveyor_->when_over(done);
+}
+
 std::vector<SlotDigest> SqliteStore::take_slot_digests(KeyspaceNumber keyspace) {
-  const auto taken = state_.slot_sums.extract(keyspace);
-  std::vector<SlotDigest> out;
-  if (taken.empty()) return out;
-  for (const auto& [slot, sum] : taken.mapped()) out.push_back({slot, sum});
-  return out;
+  return records_.survey().take_sums(keyspace);
 }
 
 void SqliteStore::update_hint(HintKey key, bool sole, WallTime now, Decide decide,
@@ -439,42 +458,13 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
                                                       runtime::Loop& loop, Logger log,
                                                       MetricRegistry& metrics,
                                                       std::function<void(const Error&)> fatal) {
-  Parts parts{{}, {}, {}, {}, {}, {}, {}, RecordMemory(options.memory_bytes()), {}};
-  const bool glances = settings.glances && settings.real_directory && NoWait::prepare();
-  const std::string path = directory + "/parley.db";
-  if (settings.real_directory) {
-    auto lock = DirectoryLock::take(directory);
-    if (!lock) return lock.error();
-    parts.lock = std::move(*lock);
-    close_to_others(directory, log);
-    const Status made = make_private_file(path);
-    if (!made) return made.error();
-    parts.ahead = std::make_unique<ReadAhead>(path);
-  }
-  parts.vfs = std::make_unique<SyncCountVfs>(
-      settings.vfs, settings.real_directory ? send_pages_of(path) : [] { return 0; }, metrics);
-  if (!parts.vfs->usable()) {
-    return Error{ErrorCode::InvalidArgument, "there is no SQLite VFS named " + settings.vfs};
-  }
-  auto writing = open_writing(path, parts.vfs->name(), settings.synchronous);
-  if (!writing) return writing.error();
-  parts.writing = std::move(*writing);
+  auto parts = open_parts(settings, directory, options, clock_of(settings, loop), log, metrics);
+  if (!parts) return parts.error();
   try {
-    parts.reading = open_reading(path, parts.vfs->name());
-    const bool has_threads = settings.threads == StoreThreads::Real;
-    parts.state = scan(parts.writing, has_threads ? &parts.reading : nullptr, parts.memory);
-    if (parts.ahead != nullptr) parts.ahead->stop();
-    if (parts.state.marks_damaged) log.warn("store.fold_marks_damaged", {{"path", path}});
-    parts.copying = open_reading(path, parts.vfs->name());
-    if (glances) parts.glancing = open_reading(path, parts.vfs->name());
-    if (!parts.state.damaged.empty()) {
-      return Error{ErrorCode::Damaged,
-                   path + ": damaged: " + parts.state.damaged + " fails its checksum"};
-    }
     return std::unique_ptr<Store>(std::make_unique<SqliteStore>(
-        std::move(parts), settings, directory, options, loop, log, metrics, std::move(fatal)));
+        std::move(**parts), settings, directory, options, loop, log, metrics, std::move(fatal)));
   } catch (const SqliteError& error) {
-    return open_error(path, error);
+    return open_error(database_in(directory), error);
   }
 }
 

@@ -54,6 +54,13 @@ struct StoreOptions : OptionGroup {
                            "Memory for records that were read or written lately, and up to two "
                            "fifths of it for digests of the others. When writes that are only in "
                            "the journal fill most of it, some go into the table."};
+  DurationOption survey_wait{
+      *this,
+      "survey_wait",
+      2s,
+      {0s, 86400s},
+      "How long a start may spend reading keys before the node serves. The remaining keys are read "
+      "in the background, and anti-entropy waits for them."};
   CountOption free_bytes_least{
       *this,
       "free_bytes_least",
@@ -64,7 +71,7 @@ struct StoreOptions : OptionGroup {
 
 // Reads what a store must know before it can be opened for good, and opens it: creates the
 // directory and the file, checks the format version, takes the lock (one process per directory),
-// scans the digests. Blocking: for start-up only.
+// reads the journal and begins the survey. Blocking: for start-up only.
 // Errors, each with one clear line and with nothing changed: InvalidArgument (not a directory,
 // not permitted, in use by another process), Unsupported (newer format), Damaged (not a database,
 // or SQLite finds it corrupt), DiskFull.

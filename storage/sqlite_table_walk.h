@@ -1,22 +1,43 @@
-// Reads the key and the digest of every row of `records`. That is most of the time of a start, so
-// two threads do it: one from each end of the table, until they meet.
+// Reads the key and the digest of every row of `records`, a page at a time.
 //
-// Neither compares keys for their order, and neither searches. So a key that has rotted, and is out
-// of order now, cannot hide other rows. More threads would have to search for their first row.
+// Each page has a transaction of its own, so that checkpoints go on, and begins with a search for
+// the end of the page before. A key that has rotted is out of order, and may mislead a search. So a
+// page ends only with a row that is in order with both neighbours. And its transaction goes on into
+// the next page if it has a row out of order, or if a search for its end goes astray. Should later
+// writes make a search go astray, it passes over no row that a read could find.
 #pragma once
 
 #include <functional>
+#include <optional>
 
-#include "storage/record_version.h"
+#include "runtime/loop.h"
 #include "storage/sqlite_statement.h"
+#include "storage/survey.h"
 
 namespace parley::storage {
 
-using SeeRow = std::function<void(const KeyView& key, std::uint64_t digest)>;
+class TableWalk {
+ public:
+  struct Pages {
+    std::size_t rows = 0;          // of one that is full
+    std::function<Instant()> now;  // a slow disk makes pages shorter
+  };
 
-// Reads with `forward` in this thread. With `backward`, if there is one, it reads in a second
-// thread. Nobody may write meanwhile. The threads take turns to call `see` for a batch of rows, and
-// an exception from it ends the process. Throws SqliteError.
-void walk_table(const Connection& forward, const Connection* backward, const SeeRow& see);
+  // It begins behind `after`; nullopt: with the first row. Throws SqliteError, as next_page() does.
+  TableWalk(const Connection& connection, std::optional<RecordKey> after, Pages pages);
+  // Not after the last one.
+  SurveyPage next_page();
+
+ private:
+  bool search(Statement& statement, Bytes& lent) const;
+  bool search_finds(const KeyView& next);
+  bool is_full(const SurveyPage& page, Instant begun) const;
+
+  Statement rows_, trial_;
+  const Pages pages_;
+  std::optional<RecordKey> last_;  // of the page before
+  Bytes sought_;                   // `rows_` has borrowed it
+  bool keeps_snapshot_ = false;    // `rows_` still stands at the row behind the page before
+};
 
 }  // namespace parley::storage

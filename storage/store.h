@@ -162,17 +162,20 @@ class Store {
   // thread; the Decide of a record sees the count of all that was undone before it.
   virtual std::uint64_t undone() const = 0;
   // Was a record or a hint found here at open, or written since? A write at `any` may be in a hint
-  // alone. (What a joining node's cluster is asked.)
+  // alone. A table too large to survey at open counts. (What a joining node's cluster is asked.)
   virtual bool holds_data() const = 0;
   virtual std::uint64_t bytes_on_disk() const = 0;
   // How many commits have changed records or hints since the directory was made, as far as they are
   // durable. A copy of the directory goes on from the number that it was taken at.
   virtual std::uint64_t commits() const = 0;
-  // At most one; set before the first update. The scan at open has already told it nothing: use
+  // At most one; set before the first update. It is told nothing of what was there at open: use
   // take_slot_digests().
   virtual void observe(RecordObserver* observer) = 0;
-  // Of each slot in which records were found at open, in order. Before any update, and once: then
-  // the store has none any more.
+  // A large table is still being surveyed when the store has opened. `done` comes once that is
+  // over; inside the call if it is over already.
+  virtual void when_surveyed(const std::function<void()>& done) { done(); }
+  // Of each slot that had sound records at open, in order: the sum as it was then. After the
+  // survey, and once: then the store has none any more.
   virtual std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) = 0;
 
   // --- hints: at most one per (target, key) ---

@@ -193,6 +193,12 @@ function(parley_sim_tests)
   add_test(NAME sim.seeds.recover COMMAND parley-sim --first 100001 --seeds 20 --jobs 2 --shrink 30
            --seconds 60 --faults recover,kill,power-cut,pause,cut,restarts,stop,one-way,partial)
   set_tests_properties(sim.seeds.recover PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # Nodes start again and again, and serve while they survey their tables.
+  add_test(NAME sim.seeds.surveys COMMAND parley-sim --first 300001 --seeds ${seeds} --twice --jobs 2
+           --shrink 30 --keys 40 --faults kill,power-cut,restarts,stop,cut,damage,disk-full)
+  add_test(NAME sim.seeds.changes_amid_surveys COMMAND parley-sim --first 300001 --seeds 10 --jobs 2
+           --shrink 30 --keys 40 --faults join,leave,shift,wipe,kill,restarts)
+  set_tests_properties(sim.seeds.surveys sim.seeds.changes_amid_surveys PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --faults copies,kill,cut,pause,power-cut)

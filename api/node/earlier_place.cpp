@@ -12,12 +12,18 @@ EarlierPlace::EarlierPlace(EarlierPlaceWorld world)
 void EarlierPlace::start() {
   world_.log.info("node.may_run_twice", {{"earlier", *world_.gossiper.earlier_place()},
                                          {"patience_ms", to_millis(world_.patience)}});
-  // A replica that is lost for ever must not keep this node away.
+  // No comparison begins before the survey is over, however long it takes.
+  world_.store.when_surveyed(lifetime_.guard([this] { wait_for_others(); }));
+  world_.repair.when_compared(lifetime_.guard([this] { compare_again(); }));
+}
+
+// A replica that is lost for ever must not keep this node away.
+void EarlierPlace::wait_for_others() {
+  if (!world_.gossiper.may_run_twice()) return;
   patience_.after(world_.patience, [this] {
     world_.log.warn("node.serves_in_doubt", {{"state", state()}});
     end();
   });
-  world_.repair.when_compared(lifetime_.guard([this] { compare_again(); }));
 }
 
 // Each member has compared itself with this process, so it holds with this one. But those that were

@@ -13,6 +13,7 @@
 #include "membership/gossiper.h"
 #include "repair/repair.h"
 #include "runtime/loop.h"
+#include "storage/store.h"
 
 namespace parley::api {
 
@@ -20,6 +21,7 @@ struct EarlierPlaceWorld {
   runtime::Loop& loop;
   membership::Gossiper& gossiper;
   repair::Repair& repair;
+  storage::Store& store;
   Duration patience;
   Logger log;
   std::function<void()> serves;  // once
@@ -33,6 +35,7 @@ class EarlierPlace {
   std::string state() const;
 
  private:
+  void wait_for_others();
   void compare_again();
   void end();
 

@@ -96,7 +96,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void begin_entry();
   void begin_serving();
   void count();
-  void leave_for_good();
   membership::NodeRecord self_record() const;
   membership::ViewPtr view() const { return gossiper_ ? gossiper_->view() : nullptr; }
   // What clients and coordinators go by: nullptr while this node's copies must count for nothing.
@@ -223,11 +222,6 @@ void WiredNode::count() {
   view_changed(view());
 }
 
-// Its process ends as if it had been told to, once the others know.
-void WiredNode::leave_for_good() {
-  if (!stopping_ && events_.left) events_.left();
-}
-
 Status WiredNode::build() {
   Status floors = build_floors();
   if (!floors.ok()) return floors;
@@ -237,11 +231,12 @@ Status WiredNode::build() {
   replication_->when_ready([this] {
     // To the others a process that was paused or cut off looks like one that crashed.
     if (gossiper_->may_run_twice()) replication_->forget_earlier_lives();
-    seeds_.when_heard([this] {
+    const auto join = [this] {
       if (stopping_) return;
       gossiper_->start(
           lifetime_.guard([this](const membership::Refusal& refusal) { refused(refusal); }));
-    });
+    };
+    seeds_.when_heard([this, join] { when_fit_to_return(*store_, lifetime_.guard(join)); });
     repair_->start();
     begin_entry();
   });
@@ -250,9 +245,9 @@ Status WiredNode::build() {
 
 void WiredNode::begin_entry() {
   if (!identity_.rebuilding && gossiper_->may_run_twice()) {
-    earlier_ = std::make_unique<EarlierPlace>(EarlierPlaceWorld{loop_, *gossiper_, *repair_,
-                                                                config_.membership.copy_patience(),
-                                                                log_, [this] { count(); }});
+    earlier_ = std::make_unique<EarlierPlace>(
+        EarlierPlaceWorld{loop_, *gossiper_, *repair_, *store_, config_.membership.copy_patience(),
+                          log_, [this] { count(); }});
     return earlier_->start();
   }
   if (!identity_.rebuilding) {
@@ -318,10 +313,13 @@ Status WiredNode::build_floors() {
   takers_ = std::make_unique<Takers>(loop_, *rpc_, *gossiper_, *repair_);
   removal_ = std::make_unique<RingRemoval>(RingRemovalWorld{loop_, *gossiper_, *takers_, log_});
   history_ = std::make_unique<RingHistory>(*store_, loop_, *rpc_, *gossiper_);
-  change_ = std::make_unique<OwnChange>(
-      OwnChangeWorld{loop_, *rpc_, *gossiper_, *takers_, replication_->hints(), log_,
-                     [this] { return replication_->coordinator().writes_here() > 0; },
-                     [this] { leave_for_good(); }});
+  // Its process ends as if it had been told to, once the others know.
+  const auto leave_for_good = [this] {
+    if (!stopping_ && events_.left) events_.left();
+  };
+  change_ = std::make_unique<OwnChange>(OwnChangeWorld{
+      loop_, *rpc_, *gossiper_, *takers_, replication_->hints(), log_,
+      [this] { return replication_->coordinator().writes_here() > 0; }, leave_for_good});
   return Done{};
 }
 

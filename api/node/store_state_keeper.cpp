@@ -1,6 +1,9 @@
 #include "api/node/store_state_keeper.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "membership/record_codec.h"
 
 namespace parley::api {
 namespace {
@@ -11,6 +14,15 @@ constexpr Duration kRetryAfter = 200ms;
 }  // namespace
 
 std::optional<Bytes> StoreStateKeeper::stored() const { return store_.named(kStateName); }
+
+void when_fit_to_return(storage::Store& store, const std::function<void()>& done) {
+  const auto bytes = store.named(kStateName);
+  if (!bytes) return done();
+  const auto state = membership::decode_state(*bytes);
+  const auto moves = [](const membership::NodeRecord& node) { return node.ring.moves(); };
+  if (state.ok() && std::ranges::any_of(state->nodes, moves)) return store.when_surveyed(done);
+  done();
+}
 
 void StoreStateKeeper::save(Bytes state, std::function<void()> done) {
   newest_ = std::move(state);

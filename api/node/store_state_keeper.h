@@ -38,4 +38,9 @@ class StoreStateKeeper final : public membership::StateKeeper {
   Lifetime lifetime_;
 };
 
+// Tells when this node may show itself to the others. The last step of a change of the ring has to
+// be short. It begins when all are up, and ends only when all have compared themselves. So a node
+// that was part of a change when it ended stays away until it has surveyed its table.
+void when_fit_to_return(storage::Store& store, const std::function<void()>& done);
+
 }  // namespace parley::api

@@ -179,7 +179,9 @@ std::string checker_of(const std::string& mutant, std::uint64_t seed,
 // The least seed that finds it and is clean without it. Other seeds may end before that one.
 Row hunt_one(const std::string& mutant, const std::vector<std::string>& options,
              const HuntSaid& said) {
-  std::uint64_t next = 1, last = said.seeds;
+  const auto flag = std::ranges::find(options, "--first");
+  const std::uint64_t first = options.end() - flag >= 2 ? std::stoull(flag[1]) : 1;
+  std::uint64_t next = first, last = first + said.seeds - 1;
   Row found{mutant, 0, kNoChecker, said.seeds, options};
   run_trials(
       said.jobs,
@@ -194,7 +196,7 @@ Row hunt_one(const std::string& mutant, const std::vector<std::string>& options,
           std::printf("seed %llu fails by itself\n", static_cast<unsigned long long>(trial.seed()));
           return;
         }
-        found = Row{mutant, trial.seed(), checker, trial.seed(), options};
+        found = Row{mutant, trial.seed(), checker, trial.seed() - first + 1, options};
         last = trial.seed() - 1;
       });
   return found;

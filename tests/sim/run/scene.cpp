@@ -29,7 +29,9 @@ constexpr Duration kBoundsPause = 1s;
 constexpr Duration kSceneAskPause = 2s;
 constexpr Duration kStopSlack = 1s;      // beyond serve.drain
 constexpr Duration kSlowDiskMost = 8ms;  // for a batch
-constexpr double kListings = 0.03;       // of what clients do, where they do it
+// From this seed on, nodes serve while they survey their tables. Earlier seeds keep their meaning.
+constexpr std::uint64_t kFirstWithSurveys = 300'001, kSurveyMsMost = 300;
+constexpr double kListings = 0.03;  // of what clients do, where they do it
 constexpr std::size_t kListedLeast = 20, kListedMost = 80;
 constexpr Duration kHintsLast = 3600s;        // longer than a run
 constexpr std::uint64_t kTruthSampling = 32;  // one reply in so many is held against the disks
@@ -168,6 +170,10 @@ void Scene::make_nodes() {
         return Duration(
             static_cast<std::int64_t>(random->below(static_cast<std::uint64_t>(most.count()))));
       };
+    }
+    if (options.seed >= kFirstWithSurveys) {
+      nodes.back()->survey_time =
+          std::chrono::milliseconds(draw("survey of " + seed.address).below(kSurveyMsMost));
     }
     endpoints_.push_back(nodes.back()->client_endpoint());
     truth.add(seed.address, "/" + seed.address, nodes.back()->disk());

@@ -76,6 +76,11 @@ void SimProcess::start() {
   settings.free_bytes = [](const std::string&) { return kRoomy; };
   settings.real_directory = false;
   settings.batch_time = disk_delay;
+  if (survey_time) {
+    PARLEY_CHECK(config_.storage.survey_wait.set(0s).ok());
+    settings.survey_rows = 2;
+    settings.survey_time = *survey_time;
+  }
   auto store =
       storage::open_sqlite_store_with(settings, directory_, config_.storage, host_->loop(), log,
                                       *metrics_, [this](const Error& error) { fail(error); });

@@ -94,6 +94,8 @@ class SimProcess {
   std::function<std::unique_ptr<storage::Store>(std::unique_ptr<storage::Store>)> tap;
   // How long the disk takes for one batch.
   std::function<Duration()> disk_delay;
+  // If set, the node serves while it surveys its table, and takes so long for two rows.
+  std::optional<Duration> survey_time;
 
  private:
   void fail(const Error& error);

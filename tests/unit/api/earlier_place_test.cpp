@@ -21,11 +21,12 @@ struct Waiting {
   void start() {
     cluster.start();
     gossiper.shown = cluster.nodes[0].view;
-    place = std::make_unique<EarlierPlace>(EarlierPlaceWorld{
-        cluster.loop(0), gossiper, *cluster.nodes[0].repair, kPatience, Logger(), [this] {
-          ++told;
-          gossiper.serves = true;
-        }});
+    place = std::make_unique<EarlierPlace>(
+        EarlierPlaceWorld{cluster.loop(0), gossiper, *cluster.nodes[0].repair,
+                          *cluster.nodes[0].store, kPatience, Logger(), [this] {
+                            ++told;
+                            gossiper.serves = true;
+                          }});
     place->start();
   }
   bool serves_within(Duration limit) {
@@ -63,6 +64,17 @@ TEST_CASE("earlier place: it waits for a replica that is silent, up to its patie
   CHECK(waiting.serves_within(comes_back ? 2s : 6s));
   waiting.cluster.world.run_for(2 * kPatience);
   CHECK(waiting.told == 1);
+}
+
+TEST_CASE("earlier place: its patience begins when it has surveyed its table", "[api]") {
+  Waiting waiting;
+  waiting.cluster.set_up(2, false);
+  waiting.cluster.nodes[0].store->begin_survey();
+  waiting.start();
+  REQUIRE_FALSE(waiting.serves_within(2 * kPatience));
+  waiting.cluster.nodes[0].store->end_survey();
+  REQUIRE_FALSE(waiting.serves_within(kPatience - 5s));
+  CHECK(waiting.serves_within(6s));
 }
 
 }  // namespace

@@ -47,6 +47,31 @@ TEST_CASE("comparisons: a peer tells all that it took in before it was asked",
   REQUIRE(cluster.nodes[0].store->value("late") == "a");
 }
 
+TEST_CASE("comparisons: none counts while one of the two still surveys its table",
+          "[repair][comparisons]") {
+  Cluster cluster(2);
+  MemoryStore &surveying = *cluster.nodes[0].store, &other = *cluster.nodes[1].store;
+  surveying.put("old", "a");
+  surveying.begin_survey();
+  cluster.start();
+  int over = 0;
+  for (auto& node : cluster.nodes) node.repair->when_compared([&] { ++over; });
+  std::optional<Result<std::uint64_t>> round;
+  cluster.nodes[0].repair->run_round(5s,
+                                     [&](Result<std::uint64_t> keys) { round = std::move(keys); });
+  REQUIRE_FALSE(cluster.soon([&] { return over > 0; }, 30s));
+  REQUIRE((round && !round->ok()));
+  CHECK(round->error().message.find("still reads its keys") != std::string::npos);
+
+  surveying.put("new", "b");
+  surveying.end_survey();
+  REQUIRE(cluster.soon([&] { return over == 2; }, 30s));
+  CHECK(other.value("old") == "a");
+  CHECK(other.value("new") == "b");
+  cluster.round();
+  CHECK(cluster.nodes[0].repair->status().at(0).equal);
+}
+
 TEST_CASE("comparisons: anew, what came since the first ones is taken too",
           "[repair][comparisons]") {
   Cluster cluster(3);

@@ -99,7 +99,19 @@ void MemoryStore::list_records(storage::KeyspaceNumber, std::optional<storage::R
   });
 }
 
+void MemoryStore::begin_survey() { at_open_ = take_slot_digests(storage::kDefaultKeyspace); }
+
+void MemoryStore::end_survey() {
+  for (const auto& done : std::exchange(surveyed_, {})) done();
+  at_open_.reset();
+}
+
+void MemoryStore::when_surveyed(const std::function<void()>& done) {
+  at_open_ ? surveyed_.push_back(done) : done();
+}
+
 std::vector<storage::SlotDigest> MemoryStore::take_slot_digests(storage::KeyspaceNumber) {
+  if (at_open_) return *at_open_;
   std::map<Slot, std::uint64_t> sums;
   for (const auto& [key, record] : records_) {
     sums[slot_of(key.token)] += storage::slot_term(key.token, key.key, digest_of(key, record));

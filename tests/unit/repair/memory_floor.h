@@ -41,6 +41,9 @@ class MemoryStore final : public storage::Store {
   std::size_t size() const { return records_.size(); }
   bool disk_full = false;
   std::size_t listings = 0;
+  // Before the node starts. The survey lasts until end_survey().
+  void begin_survey();
+  void end_survey();
 
   void get(storage::RecordKey key, storage::Completion<storage::Found> done) override;
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability,
@@ -56,6 +59,7 @@ class MemoryStore final : public storage::Store {
   std::uint64_t commits() const override { return 0; }
   std::uint64_t bytes_on_disk() const override { return 0; }
   void observe(storage::RecordObserver* observer) override { observer_ = observer; }
+  void when_surveyed(const std::function<void()>& done) override;
   std::vector<storage::SlotDigest> take_slot_digests(storage::KeyspaceNumber) override;
   // Hints live in MemoryHints.
   void update_hint(storage::HintKey, bool, WallTime, storage::Decide,
@@ -82,6 +86,8 @@ class MemoryStore final : public storage::Store {
   runtime::Loop& loop_;
   std::map<storage::RecordKey, Record> records_;
   storage::RecordObserver* observer_ = nullptr;
+  std::optional<std::vector<storage::SlotDigest>> at_open_;  // while the survey lasts
+  std::vector<std::function<void()>> surveyed_;
   std::map<NodeId, storage::HintTotals> totals_;
 };
 

@@ -278,7 +278,7 @@ TEST_CASE("slot index: begins with what the store scanned", "[repair]") {
   index.load(kSpace, {});  // a store without records
   REQUIRE(index.group_changes(kSpace).empty());
   index.load(kSpace, sums);
-  REQUIRE(index.group_changes(kSpace)[0] == 1);
+  REQUIRE(index.group_changes(kSpace)[0] == sums.size());
   REQUIRE(index.group_changes(kSpace)[1] == 0);
   index.change(kSpace, Token{3} << 48, "k", 5, 0);
   REQUIRE(index.sum(kSpace, 3) == 0);

@@ -331,7 +331,8 @@ TEST_CASE("journal: rot in it is a damaged record, unless the table has the same
     test.store.open();
     CHECK(test.get(record_key("a"))->condition == (folded ? Condition::Sound : Condition::Damaged));
     const auto sums = test.store->take_slot_digests(kDefaultKeyspace);
-    CHECK(sums.at(0).sum == (folded ? slot_term(0, "a", record_digest("a", "value")) : 0));
+    REQUIRE(sums.size() == (folded ? 1 : 0));
+    if (folded) CHECK(sums[0].sum == slot_term(0, "a", record_digest("a", "value")));
     REQUIRE(test.update(record_key("a"), put("mended")).ok());
     test.store.reopen();
     CHECK(test.get(record_key("a"))->value == "mended");

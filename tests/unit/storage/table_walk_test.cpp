@@ -26,11 +26,14 @@ struct Table {
     connection->exec("PRAGMA wal_checkpoint(TRUNCATE)");
   }
   // By their digests.
-  std::multimap<std::uint64_t, RecordKey> walk(bool from_both_ends) const {
-    const Connection second = open_reading(path, "");
+  std::multimap<std::uint64_t, RecordKey> walk(std::size_t rows = 2048) const {
+    const Connection connection = open_reading(path, "");
+    TableWalk walk(connection, std::nullopt, {rows, [] { return Instant{}; }});
     std::multimap<std::uint64_t, RecordKey> seen;
-    walk_table(open_reading(path, ""), from_both_ends ? &second : nullptr,
-               [&](const KeyView& key, std::uint64_t digest) { seen.emplace(digest, key.copy()); });
+    for (SurveyPage page; !page.is_last;) {
+      page = walk.next_page();
+      page.for_each([&](const KeyView& key, auto digest) { seen.emplace(digest, key.copy()); });
+    }
     return seen;
   }
   Bytes file() const {
@@ -58,7 +61,7 @@ std::vector<RecordKey> drawn_keys(std::size_t count, Token mask = UINT64_MAX,
 
 }  // namespace
 
-TEST_CASE_METHOD(Table, "table walk: each row is seen once (one thread or two)") {
+TEST_CASE_METHOD(Table, "table walk: each row is seen once (pages of any size)") {
   const auto keys =
       GENERATE(drawn_keys(0), drawn_keys(1), drawn_keys(2048), drawn_keys(30'000),
                drawn_keys(10'000, 3),  // few tokens
@@ -67,14 +70,25 @@ TEST_CASE_METHOD(Table, "table walk: each row is seen once (one thread or two)")
   std::multimap<std::uint64_t, RecordKey> written;
   for (const RecordKey& key : keys) written.emplace(written.size() + 1, key);
   CAPTURE(keys.size());
-  CHECK((walk(false) == written));
-  for (int round = 0; round < 5; ++round) CHECK((walk(true) == written));  // they meet anywhere
+  for (const std::size_t rows : {2U, 7U, 2048U}) CHECK((walk(rows) == written));
+}
+
+TEST_CASE_METHOD(Table,
+                 "table walk: a page ends in time, and so does its transaction (slow disk)") {
+  write(drawn_keys(1000));
+  const Connection connection = open_reading(path, "");
+  Instant now;
+  TableWalk walk(connection, std::nullopt, {2048, [&now] { return now += 3ms; }});
+  const SurveyPage page = walk.next_page();
+  CHECK(page.size() == 32);
+  CHECK_FALSE(page.keeps_snapshot);
+  CHECK(sqlite3_txn_state(connection.get(), nullptr) == SQLITE_TXN_NONE);
 }
 
 TEST_CASE_METHOD(Table, "table walk: tokens that have rotted hide no row") {
   const auto keys = drawn_keys(20'000);
   write(keys);
-  const auto sound = walk(false);
+  const auto sound = walk();
   Bytes bytes = file();
   // Every third one, so also in the inner pages. A token stands before its key.
   int row = 0;
@@ -82,7 +96,7 @@ TEST_CASE_METHOD(Table, "table walk: tokens that have rotted hide no row") {
     if (++row % 3 == 0) bytes[at - sizeof(Token)] = static_cast<char>(row % 2 == 0 ? 0x7f : 0x80);
   }
   set_file(bytes);
-  const auto seen = walk(true);
+  const auto seen = walk(GENERATE(7U, 2048U));
   CHECK((seen != sound));
   const auto same_digest = [](const auto& one, const auto& other) {
     return one.first == other.first;
@@ -90,17 +104,34 @@ TEST_CASE_METHOD(Table, "table walk: tokens that have rotted hide no row") {
   CHECK(std::ranges::equal(seen, sound, same_digest));
 }
 
-TEST_CASE_METHOD(Table, "table walk: a corrupt page fails it (whichever thread meets that)") {
+TEST_CASE_METHOD(Table, "table walk: one rotten token does not make the rest one transaction") {
+  write(drawn_keys(20'000));
+  Bytes bytes = file();
+  const RecordKey early = std::ranges::min(drawn_keys(20'000));
+  bytes[bytes.find(early.key) - sizeof(Token)] = 0x7f;
+  set_file(bytes);
+  const Connection connection = open_reading(path, "");
+  TableWalk walk(connection, std::nullopt, {100, [] { return Instant{}; }});
+  std::size_t rows = 0, kept = 0;
+  for (SurveyPage page; !page.is_last; rows += page.size()) {
+    page = walk.next_page();
+    if (page.keeps_snapshot) ++kept;
+  }
+  CHECK(rows == 20'000);
+  CHECK(kept == 1);
+}
+
+TEST_CASE_METHOD(Table, "table walk: a corrupt page fails it") {
   write(drawn_keys(20'000));
   const Bytes sound = file();
   for (std::size_t page = 20; page < sound.size() / kPageBytes; page += 50) {
     set_file(Bytes(sound).replace(page * kPageBytes, kPageBytes, kPageBytes, '\xff'));
     CAPTURE(page);
-    CHECK_THROWS_AS(walk(true), SqliteError);
+    CHECK_THROWS_AS(walk(), SqliteError);
   }
 }
 
-TEST_CASE_METHOD(Table, "table walk: a store learns the same with threads as without") {
+TEST_CASE_METHOD(Table, "table walk: a store learns the same while it serves as during its start") {
   const auto keys = drawn_keys(40'000);
   write(keys);
   fake::World world;
@@ -109,9 +140,14 @@ TEST_CASE_METHOD(Table, "table walk: a store learns the same with threads as wit
     MetricRegistry metrics;
     StoreOptions options;
     REQUIRE(options.memory_bytes.set(4_MiB).ok());
+    REQUIRE(options.survey_wait.set(settings.threads == StoreThreads::Real ? 0s : 2s).ok());
     const auto store = open_sqlite_store_with(settings, directory.path(), options,
                                               world.node("127.0.0.1").loop(), {}, metrics, nullptr);
     REQUIRE(store.ok());
+    bool is_over = false;
+    (*store)->when_surveyed([&] { is_over = true; });
+    CHECK(is_over == (settings.threads == StoreThreads::Inline));
+    REQUIRE(world.run_real_until([&] { return is_over; }, 60s));
     auto& own = sums.emplace_back();
     for (const auto& one : (*store)->take_slot_digests(0)) own[one.slot] = one.sum;
     // Keys with one tag share their place among the digests.
