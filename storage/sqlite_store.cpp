@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "storage/batch_queue.h"
+#include "storage/data_directory.h"
 #include "storage/holding_decide.h"
 #include "storage/record_keeper.h"
 #include "storage/sqlite_glance.h"
