@@ -17,6 +17,7 @@ class ForwardingStore : public Store {
     store_->get(std::move(key), std::move(done));
   }
   const Found* known(const RecordKey& key) override { return store_->known(key); }
+  void expect(Token token) override { store_->expect(token); }
   void update(RecordKey key, Decide decide, Durability durability,
               Completion<Updated> done) override {
     store_->update(std::move(key), std::move(decide), durability, std::move(done));

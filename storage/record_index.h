@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/prefetch.h"
 #include "storage/record_version.h"
 
 namespace parley::storage {
@@ -46,11 +47,14 @@ class RecordIndex {
   // For those who are about to find several. The way to a record has three steps, each of which may
   // wait for memory: here the waits of all overlap.
   void prefetch(std::span<const Token> tokens) {
-    for (const Token token : tokens) __builtin_prefetch(&lists_[list_of(token)]);
-    for (const Token token : tokens) __builtin_prefetch(lists_[list_of(token)].data());
-    for (const Token token : tokens) {
-      for (const Record& record : with_token(token)) record.committed.prefetch();
+    for (int step = 0; step < kSteps; ++step) {
+      for (const Token token : tokens) prefetch_step(token, step);
     }
+  }
+  // For those who are about to find one, and have other work first: each call takes the next step.
+  void expect(Token token) {
+    if (std::exchange(expected_, token) != token) steps_taken_ = 0;
+    if (steps_taken_ < kSteps) prefetch_step(token, steps_taken_++);
   }
 
   // Of a key that is not there.
@@ -90,11 +94,22 @@ class RecordIndex {
  private:
   static constexpr std::size_t kListRecords = 4;
   static constexpr int kBitsMost = 24;
+  static constexpr int kSteps = 3;
+
+  void prefetch_step(Token token, int step) {
+    const auto& list = lists_[list_of(token)];
+    if (step == 0) return parley::prefetch(&list, sizeof list);
+    if (list.empty()) return;
+    if (step == 1)
+      return parley::prefetch(list.data(),
+                              std::min(list.size(), 2 * kListRecords) * sizeof(Record));
+    for (const Record& record : with_token(token)) record.committed.prefetch();
+  }
 
   static KeyView key_of(const Record& record) { return record.committed.key(); }
   std::size_t list_of(Token token) const { return token >> (64 - bits_); }
   static auto with_token(auto& list, Token token) {
-    __builtin_prefetch(list.data());  // while the search waits for the middle
+    parley::prefetch(list.data(), 1);  // while the search waits for the middle
     const auto first = std::ranges::lower_bound(list, token, {}, &Record::token);
     return std::span(first, std::ranges::upper_bound(first, list.end(), token, {}, &Record::token));
   }
@@ -102,6 +117,8 @@ class RecordIndex {
   int bits_ = 10;
   std::vector<std::vector<Record>> lists_;
   std::size_t size_ = 0;
+  Token expected_ = 0;
+  int steps_taken_ = 0;  // towards it
 };
 
 }  // namespace parley::storage

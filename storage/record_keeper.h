@@ -53,6 +53,7 @@ class RecordKeeper {
   // What can be known at once; nullptr: the reader would have to be asked. Valid until the
   // next call of anything here, or the end of this turn.
   const Found* known(const RecordKey& key);
+  void expect(Token token) { memory_.expect(token); }
   void get(const RecordKey& key, Completion<Found> done);
   void update(RecordKey key, Decide decide, Durability durability, Completion<Updated> done);
   std::uint64_t known_digest(const RecordKey& key);

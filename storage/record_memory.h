@@ -53,6 +53,7 @@ class RecordMemory {
   // What reads are shown, valid as long as a Place; nullptr: as above, or unread. It keeps nothing
   // of keys that nobody ever wrote: their Version has no key.
   const Version* committed(const RecordKey& key);
+  void expect(Token token) { records_.expect(token); }  // as Store::expect
   // As Store::known_digest.
   std::uint64_t known_digest(const KeyView& key) {
     return digests_.is_empty() || holds(key) ? 0 : digests_.find(key);

@@ -11,6 +11,7 @@
 #include <new>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "storage/store.h"
 
 namespace parley::storage {
@@ -65,14 +66,7 @@ class Version {
   const Found& found(Found& buffer) const;
 
   // Asks for all of a small one at once.
-  void prefetch() const {
-    constexpr std::uintptr_t kLine = 64, kLines = 5;
-    const auto begin = reinterpret_cast<std::uintptr_t>(head_);
-    for (std::uintptr_t i = 0; i < kLines; ++i) {
-      // NOLINTNEXTLINE(performance-no-int-to-ptr): it may lie behind the end, and is not read
-      __builtin_prefetch(reinterpret_cast<const void*>(begin + i * kLine));
-    }
-  }
+  void prefetch() const { parley::prefetch(head_, 4 * kCacheLineBytes); }
 
  private:
   // Behind it stand the key and the value, or a large one's Found and the key.

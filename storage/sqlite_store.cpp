@@ -35,6 +35,7 @@ class SqliteStore final : public Store {
   void update(RecordKey key, Decide decide, Durability durability,
               Completion<Updated> done) override;
   const Found* known(const RecordKey& key) override;
+  void expect(Token token) override { records_.expect(token); }
   std::uint64_t known_digest(const RecordKey& key) override;
   void replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
                Completion<Updated> done) override;

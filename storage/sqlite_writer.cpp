@@ -112,6 +112,7 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
 
 void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
   while (!queue.empty() && group.bytes < kGroupBytesMost) {
+    prefetch_ahead(queue);
     std::visit([&](auto& request) { apply(request, group); }, queue.front());
     queue.pop_front();
   }

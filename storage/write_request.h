@@ -1,6 +1,7 @@
 // What the loop asks of the writer, and what the writer tells the loop. Plain data.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <variant>
@@ -100,5 +101,12 @@ struct Delivery {
   std::size_t journal_bytes = 0;            // that it wrote there
   std::optional<std::uint64_t> undone_era;  // the disk was full: records up to it are undone
 };
+
+// For the writer, before each request. The loop has made the records, mostly on another processor.
+inline void prefetch_ahead(const std::deque<WriteRequest>& queue) {
+  constexpr std::size_t kAhead = 3;
+  const auto* record = queue.size() > kAhead ? std::get_if<AppendRecord>(&queue[kAhead]) : nullptr;
+  if (record != nullptr) record->version.prefetch();
+}
 
 }  // namespace parley::storage

@@ -41,6 +41,8 @@ TEST_CASE("record index: it finds and walks as a sorted set does (keys that shar
                         random.below(4) << 62 | random.below(4),
                         Bytes(random.below(3), random.below(2) == 0 ? 'a' : '\xff')};
     const std::tuple sorted(key.token, key.keyspace, key.key);
+    // Hints change nothing, also when the list has changed between two of them.
+    for (auto hints = random.below(5); hints > 0; --hints) index.expect(key.token);
     auto cursor = index.behind(key);
     const Record* const next = index.at(cursor);
     const auto expected = keys.upper_bound(sorted);
