@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 
 namespace parley {
 
@@ -39,6 +40,7 @@ class Pool {
     }
     const Place place = spare_.back();
     spare_.pop_back();
+    if (!spare_.empty()) prefetch(places_[spare_.back()].get(), sizeof(std::optional<T>));
     places_[place]->emplace(std::forward<Arguments>(arguments)...);
     return place;
   }

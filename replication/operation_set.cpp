@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/final_error.h"
+#include "base/prefetch.h"
+#include "ring/ring.h"
 
 namespace parley::replication {
 namespace {
@@ -41,6 +43,7 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
   const std::uint32_t place = pool.add(std::move(asker));
   Running<Kind, Reply>& running = pool[place];
   const auto on_reply = [this, &running](Reply&& reply) {
+    prefetch_parts(running.asker.done);
     if (!starting_) return answer(std::move(running.asker), std::move(reply));
     parts_.world.loop.post(
         alive_.guard([this, who = std::move(running.asker), reply = std::move(reply)]() mutable {
@@ -122,6 +125,7 @@ OperationSet::OperationSet(Coordination& parts)
                        [this] { return static_cast<double>(in_flight()); }) {}
 
 void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
+  parts_.replica.expect(ring::token_of(request.key));
   auto asker = client(RequestCounts::Op::Write, request, std::move(done));
   const Level level = request.level;
   run<WriteOperation>(std::move(asker), level, std::move(request), PassOn::Yes);
@@ -133,6 +137,7 @@ void OperationSet::coordinate_here(WriteRequest request, std::function<void(Writ
 }
 
 void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done) {
+  parts_.replica.expect(ring::token_of(request.key));
   auto asker = client(RequestCounts::Op::Read, request, std::move(done));
   const Level level = request.level;
   auto own =

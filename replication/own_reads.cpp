@@ -36,6 +36,7 @@ std::optional<OwnReads::Own> OwnReads::take(const ReadRequest& request, Instant 
   if (view == nullptr) return std::nullopt;
   auto key = own_key(*view, request, parts_.world.options.key_bytes_most());
   if (!key) return std::nullopt;
+  parts_.replica.expect(key->token);
   return Own{std::move(*key), std::move(view), now};
 }
 

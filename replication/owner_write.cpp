@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/prefetch.h"
 #include "replication/context_token.h"
 #include "replication/write_context.h"
 
@@ -24,6 +25,7 @@ void OwnerWrite::start() {
   PARLEY_CHECK(plan_.self.has_value());
   deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
   quorum_.asked(*plan_.self);
+  parts_.replica.expect(plan_.key.token);
   if (auto trouble = stamp_trouble(parts_.world, plan_)) return on_stored(std::move(*trouble));
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "mint");
   auto then = alive_.guard([this, row](const Status& stored) {
@@ -95,6 +97,7 @@ void OwnerWrite::send(std::size_t owner, OutgoingCopy& copy) {
       to, copy, std::max(write_.request.deadline, least),
       alive_.guard([this, owner, round = round_,
                     row = write_.trace.sent(to.node, to.peer.address, "write")](const Status& ack) {
+        prefetch(this, sizeof *this);
         write_.trace.answered(row, ack);
         on_ack(owner, round, ack);
       }));
@@ -275,6 +278,9 @@ Error OwnerWrite::shortfall() const {
 }
 
 void OwnerWrite::answer(Outcome outcome) {
+  prefetch_parts(write_);
+  prefetch_parts(plan_);
+  prefetch_parts(*this);
   WriteReply reply;
   reply.outcome = outcome;
   if (outcome != Outcome::Ok) reply.error = shortfall();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "replication/read_reply.h"
 
 namespace parley::replication {
@@ -38,6 +39,7 @@ void ReadOperation::plan_and_ask() {
   auto plan = plan_replicas(*view_, request_.keyspace, request_.key, request_.level);
   if (!plan) return refuse(plan.error());
   plan_ = std::move(*plan);
+  parts_.replica.expect(plan_.key.token);
   ++round_;
   wrong_ring_ = false;
   repairing_.clear();  // places in the old plan
@@ -48,6 +50,7 @@ void ReadOperation::plan_and_ask() {
                  parts_.slow_owners.reading_order(plan_, asked_at_), plan_.required,
                  plan_.majority);
   hedge_timer_.at(asked_at_ + parts_.world.options.read_hedge(), [this] { hedge(); });
+  parts_.replica.expect(plan_.key.token);
   // Once for all rounds: rings that stay different must not keep the hints from answering.
   if (plan_.level.kind == Level::Kind::Any && round_ == 1) {
     patience_timer_.after(parts_.world.options.replica_patience(), [this] { search_hints(); });
@@ -97,6 +100,7 @@ void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
   parts_.peers.read_copy(
       to, plan_, held, request_.deadline,
       alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
+        prefetch_parts(*this);
         trace_.answered(row, answer);
         on_read(owner, round, std::move(answer));
       }));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/lifetime.h"
+#include "base/prefetch.h"
 #include "replication/epoch_lease.h"
 #include "replication/mint.h"
 #include "storage/holding_decide.h"
@@ -111,6 +112,8 @@ class StoreReplica final : public Replica {
     return look_inside(key, *found);
   }
 
+  void expect(Token token) override { store_.expect(token); }
+
   std::uint64_t likely_digest(const storage::RecordKey& key) override {
     return store_.known_digest(key);
   }
@@ -191,6 +194,7 @@ class StoreReplica final : public Replica {
   using MergeDone = std::function<void(Result<storage::Updated>)>;
 
   void end_mint(Mint& mint, const Result<storage::Updated>& updated) {
+    prefetch_parts(mint);
     epochs_->top_up();
     if (!updated) return mint.stored(updated.error());
     const MintRequest& request = mint.request;
@@ -246,7 +250,9 @@ class StoreReplica final : public Replica {
   void take_in(const storage::RecordKey& key, Bytes encoded_set, storage::Durability durability,
                OnDamage damage, MergeDone done, std::function<bool()> still_owned = nullptr,
                std::uint64_t onto = 0) {
+    store_.expect(key.token);
     Result<VersionSet> set = VersionSet::decode(encoded_set);
+    store_.expect(key.token);
     if (!set) return done(set.error());
     if (set->empty()) {
       return done(Error{ErrorCode::InvalidArgument, "an empty version set to merge", 0});
@@ -284,6 +290,7 @@ class StoreReplica final : public Replica {
   }
 
   void end_merge(const std::shared_ptr<Merge>& merge, const Result<storage::Updated>& updated) {
+    prefetch_parts(*merge);
     if (!updated) return merge->done(updated.error());
     if (!merge->decision) {
       tell_damage(merge->key);

@@ -66,6 +66,7 @@ class Replica {
   virtual std::optional<Result<LocalCopy>> known(const storage::RecordKey& /*key*/) {
     return std::nullopt;
   }
+  virtual void expect(Token /*token*/) {}  // as Store::expect
   // What the digest of a copy on the disk probably is; 0: unknown.
   virtual std::uint64_t likely_digest(const storage::RecordKey& /*key*/) { return 0; }
   // For those who only pass it on. `done` comes inside the call if memory has it. A set with the

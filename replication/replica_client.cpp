@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/prefetch.h"
+
 namespace parley::replication {
 namespace {
 
@@ -36,6 +38,7 @@ void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb
       peer, verb, std::move(body), options,
       alive_.guard(
           [this, place, node, decode, done = std::move(done)](const Result<Bytes>& answer) {
+            prefetch_parts(done);
             const runtime::CallHandle handle = std::move(calls_[place]);
             calls_.erase(place);
             if (answer) return done(decode(*answer));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/prefetch.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -57,6 +58,7 @@ Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uin
   const auto number = keyspace_number(*view, copy.keyspace);
   if (!number) return Error{ErrorCode::NotFound, "no such keyspace here"};
   const Token token = ring::token_of(copy.key);
+  replica_.expect(token);
   if (owners_only) {
     const auto factor = view->keyspace(copy.keyspace)->replication_factor;
     if (!same_owners(*view, copy.keyspace, copy.key, ring_digest, copy.owners) ||
@@ -83,6 +85,7 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
   replica_.merge(key, std::move(request.set), durability,
                  alive_.guard([this, respond = std::move(respond), received,
                                durability](const Result<storage::Updated>& merged) {
+                   prefetch_parts(respond);
                    if (!merged) return respond(merged.error());
                    const ServiceTimes times = times_since(received);
                    const Instant answered{times.answered};
@@ -101,6 +104,7 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
 void ReplicaService::read_copy(const runtime::RpcRequest&, ReadCopyRequest&& request,
                                const storage::RecordKey& key, runtime::Responder respond) {
   const Instant received = world_.loop.now();
+  replica_.expect(key.token);
   replica_.read_stored(key, request.held, request.verify,
                        alive_.guard([this, respond = std::move(respond), received,
                                      held = request.held](Result<StoredCopy>&& copy) {

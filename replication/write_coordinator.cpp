@@ -66,6 +66,7 @@ void WriteOperation::choose_way() {
       plan_replicas(*view, write_.request.keyspace, write_.request.key, write_.request.level);
   if (!plan) return refuse(plan.error());
   plan_ = std::move(*plan);
+  parts_.replica.expect(plan_.key.token);
   if (plan_.refusal) return refuse(*plan_.refusal, true);
   const bool can_mint = plan_.self && !own_trouble_;
   // It tries that once: the next plan has it mint.

@@ -2,16 +2,21 @@
 
 #include <sys/epoll.h>
 
+#include <algorithm>
 #include <array>
 #include <asio/error.hpp>
 #include <cerrno>
 #include <chrono>
+#include <span>
 #include <utility>
+
+#include "base/prefetch.h"
 
 namespace parley::runtime {
 namespace {
 
 constexpr int kBatchMost = 32;
+constexpr std::size_t kStreamBytes = 256;  // about what a Watched takes
 // Then Asio has its turn, with listeners, datagrams and timers.
 constexpr auto kSocketsTurnMost = std::chrono::milliseconds(2);
 
@@ -69,8 +74,9 @@ void SocketSet::dispatch() {
 int SocketSet::dispatch_batch() {
   std::array<epoll_event, kBatchMost> ready;
   const int count = epoll_wait(set_.native_handle(), ready.data(), kBatchMost, 0);
-  for (int i = 0; i < count; ++i) {
-    const epoll_event& event = ready[static_cast<std::size_t>(i)];
+  const auto events = std::span(ready).first(static_cast<std::size_t>(std::max(count, 0)));
+  for (const epoll_event& event : events) prefetch(event.data.ptr, kStreamBytes);
+  for (const epoll_event& event : events) {
     static_cast<Watched*>(event.data.ptr)->on_ready(event.events);
   }
   between_();

@@ -9,6 +9,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/prefetch.h"
+
 namespace parley::runtime {
 namespace {
 
@@ -58,6 +60,7 @@ class Stream final : public Flushable,
       constexpr std::uint32_t kEnd = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
       ends_ = ends_ || (events & kEnd) != 0;
       if ((events & (EPOLLIN | kEnd)) == 0) return;
+      prefetch_parts(*this);  // while the kernel is asked
       readable_ = true;
       read();
     });

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/lifetime.h"
+#include "base/prefetch.h"
 #include "runtime/arrivals.h"
 #include "runtime/kj_internal.h"
 #include "runtime/kj_port.h"
@@ -188,6 +189,7 @@ class KjStream final : public kj::AsyncIoStream {
   // --- reading -----------------------------------------------------------------------------------
 
   void receive(ByteView bytes) {
+    prefetch_parts(*this);
     if (discarding_ || ended_) return;
     if (guard_) {
       const Status verdict = guard_->feed(bytes, received_.tail());

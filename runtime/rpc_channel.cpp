@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/prefetch.h"
+
 namespace parley::runtime {
 namespace {
 
@@ -43,7 +45,7 @@ std::uint64_t RpcChannel::call(Verb verb, Bytes body, const CallOptions& options
   redial_.on_wanted(now);
   const bool may_dial = dialling_ || link_ || redial_.call_may_dial(now);
   if (link_ && !dialling_) {
-    transmit(id, call);
+    transmit(id, call, now);
   } else if (may_dial) {
     waiting_.insert(id);
     waiting_bytes_ += call.body.size();
@@ -72,14 +74,13 @@ Status RpcChannel::admit(const Call& call) const {
   return Done{};
 }
 
-void RpcChannel::transmit(std::uint64_t id, Call& call) {
+void RpcChannel::transmit(std::uint64_t id, Call& call, Instant now) {
   if (waiting_.erase(id) != 0) waiting_bytes_ -= call.body.size();
   if (!call.callee.is_nil() && call.callee != link_->peer().node) {
     Bytes().swap(call.body);
     return finish_later(id, Error{ErrorCode::Unreachable,
                                   "another node than the one that is meant is at " + to_text(to_)});
   }
-  const Instant now = context_->loop.now();
   FrameHeader header;
   header.verb = call.verb;
   header.kind = FrameKind::Request;
@@ -90,7 +91,7 @@ void RpcChannel::transmit(std::uint64_t id, Call& call) {
   header.remaining_ms = static_cast<std::uint32_t>(
       std::clamp<std::int64_t>(to_millis(call.deadline - now), 1, UINT32_MAX));
   call.sent = true;
-  link_->send(header, std::exchange(call.body, {}));
+  link_->send(header, std::exchange(call.body, {}), now);
 }
 
 void RpcChannel::forget(std::uint64_t id) {
@@ -174,7 +175,9 @@ void RpcChannel::on_hello(RpcLink& link) {
   redial_.on_connected();
   last_failure_.clear();
   context_->log.debug("peer.connected", {{"node", link.peer().node}, {"address", to_}});
-  for (const std::uint64_t id : calls_that_were(false)) transmit(id, calls_.at(id));
+  for (const std::uint64_t id : calls_that_were(false)) {
+    transmit(id, calls_.at(id), context_->loop.now());
+  }
 }
 
 void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
@@ -188,6 +191,7 @@ void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
   }
   // Answers to calls that were given up are no surprise.
   if (kind == FrameKind::OneWay || found == calls_.end() || !found->second.sent) return;
+  prefetch_parts(found->second.done);
   if (kind == FrameKind::Error) return finish(found->first, decode_error(frame.body));
   finish(found->first, Bytes(frame.body));
 }

@@ -53,7 +53,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   // Why the call cannot be taken at all; Done when it can.
   Status admit(const Call& call) const;
   // Over link_, which has greeted; unless somebody else than the one who is meant is at its end.
-  void transmit(std::uint64_t id, Call& call);
+  void transmit(std::uint64_t id, Call& call, Instant now);
   void dial();
   void on_dialled(std::uint64_t attempt, Result<std::unique_ptr<Connection>> outcome);
   void on_dial_failed(const std::string& why);

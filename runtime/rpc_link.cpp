@@ -29,9 +29,9 @@ void RpcLink::say_hello(const Hello& own) {
   send(header, encode_hello(own));
 }
 
-void RpcLink::send(FrameHeader header, ByteView body) {
+void RpcLink::send(FrameHeader header, ByteView body, Instant now) {
   if (!connection_) return;
-  last_sent_ = loop_.now();
+  last_sent_ = now;
   header.sent_ms = travelling_ms(last_sent_);
   connection_->send(encode_frame(header, body));
 }

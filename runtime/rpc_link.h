@@ -45,7 +45,8 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
   // From the next frame on. Before the hello it is kHelloBytesMost; on_hello() must raise it.
   void take_bodies(std::size_t bytes_most) { decoder_.set_body_bytes_most(bytes_most); }
   // Fills in sent_ms.
-  void send(FrameHeader header, ByteView body);
+  void send(FrameHeader header, ByteView body) { send(header, body, loop_.now()); }
+  void send(FrameHeader header, ByteView body, Instant now);
   // No callback comes after it.
   void close() { connection_.reset(); }
   // As if the peer had gone.

@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "base/prefetch.h"
+
 namespace parley::runtime {
 namespace {
 
@@ -18,6 +20,7 @@ TimerId TimerQueue::add(Instant at, Task task) {
   }
   const std::uint32_t slot = free_.back();
   free_.pop_back();
+  if (!free_.empty()) prefetch(&slots_[free_.back()], sizeof(Slot));
   slots_[slot].task = std::move(task);
   const std::uint32_t use = slots_[slot].use;
   entries_.push_back({at, added_++, slot, use});
