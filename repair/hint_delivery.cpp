@@ -21,7 +21,9 @@ HintDelivery::HintDelivery(const RepairWorld& world, CopySender& sender,
     : world_(world),
       sender_(sender),
       left_over_(std::move(left_over)),
+      pace_(static_cast<double>(world.options.hints_least())),
       timer_(world.loop),
+      pace_timer_(world.loop),
       delivered_(world.metrics, "hints_delivered_total",
                  "Hints that their target holds durably now."),
       readdressed_(world.metrics, "hints_readdressed_total",
@@ -40,6 +42,7 @@ void HintDelivery::look_soon() {
 
 void HintDelivery::look() {
   timer_.after(world_.options.hint_retry(), [this] { look(); });
+  pace_.wait(world_.loop.now(), world_.served());  // so that a new stream knows of recent clients
   const auto view = world_.view();
   if (view == nullptr) return;
   std::vector<NodeId> fresh;
@@ -61,11 +64,33 @@ void HintDelivery::pump(const NodeId& target) {
     return;
   }
   if (stream.listing || stream.in_flight >= world_.options.hint_batches_in_flight()) return;
+  const Instant now = world_.loop.now();
+  if (const Duration wait = pace_.wait(now, world_.served()); wait > Duration{0}) {
+    if (!pace_timer_.pending()) pace_timer_.after(wait, [this] { pump_all(); });
+    return;
+  }
+  const std::size_t rows_most = pace_.is_in_use() ? CopyPace::kCopiesMost : kBatchRowsMost;
   stream.listing = true;
-  world_.hints.list(target, stream.after, kBatchRowsMost, world_.options.batch_bytes(),
-                    alive_.guard([this, target](Result<std::vector<storage::HintRow>> listed) {
+  world_.hints.list(target, stream.after, rows_most, world_.options.batch_bytes(),
+                    alive_.guard([this, target, now](Result<std::vector<storage::HintRow>> listed) {
+                      if (listed) charge(*listed, now);
                       on_listed(target, std::move(listed));
                     }));
+}
+
+void HintDelivery::pump_all() {
+  // pump() may erase its stream.
+  for (auto next = streams_.begin(); next != streams_.end();) {
+    const NodeId target = (next++)->first;
+    pump(target);
+  }
+}
+
+void HintDelivery::charge(const std::vector<storage::HintRow>& listed, Instant begun) {
+  const Instant now = world_.loop.now();
+  CopyPace::Portion portion{.copies = listed.size(), .took = now - begun, .urgent = leaves()};
+  for (const storage::HintRow& row : listed) portion.bytes += row.value.size();
+  pace_.done(now, portion);
 }
 
 void HintDelivery::on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed) {

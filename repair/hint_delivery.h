@@ -1,5 +1,7 @@
 // HintDelivery: streams the hints kept here to targets that are up, in key order, and erases what
-// they acked. Paced by few batches under way; below foreground work (bulk connection).
+// they acked. Few batches are under way, on the bulk connection. While clients use this node, the
+// batches are small and CopyPace spaces them: hints are erased in the commits that clients wait
+// for.
 #pragma once
 
 #include <functional>
@@ -10,6 +12,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "repair/copy_pace.h"
 #include "repair/copy_store.h"
 #include "repair/world.h"
 
@@ -36,6 +39,8 @@ class HintDelivery {
 
   void look();
   void pump(const NodeId& target);
+  void pump_all();
+  void charge(const std::vector<storage::HintRow>& listed, Instant begun);
   void on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed);
   Rows deliverable(std::vector<storage::HintRow> listed);
   void send(const NodeId& target, Rows rows);
@@ -58,7 +63,8 @@ class HintDelivery {
   std::map<NodeId, Stream> streams_;
   std::set<storage::HintKey> reported_;  // useless hints that were logged
   bool started_ = false;
-  runtime::Timer timer_;
+  CopyPace pace_;  // of all streams together
+  runtime::Timer timer_, pace_timer_;
 
   Counter delivered_;
   Counter readdressed_;

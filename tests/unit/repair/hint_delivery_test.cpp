@@ -30,6 +30,35 @@ TEST_CASE("hints: delivered when the target is up, then gone", "[repair][hint]")
   REQUIRE(has_metric(*cluster.nodes[0].metrics, "parley_hints_delivered_total 10000"));
 }
 
+TEST_CASE("hints: they go in small batches at a bounded rate (clients use the node)",
+          "[repair][hint]") {
+  constexpr std::size_t kEach = 5000, kLeast = 125, kSeconds = 4;
+  Cluster cluster(3);
+  REQUIRE(cluster.options.hints_least.set(kLeast).ok());
+  cluster.served = [&, begun = cluster.world.now()] {
+    return static_cast<std::uint64_t>(to_millis(cluster.world.now() - begun));
+  };
+  auto& hints = *cluster.nodes[0].hints;
+  cluster.start();
+  cluster.world.run_for(1500ms);
+  for (std::size_t i = 0; i < kEach; ++i) {
+    for (const std::size_t target : {1U, 2U})
+      hints.keep(cluster.nodes[target].id, key_name(i), "h");
+  }
+  cluster.world.run_for(std::chrono::seconds(kSeconds));
+  const std::size_t delivered = 2 * kEach - hints.size();
+  CHECK(delivered >= kLeast * kSeconds);
+  CHECK(delivered <= 8 * kLeast * kSeconds);
+  CHECK(delivered <= CopyPace::kCopiesMost * cluster.board.calls[runtime::Verb::DeliverHints]);
+  // Neither target waits for the other.
+  for (const std::size_t target : {1U, 2U}) {
+    CHECK(kEach - hints.totals().at(cluster.nodes[target].id).hints >= delivered / 3);
+  }
+
+  cluster.served = [last = cluster.served()] { return last; };  // the clients are gone
+  CHECK(cluster.soon([&] { return hints.size() == 0; }, 1s));
+}
+
 TEST_CASE("hints: one that changed under way stays, and goes with the next look",
           "[repair][hint]") {
   Cluster cluster(3);
