@@ -73,4 +73,17 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   const auto status = local::run({released + "/parley", "status", "-o", "json", "-e", node});
   CHECK(Json::parse(status.out).at("nodes").size() == 3);
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
+
+  // The released node refuses an upgraded directory in one line, and leaves it as it is.
+  REQUIRE(cluster.terminate(3) == 0);
+  const std::string database = cluster.data_dir(3) + "/parley.db";
+  const std::string before = local::read_file(database);
+  REQUIRE(!before.empty());
+  const auto refusal = local::run(
+      {released + "/parleyd", "--data-dir", cluster.data_dir(3), "--listen", cluster.address(3)});
+  INFO(refusal.err);
+  CHECK(refusal.exit_code == 1);
+  CHECK(says(refusal.err, "written by a newer version"));
+  CHECK(refusal.err.find('\n') + 1 == refusal.err.size());
+  CHECK((local::read_file(database) == before));
 }
