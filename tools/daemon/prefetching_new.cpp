@@ -10,7 +10,6 @@
 
 #include "base/prefetch.h"
 
-// NOLINTNEXTLINE(misc-new-delete-overloads): tcmalloc's own `delete` takes these blocks back
 void* operator new(std::size_t bytes) {
   constexpr std::size_t kSmall = 2 * parley::kCacheLineBytes;
   void* const block = tc_new(bytes);
@@ -25,3 +24,12 @@ void* operator new(std::size_t bytes) {
   parley::prefetch(next + last);
   return block;
 }
+
+// The forms that may meet the same block. Otherwise an allocator in LD_PRELOAD would provide them,
+// and be handed blocks that are not its own.
+void* operator new(std::size_t bytes, const std::nothrow_t& tag) noexcept {
+  return tc_new_nothrow(bytes, tag);
+}
+void operator delete(void* block) noexcept { tc_delete(block); }
+void operator delete(void* block, std::size_t bytes) noexcept { tc_delete_sized(block, bytes); }
+void operator delete(void* block, const std::nothrow_t& /*tag*/) noexcept { tc_delete(block); }
