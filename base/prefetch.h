@@ -2,8 +2,8 @@
 // drop out of the processor's caches. Fetching them again one after the other takes about as long
 // as the request's work, but waits that begin together overlap.
 //
-// A prefetch is only a hint. It changes nothing but speed, and any address will do, even one that
-// is freed or was never valid.
+// A prefetch is only a hint. It changes nothing but speed, and prefetch() takes any address, even
+// one that is freed or was never valid.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +31,7 @@ inline void prefetch(const void* begin, std::size_t bytes) {
 inline std::uintptr_t possible_address(const void* place) {
   std::uintptr_t word = 0;
   std::memcpy(&word, place, sizeof word);
-  asm("" : "+r"(word));  // the compiler may conclude nothing from where it came
+  asm("" : "+r"(word));  // hides from the optimiser that it may be uninitialised
   return word;
 }
 
@@ -48,7 +48,7 @@ void prefetch_parts(const T& object) {
   if constexpr (sizeof(T) > kCacheLineBytes) prefetch(bytes, sizeof(T));
   for (std::size_t at = 0; at + sizeof own <= sizeof(T); at += sizeof own) {
     const std::uintptr_t word = possible_address(bytes + at);
-    // The processor would search its page tables for an address that is not mapped.
+    // Other words are left out: an unmapped address costs a walk through the page tables.
     const std::uintptr_t wanted = word - own + kNear < 2 * kNear ? word : own;
     prefetch(wanted);
     prefetch(wanted + kCacheLineBytes);

@@ -60,7 +60,7 @@ class Stream final : public Flushable,
       constexpr std::uint32_t kEnd = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
       ends_ = ends_ || (events & kEnd) != 0;
       if ((events & (EPOLLIN | kEnd)) == 0) return;
-      prefetch_parts(*this);  // while the kernel is asked
+      prefetch_parts(*this);  // overlaps with the system call
       readable_ = true;
       read();
     });

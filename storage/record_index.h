@@ -100,9 +100,10 @@ class RecordIndex {
     const auto& list = lists_[list_of(token)];
     if (step == 0) return parley::prefetch(&list, sizeof list);
     if (list.empty()) return;
-    if (step == 1)
+    if (step == 1) {
       return parley::prefetch(list.data(),
                               std::min(list.size(), 2 * kListRecords) * sizeof(Record));
+    }
     for (const Record& record : with_token(token)) record.committed.prefetch();
   }
 
@@ -118,7 +119,7 @@ class RecordIndex {
   std::vector<std::vector<Record>> lists_;
   std::size_t size_ = 0;
   Token expected_ = 0;
-  int steps_taken_ = 0;  // towards it
+  int steps_taken_ = 0;  // for `expected_`
 };
 
 }  // namespace parley::storage

@@ -65,7 +65,7 @@ class Version {
   // The same without an allocation: a small one is copied to `buffer`, a large one is not copied.
   const Found& found(Found& buffer) const;
 
-  // Asks for all of a small one at once.
+  // Asks for its first bytes at once, which are all of a usual record.
   void prefetch() const { parley::prefetch(head_, 4 * kCacheLineBytes); }
 
  private:

@@ -138,8 +138,8 @@ class Store {
   virtual void get(RecordKey key, Completion<Found> done) = 0;
   // What get() would answer if that needs no wait; nullptr: ask get(). Valid until the next call.
   virtual const Found* known(const RecordKey& /*key*/) { return nullptr; }
-  // A hint that a record with this token is about to be used. Each of three such calls in a row,
-  // with other work between them, spares one wait for memory.
+  // A hint that a record with this token is about to be used. Call it up to three times, with other
+  // work in between: each call prefetches one step further. Another token starts over.
   virtual void expect(Token /*token*/) {}
   virtual void update(RecordKey key, Decide decide, Durability durability,
                       Completion<Updated> done) = 0;

@@ -102,7 +102,8 @@ struct Delivery {
   std::optional<std::uint64_t> undone_era;  // the disk was full: records up to it are undone
 };
 
-// For the writer, before each request. The loop has made the records, mostly on another processor.
+// Prefetches a record that the writer will reach soon. The loop made it, often on another
+// processor.
 inline void prefetch_ahead(const std::deque<WriteRequest>& queue) {
   constexpr std::size_t kAhead = 3;
   const auto* record = queue.size() > kAhead ? std::get_if<AppendRecord>(&queue[kAhead]) : nullptr;

@@ -123,6 +123,7 @@ class CountingStore final : public storage::Store {
   const storage::Found* known(const storage::RecordKey& key) override {
     return counted().known(key);
   }
+  void expect(Token token) override { counted().expect(token); }
   std::uint64_t known_digest(const storage::RecordKey& key) override {
     return counted().known_digest(key);
   }
