@@ -1,5 +1,5 @@
-// CopyPace: when a node gives its peers the next copies or listing, or takes more of the copies
-// that they send. A decider.
+// CopyPace: when a node gives its peers the next copies, hints or listing, or takes more of the
+// copies that they send. A decider.
 //
 // Copies may have all of a node that clients leave alone. While clients use it, copies come in
 // small portions, since whoever asks just behind one waits for all of it. After each portion the

@@ -65,17 +65,28 @@ void HintDelivery::pump(const NodeId& target) {
   }
   if (stream.listing || stream.in_flight >= world_.options.hint_batches_in_flight()) return;
   const Instant now = world_.loop.now();
-  if (const Duration wait = pace_.wait(now, world_.served()); wait > Duration{0}) {
+  const Duration wait = pace_.wait(now, world_.served());
+  const bool is_paced = pace_.is_in_use() && !is_urgent(target);
+  if (is_paced && wait > Duration{0}) {
     if (!pace_timer_.pending()) pace_timer_.after(wait, [this] { pump_all(); });
     return;
   }
-  const std::size_t rows_most = pace_.is_in_use() ? CopyPace::kCopiesMost : kBatchRowsMost;
+  const std::size_t rows_most = is_paced ? CopyPace::kCopiesMost : kBatchRowsMost;
   stream.listing = true;
-  world_.hints.list(target, stream.after, rows_most, world_.options.batch_bytes(),
-                    alive_.guard([this, target, now](Result<std::vector<storage::HintRow>> listed) {
-                      if (listed) charge(*listed, now);
-                      on_listed(target, std::move(listed));
-                    }));
+  world_.hints.list(
+      target, stream.after, rows_most, world_.options.batch_bytes(),
+      alive_.guard([this, target, now, is_paced](Result<std::vector<storage::HintRow>> listed) {
+        if (listed && is_paced) charge(*listed, now);
+        on_listed(target, std::move(listed));
+      }));
+}
+
+// No replica can answer with a write whose only copy is a hint. And the last step of a leave, which
+// waits for all hints, has a deadline.
+bool HintDelivery::is_urgent(const NodeId& target) const {
+  const auto& totals = world_.hints.totals();
+  const auto found = totals.find(target);
+  return leaves() || (found != totals.end() && found->second.sole_hints > 0);
 }
 
 void HintDelivery::pump_all() {
@@ -88,7 +99,7 @@ void HintDelivery::pump_all() {
 
 void HintDelivery::charge(const std::vector<storage::HintRow>& listed, Instant begun) {
   const Instant now = world_.loop.now();
-  CopyPace::Portion portion{.copies = listed.size(), .took = now - begun, .urgent = leaves()};
+  CopyPace::Portion portion{.copies = listed.size(), .took = now - begun};
   for (const storage::HintRow& row : listed) portion.bytes += row.value.size();
   pace_.done(now, portion);
 }

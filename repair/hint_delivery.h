@@ -1,7 +1,7 @@
 // HintDelivery: streams the hints kept here to targets that are up, in key order, and erases what
 // they acked. Few batches are under way, on the bulk connection. While clients use this node, the
-// batches are small and CopyPace spaces them: hints are erased in the commits that clients wait
-// for.
+// batches are small and CopyPace spaces them, because erasing hints lengthens the commits that
+// clients wait for.
 #pragma once
 
 #include <functional>
@@ -39,6 +39,7 @@ class HintDelivery {
 
   void look();
   void pump(const NodeId& target);
+  bool is_urgent(const NodeId& target) const;  // its hints are not paced
   void pump_all();
   void charge(const std::vector<storage::HintRow>& listed, Instant begun);
   void on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed);

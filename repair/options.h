@@ -39,12 +39,13 @@ struct RepairOptions : OptionGroup {
                             1s,
                             {10ms, 600s},
                             "Pause before hints for a target that is up are tried again."};
-  CountOption hints_least{*this,
-                          "hints_least",
-                          4000,
-                          {100, 10'000'000},
-                          "Least number of hints a second that this node delivers while it serves "
-                          "clients; fewer if values are large. Without clients there is no limit."};
+  CountOption hints_least{
+      *this,
+      "hints_least",
+      4000,
+      {100, 10'000'000},
+      "While this node serves clients, its pauses between batches of hints allow at least this "
+      "many a second; fewer if values are large. Without clients there are no pauses."};
   CountOption hint_batches_in_flight{
       *this, "hint_batches_in_flight", 2, {1, 64}, "Hint batches under way to one target."};
 };

@@ -50,7 +50,7 @@ void ReadOperation::plan_and_ask() {
                  parts_.slow_owners.reading_order(plan_, asked_at_), plan_.required,
                  plan_.majority);
   hedge_timer_.at(asked_at_ + parts_.world.options.read_hedge(), [this] { hedge(); });
-  parts_.replica.expect(plan_.key.token);  // one step further
+  parts_.replica.expect(plan_.key.token);  // each call prefetches more
   // Once for all rounds: rings that stay different must not keep the hints from answering.
   if (plan_.level.kind == Level::Kind::Any && round_ == 1) {
     patience_timer_.after(parts_.world.options.replica_patience(), [this] { search_hints(); });

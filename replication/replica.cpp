@@ -252,7 +252,7 @@ class StoreReplica final : public Replica {
                std::uint64_t onto = 0) {
     store_.expect(key.token);
     Result<VersionSet> set = VersionSet::decode(encoded_set);
-    store_.expect(key.token);  // one step further
+    store_.expect(key.token);  // each call prefetches more
     if (!set) return done(set.error());
     if (set->empty()) {
       return done(Error{ErrorCode::InvalidArgument, "an empty version set to merge", 0});

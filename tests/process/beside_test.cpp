@@ -74,7 +74,7 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(Json::parse(status.out).at("nodes").size() == 3);
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
 
-  // The released node refuses an upgraded directory in one line, and leaves it as it is.
+  // The released node refuses a database of this version in one line, and leaves it as it is.
   REQUIRE(cluster.terminate(3) == 0);
   const std::string database = cluster.data_dir(3) + "/parley.db";
   const std::string before = local::read_file(database);

@@ -25,8 +25,8 @@ void* operator new(std::size_t bytes) {
   return block;
 }
 
-// The forms that may meet the same block. Otherwise an allocator in LD_PRELOAD would provide them,
-// and be handed blocks that are not its own.
+// The matching forms must use tcmalloc too. Otherwise an allocator in LD_PRELOAD would provide
+// them, and be handed blocks that are not its own.
 void* operator new(std::size_t bytes, const std::nothrow_t& tag) noexcept {
   return tc_new_nothrow(bytes, tag);
 }

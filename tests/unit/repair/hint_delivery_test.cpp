@@ -55,6 +55,13 @@ TEST_CASE("hints: they go in small batches at a bounded rate (clients use the no
     CHECK(kEach - hints.totals().at(cluster.nodes[target].id).hints >= delivered / 3);
   }
 
+  SECTION("but not those of a target that waits for the only copy of a write") {
+    for (std::size_t i = 0; i < kEach; ++i) {
+      hints.keep(cluster.nodes[1].id, key_name(kEach + i), "h", false, true);
+    }
+    CHECK(cluster.soon([&] { return hints.size() <= kEach; }, 2s));
+  }
+
   cluster.served = [last = cluster.served()] { return last; };  // the clients are gone
   CHECK(cluster.soon([&] { return hints.size() == 0; }, 1s));
 }

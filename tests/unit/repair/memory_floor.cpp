@@ -223,7 +223,9 @@ void MemoryHints::keep(const NodeId& target, const Bytes& key, const Bytes& set,
   row.digest = storage::record_digest(key, set);
   row.damaged = damaged;
   row.sole = sole;
-  if (rows_.insert_or_assign(row.key, row).second) ++totals_[target].hints;
+  if (!rows_.insert_or_assign(row.key, row).second) return;
+  ++totals_[target].hints;
+  if (sole) ++totals_[target].sole_hints;
 }
 
 void MemoryHints::add(const NodeId&, const storage::RecordKey&, Bytes, bool,
@@ -258,6 +260,7 @@ void MemoryHints::erase(const storage::HintKey& key, std::uint64_t digest,
     const auto at = rows_.find(key);
     const bool same = at != rows_.end() && at->second.digest == digest;
     if (same) {
+      if (at->second.sole) --totals_.at(key.target).sole_hints;
       rows_.erase(at);
       --totals_.at(key.target).hints;
     }
