@@ -33,6 +33,15 @@ double thread_cpu() {
   return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) * 1e-9;
 }
 
+// Long rests of one connection end together, so that their requests share a system call. With one
+// call each, this thread would take processors from the servers just when they are overloaded.
+Instant end_of_rest(Instant now, Duration wait, std::uint32_t connection) {
+  constexpr Duration kLong = 1s, kGrid = 32ms;
+  const Instant end = now + wait;
+  if (wait < kLong) return end;
+  return end + kGrid - (end.time_since_epoch() + connection * 500us) % kGrid;
+}
+
 struct Address {
   sockaddr_storage bytes{};
   socklen_t size = 0;
@@ -361,7 +370,7 @@ void Driver::answered(Connection& connection, const Reply& reply) {
   }
   if (reply.wait <= 0ns) return next(connection, reply.slot);
   const auto index = static_cast<std::uint32_t>(&connection - connections_.data());
-  resting_.emplace(now_ + reply.wait, Free{index, reply.slot});
+  resting_.emplace(end_of_rest(now_, reply.wait, index), Free{index, reply.slot});
 }
 
 void Driver::end_rests() {
