@@ -295,19 +295,21 @@ void ClusterAdminService::drop_hints(const std::string& target, Duration timeout
   // Nodes that do not answer may keep theirs: then the answer is no success.
   rounds_.ask<std::uint64_t>(
       **view, Verb::PeerDropHints, encode_drop_request(*node), timeout / 2, decode_drop_reply,
-      [this, node = *node, done = std::move(done)](const PeerAnswers<std::uint64_t>& answers) {
+      [this, view = *view, node = *node,
+       done = std::move(done)](const PeerAnswers<std::uint64_t>& answers) {
         std::uint64_t sum = 0;
-        std::size_t silent = 0;
-        for (const auto& [holder, dropped] : answers) {
-          sum += dropped ? *dropped : 0;
-          silent += dropped ? 0 : 1;
+        for (const auto& [holder, dropped] : answers) sum += dropped ? *dropped : 0;
+        std::string silent;
+        for (const std::string& address : silent_of(*view, answers)) {
+          silent += (silent.empty() ? "" : ", ") + address;
         }
         world_.replication.hints().drop(node, [done, sum, silent](Result<std::uint64_t> dropped) {
           if (!dropped) return done(dropped);
-          if (silent == 0) return done(sum + *dropped);
-          done(Error{ErrorCode::Unknown, std::to_string(sum + *dropped) + " hints dropped, but " +
-                                             std::to_string(silent) +
-                                             " nodes that are up did not answer"});
+          if (silent.empty()) return done(sum + *dropped);
+          done(Error{ErrorCode::Unknown, "at least " + std::to_string(sum + *dropped) +
+                                             " hints dropped, but " + silent +
+                                             " did not confirm it; many hints take seconds to "
+                                             "drop, so repeat it with a longer timeout"});
         });
       });
 }

@@ -351,6 +351,15 @@ TEST_CASE("admin service: hints are dropped on every node, or for one target", "
   CHECK(three.nodes[2]->hints.kept[id_of(1)].hints == 0);
 }
 
+TEST_CASE("admin service: a drop of hints names the nodes that did not confirm it",
+          "[api][admin]") {
+  Three three;
+  three.board.down = {{address_of(2), 7401}};
+  const Error error = three.drop("").error();
+  CHECK(error.code == ErrorCode::Unknown);
+  CHECK(error.message.starts_with("at least 30 hints dropped, but 127.0.0.2 did not confirm it"));
+}
+
 TEST_CASE("admin service: a repair runs on every node, waited for or not", "[api][admin]") {
   Three three;
   CHECK(*three.repair(true) == 6);
