@@ -220,6 +220,7 @@ class KjStream final : public kj::AsyncIoStream {
       const std::size_t size = whole_message(received_.unseen());
       if (size == 0) return;
       if (most-- <= 0 && loop_.now() >= end) return show_later();
+      ++shown_;
       const Duration waited = begun - arrivals_.take(size);
       const auto fate = door_->judge(received_.unseen().substr(0, size), reader_is_done(), waited);
       if (!fate) return refuse(fate.error());
@@ -241,6 +242,7 @@ class KjStream final : public kj::AsyncIoStream {
 
   void show_more() {
     show(kShownPerTurn);
+    if (door_ != nullptr) door_->note_backlog(shows_later_ ? guard_->messages() - shown_ : 0);
     hand_over();
     adjust_reading();
     if (dead_ && !ended_) end_after_peer();
@@ -451,7 +453,8 @@ class KjStream final : public kj::AsyncIoStream {
 
   std::optional<SegmentGuard> guard_;
   ReadBuffer received_;
-  Arrivals arrivals_;  // of what the door has not seen
+  Arrivals arrivals_;        // of what the door has not seen
+  std::uint64_t shown_ = 0;  // messages
   PendingRead* read_ = nullptr;
   bool reading_ = true;
   bool discarding_ = false;

@@ -112,9 +112,10 @@ std::optional<replication::Level> KvCalls::known_level(capnp::Text::Reader keysp
 
 std::optional<Error> KvCalls::shed(Duration waited, Instant deadline) const {
   const Instant now = state_->world.loop.now();
-  const auto pause = state_->shedding.refuses(
-      {waited, deadline - now, state_->gate.calls(), connection_->calls, state_->world.loop.lag()},
-      now);
+  const auto pause =
+      state_->shedding.refuses({waited, deadline - now, state_->gate.calls(), connection_->calls,
+                                state_->world.loop.lag(), state_->backlog},
+                               now);
   if (!pause) return std::nullopt;
   state_->on_shed();
   return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",

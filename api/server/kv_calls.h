@@ -44,6 +44,7 @@ struct ServeState {
   KvWorld world;
   CallGate gate;
   Shedding shedding;
+  std::size_t backlog = 0;                // messages that wait for their turn in all connections
   std::function<void()> on_shed = [] {};  // of each call
   bool open = true;
   // Where one small answer at a time is built (short_way.h). All zero between two.

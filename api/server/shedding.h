@@ -6,8 +6,10 @@
 // *sheds* for some seconds: it refuses requests after a short wait, and takes fewer at a time, so
 // that the rest are answered quickly. It goes on as long as the refused are so many that they would
 // bring the long waits back, but not for ever: a client that ignores its time to wait looks like
-// many. In the seconds after that, a shorter wait makes it shed again. (After Maurer, "Fail at
-// Scale", ACM Queue 2015.)
+// many. (After Maurer, "Fail at Scale", ACM Queue 2015.)
+//
+// An eighth of the time is enough to begin if there is a second sign of overload: the node is
+// swamped, or it has shed in the last seconds.
 #pragma once
 
 #include <algorithm>
@@ -23,8 +25,11 @@ class Shedding {
  public:
   static constexpr Duration kLasts = 5s, kLastsMost = 30s;
   // While it sheds, a call is refused if both the node and its connection have reached these
-  // numbers of calls under way. So a client that asks little is served.
-  static constexpr std::size_t kNodeCallsMost = 1024, kConnectionCallsMost = 16;
+  // numbers of calls under way. So a client that asks little is served. With more calls on the node
+  // a refusal waits longer for its turn, and with fewer the node serves less.
+  static constexpr std::size_t kNodeCallsMost = 512, kConnectionCallsMost = 16;
+  // A node is *swamped* by so many calls under way and waiting messages together.
+  static constexpr std::size_t kSwamped = 8192;
   // What the refused are told to wait. It differs, so that they do not come back together.
   static constexpr Duration kPauseLeast = 1s, kPauseMost = 2500ms;
 
@@ -32,6 +37,7 @@ class Shedding {
     Duration waited, timeout;
     std::size_t node_calls = 0, connection_calls = 0;  // under way
     Duration lag{};                                    // of the loop
+    std::size_t backlog = 0;                           // messages that wait in all connections
   };
 
   // False: refuses() would serve it. That needs no clock.
@@ -45,7 +51,8 @@ class Shedding {
     sheds_ = until_ && now < *until_;
     if (!sheds_) {
       const bool has_shed = until_ && now < *until_ + kLasts;
-      if (waited < allowed(request, has_shed ? 4 : 16)) return std::nullopt;
+      const bool is_swamped = request.node_calls + request.backlog >= kSwamped;
+      if (waited < allowed(request, has_shed || is_swamped ? 4 : 16)) return std::nullopt;
       until_ = now + kLasts;
       sheds_ = true;
       begun_ = now;
@@ -65,6 +72,7 @@ class Shedding {
   // Whatever the timeout: one hasty client does not decide for all.
   static constexpr Duration kWaitedLeast = 50ms;
   static constexpr Duration kStall = 400ms, kCounted = 1s;
+  static constexpr std::size_t kManyRefused = 1024;
   // Without a common divisor, so all steps come, and each far from the one before.
   static constexpr std::int64_t kSteps = 1024, kStride = 633;
 
@@ -76,7 +84,7 @@ class Shedding {
   // The refused come back after 1.75 s on average. If they are a quarter of those who ask, more are
   // waiting outside than the node serves in half a second.
   void go_on_if_needed(Instant now) {
-    if (counted_.refused >= kNodeCallsMost && 4 * counted_.refused >= counted_.asked) {
+    if (counted_.refused >= kManyRefused && 4 * counted_.refused >= counted_.asked) {
       until_ = std::clamp(counted_.since + kCounted + kPauseMost, *until_, begun_ + kLastsMost);
     }
     counted_ = {now};

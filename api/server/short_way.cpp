@@ -199,6 +199,10 @@ void ShortWay::send_exception(std::uint32_t question, kj::StringPtr reason) {
   send_(framed(message));
 }
 
+void ShortWay::note_backlog(std::size_t messages) {
+  calls_.state()->backlog += messages - std::exchange(backlog_, messages);
+}
+
 void ShortWay::note_written(ByteView messages) {
   while (const std::size_t size = runtime::whole_message(messages)) {
     capnp::FlatArrayMessageReader reader(words_of(messages.substr(0, size)));

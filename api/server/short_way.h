@@ -20,9 +20,11 @@ class ShortWay final : public runtime::MessageDoor {
   // `serves` is asked at each call: while it says no, the library answers.
   ShortWay(KvCalls calls, std::function<bool()> serves)
       : calls_(std::move(calls)), serves_(std::move(serves)) {}
+  ~ShortWay() override { ShortWay::note_backlog(0); }
 
   void open(std::function<void(Bytes)> send) override { send_ = std::move(send); }
   Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) override;
+  void note_backlog(std::size_t messages) override;
   void note_written(ByteView messages) override;
 
  private:
@@ -42,6 +44,7 @@ class ShortWay final : public runtime::MessageDoor {
   std::function<void(Bytes)> send_;
   CallSorter sorter_;
   std::size_t words_under_way_ = 0;
+  std::size_t backlog_ = 0;  // its part of ServeState::backlog
   Lifetime lifetime_;
 };
 

@@ -16,17 +16,31 @@ TEST_CASE("shedding: a burst is served while its requests have half of their tim
   CHECK(shedding.may_refuse(50ms));
 }
 
+TEST_CASE("shedding: a swamped node begins after an eighth of the time") {
+  Shedding shedding;
+  const Instant now(100s);
+  CHECK_FALSE(shedding.refuses({249ms, 2s, 8000, 1000, 0s, 50'000}, now));
+  CHECK_FALSE(shedding.refuses({3s, 30s, 8000, 1000, 0s, 50'000}, now));
+  CHECK_FALSE(shedding.refuses({999ms, 2s, 1000, 1000, 0s, 7191}, now));
+  SECTION("its loop has been running") {
+    CHECK(shedding.refuses({250ms, 2s, 1000, 1000, 0s, 7192}, now));
+  }
+  SECTION("the calls came during a stall") {
+    CHECK_FALSE(shedding.refuses({1s, 2s, 1000, 1000, 1s, 7192}, now));
+  }
+}
+
 TEST_CASE("shedding: after a long wait short ones are refused too, and crowds") {
   Shedding shedding;
   const Instant begun(100s), now = begun + Shedding::kLasts - 1ms;
   REQUIRE(shedding.refuses({1s, 2s}, begun));
   CHECK(shedding.may_refuse(0s));
   CHECK(shedding.refuses({70ms, 2s}, now));
-  CHECK(shedding.refuses({0s, 2s, 1024, 16}, now));
+  CHECK(shedding.refuses({0s, 2s, 512, 16}, now));
   CHECK_FALSE(shedding.refuses({60ms, 2s}, now));
   CHECK_FALSE(shedding.refuses({49ms, 10ms}, now));
   CHECK_FALSE(shedding.refuses({900ms, 30s}, now));
-  CHECK_FALSE(shedding.refuses({0s, 2s, 1023, 1000}, now));
+  CHECK_FALSE(shedding.refuses({0s, 2s, 511, 1000}, now));
   CHECK_FALSE(shedding.refuses({0s, 2s, 8000, 15}, now));
 }
 

@@ -420,6 +420,24 @@ TEST_CASE("short way: a call that has waited too long is refused, and nothing is
   CHECK(server.coordinator.reads == 1);
 }
 
+TEST_CASE("short way: the backlogs of all open connections together swamp a node",
+          "[api][client]") {
+  runtime::KjPair pair;
+  Server server(pair, true);
+  server.client.connection->send(fake::bootstrap(0) + fake::key_value(1, {0, true, false}));
+  pair.world.run_for(20ms);
+  auto other = std::make_unique<ShortWay>(
+      KvCalls(server.state, std::make_shared<CallGate::ConnectionCalls>()), [] { return true; });
+  other->note_backlog(Shedding::kSwamped / 2);
+  server.its_door->note_backlog(Shedding::kSwamped / 2);
+  bool is_served = true;
+  SECTION("both backlogs stay") { is_served = false; }
+  SECTION("one has shrunk") { other->note_backlog(1); }
+  SECTION("one connection has closed") { other.reset(); }
+  REQUIRE(server.its_door->judge(fake::get(2, {1}), true, 300ms).ok());
+  CHECK((server.coordinator.reads == 1) == is_served);
+}
+
 TEST_CASE("short way: it takes the next call of a client that the library has served",
           "[api][client]") {
   runtime::KjPair pair;

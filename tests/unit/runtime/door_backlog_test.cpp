@@ -36,6 +36,9 @@ struct Told {
   std::function<void(const Error&)> on_closed;
   bool reading = true;
   std::vector<Duration> waits;
+  std::vector<std::size_t> backlogs;
+  std::size_t unsent = 0;
+  std::function<void(Bytes)> send;
 };
 
 class ToldConnection final : public Connection {
@@ -47,7 +50,7 @@ class ToldConnection final : public Connection {
     told_.on_closed = std::move(on_closed);
   }
   void send(Bytes) override {}
-  std::size_t unsent_bytes() const override { return 0; }
+  std::size_t unsent_bytes() const override { return told_.unsent; }
   void set_reading(bool on) override { told_.reading = on; }
   Endpoint remote() const override { return {"127.0.0.2", 1}; }
 
@@ -58,12 +61,13 @@ class ToldConnection final : public Connection {
 class SlowDoor final : public MessageDoor {
  public:
   SlowDoor(Told& told, BusyLoop& loop) : told_(told), loop_(loop) {}
-  void open(std::function<void(Bytes)>) override {}
+  void open(std::function<void(Bytes)> send) override { told_.send = std::move(send); }
   Result<Fate> judge(ByteView, bool, Duration waited) override {
     told_.waits.push_back(waited);
     loop_.spent += 1ms;
     return Fate::Kept;
   }
+  void note_backlog(std::size_t messages) override { told_.backlogs.push_back(messages); }
   void note_written(ByteView) override {}
 
  private:
@@ -105,6 +109,22 @@ TEST_CASE("door backlog: the door is told how long each message has waited", "[r
   CHECK(backlog.waits[15] == 0ms);
   CHECK(backlog.waits[16] == 116ms);
   CHECK(backlog.waits[32] == 16ms);
+}
+
+TEST_CASE("door backlog: the door is told how many whole messages are left", "[runtime][kj]") {
+  Backlog backlog;
+  backlog.on_bytes(messages(50) + messages(1).substr(0, 20));
+  SECTION("they wait for the loop") {
+    backlog.world.run_for(0ms);
+    CHECK(backlog.backlogs == std::vector<std::size_t>{18, 2, 0});
+  }
+  SECTION("they wait for a peer that does not read") {
+    backlog.unsent = 1024_MiB;
+    backlog.send("an answer");
+    backlog.world.run_for(0ms);
+    CHECK(backlog.waits.size() == 16);
+    CHECK(backlog.backlogs == std::vector<std::size_t>{0});
+  }
 }
 
 TEST_CASE("door backlog: reading stops when it is far ahead, and goes on", "[runtime][kj]") {
