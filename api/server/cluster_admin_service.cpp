@@ -32,6 +32,12 @@ bool refuse_malformed(const Result<T>& request, const runtime::Responder& respon
   return !request;
 }
 
+std::string drop_failure(const membership::Member& holder, const Error& error) {
+  if (error.code != ErrorCode::NoAnswer) return holder.record.address + " failed: " + error.message;
+  return holder.record.address +
+         " did not answer, and may still be dropping (repeat it with a longer timeout)";
+}
+
 }  // namespace
 
 ClusterAdminService::ClusterAdminService(ClusterAdminWorld world)
@@ -298,18 +304,16 @@ void ClusterAdminService::drop_hints(const std::string& target, Duration timeout
       [this, view = *view, node = *node,
        done = std::move(done)](const PeerAnswers<std::uint64_t>& answers) {
         std::uint64_t sum = 0;
-        for (const auto& [holder, dropped] : answers) sum += dropped ? *dropped : 0;
-        std::string silent;
-        for (const std::string& address : silent_of(*view, answers)) {
-          silent += (silent.empty() ? "" : ", ") + address;
+        std::string failures;
+        for (const auto& [holder, dropped] : answers) {
+          sum += dropped ? *dropped : 0;
+          if (!dropped) failures += "; " + drop_failure(*view->find(holder), dropped.error());
         }
-        world_.replication.hints().drop(node, [done, sum, silent](Result<std::uint64_t> dropped) {
+        world_.replication.hints().drop(node, [done, sum, failures](Result<std::uint64_t> dropped) {
           if (!dropped) return done(dropped);
-          if (silent.empty()) return done(sum + *dropped);
-          done(Error{ErrorCode::Unknown, "at least " + std::to_string(sum + *dropped) +
-                                             " hints dropped, but " + silent +
-                                             " did not confirm it; many hints take seconds to "
-                                             "drop, so repeat it with a longer timeout"});
+          if (failures.empty()) return done(sum + *dropped);
+          done(Error{ErrorCode::Unknown,
+                     "at least " + std::to_string(sum + *dropped) + " hints dropped" + failures});
         });
       });
 }

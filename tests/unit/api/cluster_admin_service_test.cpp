@@ -67,6 +67,7 @@ class CountedHints final : public replication::HintLog {
   }
   void drop(std::optional<NodeId> target,
             std::function<void(Result<std::uint64_t>)> done) override {
+    if (failure) return done(*failure);
     std::uint64_t dropped = 0;
     for (auto& [node, totals] : kept) {
       if (!target || *target == node) dropped += std::exchange(totals.hints, 0);
@@ -76,6 +77,7 @@ class CountedHints final : public replication::HintLog {
   const std::map<NodeId, storage::HintTotals>& totals() const override { return kept; }
 
   std::map<NodeId, storage::HintTotals> kept;
+  std::optional<Error> failure;  // of a drop
 };
 
 class FixedReplication final : public replication::Replication, public replication::Coordinator {
@@ -354,10 +356,14 @@ TEST_CASE("admin service: hints are dropped on every node, or for one target", "
 TEST_CASE("admin service: a drop of hints names the nodes that did not confirm it",
           "[api][admin]") {
   Three three;
-  three.board.down = {{address_of(2), 7401}};
+  three.first().hints.kept[id_of(2)] = {7, 0, 0, WallTime{}};
+  three.nodes[1]->hints.failure = Error{ErrorCode::NoAnswer, "no answer in time"};
+  three.nodes[2]->hints.failure = Error{ErrorCode::DiskFull, "the disk is full"};
   const Error error = three.drop("").error();
   CHECK(error.code == ErrorCode::Unknown);
-  CHECK(error.message.starts_with("at least 30 hints dropped, but 127.0.0.2 did not confirm it"));
+  CHECK(error.message ==
+        "at least 7 hints dropped; 127.0.0.2 did not answer, and may still be dropping (repeat it "
+        "with a longer timeout); 127.0.0.3 failed: the disk is full");
 }
 
 TEST_CASE("admin service: a repair runs on every node, waited for or not", "[api][admin]") {
