@@ -218,7 +218,7 @@ class KjStream final : public kj::AsyncIoStream {
     arrivals_.note(received_.unseen().size(), begun);
     while (!withholding() && !ended_) {
       const std::size_t size = whole_message(received_.unseen());
-      if (size == 0) return;
+      if (size == 0) break;
       if (most-- <= 0 && loop_.now() >= end) return show_later();
       ++shown_;
       const Duration waited = begun - arrivals_.take(size);
@@ -231,9 +231,11 @@ class KjStream final : public kj::AsyncIoStream {
         reader_is_behind_ = reader_is_behind_ || *fate == MessageDoor::Fate::Left;
       }
     }
+    door_->note_backlog(0);
   }
 
   void show_later() {
+    door_->note_backlog(guard_->messages() - shown_);
     if (std::exchange(shows_later_, true)) return;
     loop_.post(lifetime_.guard([this] {
       if (std::exchange(shows_later_, false)) show_more();
@@ -242,7 +244,6 @@ class KjStream final : public kj::AsyncIoStream {
 
   void show_more() {
     show(kShownPerTurn);
-    if (door_ != nullptr) door_->note_backlog(shows_later_ ? guard_->messages() - shown_ : 0);
     hand_over();
     adjust_reading();
     if (dead_ && !ended_) end_after_peer();
@@ -431,6 +432,7 @@ class KjStream final : public kj::AsyncIoStream {
     resting_ = false;
     hand_over();
     ended_ = true;
+    if (door_ != nullptr) door_->note_backlog(0);
     KJ_IF_MAYBE (why, failure) {
       read_failure_ = kj::cp(*why);
     }

@@ -28,7 +28,7 @@ class MessageDoor {
   // carried out now. `waited`: how long it has been here while the loop had other work.
   virtual Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) = 0;
   // So many whole messages are left for a later turn, because the loop has other work. Comes after
-  // each such turn. Those that wait until the peer has read its answers do not count.
+  // each turn. Those that wait until the peer has read its answers do not count.
   virtual void note_backlog(std::size_t /*messages*/) {}
   // Whole messages that the reader's side writes, just before they leave.
   virtual void note_written(ByteView messages) = 0;

@@ -25,11 +25,11 @@ class Shedding {
  public:
   static constexpr Duration kLasts = 5s, kLastsMost = 30s;
   // While it sheds, a call is refused if both the node and its connection have reached these
-  // numbers of calls under way. So a client that asks little is served. With more calls on the node
-  // a refusal waits longer for its turn, and with fewer the node serves less.
+  // numbers of calls under way. So a client that asks little is served. With a higher limit for the
+  // node, refusals wait longer for their turn. With a lower one, it serves fewer calls.
   static constexpr std::size_t kNodeCallsMost = 512, kConnectionCallsMost = 16;
   // A node is *swamped* by so many calls under way and waiting messages together.
-  static constexpr std::size_t kSwamped = 8192;
+  static constexpr std::size_t kSwamped = 16384;
   // What the refused are told to wait. It differs, so that they do not come back together.
   static constexpr Duration kPauseLeast = 1s, kPauseMost = 2500ms;
 

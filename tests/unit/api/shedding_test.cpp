@@ -21,12 +21,12 @@ TEST_CASE("shedding: a swamped node begins after an eighth of the time") {
   const Instant now(100s);
   CHECK_FALSE(shedding.refuses({249ms, 2s, 8000, 1000, 0s, 50'000}, now));
   CHECK_FALSE(shedding.refuses({3s, 30s, 8000, 1000, 0s, 50'000}, now));
-  CHECK_FALSE(shedding.refuses({999ms, 2s, 1000, 1000, 0s, 7191}, now));
+  CHECK_FALSE(shedding.refuses({999ms, 2s, 1000, 1000, 0s, 15'383}, now));
   SECTION("its loop has been running") {
-    CHECK(shedding.refuses({250ms, 2s, 1000, 1000, 0s, 7192}, now));
+    CHECK(shedding.refuses({250ms, 2s, 1000, 1000, 0s, 15'384}, now));
   }
   SECTION("the calls came during a stall") {
-    CHECK_FALSE(shedding.refuses({1s, 2s, 1000, 1000, 1s, 7192}, now));
+    CHECK_FALSE(shedding.refuses({1s, 2s, 1000, 1000, 1s, 15'384}, now));
   }
 }
 

@@ -436,6 +436,8 @@ TEST_CASE("short way: the backlogs of all open connections together swamp a node
   SECTION("one connection has closed") { other.reset(); }
   REQUIRE(server.its_door->judge(fake::get(2, {1}), true, 300ms).ok());
   CHECK((server.coordinator.reads == 1) == is_served);
+  pair.world.run_for(20ms);
+  CHECK((server.client.received.find("more requests come than") == Bytes::npos) == is_served);
 }
 
 TEST_CASE("short way: it takes the next call of a client that the library has served",

@@ -116,14 +116,18 @@ TEST_CASE("door backlog: the door is told how many whole messages are left", "[r
   backlog.on_bytes(messages(50) + messages(1).substr(0, 20));
   SECTION("they wait for the loop") {
     backlog.world.run_for(0ms);
-    CHECK(backlog.backlogs == std::vector<std::size_t>{18, 2, 0});
+    CHECK(backlog.backlogs == std::vector<std::size_t>{34, 18, 2, 0});
   }
   SECTION("they wait for a peer that does not read") {
     backlog.unsent = 1024_MiB;
     backlog.send("an answer");
     backlog.world.run_for(0ms);
     CHECK(backlog.waits.size() == 16);
-    CHECK(backlog.backlogs == std::vector<std::size_t>{0});
+    CHECK(backlog.backlogs == std::vector<std::size_t>{34, 0});
+  }
+  SECTION("the stream ends") {
+    backlog.stream->shutdownWrite();
+    CHECK(backlog.backlogs.back() == 0);
   }
 }
 

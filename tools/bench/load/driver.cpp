@@ -35,6 +35,7 @@ double thread_cpu() {
 
 // Long rests of one connection end together, so that their requests share a system call. With one
 // call each, this thread would take processors from the servers just when they are overloaded.
+// The servers need fewer reads for them too.
 Instant end_of_rest(Instant now, Duration wait, std::uint32_t connection) {
   constexpr Duration kLong = 1s, kGrid = 32ms;
   const Instant end = now + wait;
