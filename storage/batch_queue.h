@@ -66,10 +66,11 @@ class BatchQueue {
     const std::lock_guard lock(mutex_);
     return queue_.size();
   }
-  // The answers of a batch waited this long for the loop.
-  void answered_after(Duration lag) {
+  // The answers of a batch waited this long for the loop. `heavy_fold`: see gathering.h.
+  void answered_after(Duration lag, bool heavy_fold) {
     const std::lock_guard lock(mutex_);
     gathering_.answered_after(lag);
+    gathering_.set_heavy_fold(heavy_fold);
   }
 
   // For `run`, on its way: adds to its batch what waits at the front by now, as long as it is

@@ -52,6 +52,11 @@ class FoldPlan {
            now_.bytes - paid_ > memory_bytes_ / kStretches ||
            (needs_room && now_.bytes > marked_bytes_[marks_.next]);
   }
+  // Memory drives the fold, so it writes about one record for each that changes. The limit is below
+  // that of is_due(), since each slice takes memory under that one for a moment.
+  bool is_heavy(std::uint64_t unfolded_bytes) const {
+    return unfolded_bytes > memory_bytes_ - memory_bytes_ / 16 * 5;
+  }
   // Writers are quicker than the fold, and are to wait for it.
   bool is_behind(std::uint64_t unfolded_bytes) const {
     return unfolded_bytes > memory_bytes_ - memory_bytes_ / 16 * 3;

@@ -309,10 +309,14 @@ void RecordKeeper::wrote(std::uint64_t commits, std::size_t journal_bytes) {
   memory_.make_room();
 }
 
+// Digests make the fold begin earlier, so that some memory is left for the cache of records.
+std::uint64_t RecordKeeper::fold_pressure() const {
+  return memory_.unfolded_bytes() + memory_.digest_bytes() / 5 * 3;
+}
+
 void RecordKeeper::fold() {
   if (at_work_ || finished_) return;
-  // Digests make the fold begin earlier, so that some memory is left for the cache of records.
-  const std::uint64_t unfolded = memory_.unfolded_bytes() + memory_.digest_bytes() / 5 * 3;
+  const std::uint64_t unfolded = fold_pressure();
   const std::uint64_t most = limits_.memory_bytes;
   const DiskRoom::Left left = room_.look();
   // The table may grow by more than the journal gives back, and that only at the end.

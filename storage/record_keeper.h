@@ -50,6 +50,7 @@ class RecordKeeper {
 
   void observe(RecordObserver* observer) { observer_ = observer; }
   const RecordMemory& memory() const { return memory_; }
+  bool has_heavy_fold() const { return plan_.is_heavy(fold_pressure()); }
   // What can be known at once; nullptr: the reader would have to be asked. Valid until the
   // next call of anything here, or the end of this turn.
   const Found* known(const RecordKey& key);
@@ -123,6 +124,7 @@ class RecordKeeper {
   void prefetch(std::size_t records);
   bool has_room_for(const Update& update);
   bool overloaded(std::size_t bytes) const;
+  std::uint64_t fold_pressure() const;  // in bytes, as FoldPlan takes them
   void fold();
   void wrote_slice(const Slice& slice, const Result<bool>& more);
   template <typename T>

@@ -237,7 +237,7 @@ SqliteWriter::World SqliteStore::writer_world(const SqliteSettings& settings) {
   world.now = clock_of(settings, loop_);
   world.deliver = [this, now = world.now](Delivery delivery) {
     post([this, now, sent = now(), delivery = std::move(delivery)]() mutable {
-      writes_->answered_after(now() - sent);
+      writes_->answered_after(now() - sent, records_.has_heavy_fold());
       deliver(shared_, delivery);
     });
   };
