@@ -27,6 +27,7 @@ class ForwardingStore : public Store {
                Completion<Updated> done) override {
     store_->replace(std::move(key), digest, std::move(value), durability, std::move(done));
   }
+  void after_commits(const std::function<void()>& done) override { store_->after_commits(done); }
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
                  std::size_t limit, Completion<std::vector<ListedKey>> done) override {
     store_->list_slot(keyspace, slot, std::move(after), limit, std::move(done));

@@ -12,6 +12,12 @@ std::uint32_t check_of(ByteView head) { return static_cast<std::uint32_t>(hash64
 
 }  // namespace
 
+void JournalEntry::verify() {
+  const bool is_sound = record_digest(key.key, value) == digest;
+  found =
+      is_sound ? Found{Condition::Sound, Bytes(value), digest} : Found{Condition::Damaged, {}, 0};
+}
+
 std::size_t entry_bytes(const Version& version) {
   return kHeadBytes + version.key().key.size() + version.value().size();
 }
@@ -40,15 +46,10 @@ std::optional<JournalEntry> take_entry(ByteView& in) {
   const auto check = reader.number<std::uint32_t>();
   if (!reader.ok() || check != check_of(in.substr(0, kCheckedBytes))) return std::nullopt;
   out.key.key = Bytes(reader.raw(key_bytes));
-  const ByteView value = reader.raw(value_bytes);
+  out.value = reader.raw(value_bytes);
   if (!reader.ok()) return std::nullopt;
   in.remove_prefix(kHeadBytes + key_bytes + value_bytes);
-  if (out.digest == 0) return out;
-  if (record_digest(out.key.key, value) == out.digest) {
-    out.found = {Condition::Sound, Bytes(value), out.digest};
-  } else {
-    out.found.condition = Condition::Damaged;
-  }
+  if (out.digest != 0) out.verify();
   return out;
 }
 

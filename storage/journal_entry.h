@@ -19,6 +19,10 @@ struct JournalEntry {
   RecordKey key;
   Found found;               // Damaged: the key or the value is not what was written
   std::uint64_t digest = 0;  // as written, also when damaged
+  ByteView value;            // as it is now, in the bytes that the entry was taken from
+
+  // Sets `found` by whether the digest is that of key and value.
+  void verify();
 };
 
 void append_entry(ByteWriter& out, const Version& version);

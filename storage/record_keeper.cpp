@@ -145,7 +145,9 @@ void RecordKeeper::update(RecordKey key, Decide decide, Durability durability,
   const std::size_t bytes = sizeof(Pending) + key.key.size() + HoldingDecide::bytes_of(decide);
   if (overloaded(bytes)) return world_.post([done = std::move(done)] { done(queue_full()); });
   bytes_ += bytes;
-  auto place = memory_.find(key);
+  // Updates that wait for the reader come first, even if the survey has since shown the key to be
+  // new.
+  auto place = loading_.contains(key) ? nullptr : memory_.find(key);
   if (place == nullptr) place = glance(key);
   Update update{std::move(key), std::move(decide), durability, std::move(done), bytes};
   if (place != nullptr) return this->decide(std::move(update), place);
@@ -164,6 +166,15 @@ void RecordKeeper::replace(const RecordKey& key, std::uint64_t digest, Bytes val
   memory_.forget_unread(key);
 }
 
+void RecordKeeper::after_commits(const std::function<void()>& done) {
+  const auto uncommitted = pending_.begin() + static_cast<std::ptrdiff_t>(committed_);
+  const auto is_answered = [](const Pending& one) { return one.version && !one.done; };
+  if (std::none_of(uncommitted, pending_.end(), is_answered)) return done();
+  Pending last;
+  last.done = [done](const Result<Updated>&) { done(); };
+  append(std::move(last));
+}
+
 void RecordKeeper::refuse(Update update, const Error& error) {
   bytes_ -= update.bytes;
   world_.post([done = std::move(update.done), error] { done(error); });
@@ -178,6 +189,7 @@ bool RecordKeeper::has_room_for(const Update& update) {
 void RecordKeeper::decide(Update update, RecordMemory::Place place) {
   if (!has_room_for(update)) {
     refused_.add();
+    fold();  // it may make room, and no commit will come to start it
     return refuse(std::move(update), disk_full_error());
   }
   const Found& current = place->latest().found(shown_);
@@ -275,7 +287,7 @@ void RecordKeeper::undo() {
   const auto alive = world_.alive;
   for (const Pending& one : undone) {
     if (!one.done) continue;
-    refused_.add();
+    if (one.bytes > 0) refused_.add();  // otherwise it only waited, for after_commits()
     one.done(disk_full_error());
     if (!*alive) return;
   }

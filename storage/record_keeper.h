@@ -60,6 +60,7 @@ class RecordKeeper {
   std::uint64_t known_digest(const RecordKey& key);
   void replace(const RecordKey& key, std::uint64_t digest, Bytes value, Durability durability,
                Completion<Updated> done);
+  void after_commits(const std::function<void()>& done);
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
                  std::size_t limit, Completion<std::vector<ListedKey>> done);
   void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,

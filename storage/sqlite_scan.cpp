@@ -1,12 +1,33 @@
 #include "storage/sqlite_scan.h"
 
 #include <algorithm>
+#include <set>
 
 #include "storage/journal_entry.h"
 #include "storage/sqlite_rows.h"
 
 namespace parley::storage {
 namespace {
+
+// If it is the key of a damaged entry that has rotted, the record's older value would pass for its
+// newest. But the token and the key's length have a check of their own, and tell which record it
+// is.
+void restore_key(JournalEntry& entry, const Connection& connection, const RecordMemory& memory) {
+  RecordKey& key = entry.key;
+  std::set<Bytes> known;
+  const auto see = [&](ByteView other) {
+    if (other.size() == key.key.size()) known.emplace(other);
+    return true;
+  };
+  memory.walk({key.keyspace, key.token, {}}, key.token,
+              [&](const Version& version) { return see(version.key().key); });
+  Statement rows(connection, "SELECT key FROM records WHERE keyspace=?1 AND token=?2");
+  rows.with(std::int64_t{key.keyspace}, stored_token(key.token));
+  while (rows.step()) see(rows.blob(0));
+  if (known.size() != 1) return;
+  key.key = *known.begin();
+  entry.verify();
+}
 
 void scan_journal(const Connection& connection, RecordMemory& memory, StoredState& state) {
   Statement get(connection, kGetRecord);
@@ -23,6 +44,7 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
         return;
       }
       if (state.marks.covers(entry->key.token, state.commits)) continue;
+      if (entry->found.condition == Condition::Damaged) restore_key(*entry, connection, memory);
       damaged.erase(entry->key);
       if (entry->found.condition == Condition::Damaged) damaged[entry->key] = entry->digest;
       memory.replay(entry->key, std::move(entry->found));

@@ -36,6 +36,7 @@ class SqliteStore final : public Store {
               Completion<Updated> done) override;
   const Found* known(const RecordKey& key) override;
   void expect(Token token) override { records_.expect(token); }
+  void after_commits(const std::function<void()>& done) override { records_.after_commits(done); }
   std::uint64_t known_digest(const RecordKey& key) override;
   void replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
                Completion<Updated> done) override;

@@ -152,6 +152,9 @@ class Store {
                        Durability /*durability*/, Completion<Updated> /*done*/) {     // NOLINT
     PARLEY_UNREACHABLE();
   }
+  // `done` comes once each update that has been answered is committed or undone, also those of
+  // Durability::Memory. It may come inside the call.
+  virtual void after_commits(const std::function<void()>& done) { done(); }
   // Keys of one slot in (token, key) order, after `after` (nullopt: from the start), at most
   // `limit`. Fewer than `limit` means the end.
   virtual void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,

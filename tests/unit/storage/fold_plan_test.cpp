@@ -45,6 +45,7 @@ class Folding {
 
   std::uint64_t unfolded_bytes() const { return unfolded_.size() * in_memory_; }
   std::uint64_t journal_bytes() const { return journal_.size() * kRecordBytes; }
+  bool is_heavy() const { return plan_->is_heavy(unfolded_bytes()); }
 
  private:
   void write() {
@@ -106,6 +107,16 @@ TEST_CASE("fold plan: the work is spread over the writes, and bounds memory and 
   CHECK(at_once <= 2);
   CHECK(unfolded <= kMemoryBytes * 3 / 4);
   CHECK(journal < kMemoryBytes * 11 / 10);
+}
+
+TEST_CASE(
+    "fold plan: the fold stays heavy while memory drives it, and light while the journal does") {
+  const bool fits_into_memory = GENERATE(false, true);
+  Folding folding(1, fits_into_memory ? 1000 : 1'000'000, 2 * kRecordBytes);
+  for (int i = 0; i < 10'000; ++i) {
+    folding.step();
+    if (i > 2000) REQUIRE(folding.is_heavy() != fits_into_memory);
+  }
 }
 
 TEST_CASE("fold plan: for room on the disk it goes round once, and then rests") {

@@ -346,6 +346,29 @@ TEST_CASE("journal: rot in it is a damaged record, unless the table has the same
   }
 }
 
+TEST_CASE("journal: a rotten key does not bring the older value back") {
+  const bool older_is_folded = GENERATE(false, true);
+  const bool value_rots_too = GENERATE(false, true);
+  StoreCase test;
+  if (older_is_folded) test.use_the_table();
+  REQUIRE(test.update(record_key("a", 7), put("older")).ok());
+  REQUIRE(test.update(record_key("b", 8), put("beside")).ok());
+  REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
+  test.store.reopen();
+  REQUIRE(test.update(record_key("a", 7), put("newer")).ok());
+  test.store.close();
+  const std::string rotten = value_rots_too ? "!!ewer" : "!newer";
+  raw_sql(test.store.directory() + "/parley.db",
+          "UPDATE journal SET entries=CAST(substr(entries, 1, 32)||'" + rotten +
+              "' AS BLOB) WHERE number=3");
+  test.store.open();
+  const auto found = test.get(record_key("a", 7));
+  CHECK(found->condition == (value_rots_too ? Condition::Damaged : Condition::Sound));
+  CHECK(found->value == (value_rots_too ? "" : "newer"));
+  CHECK(test.get(record_key("!", 7))->condition == Condition::Missing);
+  CHECK(test.get(record_key("b", 8))->value == "beside");
+}
+
 TEST_CASE("journal: marks that are damaged, or beyond its end, hide no later write") {
   StoreCase test;
   test.use_the_table();

@@ -124,6 +124,21 @@ TEST_CASE("no room: a fold waits while less than half of what is to stay free is
   CHECK(test.metric("parley_store_unfolded_bytes") == 0);
 }
 
+TEST_CASE("no room: a refused write starts the fold that makes room (nothing else is written)") {
+  std::uint64_t free_bytes = 100_MiB;
+  SqliteSettings settings = fake::inline_settings();
+  settings.free_bytes = [&](const std::string&) { return free_bytes; };
+  StoreCase test(settings);
+  for (char fill = 'a'; fill < 'h'; ++fill) {
+    REQUIRE(test.update(record_key("a"), put(Bytes(256_KiB, fill))).ok());
+  }
+  free_bytes = 63_MiB;
+  test.world.run_for(100ms);
+  CHECK(test.update(record_key("a"), put("refused")).error().code == ErrorCode::DiskFull);
+  test.world.run_for(100ms);
+  CHECK(test.update(record_key("a"), put("taken")).ok());
+}
+
 TEST_CASE("bounds: an update is charged what it makes of the record") {
   const bool in_memory = GENERATE(true, false);
   StoreCase test;

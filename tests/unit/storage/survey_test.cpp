@@ -235,3 +235,26 @@ TEST_CASE("survey: that of an empty store is over at once (no time to wait)") {
   CHECK(test.metric("parley_store_surveyed_ratio") == 1);
   CHECK_FALSE(test.store->holds_data());
 }
+
+TEST_CASE("survey: updates of a new key keep their order (it ends while the first one waits)") {
+  SqliteSettings settings = fake::inline_settings();
+  settings.glances = false;
+  settings.survey_rows = 1;
+  settings.survey_time = 1ms;
+  Duration batch_time{0};
+  settings.batch_time = [&] { return batch_time; };
+  StoreCase test(settings);
+  test.use_the_table();
+  for (int i = 0; i < 4; ++i) REQUIRE(test.update(nth(i), put("v")).ok());
+  REQUIRE(test.store.options().survey_wait.set(0s).ok());
+  test.store.reopen();
+  batch_time = 100ms;
+  test.store->update(nth(9), put("first"), Durability::Fsync, [](const Result<Updated>&) {});
+  REQUIRE(test.metric("parley_store_read_queue") == 1);
+  test.world.run_for(50ms);
+  REQUIRE(test.metric("parley_store_surveyed_ratio") == 1);
+  test.store->update(nth(9), put("second"), Durability::Fsync, [](const Result<Updated>&) {});
+  batch_time = 0ms;
+  test.world.run_for(1s);
+  CHECK(test.get(nth(9))->value == "second");
+}
