@@ -280,6 +280,7 @@ function(parley_cost_test)
   find_path(headers valgrind/callgrind.h NO_CACHE)
   if(PARLEY_ASAN OR PARLEY_TSAN OR PARLEY_COVERAGE OR NOT valgrind OR NOT headers
      OR NOT CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo OR NOT CapnProto_VERSION VERSION_LESS 1)
+    message(STATUS "The test `cost` is left out: it needs valgrind, Cap'n Proto 0.x and a plain RelWithDebInfo build")
     return()
   endif()
   add_executable(counted_requests tests/cost/counted_requests.cpp)
