@@ -49,6 +49,16 @@ TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {
   CHECK(result.out.find(" with 20 keys, median") != std::string::npos);
 }
 
+TEST_CASE("load: it says when hot keys cannot take their share of the writes", "[load]") {
+  const bool is_hot = GENERATE(false, true);
+  const auto result =
+      bench({"put", "--drawn", is_hot ? "hot:2" : "uniform", "--shape", "4x4", "--keys", "3000",
+             "--nodes", "1", "--rounds", "1", "--seconds", "0.5"});
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  CHECK((result.out.find("% of the writes went to another key") != std::string::npos) == is_hot);
+}
+
 TEST_CASE("load: what it cannot do it says in one line", "[load]") {
   const std::vector<std::vector<std::string>> asked = {{"take"},
                                                        {"get:most"},

@@ -70,6 +70,7 @@ void Report::add(const Cell& cell, const Row& row, const Trouble& trouble) {
   for (const Heading& heading : kHeadings) line[heading.json] = row.values[heading.column];
   line["not_ok"] = trouble.not_ok;
   line["wrong"] = trouble.wrong;
+  line["redrawn_share"] = trouble.redrawn;
   fmt::print("{}\n", line.dump());
   std::fflush(stdout);
 }

@@ -18,6 +18,7 @@ constexpr int kFillings = 5;  // of keys that were refused
 constexpr double kIdleShare = 0.04;
 constexpr Duration kLook = 100ms, kIdleMost = 30s;
 constexpr int kDrawsMost = 10'000;
+constexpr double kRedrawnToTell = 0.05;  // less hardly changes a distribution
 
 std::uint64_t fresh_seed() {
   std::random_device chance;
@@ -54,6 +55,7 @@ void Trouble::add(const Trouble& other) {
   if (wrong_example.empty()) wrong_example = other.wrong_example;
   refused_p50 = std::max(refused_p50, other.refused_p50);
   refused_p99 = std::max(refused_p99, other.refused_p99);
+  redrawn = std::max(redrawn, other.redrawn);
 }
 
 std::string Trouble::text() const {
@@ -66,6 +68,11 @@ std::string Trouble::text() const {
   }
   if (siblings > 0) say(fmt::format("{} reads found several values", siblings));
   if (never_sent > 0) say(fmt::format("{} were due and found no free connection", never_sent));
+  if (redrawn >= kRedrawnToTell) {
+    say(fmt::format(
+        "up to {:.0f} % of the writes went to another key (the drawn one was being written)",
+        100 * redrawn));
+  }
   return out;
 }
 
@@ -138,10 +145,13 @@ Source Side::drawing(const Work& work) {
     act.write = reads == 0 || (reads < 1 && random_.unit() >= reads);
     const bool fresh = act.write && population_.writes == Writes::Fresh;
     const bool alone = act.write && population_.writes == Writes::Replace;
+    if (act.write) ++writes_;
+    bool was_redrawn = false;
     for (int i = 0; i < kDrawsMost; ++i) {
       act.key = fresh ? keys_.fresh_key() : draw.next(random_);
-      if (alone && keys_.known(act.key).writing) continue;
-      if (holds(node, act)) return act;
+      if (!holds(node, act)) continue;
+      if (!alone || !keys_.known(act.key).writing) return act;
+      if (!std::exchange(was_redrawn, true)) ++redrawn_;
     }
     return act;
   };
@@ -167,9 +177,11 @@ Duration Side::wait_until_idle() {
 Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
   const auto before = servers_->used();
   const auto passed_before = loopback_bytes();
+  writes_ = redrawn_ = 0;
   const auto figures = put_load(work, pace, drawing(work));
   if (!figures) return figures.error();
   trouble = Trouble(*figures);
+  if (writes_ > 0) trouble.redrawn = static_cast<double>(redrawn_) / static_cast<double>(writes_);
   const Duration left_over = wait_until_idle();
   const auto after = servers_->used();
   const double ok = std::max(1.0, static_cast<double>(figures->ok));

@@ -53,6 +53,7 @@ struct Trouble {
   std::uint64_t wrong = 0, siblings = 0, never_sent = 0;
   std::string wrong_example;
   double refused_p50 = 0, refused_p99 = 0;  // ms, the worst
+  double redrawn = 0;  // the share of writes whose first key was being written; the worst
 
   Trouble() = default;
   explicit Trouble(const Figures& figures);
@@ -84,6 +85,7 @@ class Side {
   const std::atomic<bool>& interrupted_;
   Random random_;
   KeyBook keys_;
+  std::uint64_t writes_ = 0, redrawn_ = 0;  // of the load that runs
 };
 
 }  // namespace parley::bench
