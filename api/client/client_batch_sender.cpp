@@ -13,15 +13,17 @@ namespace {
 
 // Keeps the results of a group; answers with the items that may be sent again.
 template <typename T>
-std::vector<std::size_t> keep(std::vector<T>& results, const std::vector<std::size_t>& group,
-                              std::vector<T> part) {
-  std::vector<std::size_t> overloaded;
+Batch::Overloaded keep(std::vector<T>& results, const std::vector<std::size_t>& group,
+                       std::vector<T> part) {
+  Batch::Overloaded overloaded;
   for (std::size_t i = 0; i < group.size(); ++i) {
     T& result = results[group[i]];
     result = std::move(part[i]);
     const bool again = result.outcome == Outcome::NotWritten && result.connected && result.error &&
                        result.error->code == ErrorCode::Overloaded;
-    if (again) overloaded.push_back(group[i]);
+    if (!again) continue;
+    overloaded.items.push_back(group[i]);
+    overloaded.retry_after_ms = std::max(overloaded.retry_after_ms, result.error->retry_after_ms);
   }
   return overloaded;
 }
@@ -161,6 +163,7 @@ void BatchSender::pump() {
   if (std::exchange(pumping_, true)) return;
   const Instant now = loop_.now();
   for (auto at = running_.begin(); at != running_.end();) {
+    end_rests(*at, now);
     if (closed_ || now >= at->deadline) {
       give_up_waiting(*at);
     } else if (now >= at->not_before) {
@@ -204,32 +207,45 @@ void BatchSender::send_some(RunningList::iterator at) {
 
 void BatchSender::send_group(RunningList::iterator at, std::vector<std::size_t> group) {
   const Duration left = std::max<Duration>(at->deadline - loop_.now(), 1ms);
-  auto ended = [this, at, group](const std::vector<std::size_t>& overloaded) {
+  auto ended = [this, at, group](const Batch::Overloaded& overloaded) {
     group_ended(at, group, overloaded);
   };
   core_.run(at->batch->call(std::move(group), left, std::move(ended)));
 }
 
 void BatchSender::group_ended(RunningList::iterator at, const std::vector<std::size_t>& group,
-                              const std::vector<std::size_t>& overloaded) {
+                              const Batch::Overloaded& overloaded) {
   Running& running = *at;
+  const Instant now = loop_.now();
   for (const std::size_t item : group) pace_.end(running.batch->bytes(item));
-  running.left -= group.size() - overloaded.size();
-  running.waiting.insert(running.waiting.begin(), overloaded.begin(), overloaded.end());
-  if (overloaded.empty()) {
+  running.left -= group.size() - overloaded.items.size();
+  if (overloaded.items.empty()) {
     running.back_off = {};
     running.group_most = std::min(kGroupItemsMost, running.group_most + running.group_most / 4 + 1);
-  } else if (overloaded.size() < group.size()) {
+  } else if (overloaded.items.size() < group.size()) {
     // Most likely the reply had no room for the rest: ask for what it had room for.
-    running.group_most = std::min(running.group_most, group.size() - overloaded.size());
+    running.group_most = std::min(running.group_most, group.size() - overloaded.items.size());
   } else {
     running.back_off = std::clamp(running.back_off * 2, kBackOffLeast, kBackOffMost);
-    running.not_before = loop_.now() + running.back_off;
+    running.not_before = now + running.back_off;
   }
+  // Half of the time that is left stays for another try.
+  const std::chrono::milliseconds told(
+      std::min(overloaded.retry_after_ms, to_millis(running.deadline - now) / 2));
+  if (!overloaded.items.empty()) running.resting.emplace(now + told, overloaded.items);
   pump();
 }
 
+void BatchSender::end_rests(Running& running, Instant up_to) {
+  while (!running.resting.empty() && running.resting.begin()->first <= up_to) {
+    const auto& items = running.resting.begin()->second;
+    running.waiting.insert(running.waiting.begin(), items.begin(), items.end());
+    running.resting.erase(running.resting.begin());
+  }
+}
+
 void BatchSender::give_up_waiting(Running& running) {
+  end_rests(running, Instant::max());
   const Error error =
       closed_ ? Error{ErrorCode::Unreachable, "the client was closed before this was sent", 0}
               : Error{ErrorCode::Expired,
@@ -242,11 +258,12 @@ void BatchSender::give_up_waiting(Running& running) {
 // `looked`: when it was found who may not send yet. Whoever may by now is sent for at once.
 void BatchSender::set_timer(Instant looked) {
   std::optional<Instant> wake;
+  const auto wake_at = [&wake](Instant at) { wake = std::min(wake.value_or(at), at); };
   for (const Running& running : running_) {
+    if (!running.resting.empty()) wake_at(running.resting.begin()->first);
     if (running.waiting.empty()) continue;
     const bool held = running.not_before > looked;
-    const Instant at = held ? std::min(running.deadline, running.not_before) : running.deadline;
-    wake = wake ? std::min(*wake, at) : at;
+    wake_at(held ? std::min(running.deadline, running.not_before) : running.deadline);
   }
   if (wake)
     timer_.at(*wake, [this] { pump(); });

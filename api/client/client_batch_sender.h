@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -21,7 +22,12 @@ namespace parley::client {
 // The items of one batch and their results.
 class Batch {
  public:
-  using GroupEnded = std::function<void(std::vector<std::size_t> overloaded)>;
+  // The items of a group that may be sent again, and the longest that one of them was told to wait.
+  struct Overloaded {
+    std::vector<std::size_t> items;
+    std::int64_t retry_after_ms = 0;
+  };
+  using GroupEnded = std::function<void(const Overloaded&)>;
 
   virtual ~Batch() = default;
   virtual std::size_t size() const = 0;
@@ -59,6 +65,8 @@ class BatchSender {
     Instant deadline{};
     Duration timeout{};
     std::deque<std::size_t> waiting;
+    std::multimap<Instant, std::vector<std::size_t>>
+        resting;           // refused, and told to wait until then
     std::size_t left = 0;  // items without a final result
     std::size_t group_most = kGroupItemsMost;
     Duration back_off{};
@@ -72,7 +80,8 @@ class BatchSender {
   void send_some(RunningList::iterator at);
   void send_group(RunningList::iterator at, std::vector<std::size_t> group);
   void group_ended(RunningList::iterator at, const std::vector<std::size_t>& group,
-                   const std::vector<std::size_t>& overloaded);
+                   const Batch::Overloaded& overloaded);
+  static void end_rests(Running& running, Instant up_to);
   void give_up_waiting(Running& running);
   void set_timer(Instant looked);
 

@@ -32,6 +32,7 @@ struct ClientCore::Running {
   std::vector<std::optional<Instant>> sent_at;  // by number
   RunningList::iterator self;
   bool ended = false;
+  bool paid_for_refusal = false;  // the budget paid for a retry after a refusal, not for a hedge
   runtime::Timer timer;
   Lifetime lifetime;
 };
@@ -75,9 +76,11 @@ void ClientCore::advance(Running& running) {
 }
 
 void ClientCore::ask(Running& running, Instant now) {
+  bool is_hedge = false;
   for (std::size_t i = 0; i < running.attempts.size(); ++i) {
     // Another is asked because this one keeps silent.
     if (!running.plan.is_live(i)) continue;
+    is_hedge = true;
     router_.failed(running.plan.endpoint(i), now);
     note_wait(running, i);
   }
@@ -85,7 +88,10 @@ void ClientCore::ask(Running& running, Instant now) {
   const auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed);
   const auto endpoint = running.plan.pick(order);
   if (!endpoint) return running.plan.exhausted();
-  if (running.plan.adds_load() && !budget_.take(now)) return running.plan.put_off(now);
+  if (running.plan.adds_load()) {
+    if (!budget_.take(now)) return running.plan.put_off(now);
+    running.paid_for_refusal = !is_hedge;
+  }
   const std::size_t attempt = running.plan.begin(*endpoint, now);
   running.attempts.emplace_back(nullptr);
   running.sent_at.emplace_back();
@@ -134,7 +140,10 @@ void ClientCore::verdict(Running& running, std::size_t attempt, Verdict said) {
   } else {
     router_.answered(endpoint);
   }
-  if (said.outcome == Outcome::Ok) note_wait(running, attempt);
+  if (said.outcome == Outcome::Ok) {
+    note_wait(running, attempt);
+    if (running.paid_for_refusal) budget_.give_back();
+  }
   running.plan.answered(attempt, std::move(said));
   advance(running);
 }

@@ -4,9 +4,11 @@
 // every call then asked the next node too, the load would double just when it is too high. So, of
 // late, at most one such request follows on five calls, apart from the first hundred. "Of late"
 // fades: what was counted ten seconds ago counts a third. A node that is down, or whose connection
-// broke, costs the cluster nothing, so another is always asked in its place.
+// broke, costs the cluster nothing, so another is always asked in its place. Nor does a request
+// count that was served after a refusal: it shows that the cluster has room.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 
@@ -28,6 +30,8 @@ class RetryBudget {
     further_ += 1;
     return true;
   }
+  // What was taken was served, and by one node only.
+  void give_back() { further_ = std::max(further_ - 1, 0.0); }
 
  private:
   static constexpr double kShare = 0.2, kFirstFew = 100;

@@ -78,6 +78,29 @@ TEST_CASE("client: batches at once share the bound; a node's overload is waited 
   CHECK(written == 4500);
 }
 
+TEST_CASE("client: refused items of a batch wait as they are told, but return before the deadline",
+          "[api][client]") {
+  const int refused = GENERATE(2, 4);  // of four
+  const std::int64_t told_ms = GENERATE(300, 60'000);
+  int asked = 0;
+  ServedNode node(fresh_endpoint());
+  node.on_thread([&](ServedNode& n) {
+    n.coordinator().on_write = [&](const auto&, auto done) {
+      replication::WriteReply reply;
+      reply.outcome = replication::Outcome::Ok;
+      if (asked++ < refused) {
+        reply = refusal(ErrorCode::Overloaded);
+        reply.error->retry_after_ms = told_ms;
+      }
+      n.loop().post([done, reply] { done(reply); });
+    };
+  });
+  const Instant begun = real_now();
+  const auto puts = client_of({node.at()}, 4s)->put_batch(numbered_items(4));
+  CHECK(real_now() - begun >= 300ms);
+  for (const auto& put : puts) CHECK(put.outcome == Outcome::Ok);
+}
+
 TEST_CASE("client: what of a batch was not sent in time is not written", "[api][client]") {
   ServedNode silent(fresh_endpoint());
   silent.on_thread([](ServedNode& n) { n.coordinator().be_silent(); });

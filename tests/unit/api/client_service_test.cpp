@@ -102,6 +102,29 @@ TEST_CASE("client: a refused write is tried elsewhere, a node that is gone is sk
   CHECK_FALSE(others_left);
 }
 
+TEST_CASE("client: only retries in vain use up the budget (the first node is overloaded)",
+          "[api][client]") {
+  constexpr int kCalls = 600;
+  ServedNode first(fresh_endpoint());
+  ServedNode second(fresh_endpoint());
+  const auto overload = [](ServedNode& n) {
+    n.coordinator().on_write = [&n](const auto&, auto done) {
+      n.loop().post([done] { done(refusal(ErrorCode::Overloaded)); });
+    };
+  };
+  first.on_thread(overload);
+  auto client = client_of({first.at(), second.at()}, 20s, false);
+  SECTION("the second has room") {
+    for (int i = 0; i < kCalls; ++i) REQUIRE(client->put("key", "value").outcome == Outcome::Ok);
+  }
+  SECTION("the second is overloaded too") {
+    second.on_thread(overload);
+    for (int i = 0; i < kCalls; ++i)
+      REQUIRE(client->put("key", "value").outcome == Outcome::NotWritten);
+    CHECK(second.coordinator().writes < kCalls * 3 / 4);
+  }
+}
+
 TEST_CASE("client: fails over when a node dies, and comes back to it", "[api][client]") {
   const Endpoint first_at = fresh_endpoint();
   auto first = std::make_unique<ServedNode>(first_at);
