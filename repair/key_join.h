@@ -21,6 +21,7 @@ struct KeyDifference {
   };
   Bytes key;
   Want want = Want::Pull;
+  bool damaged_there = false;
   bool operator==(const KeyDifference&) const = default;
 };
 

@@ -131,6 +131,7 @@ void SyncRun::on_listed(const Status& taken) {
 
 void SyncRun::settle(std::vector<KeyDifference> differences) {
   for (KeyDifference& difference : differences) {
+    if (difference.damaged_there) damaged_there_.insert(difference.key);
     const bool push_only = difference.want == KeyDifference::Want::Push;
     (push_only ? to_push_ : to_fetch_).push_back(std::move(difference.key));
   }

@@ -46,6 +46,7 @@ struct Coordination {
   CoordinationMetrics& metrics;
   DivergenceObserver* observer = nullptr;
   std::size_t writes_here = 0;  // of which this node may still store a copy or a hint
+  std::size_t set_bytes = 0;    // of the version sets that these hold
 
   void hint_dropped(const NodeId& target, const storage::RecordKey& key);
 };
@@ -54,12 +55,21 @@ struct Coordination {
 class WriteHere {
  public:
   explicit WriteHere(Coordination& parts) : parts_(parts) { ++parts_.writes_here; }
-  ~WriteHere() { --parts_.writes_here; }
+  ~WriteHere() {
+    --parts_.writes_here;
+    holds(0);
+  }
   WriteHere(const WriteHere&) = delete;
   WriteHere& operator=(const WriteHere&) = delete;
 
+  void holds(std::size_t set_bytes) {
+    parts_.set_bytes += set_bytes - set_bytes_;
+    set_bytes_ = set_bytes;
+  }
+
  private:
   Coordination& parts_;
+  std::size_t set_bytes_ = 0;
 };
 
 // A write that may be carried out, whatever the way.

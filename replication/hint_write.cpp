@@ -43,6 +43,7 @@ void HintWrite::on_minted(Result<Minted> minted) {
   }
   if (!minted) return fall_short(minted.error(), false);
   minted_ = std::move(*minted);
+  here_.holds(minted_->set.size());
   waiting_ = 1;  // this function itself
   if (!not_here_) keep_here();
   if (plan_.stand_in) keep_on_stand_in();

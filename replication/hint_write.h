@@ -36,7 +36,7 @@ class HintWrite {
   const ReplicaPlan& plan_;
   const bool maybe_sent_;
   std::function<void(WriteReply)> reply_;
-  const WriteHere here_;
+  WriteHere here_;
   std::optional<Minted> minted_;
   std::vector<ReplicaReceipt> receipt_;
   std::size_t second_copies_ = 0;

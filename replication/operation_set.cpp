@@ -17,6 +17,10 @@ bool goes_on(const Reply& reply, bool others_left) {
          !(reply.error && is_final(reply.error->code));
 }
 
+std::size_t value_bytes(const WriteRequest& request) {
+  return request.value ? request.value->size() : 0;
+}
+
 }  // namespace
 
 template <typename Request, typename Reply>
@@ -35,7 +39,12 @@ bool OperationSet::full() const {
 
 template <typename Kind, typename Reply, typename... Arguments>
 void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments) {
-  if (full()) return refuse(std::move(asker), level);
+  if (full()) return refuse(std::move(asker), level, "too many requests are under way");
+  if (std::is_same_v<Reply, WriteReply> &&
+      bytes_ + parts_.set_bytes >= parts_.world.options.write_bytes_most()) {
+    return refuse(std::move(asker), level, "unfinished writes fill replication.write_bytes_most");
+  }
+  bytes_ += asker.bytes;
   ++unanswered_;
   ++operations_;
   if constexpr (std::is_same_v<Reply, WriteReply>) ++writes_;
@@ -58,10 +67,9 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
 }
 
 template <typename Reply>
-void OperationSet::refuse(Asker<Reply>&& asker, const Level& level) {
+void OperationSet::refuse(Asker<Reply>&& asker, const Level& level, const char* why) {
   Reply refusal;
-  refusal.error = Error{ErrorCode::Overloaded, "too many requests are under way",
-                        to_millis(pace_.wait(in_flight()))};
+  refusal.error = Error{ErrorCode::Overloaded, why, to_millis(pace_.wait(in_flight()))};
   if constexpr (!std::is_same_v<Reply, InspectReply>) refusal.level = level;
   parts_.world.loop.post(
       alive_.guard([this, who = std::move(asker), reply = std::move(refusal)]() mutable {
@@ -104,6 +112,7 @@ void OperationSet::bury(std::uint32_t place) {
     buries_ = false;
     const auto clear = [this](auto& one) {
       for (const std::uint32_t ended : std::exchange(one.ended, {})) {
+        bytes_ -= one.running[ended].bytes;
         one.running.erase(ended);
         --operations_;
       }
@@ -115,25 +124,28 @@ void OperationSet::bury(std::uint32_t place) {
 OperationSet::OperationSet(Coordination& parts)
     : parts_(parts),
       lister_(parts.world),
-      own_reads_(parts,
-                 [this](ReadRequest request, std::function<void(ReadReply)> done, bool late) {
-                   const Level level = request.level;
-                   run<ReadOperation>(Asker<ReadReply>{std::move(done)}, level, std::move(request),
-                                      late);
-                 }),
+      own_reads_(
+          parts,
+          [this](ReadRequest request, std::function<void(ReadReply)> done, bool late) {
+            const Level level = request.level;
+            run<ReadOperation>(Asker<ReadReply>{std::move(done)}, level, std::move(request), late);
+          },
+          [this] { pace_.answered(parts_.world.loop.now(), in_flight()); }),
       in_flight_gauge_(parts.world.metrics, "in_flight", "Client requests under way.",
                        [this] { return static_cast<double>(in_flight()); }) {}
 
 void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
   parts_.replica.expect(ring::token_of(request.key));
   auto asker = client(RequestCounts::Op::Write, request, std::move(done));
+  asker.bytes = value_bytes(request);
   const Level level = request.level;
   run<WriteOperation>(std::move(asker), level, std::move(request), PassOn::Yes);
 }
 
 void OperationSet::coordinate_here(WriteRequest request, std::function<void(WriteReply)> done) {
   const Level level = request.level;
-  run<WriteOperation>(Asker<WriteReply>{std::move(done)}, level, std::move(request), PassOn::No);
+  Asker<WriteReply> asker{std::move(done), std::nullopt, value_bytes(request)};
+  run<WriteOperation>(std::move(asker), level, std::move(request), PassOn::No);
 }
 
 void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done) {

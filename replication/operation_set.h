@@ -49,11 +49,13 @@ class OperationSet final : public Coordinator {
   struct Asker {
     std::function<void(Reply)> done;
     std::optional<Counted> counted = std::nullopt;  // nullopt: somebody else counts it
+    std::size_t bytes = 0;                          // of a write's value
   };
   template <typename Kind, typename Reply>
   struct Running {
-    explicit Running(Asker<Reply>&& its_asker) : asker(std::move(its_asker)) {}
-    Asker<Reply> asker;
+    explicit Running(Asker<Reply>&& its_asker) : asker(std::move(its_asker)), bytes(asker.bytes) {}
+    Asker<Reply> asker;  // until the reply
+    const std::size_t bytes;
     std::optional<Kind> operation;
     bool has_ended = false;
   };
@@ -70,7 +72,7 @@ class OperationSet final : public Coordinator {
   template <typename Kind, typename Reply, typename... Arguments>
   void run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments);
   template <typename Reply>
-  void refuse(Asker<Reply>&& asker, const Level& level);
+  void refuse(Asker<Reply>&& asker, const Level& level, const char* why);
   template <typename Reply>
   void answer(Asker<Reply> asker, Reply&& reply);
   template <typename Reply>
@@ -82,6 +84,7 @@ class OperationSet final : public Coordinator {
   CopyLister lister_;
   std::size_t unanswered_ = 0, writes_ = 0;  // the second are some of the first
   std::size_t operations_ = 0;               // on all shelves
+  std::size_t bytes_ = 0;                    // of their values
   Pace pace_;
   std::tuple<Shelf<WriteOperation, WriteReply>, Shelf<ReadOperation, ReadReply>,
              Shelf<ScanOperation, ScanReply>, Shelf<InspectOperation, InspectReply>>

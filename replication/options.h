@@ -60,6 +60,12 @@ struct ReplicationOptions : OptionGroup {
                              8192,
                              {1, 1048576},
                              "Client requests coordinated at once; past it: overloaded."};
+  CountOption write_bytes_most{*this,
+                               "write_bytes_most",
+                               1024_MiB,
+                               {1_MiB, 65536_MiB},
+                               "Bytes held by writes that are under way, or still owe a "
+                               "replica its copy or hint; past it: overloaded."};
   DurationOption latency_half_life{*this,
                                    "latency_half_life",
                                    60s,

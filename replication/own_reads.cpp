@@ -24,8 +24,11 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
 
 }  // namespace
 
-OwnReads::OwnReads(Coordination& parts, PassOn pass_on)
-    : parts_(parts), pass_on_(std::move(pass_on)), late_timer_(parts.world.loop) {}
+OwnReads::OwnReads(Coordination& parts, PassOn pass_on, std::function<void()> answered)
+    : parts_(parts),
+      pass_on_(std::move(pass_on)),
+      answered_(std::move(answered)),
+      late_timer_(parts.world.loop) {}
 
 std::optional<OwnReads::Own> OwnReads::take(const ReadRequest& request, Instant now) const {
   if (request.level.kind != Level::Kind::One || request.trace) return std::nullopt;
@@ -73,6 +76,7 @@ void OwnReads::finish(Read& read, const Result<LocalCopy>& copy) {
   Done done = std::move(read.done);
   auto reply = reply_from(read.request, read.own, copy);
   if (!reply) return pass_on_(std::move(read.request), std::move(done), false);
+  answered_();
   done(std::move(*reply));
 }
 

@@ -19,7 +19,8 @@ class OwnReads {
   using Done = std::function<void(ReadReply)>;
   // `pass_on` takes those that the copy here does not answer. `late`: it was asked long ago.
   using PassOn = std::function<void(ReadRequest, Done, bool late)>;
-  OwnReads(Coordination& parts, PassOn pass_on);
+  // `answered` is called before the reply of each that was under way and is not passed on.
+  OwnReads(Coordination& parts, PassOn pass_on, std::function<void()> answered);
 
   // What a read of the copy here is made from.
   struct Own {
@@ -49,6 +50,7 @@ class OwnReads {
 
   Coordination& parts_;
   const PassOn pass_on_;
+  const std::function<void()> answered_;
   std::deque<std::shared_ptr<Read>> waiting_;  // in order; finished ones may stand between
   std::size_t under_way_ = 0;
   runtime::Timer late_timer_;

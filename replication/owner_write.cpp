@@ -49,6 +49,7 @@ void OwnerWrite::start() {
 
 void OwnerWrite::on_minted(Minted&& minted) {
   minted_ = std::move(minted);
+  here_.holds(minted_->set.size());
   context_ = context_after_write(write_.seen, minted_->dot, minted_->versions);
   minted_->versions = {};  // the values are in `set` too
   fan_out();

@@ -56,7 +56,7 @@ class OwnerWrite {
   ReplicaPlan& plan_;
   const Lifetime& alive_;
   Events events_;
-  const WriteHere here_;
+  WriteHere here_;
 
   WriteQuorum quorum_;
   std::optional<Minted> minted_;

@@ -150,7 +150,9 @@ class StoreReplica final : public Replica {
   void after_merges(std::function<void()> done) override {
     const auto batch = std::exchange(merges_, std::make_shared<MergeBatch>());
     batch->next = merges_;
-    batch->over = alive_.guard(std::move(done));
+    // A merge with Durability::Memory ends before its commit.
+    batch->over =
+        alive_.guard([this, done = std::move(done)] { store_.after_commits(alive_.guard(done)); });
   }
 
   void mint(MintRequest request, std::function<void(Minted)> minted,

@@ -100,8 +100,8 @@ class Replica {
   // Kept in memory only, and forgotten past a bound: then it is met, and given up, again.
   virtual void write_off(const storage::RecordKey& key) = 0;
 
-  // `done` comes once every merge that is under way now has ended, whatever came of it; inside the
-  // call if there is none.
+  // `done` comes once every merge that is under way now has ended, whatever came of it, and
+  // reads show what it stored. It may come inside the call.
   virtual void after_merges(std::function<void()> done) = 0;
 };
 

@@ -251,7 +251,9 @@ void WiredNode::begin_entry() {
     return earlier_->start();
   }
   if (!identity_.rebuilding) {
-    return repair_->when_compared(lifetime_.guard([this] { replication_->trust_earlier_lives(); }));
+    return repair_->when_compared(lifetime_.guard([this] {
+      if (repair_->comparisons().vouch_for_earlier_lives()) replication_->trust_earlier_lives();
+    }));
   }
   entry_ = std::make_unique<RingEntry>(RingEntryWorld{loop_, *gossiper_, *repair_, *replication_,
                                                       rebuild_mark_, identity_.node, log_,
@@ -472,8 +474,8 @@ void WiredNode::stop(std::function<void()> done) {
 // The goodbye comes after the last answer: peers that hear it stop asking this node.
 void WiredNode::drain(Instant until, std::function<void()> done) {
   const std::size_t calls = clients_->calls_under_way() + doors_->calls_under_way();
-  const bool idle = calls == 0 && replication_->coordinator().in_flight() == 0;
-  if (!idle && loop_.now() < until) {
+  const auto& work = replication_->coordinator();  // an answered write may still owe a hint
+  if (calls + work.in_flight() + work.writes_here() > 0 && loop_.now() < until) {
     drain_timer_.after(kDrainPoll, [this, until, done = std::move(done)]() mutable {
       drain(until, std::move(done));
     });

@@ -22,7 +22,9 @@ void RingEntry::await_copies() { world_.repair.when_compared(after_copying(Durat
 
 std::function<void()> RingEntry::after_copying(Duration took_before) {
   return lifetime_.guard([this, took_before, begun = world_.loop.now()] {
-    world_.replication.trust_earlier_lives();
+    if (world_.repair.comparisons().vouch_for_earlier_lives()) {
+      world_.replication.trust_earlier_lives();
+    }
     const Duration took = world_.loop.now() - begun;
     if (!stopping_ && Arrival::copies_again(world_.gossiper.ring_status(), took, took_before)) {
       return world_.repair.when_compared_anew(after_copying(took));

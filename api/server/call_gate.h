@@ -40,8 +40,7 @@ class CallGate {
   };
   using TotalsPtr = std::shared_ptr<Totals>;
 
-  // Counts while it lives; on its connection only until its client is answered. A write goes on
-  // after that until each replica has it.
+  // Counts while it lives; on its connection only until its client is answered.
   class Ticket {
    public:
     Ticket(TotalsPtr totals, ConnectionPtr connection, std::size_t calls, std::size_t bytes)

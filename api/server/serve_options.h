@@ -59,7 +59,8 @@ struct ServeOptions : OptionGroup {
                        "drain",
                        3s,
                        {0s, 60s},
-                       "How long a node that was told to stop waits for calls under way."};
+                       "How long a node that was told to stop waits for calls under way, and for "
+                       "their copies and hints."};
 };
 
 }  // namespace parley::api

@@ -92,3 +92,20 @@ void pause_for(std::chrono::seconds length) {
 
 TEST_CASE("pause: quorum goes on while a node is stopped for 5 s", "[pause]") { pause_for(5s); }
 TEST_CASE("pause: quorum goes on while a node is stopped for 30 s", "[pause]") { pause_for(30s); }
+
+TEST_CASE("pause: a node that is told to stop first keeps the hints for a silent replica",
+          "[pause]") {
+  LocalCluster cluster;
+  REQUIRE(cluster.start());
+  const auto owners = cluster.owners(0, "key");
+  const std::size_t asked = owners.at(0);
+  cluster.stop(owners.at(2));
+  REQUIRE(cluster.client({asked}, 5s, false)->put("key", "value").outcome == client::Outcome::Ok);
+  REQUIRE(cluster.terminate(asked) == 0);
+  cluster.launch(asked);
+  REQUIRE(cluster.wait_ready(asked));
+  const auto hints = cluster.client({asked}, 5s, false)->hints();
+  REQUIRE(hints.ok());
+  CHECK(hints->rows.size() == 1);
+  cluster.resume(owners.at(2));
+}

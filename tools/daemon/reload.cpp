@@ -14,7 +14,7 @@ namespace {
 
 // Read from the NodeConfig whenever they count, and by one floor only. The others went into
 // something that was built at the start, or were told to other nodes (docs/options.md).
-constexpr std::array<std::string_view, 25> kLive = {"serve.connections_most",
+constexpr std::array<std::string_view, 26> kLive = {"serve.connections_most",
                                                     "serve.first_message_most",
                                                     "serve.message_most",
                                                     "serve.unread_most",
@@ -32,6 +32,7 @@ constexpr std::array<std::string_view, 25> kLive = {"serve.connections_most",
                                                     "replication.hint_bytes_most",
                                                     "replication.hint_age_most",
                                                     "replication.in_flight_most",
+                                                    "replication.write_bytes_most",
                                                     "repair.call_timeout",
                                                     "repair.batch_bytes",
                                                     "repair.list_keys",

@@ -28,11 +28,10 @@ struct Service {
 };
 
 TEST_CASE(
-    "kv service: an answered write counts on the node until all replicas have it, and on its "
+    "kv service: an answered write counts on the node while its callback is kept, and on its "
     "connection no more",
     "[api][client]") {
   Service service;
-  // As the Coordinator does, which keeps the callback until then.
   std::vector<std::function<void(replication::WriteReply)>> unended;
   service.coordinator.on_write = [&](const auto&, const auto& done) {
     done({});

@@ -160,6 +160,7 @@ TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted,
   repair.when_compared([&] { over = true; });
   REQUIRE(cluster.soon([&] { return over; }, 10s));
   REQUIRE(repair.comparisons().damaged_there == 2);
+  CHECK_FALSE(repair.comparisons().vouch_for_earlier_lives());
   REQUIRE(cluster.nodes[0].store->value(key_name(4)) == "ab");
   // Counted by the last comparison only: what was mended since is no loss.
   for (const Bytes& key : {key_name(0), key_name(1), Bytes("theirs")}) {
@@ -167,6 +168,24 @@ TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted,
   }
   cluster.round();
   REQUIRE(repair.comparisons().damaged_there == 0);
+  CHECK(repair.comparisons().vouch_for_earlier_lives());
+}
+
+TEST_CASE("comparisons: a damaged copy is counted (the co-owner's disk is full)",
+          "[repair][comparisons]") {
+  Cluster cluster(2);
+  for (std::size_t i = 0; i < 2000; ++i) {
+    cluster.nodes[0].store->put(key_name(i), "a");
+    if (i % 100 != 0) continue;
+    cluster.nodes[1].store->put(key_name(i), "b");
+    cluster.nodes[1].store->damage(key_name(i));
+  }
+  cluster.nodes[1].store->disk_full = true;
+  cluster.start();
+  bool over = false;
+  cluster.nodes[0].repair->when_compared([&] { over = true; });
+  REQUIRE(cluster.soon([&] { return over; }, 10s));
+  CHECK(cluster.nodes[0].repair->comparisons().damaged_there == 20);
 }
 
 // A record of a newer version, or one whose bytes rotted with its checksum.

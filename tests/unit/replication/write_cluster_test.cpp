@@ -367,6 +367,20 @@ TEST_CASE("write: an answered one counts until its last hint is kept", "[replica
   CHECK(cluster.coordinator(owners[0]).writes_here() == 0);
 }
 
+TEST_CASE("write: who waits for merges waits for their commits (durability memory)",
+          "[replication][cluster]") {
+  Cluster cluster;
+  REQUIRE(cluster.put(cluster.owners("k")[0], "k", "v", "all").outcome == Outcome::Ok);
+  const storage::RecordKey key{storage::kDefaultKeyspace, ring::token_of("k"), "k"};
+  const Bytes set = (*cluster.nodes[cluster.owners("k")[0]].store)->known(key)->value;
+  auto& node = cluster.nodes[cluster.others("k")[0]];
+  Bytes committed;
+  node.replication->replica().merge(key, set, storage::Durability::Memory, [](const auto&) {});
+  node.replication->replica().after_merges([&] { committed = (*node.store)->known(key)->value; });
+  cluster.world.run_for(100ms);
+  CHECK(committed == set);
+}
+
 TEST_CASE("write: all owners look up and are silent", "[replication][cluster]") {
   Cluster cluster;
   const auto owners = cluster.owners("k");
