@@ -19,7 +19,7 @@ class OwnReads {
   using Done = std::function<void(ReadReply)>;
   // `pass_on` takes those that the copy here does not answer. `late`: it was asked long ago.
   using PassOn = std::function<void(ReadRequest, Done, bool late)>;
-  // `answered` is called before the reply of each that was under way and is not passed on.
+  // `answered` is called before the reply of each read that the disk here has answered.
   OwnReads(Coordination& parts, PassOn pass_on, std::function<void()> answered);
 
   // What a read of the copy here is made from.

@@ -30,7 +30,7 @@ class RetryBudget {
     further_ += 1;
     return true;
   }
-  // What was taken was served, and by one node only.
+  // Takes back the count of a retry that was served after a refusal.
   void give_back() { further_ = std::max(further_ - 1, 0.0); }
 
  private:
