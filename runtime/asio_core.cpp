@@ -22,10 +22,22 @@ constexpr int kTicksPerWindow = 50;
 constexpr int kPostedRounds = 4;
 constexpr Duration kPostedMost = 2ms;
 
+void write_together(SocketCalls& calls, std::span<const std::shared_ptr<Flushable>> all) {
+  while (all.size() > 1) {
+    std::array<SocketCall, SocketCalls::kMost> writes;
+    const std::size_t count = std::min(all.size(), writes.size());
+    for (std::size_t i = 0; i < count; ++i) writes[i] = all[i]->next_write();
+    calls.send(std::span(writes).first(count));
+    for (std::size_t i = 0; i < count; ++i) all[i]->wrote(writes[i]);
+    all = all.subspan(count);
+  }
+}
+
 }  // namespace
 
-AsioCore::AsioCore(Logger log, MetricRegistry& metrics)
+AsioCore::AsioCore(Logger log, MetricRegistry& metrics, std::unique_ptr<SocketCalls> calls)
     : log_(log),
+      calls_(std::move(calls)),
       slow_turns_(metrics, "loop_slow_turns_total", "Loop handlers that ran longer than 2 ms."),
       lag_gauge_(metrics, "loop_lag_seconds", "Worst lateness of the loop's tick of late (5-10 s).",
                  [this] {
@@ -105,6 +117,7 @@ bool AsioCore::run_posted(Instant end) {
 void AsioCore::flush() {
   if (to_flush_.empty()) return;
   turn([this] {
+    if (calls_ != nullptr) write_together(*calls_, to_flush_);
     for (const auto& each : std::exchange(to_flush_, {})) each->flush();
   });
 }

@@ -27,12 +27,17 @@ inline constexpr Duration kSlowTurn = 2ms;
 class Flushable {
  public:
   virtual ~Flushable() = default;
+  // What it would write first, and how that went when it was written together with the output of
+  // others. Neither runs a callback.
+  virtual SocketCall next_write() = 0;
+  virtual void wrote(const SocketCall& call) = 0;
+  // Writes what is left.
   virtual void flush() = 0;
 };
 
 class AsioCore final : public Loop {
  public:
-  AsioCore(Logger log, MetricRegistry& metrics);
+  AsioCore(Logger log, MetricRegistry& metrics, std::unique_ptr<SocketCalls> calls = nullptr);
   ~AsioCore() override;
 
   Instant now() const override;
@@ -90,7 +95,8 @@ class AsioCore final : public Loop {
   bool alarm_rang_ = false;
 
   std::vector<std::shared_ptr<Flushable>> to_flush_;
-  SocketSet sockets_{io_, [this] { work(); }};
+  const std::unique_ptr<SocketCalls> calls_;
+  SocketSet sockets_{io_, calls_.get(), [this] { work(); }};
 
   Instant tick_due_{};
   Duration last_lag_{0};

@@ -11,7 +11,8 @@ namespace {
 
 class World final : public AsioWorld {
  public:
-  World(Logger log, MetricRegistry& metrics) : core_(log, metrics), network_(core_) {}
+  World(Logger log, MetricRegistry& metrics, std::unique_ptr<SocketCalls> calls)
+      : core_(log, metrics, std::move(calls)), network_(core_) {}
 
   Loop& loop() override { return core_; }
   Network& network() override { return network_; }
@@ -26,8 +27,9 @@ class World final : public AsioWorld {
 
 }  // namespace
 
-std::unique_ptr<AsioWorld> make_asio_world(Logger log, MetricRegistry& metrics) {
-  return std::make_unique<World>(log, metrics);
+std::unique_ptr<AsioWorld> make_asio_world(Logger log, MetricRegistry& metrics,
+                                           std::unique_ptr<SocketCalls> calls) {
+  return std::make_unique<World>(log, metrics, std::move(calls));
 }
 
 }  // namespace parley::runtime

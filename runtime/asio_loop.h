@@ -8,6 +8,7 @@
 #include "base/metric.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
+#include "runtime/socket_calls.h"
 
 namespace parley::runtime {
 
@@ -25,8 +26,9 @@ class AsioWorld {
   virtual void stall(Duration span) = 0;
 };
 
-// `slow_turn`: handlers that run longer are counted (parley_loop_slow_turns_total).
-std::unique_ptr<AsioWorld> make_asio_world(Logger log, MetricRegistry& metrics);
+// Without `calls`, each read and each write is a system call of its own.
+std::unique_ptr<AsioWorld> make_asio_world(Logger log, MetricRegistry& metrics,
+                                           std::unique_ptr<SocketCalls> calls = nullptr);
 
 // 32 bytes from the operating system, for Random.
 Bytes os_entropy32();

@@ -11,11 +11,15 @@
 #include <utility>
 
 #include "base/prefetch.h"
+#include "base/units.h"
 
 namespace parley::runtime {
 namespace {
 
-constexpr int kBatchMost = 32;
+constexpr std::size_t kBatchMost = SocketCalls::kMost;
+// Room for each socket's early read. With a power of two, all would compete for the same places in
+// the processor's cache.
+constexpr std::size_t kEarlyBytes = 64_KiB - 7 * kCacheLineBytes;
 constexpr std::size_t kStreamBytes = 256;  // about what a Watched takes
 // Then Asio has its turn, with listeners, datagrams and timers.
 constexpr auto kSocketsTurnMost = std::chrono::milliseconds(2);
@@ -28,8 +32,11 @@ int open_set() {
 
 }  // namespace
 
-SocketSet::SocketSet(asio::io_context& io, std::function<void()> between)
-    : set_(io, open_set()), between_(std::move(between)) {
+SocketSet::SocketSet(asio::io_context& io, SocketCalls* calls, std::function<void()> between)
+    : set_(io, open_set()),
+      calls_(calls),
+      early_bytes_(calls != nullptr ? kBatchMost * kEarlyBytes : 0),
+      between_(std::move(between)) {
   wait();
 }
 
@@ -76,9 +83,18 @@ int SocketSet::dispatch_batch() {
   const int count = epoll_wait(set_.native_handle(), ready.data(), kBatchMost, 0);
   const auto events = std::span(ready).first(static_cast<std::size_t>(std::max(count, 0)));
   for (const epoll_event& event : events) prefetch(event.data.ptr, kStreamBytes);
-  for (const epoll_event& event : events) {
-    static_cast<Watched*>(event.data.ptr)->on_ready(event.events);
+  const auto watched = [&events](std::size_t i) {
+    return static_cast<Watched*>(events[i].data.ptr);
+  };
+  std::array<SocketCall, kBatchMost> early;
+  if (calls_ != nullptr && count > 1) {
+    for (std::size_t i = 0; i < events.size(); ++i) {
+      early[i] = {watched(i)->socket_to_read(events[i].events),
+                  std::span(early_bytes_).subspan(i * kEarlyBytes, kEarlyBytes)};
+    }
+    calls_->receive(std::span(early).first(events.size()));
   }
+  for (std::size_t i = 0; i < events.size(); ++i) watched(i)->on_ready(events[i].events, early[i]);
   between_();
   while (!removed_.empty()) const auto dead = std::exchange(removed_, {});  // may remove others
   return count;

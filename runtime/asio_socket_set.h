@@ -11,6 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "runtime/socket_calls.h"
+
 namespace parley::runtime {
 
 class SocketSet {
@@ -18,12 +20,15 @@ class SocketSet {
   class Watched {
    public:
     virtual ~Watched() = default;
+    // The socket that it would read after these events; -1: none.
+    virtual int socket_to_read(std::uint32_t events) const = 0;
     // Edge-triggered, with the bits of epoll: what is not dealt with now is not told again.
-    virtual void on_ready(std::uint32_t events) = 0;
+    // `early` is the read that may have been made for it. Its bytes last until this returns.
+    virtual void on_ready(std::uint32_t events, const SocketCall& early) = 0;
   };
 
-  // `between` runs after each batch of sockets that were ready together.
-  SocketSet(asio::io_context& io, std::function<void()> between);
+  // `between` runs after each batch of sockets that were ready together. `calls` may be null.
+  SocketSet(asio::io_context& io, SocketCalls* calls, std::function<void()> between);
   SocketSet(const SocketSet&) = delete;
   SocketSet& operator=(const SocketSet&) = delete;
 
@@ -39,6 +44,8 @@ class SocketSet {
   int dispatch_batch();
 
   asio::posix::stream_descriptor set_;
+  SocketCalls* const calls_;
+  std::vector<char> early_bytes_;
   const std::function<void()> between_;
   std::unordered_map<const Watched*, std::shared_ptr<Watched>> watched_;
   std::vector<std::shared_ptr<Watched>> removed_;  // the batch may name them still

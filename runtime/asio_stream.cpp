@@ -6,7 +6,7 @@
 
 #include <asio/error.hpp>
 #include <cerrno>
-#include <optional>
+#include <span>
 #include <utility>
 
 #include "base/prefetch.h"
@@ -23,13 +23,12 @@ constexpr std::size_t kWriteBufferKept = 1_MiB;
 // How long a destroyed stream may go on sending what it was given.
 constexpr Duration kLinger = 2s;
 
-std::error_code system_error(int number) { return {number, asio::error::get_system_category()}; }
+constexpr std::uint32_t kEndEvents = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
 
-// One system call's answer: nullopt where it would block.
-std::optional<std::error_code> failure_of(ssize_t done) {
-  if (done >= 0) return std::error_code();
-  if (errno == EAGAIN || errno == EWOULDBLOCK) return std::nullopt;
-  return system_error(errno);
+std::ptrdiff_t result_of(ssize_t returned) { return returned < 0 ? -errno : returned; }
+
+std::error_code failure_of(const SocketCall& call) {
+  return {static_cast<int>(-call.result), asio::error::get_system_category()};
 }
 
 // What the socket's events share with the Connection; it outlives the Connection until the socket
@@ -54,15 +53,26 @@ class Stream final : public Flushable,
     on_closed_ = std::move(on_closed);
   }
 
-  void on_ready(std::uint32_t events) override {
+  int socket_to_read(std::uint32_t events) const override {
+    if ((events & EPOLLIN) == 0 || !is_heard() || !kept_.empty()) return -1;
+    prefetch_parts(*this);  // overlaps with the system call
+    return socket_;
+  }
+
+  void on_ready(std::uint32_t events, const SocketCall& early) override {
     core_.turn([&] {
       if ((events & EPOLLOUT) != 0 && std::exchange(write_waiting_, false)) write();
-      constexpr std::uint32_t kEnd = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
-      ends_ = ends_ || (events & kEnd) != 0;
-      if ((events & (EPOLLIN | kEnd)) == 0) return;
-      prefetch_parts(*this);  // overlaps with the system call
+      ends_ = ends_ || (events & kEndEvents) != 0;
+      if ((events & (EPOLLIN | kEndEvents)) == 0) return;
       readable_ = true;
-      read();
+      if (early.result == -EAGAIN) {
+        prefetch_parts(*this);
+        read(kReadsPerTurn);
+      } else if (is_heard() || early.has_failed()) {
+        if (hand_on(early)) read(kReadsPerTurn - 1);
+      } else if (usable_ && early.result > 0) {
+        kept_.assign(early.bytes.data(), static_cast<std::size_t>(early.result));
+      }
     });
   }
 
@@ -84,16 +94,33 @@ class Stream final : public Flushable,
     if (on && readable_) read_later();
   }
 
+  SocketCall next_write() override {
+    if (!usable_ || write_waiting_) return {};
+    if (written_ == writing_.size()) {
+      if (writing_.capacity() > kWriteBufferKept) Bytes().swap(writing_);
+      writing_.clear();
+      written_ = 0;
+      writing_.swap(filling_);
+    }
+    if (writing_.empty()) return {};
+    return {socket_, std::span(writing_).subspan(written_)};
+  }
+
+  void wrote(const SocketCall& call) override {
+    if (call.result > 0) written_ += static_cast<std::size_t>(call.result);
+    if (call.has_failed()) write_failure_ = failure_of(call);
+  }
+
   void flush() override {
     flush_queued_ = false;
-    if (!write_waiting_) write();
+    write();
   }
 
   // The Connection is gone: no callback any more, but what was sent still leaves if it can.
   void abandon() {
     abandoned_ = true;
     if (!usable_) return end();
-    if (!write_waiting_) write();
+    write();
     if (!usable_) return;
     core_.start_timer(core_.now() + kLinger, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->end();
@@ -101,56 +128,62 @@ class Stream final : public Flushable,
   }
 
  private:
+  bool is_heard() const { return usable_ && !abandoned_ && reading_; }
+
   // Nobody tells again of bytes that were left.
   void read_later() {
     if (std::exchange(read_posted_, true)) return;
     core_.post([self = shared_from_this()] {
       self->read_posted_ = false;
-      self->read();
+      self->read(kReadsPerTurn);
     });
   }
 
-  void read() {
-    auto& buffer = core_.read_buffer();
-    for (int i = 0; i < kReadsPerTurn; ++i) {
-      if (!usable_ || abandoned_ || !reading_ || !readable_) return;
-      const ssize_t got = ::recv(socket_, buffer.data(), buffer.size(), 0);
-      if (got < 0 && errno == EINTR) continue;
-      const auto failure = failure_of(got);
-      if (failure && *failure) return broken(*failure);
-      if (got == 0) {
-        flush();  // what the bytes before the end were answered
-        return broken(asio::error::eof);
-      }
-      // Less than there was room for is all there was, but for the end.
-      if (!failure || (static_cast<std::size_t>(got) < buffer.size() && !ends_)) readable_ = false;
-      if (failure) on_bytes_(ByteView(buffer.data(), static_cast<std::size_t>(got)));
-      // Whoever got the last bytes has his turn before he hears of the end.
-      if (failure && ends_) return read_later();
+  void read(int reads_most) {
+    if (is_heard() && !kept_.empty()) {
+      on_bytes_(std::exchange(kept_, {}));
+      return read_later();
+    }
+    for (int i = 0; i < reads_most; ++i) {
+      if (!is_heard() || !readable_) return;
+      SocketCall call{socket_, core_.read_buffer()};
+      call.result = result_of(::recv(socket_, call.bytes.data(), call.bytes.size(), 0));
+      if (!hand_on(call)) return;
     }
     read_later();
   }
 
+  // Tells the listener what a read has brought. False: no further read in this turn.
+  bool hand_on(const SocketCall& call) {
+    if (call.result == 0) flush();  // the answers to the bytes before the end
+    if (call.result == 0 || call.has_failed()) {
+      broken(call.result == 0 ? std::error_code(asio::error::eof) : failure_of(call));
+      return false;
+    }
+    if (call.result < 0) {
+      readable_ = call.result == -EINTR;
+      return readable_;
+    }
+    const ByteView got(call.bytes.data(), static_cast<std::size_t>(call.result));
+    // Less than there was room for is all there was, but for the end.
+    readable_ = got.size() == call.bytes.size() || ends_;
+    on_bytes_(got);
+    // The listener has a turn between the last bytes and the end.
+    if (ends_) read_later();
+    return !ends_;
+  }
+
   void write() {
-    while (usable_) {
-      if (written_ == writing_.size()) {
-        if (writing_.capacity() > kWriteBufferKept) Bytes().swap(writing_);
-        writing_.clear();
-        written_ = 0;
-        writing_.swap(filling_);
-      }
-      if (writing_.empty()) {
+    while (usable_ && !write_waiting_) {
+      if (write_failure_) return broken(write_failure_);
+      SocketCall call = next_write();
+      if (call.bytes.empty()) {
         if (abandoned_) end();
         return;
       }
-      const ssize_t sent =
-          ::send(socket_, writing_.data() + written_, writing_.size() - written_, MSG_NOSIGNAL);
-      if (sent < 0 && errno == EINTR) continue;
-      const auto failure = failure_of(sent);
-      write_waiting_ = !failure;
-      if (write_waiting_) return;
-      if (*failure) return broken(*failure);
-      written_ += static_cast<std::size_t>(sent);
+      call.result = result_of(::send(socket_, call.bytes.data(), call.bytes.size(), MSG_NOSIGNAL));
+      write_waiting_ = call.result == -EAGAIN;
+      wrote(call);
     }
   }
 
@@ -191,6 +224,8 @@ class Stream final : public Flushable,
   Bytes filling_;  // sent since the last write
   Bytes writing_;  // with the kernel from `written_` on
   std::size_t written_ = 0;
+  std::error_code write_failure_;
+  Bytes kept_;  // read early, and then another stream's listener has paused this one
 };
 
 class StreamConnection final : public Connection {

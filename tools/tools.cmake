@@ -24,6 +24,15 @@ list(FILTER daemon_sources EXCLUDE REGEX "/(main|huge_heap|prefetching_new)\\.cp
 add_library(parley_daemon STATIC ${daemon_sources})
 target_link_libraries(parley_daemon PUBLIC parley_api_node
                       PRIVATE parley_help CLI11::CLI11 tomlplusplus::tomlplusplus)
+pkg_check_modules(URING QUIET IMPORTED_TARGET liburing>=2.3)
+if(URING_FOUND)
+  target_link_libraries(parley_daemon PRIVATE PkgConfig::URING)
+  # Its header brings many of the kernel's macros, so it is compiled by itself.
+  set_source_files_properties(tools/daemon/uring_calls.cpp PROPERTIES
+                              COMPILE_DEFINITIONS PARLEY_HAS_URING SKIP_UNITY_BUILD_INCLUSION ON)
+else()
+  message(STATUS "parleyd makes more system calls, and is slower: no liburing 2.3 (liburing-dev)")
+endif()
 add_library(parley_daemon_main OBJECT tools/daemon/main.cpp)
 target_link_libraries(parley_daemon_main PUBLIC parley_daemon)
 add_executable(parleyd)

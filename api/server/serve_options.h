@@ -61,6 +61,12 @@ struct ServeOptions : OptionGroup {
                        {0s, 60s},
                        "How long a node that was told to stop waits for calls under way, and for "
                        "their copies and hints."};
+  CountOption io_uring{*this,
+                       "io_uring",
+                       1,
+                       {0, 1},
+                       "1: sockets that are ready together share a system call, if io_uring is "
+                       "available. 0: the node does not ask for io_uring."};
 };
 
 }  // namespace parley::api

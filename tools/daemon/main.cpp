@@ -34,6 +34,7 @@
 #include "tools/daemon/reload.h"
 #include "tools/daemon/service_report.h"
 #include "tools/daemon/signal_watch.h"
+#include "tools/daemon/uring_calls.h"
 
 namespace parley::daemon {
 namespace {
@@ -211,6 +212,14 @@ void count_lost_lines(MetricRegistry& metrics) {
       {{}, &lost_log_lines(), nullptr, nullptr});
 }
 
+std::unique_ptr<runtime::SocketCalls> socket_calls(const api::NodeConfig& node, const Logger& log) {
+  if (node.serve.io_uring() == 0) return nullptr;
+  auto calls = make_uring_calls(log);
+  if (calls) return std::move(*calls);
+  log.info("daemon.no_io_uring", {{"reason", calls.error().message}});
+  return nullptr;
+}
+
 // One life of the node, in a world of its own; nullopt: the next one is to begin.
 std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew) {
   SignalWatch& signals = SignalWatch::of_process();
@@ -219,7 +228,8 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew) {
   MetricRegistry metrics;
   const runtime::ProcessMetrics process(metrics);
   count_lost_lines(metrics);
-  const auto world = runtime::make_asio_world(log.on_floor("runtime"), metrics);
+  const auto world =
+      runtime::make_asio_world(log.on_floor("runtime"), metrics, socket_calls(config.node, log));
   runtime::KjPort kj(world->loop());
   const auto resolver = runtime::make_resolver(world->loop());
   auto store = storage::open_sqlite_store(

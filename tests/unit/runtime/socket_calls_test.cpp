@@ -1,0 +1,157 @@
+// Real streams whose loop reads and writes several sockets together.
+#include "runtime/socket_calls.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <deque>
+#include <vector>
+
+#include "tests/unit/runtime/real_world.h"
+
+namespace parley::runtime {
+namespace {
+
+// What the kernel is to do, and what it has done.
+struct Script {
+  int read_error = 0, write_error = 0;  // once, for the first socket of a batch
+  bool makes_calls = true;
+  std::size_t reads = 0, writes = 0;
+};
+
+class ScriptedCalls final : public SocketCalls {
+ public:
+  explicit ScriptedCalls(Script& script) : script_(script) {}
+  void receive(std::span<SocketCall> calls) override {
+    run(calls, ::recv, script_.read_error, script_.reads);
+  }
+  void send(std::span<SocketCall> calls) override {
+    run(calls, ::send, script_.write_error, script_.writes);
+  }
+
+ private:
+  void run(std::span<SocketCall> calls, const auto& plain, int& error, std::size_t& made) const {
+    CHECK(calls.size() <= kMost);
+    for (SocketCall& call : calls) {
+      if (call.socket < 0 || !script_.makes_calls) continue;
+      ++made;
+      if (error != 0) {
+        call.result = -std::exchange(error, 0);
+        continue;
+      }
+      const ssize_t moved = plain(call.socket, call.bytes.data(), call.bytes.size(), MSG_NOSIGNAL);
+      call.result = moved < 0 ? -errno : moved;
+    }
+  }
+  Script& script_;
+};
+
+struct End {
+  std::unique_ptr<Connection> connection;
+  Bytes got;
+  std::string closed;
+};
+
+struct Streams : Script, Real {
+  explicit Streams(std::size_t count)
+      : Real(std::make_unique<ScriptedCalls>(static_cast<Script&>(*this))) {
+    const Endpoint at = free_endpoint();
+    const auto listener = network.listen(at, [this](auto made) { add(far, std::move(made)); });
+    REQUIRE(listener);
+    for (std::size_t i = 1; i <= count; ++i) {
+      network.connect("127.0.0.1", at, 5s, [this](auto made) { add(near, std::move(*made)); });
+      REQUIRE(run_until([&] { return near.size() == i && far.size() == i; }));
+    }
+  }
+  void add(std::deque<End>& ends, std::unique_ptr<Connection> connection) {
+    End& end = ends.emplace_back();
+    end.connection = std::move(connection);
+    end.connection->listen_to(
+        [this, &end](ByteView bytes) {
+          end.got += bytes;
+          if (on_first_bytes) std::exchange(on_first_bytes, nullptr)();
+        },
+        [&end](const Error& why) { end.closed = why.message; });
+  }
+  void send_to_all(const Bytes& bytes) {
+    for (End& end : near) end.connection->send(bytes);
+  }
+  bool so_many_get(std::ptrdiff_t count, const Bytes& bytes) {
+    return run_until([&] { return std::ranges::count(far, bytes, &End::got) == count; });
+  }
+  End& without_bytes() {
+    const auto found = std::ranges::find(far, "", &End::got);
+    REQUIRE(found != far.end());
+    return *found;
+  }
+
+  std::deque<End> near, far;
+  std::function<void()> on_first_bytes;
+};
+
+TEST_CASE("socket calls: each stream gets its own bytes in order, and then its end") {
+  Streams streams(2 * SocketCalls::kMost + 1);
+  streams.makes_calls = GENERATE(true, false);
+  std::vector<Bytes> sent;
+  for (End& end : streams.near) {
+    const std::size_t size = sent.empty() ? 12_MiB : sent.size() * 3001;
+    Bytes& bytes = sent.emplace_back();
+    while (bytes.size() < size) bytes += std::to_string(size + bytes.size());
+    end.connection->send(bytes);
+  }
+  REQUIRE(streams.run_until([&] { return std::ranges::equal(streams.far, sent, {}, &End::got); }));
+  streams.send_to_all("last");
+  streams.near.clear();
+  REQUIRE(
+      streams.run_until([&] { return std::ranges::count(streams.far, "", &End::closed) == 0; }));
+  for (const End& end : streams.far) {
+    CHECK(end.got.ends_with("last"));
+    CHECK(end.closed == "the peer closed the connection");
+  }
+  CHECK((std::min(streams.reads, streams.writes) > SocketCalls::kMost) == streams.makes_calls);
+}
+
+TEST_CASE("socket calls: a stream that is paused after its early read keeps the bytes") {
+  Streams streams(3);
+  streams.on_first_bytes = [&] { streams.without_bytes().connection->set_reading(false); };
+  streams.send_to_all("one");
+  REQUIRE(streams.so_many_get(2, "one"));
+  Bytes expected = "one";
+  SECTION("nothing follows") {}
+  SECTION("more follows") {
+    expected += "two";
+    streams.send_to_all("two");
+    REQUIRE(streams.so_many_get(2, expected));
+  }
+  streams.without_bytes().connection->set_reading(true);
+  CHECK(streams.so_many_get(3, expected));
+}
+
+TEST_CASE("socket calls: a stream that is destroyed after its early read hears nothing") {
+  Streams streams(3);
+  streams.on_first_bytes = [&] { streams.without_bytes().connection.reset(); };
+  streams.send_to_all("one");
+  REQUIRE(streams.so_many_get(2, "one"));
+  CHECK(streams.without_bytes().closed.empty());
+}
+
+TEST_CASE("socket calls: a failure ends only its stream, and names the cause") {
+  Streams streams(3);
+  const bool of_read = GENERATE(true, false);
+  (of_read ? streams.read_error : streams.write_error) = ETIMEDOUT;
+  streams.send_to_all("one");
+  REQUIRE(streams.so_many_get(2, "one"));
+  const auto& ends = of_read ? streams.far : streams.near;
+  CHECK(std::ranges::count(ends, "the connection broke: connection timed out", &End::closed) == 1);
+  CHECK(std::ranges::count(ends, "", &End::closed) == 2);
+}
+
+TEST_CASE("socket calls: an interrupted call is made again") {
+  Streams streams(3);
+  streams.read_error = streams.write_error = EINTR;
+  streams.send_to_all("one");
+  CHECK(streams.so_many_get(3, "one"));
+}
+
+}  // namespace
+}  // namespace parley::runtime
