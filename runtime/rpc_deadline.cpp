@@ -46,9 +46,12 @@ void TransitMeter::note_late(Instant received, std::uint32_t sent_ms, std::uint3
     late_ = Late{received, sent_ms, offset, offset, 0};
   }
   if (difference(offset, late_->least) < 0) late_->least = offset;
+  const bool is_second_half = difference(sent_ms, late_->sent_ms) >= kSteadyMs / 2;
+  if (is_second_half && difference(offset, late_->least) <= kJitterMs) late_->grows = false;
   const bool steady = received - late_->since >= std::chrono::milliseconds(kSteadyMs) &&
                       difference(sent_ms, late_->sent_ms) >= kSteadyMs;
   if (++late_->frames < kSteadyFrames || !steady) return;
+  if (late_->grows) return late_.reset();
   least_ = late_->least;
   least_before_.reset();
   window_began_ = received;

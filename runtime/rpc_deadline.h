@@ -20,7 +20,7 @@ inline std::uint32_t travelling_ms(Instant now) {
 //
 // A clock may also have stood still, as a paused virtual machine's does: then all frames seem to
 // come late, by the same. What lay in buffers does not: the later it was sent the shorter it
-// waited.
+// waited. Nor does a queue that grows, in which each frame waits longer than the one before.
 class TransitMeter {
  public:
   // Takes note of one frame and says how long it waited.
@@ -33,6 +33,7 @@ class TransitMeter {
     Instant since{};
     std::uint32_t sent_ms = 0, first = 0, least = 0;  // of the first; its offset; the least of all
     int frames = 0;
+    bool grows = true;  // none of the later ones came about as quickly as the quickest
   };
   void note_late(Instant received, std::uint32_t sent_ms, std::uint32_t offset);
 

@@ -99,6 +99,25 @@ TEST_CASE("transit meter: what piled up is old, however long it takes to read") 
   }
 }
 
+TEST_CASE("transit meter: a queue that grows is no step between the clocks") {
+  for (const std::int64_t percent : {110, 200, 1000}) {
+    std::vector<Trip> trips;
+    for (std::int64_t sent = 0; sent <= 5000; sent += 10)
+      trips.push_back({sent, sent * percent / 100});
+    CHECK(waits(trips).back() == trips.back().received - trips.back().sent);
+  }
+}
+
+TEST_CASE("transit meter: a step is found among uneven trips, and soon after another step") {
+  std::vector<Trip> uneven, twice;
+  for (std::int64_t sent = 0; sent <= 1200; sent += 10) {
+    uneven.push_back({sent, 2000 + (sent + 99) / 100 * 100});  // read once in 100 ms
+    twice.push_back({sent, sent + (sent < 200 ? 2000 : 4000)});
+  }
+  CHECK(waits(uneven).back() == 0);
+  CHECK(waits(twice).back() == 0);
+}
+
 TEST_CASE("transit meter: a burst of one moment is old, however long it takes to read") {
   std::vector<Trip> trips;
   trips.reserve(1000);
