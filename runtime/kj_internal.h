@@ -2,13 +2,14 @@
 #pragma once
 
 #include "runtime/loop.h"
+#include "runtime/reader_progress.h"
 
 namespace parley::runtime {
 
 // The Loop of the KjPort that lives on this thread (KJ promises find their event loop the same
 // way). A bug when there is none.
 Loop& loop_of_kj_port();
-// KJ has nothing left to do on this thread. To be asked outside KJ events.
-bool kj_is_idle();
+// On this thread. `is_idle` has a meaning only outside KJ events.
+KjActivity kj_activity();
 
 }  // namespace parley::runtime

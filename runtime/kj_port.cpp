@@ -91,7 +91,8 @@ struct KjPort::State final : public kj::EventPort {
   void turn() {
     turn_posted = false;
     kj_loop.run(kEventsPerTurn);
-    if (kj_loop.isRunnable()) post_turn();
+    if (kj_loop.isRunnable()) return post_turn();
+    ++pauses;
   }
 
   // WaitScope::poll() is KJ's only door for events from other threads. It leaves KJ believing that
@@ -107,6 +108,7 @@ struct KjPort::State final : public kj::EventPort {
   kj::EventLoop kj_loop;
   kj::WaitScope scope;
   bool turn_posted = false;
+  std::uint64_t pauses = 0;
   mutable std::atomic<bool> woken{false};
   State* const self = this;  // wake() is const, what it causes is not
   Lifetime lifetime;
@@ -135,12 +137,12 @@ Loop& KjPort::loop_of_this_thread() {
   return State::of_this_thread->loop;
 }
 
-bool KjPort::is_idle_on_this_thread() {
+KjActivity KjPort::activity_on_this_thread() {
   PARLEY_CHECK(State::of_this_thread != nullptr);
-  return !State::of_this_thread->kj_loop.isRunnable();
+  return {!State::of_this_thread->kj_loop.isRunnable(), State::of_this_thread->pauses};
 }
 
-bool kj_is_idle() { return KjPort::is_idle_on_this_thread(); }
+KjActivity kj_activity() { return KjPort::activity_on_this_thread(); }
 
 Loop& loop_of_kj_port() { return KjPort::loop_of_this_thread(); }
 

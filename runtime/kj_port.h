@@ -15,6 +15,8 @@
 
 namespace parley::runtime {
 
+struct KjActivity;
+
 // One per loop thread. Owns the kj::EventLoop of that thread; a turn is posted to the Loop whenever
 // KJ has something to run. promise.wait() must never be called on this thread.
 // Must outlive every KJ object made on it, and be destroyed on its thread.
@@ -29,9 +31,9 @@ class KjPort {
 
  private:
   friend Loop& loop_of_kj_port();
-  friend bool kj_is_idle();  // kj_internal.h
+  friend KjActivity kj_activity();  // kj_internal.h
   static Loop& loop_of_this_thread();
-  static bool is_idle_on_this_thread();
+  static KjActivity activity_on_this_thread();
   struct State;
   std::unique_ptr<State> state_;
 };

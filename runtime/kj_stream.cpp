@@ -10,8 +10,10 @@
 #include "base/prefetch.h"
 #include "runtime/arrivals.h"
 #include "runtime/kj_internal.h"
+#include "runtime/kj_pending.h"
 #include "runtime/kj_port.h"
 #include "runtime/read_buffer.h"
+#include "runtime/reader_progress.h"
 #include "runtime/segment_guard.h"
 
 namespace parley::runtime {
@@ -27,7 +29,7 @@ constexpr bool kWritesLast = CAPNP_VERSION >= 1000000;
 constexpr std::size_t kAskedAtOnce = 1_KiB;  // by such a client, before what it is due is written
 // The door may carry out what it is shown, and others wait for the turn to end. What it only turns
 // away takes little time, and should hear so at once.
-constexpr int kShownPerTurn = 16;
+constexpr int kShownPerTurn = 16, kShownAtEnd = std::numeric_limits<int>::max();
 constexpr Duration kShownFor = 500us;
 // So much is read while the door is behind: how long a message waits in the kernel cannot be seen.
 constexpr std::size_t kReadAheadMost = 256_KiB;
@@ -72,7 +74,8 @@ class KjStream final : public kj::AsyncIoStream {
       most = std::min(most, std::max(least, kAskedAtOnce));
       rest();
     }
-    const std::size_t got = withholding() || resting_ ? 0 : received_.take(buffer, most);
+    const std::span room(static_cast<char*>(buffer), most);
+    const std::size_t got = withholding() || resting_ ? 0 : take(room);
     adjust_reading();
     if (got >= least) return got;
     if (ended_) {
@@ -81,8 +84,7 @@ class KjStream final : public kj::AsyncIoStream {
       }
       return got;
     }
-    return kj::newAdaptedPromise<size_t, PendingRead>(*this, static_cast<char*>(buffer), got, least,
-                                                      most);
+    return kj::newAdaptedPromise<size_t, PendingRead>(read_, room, got, least);
   }
 
   kj::Promise<void> write(const void* buffer, size_t size) override {
@@ -114,78 +116,6 @@ class KjStream final : public kj::AsyncIoStream {
   }
 
  private:
-  // Both sides of a promise may go first: dropping the promise destroys this and leaves the stream
-  // no pointer into the caller's buffer; destroying the stream fails the promise.
-  class PendingRead {
-   public:
-    PendingRead(kj::PromiseFulfiller<size_t>& fulfiller, KjStream& stream, char* buffer,
-                std::size_t filled, std::size_t least, std::size_t most)
-        : fulfiller_(fulfiller),
-          stream_(&stream),
-          buffer_(buffer),
-          filled_(filled),
-          least_(least),
-          most_(most) {
-      stream.read_ = this;
-    }
-    KJ_DISALLOW_COPY(PendingRead);
-    ~PendingRead() { leave(); }
-
-    void fill() {
-      filled_ += stream_->received_.take(buffer_ + filled_, most_ - filled_);
-      if (filled_ >= least_) finish(nullptr);
-    }
-    // At the end of the stream: what there is, or why it failed.
-    void finish(kj::Maybe<kj::Exception> failure) {
-      leave();
-      KJ_IF_MAYBE (why, failure) {
-        fulfiller_.reject(kj::mv(*why));
-      } else {
-        fulfiller_.fulfill(kj::cp(filled_));
-      }
-    }
-    void abandon() { finish(KJ_EXCEPTION(DISCONNECTED, "stream destroyed while reading")); }
-
-   private:
-    void leave() {
-      if (stream_ != nullptr) stream_->read_ = nullptr;
-      stream_ = nullptr;
-    }
-    kj::PromiseFulfiller<size_t>& fulfiller_;
-    KjStream* stream_;
-    char* buffer_;
-    std::size_t filled_, least_, most_;
-  };
-
-  // A write that waits until less is unsent; its bytes are in the Connection already.
-  class PendingWrite {
-   public:
-    PendingWrite(kj::PromiseFulfiller<void>& fulfiller, KjStream& stream)
-        : fulfiller_(fulfiller), stream_(&stream) {
-      stream.write_ = this;
-    }
-    KJ_DISALLOW_COPY(PendingWrite);
-    ~PendingWrite() { leave(); }
-
-    void finish(kj::Maybe<kj::Exception> failure) {
-      leave();
-      KJ_IF_MAYBE (why, failure) {
-        fulfiller_.reject(kj::mv(*why));
-      } else {
-        fulfiller_.fulfill();
-      }
-    }
-    void abandon() { finish(KJ_EXCEPTION(DISCONNECTED, "stream destroyed while writing")); }
-
-   private:
-    void leave() {
-      if (stream_ != nullptr) stream_->write_ = nullptr;
-      stream_ = nullptr;
-    }
-    kj::PromiseFulfiller<void>& fulfiller_;
-    KjStream* stream_;
-  };
-
   // --- reading -----------------------------------------------------------------------------------
 
   void receive(ByteView bytes) {
@@ -214,21 +144,25 @@ class KjStream final : public kj::AsyncIoStream {
   // Whole messages go past the door, if there is one, and the reader gets what it leaves.
   void show(int most) {
     if (door_ == nullptr) return received_.give(received_.unseen().size());
+    const bool may_wait = most != kShownAtEnd;
     const Instant begun = loop_.now(), end = begun + kShownFor;
     arrivals_.note(received_.unseen().size(), begun);
     while (!withholding() && !ended_) {
       const std::size_t size = whole_message(received_.unseen());
       if (size == 0) break;
       if (most-- <= 0 && loop_.now() >= end) return show_later();
+      if (reader_.is_behind()) reader_.look(received_.size(), kj_activity());
+      if (reader_.is_behind() && may_wait && waits_for_reader(size)) return show_later();
       ++shown_;
       const Duration waited = begun - arrivals_.take(size);
-      const auto fate = door_->judge(received_.unseen().substr(0, size), reader_is_done(), waited);
+      const auto fate =
+          door_->judge(received_.unseen().substr(0, size), !reader_.is_behind(), waited);
       if (!fate) return refuse(fate.error());
       if (*fate == MessageDoor::Fate::Kept) {
         received_.drop(size);
       } else {
         received_.give(size);
-        reader_is_behind_ = reader_is_behind_ || *fate == MessageDoor::Fate::Left;
+        if (*fate == MessageDoor::Fate::Left) reader_.left_call();
       }
     }
     door_->note_backlog(0);
@@ -249,16 +183,24 @@ class KjStream final : public kj::AsyncIoStream {
     if (dead_ && !ended_) end_after_peer();
   }
 
-  // Cap'n Proto has dispatched all that it read once KJ has nothing left to do.
-  bool reader_is_done() {
-    if (reader_is_behind_ && received_.size() == 0 && kj_is_idle()) reader_is_behind_ = false;
-    return !reader_is_behind_;
+  // Gives the reader what is its own, and tells whether the next message waits until that is done.
+  bool waits_for_reader(std::size_t size) {
+    hand_over();
+    const bool reader_goes_on = resting_ || !kj_activity().is_idle;  // not at its flow limit
+    return reader_goes_on && reader_.is_worth_waiting(guard_->messages() - shown_, loop_.now()) &&
+           door_->would_keep(received_.unseen().substr(0, size));
   }
 
   bool withholding() const { return draining_ && limits_.answers_first; }
 
   void hand_over() {
-    if (read_ != nullptr && !withholding() && !resting_) read_->fill();
+    if (read_ != nullptr && !withholding() && !resting_) read_->add(take(read_->room()));
+  }
+
+  std::size_t take(std::span<char> room) {
+    const std::size_t got = received_.take(room.data(), room.size());
+    if (got > 0 && reader_.is_behind()) reader_.took_bytes(kj_activity(), loop_.now());
+    return got;
   }
 
   // Until KJ has written whatever it has.
@@ -269,7 +211,7 @@ class KjStream final : public kj::AsyncIoStream {
 
   void end_rest_later() {
     loop_.post(lifetime_.guard([this] {
-      if (!kj_is_idle()) return end_rest_later();
+      if (!kj_activity().is_idle) return end_rest_later();
       resting_ = false;
       hand_over();
       adjust_reading();
@@ -347,7 +289,7 @@ class KjStream final : public kj::AsyncIoStream {
     if (bytes.empty()) return kj::READY_NOW;
     if (door_ != nullptr) door_->note_written(bytes);
     if (pass_out(std::move(bytes)) || limits_.answers_first) return kj::READY_NOW;
-    return kj::newAdaptedPromise<void, PendingWrite>(*this);
+    return kj::newAdaptedPromise<void, PendingWrite>(write_);
   }
 
   // False: too much is unsent now.
@@ -427,7 +369,7 @@ class KjStream final : public kj::AsyncIoStream {
   }
 
   void finish_reading(kj::Maybe<kj::Exception> failure) {
-    if (!ended_ && std::exchange(shows_later_, false)) show(std::numeric_limits<int>::max());
+    if (!ended_ && std::exchange(shows_later_, false)) show(kShownAtEnd);
     if (ended_) return;
     resting_ = false;
     hand_over();
@@ -462,7 +404,7 @@ class KjStream final : public kj::AsyncIoStream {
   bool discarding_ = false;
   std::uint64_t expected_ = 0;  // the number of the message that the timer waits for
   Timer patience_timer_;
-  bool reader_is_behind_ = false;  // what was left to it may not be carried out yet
+  ReaderProgress reader_;
   bool shows_later_ = false;
   bool resting_ = false;
   bool ended_ = false;  // for readers

@@ -58,13 +58,19 @@ CallSorter::Sorted CallSorter::sort_call(capnp::rpc::Call::Reader call, bool fre
   std::optional<Way> way;
   if (target.isPromisedAnswer()) {
     if (is_ours(target.getPromisedAnswer().getQuestionId())) way = Way::NoCapability;
-  } else if (free && service_ && target.isImportedCap() && target.getImportedCap() == *service_ &&
-             interface == capnp::typeId<schema::KeyValue>() && is_plain(call)) {
-    way = way_of(method);
+  } else if (free) {
+    way = way_if_free(call);
   }
   if (!way) return {};
   question->serial = ++serials_;
   return {*way, id, question->serial};
+}
+
+std::optional<CallSorter::Way> CallSorter::way_if_free(capnp::rpc::Call::Reader call) const {
+  const auto target = call.getTarget();
+  const bool asks_service = target.isImportedCap() && target.getImportedCap() == service_ &&
+                            call.getInterfaceId() == capnp::typeId<schema::KeyValue>();
+  return asks_service && !overflown_ && is_plain(call) ? way_of(call.getMethodId()) : std::nullopt;
 }
 
 std::optional<CallSorter::Sorted> CallSorter::finish_ours(std::uint32_t id) {

@@ -52,6 +52,8 @@ class CallSorter {
   Sorted sort(capnp::rpc::Message::Reader message, bool free);
   // The same for a Finish of this question, if it is the short way's; else nothing has happened.
   std::optional<Sorted> finish_ours(std::uint32_t id);
+  // Put, Delete or Get, if the call is one that the short way takes when it is free.
+  std::optional<Way> way_if_free(capnp::rpc::Call::Reader call) const;
   // The short way cannot read the question after all: it becomes the library's.
   void give_up(const Sorted& asked);
   // The short way is about to send its Return. False: it was cancelled, and nothing may be sent.

@@ -110,16 +110,17 @@ std::optional<replication::Level> KvCalls::known_level(capnp::Text::Reader keysp
   return default_level(**found, is_read);
 }
 
-std::optional<Error> KvCalls::shed(Duration waited, Instant deadline) const {
+std::optional<Error> KvCalls::shed(Duration waited, Instant& deadline) const {
   const Instant now = state_->world.loop.now();
   const auto pause =
       state_->shedding.refuses({waited, deadline - now, state_->gate.calls(), connection_->calls,
                                 state_->world.loop.lag(), state_->backlog},
                                now);
-  if (!pause) return std::nullopt;
+  deadline -= state_->shedding.since_stall(waited, now);
+  if (!pause && now < deadline) return std::nullopt;
   state_->on_shed();
   return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",
-               to_millis(*pause)};
+               to_millis(pause.value_or(Shedding::kPauseLeast))};
 }
 
 KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,

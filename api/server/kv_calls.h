@@ -86,6 +86,7 @@ class KvCalls {
   Read read_get(capnp::Data::Reader key, schema::ReadOptions::Reader options) const;
 
   // True: the node sheds the call, which is a refusal now. `waited`: how long, for its turn.
+  // A long wait is taken off the deadline of a call that is served.
   template <typename Request>
   bool shed_if_due(Call<Request>& call, Duration waited) const {
     if (!state_->shedding.may_refuse(waited) || !call.request) return false;
@@ -105,7 +106,7 @@ class KvCalls {
   const CallGate::ConnectionPtr& connection() const { return connection_; }
 
  private:
-  std::optional<Error> shed(Duration waited, Instant deadline) const;
+  std::optional<Error> shed(Duration waited, Instant& deadline) const;
   Result<Terms> terms(capnp::Text::Reader keyspace, schema::Level::Reader level,
                       std::uint32_t timeout_ms, bool is_read) const;
   // What was asked for, else the keyspace's default; nullopt while that is not known.

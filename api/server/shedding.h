@@ -47,7 +47,7 @@ class Shedding {
   std::optional<Duration> refuses(const Request& request, Instant now) {
     // That the process has stood still says nothing of the load.
     if (request.lag >= kStall) stalled_ = now;
-    const Duration waited = stalled_ ? std::min(request.waited, now - *stalled_) : request.waited;
+    const Duration waited = since_stall(request.waited, now);
     sheds_ = until_ && now < *until_;
     if (!sheds_) {
       const bool has_shed = until_ && now < *until_ + kLasts;
@@ -66,6 +66,11 @@ class Shedding {
     ++counted_.refused;
     step_ = (step_ + kStride) % kSteps;
     return kPauseLeast + (kPauseMost - kPauseLeast) * step_ / kSteps;
+  }
+
+  // The part of a wait that came after the last stall of which refuses() was told.
+  Duration since_stall(Duration waited, Instant now) const {
+    return stalled_ ? std::min(waited, now - *stalled_) : waited;
   }
 
  private:

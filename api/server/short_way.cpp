@@ -68,7 +68,7 @@ Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader
     if (ours->way == Way::Cancelled) send_cancelled(ours->question);
     return Fate::Kept;
   }
-  const bool free = reader_is_done && words_under_way_ < kFlowWordsMost && serves_();
+  const bool free = reader_is_done && takes_calls();
   // A refusal overtakes nothing, and keeps nothing under way.
   const bool may_shed = calls_.state()->shedding.may_refuse(waited) && serves_();
   Question question;
@@ -96,6 +96,18 @@ Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader
   }
   carry_out(question, message.size() / sizeof(capnp::word));
   return Fate::Kept;
+}
+
+bool ShortWay::takes_calls() const { return words_under_way_ < kFlowWordsMost && serves_(); }
+
+bool ShortWay::would_keep(ByteView message) const {
+  bool is_simple = false;
+  const auto malformed = kj::runCatchingExceptions([&] {
+    capnp::FlatArrayMessageReader reader(words_of(message), reader_options());
+    const auto root = reader.getRoot<capnp::rpc::Message>();
+    is_simple = root.isCall() && sorter_.way_if_free(root.getCall());
+  });
+  return malformed == nullptr && is_simple && takes_calls();
 }
 
 void ShortWay::read(capnp::rpc::Message::Reader message, bool free, Question& question) {

@@ -24,12 +24,14 @@ class ShortWay final : public runtime::MessageDoor {
 
   void open(std::function<void(Bytes)> send) override { send_ = std::move(send); }
   Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) override;
+  bool would_keep(ByteView message) const override;
   void note_backlog(std::size_t messages) override;
   void note_written(ByteView messages) override;
 
  private:
   using Return = capnp::rpc::Return::Builder;
   struct Question;
+  bool takes_calls() const;
   void read(capnp::rpc::Message::Reader message, bool free, Question& question);
   void carry_out(Question& question, std::size_t words);
   template <typename Results, typename Reply>
