@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/client/held_finishes.h"
 #include "api/client/stranger.h"
 #include "base/check.h"
 #include "runtime/first_bytes.h"
@@ -104,8 +105,8 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
   auto look = [this](const Bytes& first) {
     loop_.post(lifetime_.guard([this, stranger = stranger_of(first)] { heard(stranger); }));
   };
-  session_ =
-      std::make_unique<Session>(runtime::with_first_bytes(std::move(*result), std::move(look)));
+  session_ = std::make_unique<Session>(
+      runtime::with_first_bytes(with_held_finishes(std::move(*result), loop_), std::move(look)));
   auto session_ended = lifetime_.guard([this] { broken(); });
   session_->watch = session_->vats.onDisconnect()
                         .then([session_ended]() mutable { session_ended(); },
