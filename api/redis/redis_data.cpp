@@ -44,8 +44,17 @@ struct RedisSession::Writes {
 
 void RedisSession::read(const Target& target, const Bytes& key,
                         std::function<void(ReadReply)> done) {
-  world_.coordinator.read({target.keyspace, key, target.read, target.deadline},
-                          alive_.guard(std::move(done)));
+  replication::ReadRequest request{target.keyspace, key, target.read, target.deadline};
+  auto then = alive_.guard(std::move(done));
+  request.at_once = target.read.kind == replication::Level::Kind::One;  // which costs less
+  if (!request.at_once) return world_.coordinator.read(std::move(request), std::move(then));
+  // The answer still waits for a later turn: a pipeline is paced by what it has under way.
+  world_.coordinator.read(std::move(request),
+                          [&loop = world_.loop, then = std::move(then)](ReadReply reply) mutable {
+                            loop.post([then = std::move(then), reply = std::move(reply)]() mutable {
+                              then(std::move(reply));
+                            });
+                          });
 }
 
 void RedisSession::read_each(Call&& call, bool keeps_values,
