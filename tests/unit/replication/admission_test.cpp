@@ -1,4 +1,5 @@
 // What counts against the coordinator's limits, and for how long.
+#include "replication/epoch_range.h"
 #include "storage/forwarding_store.h"
 #include "tests/unit/replication/test_cluster.h"
 
@@ -14,6 +15,17 @@ struct HeldReads final : storage::ForwardingStore {
   const storage::Found* known(const storage::RecordKey&) override { return nullptr; }
   static inline std::vector<storage::Completion<storage::Found>> held;
 };
+
+TEST_CASE("admission: all writes that are admitted find an epoch before the lease is renewed",
+          "[replication]") {
+  const ReplicationOptions usual;
+  EpochRange range({1, 0}, usual.epoch_lease());
+  range.confirm(range.mark());
+  while (!range.wants_refill()) range.draw();
+  std::uint64_t left = 0;
+  while (range.draw()) ++left;
+  CHECK(left >= usual.in_flight_most());
+}
 
 TEST_CASE("admission: reads of the own disk count towards the pace (few writes beside them)",
           "[replication][cluster]") {
