@@ -28,7 +28,7 @@ class MessageDoor {
   // carried out now. `waited`: how long it has been here while the loop had other work.
   virtual Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) = 0;
   // True if it would keep this message once the reader is done. The stream may then hold it back.
-  virtual bool would_keep(ByteView /*message*/) const { return false; }
+  virtual bool would_keep(ByteView /*message*/) { return false; }
   // So many whole messages are left for a later turn, because the loop has other work. Comes after
   // each turn. Those that wait until the peer has read its answers do not count.
   virtual void note_backlog(std::size_t /*messages*/) {}

@@ -27,8 +27,9 @@ class ReaderProgress {
 
   void left_call() { is_behind_ = true; }
   void took_bytes(KjActivity kj, Instant now) {
+    // Only a pause of KJ allows a new wait. Otherwise each call would wait for kWaitMost.
+    if (kj.pauses != pauses_) took_at_ = now;
     pauses_ = kj.pauses;
-    took_at_ = now;
   }
 
   bool is_behind() const { return is_behind_; }

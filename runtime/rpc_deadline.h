@@ -20,7 +20,7 @@ inline std::uint32_t travelling_ms(Instant now) {
 //
 // A clock may also have stood still, as a paused virtual machine's does: then all frames seem to
 // come late, by the same. What lay in buffers does not: the later it was sent the shorter it
-// waited. Nor does a queue that grows, in which each frame waits longer than the one before.
+// waited. In a growing queue, each frame waits longer than the one before.
 class TransitMeter {
  public:
   // Takes note of one frame and says how long it waited.

@@ -38,7 +38,9 @@ CallSorter::Sorted CallSorter::sort(Message::Reader message, bool free) {
       return {};
     }
     case Message::RELEASE:
-      if (service_ == message.getRelease().getId()) service_.reset();
+      if (service_ == message.getRelease().getId()) {
+        release_service(message.getRelease().getReferenceCount());
+      }
       return {};
     default:
       service_.reset();  // some of the others may release it too
@@ -56,8 +58,8 @@ CallSorter::Sorted CallSorter::sort_call(capnp::rpc::Call::Reader call, bool fre
   question->asks_service = interface == capnp::typeId<schema::Parley>() && method == kKeyValue;
   const auto target = call.getTarget();
   std::optional<Way> way;
-  if (target.isPromisedAnswer()) {
-    if (is_ours(target.getPromisedAnswer().getQuestionId())) way = Way::NoCapability;
+  if (target.isPromisedAnswer() && is_ours(target.getPromisedAnswer().getQuestionId())) {
+    way = Way::NoCapability;
   } else if (free) {
     way = way_if_free(call);
   }
@@ -66,10 +68,23 @@ CallSorter::Sorted CallSorter::sort_call(capnp::rpc::Call::Reader call, bool fre
   return {*way, id, question->serial};
 }
 
-std::optional<CallSorter::Way> CallSorter::way_if_free(capnp::rpc::Call::Reader call) const {
-  const auto target = call.getTarget();
-  const bool asks_service = target.isImportedCap() && target.getImportedCap() == service_ &&
-                            call.getInterfaceId() == capnp::typeId<schema::KeyValue>();
+bool CallSorter::is_service(capnp::rpc::MessageTarget::Reader target) {
+  if (!target.isPromisedAnswer())
+    return target.isImportedCap() && target.getImportedCap() == service_;
+  const Question* const question = questions_.find(target.getPromisedAnswer().getQuestionId());
+  const auto path = target.getPromisedAnswer().getTransform();
+  return question != nullptr && question->brought_service && path.size() == 1 &&
+         path[0].isGetPointerField() && path[0].getGetPointerField() == 0;
+}
+
+void CallSorter::release_service(std::uint64_t references) {
+  if (references >= references_) return service_.reset();
+  references_ -= references;
+}
+
+std::optional<CallSorter::Way> CallSorter::way_if_free(capnp::rpc::Call::Reader call) {
+  const bool asks_service =
+      is_service(call.getTarget()) && call.getInterfaceId() == capnp::typeId<schema::KeyValue>();
   return asks_service && !overflown_ && is_plain(call) ? way_of(call.getMethodId()) : std::nullopt;
 }
 
@@ -86,7 +101,7 @@ CallSorter::Sorted CallSorter::sort_finish(capnp::rpc::Finish::Reader finish) {
   if (const auto ours = finish_ours(id)) return *ours;
   Question* const question = questions_.find(id);
   if (question == nullptr) return {};
-  if (finish.getReleaseResultCaps() && question->asks_service) service_.reset();
+  if (finish.getReleaseResultCaps() && question->brought_service) release_service(1);
   question->finished = true;
   if (question->returned) questions_.erase(id);
   return {};
@@ -112,6 +127,8 @@ void CallSorter::note_written(Message::Reader message) {
   if (question->asks_service && !question->finished && answer.isResults()) {
     const auto given = answer.getResults().getCapTable();
     if (given.size() == 1 && given[0].isSenderHosted()) {
+      question->brought_service = true;
+      references_ = service_ == given[0].getSenderHosted() ? references_ + 1 : 1;
       service_ = given[0].getSenderHosted();
     }
   }

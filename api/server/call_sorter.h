@@ -5,11 +5,11 @@
 // its Finish has come, whichever is last; and whatever names a question goes to its owner. The
 // short way becomes the owner of a plain put, delete or get, if it is free, if nobody owns the
 // question's id, and if the target is the KeyValue service, as keyValue() gave it to this client,
-// who has released nothing of it since. It also gets every call on an answer of its own: no such
-// answer holds a capability, so it refuses them. All else is the library's, which is always right
-// and only dearer: what is not known here, what is malformed, and all questions of a client from
-// the moment on when it has too many that are not finished. An id that is asked with while the
-// short way owns it ends the connection, as the library ends it for its own ids.
+// who still has a reference to it or names that answer. It also gets every call on an answer of its
+// own: no such answer holds a capability, so it refuses them. All else is the library's, which is
+// always right and only dearer: what is not known here, what is malformed, and all questions of a
+// client from the moment on when it has too many that are not finished. An id that is asked with
+// while the short way owns it ends the connection, as the library ends it for its own ids.
 #pragma once
 
 #include <capnp/rpc.capnp.h>
@@ -53,7 +53,7 @@ class CallSorter {
   // The same for a Finish of this question, if it is the short way's; else nothing has happened.
   std::optional<Sorted> finish_ours(std::uint32_t id);
   // Put, Delete or Get, if the call is one that the short way takes when it is free.
-  std::optional<Way> way_if_free(capnp::rpc::Call::Reader call) const;
+  std::optional<Way> way_if_free(capnp::rpc::Call::Reader call);
   // The short way cannot read the question after all: it becomes the library's.
   void give_up(const Sorted& asked);
   // The short way is about to send its Return. False: it was cancelled, and nothing may be sent.
@@ -66,6 +66,7 @@ class CallSorter {
     std::uint64_t serial = 0;  // 0: the library's
     bool returned = false, finished = false;
     bool asks_service = false;  // keyValue()
+    bool brought_service = false;
   };
   Sorted sort_call(capnp::rpc::Call::Reader call, bool free);
   Sorted sort_finish(capnp::rpc::Finish::Reader finish);
@@ -73,12 +74,15 @@ class CallSorter {
   // has one of this id already, or because there are too many to follow.
   Question* follow(std::uint32_t id);
   bool is_ours(std::uint32_t id);
+  bool is_service(capnp::rpc::MessageTarget::Reader target);
+  void release_service(std::uint64_t references);
 
   const std::size_t unfinished_most_;
   QuestionTable<Question> questions_;
   std::uint64_t serials_ = 0;
   bool overflown_ = false;
   std::optional<std::uint32_t> service_;  // what KeyValue is called on this connection
+  std::uint64_t references_ = 0;          // the client has at least so many to it
 };
 
 }  // namespace parley::api

@@ -116,8 +116,10 @@ std::optional<Error> KvCalls::shed(Duration waited, Instant& deadline) const {
       state_->shedding.refuses({waited, deadline - now, state_->gate.calls(), connection_->calls,
                                 state_->world.loop.lag(), state_->backlog},
                                now);
-  deadline -= state_->shedding.since_stall(waited, now);
-  if (!pause && now < deadline) return std::nullopt;
+  const Duration spent = state_->shedding.since_stall(waited, now);
+  deadline -= spent;
+  // With less than half of its time left, a write would be likely to end as unknown.
+  if (!pause && spent < deadline - now) return std::nullopt;
   state_->on_shed();
   return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",
                to_millis(pause.value_or(Shedding::kPauseLeast))};

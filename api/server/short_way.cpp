@@ -100,7 +100,7 @@ Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader
 
 bool ShortWay::takes_calls() const { return words_under_way_ < kFlowWordsMost && serves_(); }
 
-bool ShortWay::would_keep(ByteView message) const {
+bool ShortWay::would_keep(ByteView message) {
   bool is_simple = false;
   const auto malformed = kj::runCatchingExceptions([&] {
     capnp::FlatArrayMessageReader reader(words_of(message), reader_options());

@@ -24,7 +24,7 @@ class ShortWay final : public runtime::MessageDoor {
 
   void open(std::function<void(Bytes)> send) override { send_ = std::move(send); }
   Result<Fate> judge(ByteView message, bool reader_is_done, Duration waited) override;
-  bool would_keep(ByteView message) const override;
+  bool would_keep(ByteView message) override;
   void note_backlog(std::size_t messages) override;
   void note_written(ByteView messages) override;
 

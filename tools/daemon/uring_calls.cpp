@@ -94,7 +94,7 @@ bool may_have_filter() {
   return true;
 }
 
-// A filter may kill the process that asks for io_uring, as systemd's does by default. So a child
+// A filter may kill the process that asks for io_uring. So a child
 // asks first. Its arguments are invalid, since only its survival matters.
 bool child_survives_asking() {
   const pid_t child = fork();
@@ -114,7 +114,8 @@ bool child_survives_asking() {
 
 Result<std::unique_ptr<runtime::SocketCalls>> make_uring_calls(const Logger& log) {
   if (may_have_filter() && !child_survives_asking()) {
-    return Error{ErrorCode::Unsupported, "a filter of system calls does not allow it"};
+    return Error{ErrorCode::Unsupported,
+                 "system calls are filtered, and a trial in a child process failed"};
   }
   auto calls = std::make_unique<UringCalls>(log);
   if (const Status opened = calls->open(); !opened) return opened.error();

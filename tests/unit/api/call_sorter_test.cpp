@@ -161,6 +161,8 @@ TEST_CASE("call sorter: a service that may have been released is forgotten", "[a
   SECTION("by the Finish of the question that brought it") {
     CHECK(client.way(key_value(1, {3})) == Way::Library);
     client.library_returns(1, kService);
+    CHECK(client.way(release(kService)) == Way::Library);
+    CHECK(client.way(get(2, kTarget)) == Way::Get);  // one reference is left
     CHECK(client.way(finish(1, true)) == Way::Library);
     CHECK(client.way(get(3, kTarget)) == Way::Library);
   }
@@ -171,6 +173,20 @@ TEST_CASE("call sorter: a service that may have been released is forgotten", "[a
   CHECK(client.way(key_value(20, {3})) == Way::Library);
   client.library_returns(20, kService + 1);
   CHECK(client.way(get(21, {kService + 1})) == Way::Get);
+}
+
+TEST_CASE("call sorter: the answer of keyValue() names the service from its Return to its Finish",
+          "[api][client]") {
+  Conversation client;
+  client.begin();
+  CHECK(client.way(key_value(1, {3})) == Way::Library);
+  CHECK(client.way(get(2, {1, true})) == Way::Library);
+  client.library_returns(1, kService);
+  CHECK(client.way(get(3, {1, true})) == Way::Get);
+  CHECK(client.way(get(4, {1, true, false})) == Way::Library);
+  CHECK(client.way(finish(1, true)) == Way::Library);
+  CHECK(client.way(get(5, {1, true})) == Way::Library);
+  CHECK(client.way(get(6, kTarget)) == Way::Get);
 }
 
 TEST_CASE("call sorter: who leaves too much unfinished is served by the library", "[api][client]") {

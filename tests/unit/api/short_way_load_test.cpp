@@ -87,7 +87,7 @@ TEST_CASE("short way: the wait in the connection counts against the timeout", "[
     params.initWrite().setKey(kj::StringPtr("k").asBytes());
     params.initOptions().setTimeoutMs(100);
   });
-  REQUIRE(server.its_door->judge(hasty, true, 700ms).ok());
+  REQUIRE(server.its_door->judge(hasty, true, GENERATE(60ms, 700ms)).ok());
   pair.world.run_for(20ms);
   CHECK(server.coordinator.writes == 0);
   CHECK(server.answers({{3, fake::kPut}}).at(3).at(0).find("outcome = notWritten") != Bytes::npos);
@@ -109,8 +109,8 @@ TEST_CASE("short way: a pipeline returns to it after each call of the library, i
   pair.world.run_for(20ms);
   Bytes calls;
   for (std::uint32_t i = 0; i < 500; ++i) {
-    // A call that names the answer of keyValue() is the library's.
-    calls += fake::get(2 + i, {1, i % 50 == 0}, sent.emplace_back(std::to_string(i)).c_str());
+    const char* const key = sent.emplace_back(std::to_string(i)).c_str();
+    calls += i % 50 == 0 ? get_of_library(2 + i, key) : fake::get(2 + i, {1}, key);
   }
   server.client.connection->send(calls);
   pair.world.run_for(20ms);

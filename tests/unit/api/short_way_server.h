@@ -41,6 +41,11 @@ inline membership::ViewPtr one_keyspace() {
   return view;
 }
 
+// A get on the service that is not plain, so that the library answers it.
+inline Bytes get_of_library(std::uint32_t question, const char* key) {
+  return fake::get(question, {1}, key, [](auto call) { call.getParams().initCapTable(1); });
+}
+
 // A server with the short way or without, and a client that speaks to it in bare messages.
 struct Server {
   // `apart`: the library asks a coordinator of its own.

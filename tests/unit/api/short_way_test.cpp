@@ -161,6 +161,25 @@ TEST_CASE("short way: it answers as Cap'n Proto's RPC library does", "[api][clie
   }
 }
 
+TEST_CASE("short way: references to the service end when the library ends them", "[api][client]") {
+  Twins twins;
+  std::uint32_t question = 10;
+  const auto get_after = [&](const Bytes& step, const Target& target) {
+    twins.say(step);
+    twins.exchange();
+    twins.methods[question] = fake::kGet;
+    twins.say(fake::get(question++, target));
+    twins.exchange();
+  };
+  get_after(fake::key_value(1, {0}) + fake::key_value(2, {0}), {1, true});
+  get_after(fake::finish(1, true), {twins.service});
+  get_after(fake::release(twins.service), {twins.service});
+  get_after(fake::release(twins.service), {2, true});
+  CHECK(twins.fast.coordinator.reads == 4);
+  get_after({}, {twins.service});
+  CHECK(twins.fast.coordinator.reads == 4);
+}
+
 TEST_CASE("short way: damaged calls end as the library ends them", "[api][client]") {
   int closed = 0, alive = 0;
   Random random(std::uint64_t{11});
@@ -236,9 +255,8 @@ TEST_CASE("short way: it waits behind what the library has not carried out", "[a
     server.client.connection->send(bytes);
     pair.world.run_for(20ms);
   };
-  // The first goes to the library, as it names the answer and not the service.
   say(fake::bootstrap(0) + fake::key_value(1, {0, true, false}));
-  say(fake::get(4, {1, true}, "a") + fake::get(5, {1}, "b") + fake::get(6, {1, true}, "c"));
+  say(get_of_library(4, "a") + fake::get(5, {1}, "b") + get_of_library(6, "c"));
   say(fake::get(7, {1}, "d"));
   CHECK(order == std::vector<Bytes>{"a", "b", "c", "d"});
 }

@@ -93,7 +93,7 @@ TEST_CASE("uring calls: a filter that forbids them does the process no harm") {
   if (!is_available()) return;
   for (const std::uint32_t forbidden : {SYS_io_uring_setup, SYS_io_uring_enter}) {
     CHECK(write_under_filter(forbidden, SECCOMP_RET_KILL_PROCESS).error().message ==
-          "a filter of system calls does not allow it");
+          "system calls are filtered, and a trial in a child process failed");
   }
   constexpr std::uint32_t kRefuse = SECCOMP_RET_ERRNO | EPERM;
   CHECK(write_under_filter(SYS_io_uring_setup, kRefuse).error().code == ErrorCode::Unsupported);

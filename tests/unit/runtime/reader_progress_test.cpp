@@ -21,7 +21,7 @@ TEST_CASE("reader progress: it is done once it has all bytes and KJ has paused a
   }
 }
 
-TEST_CASE("reader progress: only a pipeline waits, and only while the reader takes bytes") {
+TEST_CASE("reader progress: only a pipeline waits, and only once while KJ never pauses") {
   const Instant begun = Instant{} + 1h;
   ReaderProgress reader;
   reader.left_call();
@@ -30,6 +30,8 @@ TEST_CASE("reader progress: only a pipeline waits, and only while the reader tak
   CHECK(reader.is_worth_waiting(8, begun + 19ms));
   CHECK_FALSE(reader.is_worth_waiting(8, begun + 20ms));
   reader.took_bytes({false, 7}, begun + 15ms);
+  CHECK_FALSE(reader.is_worth_waiting(8, begun + 20ms));
+  reader.took_bytes({false, 8}, begun + 15ms);
   CHECK(reader.is_worth_waiting(8, begun + 20ms));
 }
 
