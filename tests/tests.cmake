@@ -15,6 +15,11 @@ add_test(NAME tidy COMMAND test_tidy)
 file(GLOB daemon_tests CONFIGURE_DEPENDS tests/unit/daemon/*.cpp)
 parley_test_program(test_daemon ${daemon_tests})
 target_link_libraries(test_daemon PRIVATE parley_local parley_daemon)
+if(URING_FOUND)
+  target_link_libraries(test_daemon PRIVATE PkgConfig::URING)
+  set_source_files_properties(tests/unit/daemon/uring_calls_test.cpp PROPERTIES
+                              COMPILE_DEFINITIONS PARLEY_HAS_URING SKIP_UNITY_BUILD_INCLUSION ON)
+endif()
 add_test(NAME unit.daemon COMMAND test_daemon)
 
 # What a store's memory really takes, with the allocator of parleyd.

@@ -311,6 +311,26 @@ TEST_CASE("redis: large values go a few at a time, however many commands came at
   CHECK(most_of("GET k", "\r\n") == 15);  // nobody knows before how large they are
 }
 
+TEST_CASE("redis: a pipeline at one keeps its order (some reads end inside their call)",
+          "[api][redis]") {
+  RedisWorld redis;
+  redis.coordinator.on_read = [&](const auto& request, const auto& done) {
+    CHECK(request.at_once);
+    replication::ReadReply reply;
+    reply.outcome = Outcome::Ok;
+    reply.found = true;
+    reply.values = {{request.key, "v"}};
+    if (!request.key.ends_with('7')) return done(reply);
+    redis.node.loop().post([done, reply] { done(reply); });
+  };
+  std::string lines = "SELECT 1\r\n", expected = "+OK\r\n";
+  for (int i = 1000; i < 4000; ++i) {
+    lines += "GET " + std::to_string(i) + "\r\n";
+    expected += "$4\r\n" + std::to_string(i) + "\r\n";
+  }
+  CHECK(redis.ask(lines) == expected);
+}
+
 TEST_CASE("redis: clients recognize what they are told about themselves", "[api][redis]") {
   RedisWorld redis;
   CHECK(redis.ask("CLIENT GETNAME\r\nCLIENT SETNAME me\r\nCLIENT GETNAME\r\n") ==

@@ -6,6 +6,9 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#ifdef PARLEY_HAS_URING
+#include <liburing.h>
+#endif
 
 #include <array>
 #include <thread>
@@ -29,21 +32,30 @@ struct SocketPair {
   std::array<int, 2> ends{};
 };
 
+// Asks the kernel itself, so that a mistake in the code under test is no reason to skip.
 bool is_available() {
-  const auto calls = make_uring_calls(Logger());
-  if (!calls) WARN("skipped, no io_uring: " << calls.error().message);
-  return calls.ok();
+#ifdef PARLEY_HAS_URING
+  io_uring_params wanted{};
+  wanted.flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN;
+  if (const long ring = syscall(SYS_io_uring_setup, 1, &wanted); ring >= 0) {
+    close(static_cast<int>(ring));
+    return true;
+  }
+#endif
+  WARN("skipped: this build or this kernel has no io_uring");
+  CHECK(make_uring_calls(Logger()).error().code == ErrorCode::Unsupported);
+  return false;
 }
 
 // Writes three bytes from a thread whose filter answers one system call with `action`.
-Result<std::ptrdiff_t> write_under_filter(std::uint32_t system_call, std::uint32_t action) {
+Result<std::ptrdiff_t> write_under_filter(int system_call, std::uint32_t action) {
   const SocketPair pair;
   Result<std::ptrdiff_t> out = Error{ErrorCode::Internal, "no filter"};
   std::thread([&] {
     std::array<sock_filter, 4> steps = {
         {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, system_call, 0, 1), BPF_STMT(BPF_RET | BPF_K, action),
-         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)}};
+         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(system_call), 0, 1),
+         BPF_STMT(BPF_RET | BPF_K, action), BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)}};
     const sock_fprog filter{steps.size(), steps.data()};
     prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L);
     if (prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) != 0) return;
@@ -91,7 +103,7 @@ TEST_CASE("uring calls: each has the result of a plain call, and none waits") {
 
 TEST_CASE("uring calls: a filter that forbids them does the process no harm") {
   if (!is_available()) return;
-  for (const std::uint32_t forbidden : {SYS_io_uring_setup, SYS_io_uring_enter}) {
+  for (const int forbidden : {SYS_io_uring_setup, SYS_io_uring_enter}) {
     CHECK(write_under_filter(forbidden, SECCOMP_RET_KILL_PROCESS).error().message ==
           "system calls are filtered, and a trial in a child process failed");
   }

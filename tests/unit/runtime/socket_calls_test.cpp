@@ -17,6 +17,7 @@ struct Script {
   int read_error = 0, write_error = 0;  // once, for the first socket of a batch
   bool makes_calls = true;
   std::size_t reads = 0, writes = 0;
+  std::ptrdiff_t early_bytes = 0;  // that the reads have brought
 };
 
 class ScriptedCalls final : public SocketCalls {
@@ -24,6 +25,8 @@ class ScriptedCalls final : public SocketCalls {
   explicit ScriptedCalls(Script& script) : script_(script) {}
   void receive(std::span<SocketCall> calls) override {
     run(calls, ::recv, script_.read_error, script_.reads);
+    for (const SocketCall& call : calls)
+      script_.early_bytes += std::max(call.result, std::ptrdiff_t{0});
   }
   void send(std::span<SocketCall> calls) override {
     run(calls, ::send, script_.write_error, script_.writes);
@@ -116,6 +119,7 @@ TEST_CASE("socket calls: a stream that is paused after its early read keeps the 
   streams.on_first_bytes = [&] { streams.without_bytes().connection->set_reading(false); };
   streams.send_to_all("one");
   REQUIRE(streams.so_many_get(2, "one"));
+  REQUIRE(streams.early_bytes == 9);
   Bytes expected = "one";
   SECTION("nothing follows") {}
   SECTION("more follows") {
@@ -132,6 +136,7 @@ TEST_CASE("socket calls: a stream that is destroyed after its early read hears n
   streams.on_first_bytes = [&] { streams.without_bytes().connection.reset(); };
   streams.send_to_all("one");
   REQUIRE(streams.so_many_get(2, "one"));
+  CHECK(streams.early_bytes == 9);
   CHECK(streams.without_bytes().closed.empty());
 }
 
@@ -151,6 +156,8 @@ TEST_CASE("socket calls: an interrupted call is made again") {
   streams.read_error = streams.write_error = EINTR;
   streams.send_to_all("one");
   CHECK(streams.so_many_get(3, "one"));
+  CHECK(streams.read_error == 0);
+  CHECK(streams.write_error == 0);
 }
 
 }  // namespace
