@@ -63,6 +63,8 @@ bool CallPlan::goes_on(const std::vector<Endpoint>& order) const {
 }
 
 bool CallPlan::adds_load() const {
+  // The next attempt only takes the place of one that never left.
+  if (!attempts_.empty() && attempts_.back().phase == Phase::NotSent) return false;
   return std::any_of(attempts_.begin(), attempts_.end(), [this](const Attempt& attempt) {
     const bool is_last = &attempt == &attempts_.back();
     const bool refused = attempt.phase == Phase::Answered && attempt.verdict->error;

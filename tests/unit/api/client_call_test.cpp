@@ -104,6 +104,19 @@ TEST_CASE("call: a further node adds load when the last was too busy or is silen
   CHECK(call.plan.adds_load());
 }
 
+TEST_CASE("call: a hedge adds load once (its first node cannot be reached)", "[api][call]") {
+  Driven call(Purpose::Read);
+  call.run();
+  call.plan.sent(0);
+  CHECK(call.plan.adds_load());
+  call.run(500ms);
+  call.plan.not_sent(1, {ErrorCode::Unreachable, "refused", 0});
+  CHECK_FALSE(call.plan.adds_load());
+  call.run(500ms);
+  call.plan.sent(2);
+  CHECK(call.plan.adds_load());
+}
+
 TEST_CASE("call: who was not asked so as not to add load is asked when a refusal makes room",
           "[api][call]") {
   Driven call(Purpose::Write);
