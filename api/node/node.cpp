@@ -252,7 +252,7 @@ void WiredNode::begin_entry() {
   }
   if (!identity_.rebuilding) {
     return repair_->when_compared(lifetime_.guard([this] {
-      if (repair_->comparisons().vouch_for_earlier_lives()) replication_->trust_earlier_lives();
+      if (trusts_earlier_lives(repair_->comparisons(), log_)) replication_->trust_earlier_lives();
     }));
   }
   entry_ = std::make_unique<RingEntry>(RingEntryWorld{loop_, *gossiper_, *repair_, *replication_,

@@ -10,6 +10,13 @@ constexpr Duration kRingPoll = 200ms;
 
 }  // namespace
 
+bool trusts_earlier_lives(const repair::Comparisons& compared, const Logger& log) {
+  if (compared.damaged_there > 0) {
+    log.warn("node.new_epochs_only", {{"damaged_copies", compared.damaged_there}});
+  }
+  return compared.vouch_for_earlier_lives();
+}
+
 RingEntry::RingEntry(RingEntryWorld world)
     : world_(std::move(world)), log_timer_(world_.loop), ring_timer_(world_.loop) {}
 
@@ -22,7 +29,7 @@ void RingEntry::await_copies() { world_.repair.when_compared(after_copying(Durat
 
 std::function<void()> RingEntry::after_copying(Duration took_before) {
   return lifetime_.guard([this, took_before, begun = world_.loop.now()] {
-    if (world_.repair.comparisons().vouch_for_earlier_lives()) {
+    if (trusts_earlier_lives(world_.repair.comparisons(), world_.log)) {
       world_.replication.trust_earlier_lives();
     }
     const Duration took = world_.loop.now() - begun;

@@ -30,6 +30,10 @@ struct RingEntryWorld {
 // With how many of those that own the same keys, and who is missing. For people.
 std::string describe(const repair::Comparisons& compared, const membership::ViewPtr& view);
 
+// After the comparisons: may the node continue the epochs of its earlier lives? If damage is the
+// reason why not, the log says so.
+bool trusts_earlier_lives(const repair::Comparisons& compared, const Logger& log);
+
 class RingEntry {
  public:
   explicit RingEntry(RingEntryWorld world);

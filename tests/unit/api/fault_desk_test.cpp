@@ -3,26 +3,16 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/fake/temp_store.h"
+#include "tests/unit/api/warnings.h"
 
 namespace parley::api {
 namespace {
-
-class Lines final : public LogSink {
- public:
-  bool wants(LogLevel) const override { return true; }
-  void write(LogLevel level, std::string_view, std::string_view event,
-             const std::vector<LogField>&) override {
-    CHECK(level == LogLevel::Warn);
-    events.emplace_back(event);
-  }
-  std::vector<std::string> events;
-};
 
 struct Desk {
   fake::World world{1};
   fake::Node& node = world.node("127.0.0.1");
   MetricRegistry metrics;
-  Lines lines;
+  fake::Warnings lines;
   std::vector<Duration> stalls;
   FaultDesk desk{node.loop(), node.network(),
                  Random(1),   Logger(lines, "api"),
