@@ -86,10 +86,11 @@ class Shedding {
     return std::max(request.timeout / 32, kWaitedLeast) * parts;
   }
 
-  // The refused come back after 1.75 s on average. If they are a quarter of those who ask, more are
-  // waiting outside than the node serves in half a second.
+  // The refused come back after 1.75 s on average. If they are an eighth of those who ask, as many
+  // wait outside as the node serves in 250 ms. With the usual timeout, that wait would make it
+  // begin anew as soon as it had ended.
   void go_on_if_needed(Instant now) {
-    if (counted_.refused >= kManyRefused && 4 * counted_.refused >= counted_.asked) {
+    if (counted_.refused >= kManyRefused && 8 * counted_.refused >= counted_.asked) {
       until_ = std::clamp(counted_.since + kCounted + kPauseMost, *until_, begun_ + kLastsMost);
     }
     counted_ = {now};

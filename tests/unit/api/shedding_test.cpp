@@ -72,8 +72,9 @@ TEST_CASE("shedding: it goes on while the refused are many, and ends when they a
   };
   CHECK(load(20, 2) == 100'000);
   SECTION("they stay many") { CHECK(load(20, 2) == 50'000); }
+  SECTION("they are enough to make it begin anew") { CHECK(load(7, 7) == 10'000); }
   SECTION("fewer are refused") {
-    CHECK(load(3, 5) > 0);
+    CHECK(load(3, 9) > 0);
     CHECK(load(1, 1) == 0);
   }
   SECTION("the load has passed") {

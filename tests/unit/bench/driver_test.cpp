@@ -140,10 +140,10 @@ struct Load {
             {server.at()}, [] { return std::make_unique<PatientWire>(); }, keys, Rules{},
             interrupted) {}
 
-  Result<Figures> run(double rate = 0) {
+  Result<Figures> run(double rate = 0, Duration measured = 500ms) {
     Pace pace{1, 4, rate};
     pace.warm_up = 0s;
-    pace.measured = 500ms;
+    pace.measured = measured;
     // A key's first request writes it.
     return driver.run(pace, [this](std::size_t) -> std::optional<Act> {
       const std::uint64_t key = random.below(keys.keys());
@@ -196,6 +196,15 @@ TEST_CASE("driver: where it is turned away it waits as long as it is told") {
   // Four at a time, at most every 100 ms in half a second.
   CHECK(figures->failed() >= 8);
   CHECK(figures->failed() <= 20);
+}
+
+TEST_CASE("driver: refusals after the first second are also timed apart") {
+  Load load(Server::Kind::Full);
+  const auto figures = load.run(0, 2s);
+  REQUIRE(figures.ok());
+  CHECK(figures->refusals.count() == figures->failed());
+  CHECK(figures->later_refusals.count() > 0);
+  CHECK(figures->later_refusals.count() < figures->refusals.count());
 }
 
 TEST_CASE("driver: an open loop also counts the time that requests waited to be sent") {

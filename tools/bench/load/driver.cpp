@@ -362,7 +362,11 @@ void Driver::answered(Connection& connection, const Reply& reply) {
     }
   } else {
     count_failure(reply.why);
-    if (reply.verdict == Verdict::Refused) figures_.refusals.note(now_ - slot.sent);
+    if (reply.verdict == Verdict::Refused) {
+      figures_.refusals.note(now_ - slot.sent);
+      // At first a server cannot tell an overload from a burst.
+      if (now_ - begun_ >= 1s) figures_.later_refusals.note(now_ - slot.sent);
+    }
   }
   if (slot.act.write) {
     learn(slot, reply);

@@ -48,8 +48,9 @@ struct Figures {
   Duration span{};             // that time
   Latencies latencies;         // of what was ok then
   std::map<std::string, std::uint64_t, std::less<>> not_ok;
-  Latencies refusals;       // from when they were sent
-  std::uint64_t wrong = 0;  // reads
+  Latencies refusals;        // from when they were sent
+  Latencies later_refusals;  // those of them that came after the first second
+  std::uint64_t wrong = 0;   // reads
   std::string wrong_example;
   std::uint64_t siblings = 0;    // reads that returned more than one value
   std::uint64_t never_sent = 0;  // of an open loop: due, and no connection was free for it

@@ -45,7 +45,8 @@ Trouble::Trouble(const Figures& figures)
       never_sent(figures.never_sent),
       wrong_example(figures.wrong_example),
       refused_p50(in_millis(figures.refusals.at(0.5))),
-      refused_p99(in_millis(figures.refusals.at(0.99))) {}
+      refused_p99(in_millis(figures.refusals.at(0.99))),
+      later_refused_p99(in_millis(figures.later_refusals.at(0.99))) {}
 
 void Trouble::add(const Trouble& other) {
   for (const auto& [why, times] : other.not_ok) not_ok[why] += times;
@@ -55,6 +56,7 @@ void Trouble::add(const Trouble& other) {
   if (wrong_example.empty()) wrong_example = other.wrong_example;
   refused_p50 = std::max(refused_p50, other.refused_p50);
   refused_p99 = std::max(refused_p99, other.refused_p99);
+  later_refused_p99 = std::max(later_refused_p99, other.later_refused_p99);
   redrawn = std::max(redrawn, other.redrawn);
 }
 
@@ -65,6 +67,9 @@ std::string Trouble::text() const {
   for (const auto& [why, times] : not_ok) say(fmt::format("{} {}", times, why));
   if (refused_p99 > 0) {
     say(fmt::format("refusals took {:.2f} ms (p50) and {:.2f} ms (p99)", refused_p50, refused_p99));
+  }
+  if (later_refused_p99 > 0) {
+    say(fmt::format("after the first second {:.2f} ms (p99)", later_refused_p99));
   }
   if (siblings > 0) say(fmt::format("{} reads found several values", siblings));
   if (never_sent > 0) say(fmt::format("{} were due and found no free connection", never_sent));

@@ -52,7 +52,7 @@ struct Trouble {
   std::map<std::string, std::uint64_t> not_ok;
   std::uint64_t wrong = 0, siblings = 0, never_sent = 0;
   std::string wrong_example;
-  double refused_p50 = 0, refused_p99 = 0;  // ms, the worst
+  double refused_p50 = 0, refused_p99 = 0, later_refused_p99 = 0;  // ms, the worst
   double redrawn = 0;  // the share of writes whose first key was being written; the worst
 
   Trouble() = default;
