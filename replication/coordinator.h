@@ -21,6 +21,7 @@ class Coordinator {
                        std::function<void(InspectReply)> done) = 0;
   virtual std::size_t in_flight() const = 0;
   virtual std::size_t writes_in_flight() const = 0;  // of these
+  virtual bool is_full() const = 0;  // a further request would be refused as overloaded
   // Writes, answered ones too, of which this node may still store a copy or a hint.
   virtual std::size_t writes_here() const = 0;
 };

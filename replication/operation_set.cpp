@@ -32,14 +32,14 @@ OperationSet::Asker<Reply> OperationSet::client(RequestCounts::Op op, const Requ
 
 // Operations that only finish their hints after the reply count too, at half weight: they hold
 // memory, and end within twice the patience.
-bool OperationSet::full() const {
+bool OperationSet::is_full() const {
   const std::size_t most = parts_.world.options.in_flight_most();
   return in_flight() >= most || operations_ >= 2 * most || !pace_.allows(in_flight());
 }
 
 template <typename Kind, typename Reply, typename... Arguments>
 void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments) {
-  if (full()) return refuse(std::move(asker), level, "too many requests are under way");
+  if (is_full()) return refuse(std::move(asker), level, "too many requests are under way");
   if (std::is_same_v<Reply, WriteReply> &&
       bytes_ + parts_.set_bytes >= parts_.world.options.write_bytes_most()) {
     return refuse(std::move(asker), level, "unfinished writes fill replication.write_bytes_most");
@@ -153,7 +153,7 @@ void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done
   auto asker = client(RequestCounts::Op::Read, request, std::move(done));
   const Level level = request.level;
   auto own =
-      request.at_once && !full() ? own_reads_.take(request, asker.counted->begun) : std::nullopt;
+      request.at_once && !is_full() ? own_reads_.take(request, asker.counted->begun) : std::nullopt;
   if (own) {
     const auto copy = parts_.replica.known(own->key);
     if (!copy) {

@@ -35,6 +35,7 @@ class OperationSet final : public Coordinator {
                std::function<void(InspectReply)> done) override;
   std::size_t in_flight() const override { return unanswered_ + own_reads_.under_way(); }
   std::size_t writes_in_flight() const override { return writes_; }
+  bool is_full() const override;
   std::size_t writes_here() const override { return parts_.writes_here; }
 
  private:
@@ -68,7 +69,6 @@ class OperationSet final : public Coordinator {
   template <typename Request, typename Reply>
   Asker<Reply> client(RequestCounts::Op op, const Request& request,
                       std::function<void(Reply)>&& done) const;
-  bool full() const;
   template <typename Kind, typename Reply, typename... Arguments>
   void run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments);
   template <typename Reply>

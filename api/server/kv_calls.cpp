@@ -112,10 +112,10 @@ std::optional<replication::Level> KvCalls::known_level(capnp::Text::Reader keysp
 
 std::optional<Error> KvCalls::shed(Duration waited, Instant& deadline) const {
   const Instant now = state_->world.loop.now();
-  const auto pause =
-      state_->shedding.refuses({waited, deadline - now, state_->gate.calls(), connection_->calls,
-                                state_->world.loop.lag(), state_->backlog},
-                               now);
+  const auto pause = state_->shedding.refuses(
+      {waited, deadline - now, state_->gate.calls(), connection_->calls, state_->world.loop.lag(),
+       state_->backlog, state_->world.coordinator.is_full()},
+      now);
   const Duration spent = state_->shedding.since_stall(waited, now);
   deadline -= spent;
   // With less than half of its time left, a write would be likely to end as unknown.

@@ -9,7 +9,8 @@
 // many. (After Maurer, "Fail at Scale", ACM Queue 2015.)
 //
 // An eighth of the time is enough to begin if there is a second sign of overload: the node is
-// swamped, or it has shed in the last seconds.
+// swamped, or it has shed in the last seconds. A swamped node that is also full begins after the
+// short wait. It refuses requests already, and would only let them queue for their refusal.
 #pragma once
 
 #include <algorithm>
@@ -38,6 +39,7 @@ class Shedding {
     std::size_t node_calls = 0, connection_calls = 0;  // under way
     Duration lag{};                                    // of the loop
     std::size_t backlog = 0;                           // messages that wait in all connections
+    bool is_full = false;  // the node has as many requests under way as it may
   };
 
   // False: refuses() would serve it. That needs no clock.
@@ -52,7 +54,8 @@ class Shedding {
     if (!sheds_) {
       const bool has_shed = until_ && now < *until_ + kLasts;
       const bool is_swamped = request.node_calls + request.backlog >= kSwamped;
-      if (waited < allowed(request, has_shed || is_swamped ? 4 : 16)) return std::nullopt;
+      const int parts = is_swamped && request.is_full ? 1 : has_shed || is_swamped ? 4 : 16;
+      if (waited < allowed(request, parts)) return std::nullopt;
       until_ = now + kLasts;
       sheds_ = true;
       begun_ = now;

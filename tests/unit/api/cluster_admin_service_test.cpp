@@ -106,6 +106,7 @@ class FixedReplication final : public replication::Replication, public replicati
   }
   std::size_t in_flight() const override { return 0; }
   std::size_t writes_in_flight() const override { return 0; }
+  bool is_full() const override { return false; }
   std::size_t writes_here() const override { return 0; }
   replication::NodeLatencies measured;
 

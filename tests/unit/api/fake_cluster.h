@@ -41,6 +41,7 @@ class Coordinator final : public replication::Coordinator {
                std::function<void(replication::InspectReply)> done) override;
   std::size_t in_flight() const override { return 0; }
   std::size_t writes_in_flight() const override { return 0; }
+  bool is_full() const override { return full; }
   std::size_t writes_here() const override { return 0; }
 
   // Takes writes and never answers.
@@ -51,6 +52,7 @@ class Coordinator final : public replication::Coordinator {
   Read on_read;
   std::function<replication::ScanReply(const replication::ScanRequest&)> on_scan;
   std::map<Bytes, Bytes> values;
+  bool full = false;  // what is_full() says; requests are still served
   std::atomic<int> writes{0}, reads{0};
   std::vector<OpId> ops() {  // of the writes so far; for any thread
     const std::lock_guard lock(mutex_);

@@ -30,6 +30,14 @@ TEST_CASE("shedding: a swamped node begins after an eighth of the time") {
   }
 }
 
+TEST_CASE("shedding: a swamped node begins after the short wait (it is full)") {
+  Shedding shedding;
+  const Instant now(100s);
+  CHECK_FALSE(shedding.refuses({999ms, 2s, 8192, 1000, 0s, 8191, true}, now));
+  CHECK_FALSE(shedding.refuses({62ms, 2s, 8192, 1000, 0s, 8192, true}, now));
+  CHECK(shedding.refuses({63ms, 2s, 8192, 1000, 0s, 8192, true}, now));
+}
+
 TEST_CASE("shedding: after a long wait short ones are refused too, and crowds") {
   Shedding shedding;
   const Instant begun(100s), now = begun + Shedding::kLasts - 1ms;

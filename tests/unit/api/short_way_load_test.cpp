@@ -69,6 +69,17 @@ TEST_CASE("short way: the backlogs of all open connections together swamp a node
   CHECK((server.client.received.find("more requests come than") == Bytes::npos) == is_served);
 }
 
+TEST_CASE("short way: a swamped node sheds sooner when its coordinator is full", "[api][client]") {
+  runtime::KjPair pair;
+  Server server(pair, true);
+  server.client.connection->send(fake::bootstrap(0) + fake::key_value(1, {0, true, false}));
+  pair.world.run_for(20ms);
+  server.coordinator.full = GENERATE(false, true);
+  server.its_door->note_backlog(Shedding::kSwamped);
+  REQUIRE(server.its_door->judge(fake::get(2, {1}), true, 100ms).ok());
+  CHECK(server.coordinator.reads == (server.coordinator.full ? 0 : 1));
+}
+
 TEST_CASE("short way: the wait in the connection counts against the timeout", "[api][client]") {
   runtime::KjPair pair;
   Server server(pair, true);
