@@ -8,12 +8,15 @@ namespace {
 constexpr Duration kLogInterval = 5s;
 constexpr Duration kRingPoll = 200ms;
 
+void warn_of_damage(const repair::Comparisons& compared, const Logger& log) {
+  if (compared.damaged_there == 0) return;
+  log.warn("node.new_epochs_only", {{"damaged_copies", compared.damaged_there}});
+}
+
 }  // namespace
 
 bool trusts_earlier_lives(const repair::Comparisons& compared, const Logger& log) {
-  if (compared.damaged_there > 0) {
-    log.warn("node.new_epochs_only", {{"damaged_copies", compared.damaged_there}});
-  }
+  warn_of_damage(compared, log);
   return compared.vouch_for_earlier_lives();
 }
 
@@ -29,7 +32,8 @@ void RingEntry::await_copies() { world_.repair.when_compared(after_copying(Durat
 
 std::function<void()> RingEntry::after_copying(Duration took_before) {
   return lifetime_.guard([this, took_before, begun = world_.loop.now()] {
-    if (trusts_earlier_lives(world_.repair.comparisons(), world_.log)) {
+    if (world_.repair.comparisons().vouch_for_earlier_lives()) {
+      trusts_ = true;
       world_.replication.trust_earlier_lives();
     }
     const Duration took = world_.loop.now() - begun;
@@ -79,6 +83,7 @@ void RingEntry::step_back() {
 void RingEntry::end() {
   ring_timer_.cancel();  // from here on nothing is missing, whoever goes away
   has_all_ = true;
+  if (!trusts_) warn_of_damage(world_.repair.comparisons(), world_.log);
   world_.mark.end([this] {
     log_timer_.cancel();
     world_.serves();

@@ -30,8 +30,8 @@ struct RingEntryWorld {
 // With how many of those that own the same keys, and who is missing. For people.
 std::string describe(const repair::Comparisons& compared, const membership::ViewPtr& view);
 
-// After the comparisons: may the node continue the epochs of its earlier lives? If damage is the
-// reason why not, the log says so.
+// After its last comparisons: may the node continue the epochs of its earlier lives? If damage is
+// the reason why not, the log says so.
 bool trusts_earlier_lives(const repair::Comparisons& compared, const Logger& log);
 
 class RingEntry {
@@ -56,6 +56,7 @@ class RingEntry {
 
   const RingEntryWorld world_;
   bool has_all_ = false, stopping_ = false;
+  bool trusts_ = false;  // its earlier lives: one round of comparisons without damage is enough
   std::string logged_;
   runtime::Timer log_timer_, ring_timer_;
   Lifetime lifetime_;
