@@ -1,6 +1,9 @@
 // Real streams whose loop reads and writes several sockets together.
 #include "runtime/socket_calls.h"
 
+#include <linux/sockios.h>
+#include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -20,6 +23,16 @@ struct Script {
   std::ptrdiff_t early_bytes = 0;  // that the reads have brought
 };
 
+// So that small writes which left together are ready together, also on a busy kernel.
+void await_delivery(int socket) {
+  for (int millis = 0; millis < 5000; ++millis) {
+    int unacknowledged = 0;
+    if (ioctl(socket, SIOCOUTQ, &unacknowledged) != 0 || unacknowledged == 0) return;
+    poll(nullptr, 0, 1);
+  }
+  FAIL_CHECK("the bytes were not delivered in 5 s");
+}
+
 class ScriptedCalls final : public SocketCalls {
  public:
   explicit ScriptedCalls(Script& script) : script_(script) {}
@@ -30,6 +43,9 @@ class ScriptedCalls final : public SocketCalls {
   }
   void send(std::span<SocketCall> calls) override {
     run(calls, ::send, script_.write_error, script_.writes);
+    for (const SocketCall& call : calls) {
+      if (call.result == std::ssize(ByteView("one"))) await_delivery(call.socket);
+    }
   }
 
  private:
