@@ -151,7 +151,8 @@ class KjStream final : public kj::AsyncIoStream {
       const std::size_t size = whole_message(received_.unseen());
       if (size == 0) break;
       if (most-- <= 0 && loop_.now() >= end) return show_later();
-      if (reader_.is_behind()) reader_.look(received_.size(), kj_activity());
+      // At its flow limit the library asks for no bytes, and may hold calls that it has read ahead.
+      if (reader_.is_behind() && read_ != nullptr) reader_.look(received_.size(), kj_activity());
       if (reader_.is_behind() && may_wait && waits_for_reader(size)) return show_later();
       ++shown_;
       const Duration waited = begun - arrivals_.take(size);

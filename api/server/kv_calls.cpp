@@ -110,16 +110,19 @@ std::optional<replication::Level> KvCalls::known_level(capnp::Text::Reader keysp
   return default_level(**found, is_read);
 }
 
-std::optional<Error> KvCalls::shed(Duration waited, Instant& deadline) const {
+std::optional<Error> KvCalls::shed(Duration waited, bool is_read, Instant& deadline) const {
   const Instant now = state_->world.loop.now();
   const auto pause = state_->shedding.refuses(
       {waited, deadline - now, state_->gate.calls(), connection_->calls, state_->world.loop.lag(),
        state_->backlog, state_->world.coordinator.is_full()},
       now);
-  const Duration spent = state_->shedding.since_stall(waited, now);
-  deadline -= spent;
-  // With less than half of its time left, a write would be likely to end as unknown.
-  if (!pause && spent < deadline - now) return std::nullopt;
+  const Duration spent = state_->shedding.spent(waited, now), timeout = deadline - now;
+  // With less than half of its time left, a write would be likely to end as unknown. A read does no
+  // harm, so it is tried for as long as its client may listen.
+  if (!pause && spent < (is_read ? timeout : timeout / 2)) {
+    deadline -= std::min(spent, timeout / 2);
+    return std::nullopt;
+  }
   state_->on_shed();
   return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",
                to_millis(pause.value_or(Shedding::kPauseLeast))};

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 
 #include "api/schema/parley.capnp.h"
 #include "api/server/call_gate.h"
@@ -90,7 +91,7 @@ class KvCalls {
   template <typename Request>
   bool shed_if_due(Call<Request>& call, Duration waited) const {
     if (!state_->shedding.may_refuse(waited) || !call.request) return false;
-    auto refusal = shed(waited, call.request->deadline);
+    auto refusal = shed(waited, std::is_same_v<Call<Request>, Read>, call.request->deadline);
     if (refusal) call.request = std::move(*refusal);
     return refusal.has_value();
   }
@@ -106,7 +107,7 @@ class KvCalls {
   const CallGate::ConnectionPtr& connection() const { return connection_; }
 
  private:
-  std::optional<Error> shed(Duration waited, Instant& deadline) const;
+  std::optional<Error> shed(Duration waited, bool is_read, Instant& deadline) const;
   Result<Terms> terms(capnp::Text::Reader keyspace, schema::Level::Reader level,
                       std::uint32_t timeout_ms, bool is_read) const;
   // What was asked for, else the keyspace's default; nullopt while that is not known.

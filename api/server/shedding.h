@@ -9,8 +9,8 @@
 // many. (After Maurer, "Fail at Scale", ACM Queue 2015.)
 //
 // An eighth of the time is enough to begin if there is a second sign of overload: the node is
-// swamped, or it has shed in the last seconds. A swamped node that is also full begins after the
-// short wait. It refuses requests already, and would only let them queue for their refusal.
+// swamped, or it has shed in the last seconds. If a swamped node is also full, it begins after 1/32
+// of the time. It refuses requests anyway, so a longer wait would only delay the refusals.
 #pragma once
 
 #include <algorithm>
@@ -71,9 +71,10 @@ class Shedding {
     return kPauseLeast + (kPauseMost - kPauseLeast) * step_ / kSteps;
   }
 
-  // The part of a wait that came after the last stall of which refuses() was told.
-  Duration since_stall(Duration waited, Instant now) const {
-    return stalled_ ? std::min(waited, now - *stalled_) : waited;
+  // What a wait takes off a request's timeout. Short waits take nothing.
+  Duration spent(Duration waited, Instant now) const {
+    const Duration counted = since_stall(waited, now);
+    return counted < kWaitedLeast ? Duration{0} : counted;
   }
 
  private:
@@ -83,6 +84,11 @@ class Shedding {
   static constexpr std::size_t kManyRefused = 1024;
   // Without a common divisor, so all steps come, and each far from the one before.
   static constexpr std::int64_t kSteps = 1024, kStride = 633;
+
+  // The part of a wait that came after the last stall of which refuses() was told.
+  Duration since_stall(Duration waited, Instant now) const {
+    return stalled_ ? std::min(waited, now - *stalled_) : waited;
+  }
 
   // One part is 1/32 of the timeout.
   static Duration allowed(const Request& request, int parts) {

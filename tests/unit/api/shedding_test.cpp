@@ -12,6 +12,8 @@ TEST_CASE("shedding: a burst is served while its requests have half of their tim
   CHECK_FALSE(shedding.refuses({999ms, 2s, 8000, 1000}, now));
   CHECK_FALSE(shedding.refuses({14s, 30s}, now));
   CHECK_FALSE(shedding.refuses({799ms, 10ms}, now));  // one hasty client does not decide for all
+  CHECK(shedding.spent(49ms, now) == 0ms);
+  CHECK(shedding.spent(50ms, now) == 50ms);
   CHECK_FALSE(shedding.may_refuse(49ms));
   CHECK(shedding.may_refuse(50ms));
 }

@@ -107,6 +107,26 @@ TEST_CASE("short way: the wait in the connection counts against the timeout", "[
   CHECK(left.back() == 1300);
 }
 
+TEST_CASE("short way: a read that has waited is tried until its time is over", "[api][client]") {
+  runtime::KjPair pair;
+  Server server(pair, true);
+  server.client.connection->send(fake::bootstrap(0) + fake::key_value(1, {0, true, false}));
+  pair.world.run_for(20ms);
+  std::vector<std::int64_t> left;
+  server.coordinator.on_read = [&](const auto& request, const auto&) {
+    left.push_back(to_millis(request.deadline - pair.here.loop().now()));
+  };
+  std::uint32_t question = 2;
+  for (const Duration waited : {90ms, 100ms}) {
+    const Bytes hasty = fake::get(question++, {1}, "k", [](auto call) {
+      auto content = call.getParams().getContent();
+      content.template getAs<schema::KeyValue::GetParams>().getOptions().setTimeoutMs(100);
+    });
+    REQUIRE(server.its_door->judge(hasty, true, waited).ok());
+  }
+  CHECK(left == std::vector<std::int64_t>{50});
+}
+
 TEST_CASE("short way: a pipeline returns to it after each call of the library, in order",
           "[api][client]") {
   runtime::KjPair pair;
@@ -127,6 +147,31 @@ TEST_CASE("short way: a pipeline returns to it after each call of the library, i
   pair.world.run_for(20ms);
   CHECK(begun == sent);
   CHECK(server.of_library.reads == 10);
+}
+
+TEST_CASE("short way: no call overtakes one that waits in the library (at its flow limit)",
+          "[api][client]") {
+  runtime::KjPair pair;
+  Server server(pair, true);
+  std::vector<Bytes> begun;
+  server.coordinator.on_read = [&](const auto& request, auto done) {
+    begun.push_back(request.key);
+    server.unanswered.push_back(std::move(done));
+  };
+  server.rpc->setFlowLimit(1);
+  // While the library is busy with the first message, the other two gather for one read.
+  const Bytes two = fake::bootstrap(5) + get_of_library(2, "a") + get_of_library(3, "b");
+  for (const Bytes& sent :
+       {fake::bootstrap(0) + fake::key_value(1, {0, true, false}), two, fake::get(4, {1}, "c")}) {
+    server.client.connection->send(sent);
+    pair.world.run_for(50ms);
+  }
+  CHECK(begun == std::vector<Bytes>{"a"});
+  while (!server.unanswered.empty()) {
+    for (const auto& done : std::exchange(server.unanswered, {})) done({});
+    pair.world.run_for(50ms);
+  }
+  CHECK(begun == std::vector<Bytes>{"a", "b", "c"});
 }
 
 }  // namespace

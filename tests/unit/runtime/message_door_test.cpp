@@ -79,7 +79,12 @@ TEST_CASE("message door: the door sees whole messages, and the reader gets what 
   pair.world.run_for(5ms);
   pair.log.clear();
   pair.send(one_word('k'));
-  CHECK(pair.log == std::vector<std::string>{"k"});
+  // A reader is done only when it asks for more.
+  char next = 0;
+  const auto asked = pair.stream->tryRead(&next, 1, 1);
+  pair.world.run_for(5ms);
+  pair.send(one_word('k'));
+  CHECK(pair.log == std::vector<std::string>{"k behind", "k"});
   pair.await(pair.stream->write("mine", 4));
   CHECK(pair.log.back() == "wrote mine");
 }
