@@ -81,7 +81,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET GLOBAL libxxhash)
 # ARCHITECTURE.md, checked by tests/tidy): a forbidden arrow does not link.
 function(parley_floor folder)
   string(REPLACE "/" "_" name ${folder})
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cpp)
   file(GLOB schemas CONFIGURE_DEPENDS ${folder}/*.capnp)
   set(generated)
   foreach(schema ${schemas})

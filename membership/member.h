@@ -5,7 +5,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "membership/lineage.h"
+#include "membership/identity/lineage.h"
 #include "membership/view.h"
 
 namespace parley::membership {

@@ -2,7 +2,7 @@
 
 #include "membership/flat_codec.h"
 #include "membership/membership.capnp.h"
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 
 namespace parley::membership {
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "membership/held_keyspace.h"
 #include "membership/member.h"
-#include "membership/replacement.h"
+#include "membership/records/held_keyspace.h"
+#include "membership/topology/replacement.h"
 #include "membership/view.h"
 
 namespace parley::membership {

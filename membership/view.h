@@ -77,7 +77,7 @@ using LevelCode = std::uint16_t;
 // What becomes of concurrent writes of a key. Fixed when the keyspace is made.
 enum class ConflictRule : std::uint8_t {
   Siblings = 0,        // all are kept until a writer has seen them
-  LastWriterWins = 1,  // the one with the latest stamp (replication/version.h): others are lost
+  LastWriterWins = 1,  // the one with the latest stamp (replication/version/): others are lost
 };
 const char* to_text(ConflictRule rule);  // "siblings", "lww"
 std::optional<ConflictRule> parse_conflict_rule(std::string_view text);

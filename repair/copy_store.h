@@ -10,7 +10,7 @@
 #include "base/lifetime.h"
 #include "repair/sync_codec.h"
 #include "repair/world.h"
-#include "runtime/verb.h"
+#include "runtime/rpc/verb.h"
 
 namespace parley::repair {
 

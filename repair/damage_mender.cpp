@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "repair/ownership.h"
-#include "replication/replica_codec.h"
+#include "replication/replica/replica_codec.h"
 
 namespace parley::repair {
 namespace {

@@ -11,7 +11,7 @@
 
 #include <cstddef>
 
-#include "replication/version.h"
+#include "replication/version/version.h"
 
 namespace parley::repair {
 

@@ -1,5 +1,5 @@
 # What nodes say to each other to make copies equal again. Flat messages inside the frames of
-# runtime/rpc; the ring digest that a question was made under travels in the frame.
+# runtime/rpc/rpc; the ring digest that a question was made under travels in the frame.
 # Never renumber a field or an enumerant, only add.
 @0xd1c6a3f27b58e904;
 

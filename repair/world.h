@@ -7,10 +7,10 @@
 #include "base/metric.h"
 #include "membership/view.h"
 #include "repair/options.h"
-#include "replication/hint_log.h"
-#include "replication/replica.h"
+#include "replication/hints/hint_log.h"
+#include "replication/replica/replica.h"
 #include "runtime/loop.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 #include "storage/store.h"
 
 namespace parley::repair {

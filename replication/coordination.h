@@ -9,13 +9,13 @@
 #include "base/lifetime.h"
 #include "base/metric.h"
 #include "base/random.h"
-#include "replication/hint_minter.h"
+#include "replication/hints/hint_minter.h"
+#include "replication/latency/slow_owners.h"
 #include "replication/observers.h"
-#include "replication/replica.h"
-#include "replication/replica_client.h"
+#include "replication/replica/replica.h"
+#include "replication/replica/replica_client.h"
 #include "replication/request_counts.h"
 #include "replication/request_trace.h"
-#include "replication/slow_owners.h"
 #include "replication/world.h"
 
 namespace parley::replication {

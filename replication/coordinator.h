@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "replication/requests.h"
-#include "replication/scan.h"
+#include "replication/scan/scan.h"
 
 namespace parley::replication {
 

@@ -13,12 +13,12 @@
 #include "base/lifetime.h"
 #include "base/pool.h"
 #include "replication/coordinator.h"
-#include "replication/inspect_coordinator.h"
-#include "replication/own_reads.h"
 #include "replication/pace.h"
-#include "replication/read_coordinator.h"
-#include "replication/scan_coordinator.h"
-#include "replication/write_coordinator.h"
+#include "replication/read/inspect_coordinator.h"
+#include "replication/read/own_reads.h"
+#include "replication/read/read_coordinator.h"
+#include "replication/scan/scan_coordinator.h"
+#include "replication/write/write_coordinator.h"
 
 namespace parley::replication {
 

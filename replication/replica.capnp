@@ -1,4 +1,4 @@
-# What coordinators ask of replicas. Flat messages inside the frames of runtime/rpc, which carry the
+# What coordinators ask of replicas. Flat messages inside the frames of runtime/rpc/rpc, which carry the
 # deadline and the digest of the ring that the plan was made from. Version sets and contexts travel
 # as their canonical bytes. `owners` are the planned owners of the key, 16 bytes each, in order.
 # Never renumber a field or an enumerant, only add.

@@ -3,11 +3,11 @@
 
 #include <memory>
 
-#include "replication/epoch_lease.h"
+#include "replication/hints/store_hint_minter.h"
 #include "replication/operation_set.h"
-#include "replication/replica_service.h"
-#include "replication/storage_identity.h"
-#include "replication/store_hint_minter.h"
+#include "replication/replica/replica_service.h"
+#include "replication/version/epoch_lease.h"
+#include "replication/version/storage_identity.h"
 
 namespace parley::replication {
 namespace {

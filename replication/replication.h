@@ -7,10 +7,10 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "replication/coordinator.h"
-#include "replication/hint_log.h"
-#include "replication/latency_book.h"
+#include "replication/hints/hint_log.h"
+#include "replication/latency/latency_book.h"
 #include "replication/observers.h"
-#include "replication/replica.h"
+#include "replication/replica/replica.h"
 #include "replication/world.h"
 
 namespace parley::replication {

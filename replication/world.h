@@ -11,7 +11,7 @@
 #include "membership/view.h"
 #include "replication/options.h"
 #include "runtime/loop.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 #include "storage/store.h"
 
 namespace parley::replication {

@@ -4,7 +4,7 @@
 #include <cstddef>
 
 #include "base/check.h"
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 
 namespace parley::runtime {
 

@@ -11,7 +11,7 @@
 #include <optional>
 
 #include "base/codec.h"
-#include "storage/record_version.h"
+#include "storage/memtable/record_version.h"
 
 namespace parley::storage {
 

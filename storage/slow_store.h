@@ -7,7 +7,7 @@
 
 #include "base/lifetime.h"
 #include "base/random.h"
-#include "runtime/fault_table.h"
+#include "runtime/faults/fault_table.h"
 #include "runtime/loop.h"
 #include "storage/forwarding_store.h"
 

@@ -9,8 +9,8 @@
 
 #include "runtime/loop.h"
 #include "storage/hint_ledger.h"
-#include "storage/record_memory.h"
-#include "storage/sqlite_statement.h"
+#include "storage/memtable/record_memory.h"
+#include "storage/sqlite/sqlite_statement.h"
 #include "storage/store.h"
 
 namespace parley::storage {

@@ -218,7 +218,7 @@ endfunction()
 parley_sim_tests()
 
 # Planted bugs (docs/simulation.md). The sources concerned are copied with a switch for each bug. With
-# all others of their folders they stand before the floors' archives: the linker takes nothing of
+# all others of their libraries they stand before the floors' archives: the linker takes nothing of
 # these from there, where several sources may be one object.
 function(parley_mutants)
   set(planted ${PROJECT_BINARY_DIR}/planted)
@@ -232,10 +232,10 @@ function(parley_mutants)
   endforeach()
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lists})
   list(REMOVE_DUPLICATES sources)
-  list(TRANSFORM sources REPLACE "[^/]+$" "*.cpp" OUTPUT_VARIABLE folders)
+  list(TRANSFORM sources REPLACE "^(api/[a-z]+|[a-z]+)/.*" "\\1/*.cpp" OUTPUT_VARIABLE folders)
   list(REMOVE_DUPLICATES folders)
   list(TRANSFORM folders PREPEND ${PROJECT_SOURCE_DIR}/)
-  file(GLOB others CONFIGURE_DEPENDS ${folders})
+  file(GLOB_RECURSE others CONFIGURE_DEPENDS ${folders})
   list(TRANSFORM sources PREPEND ${planted}/ OUTPUT_VARIABLE copies)
   list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)
   list(REMOVE_ITEM others ${sources})

@@ -9,7 +9,7 @@
 #include "api/client/stranger.h"
 #include "base/check.h"
 #include "runtime/first_bytes.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 
 namespace parley::client {
 

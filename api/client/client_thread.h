@@ -14,8 +14,8 @@
 #include "api/client/client_requests.h"
 #include "base/log.h"
 #include "base/metric.h"
-#include "runtime/asio_loop.h"
-#include "runtime/kj_port.h"
+#include "runtime/asio/asio_loop.h"
+#include "runtime/kj/kj_port.h"
 #include "runtime/naming_network.h"
 
 namespace parley::client {

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "runtime/segment_guard.h"
+#include "runtime/kj/segment_guard.h"
 
 namespace parley::client {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "runtime/frame.h"
+#include "runtime/rpc/frame.h"
 
 namespace parley::client {
 namespace {

@@ -15,7 +15,7 @@
 #include "api/console/console_facts.h"
 #include "api/schema/admin_rows.h"
 #include "base/result.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
 

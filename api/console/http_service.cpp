@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "api/console/console_routes.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 
 namespace parley::api {
 

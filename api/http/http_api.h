@@ -12,7 +12,7 @@
 #include "api/server/kv_service.h"
 #include "base/log.h"
 #include "base/metric.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "runtime/network.h"
 
 namespace parley::api {

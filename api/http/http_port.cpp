@@ -12,7 +12,7 @@
 #include "api/server/connection_room.h"
 #include "base/log_pause.h"
 #include "runtime/first_bytes.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "runtime/network.h"
 
 namespace parley::api {

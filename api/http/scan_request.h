@@ -10,7 +10,7 @@
 #include "base/result.h"
 #include "base/units.h"
 #include "replication/level.h"
-#include "replication/scan.h"
+#include "replication/scan/scan.h"
 
 namespace parley::api {
 

@@ -20,10 +20,10 @@
 #include "api/server/cluster_admin_service.h"
 #include "api/server/fault_desk.h"
 #include "base/lifetime.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "repair/repair.h"
 #include "replication/replication.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 
 namespace parley::api {
 namespace {

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "base/random.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
 #include "runtime/resolver.h"

@@ -4,7 +4,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
-#include "membership/replacement.h"
+#include "membership/topology/replacement.h"
 
 namespace parley::api {
 

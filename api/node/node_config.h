@@ -13,8 +13,8 @@
 #include "membership/view.h"
 #include "repair/options.h"
 #include "replication/options.h"
-#include "runtime/rpc.h"
-#include "storage/sqlite_store.h"
+#include "runtime/rpc/rpc.h"
+#include "storage/sqlite/sqlite_store.h"
 
 namespace parley::api {
 

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/codec.h"
-#include "replication/storage_identity.h"
+#include "replication/version/storage_identity.h"
 
 namespace parley::api {
 namespace {
@@ -13,7 +13,7 @@ constexpr ByteView kIdentityName = "identity";
 constexpr ByteView kRetiredName = "retired_copy";  // only earlier versions write it
 constexpr ByteView kRetired = "1";
 constexpr ByteView kRebuildName = "rebuild";
-// The last generation of a version that keeps its lives (membership/lineage.h).
+// The last generation of a version that keeps its lives (membership/identity/lineage.h).
 constexpr ByteView kKeptName = "life_kept";
 // The last generation that ended in order.
 constexpr ByteView kEndedName = "life_ended";

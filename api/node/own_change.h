@@ -11,10 +11,10 @@
 #include "api/schema/peer_admin.h"
 #include "base/lifetime.h"
 #include "base/log.h"
-#include "membership/gossiper.h"
-#include "replication/hint_log.h"
+#include "membership/driver/gossiper.h"
+#include "replication/hints/hint_log.h"
 #include "runtime/loop.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 
 namespace parley::api {
 

@@ -8,7 +8,7 @@
 #include "api/node/rebuild_mark.h"
 #include "base/lifetime.h"
 #include "base/log.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "repair/repair.h"
 #include "replication/replication.h"
 #include "runtime/loop.h"

@@ -9,9 +9,9 @@
 
 #include "api/schema/peer_admin.h"
 #include "base/lifetime.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "runtime/loop.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 #include "storage/store.h"
 
 namespace parley::api {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/removal.h"
+#include "membership/topology/removal.h"
 
 namespace parley::api {
 namespace {

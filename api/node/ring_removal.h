@@ -11,7 +11,7 @@
 #include "api/schema/peer_admin.h"
 #include "base/lifetime.h"
 #include "base/log.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "runtime/loop.h"
 
 namespace parley::api {

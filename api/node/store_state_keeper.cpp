@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 
 namespace parley::api {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/lifetime.h"
 #include "base/log.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "runtime/loop.h"
 #include "storage/store.h"
 

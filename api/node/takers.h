@@ -9,10 +9,10 @@
 
 #include "api/schema/peer_admin.h"
 #include "base/lifetime.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "repair/repair.h"
 #include "runtime/loop.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 
 namespace parley::api {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "api/redis/redis_session.h"
-#include "replication/context_token.h"
+#include "replication/version/context_token.h"
 
 namespace parley::api {
 

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "replication/requests.h"
-#include "replication/version.h"
+#include "replication/version/version.h"
 
 namespace parley::api {
 

@@ -1,4 +1,4 @@
-# What nodes ask each other for an operator. Flat messages inside the frames of runtime/rpc; load
+# What nodes ask each other for an operator. Flat messages inside the frames of runtime/rpc/rpc; load
 # and status questions have empty bodies. Never renumber a field, only add.
 @0x83f624fe2bb61c4b;
 

@@ -5,7 +5,7 @@
 
 #include "api/server/cluster_admin_rows.h"
 #include "membership/member.h"
-#include "membership/removal.h"
+#include "membership/topology/removal.h"
 
 namespace parley::api {
 namespace {

@@ -12,7 +12,7 @@
 #include "api/server/crowded_key_value.h"
 #include "api/server/message_limits.h"
 #include "api/server/short_way.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 
 namespace parley::api {
 

@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/log_pause.h"
 #include "base/metric.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "runtime/network.h"
 
 namespace parley::api {

@@ -13,10 +13,10 @@
 #include "api/schema/peer_admin.h"
 #include "api/server/kv_codec.h"
 #include "base/metric.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "membership/view.h"
 #include "replication/coordinator.h"
-#include "replication/latency_book.h"
+#include "replication/latency/latency_book.h"
 
 namespace parley::api {
 

@@ -14,11 +14,11 @@
 #include "api/server/fault_desk.h"
 #include "api/server/peer_rounds.h"
 #include "base/lifetime.h"
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "repair/repair.h"
 #include "replication/replication.h"
 #include "runtime/loop.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 #include "storage/store.h"
 
 namespace parley::api {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "replication/version.h"
+#include "replication/version/version.h"
 #include "ring/ring.h"
 
 namespace parley::api {

@@ -12,9 +12,9 @@
 #include "api/schema/admin_rows.h"
 #include "base/log.h"
 #include "base/metric.h"
-#include "runtime/fault_table.h"
-#include "runtime/faulty_network.h"
-#include "runtime/skewed_loop.h"
+#include "runtime/faults/fault_table.h"
+#include "runtime/faults/faulty_network.h"
+#include "runtime/faults/skewed_loop.h"
 #include "storage/slow_store.h"
 
 namespace parley::api {

@@ -3,7 +3,7 @@
 
 #include "api/schema/parley.capnp.h"
 #include "base/result.h"
-#include "replication/scan.h"
+#include "replication/scan/scan.h"
 
 namespace parley::api {
 

@@ -14,7 +14,7 @@
 #include "base/lifetime.h"
 #include "membership/view.h"
 #include "runtime/loop.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 
 namespace parley::api {
 

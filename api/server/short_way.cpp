@@ -9,7 +9,7 @@
 #include "api/server/kv_codec.h"
 #include "api/server/message_limits.h"
 #include "base/codec.h"
-#include "runtime/segment_guard.h"
+#include "runtime/kj/segment_guard.h"
 
 namespace parley::api {
 namespace {

@@ -11,7 +11,7 @@
 #include "api/server/call_sorter.h"
 #include "api/server/kv_calls.h"
 #include "base/lifetime.h"
-#include "runtime/message_door.h"
+#include "runtime/kj/message_door.h"
 
 namespace parley::api {
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "storage/sqlite_vfs_shim.h"
+#include "storage/sqlite/sqlite_vfs_shim.h"
 
 namespace parley::fake {
 

@@ -16,7 +16,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "storage/sqlite_settings.h"
+#include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::fake {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "storage/record_memory.h"
+#include "storage/memtable/record_memory.h"
 #include "tests/catch.h"
 
 namespace parley::storage {

@@ -161,10 +161,10 @@ TEST_CASE("tree: third-party names stay in their room") {
     std::regex allowed;
   };
   const std::vector<Room> rooms = {
-      {std::regex(R"(#include <asio)"), std::regex(R"(^runtime/asio_)")},
+      {std::regex(R"(#include <asio)"), std::regex(R"(^runtime/asio/)")},
       {std::regex(R"(#include <(kj|capnp)/)"),
-       std::regex(R"(^(runtime/kj_|api/|([a-z]+/)+[a-z_]*codec))")},
-      {std::regex(R"(#include <sqlite3)"), std::regex(R"(^storage/sqlite_)")},
+       std::regex(R"(^(runtime/kj/|api/|([a-z]+/)+[a-z_]*codec))")},
+      {std::regex(R"(#include <sqlite3)"), std::regex(R"(^storage/sqlite/)")},
       {std::regex(R"(#include <spdlog)"), std::regex(R"(^base/log\.cpp$)")},
       {std::regex(R"(#include <catch2)"), std::regex(R"(^$)")},
       {std::regex(R"(#include <openssl)"), std::regex(R"(^base/)")},
@@ -190,7 +190,7 @@ TEST_CASE("tree: time, chance and threads come in through constructors") {
       R"(system_clock|steady_clock|random_device|sleep_for|sleep_until|std::thread|std::jthread)"
       R"(|co_await|co_return|co_yield|\.detach\(\)|\[=\])");
   const std::regex rooms(
-      R"(^(base/line_writer|runtime/asio_|runtime/os_|storage/|api/client/client))");
+      R"(^(base/line_writer|runtime/asio/|runtime/os_|storage/|api/client/client))");
   for (const auto& file : sources_under(kFloors)) {
     if (std::regex_search(file.path, rooms)) continue;
     for (const auto& line : file.lines) {

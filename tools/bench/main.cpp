@@ -6,9 +6,9 @@
 #include <cstring>
 
 #include "base/random.h"
-#include "replication/context_token.h"
-#include "replication/read_merge.h"
-#include "replication/version.h"
+#include "replication/read/read_merge.h"
+#include "replication/version/context_token.h"
+#include "replication/version/version.h"
 #include "ring/ring.h"
 #include "tools/bench/cluster_bench.h"
 #include "tools/bench/load/command.h"

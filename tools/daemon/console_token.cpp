@@ -7,7 +7,7 @@
 #include <cstring>
 
 #include "base/bytes.h"
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 
 namespace parley::daemon {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "base/result.h"
-#include "runtime/socket_calls.h"
+#include "runtime/asio/socket_calls.h"
 
 namespace parley::daemon {
 

@@ -14,7 +14,7 @@
 #include <memory>
 #include <utility>
 
-#include "storage/directory_lock.h"
+#include "storage/disk/directory_lock.h"
 #include "tools/local/node_command.h"
 
 namespace parley::local {

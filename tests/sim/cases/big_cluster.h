@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "tests/fake/fake_world.h"
 
 namespace parley::sim {

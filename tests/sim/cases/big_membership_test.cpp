@@ -8,8 +8,8 @@
 
 #include <cmath>
 
-#include "membership/gossip_codec.h"
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
+#include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
 #include "tests/sim/cases/big_cluster.h"
 

@@ -7,11 +7,11 @@
 #include <set>
 #include <vector>
 
-#include "replication/epoch_lease.h"
-#include "replication/mint.h"
-#include "replication/replica.h"
-#include "replication/storage_identity.h"
-#include "storage/sqlite_settings.h"
+#include "replication/replica/replica.h"
+#include "replication/version/epoch_lease.h"
+#include "replication/version/mint.h"
+#include "replication/version/storage_identity.h"
+#include "storage/sqlite/sqlite_settings.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/world/sim_vfs.h"

@@ -12,10 +12,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "replication/hint_merge.h"
-#include "replication/mint.h"
-#include "replication/read_merge.h"
-#include "replication/write_quorum.h"
+#include "replication/hints/hint_merge.h"
+#include "replication/read/read_merge.h"
+#include "replication/version/mint.h"
+#include "replication/write/write_quorum.h"
 #include "tests/catch.h"
 
 namespace parley::sim {

@@ -6,9 +6,9 @@
 #include <set>
 #include <vector>
 
-#include "storage/fold_marks.h"
-#include "storage/sqlite_settings.h"
-#include "storage/sqlite_statement.h"
+#include "storage/memtable/fold_marks.h"
+#include "storage/sqlite/sqlite_settings.h"
+#include "storage/sqlite/sqlite_statement.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/world/sim_vfs.h"

@@ -10,7 +10,7 @@
 #include <sstream>
 
 #include "api/server/fault_desk.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "tests/catch.h"
 #include "tests/sim/run/door.h"
 #include "tests/sim/world/sim_process.h"

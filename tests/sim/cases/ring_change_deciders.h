@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "membership/records.h"
+#include "membership/records/records.h"
 #include "membership/view.h"
 #include "repair/shared_cache.h"
 #include "replication/replica_plan.h"

@@ -27,7 +27,7 @@
 
 #include "api/node/arrival.h"
 #include "api/node/departure.h"
-#include "membership/removal.h"
+#include "membership/topology/removal.h"
 #include "tests/sim/cases/ring_change_state.h"
 #include "tests/sim/cases/seen_prints.h"
 

@@ -53,7 +53,7 @@ class KeyModel {
   void regained(const replication::VersionVector& context, Instant now);
 
   // A read at a majority that began with `then`. It establishes what it saw, `memory` writes too:
-  // as many replicas hold it durably (replication/read_merge.h).
+  // as many replicas hold it durably (replication/read/read_merge.h).
   std::vector<Finding> judge_read(const ReadRecord& read, const Snapshot& then,
                                   const std::vector<SeenValue>& values);
   // One at `all` sees what was ok at one replica, and one at `one` what was ok at all.

@@ -8,7 +8,7 @@
 namespace parley::sim {
 namespace {
 
-constexpr std::size_t kTokenHead = 17;  // format and seal (replication/context_token.h)
+constexpr std::size_t kTokenHead = 17;  // format and seal (replication/version/context_token.h)
 
 template <typename Number>
 std::optional<Number> number_of(std::string_view text) {

@@ -11,7 +11,7 @@
 
 #include "api/client.h"
 #include "base/units.h"
-#include "replication/version.h"
+#include "replication/version/version.h"
 
 namespace parley::sim {
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "replication/version.h"
+#include "replication/version/version.h"
 
 namespace parley::sim {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "tests/sim/faults/copies.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/faults/strangers.h"

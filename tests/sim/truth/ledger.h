@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "replication/version.h"
+#include "replication/version/version.h"
 #include "storage/store.h"
 #include "tests/sim/history/history.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "replication/version.h"
+#include "replication/version/version.h"
 #include "tests/sim/world/sim_disk.h"
 
 namespace parley::sim {

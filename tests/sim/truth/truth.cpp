@@ -7,9 +7,9 @@
 #include <xxhash.h>
 
 #include "base/codec.h"
-#include "storage/fold_marks.h"
-#include "storage/sqlite_schema.h"
-#include "storage/sqlite_statement.h"
+#include "storage/memtable/fold_marks.h"
+#include "storage/sqlite/sqlite_schema.h"
+#include "storage/sqlite/sqlite_statement.h"
 #include "tests/sim/truth/ledger.h"
 
 namespace parley::sim {

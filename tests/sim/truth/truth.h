@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "replication/version.h"
+#include "replication/version/version.h"
 #include "storage/store.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/truth/synced.h"

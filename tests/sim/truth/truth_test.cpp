@@ -5,7 +5,7 @@
 #include <sqlite3.h>
 
 #include "ring/ring.h"
-#include "storage/sqlite_settings.h"
+#include "storage/sqlite/sqlite_settings.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/history/story.h"

@@ -46,9 +46,9 @@ class Defaults {
   }
 
   // When all is known to all: each half as some change that set it, or as at the start; no change
-  // says anything of the half that it left alone (membership/held_keyspace.h). A change that was ok
-  // before another one of this half began, which was ok too, is over. One that was not ok may
-  // prevail at any time (membership/gossiper.h).
+  // says anything of the half that it left alone (membership/records/held_keyspace.h). A change
+  // that was ok before another one of this half began, which was ok too, is over. One that was not
+  // ok may prevail at any time (membership/driver/gossiper.h).
   bool may_last(const DefaultLevels& levels) const {
     return may_last(&DefaultLevels::read, levels.read) &&
            may_last(&DefaultLevels::write, levels.write);

@@ -4,7 +4,7 @@
 
 #include "api/server/fault_desk.h"
 #include "base/check.h"
-#include "storage/sqlite_settings.h"
+#include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::sim {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "api/node/node.h"
 #include "base/lifetime.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/world/sim_disk.h"
 #include "tests/sim/world/sim_vfs.h"

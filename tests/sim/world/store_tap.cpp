@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "replication/version.h"
+#include "replication/version/version.h"
 #include "storage/forwarding_store.h"
 #include "tests/sim/history/history.h"
 

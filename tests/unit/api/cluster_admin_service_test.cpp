@@ -2,7 +2,7 @@
 #include "api/server/cluster_admin_service.h"
 
 #include "base/check.h"
-#include "replication/version.h"
+#include "replication/version/version.h"
 #include "ring/ring.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"

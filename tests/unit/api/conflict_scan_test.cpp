@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "replication/version.h"
+#include "replication/version/version.h"
 #include "ring/ring.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "api/server/client_listener.h"
-#include "runtime/asio_loop.h"
-#include "runtime/kj_port.h"
+#include "runtime/asio/asio_loop.h"
+#include "runtime/kj/kj_port.h"
 
 namespace parley::fake {
 

@@ -1,7 +1,7 @@
 // A member's view of the cluster that does not change by itself.
 #pragma once
 
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 
 namespace parley::api {
 

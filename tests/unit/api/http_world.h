@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "api/console/http_service.h"
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 

@@ -1,6 +1,6 @@
 // What the Redis port tells of earlier writes of a connection: the receipt, and WAIT.
 #include "api/json/result_json.h"
-#include "replication/context_token.h"
+#include "replication/version/context_token.h"
 #include "tests/unit/api/redis_world.h"
 
 namespace parley::api {

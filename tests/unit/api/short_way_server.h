@@ -13,7 +13,7 @@
 #include "api/server/kv_service.h"
 #include "api/server/message_limits.h"
 #include "base/random.h"
-#include "runtime/segment_guard.h"
+#include "runtime/kj/segment_guard.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/raw_messages.h"
 #include "tests/unit/runtime/kj_pair.h"

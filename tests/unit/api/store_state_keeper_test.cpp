@@ -1,7 +1,7 @@
 // When a node that has started shows itself to the others.
 #include "api/node/store_state_keeper.h"
 
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 #include "storage/forwarding_store.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"

@@ -1,6 +1,6 @@
 #include "api/client/stranger.h"
 
-#include "runtime/frame.h"
+#include "runtime/rpc/frame.h"
 #include "tests/catch.h"
 
 namespace parley::client {

@@ -1,7 +1,7 @@
 // A node on an old copy of its disk must mint and serve nothing.
 #include <algorithm>
 
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 

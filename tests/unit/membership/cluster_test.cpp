@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "membership/gossip_codec.h"
+#include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 

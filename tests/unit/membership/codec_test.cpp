@@ -6,10 +6,10 @@
 
 #include "base/hash.h"
 #include "base/random.h"
-#include "membership/gossip_codec.h"
 #include "membership/membership_codec.h"
-#include "membership/record_codec.h"
-#include "membership/records.h"
+#include "membership/records/record_codec.h"
+#include "membership/records/records.h"
+#include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
 
 namespace parley::membership {

@@ -1,4 +1,4 @@
-#include "membership/held_keyspace.h"
+#include "membership/records/held_keyspace.h"
 
 #include "base/random.h"
 #include "tests/catch.h"

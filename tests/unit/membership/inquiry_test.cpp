@@ -1,4 +1,4 @@
-#include "membership/inquiry.h"
+#include "membership/identity/inquiry.h"
 
 #include "tests/catch.h"
 

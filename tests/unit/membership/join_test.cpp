@@ -1,4 +1,4 @@
-#include "membership/join.h"
+#include "membership/topology/join.h"
 
 #include "tests/catch.h"
 

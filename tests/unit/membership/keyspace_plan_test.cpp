@@ -1,4 +1,4 @@
-#include "membership/keyspace_plan.h"
+#include "membership/records/keyspace_plan.h"
 
 #include "tests/catch.h"
 

@@ -1,5 +1,5 @@
 // A member leaves the ring for good.
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 

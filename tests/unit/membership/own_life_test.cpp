@@ -1,5 +1,5 @@
 // The rule that decides between two lives of one node id.
-#include "membership/own_life.h"
+#include "membership/identity/own_life.h"
 
 #include "tests/catch.h"
 #include "tests/unit/membership/swim_bench.h"

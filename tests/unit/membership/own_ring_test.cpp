@@ -1,4 +1,4 @@
-#include "membership/own_ring.h"
+#include "membership/topology/own_ring.h"
 
 #include "tests/catch.h"
 

@@ -1,4 +1,4 @@
-#include "membership/recent_lines.h"
+#include "membership/driver/recent_lines.h"
 
 #include "tests/catch.h"
 

@@ -1,7 +1,7 @@
 // What two members make of each other's records where a copy of a disk ran.
-#include "membership/record_exchange.h"
+#include "membership/records/record_exchange.h"
 
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 

@@ -1,6 +1,6 @@
-#include "membership/records.h"
+#include "membership/records/records.h"
 
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 #include "tests/catch.h"
 
 namespace parley::membership {

@@ -1,4 +1,4 @@
-#include "membership/removal.h"
+#include "membership/topology/removal.h"
 
 #include "tests/catch.h"
 #include "tests/unit/membership/swim_bench.h"

@@ -1,5 +1,5 @@
 // Whose place an empty node takes: the table of replacement.h, and whole members that follow it.
-#include "membership/replacement.h"
+#include "membership/topology/replacement.h"
 
 #include <set>
 

@@ -1,5 +1,5 @@
 // What a view says of the ring on disk, while a node that joins goes to and fro.
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 

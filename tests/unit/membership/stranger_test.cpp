@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "membership/gossip_codec.h"
 #include "membership/membership_codec.h"
-#include "membership/record_codec.h"
+#include "membership/records/record_codec.h"
+#include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "membership/swim.h"
+#include "membership/swim/swim.h"
 
 namespace parley::membership {
 

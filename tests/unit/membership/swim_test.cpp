@@ -1,9 +1,9 @@
-#include "membership/swim.h"
+#include "membership/swim/swim.h"
 
 #include <algorithm>
 #include <set>
 
-#include "membership/gossip_codec.h"
+#include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/swim_bench.h"
 

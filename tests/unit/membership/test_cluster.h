@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "membership/gossiper.h"
+#include "membership/driver/gossiper.h"
 #include "tests/fake/fake_world.h"
 
 namespace parley::membership {

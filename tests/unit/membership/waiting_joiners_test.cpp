@@ -1,5 +1,5 @@
 // Whom a member names that wait to join.
-#include "membership/waiting_joiners.h"
+#include "membership/topology/waiting_joiners.h"
 
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"

@@ -3,7 +3,7 @@
 #include "tests/unit/replication/test_cluster.h"
 
 #include "repair/repair.h"
-#include "replication/mint.h"
+#include "replication/version/mint.h"
 
 namespace parley::repair {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "replication/epoch_range.h"
-#include "replication/mint.h"
+#include "replication/version/epoch_range.h"
+#include "replication/version/mint.h"
 #include "tests/catch.h"
 
 namespace parley::repair {

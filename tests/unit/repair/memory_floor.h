@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "replication/hint_log.h"
-#include "replication/replica.h"
+#include "replication/hints/hint_log.h"
+#include "replication/replica/replica.h"
 #include "ring/ring.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 #include "storage/store.h"
 #include "tests/fake/fake_world.h"
 

@@ -1,5 +1,5 @@
 // What counts against the coordinator's limits, and for how long.
-#include "replication/epoch_range.h"
+#include "replication/version/epoch_range.h"
 #include "storage/forwarding_store.h"
 #include "tests/unit/replication/test_cluster.h"
 

@@ -1,5 +1,5 @@
 // A key for which very many actors have minted, on virtual time: it stays writable.
-#include "replication/context_token.h"
+#include "replication/version/context_token.h"
 #include "tests/unit/replication/test_cluster.h"
 
 namespace parley::replication {

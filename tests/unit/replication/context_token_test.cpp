@@ -1,4 +1,4 @@
-#include "replication/context_token.h"
+#include "replication/version/context_token.h"
 
 #include "base/codec.h"
 #include "base/hash.h"

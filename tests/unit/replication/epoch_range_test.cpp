@@ -1,4 +1,4 @@
-#include "replication/epoch_range.h"
+#include "replication/version/epoch_range.h"
 
 #include "tests/catch.h"
 

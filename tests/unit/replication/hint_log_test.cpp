@@ -1,5 +1,5 @@
 // The hint log's caps and ages, on a real store and virtual time.
-#include "replication/hint_log.h"
+#include "replication/hints/hint_log.h"
 
 #include <algorithm>
 

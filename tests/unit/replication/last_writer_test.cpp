@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "base/random.h"
-#include "replication/context_token.h"
-#include "replication/epoch_range.h"
-#include "replication/mint.h"
-#include "replication/read_merge.h"
-#include "replication/write_context.h"
+#include "replication/read/read_merge.h"
+#include "replication/version/context_token.h"
+#include "replication/version/epoch_range.h"
+#include "replication/version/mint.h"
+#include "replication/version/write_context.h"
 #include "tests/catch.h"
 
 namespace parley::replication {

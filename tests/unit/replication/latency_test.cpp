@@ -2,7 +2,7 @@
 #include <cmath>
 
 #include "base/random.h"
-#include "replication/latency_book.h"
+#include "replication/latency/latency_book.h"
 #include "tests/catch.h"
 
 namespace parley::replication {

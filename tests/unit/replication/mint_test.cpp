@@ -1,11 +1,11 @@
-#include "replication/mint.h"
+#include "replication/version/mint.h"
 
 #include <limits>
 #include <set>
 
-#include "replication/context_token.h"
-#include "replication/epoch_range.h"
-#include "replication/write_context.h"
+#include "replication/version/context_token.h"
+#include "replication/version/epoch_range.h"
+#include "replication/version/write_context.h"
 #include "tests/catch.h"
 
 namespace parley::replication {

@@ -1,4 +1,4 @@
-#include "replication/pass_ledger.h"
+#include "replication/write/pass_ledger.h"
 
 #include "tests/catch.h"
 

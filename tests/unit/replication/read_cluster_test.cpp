@@ -1,7 +1,7 @@
 // Reads and inspections on virtual time: hedges, repairs, damage, rings that differ, hints.
 #include "tests/unit/replication/test_cluster.h"
 
-#include "replication/inspect_coordinator.h"
+#include "replication/read/inspect_coordinator.h"
 
 namespace parley::replication {
 namespace {

@@ -1,4 +1,4 @@
-#include "replication/read_merge.h"
+#include "replication/read/read_merge.h"
 
 #include "tests/catch.h"
 

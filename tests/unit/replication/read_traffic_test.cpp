@@ -1,7 +1,7 @@
 // What reads put on the network: how many replicas a coordinator asks, and what the answers carry.
 #include "tests/unit/replication/test_cluster.h"
 
-#include "replication/replica_codec.h"
+#include "replication/replica/replica_codec.h"
 
 namespace parley::replication {
 namespace {

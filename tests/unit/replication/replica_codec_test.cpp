@@ -1,4 +1,4 @@
-#include "replication/replica_codec.h"
+#include "replication/replica/replica_codec.h"
 
 #include <functional>
 #include <iterator>

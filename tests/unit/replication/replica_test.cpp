@@ -1,10 +1,10 @@
-#include "replication/replica.h"
+#include "replication/replica/replica.h"
 
 #include <deque>
 
-#include "replication/epoch_lease.h"
-#include "replication/mint.h"
-#include "replication/storage_identity.h"
+#include "replication/version/epoch_lease.h"
+#include "replication/version/mint.h"
+#include "replication/version/storage_identity.h"
 #include "tests/catch.h"
 
 namespace parley::replication {

@@ -3,7 +3,7 @@
 #include "tests/unit/replication/test_cluster.h"
 
 #include "base/glob.h"
-#include "replication/span_plan.h"
+#include "replication/scan/span_plan.h"
 
 namespace parley::replication {
 namespace {

@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "replication/part_merge.h"
-#include "replication/replica_codec_part.h"
-#include "replication/version.h"
+#include "replication/replica/replica_codec_part.h"
+#include "replication/scan/part_merge.h"
+#include "replication/version/version.h"
 #include "ring/ring.h"
 #include "tests/catch.h"
 

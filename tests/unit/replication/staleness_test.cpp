@@ -2,7 +2,7 @@
 #include <cmath>
 #include <limits>
 
-#include "replication/staleness.h"
+#include "replication/latency/staleness.h"
 #include "tests/catch.h"
 
 namespace parley::replication {

@@ -1,4 +1,4 @@
-#include "replication/version.h"
+#include "replication/version/version.h"
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
-#include "replication/write_context.h"
+#include "replication/version/write_context.h"
 
-#include "replication/context_token.h"
+#include "replication/version/context_token.h"
 #include "tests/catch.h"
 
 namespace parley::replication {

@@ -1,4 +1,4 @@
-#include "replication/write_quorum.h"
+#include "replication/write/write_quorum.h"
 
 #include "tests/catch.h"
 

@@ -1,4 +1,4 @@
-#include "runtime/arrivals.h"
+#include "runtime/kj/arrivals.h"
 
 #include <deque>
 

@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 #include "tests/catch.h"
 
 namespace {

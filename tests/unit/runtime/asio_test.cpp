@@ -1,5 +1,5 @@
 // The real loop and network, on loopback sockets and with real time: every wait has a deadline.
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 
 #include <arpa/inet.h>
 #include <sys/resource.h>
@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "base/hash.h"
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 #include "tests/catch.h"
 #include "tests/unit/runtime/real_world.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 

@@ -1,4 +1,4 @@
-#include "runtime/fault_table.h"
+#include "runtime/faults/fault_table.h"
 
 #include <cmath>
 #include <limits>

@@ -1,7 +1,7 @@
-#include "runtime/faulty_network.h"
+#include "runtime/faults/faulty_network.h"
 
-#include "runtime/rpc.h"
-#include "runtime/skewed_loop.h"
+#include "runtime/faults/skewed_loop.h"
+#include "runtime/rpc/rpc.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 

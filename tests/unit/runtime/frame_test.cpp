@@ -1,12 +1,12 @@
-#include "runtime/frame.h"
+#include "runtime/rpc/frame.h"
 
 #include <vector>
 
 #include "base/random.h"
-#include "runtime/rpc_deadline.h"
-#include "runtime/rpc_message.h"
-#include "runtime/rpc_redial.h"
-#include "runtime/timer_queue.h"
+#include "runtime/asio/timer_queue.h"
+#include "runtime/rpc/rpc_deadline.h"
+#include "runtime/rpc/rpc_message.h"
+#include "runtime/rpc/rpc_redial.h"
 #include "tests/catch.h"
 
 using namespace parley;

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "runtime/asio_loop.h"
-#include "runtime/kj_port.h"
+#include "runtime/asio/asio_loop.h"
+#include "runtime/kj/kj_port.h"
 #include "tests/catch.h"
 
 namespace parley::runtime {

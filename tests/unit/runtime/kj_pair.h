@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "runtime/kj_port.h"
+#include "runtime/kj/kj_port.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/codec.h"
 #include "base/random.h"
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 #include "tests/catch.h"
 
 using namespace parley;

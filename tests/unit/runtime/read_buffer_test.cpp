@@ -1,4 +1,4 @@
-#include "runtime/read_buffer.h"
+#include "runtime/kj/read_buffer.h"
 
 #include "base/random.h"
 #include "tests/catch.h"

@@ -1,4 +1,4 @@
-#include "runtime/reader_progress.h"
+#include "runtime/kj/reader_progress.h"
 
 #include "tests/catch.h"
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 #include "tests/catch.h"
 
 namespace parley::runtime {

@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "base/ids.h"
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 #include "tests/catch.h"
 
 using namespace parley;

@@ -1,4 +1,4 @@
-#include "runtime/rpc_deadline.h"
+#include "runtime/rpc/rpc_deadline.h"
 
 #include <algorithm>
 #include <vector>

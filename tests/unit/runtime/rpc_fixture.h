@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 

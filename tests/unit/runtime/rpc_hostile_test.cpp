@@ -3,8 +3,8 @@
 #include <memory>
 
 #include "base/random.h"
-#include "runtime/frame.h"
-#include "runtime/rpc_message.h"
+#include "runtime/rpc/frame.h"
+#include "runtime/rpc/rpc_message.h"
 #include "tests/unit/runtime/rpc_fixture.h"
 
 using namespace parley;

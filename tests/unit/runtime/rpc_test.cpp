@@ -1,7 +1,7 @@
 // The rpc over a fake world: answers, deadlines, breaks, redial.
-#include "runtime/rpc.h"
+#include "runtime/rpc/rpc.h"
 
-#include "runtime/frame.h"
+#include "runtime/rpc/frame.h"
 #include "tests/unit/runtime/rpc_fixture.h"
 
 using namespace parley;

@@ -1,4 +1,4 @@
-#include "runtime/segment_guard.h"
+#include "runtime/kj/segment_guard.h"
 
 #include <limits>
 #include <vector>

@@ -1,5 +1,5 @@
 // Real streams whose loop reads and writes several sockets together.
-#include "runtime/socket_calls.h"
+#include "runtime/asio/socket_calls.h"
 
 #include <linux/sockios.h>
 #include <poll.h>

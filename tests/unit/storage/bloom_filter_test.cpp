@@ -1,4 +1,4 @@
-#include "storage/bloom_filter.h"
+#include "storage/memtable/bloom_filter.h"
 
 #include "base/random.h"
 #include "tests/catch.h"

@@ -2,7 +2,7 @@
 #include <atomic>
 #include <filesystem>
 
-#include "storage/sqlite_vfs_shim.h"
+#include "storage/sqlite/sqlite_vfs_shim.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;

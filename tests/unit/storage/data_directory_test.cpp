@@ -1,5 +1,5 @@
 // A data directory outlives a power cut, and others cannot read it.
-#include "storage/data_directory.h"
+#include "storage/disk/data_directory.h"
 
 #include <sys/stat.h>
 

@@ -1,4 +1,4 @@
-#include "storage/digest_cache.h"
+#include "storage/memtable/digest_cache.h"
 
 #include <map>
 

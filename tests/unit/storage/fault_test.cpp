@@ -3,7 +3,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "storage/log_frames.h"
+#include "storage/sqlite/log_frames.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"

@@ -1,5 +1,5 @@
 // The fold's plan over a model of journal and table, with records that are only their tokens.
-#include "storage/fold_plan.h"
+#include "storage/memtable/fold_plan.h"
 
 #include <deque>
 #include <map>

@@ -1,5 +1,5 @@
 // Records that only the table has, read on the loop where that needs no wait.
-#include "storage/sqlite_glance.h"
+#include "storage/sqlite/sqlite_glance.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

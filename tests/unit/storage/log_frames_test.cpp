@@ -1,6 +1,6 @@
-#include "storage/log_frames.h"
+#include "storage/sqlite/log_frames.h"
 
-#include "storage/sqlite_vfs_shim.h"
+#include "storage/sqlite/sqlite_vfs_shim.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/store_case.h"
 

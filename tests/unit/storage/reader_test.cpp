@@ -1,7 +1,7 @@
 // The reader alone, with a clock by which reads take their time.
-#include "storage/sqlite_reader.h"
+#include "storage/sqlite/sqlite_reader.h"
 
-#include "storage/sqlite_schema.h"
+#include "storage/sqlite/sqlite_schema.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;

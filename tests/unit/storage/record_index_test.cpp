@@ -1,4 +1,4 @@
-#include "storage/record_index.h"
+#include "storage/memtable/record_index.h"
 
 #include <set>
 #include <tuple>

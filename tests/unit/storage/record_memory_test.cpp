@@ -1,4 +1,4 @@
-#include "storage/record_memory.h"
+#include "storage/memtable/record_memory.h"
 
 #include "tests/catch.h"
 

@@ -1,4 +1,4 @@
-#include "storage/record_version.h"
+#include "storage/memtable/record_version.h"
 
 #include "tests/catch.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/codec.h"
 #include "base/random.h"
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/store_case.h"
 

@@ -1,7 +1,7 @@
 // The survey, while records change: it ends with the sums of the start, a filter that has every
 // key, and no digest that is out of date.
 #include "base/random.h"
-#include "storage/record_memory.h"
+#include "storage/memtable/record_memory.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"

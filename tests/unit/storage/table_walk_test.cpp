@@ -1,12 +1,12 @@
-#include "storage/sqlite_table_walk.h"
+#include "storage/sqlite/sqlite_table_walk.h"
 
 #include <algorithm>
 #include <fstream>
 #include <iterator>
 
 #include "base/random.h"
-#include "storage/sqlite_rows.h"
-#include "storage/sqlite_schema.h"
+#include "storage/sqlite/sqlite_rows.h"
+#include "storage/sqlite/sqlite_schema.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;

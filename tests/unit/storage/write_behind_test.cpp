@@ -1,10 +1,10 @@
-#include "storage/write_behind.h"
+#include "storage/disk/write_behind.h"
 
 #include <cerrno>
 
-#include "storage/sqlite_checkpoints.h"
-#include "storage/sqlite_schema.h"
-#include "storage/sqlite_sync_count.h"
+#include "storage/sqlite/sqlite_checkpoints.h"
+#include "storage/sqlite/sqlite_schema.h"
+#include "storage/sqlite/sqlite_sync_count.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;

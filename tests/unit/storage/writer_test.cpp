@@ -1,7 +1,7 @@
 // The writer alone, with a clock by which each row of the table takes its time.
-#include "storage/sqlite_writer.h"
+#include "storage/sqlite/sqlite_writer.h"
 
-#include "storage/sqlite_schema.h"
+#include "storage/sqlite/sqlite_schema.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/store_case.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "api/client.h"
-#include "replication/staleness.h"
+#include "replication/latency/staleness.h"
 #include "tools/cli/line/command_line.h"
 
 namespace parley::cli {

@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 #include "replication/level.h"
 #include "ring/ring.h"
-#include "runtime/asio_loop.h"
+#include "runtime/asio/asio_loop.h"
 
 namespace parley::cli {
 namespace {

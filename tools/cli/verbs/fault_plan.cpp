@@ -8,7 +8,7 @@
 
 #include "base/address.h"
 #include "base/option.h"
-#include "runtime/fault_table.h"
+#include "runtime/faults/fault_table.h"
 #include "tools/cli/line/split.h"
 
 namespace parley::cli {

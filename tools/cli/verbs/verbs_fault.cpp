@@ -6,8 +6,8 @@
 #include <map>
 #include <memory>
 
-#include "runtime/asio_loop.h"
-#include "runtime/fault_table.h"
+#include "runtime/asio/asio_loop.h"
+#include "runtime/faults/fault_table.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/fault_plan.h"
 #include "tools/cli/verbs/one_node.h"

@@ -1,0 +1,173 @@
+// Gossiper: the driver around SWIM, joining and the exchange of records. It owns the datagram
+// socket and timers, and feeds the deciders (swim.h, join.h) with bytes and time.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "base/metric.h"
+#include "base/random.h"
+#include "membership/options.h"
+#include "membership/records/held_keyspace.h"
+#include "membership/seeds.h"
+#include "membership/topology/waiting_joiners.h"
+#include "membership/view.h"
+#include "ring/shift.h"
+#include "runtime/loop.h"
+#include "runtime/network.h"
+#include "runtime/rpc/rpc.h"
+
+namespace parley::membership {
+
+// Where membership keeps what must survive a restart. Implemented by whoever owns the disk.
+class StateKeeper {
+ public:
+  virtual ~StateKeeper() = default;
+  // Durable before `done`. The newest save wins. A failed save ends the process (fail-stop), so
+  // `done` means success.
+  virtual void save(Bytes state, std::function<void()> done) = 0;
+  // How many commits of clients' data that disk has had (storage/store.h).
+  virtual std::uint64_t commits() const = 0;
+};
+
+struct GossiperStart {
+  NodeRecord self;             // id, generation (already durable), addresses, rack, dc; no slots
+  std::optional<Bytes> state;  // what StateKeeper::save last kept; nullopt on the first start
+  std::string cluster_name;    // --cluster
+  // --seed, as it resolves now: asked again before each use, since names come to mean other
+  // addresses. None: there are no seeds.
+  std::function<Seeds()> seeds_now;
+  // What the sockets listen on, where that is not the address that the others are told (a wildcard,
+  // or the inner side of a translated address); empty: the record's address.
+  std::string bind_address;
+  std::uint16_t bind_port = 0;  // 0: the record's peer port
+  bool found = false;           // --found
+  std::string replaces;    // --replace: the member that an empty directory becomes (replacement.h)
+  std::size_t vnodes = 0;  // --vnodes
+  // --conflict-rule: of the keyspace `default`, if this node founds the cluster. nullopt: siblings.
+  std::optional<ConflictRule> conflict_rule = std::nullopt;
+  std::function<bool()> has_records;  // does this node hold data?
+  // Is a client's write under way here, which may yet leave data? Consent to a join waits for it.
+  std::function<bool()> writes_under_way = nullptr;
+  // The last life said on its way out that it ends.
+  bool ended_well = true;
+  // Lives up to that generation are behind this directory, whoever lived them (lineage.h).
+  Generation settled = 0;
+  // The first news of another life of this node, up to that generation: to be kept durably. Until
+  // it is clear which of the two is the old one this process may be killed, and the next would
+  // begin above both.
+  std::function<void(Generation later)> in_doubt = nullptr;
+};
+
+// One row of `parley gossip`.
+struct GossipRow {
+  Member member;
+  std::int64_t last_heard_ms = -1;  // since the last proof of life; -1: never
+  double rtt_ms = -1;
+  std::uint64_t view_digest = 0, ring_digest = 0;  // as last said by it
+};
+
+// Why this node can be no member as it is.
+struct Refusal {
+  Error error;
+  // Not 0: an old copy of its disk came back, and no other process runs with its id. It may go on
+  // with a generation above this one, once it holds what its co-owners have.
+  Generation later = 0;
+  // Nothing is wrong with its disk, which holds no data: the next life joins the seeds' cluster.
+  bool begins_again = false;
+  // Not nil: the directory, which is empty, is to be that member's from the next life on. That one
+  // begins above `later` and rebuilds itself.
+  NodeId becomes = {};
+};
+
+class Gossiper {
+ public:
+  virtual ~Gossiper() = default;
+
+  // Begins to probe, found or join. `refused` comes at most once, with one clear line, when this
+  // node can not be a member as it is (another cluster or name, its disk runs twice, an old copy of
+  // its disk came back, it has data to copy before it takes part): destroy the Gossiper.
+  virtual void start(std::function<void(const Refusal&)> refused) = 0;
+  // nullptr until this node is on the ring of a cluster; after a restart also until enough members
+  // have heard its generation without knowing a later one, or a second without an answer passed;
+  // and from the news of another life of this node on.
+  virtual ViewPtr view() const = 0;
+  // While waiting to join: why, for the log and /readyz ("waiting for 127.0.0.2:7401 ...").
+  virtual std::string waiting_for() const = 0;
+  // False for a moment while another node's join is being agreed: writes are then refused as
+  // overloaded with a retry time.
+  virtual bool accepts_writes() const = 0;
+  virtual void observe(MembershipObserver* observer) = 0;  // any number; before start()
+  virtual std::vector<GossipRow> gossip() const = 0;
+  // Of those that have asked this member lately; others may know more.
+  virtual std::vector<WaitingJoiner> waiting_joiners() const = 0;
+  // Where this disk's last life was, if that was another address.
+  virtual std::optional<Endpoint> earlier_place() const = 0;
+  // It did not end in order there, so it may still run, and this disk be a copy of its one. This
+  // node then tells the others to count on it for nothing, until begin_serving().
+  virtual bool may_run_twice() const = 0;
+  // True when every up member last said the same view and ring digest as ours.
+  virtual bool views_agree() const = 0;
+  // This node has rebuilt itself (GossiperStart::self.serves was false), or is the only one with
+  // its id: tells the others.
+  virtual void begin_serving() = 0;
+  // A node that joins a cluster with data is first Joining, then Entering (ring/ring.h). With
+  // enter_ring() it owns its slots, beside those who serve them; with step_back() no more.
+  virtual ring::RingStatus ring_status() const = 0;
+  virtual void enter_ring() = 0;
+  virtual void step_back() = 0;
+  // A node that leaves for good is first Leaving, with the consent of all members; with hand_over()
+  // Emptying, which step_back() undoes; and with end_change() Left. One that joins has nothing to
+  // hand over, and is Left at once. `done`: may be called at once. Errors: NotReady and Unavailable
+  // (try again), Refused.
+  virtual void leave_ring(std::function<void(const Status&)> done) = 0;
+  // The same of one that serves on with another stand: Shifting, Shifted, and Normal or, if it goes
+  // further, Shifting again. Refused too if it has what is wished.
+  virtual void shift_on_ring(const ring::ShiftWish& wish,
+                             std::function<void(const Status&)> done) = 0;
+  virtual void hand_over() = 0;
+  virtual void end_change() = 0;
+  // Back to where it was before all that.
+  virtual void stay_on_ring() = 0;
+  // Not once the others have all that it had.
+  virtual bool may_stay() const = 0;
+  // `done`: a crash undoes none of these steps that were taken so far. May be called at once.
+  virtual void when_saved(std::function<void()> done) = 0;
+  // Not after end_change(), also in a later life: somebody may have heard that the step is over.
+  virtual bool may_step_back() const = 0;
+  // Other members, which are down and will not come back, leave for good: with the consent of all
+  // others they are Removing. `vouched`: the operator knows that they are lost and not cut off, and
+  // the others need be no majority. `done`: may be called at once. Errors as above.
+  virtual void remove_members(const std::vector<NodeId>& lost, bool vouched,
+                              std::function<void(const Status&)> done) = 0;
+  // Of one that is being removed: Dropped and then Removed, or Normal, which Dropped rules out.
+  virtual void go_on_removing(const NodeId& node, ring::RingStatus status) = 0;
+  // How far this node's wall clock is ahead of the median of the members' clocks, its own among
+  // them; nullopt until a majority of the members has answered in this life.
+  virtual std::optional<Duration> clock_off() const = 0;
+  // A reason to probe this member out of turn (a call to it failed, its connection broke).
+  virtual void suspect_evidence(const NodeId& node) = 0;
+  // Changes a keyspace here and on a majority of the ring's members, durably, and answers with the
+  // record that they hold then. A level that it does not name stays as whoever set it last left it;
+  // what another member made of the same level meanwhile is changed again, not passed over. Errors:
+  // NotFound, Unavailable (nothing sent), Unknown (fewer than a majority took it in time: it may
+  // prevail later, even over a change of the same level that was made since).
+  virtual void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
+                               std::function<void(Result<KeyspaceRecord>)> done) = 0;
+  // Says goodbye (Left) and calls `done` when it is on its way to all, at most `patience` later.
+  virtual void leave(Duration patience, std::function<void()> done) = 0;
+};
+
+// Errors: InvalidArgument when the datagram socket cannot be bound or the saved state is
+// unreadable.
+Result<std::unique_ptr<Gossiper>> make_gossiper(const MembershipOptions& options,
+                                                GossiperStart start, runtime::Loop& loop,
+                                                runtime::Network& network, runtime::Rpc& rpc,
+                                                StateKeeper& keeper, Random random, Logger log,
+                                                MetricRegistry& metrics);
+
+}  // namespace parley::membership

@@ -1,0 +1,112 @@
+#include "membership/records/records.h"
+
+#include <tuple>
+
+#include "base/hash.h"
+#include "membership/records/record_codec.h"
+
+namespace parley::membership {
+
+namespace {
+
+constexpr std::uint64_t kKeyspaceSeed = 1;
+
+// Whoever is out is out for good. A later life of it may not know: it ran on an old copy of its
+// disk, its last one told only some, or the others removed it while it was away.
+int step_out(const ring::RingRecord& record) {
+  return record.has_left() ? 2 : record.is_out() ? 1 : 0;
+}
+
+bool is_outdated(const NodeRecord& told, const ring::RingRecord& held) {
+  return !told.serves && !told.ring.is_out() && told.ring.version < held.version;
+}
+
+}  // namespace
+
+bool Records::merge(const NodeRecord& told) {
+  const auto at = nodes_.find(told.node);
+  const int step = at == nodes_.end() ? 0 : step_out(told.ring) - step_out(at->second.ring);
+  if (step < 0) return false;
+  NodeRecord record = told;
+  if (at != nodes_.end() && is_outdated(told, at->second.ring)) record.ring = at->second.ring;
+  const Bytes fresh = encode_record(record);
+  bool ring_moves = true;
+  if (at != nodes_.end()) {
+    const NodeRecord& held = at->second;
+    const Bytes old = encode_record(held);
+    const bool newer = std::tie(record.generation, record.version, fresh) >
+                       std::tie(held.generation, held.version, old);
+    if (!newer && step == 0) return false;
+    digest_sum_ -= hash64(old);
+    ring_moves = record.ring != held.ring || record.ring.moves();  // in another life of its node
+    left_ -= held.ring.has_left() ? 1 : 0;
+  }
+  left_ += record.ring.has_left() ? 1 : 0;
+  digest_sum_ += hash64(fresh);
+  nodes_[record.node] = record;
+  ring_is_old_ = ring_is_old_ || ring_moves;
+  return true;
+}
+
+void Records::forget_age(const NodeId& node) {
+  NodeRecord& record = nodes_.at(node);
+  digest_sum_ -= hash64(encode_record(record));
+  record.generation = record.version = record.ring.version = 0;
+  ring_is_old_ = ring_is_old_ || record.ring.moves();
+  digest_sum_ += hash64(encode_record(record));
+}
+
+bool Records::merge(const HeldKeyspace& keyspace) {
+  const auto [at, is_new] = keyspaces_.emplace(keyspace.record.id, keyspace);
+  if (!is_new) {
+    const HeldKeyspace joined = join(at->second, keyspace);
+    if (joined == at->second) return false;
+    digest_sum_ -= hash64(encode_keyspace(at->second), kKeyspaceSeed);
+    at->second = joined;
+  }
+  digest_sum_ += hash64(encode_keyspace(at->second), kKeyspaceSeed);
+  return true;
+}
+
+const NodeRecord* Records::find(const NodeId& node) const {
+  const auto at = nodes_.find(node);
+  return at == nodes_.end() ? nullptr : &at->second;
+}
+
+std::uint64_t Records::view_digest() const { return digest_sum_ == 0 ? 1 : digest_sum_; }
+
+std::vector<NodeRecord> Records::all_nodes() const {
+  std::vector<NodeRecord> out;
+  for (const auto& [id, record] : nodes_) out.push_back(record);
+  return out;
+}
+
+std::vector<HeldKeyspace> Records::all_keyspaces() const {
+  std::vector<HeldKeyspace> out;
+  for (const auto& [id, keyspace] : keyspaces_) out.push_back(keyspace);
+  return out;
+}
+
+const std::shared_ptr<const ring::Ring>& Records::ring() const {
+  build_ring();
+  return ring_;
+}
+
+const std::shared_ptr<const ring::Change>& Records::change() const {
+  build_ring();
+  return change_;
+}
+
+void Records::build_ring() const {
+  if (!ring_is_old_) return;
+  std::vector<ring::RingRecord> rings;
+  rings.reserve(nodes_.size());
+  for (const auto& [id, record] : nodes_) rings.push_back(record.ring);
+  ring_ = shelf_.get(rings);
+  change_ = ring::Change::find(
+      rings, [this](const NodeId& id) { return nodes_.at(id).generation; },
+      [this](std::span<const ring::RingRecord> records) { return shelf_.get(records); });
+  ring_is_old_ = false;
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,312 @@
+#include "membership/topology/join.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace parley::membership {
+
+namespace {
+
+// Errors that time does not mend.
+bool is_final(const Error& error) {
+  return error.code == ErrorCode::Refused || error.code == ErrorCode::WrongCluster ||
+         error.code == ErrorCode::StaleCopy;
+}
+
+std::string listed(const std::vector<std::string>& names) {
+  std::string out;
+  for (const std::string& name : names) out += (out.empty() ? "" : ", ") + name;
+  return out;
+}
+
+}  // namespace
+
+Join::Join(JoinOptions options) : options_(std::move(options)) {
+  set_seeds(std::move(options_.seeds));
+}
+
+// Of a name with several addresses the least one is first: so all of them read it alike.
+void Join::set_seeds(Seeds seeds) {
+  options_.seeds = std::move(seeds);
+  others_.clear();
+  unresolved_.clear();
+  const auto add = [this](const Endpoint& at) {
+    if (at == options_.self_at) return;
+    if (std::find(others_.begin(), others_.end(), at) == others_.end()) others_.push_back(at);
+  };
+  for (const Seed& seed : options_.seeds) {
+    if (seed.at.empty()) unresolved_.push_back(seed.name + " (no address)");
+    for (const Endpoint& at : seed.at) add(at);
+  }
+  for (const Endpoint& member : options_.members) add(member);
+  const std::vector<Endpoint> first =
+      options_.seeds.empty() ? std::vector<Endpoint>() : options_.seeds.front().at;
+  first_seed_ = !first.empty() && *std::min_element(first.begin(), first.end()) == options_.self_at;
+}
+
+void Join::on_tick(Instant now, JoinOutbox& out) {
+  if (phase_ == Phase::Resting && now >= wake_) begin(now, out);
+}
+
+Instant Join::next_wake() const { return phase_ == Phase::Resting ? wake_ : Instant::max(); }
+
+void Join::rest(Instant now, std::string why) {
+  phase_ = Phase::Resting;
+  waiting_for_ = std::move(why);
+  wake_ = now + options_.retry;
+}
+
+void Join::begin(Instant now, JoinOutbox& out) {
+  answers_.clear();
+  shown_.reset();
+  if (!options_.known && founds_alone()) {
+    phase_ = Phase::Over;
+    out.found = true;
+    return;
+  }
+  if (others_.empty()) {
+    if (options_.known) return rest(now, "a member of the cluster that this node began to join");
+    return rest(now, unresolved_.empty() ? "a seed that is another node"
+                                         : "seeds that do not answer: " + listed(unresolved_));
+  }
+  phase_ = Phase::Asking;
+  for (const Endpoint& seed : others_) {
+    answers_.emplace(seed, std::nullopt);
+    out.asks.push_back(seed);
+  }
+}
+
+void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAskReply>& answer,
+                         JoinOutbox& out) {
+  if (phase_ != Phase::Asking) return;
+  if (!answer.ok() && is_final(answer.error())) {
+    phase_ = Phase::Over;
+    out.refused = answer.error();
+    return;
+  }
+  answers_[seed] = answer;
+  if (answer.ok() && answer->has_cluster) {
+    if (options_.known && answer->cluster != *options_.known) {
+      phase_ = Phase::Over;
+      out.refused =
+          Error{ErrorCode::WrongCluster, to_text(seed) +
+                                             " is a node of another cluster than the one that this "
+                                             "data directory began to join"};
+      return;
+    }
+    if (answer->place != PlaceVerdict::None) return heed_place(now, *answer, out);
+    if (answer->holds_data && !options_.copies) {
+      phase_ = Phase::Over;
+      out.copies_first = true;
+      return;
+    }
+    return begin_grants(now, *answer, out);
+  }
+  const bool all = std::all_of(answers_.begin(), answers_.end(),
+                               [](const auto& a) { return a.second.has_value(); });
+  if (all) judge_answers(now, out);
+}
+
+void Join::heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out) {
+  const NodeRecord& member = answer.nodes.front();
+  const std::string at = to_text(member.peer());
+  switch (answer.place) {
+    case PlaceVerdict::Free:
+      phase_ = Phase::Over;
+      out.place = {member, answer.place_generation};
+      return;
+    case PlaceVerdict::Another:
+      return rest(now, "the member at " + at +
+                           (member.serves ? " to be up again" : " to have fetched what it lacks") +
+                           ", as data may be on both disks alone (if it never will, start this "
+                           "node with --replace and its own address)");
+    default: return rest(now, "the member at " + at + " to be down, as this node is to replace it");
+  }
+}
+
+// Nobody has a cluster. The first seed founds one, or whoever gave one up, but only when it has
+// heard that from every other seed: silence may hide a cluster.
+void Join::judge_answers(Instant now, JoinOutbox& out) {
+  std::vector<std::string> silent = unresolved_;
+  std::optional<Endpoint> rival;
+  for (const auto& [seed, answer] : answers_) {
+    if (!(*answer).ok()) {
+      silent.push_back(to_text(seed));
+    } else if ((**answer).would_found && (**answer).node < options_.self) {
+      rival = seed;  // its seeds name another order; the lower id founds
+    }
+  }
+  if (options_.known) return rest(now, "a member of the cluster that this node began to join");
+  if (!may_found() || options_.replaces) {
+    const char* const first = options_.replaces
+                                  ? "a seed to be in the cluster of the member to replace"
+                                  : "the first seed to found the cluster";
+    return rest(now, silent.empty() ? first : "seeds that do not answer: " + listed(silent));
+  }
+  if (!silent.empty()) return rest(now, "seeds that do not answer: " + listed(silent));
+  if (rival) return rest(now, "another first seed to found the cluster: " + to_text(*rival));
+  phase_ = Phase::Over;
+  out.found = true;
+}
+
+void Join::begin_grants(Instant now, const JoinAskReply& shown, JoinOutbox& out) {
+  shown_ = shown;
+  granters_.clear();
+  grants_.clear();
+  announced_.clear();
+  has_place_ = false;
+  for (const NodeRecord& record : shown_->nodes) {
+    if (record.node == options_.self) {
+      has_place_ = record.ring.has_place();
+    } else if (record.ring.owns()) {
+      granters_.push_back({record.node, record.peer()});
+    }
+  }
+  std::sort(granters_.begin(), granters_.end(),
+            [](const auto& a, const auto& b) { return a.node < b.node; });
+  if (granters_.empty()) return rest(now, "a member with a place on the ring");
+  if (options_.copies && has_place_) {  // the ring stays as it is
+    phase_ = Phase::Saving;
+    out.allocate = true;
+    return;
+  }
+  phase_ = Phase::Granting;
+  grants_begun_ = now;
+  asked_ = 1;
+  out.grants.push_back(granters_.front());
+}
+
+void Join::on_grant_answer(Instant now, const NodeId& node, const Result<JoinGrantReply>& answer,
+                           JoinOutbox& out) {
+  if (phase_ != Phase::Granting) return;
+  grants_.insert_or_assign(node, answer);
+  const bool yes = answer.ok() && (answer->verdict == GrantVerdict::Granted ||
+                                   answer->verdict == GrantVerdict::Already);
+  if (asked_ == 1 && yes && granters_.size() > 1) {
+    asked_ = granters_.size();
+    out.grants.assign(granters_.begin() + 1, granters_.end());
+    return;
+  }
+  if (grants_.size() == asked_) judge_grants(now, out);
+}
+
+// One that has its place already can be gone for good, and whoever comes next takes that place.
+std::string Join::joins_first(const NodeId& node) const {
+  for (const NodeRecord& record : shown_->nodes) {
+    if (record.node != node) continue;
+    const std::string at = to_text(record.peer());
+    if (!record.ring.moves()) {
+      return "the node at " + at +
+             ", which is down or about to change (if it is lost: " + "parley remove " +
+             record.address + ")";
+    }
+    if (record.ring.goes()) return "the node at " + at + ", which leaves first";
+    return "the node at " + at + ", which joins first (if it is lost, start this node with " +
+           "--replace " + at + ")";
+  }
+  return "another node that joins first: " + to_text(node);
+}
+
+void Join::judge_grants(Instant now, JoinOutbox& out) {
+  std::vector<std::string> missing;
+  std::optional<Error> refusal;
+  std::string wait;
+  bool already = false, copy_first = false;
+  for (const auto& granter : granters_) {
+    const auto found = grants_.find(granter.node);
+    if (found == grants_.end()) continue;
+    const Result<JoinGrantReply>& grant = found->second;
+    if (!grant.ok()) {
+      if (is_final(grant.error())) refusal = grant.error();
+      missing.push_back(to_text(granter.at) + " (" + grant.error().message + ")");
+    } else if (grant->verdict == GrantVerdict::Already) {
+      already = true;
+    } else if (grant->verdict == GrantVerdict::Wait) {
+      wait = joins_first(grant->first);
+    } else if (grant->verdict == GrantVerdict::StaleRing) {
+      wait = "the members to agree on the ring";
+    } else if (grant->verdict == GrantVerdict::CopyFirst) {
+      copy_first = true;
+    }
+  }
+  if (copy_first) {
+    release(out);
+    phase_ = Phase::Over;
+    out.copies_first = true;
+    return;
+  }
+  if (refusal && !already) {
+    release(out);
+    phase_ = Phase::Over;
+    out.refused = refusal;
+    return;
+  }
+  if (!missing.empty() || !wait.empty()) {
+    release(out);
+    return rest(now, missing.empty() ? wait : "consent of " + listed(missing));
+  }
+  phase_ = Phase::Saving;
+  out.allocate = true;
+}
+
+void Join::on_saved(Instant now, JoinOutbox& out) {
+  PARLEY_CHECK(phase_ == Phase::Saving);
+  // A slow disk: the consent may end before the news of us arrives. Ask again.
+  const bool consented = !(options_.copies && has_place_);
+  if (consented && now - grants_begun_ > options_.lease / 2) {
+    release(out);
+    return rest(now, "consent, because saving took too long");
+  }
+  options_.known = shown_->cluster;  // from here on this data directory belongs to it
+  phase_ = Phase::Announcing;
+  out.dones = granters_;
+}
+
+// One member that knows us is enough to be a member: the others learn it from that one.
+void Join::on_done_answer(Instant now, const NodeId& node, const Status& answer, JoinOutbox& out) {
+  if (phase_ != Phase::Announcing) return;
+  announced_.insert(node);
+  if (answer.ok()) {
+    phase_ = Phase::Over;
+    waiting_for_.clear();
+    out.member = true;
+    return;
+  }
+  if (announced_.size() == granters_.size()) rest(now, "a member to take note of this node");
+}
+
+void Join::release(JoinOutbox& out) {
+  for (const auto& granter : granters_) {
+    const auto found = grants_.find(granter.node);
+    if (found == grants_.end()) continue;
+    // No answer may hide a consent.
+    const bool may_hold = found->second.ok() ? found->second->verdict == GrantVerdict::Granted
+                                             : found->second.error().code == ErrorCode::NoAnswer;
+    if (may_hold) out.releases.push_back(granter);
+  }
+}
+
+JoinGrantReply GrantDesk::ask(Instant now, const NodeId& joiner, std::uint64_t shown,
+                              std::uint64_t ours, bool copies) {
+  for (auto at = visible_.begin(); at != visible_.end();) {
+    at = now - at->second > visible_for_ ? visible_.erase(at) : std::next(at);
+  }
+  if (visible_.size() < 1024) visible_[joiner] = now;
+  if (leased(now) && *holder_ != joiner) return {GrantVerdict::Wait, *holder_};
+  if (shown != ours) return {GrantVerdict::StaleRing, {}};
+  if (!leased(now) && visible_.begin()->first < joiner) {
+    return {GrantVerdict::Wait, visible_.begin()->first};
+  }
+  holder_ = joiner;
+  copies_ = copies;
+  lease_until_ = now + lease_;
+  return {GrantVerdict::Granted, {}};
+}
+
+void GrantDesk::release(const NodeId& joiner) {
+  visible_.erase(joiner);
+  if (holder_ == joiner) holder_.reset();
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,76 @@
+#include "membership/topology/replacement.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "base/address.h"
+#include "base/text.h"
+
+namespace parley::membership {
+namespace {
+
+using Members = std::map<NodeId, NodeRecord>;
+
+bool on_ring(const NodeRecord& record) { return record.ring.has_place(); }
+
+std::string listed_down(const Members& members, const std::function<bool(const NodeId&)>& is_up) {
+  std::string out;
+  for (const auto& [node, record] : members) {
+    if (on_ring(record) && !is_up(node)) out += (out.empty() ? "" : ", ") + to_text(record.peer());
+  }
+  return out.empty() ? "no member is down" : "down: " + out;
+}
+
+// Several members may have had one address; the one that is down is meant.
+template <typename Is>
+const NodeRecord* find(const Members& members, const std::function<bool(const NodeId&)>& is_up,
+                       const Is& is) {
+  const NodeRecord* found = nullptr;
+  for (const auto& [node, record] : members) {
+    if (on_ring(record) && is(record) && (found == nullptr || !is_up(node))) found = &record;
+  }
+  return found;
+}
+
+}  // namespace
+
+Status check_member_name(std::string_view text) {
+  const auto place = parse_place(text, 1);
+  if (parse_uuid(text) || (place.ok() && canonical_address(place->address))) return Done{};
+  return Error{ErrorCode::InvalidArgument,
+               "must be the member's address or node id, as `parley status` shows them, not '" +
+                   std::string(text) + "'"};
+}
+
+Result<PlaceFound> find_place(const Members& members, const Endpoint& at, std::string_view replaces,
+                              const std::function<bool(const NodeId&)>& is_up) {
+  const auto id = parse_uuid(replaces);
+  const auto place = parse_place(replaces, 0);
+  const auto host = parse_host(replaces);
+  const NodeRecord* member = find(members, is_up, [&](const NodeRecord& record) {
+    if (id) return Bytes(record.node.view()) == *id;
+    if (place.ok()) return record.peer() == *place;
+    return host.ok() && record.peer().address == *host;
+  });
+  // Whoever took a place long ago is started with the same words when its own disk is lost.
+  const bool is_named = member != nullptr;
+  if (!is_named) {
+    member = find(members, is_up, [&at](const auto& record) { return record.peer() == at; });
+  }
+  if (member == nullptr && replaces.empty()) return PlaceFound{};
+  if (member == nullptr) {
+    return Error{ErrorCode::Refused, "no member is '" + std::string(replaces) + "' (" +
+                                         listed_down(members, is_up) + ")"};
+  }
+  if (is_up(member->node)) return PlaceFound{PlaceVerdict::IsUp, member};
+  if (is_named) return PlaceFound{PlaceVerdict::Free, member};
+  const NodeRecord* other = find(members, is_up, [&](const NodeRecord& record) {
+    const bool had_data = record.ring.owns() && !record.ring.comes();
+    return record.node != member->node && had_data && (!record.serves || !is_up(record.node));
+  });
+  if (other != nullptr) return PlaceFound{PlaceVerdict::Another, other};
+  return PlaceFound{PlaceVerdict::Free, member};
+}
+
+}  // namespace parley::membership

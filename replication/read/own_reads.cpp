@@ -1,0 +1,101 @@
+#include "replication/read/own_reads.h"
+
+#include <optional>
+#include <utility>
+
+#include "replication/read/read_reply.h"
+#include "ring/ring.h"
+
+namespace parley::replication {
+namespace {
+
+// nullopt: this node does not hold the key, or something is to be said about the request.
+std::optional<storage::RecordKey> own_key(const membership::View& view, const ReadRequest& request,
+                                          std::size_t key_bytes_most) {
+  const auto number = keyspace_number(view, request.keyspace);
+  if (!number || view.ring == nullptr) return std::nullopt;
+  if (request.key.empty() || request.key.size() > key_bytes_most) return std::nullopt;
+  const Token token = ring::token_of(request.key);
+  const std::size_t factor = view.keyspace(request.keyspace)->replication_factor;
+  if (!view.ring->owns(view.self, slot_of(token), factor)) return std::nullopt;
+  if (is_entering(view, view.self, slot_of(token), factor)) return std::nullopt;
+  return storage::RecordKey{*number, token, request.key};
+}
+
+}  // namespace
+
+OwnReads::OwnReads(Coordination& parts, PassOn pass_on, std::function<void()> answered)
+    : parts_(parts),
+      pass_on_(std::move(pass_on)),
+      answered_(std::move(answered)),
+      late_timer_(parts.world.loop) {}
+
+std::optional<OwnReads::Own> OwnReads::take(const ReadRequest& request, Instant now) const {
+  if (request.level.kind != Level::Kind::One || request.trace) return std::nullopt;
+  // The only timer here is that of the hedge.
+  if (request.deadline <= now + parts_.world.options.read_hedge()) return std::nullopt;
+  if (parts_.slow_owners.is_behind_here(now)) return std::nullopt;
+  auto view = parts_.world.view();
+  if (view == nullptr) return std::nullopt;
+  auto key = own_key(*view, request, parts_.world.options.key_bytes_most());
+  if (!key) return std::nullopt;
+  parts_.replica.expect(key->token);
+  return Own{std::move(*key), std::move(view), now};
+}
+
+void OwnReads::begin(ReadRequest request, Own own, Done done) {
+  const auto read =
+      std::make_shared<Read>(Read{std::move(request), std::move(done), std::move(own)});
+  ++under_way_;
+  parts_.replica.read(read->own.key, alive_.guard([this, read](const Result<LocalCopy>& copy) {
+    if (std::exchange(read->over, true)) return;
+    --under_way_;
+    drop_finished();
+    finish(*read, copy);
+  }));
+  waiting_.push_back(read);
+  if (!late_timer_.pending()) {
+    late_timer_.after(parts_.world.options.read_hedge(), [this] { look_at_late(); });
+  }
+}
+
+std::optional<ReadReply> OwnReads::reply_from(const ReadRequest& request, const Own& own,
+                                              const Result<LocalCopy>& copy) {
+  if (!copy) return std::nullopt;
+  const Instant now = parts_.world.loop.now();
+  parts_.latencies.served(LatencyBook::Own::Read, now - own.begun, now);
+  auto reply = read_reply(*own.view, request, copy->set);
+  if (!reply) return std::nullopt;
+  if (reply->values.size() > 1) parts_.metrics.sibling_reads.add();
+  reply->level = request.level;
+  reply->required = reply->asked = reply->answered = reply->agreed = 1;
+  return std::move(*reply);
+}
+
+void OwnReads::finish(Read& read, const Result<LocalCopy>& copy) {
+  Done done = std::move(read.done);
+  auto reply = reply_from(read.request, read.own, copy);
+  if (!reply) return pass_on_(std::move(read.request), std::move(done), false);
+  answered_();
+  done(std::move(*reply));
+}
+
+void OwnReads::look_at_late() {
+  const Instant now = parts_.world.loop.now();
+  const Duration patience = parts_.world.options.read_hedge();
+  for (drop_finished(); !waiting_.empty(); drop_finished()) {
+    const std::shared_ptr<Read> read = waiting_.front();
+    if (now < read->own.begun + patience) {
+      return late_timer_.at(read->own.begun + patience, [this] { look_at_late(); });
+    }
+    read->over = true;
+    --under_way_;
+    pass_on_(std::move(read->request), std::move(read->done), true);
+  }
+}
+
+void OwnReads::drop_finished() {
+  while (!waiting_.empty() && waiting_.front()->over) waiting_.pop_front();
+}
+
+}  // namespace parley::replication

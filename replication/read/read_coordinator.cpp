@@ -1,0 +1,270 @@
+#include "replication/read/read_coordinator.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/prefetch.h"
+#include "replication/read/read_reply.h"
+
+namespace parley::replication {
+
+ReadOperation::ReadOperation(Coordination& parts, ReadRequest&& request, bool is_late,
+                             std::function<void(ReadReply&&)> reply, std::function<void()> ended)
+    : parts_(parts),
+      request_(std::move(request)),
+      is_late_(is_late),
+      reply_(std::move(reply)),
+      ended_(std::move(ended)),
+      trace_(parts.world.loop, request_.trace),
+      deadline_timer_(parts.world.loop),
+      hedge_timer_(parts.world.loop),
+      patience_timer_(parts.world.loop),
+      ring_timer_(parts.world.loop) {}
+
+void ReadOperation::start() {
+  const auto most = parts_.world.options.key_bytes_most();
+  if (request_.key.empty()) return refuse({ErrorCode::InvalidArgument, "the key is empty"});
+  if (request_.key.size() > most) {
+    return refuse(
+        {ErrorCode::TooLarge, "the key is longer than " + std::to_string(most) + " bytes"});
+  }
+  deadline_timer_.at(request_.deadline, [this] { on_deadline(); });
+  plan_and_ask();
+  if (is_late_) hedge();
+}
+
+void ReadOperation::plan_and_ask() {
+  view_ = parts_.world.view();
+  if (view_ == nullptr) return refuse(not_ready());
+  auto plan = plan_replicas(*view_, request_.keyspace, request_.key, request_.level);
+  if (!plan) return refuse(plan.error());
+  plan_ = std::move(*plan);
+  parts_.replica.expect(plan_.key.token);
+  ++round_;
+  wrong_ring_ = false;
+  repairing_.clear();  // places in the old plan
+  failures_.clear();
+  if (plan_.refusal) return refuse(*plan_.refusal);
+  asked_at_ = parts_.world.loop.now();
+  merge_.emplace(request_.key, plan_.owners.size(),
+                 parts_.slow_owners.reading_order(plan_, asked_at_), plan_.required,
+                 plan_.majority);
+  hedge_timer_.at(asked_at_ + parts_.world.options.read_hedge(), [this] { hedge(); });
+  parts_.replica.expect(plan_.key.token);  // each call prefetches more
+  // Once for all rounds: rings that stay different must not keep the hints from answering.
+  if (plan_.level.kind == Level::Kind::Any && round_ == 1) {
+    patience_timer_.after(parts_.world.options.replica_patience(), [this] { search_hints(); });
+  }
+  advance();
+}
+
+void ReadOperation::advance() {
+  if (finished_) return;
+  switch (merge_->step()) {
+    case ReadMerge::Step::Ask: return ask(merge_->to_ask());
+    case ReadMerge::Step::Repair: return repair(merge_->to_repair());
+    case ReadMerge::Step::Answer: return answer(merge_->merged(), false);
+    case ReadMerge::Step::Unavailable: return on_unavailable();
+  }
+}
+
+// The own copy first, if it can be had at once: the others then need not send the same again. If it
+// cannot, its digest may be known. Only the first questions name that digest: later ones must bring
+// a set, so that the read can end while the own disk hangs.
+void ReadOperation::ask(const std::vector<std::size_t>& owners) {
+  const bool asks_own = std::ranges::find(owners, plan_.self) != owners.end();
+  const bool has_own = asks_own && read_at_once();
+  std::uint64_t held = merge_->digest();
+  if (asks_own && !has_own && owners.size() > 1 && merge_->asked() == owners.size()) {
+    held = parts_.peers.likely_digest(plan_);
+    merge_->guess(held);
+  }
+  for (const std::size_t owner : owners) {
+    if (!has_own || owner != plan_.self) ask_one(owner, held);
+  }
+  if (has_own) advance();
+}
+
+bool ReadOperation::read_at_once() {
+  auto answer = parts_.peers.known_copy(plan_);
+  if (!answer) return false;
+  trace_.answered(trace_.sent(plan_.self_node, plan_.owners[*plan_.self].peer.address, "read"),
+                  *answer);
+  count(*plan_.self, std::move(*answer));
+  return true;
+}
+
+void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
+  const PlannedOwner& to = plan_.owners[owner];
+  const std::size_t row = trace_.sent(to.node, to.peer.address, "read");
+  parts_.peers.read_copy(
+      to, plan_, held, request_.deadline,
+      alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
+        prefetch_parts(*this);
+        trace_.answered(row, answer);
+        on_read(owner, round, std::move(answer));
+      }));
+}
+
+void ReadOperation::hedge() {
+  if (finished_ || merge_->step() != ReadMerge::Step::Ask) return;
+  const Instant now = parts_.world.loop.now();
+  const Duration pause = parts_.world.options.read_hedge();
+  hedge_timer_.at(now + pause, [this] { hedge(); });
+  const auto next = merge_->next();
+  if (!next) return;
+  const Instant since = is_late_ ? asked_at_ - pause : asked_at_;
+  const SlowOwners::LateRead late{merge_->awaited(), *next, now - since, request_.deadline - since,
+                                  parts_.peers.open_calls()};
+  if (!parts_.slow_owners.hedge_waits(plan_, late, now)) ask(merge_->to_ask(1));
+}
+
+void ReadOperation::on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer) {
+  if (finished_ || round != round_) return;
+  count(owner, std::move(answer));
+  advance();
+}
+
+void ReadOperation::count(std::size_t owner, Result<ReadAnswer>&& answer) {
+  const Status read = answer ? merge_->answered(owner, std::move(*answer)) : Status(answer.error());
+  if (read) return;
+  note_failure(owner, read.error().code);
+  merge_->failed(owner);
+}
+
+void ReadOperation::repair(const std::vector<std::size_t>& owners) {
+  if (owners.empty()) return;
+  OutgoingCopy copy(plan_, merge_->merged_bytes(), storage::Durability::Fsync);
+  for (const std::size_t owner : owners) {
+    repairing_.push_back(owner);
+    const PlannedOwner& to = plan_.owners[owner];
+    const std::size_t row = trace_.sent(to.node, to.peer.address, "repair");
+    parts_.peers.store_copy(to, copy, request_.deadline,
+                            alive_.guard([this, owner, row, round = round_](const Status& stored) {
+                              trace_.answered(row, stored);
+                              if (finished_ || round != round_) return;
+                              std::erase(repairing_, owner);
+                              if (stored) {
+                                merge_->repaired(owner);
+                                failures_.erase(owner);
+                                parts_.metrics.read_repairs.with({"blocking"}).add();
+                              } else {
+                                note_failure(owner, stored.error().code);
+                                merge_->repair_failed(owner);
+                              }
+                              advance();
+                            }));
+  }
+  patience_timer_.after(parts_.world.options.replica_patience(), [this] { pass_over_repairs(); });
+}
+
+// A replica that answered and then fell silent: another one is brought up to date too, and whoever
+// is first counts. The other one may be worse, up and out of reach: to take the late for failed
+// would have the read refused while all that it needs is stored and on its way.
+void ReadOperation::pass_over_repairs() {
+  for (const std::size_t owner : std::exchange(repairing_, {})) {
+    merge_->repair_late(owner);
+    note_failure(owner, ErrorCode::NoAnswer);
+  }
+  advance();
+}
+
+void ReadOperation::on_unavailable() {
+  if (wrong_ring_) {
+    if (!ring_timer_.pending()) ring_timer_.after(kWrongRingPause, [this] { plan_and_ask(); });
+    return;
+  }
+  if (plan_.level.kind == Level::Kind::Any) return search_hints();
+  refuse({ErrorCode::Unavailable, shortfall("")});
+}
+
+void ReadOperation::note_failure(std::size_t owner, ErrorCode code) {
+  wrong_ring_ = wrong_ring_ || code == ErrorCode::WrongRing;
+  failures_[owner] = code;
+}
+
+// Which of the two is missing: answers, or replicas that hold what was read.
+std::string ReadOperation::shortfall(const std::string& when) const {
+  const std::size_t answers = merge_->answer_count() + merge_->claims();
+  std::string text = std::to_string(answers) + " of " + std::to_string(plan_.required) +
+                     " required replicas answered";
+  if (answers < plan_.required) {
+    text += when.empty() ? ", and too few are left" : when;
+  } else {
+    text += ", but they differ, and only " + std::to_string(merge_->holders()) +
+            " could be made to hold all that was read" + when;
+  }
+  return text + failed_owners(plan_, failures_);
+}
+
+void ReadOperation::search_hints() {
+  if (finished_ || search_ != nullptr) return;
+  search_ = std::make_unique<HintSearch>(
+      parts_, [this] { answer_from_hints(); }, &trace_);
+  search_->start(*view_, plan_, false, request_.deadline);
+  // A silent node must not hold up what others hold already.
+  patience_timer_.after(parts_.world.options.replica_patience(), [this] {
+    if (!search_->merged().empty()) answer_from_hints();
+  });
+}
+
+void ReadOperation::answer_from_hints() {
+  if (finished_) return;
+  if (!search_->merged().empty()) return answer(search_->merged(), true);
+  // A replica may still be on its way; then it, or the deadline, decides.
+  if (merge_->step() != ReadMerge::Step::Unavailable) return;
+  refuse({ErrorCode::Unavailable, "no replica answered and no live node holds a hint"});
+}
+
+void ReadOperation::on_deadline() {
+  if (finished_) return;
+  if (search_ != nullptr && !search_->merged().empty()) return answer(search_->merged(), true);
+  refuse({ErrorCode::Unavailable, shortfall(" before the deadline")});
+}
+
+void ReadOperation::answer(const VersionSet& set, bool from_hint) {
+  auto told = read_reply(*view_, request_, set);
+  if (!told) return refuse(told.error());
+  ReadReply& reply = *told;
+  if (reply.values.size() > 1) parts_.metrics.sibling_reads.add();
+  reply.from_hint = from_hint;
+  std::vector<NodeId> stale;
+  if (!from_hint) {
+    for (const std::size_t owner : merge_->stale()) stale.push_back(plan_.owners[owner].node);
+  }
+  if (!stale.empty()) {
+    parts_.metrics.read_repairs.with({"background"}).add(stale.size());
+    if (parts_.observer != nullptr) {
+      parts_.observer->replicas_stale(plan_.key, merge_->merged_bytes(), stale);
+    }
+  }
+  finish(std::move(reply));
+}
+
+void ReadOperation::refuse(Error error) {
+  ReadReply reply;
+  if (error.code == ErrorCode::Unreachable) error.code = ErrorCode::Unavailable;
+  reply.error = std::move(error);
+  finish(std::move(reply));
+}
+
+void ReadOperation::finish(ReadReply&& reply) {
+  if (finished_) return;
+  finished_ = true;
+  reply.level = request_.level;
+  reply.required = plan_.required;
+  if (merge_) {
+    reply.asked = merge_->asked();
+    reply.answered = merge_->answer_count() + merge_->claims();
+    reply.agreed = merge_->agreed();
+    reply.repaired = merge_->repaired_count();
+    parts_.metrics.discarded.add(merge_->discarded());
+  }
+  for (runtime::Timer* timer : {&deadline_timer_, &hedge_timer_, &patience_timer_, &ring_timer_}) {
+    timer->cancel();
+  }
+  reply.trace = trace_.rows();
+  reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
+}
+
+}  // namespace parley::replication

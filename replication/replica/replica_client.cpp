@@ -1,0 +1,227 @@
+#include "replication/replica/replica_client.h"
+
+#include <algorithm>
+
+#include "base/prefetch.h"
+
+namespace parley::replication {
+namespace {
+
+CopyOf copy_of(const ReplicaPlan& plan) { return {plan.keyspace, plan.key.key, plan.owner_ids()}; }
+
+Status as_status(const auto& result) {
+  if (!result) return result.error();
+  return Done{};
+}
+
+}  // namespace
+
+ReplicaClient::ReplicaClient(const ReplicationWorld& world, Replica& replica, HintLog& hints,
+                             LatencyBook& latencies, SlowOwners& slow_owners)
+    : world_(world),
+      replica_(replica),
+      hints_(hints),
+      latencies_(latencies),
+      slow_owners_(slow_owners) {}
+
+template <typename T, typename Then>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, unseen in a template
+void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb verb, Bytes body,
+                         const ReplicaPlan& plan, Duration left, Result<T> (*decode)(ByteView),
+                         Then done) {
+  runtime::CallOptions options;
+  options.timeout = std::max<Duration>(left, 1ms);
+  options.ring_digest = plan.ring_digest;
+  options.callee = node;
+  const auto place = calls_.add();
+  calls_[place] = world_.rpc.call(
+      peer, verb, std::move(body), options,
+      alive_.guard(
+          [this, place, node, decode, done = std::move(done)](const Result<Bytes>& answer) {
+            prefetch_parts(done);
+            const runtime::CallHandle handle = std::move(calls_[place]);
+            calls_.erase(place);
+            if (answer) return done(decode(*answer));
+            const ErrorCode code = answer.error().code;
+            const bool silent = code == ErrorCode::Unreachable || code == ErrorCode::NoAnswer;
+            if (silent && world_.call_failed) world_.call_failed(node);
+            done(answer.error());
+          }));
+}
+
+template <typename Reply>
+void ReplicaClient::note(const NodeId& peer, LatencyBook::Question question, Instant sent,
+                         const Result<Reply>& reply) {
+  // A refusal tells nothing of how long the work takes, but silence does.
+  if (!reply && reply.error().code != ErrorCode::NoAnswer) return;
+  const Instant now = world_.loop.now();
+  if (reply) {
+    latencies_.asked(peer, question, {sent, now, reply->times.received, reply->times.answered});
+  }
+  if (question == LatencyBook::Question::Read) return slow_owners_.read(peer, now - sent, now);
+  slow_owners_.wrote(peer, now - sent, now);
+}
+
+const Bytes& OutgoingCopy::body() {
+  if (body_.empty()) body_ = encode_store_copy_request({copy_of(plan_), set_, durability_, onto_});
+  return body_;
+}
+
+void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
+                               std::function<void(Status)> done) {
+  const ReplicaPlan& plan = copy.plan();
+  if (to.self) {
+    return replica_.merge(plan.key, copy.set(), copy.durability(),
+                          [done = std::move(done)](const Result<storage::Updated>& merged) {
+                            done(as_status(merged));
+                          });
+  }
+  const Instant sent = world_.loop.now();
+  call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline - sent,
+       decode_store_copy_reply,
+       [this, done = std::move(done), node = to.node, sent,
+        durability = copy.durability()](const Result<StoreCopyReply>& reply) {
+         // Copies that wait for no disk would hide what those take that do.
+         if (durability == storage::Durability::Fsync) {
+           note(node, LatencyBook::Question::Write, sent, reply);
+         }
+         done(as_status(reply));
+       });
+}
+
+Result<ReadAnswer> ReplicaClient::own_answer(Result<LocalCopy>&& copy, Instant asked) {
+  if (!copy) return copy.error();
+  const Instant now = world_.loop.now();
+  latencies_.served(LatencyBook::Own::Read, now - asked, now);
+  slow_owners_.read(SlowOwners::kHere, now - asked, now);
+  return ReadAnswer::decoded(copy->digest, std::move(copy->set));
+}
+
+std::optional<Result<ReadAnswer>> ReplicaClient::known_copy(const ReplicaPlan& plan) {
+  const Instant asked = world_.loop.now();
+  auto copy = replica_.known(plan.key);
+  if (!copy) return std::nullopt;
+  return own_answer(std::move(*copy), asked);
+}
+
+void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, std::uint64_t held,
+                              Instant deadline, std::function<void(Result<ReadAnswer>)> done) {
+  const Instant asked = world_.loop.now();
+  if (to.self) {
+    return replica_.read(
+        plan.key, alive_.guard([this, done = std::move(done), asked](Result<LocalCopy>&& copy) {
+          done(own_answer(std::move(copy), asked));
+        }));
+  }
+  // Whoever asks all owners wants to hear of rot on any of their disks.
+  const bool verify = plan.required == plan.owners.size();
+  call(to.node, to.peer, runtime::Verb::ReadCopy,
+       encode_read_copy_request({copy_of(plan), held, verify}), plan, deadline - asked,
+       decode_read_copy_reply,
+       [this, done = std::move(done), key = plan.key.key, node = to.node, held,
+        asked](Result<ReadCopyReply>&& reply) {
+         note(node, LatencyBook::Question::Read, asked, reply);
+         if (!reply) return done(reply.error());
+         if (!reply->is_held) return done(ReadAnswer::received(key, std::move(reply->set)));
+         if (held == 0) return done(invalid("it left out a set that the read does not have"));
+         done(ReadAnswer::held(held));
+       });
+}
+
+void ReplicaClient::inspect_copy(const PlannedOwner& to, const ReplicaPlan& plan, Instant deadline,
+                                 std::function<void(Result<InspectCopyReply>)> done) {
+  if (to.self) {
+    return replica_.read(plan.key, [done = std::move(done)](const Result<LocalCopy>& copy) {
+      done(describe_copy(copy));
+    });
+  }
+  call(to.node, to.peer, runtime::Verb::InspectCopy, encode_inspect_copy_request({copy_of(plan)}),
+       plan, deadline - world_.loop.now(), decode_inspect_copy_reply, std::move(done));
+}
+
+void ReplicaClient::store_hint(const LiveNode& to, const ReplicaPlan& plan, const NodeId& target,
+                               const Bytes& set, bool sole, Instant deadline,
+                               std::function<void(Status)> done) {
+  StoreHintRequest request{{plan.keyspace, plan.key.key, {}}, set, target, sole};
+  call(to.node, to.peer, runtime::Verb::StoreHint, encode_store_hint_request(request), plan,
+       deadline - world_.loop.now(), decode_store_hint_reply, std::move(done));
+}
+
+void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan& plan,
+                               bool targets_only, Instant deadline,
+                               std::function<void(Result<FindHintsReply>)> done) {
+  if (here) {
+    return hints_.find(plan.key, [done, targets_only](Result<std::vector<storage::HintRow>> rows) {
+      if (!rows) return done(rows.error());
+      done(found_hints(*rows, targets_only));
+    });
+  }
+  FindHintsRequest request{{plan.keyspace, plan.key.key, {}}, targets_only};
+  call(to.node, to.peer, runtime::Verb::FindHints, encode_find_hints_request(request), plan,
+       deadline - world_.loop.now(), decode_find_hints_reply, std::move(done));
+}
+
+void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan,
+                                   const WriteRequest& request, Instant deadline,
+                                   std::function<void(Result<WriteReply>)> done) {
+  CoordinatePutRequest message{copy_of(plan),      request.value, request.level, request.context,
+                               request.durability, request.op,    request.trace};
+  // A write that needs all owners is as slow as the slowest, whoever mints it.
+  const bool tells =
+      request.durability == storage::Durability::Fsync && plan.required < plan.up_count();
+  call(to.node, to.peer, runtime::Verb::CoordinatePut, encode_coordinate_put_request(message), plan,
+       deadline - world_.loop.now(), decode_coordinate_put_reply,
+       [this, done = std::move(done), node = to.node, sent = world_.loop.now(), tells,
+        owns = plan.self.has_value()](Result<WriteReply> reply) {
+         const Instant now = world_.loop.now();
+         // The time of a write is also that of the minter's copies. It counts only for an owner
+         // that passes
+         // its writes on, which hears nothing else of the others.
+         const bool waited = reply ? owns && reply->outcome == Outcome::Ok
+                                   : reply.error().code == ErrorCode::NoAnswer;
+         if (tells && waited) slow_owners_.wrote(node, now - sent, now);
+         done(std::move(reply));
+       });
+}
+
+Result<InspectCopyReply> describe_copy(const Result<LocalCopy>& copy) {
+  InspectCopyReply reply;
+  if (!copy) {
+    if (copy.error().code != ErrorCode::Damaged) return copy.error();
+    reply.damaged = true;
+    return reply;
+  }
+  const VersionSet& set = copy->set;
+  reply.holds_record = !set.empty();
+  reply.digest = copy->digest;
+  const auto join = [](std::string& text, const std::string& more) {
+    if (!text.empty()) text += ",";
+    text += more;
+  };
+  const auto visible = set.visible();
+  for (const Sibling& sibling : visible) join(reply.version, to_text(sibling.dot));
+  for (const auto& [actor, counter] : set.context().entries()) {
+    join(reply.context, to_text(Dot{actor, counter}));
+  }
+  reply.tombstone = !visible.empty() && std::all_of(visible.begin(), visible.end(),
+                                                    [](const Sibling& s) { return s.tombstone; });
+  return reply;
+}
+
+FindHintsReply found_hints(const std::vector<storage::HintRow>& rows, bool targets_only) {
+  FindHintsReply reply;
+  VersionSet merged;
+  std::optional<std::size_t> first;
+  for (const storage::HintRow& row : rows) {
+    reply.hints.push_back({row.key.target, {}});
+    if (targets_only || row.damaged) continue;
+    const auto set = VersionSet::decode(row.value);
+    if (!set) continue;
+    merged.merge(*set);
+    if (!first) first = reply.hints.size() - 1;
+  }
+  if (first) reply.hints[*first].set = merged.encode();
+  return reply;
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,74 @@
+#include "replication/scan/copy_part.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replication/version/version.h"
+
+namespace parley::replication {
+namespace {
+
+RowState state_of(const storage::Found& found) {
+  if (found.condition != storage::Condition::Sound) return RowState::Unsure;
+  const auto set = VersionSet::decode(found.value);
+  if (!set) return RowState::Unsure;
+  bool live = false;
+  for (const Sibling& sibling : set->siblings()) {
+    if (!sibling.is_understood()) return RowState::Unsure;
+    live = live || !sibling.tombstone;
+  }
+  return live ? RowState::Live : RowState::Deleted;
+}
+
+}  // namespace
+
+PartBuilder::PartBuilder(const PartQuestion& question)
+    : question_(question), slice_(question.rows_most + 1) {
+  if (!question.filter.pattern.empty()) pattern_.emplace(question.filter.pattern);
+}
+
+std::size_t PartBuilder::records_wanted() {
+  if (ends_soon()) return 1;
+  const std::size_t wanted = std::min(slice_, pattern_ ? kMatchedMost : kSliceMost);
+  slice_ = 2 * wanted;
+  return wanted;
+}
+
+bool PartBuilder::is_wanted(ByteView key) const {
+  return key.starts_with(question_.filter.prefix) && (!pattern_ || pattern_->matches(key));
+}
+
+bool PartBuilder::take(const storage::ListedRecord& record) {
+  const Token token = record.key.token;
+  const bool is_next = at_ && token != *at_;
+  if (token > question_.last || (is_next && ends_soon())) {
+    if (token <= question_.last) ends_before_ = token;
+    return false;
+  }
+  at_ = token;
+  if (is_wanted(record.key.key)) add(record);
+  too_much_ = bytes_ > kBytesMost || part_.rows.size() > 2 * kPartRowsMost;
+  return !too_much_;
+}
+
+void PartBuilder::add(const storage::ListedRecord& record) {
+  constexpr std::size_t kRowBytes = 64;  // in a message, besides the bytes
+  CopyRow row{record.key.key, record.found.digest, RowState::Unsure, {}};
+  if (question_.detail != CopyDetail::Digest) row.state = state_of(record.found);
+  if (question_.lone && row.state == RowState::Deleted) return;
+  if (question_.detail == CopyDetail::Whole && row.state == RowState::Live) {
+    row.set = record.found.value;
+  }
+  bytes_ += row.key.size() + row.set.size() + kRowBytes;
+  part_.rows.push_back(std::move(row));
+}
+
+Result<CopyPart> PartBuilder::finish() {
+  if (too_much_) {
+    return Error{ErrorCode::TooLarge, "too many keys have the same token to be listed together"};
+  }
+  part_.through = ends_before_ ? *ends_before_ - 1 : question_.last;
+  return std::move(part_);
+}
+
+}  // namespace parley::replication

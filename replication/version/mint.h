@@ -1,0 +1,108 @@
+// Deciders of one key's local copy: minting a new version, and merging one that came from
+// elsewhere. Pure; the Replica has the store run them on the newest record.
+//
+// A dot must never name two writes, and a new one says that all before it were seen. But others are
+// told of a dot before it is durable here, and a record may be forgotten (lost, damaged, undone)
+// and come back older by a merge (riak_kv issue 679). So (docs/decisions/0027):
+//  - Each life of the store has its own counters, also for the epochs of earlier lives.
+//  - An epoch of an earlier life is continued only once all that the co-owners have was taken.
+//  - What the store has undone (a full disk) ends all epochs that were drawn until then.
+//  - A fleeting epoch mints the dots of Durability::Memory, and ends with this life: it is ordinary
+//    that such a write is known to clients alone.
+//  - Another merge that brings dots of the own storage id which the local record does not know
+//    proves that it was forgotten: the floor rises above them first, durably, then the merge
+//    happens.
+//
+// A damaged record may have held an acked write, so nothing is minted or merged onto it: a sound
+// record that lacks the write would count in a majority again. Only what enough other owners hold
+// together replaces it (repair/damage_mending.h), or the word that nobody holds anything.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "replication/replica/replica.h"
+#include "replication/version/version.h"
+#include "storage/store.h"
+
+namespace parley::replication {
+
+// An actor's epoch is a number drawn from the store's counter and, in the lowest bit, its kind.
+inline constexpr std::uint64_t kEpochDrawMost = std::uint64_t{1} << 62;
+inline constexpr std::uint64_t make_epoch(std::uint64_t draw, bool fleeting) {
+  return draw << 1 | (fleeting ? 1U : 0U);
+}
+inline constexpr std::uint64_t draw_of(std::uint64_t epoch) { return epoch >> 1; }
+inline constexpr bool is_fleeting(std::uint64_t epoch) { return (epoch & 1) != 0; }
+
+// One life gives fewer to one key, and each begins so far above the one before.
+inline constexpr std::uint64_t kCountersOfLife = std::uint64_t{1} << 32;
+
+// What may be continued now. Draws below `floor` are dead. Those below `start` are of earlier
+// lives: fleeting ones are dead, and the counters of others go on at `start`. At or above `next`
+// none was drawn by this store. Below `continue_from` none is continued, for now: others may know
+// dots that this store has forgotten.
+struct EpochBounds {
+  std::uint64_t floor = 0, start = 0, next = 0;
+  std::uint64_t continue_from = 0;
+};
+
+class EpochSource {
+ public:
+  virtual ~EpochSource() = default;
+  virtual EpochBounds bounds() const = 0;
+  // The next draw, never given before in any life of this store; nullopt: none is leased yet.
+  virtual std::optional<std::uint64_t> draw() = 0;
+};
+
+enum class Minter : std::uint8_t { Owner, Hint };
+
+struct MintLimits {
+  std::size_t siblings_most = 64;
+  std::size_t set_bytes_most = 0;
+  Minter minter = Minter::Owner;
+};
+
+// What may be done with a damaged record: nothing, or it counts as missing and is replaced.
+enum class OnDamage : std::uint8_t { Refuse, Replace };
+
+// The record as the store found it. Damaged also when its bytes are no version set.
+struct LocalState {
+  storage::Condition condition = storage::Condition::Missing;
+  VersionSet set;         // Sound only
+  bool replaced = false;  // Missing, since a damaged record is given up
+};
+LocalState local_state(const storage::Found& found, OnDamage on_damage = OnDamage::Refuse);
+
+struct MintDecision {
+  Dot dot;
+  VersionSet set;      // to be stored unless `again`
+  bool again = false;  // the write is live here: `dot` is its least, nothing is to be written
+  bool adds_only_dot = false;  // to the context of the record that it was minted onto
+};
+// Errors: Damaged, InvalidArgument (another write's op-id), Expired (not if the write is there),
+// SiblingCap, TooLarge (all before an epoch is drawn), NotReady (no epoch leased).
+Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, const StorageId& own,
+                                 EpochSource& epochs, const MintLimits& limits);
+
+// For a set that was minted onto a record equal to the one here, and added only its dot. True:
+// decide_merge() would store it as it came, so the record need not be read. The new dot is that of
+// a sibling, so a set without a sibling of `own` proves nothing forgotten.
+bool may_replace_unread(const VersionSet& incoming, const StorageId& own);
+
+struct MergeDecision {
+  bool changed = false;
+  bool discarded = false;   // as VersionSet::merge says
+  bool as_it_came = false;  // the whole of what came is to be stored, and `set` is empty
+  VersionSet set;           // otherwise to be stored if `changed`
+  // Set: nothing may be stored before the floor is above this draw. Decide again then.
+  std::optional<std::uint64_t> forgotten;
+};
+// Error: Damaged (the record is).
+Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& incoming,
+                                   const StorageId& own, const EpochBounds& bounds);
+
+}  // namespace parley::replication

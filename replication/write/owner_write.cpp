@@ -1,0 +1,309 @@
+#include "replication/write/owner_write.h"
+
+#include <algorithm>
+
+#include "base/prefetch.h"
+#include "replication/version/context_token.h"
+#include "replication/version/write_context.h"
+
+namespace parley::replication {
+
+OwnerWrite::OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan,
+                       const Lifetime& alive, Events events)
+    : parts_(parts),
+      write_(write),
+      plan_(plan),
+      alive_(alive),
+      events_(std::move(events)),
+      here_(parts_),
+      quorum_(plan_.owners.size(), plan_.required, plan_.level.kind == Level::Kind::Any),
+      deadline_timer_(parts.world.loop),
+      patience_timer_(parts.world.loop),
+      ring_timer_(parts.world.loop) {}
+
+void OwnerWrite::start() {
+  PARLEY_CHECK(plan_.self.has_value());
+  deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
+  quorum_.asked(*plan_.self);
+  parts_.replica.expect(plan_.key.token);
+  if (auto trouble = stamp_trouble(parts_.world, plan_)) return on_stored(std::move(*trouble));
+  const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "mint");
+  auto then = alive_.guard([this, row](const Status& stored) {
+    write_.trace.answered(row, stored);
+    on_stored(stored);
+  });
+  const bool on_disk = write_.request.durability == storage::Durability::Fsync;
+  parts_.replica.mint(
+      mint_request(parts_.world, plan_, write_, write_.request.durability),
+      alive_.guard([this](Minted&& minted) { on_minted(std::move(minted)); }),
+      // The disk is timed also if it is so slow that this write has ended without it.
+      [&parts = parts_, asked = parts_.world.loop.now(), on_disk,
+       then = std::move(then)](const Status& stored) mutable {
+        const Instant now = parts.world.loop.now();
+        const auto elapsed = on_disk ? std::optional<Duration>(now - asked) : std::nullopt;
+        if (stored) parts.latencies.served(LatencyBook::Own::Mint, elapsed, now);
+        if (stored && on_disk) parts.slow_owners.wrote(SlowOwners::kHere, now - asked, now);
+        then(stored);
+      });
+}
+
+void OwnerWrite::on_minted(Minted&& minted) {
+  minted_ = std::move(minted);
+  here_.holds(minted_->set.size());
+  context_ = context_after_write(write_.seen, minted_->dot, minted_->versions);
+  minted_->versions = {};  // the values are in `set` too
+  fan_out();
+}
+
+void OwnerWrite::on_stored(const Status& stored) {
+  stored_ = stored;
+  if (!minted_) return decline();
+  count_own();
+  evaluate();
+}
+
+void OwnerWrite::decline() {
+  over_ = true;
+  for (runtime::Timer* timer : {&deadline_timer_, &patience_timer_, &ring_timer_}) timer->cancel();
+  if (replied_) return events_.ended();
+  replied_ = true;
+  events_.declined(stored_->error());
+}
+
+void OwnerWrite::fan_out() {
+  OutgoingCopy copy(plan_, minted_->set, write_.request.durability, minted_->onto);
+  for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
+    const PlannedOwner& owner = plan_.owners[i];
+    if (owner.self) {
+      quorum_.asked(i);
+      count_own();
+    } else if (owner.up) {
+      quorum_.asked(i);
+      send(i, copy);
+    } else {
+      keep_hint(i);
+    }
+  }
+  past_patience_ = false;
+  patience_timer_.after(parts_.world.options.replica_patience(), [this] { on_patience(); });
+  if (past_deadline_) keep_missing_hints();
+  evaluate();
+}
+
+void OwnerWrite::send(std::size_t owner, OutgoingCopy& copy) {
+  // After the deadline nobody waits, but the copies still have to get where they belong.
+  const Instant least = parts_.world.loop.now() + parts_.world.options.replica_patience();
+  const PlannedOwner& to = plan_.owners[owner];
+  parts_.peers.store_copy(
+      to, copy, std::max(write_.request.deadline, least),
+      alive_.guard([this, owner, round = round_,
+                    row = write_.trace.sent(to.node, to.peer.address, "write")](const Status& ack) {
+        prefetch(this, sizeof *this);
+        write_.trace.answered(row, ack);
+        on_ack(owner, round, ack);
+      }));
+}
+
+void OwnerWrite::on_ack(std::size_t owner, std::uint64_t round, const Status& ack) {
+  if (round != round_ || over_) return;
+  if (ack) {
+    quorum_.acked(owner, write_.request.durability);
+    return evaluate();
+  }
+  const ErrorCode code = ack.error().code;
+  if (code == ErrorCode::WrongRing && !past_patience_ && !past_deadline_) {
+    wrong_ring_.push_back(owner);
+    if (!ring_timer_.pending()) ring_timer_.after(kWrongRingPause, [this] { ask_again(); });
+    return;
+  }
+  on_failed(owner, code);
+  evaluate();
+}
+
+void OwnerWrite::on_failed(std::size_t owner, ErrorCode code) {
+  const bool in_doubt =
+      code == ErrorCode::NoAnswer || code == ErrorCode::Unknown || code == ErrorCode::Internal;
+  if (in_doubt) {
+    quorum_.no_answer(owner);
+  } else {
+    quorum_.failed(owner);
+  }
+  if (quorum_.needs_hint(owner)) keep_hint(owner);
+}
+
+void OwnerWrite::count_own() {
+  if (!plan_.self || !stored_) return;
+  if (*stored_) return quorum_.acked(*plan_.self, write_.request.durability);
+  quorum_.failed(*plan_.self);
+}
+
+// Some owner's ring differed: the same set goes out again, under the plan of now. Without one their
+// refusal stands.
+void OwnerWrite::ask_again() {
+  const auto refused = std::exchange(wrong_ring_, {});
+  const auto view = parts_.world.view();
+  auto plan = view == nullptr ? Result<ReplicaPlan>(not_ready())
+                              : plan_replicas(*view, write_.request.keyspace, write_.request.key,
+                                              write_.request.level);
+  if (!plan) {
+    for (const std::size_t owner : refused) on_failed(owner, ErrorCode::WrongRing);
+    return evaluate();
+  }
+  const bool same = plan->owner_ids() == plan_.owner_ids();
+  plan_ = std::move(*plan);
+  if (same) {
+    OutgoingCopy copy(plan_, minted_->set, write_.request.durability);
+    for (const std::size_t owner : refused) send(owner, copy);
+    return;
+  }
+  ++round_;
+  quorum_ = WriteQuorum(plan_.owners.size(), plan_.required, plan_.level.kind == Level::Kind::Any);
+  fan_out();
+}
+
+void OwnerWrite::keep_hint(std::size_t owner) {
+  const NodeId target = plan_.owners[owner].node;
+  // After a change of the ring the minter may be no owner any more, and an acked `any` write may
+  // have nothing but its hints.
+  const bool sole = plan_.level.kind == Level::Kind::Any && !plan_.self && quorum_.ack_count() == 0;
+  quorum_.hint_begun(owner);
+  const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "hint",
+                                            plan_.owners[owner].peer.address);
+  parts_.hints.add(target, plan_.key, minted_->set, sole,
+                   alive_.guard([this, owner, target, row, round = round_](const Status& kept) {
+                     write_.trace.answered(row, kept);
+                     if (!kept) parts_.hint_dropped(target, plan_.key);
+                     if (round != round_ || over_) return;
+                     if (kept) {
+                       quorum_.hint_kept(owner, plan_.self_address);
+                     } else {
+                       quorum_.hint_lost(owner);
+                     }
+                     evaluate();
+                   }));
+}
+
+void OwnerWrite::keep_missing_hints() {
+  for (std::size_t i = 0; i < quorum_.size(); ++i) {
+    if (needs_hint(i)) keep_hint(i);
+  }
+}
+
+bool OwnerWrite::needs_hint(std::size_t owner) const {
+  return !plan_.owners[owner].self && quorum_.needs_hint(owner);
+}
+
+// A hint for each write of an owner that acks a little later anyway would make the quick nodes
+// slow.
+void OwnerWrite::on_patience() {
+  past_patience_ = true;
+  const auto give_up = [this] {
+    keep_missing_hints();
+    evaluate();
+  };
+  const Duration patience = parts_.world.options.replica_patience();
+  if (replied_ && awaits_only_laggards(2 * patience))
+    return patience_timer_.after(patience, give_up);
+  give_up();
+}
+
+bool OwnerWrite::awaits_only_laggards(Duration within) const {
+  const Instant now = parts_.world.loop.now();
+  bool awaits = false;
+  for (std::size_t i = 0; i < quorum_.size(); ++i) {
+    if (!needs_hint(i)) continue;
+    if (!parts_.slow_owners.acks_late_within(plan_.owners[i].node, within, now)) return false;
+    awaits = true;
+  }
+  return awaits;
+}
+
+void OwnerWrite::on_deadline() {
+  past_deadline_ = true;
+  auto go_on = alive_.guard([this] {  // whoever gets the answer may end this node
+    if (minted_) keep_missing_hints();
+    evaluate();
+  });
+  if (!replied_) answer(reached() ? Outcome::Ok : Outcome::Unknown);
+  go_on();
+}
+
+bool OwnerWrite::complete() const {
+  for (std::size_t i = 0; i < quorum_.size(); ++i) {
+    if (needs_hint(i)) return false;
+  }
+  return quorum_.hints_settled();
+}
+
+bool OwnerWrite::is_undone() const { return stored_ && !*stored_; }
+
+// At `any`, a hint beside a record that was undone does not count: this node knows no more that it
+// gave this dot, and may write over it before the hint is delivered.
+bool OwnerWrite::reached() const {
+  return quorum_.verdict() == Verdict::Reached && (!is_undone() || quorum_.ack_count() > 0);
+}
+
+void OwnerWrite::evaluate() {
+  if (over_ || !minted_) return;
+  // Whoever reads here next shall find the write: so the own disk is waited for, within reason.
+  const bool own_ended = stored_ || past_patience_;
+  if (!replied_ && own_ended && quorum_.hints_settled()) {
+    if (reached()) {
+      return answer(Outcome::Ok);
+    } else if (is_undone() && quorum_.is_nowhere() && round_ == 0) {
+      return decline();
+    } else if (quorum_.settled()) {
+      return answer(Outcome::Unknown);
+    }
+  }
+  end_if_complete();
+}
+
+void OwnerWrite::end_if_complete() {
+  if (!minted_ || !replied_ || !complete()) return;
+  over_ = true;
+  events_.ended();
+}
+
+Error OwnerWrite::shortfall() const {
+  std::string acked;
+  for (std::size_t i = 0; i < quorum_.size(); ++i) {
+    const ReplicaState state = quorum_.state(i);
+    if (state != ReplicaState::Durable && state != ReplicaState::Memory) continue;
+    acked += (acked.empty() ? "" : ", ") + plan_.owners[i].peer.address;
+  }
+  return {ErrorCode::Unknown,
+          std::to_string(quorum_.ack_count()) + " of " + std::to_string(plan_.required) +
+              " required replicas acked in time" + (acked.empty() ? "" : " (" + acked + ")") +
+              "; the write may appear later"};
+}
+
+void OwnerWrite::answer(Outcome outcome) {
+  prefetch_parts(write_);
+  prefetch_parts(plan_);
+  prefetch_parts(*this);
+  WriteReply reply;
+  reply.outcome = outcome;
+  if (outcome != Outcome::Ok) reply.error = shortfall();
+  reply.level = write_.request.level;
+  reply.required = plan_.required;
+  // No disk may have it, and none ever will.
+  if (minted_ && quorum_.is_somewhere()) {
+    reply.version = to_text(minted_->dot);
+    reply.context = seal_context(write_.view->cluster_key, write_.request.keyspace,
+                                 write_.request.key, *context_);
+  }
+  reply.replicas.reserve(quorum_.size());
+  for (std::size_t i = 0; i < quorum_.size(); ++i) {
+    const PlannedOwner& owner = plan_.owners[i];
+    const ReplicaState state = quorum_.state(i);
+    const bool hinted = state == ReplicaState::Hinted;
+    reply.replicas.push_back(
+        {owner.node, owner.peer.address, state, hinted ? quorum_.hint_holder(i) : std::string()});
+    if (hinted) reply.hint_holders = {plan_.self_address};
+  }
+  replied_ = true;
+  reply_and_end(events_.reply, std::move(reply), alive_, [this] { end_if_complete(); });
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,227 @@
+#include "replication/write/write_coordinator.h"
+
+#include "base/final_error.h"
+#include "replication/version/context_token.h"
+
+namespace parley::replication {
+
+WriteOperation::WriteOperation(Coordination& parts, WriteRequest&& request, PassOn pass_on,
+                               std::function<void(WriteReply&&)> reply, std::function<void()> ended)
+    : parts_(parts),
+      write_(std::move(request), parts.world.loop),
+      pass_on_(pass_on),
+      reply_(std::move(reply)),
+      ended_(std::move(ended)),
+      deadline_timer_(parts.world.loop),
+      hedge_timer_(parts.world.loop),
+      ring_timer_(parts.world.loop) {}
+
+void WriteOperation::start() {
+  const auto view = parts_.world.view();
+  if (view == nullptr) return refuse(not_ready());
+  if (auto error = inadmissible(*view)) return refuse(std::move(*error));
+  write_.view = view;
+  if (write_.request.op.is_nil()) write_.request.op = parts_.random.id<OpId>();
+  choose_way();
+}
+
+std::optional<Error> WriteOperation::inadmissible(const membership::View& view) {
+  const auto& options = parts_.world.options;
+  if (write_.request.key.empty()) return Error{ErrorCode::InvalidArgument, "the key is empty"};
+  if (write_.request.key.size() > options.key_bytes_most()) {
+    return Error{ErrorCode::TooLarge,
+                 "the key is longer than " + std::to_string(options.key_bytes_most()) + " bytes"};
+  }
+  if (write_.request.value && write_.request.value->size() > options.value_bytes_most()) {
+    return Error{ErrorCode::TooLarge, "the value is larger than " +
+                                          std::to_string(options.value_bytes_most()) + " bytes"};
+  }
+  if (write_.request.context) {
+    auto seen = open_context(view.cluster_key, write_.request.keyspace, write_.request.key,
+                             *write_.request.context);
+    if (!seen) return seen.error();
+    write_.seen = std::move(*seen);
+  }
+  if (parts_.world.accepts_writes && !parts_.world.accepts_writes()) {
+    return Error{ErrorCode::NotReady, "this node takes no writes now", 1000};
+  }
+  return std::nullopt;
+}
+
+void WriteOperation::refuse(Error error, bool with_receipt) {
+  WriteReply reply;
+  reply.error = std::move(error);
+  reply.level = write_.request.level;
+  if (with_receipt) {
+    reply.required = plan_.required;
+    reply.replicas = blank_receipt(plan_, ReplicaState::Failed);
+  }
+  finish(std::move(reply));
+}
+
+void WriteOperation::choose_way() {
+  const auto view = parts_.world.view();
+  if (view == nullptr) return refuse(not_ready());
+  auto plan =
+      plan_replicas(*view, write_.request.keyspace, write_.request.key, write_.request.level);
+  if (!plan) return refuse(plan.error());
+  plan_ = std::move(*plan);
+  parts_.replica.expect(plan_.key.token);
+  if (plan_.refusal) return refuse(*plan_.refusal, true);
+  const bool can_mint = plan_.self && !own_trouble_;
+  // It tries that once: the next plan has it mint.
+  is_lagging_ = can_mint && !has_lagged_ && lags_here();
+  if (can_mint && !is_lagging_) return mint_here();
+  if (is_lagging_) {
+    has_lagged_ = true;
+    parts_.metrics.slow_passes.add();
+  }
+  if (pass_on_ == PassOn::No) {
+    return refuse({ErrorCode::WrongRing, "this node does not own the key"});
+  }
+  pass_around();
+}
+
+bool WriteOperation::lags_here() const {
+  return pass_on_ == PassOn::Yes && write_.request.durability == storage::Durability::Fsync &&
+         parts_.slow_owners.lags_here(plan_, parts_.world.loop.now());
+}
+
+void WriteOperation::mint_here() {
+  deadline_timer_.cancel();
+  hedge_timer_.cancel();
+  owner_write_.emplace(
+      parts_, write_, plan_, alive_,
+      OwnerWrite::Events{[this](WriteReply&& reply) { finish(std::move(reply)); },
+                         [this](Error error) { on_declined(std::move(error)); }, ended_});
+  owner_write_->start();
+}
+
+void WriteOperation::pass_around() {
+  deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
+  ledger_.plan(parts_.slow_owners.minting_order(plan_, parts_.world.loop.now()));
+  after_pass();
+}
+
+// Nothing was written here: what any minter would say is the answer, else another owner may take
+// it, which then keeps this one's copy or hint.
+void WriteOperation::on_declined(Error error) {
+  own_trouble_ = std::move(error);
+  const bool final = pass_on_ == PassOn::No || !is_own_trouble(own_trouble_->code);
+  if (final) return refuse(*own_trouble_, true);
+  pass_around();
+}
+
+void WriteOperation::pass_to_next() {
+  const auto owner = ledger_.next();
+  PARLEY_CHECK(owner.has_value());
+  const PlannedOwner& to = plan_.owners[*owner];
+  const std::size_t row = write_.trace.sent(to.node, to.peer.address, "pass on");
+  parts_.peers.coordinate_put(
+      to, plan_, write_.request, write_.request.deadline,
+      alive_.guard([this, row](Result<WriteReply> answer) { on_passed(row, std::move(answer)); }));
+  hedge_timer_.after(parts_.world.options.pass_hedge(), [this] {
+    if (ledger_.can_hedge()) return pass_to_next();
+    // All owners are silent: at `any` the hints begin, and whichever is durable first answers.
+    if (plan_.level.kind == Level::Kind::Any) write_hints();
+  });
+}
+
+void WriteOperation::on_passed(std::size_t row, Result<WriteReply> answer) {
+  if (finished_) return;
+  write_.trace.answered(row, answer);
+  if (answer) write_.trace.include(row, answer->trace);
+  if (answer) {
+    ledger_.answered(*answer);
+  } else {
+    ledger_.failed(answer.error());
+  }
+  after_pass();
+}
+
+void WriteOperation::after_pass() {
+  const PassLedger::Step step = ledger_.step();
+  const bool is_over = step == PassLedger::Step::Give || step == PassLedger::Step::NobodyReached;
+  if (is_over && std::exchange(is_lagging_, false)) {
+    const std::optional<WriteReply>& best = ledger_.best();
+    const bool is_refused = !best || best->outcome == Outcome::NotWritten;
+    // Slowly is better than not at all. The ring may have changed meanwhile, so it plans anew.
+    if (is_refused && !(best && best->error && is_final(best->error->code))) return choose_way();
+    if (best->outcome == Outcome::Unknown)
+      parts_.slow_owners.passing_failed(parts_.world.loop.now());
+  }
+  switch (step) {
+    case PassLedger::Step::Wait: return;
+    case PassLedger::Step::TryNext:
+      if (hint_write_ == nullptr) pass_to_next();
+      return;
+    case PassLedger::Step::TryLater:
+      if (hint_write_ == nullptr && !hedge_timer_.pending()) pass_to_next();
+      return;
+    case PassLedger::Step::Replan:
+      if (hint_write_ != nullptr) return;  // it works on the plan that is
+      ring_timer_.after(kWrongRingPause, [this] { choose_way(); });
+      return;
+    case PassLedger::Step::Give:
+      if (hint_write_ != nullptr && ledger_.best()->outcome != Outcome::Ok) return;
+      return finish(WriteReply(*ledger_.best()));
+    case PassLedger::Step::NobodyReached:
+      if (plan_.level.kind == Level::Kind::Any) return write_hints();
+      if (ledger_.last_error()) return refuse(*ledger_.last_error(), true);
+      return refuse(own_trouble_.value_or(Error{ErrorCode::Unavailable, "no owner is up"}), true);
+  }
+}
+
+void WriteOperation::write_hints() {
+  if (hint_write_ != nullptr) return;
+  const bool keeps = parts_.world.keeps_hints();
+  // No hint comes of a node that leaves, or of a clock that is off: those who were asked may still
+  // say yes.
+  if (ledger_.outstanding() > 0 && (!keeps || stamp_trouble(parts_.world, plan_))) return;
+  if (!keeps) {
+    return refuse({ErrorCode::Unavailable, "no owner is up, and this node leaves the cluster"},
+                  true);
+  }
+  hedge_timer_.cancel();
+  ring_timer_.cancel();
+  const bool maybe_sent = ledger_.maybe_sent() || ledger_.outstanding() > 0;
+  hint_write_ = std::make_unique<HintWrite>(parts_, write_, plan_, maybe_sent,
+                                            [this](WriteReply reply) { finish(std::move(reply)); });
+  hint_write_->start();
+}
+
+void WriteOperation::on_deadline() {
+  if (finished_) return;
+  if (hint_write_ != nullptr) return hint_write_->give_up();
+  if (ledger_.best()) return finish(WriteReply(*ledger_.best()));
+  refuse({ErrorCode::Unavailable, "no owner of the key answered before the deadline"}, true);
+}
+
+void WriteOperation::finish(WriteReply&& reply) {
+  if (finished_) return;
+  finished_ = true;
+  deadline_timer_.cancel();
+  hedge_timer_.cancel();
+  ring_timer_.cancel();
+  const bool maybe_sent = ledger_.maybe_sent() || ledger_.outstanding() > 0;
+  if (reply.outcome == Outcome::NotWritten && maybe_sent) {
+    reply.outcome = Outcome::Unknown;
+    reply.error =
+        Error{ErrorCode::Unknown, (reply.error ? reply.error->message : std::string("no answer")) +
+                                      "; it was sent and may appear later"};
+    for (ReplicaReceipt& replica : reply.replicas) {
+      if (replica.state == ReplicaState::Failed) replica.state = ReplicaState::NoAnswer;
+    }
+  } else if (reply.outcome == Outcome::NotWritten && reply.error &&
+             reply.error->code == ErrorCode::Unreachable) {
+    reply.error->code = ErrorCode::Unavailable;
+  }
+  reply.trace = write_.trace.rows();
+  reply_and_end(reply_, std::move(reply), alive_, [this] {
+    // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by
+    // itself.
+    if (!owner_write_ || own_trouble_) ended_();
+  });
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,103 @@
+#include "runtime/asio/asio_socket_set.h"
+
+#include <sys/epoll.h>
+
+#include <algorithm>
+#include <array>
+#include <asio/error.hpp>
+#include <cerrno>
+#include <chrono>
+#include <span>
+#include <utility>
+
+#include "base/prefetch.h"
+#include "base/units.h"
+
+namespace parley::runtime {
+namespace {
+
+constexpr std::size_t kBatchMost = SocketCalls::kMost;
+// Room for each socket's early read. With a power of two, all would compete for the same places in
+// the processor's cache.
+constexpr std::size_t kEarlyBytes = 64_KiB - 7 * kCacheLineBytes;
+constexpr std::size_t kStreamBytes = 256;  // about what a Watched takes
+// Then Asio has its turn, with listeners, datagrams and timers.
+constexpr auto kSocketsTurnMost = std::chrono::milliseconds(2);
+
+int open_set() {
+  const int set = epoll_create1(EPOLL_CLOEXEC);
+  if (set < 0) throw std::system_error(errno, std::system_category(), "epoll");
+  return set;
+}
+
+}  // namespace
+
+SocketSet::SocketSet(asio::io_context& io, SocketCalls* calls, std::function<void()> between)
+    : set_(io, open_set()),
+      calls_(calls),
+      early_bytes_(calls != nullptr ? kBatchMost * kEarlyBytes : 0),
+      between_(std::move(between)) {
+  wait();
+}
+
+void SocketSet::clear() {
+  // Whoever dies may remove others, and himself.
+  const auto dying = std::exchange(watched_, {});
+  const auto dead = std::exchange(removed_, {});
+}
+
+std::error_code SocketSet::add(int socket, std::shared_ptr<Watched> one) {
+  epoll_event wanted{};
+  wanted.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
+  wanted.data.ptr = one.get();
+  if (epoll_ctl(set_.native_handle(), EPOLL_CTL_ADD, socket, &wanted) != 0) {
+    return {errno, asio::error::get_system_category()};
+  }
+  watched_.emplace(one.get(), std::move(one));
+  return {};
+}
+
+void SocketSet::remove(int socket, const Watched* one) {
+  auto found = watched_.extract(one);
+  if (found.empty()) return;
+  epoll_ctl(set_.native_handle(), EPOLL_CTL_DEL, socket, nullptr);
+  removed_.push_back(std::move(found.mapped()));
+}
+
+void SocketSet::wait() {
+  set_.async_wait(asio::posix::stream_descriptor::wait_read, [this](const std::error_code& error) {
+    if (!error) dispatch();
+  });
+}
+
+// Where several were ready, more will be soon: looking again is cheaper than waiting again.
+void SocketSet::dispatch() {
+  const auto end = std::chrono::steady_clock::now() + kSocketsTurnMost;
+  while (dispatch_batch() > 1 && std::chrono::steady_clock::now() < end) {
+  }
+  wait();
+}
+
+int SocketSet::dispatch_batch() {
+  std::array<epoll_event, kBatchMost> ready;
+  const int count = epoll_wait(set_.native_handle(), ready.data(), kBatchMost, 0);
+  const auto events = std::span(ready).first(static_cast<std::size_t>(std::max(count, 0)));
+  for (const epoll_event& event : events) prefetch(event.data.ptr, kStreamBytes);
+  const auto watched = [&events](std::size_t i) {
+    return static_cast<Watched*>(events[i].data.ptr);
+  };
+  std::array<SocketCall, kBatchMost> early;
+  if (calls_ != nullptr && count > 1) {
+    for (std::size_t i = 0; i < events.size(); ++i) {
+      early[i] = {watched(i)->socket_to_read(events[i].events),
+                  std::span(early_bytes_).subspan(i * kEarlyBytes, kEarlyBytes)};
+    }
+    calls_->receive(std::span(early).first(events.size()));
+  }
+  for (std::size_t i = 0; i < events.size(); ++i) watched(i)->on_ready(events[i].events, early[i]);
+  between_();
+  while (!removed_.empty()) const auto dead = std::exchange(removed_, {});  // may remove others
+  return count;
+}
+
+}  // namespace parley::runtime

@@ -1,0 +1,54 @@
+// SocketSet: the sockets of all streams in an epoll set of their own, which Asio waits for as for a
+// single one. Each is registered once, where Asio makes a system call for every wait of each.
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <asio/posix/stream_descriptor.hpp>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <system_error>
+#include <unordered_map>
+#include <vector>
+
+#include "runtime/asio/socket_calls.h"
+
+namespace parley::runtime {
+
+class SocketSet {
+ public:
+  class Watched {
+   public:
+    virtual ~Watched() = default;
+    // The socket that it would read after these events; -1: none.
+    virtual int socket_to_read(std::uint32_t events) const = 0;
+    // Edge-triggered, with the bits of epoll: what is not dealt with now is not told again.
+    // `early` is the read that may have been made for it. Its bytes last until this returns.
+    virtual void on_ready(std::uint32_t events, const SocketCall& early) = 0;
+  };
+
+  // `between` runs after each batch of sockets that were ready together. `calls` may be null.
+  SocketSet(asio::io_context& io, SocketCalls* calls, std::function<void()> between);
+  SocketSet(const SocketSet&) = delete;
+  SocketSet& operator=(const SocketSet&) = delete;
+
+  // Keeps `one` until it is removed, and then until nobody speaks of it any more.
+  std::error_code add(int socket, std::shared_ptr<Watched> one);
+  void remove(int socket, const Watched* one);
+  bool empty() const { return watched_.empty() && removed_.empty(); }
+  void clear();
+
+ private:
+  void wait();
+  void dispatch();
+  int dispatch_batch();
+
+  asio::posix::stream_descriptor set_;
+  SocketCalls* const calls_;
+  std::vector<char> early_bytes_;
+  const std::function<void()> between_;
+  std::unordered_map<const Watched*, std::shared_ptr<Watched>> watched_;
+  std::vector<std::shared_ptr<Watched>> removed_;  // the batch may name them still
+};
+
+}  // namespace parley::runtime

@@ -1,0 +1,91 @@
+// What the parts of one Rpc share.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+
+#include "base/address.h"
+#include "base/log.h"
+#include "base/metric.h"
+#include "runtime/loop.h"
+#include "runtime/network.h"
+#include "runtime/rpc/rpc.h"
+#include "runtime/rpc/rpc_message.h"
+
+namespace parley::runtime {
+
+class RpcLink;
+struct FrameHeader;
+
+struct RpcMetrics {
+  explicit RpcMetrics(MetricRegistry& registry);
+  void count_call(Verb verb, const char* outcome);
+
+  MetricFamily<Counter> calls;
+  Counter expired;
+  Counter foreign;
+  Counter refused_streams;
+  Counter overdue_streams;
+  std::size_t outstanding_now = 0;  // calls without an answer yet
+  std::size_t serving_now = 0;      // requests whose handler has not answered yet
+  Gauge outstanding;
+  Gauge serving;
+
+ private:
+  std::map<std::pair<Verb, const char*>, Counter*> known_;
+};
+
+// Held by all parts, so that a callback which destroys the Rpc pulls nothing from under them.
+struct RpcContext {
+  RpcContext(const RpcOptions& rpc_options, RpcIdentity own, Endpoint at, Endpoint told,
+             Loop& the_loop, Network& the_network, Logger logger, MetricRegistry& registry)
+      : options(rpc_options),
+        identity(std::move(own)),
+        listen_at(std::move(at)),
+        reached_at(std::move(told)),
+        dials_from(is_wildcard_address(listen_at.address) ? "" : listen_at.address),
+        loop(the_loop),
+        network(the_network),
+        log(logger),
+        metrics(registry) {}
+
+  Hello hello(Channel channel) const {
+    Hello own;
+    own.node = identity.node;
+    own.generation = identity.generation;
+    own.cluster = identity.cluster;
+    own.cluster_name = identity.cluster_name;
+    own.listens_at = reached_at;
+    own.channel = channel;
+    own.silence_max = options.silence_max();
+    own.nonce = identity.nonce;
+    return own;
+  }
+
+  // Of the life at the other end, if that is a member.
+  void hear_commits(RpcLink& link, const FrameHeader& header) const;
+  bool is_member(const Hello& peer, bool asks) const {
+    return !admits || admits(peer.life(), asks);
+  }
+
+  const RpcOptions& options;
+  RpcIdentity identity;
+  const Endpoint listen_at, reached_at;
+  const std::string dials_from;  // empty: any address
+  Loop& loop;
+  Network& network;
+  Logger log;
+  RpcMetrics metrics;
+  std::uint64_t next_request_id = 1;
+  std::size_t unnamed_most = kUnnamedMost;
+  std::function<void(NodeId, const Endpoint&)> on_peer_broken;
+  Rpc::Admits admits;
+  std::function<std::uint64_t()> own_commits = [] { return 0; };
+  Rpc::HeardCommits heard_commits;
+};
+
+// A greeted link broke: logs it and tells the observer.
+void report_broken(const RpcContext& context, const RpcLink& link, const Error& why);
+
+}  // namespace parley::runtime

@@ -1,0 +1,130 @@
+// Listings: the table's rows, with what memory knows laid over them. Memory is the newer of the two
+// wherever it knows a record, and keeps what a listing may have seen older (record_memory.h).
+#include <utility>
+
+#include "storage/memtable/record_keeper.h"
+
+namespace parley::storage {
+namespace {
+
+Token first_token(Slot slot) { return static_cast<Token>(slot) << 48; }
+Token last_token(Slot slot) { return first_token(slot) | UINT64_MAX >> 16; }
+
+// Gives `add` every record behind `after` that there is, in order: a row, or one of memory's up
+// to the token `last`, for which `within` must be true. It says whether to go on.
+template <typename Row, typename Within, typename Add>
+void lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
+              std::vector<Row>& rows, const Within& within, const Add& add) {
+  auto row = rows.begin();
+  bool going_on = true;
+  memory.walk(after, last, [&](const Version& version) {
+    const KeyView key = version.key();
+    if (!within(key)) return false;
+    for (; row != rows.end() && key > row->key; ++row) {
+      going_on = add(std::move(*row));
+      if (!going_on) return false;
+    }
+    if (row != rows.end() && key == row->key) ++row;
+    if (version.condition() != Condition::Missing) going_on = add(Row::of(version));
+    return going_on;
+  });
+  for (; going_on && row != rows.end(); ++row) going_on = add(std::move(*row));
+}
+
+}  // namespace
+
+struct RecordKeeper::SlotListing {
+  Slot slot;
+  RecordKey after;
+  std::size_t limit;
+  Completion<std::vector<ListedKey>> done;
+  std::uint64_t number;
+  std::vector<ListedKey> keys;
+};
+
+struct RecordKeeper::RecordListing {
+  RecordKey after;
+  std::size_t limit;
+  std::size_t bytes_limit;
+  Completion<std::vector<ListedRecord>> done;
+  std::uint64_t number;
+};
+
+void RecordKeeper::list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
+                             std::size_t limit, Completion<std::vector<ListedKey>> done) {
+  if (refuse_read(done)) return;
+  RecordKey from{keyspace, first_token(slot), {}};
+  if (after && *after > from) from = std::move(*after);
+  go_on(std::make_shared<SlotListing>(
+      SlotListing{slot, std::move(from), limit, std::move(done), memory_.begin_listing(), {}}));
+}
+
+void RecordKeeper::go_on(const std::shared_ptr<SlotListing>& listing) {
+  const std::size_t wanted = listing->limit - listing->keys.size();
+  auto take = [this, listing, wanted](Result<std::vector<SlotRow>> rows) {
+    if (!rows) return end(*listing, Result<std::vector<ListedKey>>(rows.error()));
+    const bool more = wanted > 0 && rows->size() == wanted;
+    const RecordKey last = more ? rows->back().key : RecordKey{};
+    lay_over(
+        memory_, listing->after, last_token(listing->slot), *rows,
+        [&](const KeyView& key) { return !more || key <= last; },
+        [&](SlotRow row) {
+          if (listing->keys.size() == listing->limit) return false;
+          listing->keys.push_back({std::move(row.key.key), row.digest});
+          return true;
+        });
+    if (!more || listing->keys.size() == listing->limit) {
+      return end(*listing, Result<std::vector<ListedKey>>(std::move(listing->keys)));
+    }
+    listing->after = last;
+    go_on(listing);
+  };
+  world_.read(ListSlot{
+      listing->after.keyspace, listing->slot, listing->after, wanted, std::move(take), {}});
+}
+
+void RecordKeeper::list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after,
+                                std::size_t limit, std::size_t bytes_limit,
+                                Completion<std::vector<ListedRecord>> done) {
+  if (refuse_read(done)) return;
+  go_on(std::make_shared<RecordListing>(
+      RecordListing{after ? std::move(*after) : RecordKey{keyspace, 0, {}}, limit, bytes_limit,
+                    std::move(done), memory_.begin_listing()}));
+}
+
+void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
+  auto take = [this, listing](Result<std::vector<RecordRow>> rows) {
+    if (!rows) return end(*listing, Result<std::vector<ListedRecord>>(rows.error()));
+    const bool more = !rows->empty();
+    const RecordKey last = more ? rows->back().key : RecordKey{};
+    std::vector<ListedRecord> out;
+    std::size_t bytes = 0;
+    lay_over(
+        memory_, listing->after, more ? last.token : UINT64_MAX, *rows,
+        [&](const KeyView& key) { return !more || key <= last; },
+        [&](RecordRow row) {
+          bytes += row.found.value.size();
+          if (out.size() == listing->limit) return false;
+          if (!out.empty() && bytes > listing->bytes_limit) return false;
+          out.push_back({std::move(row.key), std::move(row.found)});
+          return true;
+        });
+    // None means the end, so there must be one if there is any.
+    if (!more || !out.empty()) {
+      return end(*listing, Result<std::vector<ListedRecord>>(std::move(out)));
+    }
+    listing->after = last;
+    go_on(listing);
+  };
+  world_.read(ListRecords{listing->after.keyspace, listing->after, listing->limit,
+                          listing->bytes_limit, std::move(take)});
+}
+
+template <typename Listing, typename T>
+void RecordKeeper::end(Listing& listing, Result<T> result) {
+  memory_.end_listing(listing.number);
+  --reads_;
+  listing.done(std::move(result));
+}
+
+}  // namespace parley::storage

@@ -1,0 +1,37 @@
+// The blocking part of a start: the directory, the connections, and what is read before the store
+// can answer.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "storage/disk/directory_lock.h"
+#include "storage/disk/read_ahead.h"
+#include "storage/sqlite/sqlite_scan.h"
+#include "storage/sqlite/sqlite_settings.h"
+#include "storage/sqlite/sqlite_sync_count.h"
+
+namespace parley::storage {
+
+struct SqliteParts {
+  explicit SqliteParts(std::uint64_t memory_bytes) : memory(memory_bytes) {}
+
+  std::unique_ptr<DirectoryLock> lock;
+  std::unique_ptr<ReadAhead> ahead;   // may be none; outlives the connections
+  std::unique_ptr<SyncCountVfs> vfs;  // outlives them, too
+  Connection writing, copying, reading;
+  Connection glancing, surveying;  // each may be none
+  RecordMemory memory;
+  StoredState state;
+};
+
+inline std::string database_in(const std::string& directory) { return directory + "/parley.db"; }
+
+// Errors as of open_sqlite_store().
+Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
+                                                const std::string& directory,
+                                                const StoreOptions& options,
+                                                const std::function<Instant()>& now,
+                                                const Logger& log, MetricRegistry& metrics);
+
+}  // namespace parley::storage

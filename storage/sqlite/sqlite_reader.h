@@ -1,0 +1,96 @@
+// The reader: one batch of reads in short read transactions. Runs on the reader's thread (or
+// inline), over a connection of its own that never writes or checkpoints.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <variant>
+#include <vector>
+
+#include "runtime/loop.h"
+#include "storage/sqlite/sqlite_statement.h"
+#include "storage/write_request.h"
+
+namespace parley::storage {
+
+struct GetRecord {
+  RecordKey key;
+  Completion<Found> done;
+};
+// A row of `records`, without its value.
+struct SlotRow {
+  RecordKey key;
+  std::uint64_t digest = 0;
+  static SlotRow of(const Version& version) { return {version.key().copy(), version.digest()}; }
+};
+struct RecordRow {
+  RecordKey key;
+  Found found;
+  static RecordRow of(const Version& version) { return {version.key().copy(), version.found()}; }
+};
+struct ListSlot {
+  KeyspaceNumber keyspace = 0;
+  Slot slot = 0;
+  RecordKey after;  // in the slot, or its first token without a key
+  std::size_t limit = 0;
+  Completion<std::vector<SlotRow>> done;
+  std::vector<SlotRow> so_far;  // what earlier transactions gave
+};
+struct ListRecords {
+  KeyspaceNumber keyspace = 0;
+  RecordKey after;
+  std::size_t limit = 0;
+  std::size_t bytes_limit = 0;
+  Completion<std::vector<RecordRow>> done;
+};
+struct ListHints {
+  NodeId target;
+  std::optional<HintKey> after;
+  std::size_t limit = 0;
+  std::size_t bytes_limit = 0;
+  Completion<std::vector<HintRow>> done;
+};
+struct FindHints {
+  RecordKey key;
+  Completion<std::vector<HintRow>> done;
+};
+using ReadRequest = std::variant<GetRecord, ListSlot, ListRecords, ListHints, FindHints>;
+
+class SqliteReader {
+ public:
+  struct World {
+    std::function<Instant()> now;
+    std::function<void(std::vector<Answer>)> deliver;
+    // A listed row failed its checksum: MarkRecord or MarkHint for the writer. May be dropped: the
+    // next listing asks again. (Whoever asks for one record marks it by himself.)
+    std::function<void(WriteRequest)> mark;
+    std::function<void(const Error&)> fatal;
+  };
+
+  SqliteReader(Connection connection, World world);
+
+  // Takes requests from the front until all are done or the transaction is old: an old snapshot
+  // keeps the write-ahead log from starting anew. What it leaves is to be run next.
+  void run_batch(std::deque<ReadRequest>& queue);
+  // One record, now. For whoever calls when no batch runs any more.
+  Result<Found> record(const RecordKey& key);
+
+ private:
+  using Answers = std::vector<Answer>;
+  // True when done; false to go on in a later transaction.
+  bool read(GetRecord& request, Answers& answers);
+  bool read(ListSlot& request, Answers& answers);
+  bool read(ListRecords& request, Answers& answers);
+  bool read(ListHints& request, Answers& answers);
+  bool read(FindHints& request, Answers& answers);
+  Found load_record(const Statement& row, int digest, int value, const RecordKey& key);
+  HintRow load_hint(const Statement& row);
+  void fail(std::deque<ReadRequest>& queue, Answers& answers, const SqliteError& error);
+
+  bool others_first_ = false;  // gets took all of the last transaction
+  Connection connection_;
+  Statement begin_, commit_, get_, list_slot_, list_records_, list_hints_, find_hints_;
+  const World world_;
+};
+
+}  // namespace parley::storage

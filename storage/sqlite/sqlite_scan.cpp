@@ -1,0 +1,113 @@
+#include "storage/sqlite/sqlite_scan.h"
+
+#include <algorithm>
+#include <set>
+
+#include "storage/journal_entry.h"
+#include "storage/sqlite/sqlite_rows.h"
+
+namespace parley::storage {
+namespace {
+
+// If it is the key of a damaged entry that has rotted, the record's older value would pass for its
+// newest. But the token and the key's length have a check of their own, and tell which record it
+// is.
+void restore_key(JournalEntry& entry, const Connection& connection, const RecordMemory& memory) {
+  RecordKey& key = entry.key;
+  std::set<Bytes> known;
+  const auto see = [&](ByteView other) {
+    if (other.size() == key.key.size()) known.emplace(other);
+    return true;
+  };
+  memory.walk({key.keyspace, key.token, {}}, key.token,
+              [&](const Version& version) { return see(version.key().key); });
+  Statement rows(connection, "SELECT key FROM records WHERE keyspace=?1 AND token=?2");
+  rows.with(std::int64_t{key.keyspace}, stored_token(key.token));
+  while (rows.step()) see(rows.blob(0));
+  if (known.size() != 1) return;
+  key.key = *known.begin();
+  entry.verify();
+}
+
+void scan_journal(const Connection& connection, RecordMemory& memory, StoredState& state) {
+  Statement get(connection, kGetRecord);
+  Statement rows(connection, "SELECT number, entries FROM journal ORDER BY number");
+  std::map<RecordKey, std::uint64_t> damaged;  // with their digests
+  while (rows.step()) {
+    state.commits = loaded_number(rows.number(0));
+    ByteView entries = rows.blob(1);
+    state.journal_bytes += entries.size();
+    while (!entries.empty()) {
+      auto entry = take_entry(entries);
+      if (!entry) {
+        state.damaged = "row " + std::to_string(state.commits) + " of the journal";
+        return;
+      }
+      if (state.marks.covers(entry->key.token, state.commits)) continue;
+      if (entry->found.condition == Condition::Damaged) restore_key(*entry, connection, memory);
+      damaged.erase(entry->key);
+      if (entry->found.condition == Condition::Damaged) damaged[entry->key] = entry->digest;
+      memory.replay(entry->key, std::move(entry->found));
+    }
+  }
+  // If rows were taken away by hand, new ones must not count as folded.
+  state.commits = std::max(state.commits, std::ranges::max(state.marks.commits));
+  for (const auto& [key, digest] : damaged) {
+    if (get_record(get, key).found.digest == digest) memory.forget_replayed(key);
+  }
+}
+
+// Gives the last key that it has read, if that was not the table's last.
+std::optional<RecordKey> scan_records(const Connection& connection, RecordMemory& memory,
+                                      const TableWalk::Pages& pages, Instant deadline) {
+  TableWalk walk(connection, std::nullopt, pages);
+  for (;;) {
+    const SurveyPage page = walk.next_page();
+    memory.take_page(page);
+    if (page.is_last) return std::nullopt;
+    // No other connection could go on in this one's snapshot.
+    if (!page.keeps_snapshot && pages.now() >= deadline) return page.back().copy();
+  }
+}
+
+void scan_hints(const Connection& connection, StoredState& state) {
+  Statement rows(connection, "SELECT target, created, sole, length(value) FROM hints");
+  while (rows.step()) {
+    const NodeId target = NodeId::from_bytes(rows.blob(0)).value_or(NodeId{});
+    state.hints.change(
+        target, std::nullopt,
+        HintShare{loaded_number(rows.number(3)), {rows.number(1)}, rows.number(2) != 0});
+  }
+}
+
+void scan_named(const Connection& connection, StoredState& state) {
+  Statement rows(connection, "SELECT name, digest, value FROM named");
+  while (rows.step()) {
+    const Bytes name(rows.blob(0));
+    StoredRow row = load_row(rows, 1, 2, name);
+    if (name == FoldMarks::kName) {
+      state.marks = FoldMarks::decode(row.found.value);  // none if it is damaged
+      state.marks_damaged = row.found.condition != Condition::Sound;
+      continue;
+    }
+    if (row.found.condition != Condition::Sound) state.damaged = "the named value \"" + name + "\"";
+    state.named[name] = std::move(row.found.value);
+  }
+}
+
+}  // namespace
+
+StoredState scan(const Connection& connection, RecordMemory& memory, const TableWalk::Pages& pages,
+                 Instant deadline) {
+  StoredState state;
+  // A table that fits into memory is read once, and then stays there: it needs no digests.
+  const std::uint64_t bytes = loaded_number(connection.number("PRAGMA page_count")) * kPageBytes;
+  memory.begin_survey(bytes > memory.bytes_most());
+  scan_named(connection, state);
+  scan_journal(connection, memory, state);
+  state.surveyed_to = scan_records(connection, memory, pages, deadline);
+  scan_hints(connection, state);
+  return state;
+}
+
+}  // namespace parley::storage

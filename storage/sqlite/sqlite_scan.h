@@ -1,0 +1,32 @@
+// What a store reads once, at open: the journal, the totals of the hints, the named values, and as
+// much of the survey as it has time for. Throws SqliteError.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "storage/hint_ledger.h"
+#include "storage/memtable/fold_marks.h"
+#include "storage/memtable/record_memory.h"
+#include "storage/sqlite/sqlite_table_walk.h"
+
+namespace parley::storage {
+
+struct StoredState {
+  std::optional<RecordKey> surveyed_to;  // nullopt: the survey is over
+  std::uint64_t journal_bytes = 0;
+  std::uint64_t commits = 0;  // Store::commits
+  FoldMarks marks;
+  bool marks_damaged = false;
+  HintLedger hints;
+  std::map<Bytes, Bytes, std::less<>> named;
+  std::string damaged;  // what cannot be used, in words; empty: nothing
+};
+
+// Puts into `memory` what the journal has and the table may lack. The survey reads one page,
+// and more until `deadline`.
+StoredState scan(const Connection& connection, RecordMemory& memory, const TableWalk::Pages& pages,
+                 Instant deadline);
+
+}  // namespace parley::storage

@@ -1,0 +1,49 @@
+// What a simulator or a test may change about the engine; the daemon takes the defaults. Not part
+// of the floor's contract.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "storage/sqlite/sqlite_store.h"
+
+namespace parley::storage {
+
+enum class StoreThreads : std::uint8_t {
+  Real,    // writer, reader, copier and surveyor have a thread each
+  Inline,  // batches run as turns of the loop, in its thread: deterministic
+};
+
+// The values of PRAGMA synchronous.
+enum class Synchronous : std::uint8_t { Normal = 1, Full = 2 };
+
+struct SqliteSettings {
+  std::string vfs;  // name of a registered SQLite VFS; empty: SQLite's default
+  // Normal does not fsync the log at commit: it breaks the contract of Durability::Fsync, and a
+  // power cut may damage the file. It exists for tests, and to show that they notice.
+  Synchronous synchronous = Synchronous::Full;
+  StoreThreads threads = StoreThreads::Real;
+  // Inline only: how long a batch takes, asked for each; empty: no time.
+  std::function<Duration()> batch_time;
+  // Rows that the survey reads at a time. The loop takes half a millisecond for so many.
+  std::size_t survey_rows = 2048;
+  // Inline only: how long each such page takes once the store is open.
+  Duration survey_time{0};
+  // Bytes free on the directory's file system; empty: asks the system. Asked on the loop and on the
+  // writer's thread, never by both at once.
+  std::function<std::uint64_t(const std::string& directory)> free_bytes;
+  // False: every record that is not in memory is read by the reader.
+  bool glances = true;
+  // False for a VFS whose files are not on this machine's disk: no directory, no lock file.
+  bool real_directory = true;
+};
+
+Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& settings,
+                                                      const std::string& directory,
+                                                      const StoreOptions& options,
+                                                      runtime::Loop& loop, Logger log,
+                                                      MetricRegistry& metrics,
+                                                      std::function<void(const Error&)> fatal);
+
+}  // namespace parley::storage

@@ -1,0 +1,35 @@
+#include "storage/sqlite/sqlite_sync_count.h"
+
+namespace parley::storage {
+namespace {
+constexpr const char* kName = "store_fsyncs_total";
+constexpr const char* kDoc = "fsync calls of the store that succeeded, by kind of file.";
+}  // namespace
+
+SyncCountVfs::SyncCountVfs(const std::string& base, WriteBehind::Send send, MetricRegistry& metrics)
+    : VfsShim(base),
+      behind_(std::move(send)),
+      wal_(metrics, kName, kDoc, {{"file", "wal"}}),
+      database_(metrics, kName, kDoc, {{"file", "database"}}),
+      other_(metrics, kName, kDoc, {{"file", "other"}}),
+      seconds_(metrics, "fsync_seconds", "How long one fsync of the store took.") {}
+
+VfsVerdict SyncCountVfs::before(const VfsEvent& event) {
+  const bool syncs_database = event.file == VfsFile::Database && event.call == VfsCall::Sync;
+  return syncs_database && behind_.has_failed() ? VfsVerdict::Fail : VfsVerdict::Proceed;
+}
+
+void SyncCountVfs::after(const VfsEvent& event, Duration elapsed) {
+  if (event.file == VfsFile::Database && event.call == VfsCall::Write) {
+    behind_.wrote(event.offset, std::ssize(event.data));
+  }
+  if (event.call != VfsCall::Sync) return;
+  if (event.file == VfsFile::Database) behind_.synced();
+  Counter& counter = event.file == VfsFile::Wal        ? wal_
+                     : event.file == VfsFile::Database ? database_
+                                                       : other_;
+  counter.add();
+  seconds_.record(elapsed);
+}
+
+}  // namespace parley::storage

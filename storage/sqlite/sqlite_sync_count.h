@@ -1,0 +1,28 @@
+// Counts and times every fsync of the store, by kind of file: what the promise "acked means
+// fsynced" is checked against. As the one shim of a running node, it also spares calls to the log,
+// and sends a checkpoint's pages to the disk in portions.
+#pragma once
+
+#include "base/metric.h"
+#include "storage/disk/write_behind.h"
+#include "storage/sqlite/sqlite_vfs_shim.h"
+
+namespace parley::storage {
+
+class SyncCountVfs final : public VfsShim {
+ public:
+  SyncCountVfs(const std::string& base, WriteBehind::Send send, MetricRegistry& metrics);
+
+  bool spares_log_calls() const override { return true; }
+  VfsVerdict before(const VfsEvent& event) override;
+  void after(const VfsEvent& event, Duration elapsed) override;
+  std::uint64_t wal_syncs() const { return wal_.value(); }
+  std::uint64_t database_syncs() const { return database_.value(); }
+
+ private:
+  WriteBehind behind_;  // the copier and the writer take turns with the database
+  Counter wal_, database_, other_;
+  Histogram seconds_;
+};
+
+}  // namespace parley::storage

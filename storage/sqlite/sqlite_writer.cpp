@@ -1,0 +1,496 @@
+#include "storage/sqlite/sqlite_writer.h"
+
+#include <algorithm>
+
+#include "storage/journal_entry.h"
+#include "storage/memtable/fold_marks.h"
+
+namespace parley::storage {
+namespace {
+
+// A transaction that has written so much is committed: whoever waits behind a huge value waits
+// for one of them, not for a whole group.
+constexpr std::size_t kGroupBytesMost = 16_MiB;
+// What one commit does for a fold, while clients wait for it.
+constexpr Duration kFoldMost = 2ms;
+// Rows of the journal that it takes away: each may free a chain of pages.
+constexpr std::size_t kTrimmedMost = 64;
+constexpr std::size_t kTrimmedBytesMost = 1_MiB;
+constexpr Duration kMeasurePause = 100ms;
+
+// The answer to a part of a request: the last one says that all is done.
+template <typename T>
+std::function<void(const Error*)> only_an_error_of(const Completion<T>& done) {
+  return [done](const Error* error) {
+    if (error != nullptr) done(*error);
+  };
+}
+
+template <typename Request>
+constexpr bool kAnswered = requires(Request& request) {
+  request.done;
+};
+
+}  // namespace
+
+Error disk_full_error() {
+  return {ErrorCode::DiskFull, "the disk is full: writes are refused until there is room"};
+}
+
+WriterMetrics::WriterMetrics(MetricRegistry& metrics)
+    : commits(metrics, "store_commits_total", "Transactions committed by the store."),
+      updates(metrics, "store_updates_total", "Requests that these transactions held."),
+      damaged(metrics, "store_damaged_total", "Records and hints found with a wrong checksum."),
+      checkpoints(metrics, "store_checkpoints_total", "Checkpoints of the write-ahead log."),
+      refused(metrics, "store_refused_full_total", "Writes refused because the disk is full."),
+      commit_seconds(metrics, "store_commit_seconds", "How long one COMMIT took.") {}
+
+SqliteWriter::SqliteWriter(Connection connection, std::uint64_t commits,
+                           std::uint64_t checkpoint_pages, DiskRoom& room, World world, Logger log,
+                           WriterMetrics& metrics)
+    : connection_(std::move(connection)),
+      begin_(connection_, "BEGIN IMMEDIATE"),
+      commit_(connection_, "COMMIT"),
+      rows_(std::make_unique<WriterRows>(connection_)),
+      room_(room),
+      world_(std::move(world)),
+      log_(log),
+      metrics_(metrics),
+      checkpoints_(connection_, checkpoint_pages, world_.call_copier, metrics.checkpoints),
+      commits_(commits) {
+  measure();
+}
+
+SqliteWriter::~SqliteWriter() = default;
+
+void SqliteWriter::run_batch(std::deque<WriteRequest>& queue) {
+  const std::size_t taken = queue.size();
+  if (!failed_) hear_copier(queue);
+  if (failed_) return world_.bury(std::exchange(queue, {}));
+  write(queue);
+  if (!failed_) checkpointed(checkpoints_.go_on());
+  if (failed_) return;
+  if (held_ && !checkpoints_.holds_folds_back() && queue.size() < taken) {
+    queue.emplace_back(*std::exchange(held_, {}));
+  }
+  measure();
+}
+
+void SqliteWriter::write(std::deque<WriteRequest>& queue) {
+  Group group;
+  const char* doing = "write";
+  try {
+    const DiskRoom::Left left = room_.look();
+    if (left != DiskRoom::Left::Enough) {
+      Delivery delivery;
+      refuse(queue, left != DiskRoom::Left::None, delivery);
+      deliver(std::move(delivery));
+    }
+    if (queue.empty()) return;
+    begin_.with().run();
+    work(queue, group);
+    if (group.takes_late_records && queue.empty()) {
+      world_.take_late_records(queue);
+      work(queue, group);
+    }
+    doing = "commit";
+    commit(group);
+  } catch (const SqliteError& error) {
+    if (error.disk_full()) {
+      roll_back_full(group, queue);
+    } else {
+      fail_stop(doing, error);
+      bury(group, queue);
+    }
+    return;
+  }
+  room_.found_some();
+  metrics_.commits.add();
+  deliver_committed(group);
+  for (auto& request : group.again) queue.push_back(std::move(request));
+}
+
+void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
+  while (!queue.empty() && group.bytes < kGroupBytesMost) {
+    prefetch_ahead(queue);
+    std::visit([&](auto& request) { apply(request, group); }, queue.front());
+    queue.pop_front();
+  }
+}
+
+// A copy of the directory that lacks what was committed after it was taken is told from the others'
+// knowledge of this number. So it counts what clients may miss: records and hints.
+void SqliteWriter::commit(const Group& group) {
+  const auto changes_hints = [](const Finished& finished) {
+    return std::any_of(finished.changes.begin(), finished.changes.end(), [](const Change& change) {
+      return std::holds_alternative<HintChange>(change);
+    });
+  };
+  std::uint64_t count = commits();
+  if (!group.journal.bytes().empty() ||
+      std::any_of(group.finished.begin(), group.finished.end(), changes_hints)) {
+    rows_->append_journal(++count, group.journal.bytes());
+    ++new_rows_;
+    new_bytes_ += group.journal.bytes().size();
+  }
+  const Instant begin = world_.now();
+  commit_.with().run();
+  metrics_.commit_seconds.record(world_.now() - begin);
+  commits_.store(count, std::memory_order_relaxed);
+}
+
+// --- no room ---
+
+void SqliteWriter::undo_records(Delivery& delivery) {
+  undone_era_ = era_;
+  delivery.undone_era = era_;
+}
+
+void SqliteWriter::refuse(std::deque<WriteRequest>& queue, bool but_needed, Delivery& delivery) {
+  std::deque<WriteRequest> kept;
+  bool records = false;
+  for (auto& request : queue) {
+    const bool needed = std::holds_alternative<PutNamed>(request) ||
+                        std::holds_alternative<AppendRecord>(request) ||
+                        std::holds_alternative<MarkRecord>(request) ||
+                        std::holds_alternative<Fold>(request);
+    if (but_needed && needed) {
+      kept.push_back(std::move(request));
+      continue;
+    }
+    if (const auto* record = std::get_if<AppendRecord>(&request)) {
+      era_ = std::max(era_, record->era);
+      if (record->era <= undone_era_) continue;
+      records = true;
+      continue;
+    }
+    std::visit(
+        [&](auto& one) {
+          if constexpr (kAnswered<std::decay_t<decltype(one)>>) {
+            metrics_.refused.add();
+            delivery.answers.push_back(
+                {0, [done = std::move(one.done)] { done(disk_full_error()); }});
+          }
+        },
+        request);
+  }
+  queue = std::move(kept);
+  if (records) undo_records(delivery);
+}
+
+void SqliteWriter::roll_back_full(Group& group, std::deque<WriteRequest>& queue) {
+  // SQLite may have rolled back by itself: only this flag tells.
+  if (sqlite3_get_autocommit(connection_.get()) == 0) {
+    try {
+      connection_.exec("ROLLBACK");
+    } catch (const SqliteError& error) {
+      fail_stop("roll back", error);
+      return bury(group, queue);
+    }
+  }
+  room_.found_none("write");
+  measured_ = {};  // the log may have grown
+  Delivery delivery;
+  bool records = false;
+  for (auto& finished : group.finished) {
+    records = records || finished.records > 0;
+    if (!finished.answer) continue;
+    metrics_.refused.add();
+    delivery.answers.push_back({0, [answer = std::exchange(finished.answer, nullptr)] {
+                                  const Error error = disk_full_error();
+                                  answer(&error);
+                                }});
+  }
+  if (records) undo_records(delivery);
+  refuse(queue, false, delivery);
+  deliver(std::move(delivery));
+  bury(group, queue);
+}
+
+// What is left is not answered: after a failure nobody knows what of it a restart will find, and
+// after a full disk it is the rest of what was answered. What it owns belongs to the loop.
+void SqliteWriter::bury(Group& group, std::deque<WriteRequest>& queue) {
+  for (auto& finished : group.finished) {
+    if (!finished.answer) continue;
+    queue.emplace_back(PutNamed{{}, {}, [answer = std::move(finished.answer)](const Status&) {}});
+  }
+  for (auto& request : group.again) queue.push_back(std::move(request));
+  if (!queue.empty()) world_.bury(std::exchange(queue, {}));
+}
+
+void SqliteWriter::fail_stop(const std::string& doing, const SqliteError& error) {
+  failed_ = true;
+  log_.error("store.failed", {{"doing", doing}, {"code", error.code}, {"error", error.text}});
+  world_.fatal({error.corrupt() ? ErrorCode::Damaged : ErrorCode::Internal,
+                "the store cannot " + doing + " any more: " + error.text});
+}
+
+// --- deliveries ---
+
+void SqliteWriter::deliver(Delivery delivery) {
+  if (delivery.changes.empty() && delivery.answers.empty() && !delivery.undone_era) return;
+  delivery.commits = commits();
+  world_.deliver(std::move(delivery));
+}
+
+void SqliteWriter::deliver_committed(Group& group) {
+  Delivery delivery;
+  delivery.journal_bytes = group.journal.bytes().size();
+  std::size_t updates = 0;
+  for (Finished& finished : group.finished) {
+    updates += std::max<std::size_t>(finished.records, 1);
+    std::move(finished.changes.begin(), finished.changes.end(),
+              std::back_inserter(delivery.changes));
+    if (finished.records > 0) delivery.answers.push_back({finished.records, {}});
+    if (finished.answer) {
+      delivery.answers.push_back({0, [answer = std::move(finished.answer)] { answer(nullptr); }});
+    }
+  }
+  metrics_.updates.add(updates);
+  deliver(std::move(delivery));
+}
+
+// --- the requests ---
+
+void SqliteWriter::apply(AppendRecord& request, Group& group) {
+  era_ = std::max(era_, request.era);
+  if (request.era <= undone_era_) return;  // the loop knows, or hears of it soon
+  if (request.version) {
+    append_entry(group.journal, request.version);
+    group.bytes += entry_bytes(request.version);
+  }
+  if (group.finished.empty() || group.finished.back().records == 0) group.finished.emplace_back();
+  ++group.finished.back().records;
+}
+
+// A damaged one has the digest 0, and no value.
+void SqliteWriter::put_in_table(const Version& version) {
+  if (version.condition() == Condition::Missing) return rows_->erase_record(version.key());
+  rows_->put_record(version.key(), version.digest(), version.value());
+}
+
+// Twice as much as was written meanwhile: otherwise the journal would grow as long as a load lasts.
+bool SqliteWriter::trim_journal(std::uint64_t to) {
+  const std::size_t rows = std::max(kTrimmedMost, 2 * std::exchange(new_rows_, 0));
+  const std::size_t bytes = std::max(kTrimmedBytesMost, 2 * std::exchange(new_bytes_, 0));
+  // The last row stays: its number counts the commits.
+  to = std::min(to, std::max<std::uint64_t>(commits(), 1) - 1);
+  if (to == 0 || rows_->trim_journal(to, rows, bytes) == 0) return false;
+  measured_ = {};  // there may be room again
+  return true;
+}
+
+void SqliteWriter::apply(Fold& request, Group& group) {
+  if (checkpoints_.holds_folds_back()) {
+    held_ = std::move(request);
+    return;
+  }
+  const Instant begin = world_.now();
+  while (request.written < request.records->size()) {
+    put_in_table((*request.records)[request.written++]);
+    if (!request.hurried && world_.now() - begin >= kFoldMost) break;
+  }
+  // That took a while, and whoever came meanwhile need not wait for another commit.
+  group.takes_late_records = !request.hurried;
+  if (!request.marks.empty()) rows_->put_named(FoldMarks::kName, std::exchange(request.marks, {}));
+  const bool more = trim_journal(request.journal_to);
+  Finished finished;
+  if (request.written == request.records->size()) {
+    finished.answer = [done = std::move(request.done), more](const Error* error) {
+      if (error != nullptr) return done(*error);
+      done(more);
+    };
+  } else {
+    finished.answer = only_an_error_of(request.done);
+    group.again.emplace_back(std::move(request));
+  }
+  group.finished.push_back(std::move(finished));
+}
+
+void SqliteWriter::apply(UpdateHint& request, Group& group) {
+  const std::optional<StoredHint> current = rows_->hint(request.key);
+  const StoredRow row = current ? current->row : StoredRow{};
+  Updated updated;
+  updated.before = row.found.condition;
+  updated.digest = row.found.digest;
+  Finished finished;
+  const std::optional<Bytes> value = request.decide(row.found);
+  if (value && value->size() > kValueBytesMost) {
+    finished.answer = [done = std::move(request.done)](const Error* error) {
+      done(error != nullptr ? *error : Error{ErrorCode::TooLarge, "the hint is too large"});
+    };
+    group.finished.push_back(std::move(finished));
+    return;
+  }
+  const bool damaged = updated.before == Condition::Damaged && row.digest != 0;
+  if (damaged) found_damaged("hint", request.key.record);
+  if (value) {
+    HintShare share{value->size(), request.now, request.sole};
+    if (current) {
+      // The age is that of the oldest write it may hold.
+      share.created = current->share.created;
+      share.sole = share.sole || current->share.sole;
+    }
+    const bool same = updated.before == Condition::Sound && *value == row.found.value &&
+                      share.sole == current->share.sole;
+    if (!same) {
+      updated.changed = true;
+      updated.digest = record_digest(request.key.record.key, *value);
+      rows_->put_hint(request.key, updated.digest, share, *value);
+      group.bytes += request.key.record.key.size() + value->size();
+      HintChange change{request.key.target, std::nullopt, share};
+      if (current) change.before = current->share;
+      finished.changes.push_back(change);
+    }
+  } else if (damaged) {
+    rows_->mark_hint(request.key);
+  }
+  finished.answer = [done = std::move(request.done), updated](const Error* error) {
+    if (error != nullptr) return done(*error);
+    done(updated);
+  };
+  group.finished.push_back(std::move(finished));
+}
+
+void SqliteWriter::apply(EraseHint& request, Group& group) {
+  const std::optional<StoredHint> current = rows_->hint(request.key);
+  // A damaged hint is listed with digest 0, and can be erased by it.
+  const bool erased = current && current->row.found.digest == request.digest;
+  Finished finished;
+  if (erased) {
+    rows_->erase_hint(request.key);
+    group.bytes += request.key.record.key.size();
+    finished.changes.push_back(HintChange{request.key.target, current->share, std::nullopt});
+  }
+  finished.answer = [done = std::move(request.done), erased](const Error* error) {
+    if (error != nullptr) return done(*error);
+    done(erased);
+  };
+  group.finished.push_back(std::move(finished));
+}
+
+void SqliteWriter::apply(DropHints& request, Group& group) {
+  constexpr std::size_t kSliceRows = 512;
+  auto rows = rows_->droppable(request.target, request.after, kSliceRows);
+  Finished finished;
+  for (const auto& row : rows) {
+    rows_->erase_hint(row.key);
+    finished.changes.push_back(HintChange{row.key.target, row.share, std::nullopt});
+  }
+  const std::uint64_t dropped = request.dropped + rows.size();
+  if (rows.size() < kSliceRows) {
+    finished.answer = [done = std::move(request.done), dropped](const Error* error) {
+      if (error != nullptr) return done(*error);
+      done(dropped);
+    };
+  } else {
+    // What earlier slices dropped stays dropped.
+    DropHints rest{request.target, request.after, dropped, request.done};
+    rest.after = rows.back().key;
+    finished.answer = only_an_error_of(request.done);
+    group.again.push_back(std::move(rest));
+  }
+  group.finished.push_back(std::move(finished));
+}
+
+void SqliteWriter::apply(PutNamed& request, Group& group) {
+  Finished finished;
+  finished.changes.emplace_back(
+      NamedChange{request.name, rows_->named(request.name), request.value});
+  rows_->put_named(request.name, request.value);
+  group.bytes += request.name.size() + request.value.size();
+  finished.answer = [done = std::move(request.done)](const Error* error) {
+    if (error != nullptr) return done(*error);
+    done(Done{});
+  };
+  group.finished.push_back(std::move(finished));
+}
+
+void SqliteWriter::apply(MarkRecord& request, Group& group) {
+  const StoredRow row = rows_->record(request.key);
+  const bool sound = row.found.condition == Condition::Sound;
+  if (row.found.condition == Condition::Missing || row.digest == 0) return;
+  if (sound && !group.records_anew.insert(request.key).second) return;
+  found_damaged("record", request.key);
+  if (sound) {
+    group.bytes += row.found.value.size();
+    rows_->rewrite_record(request.key, row);
+  } else {
+    rows_->mark_record(request.key);
+  }
+  Finished finished;
+  finished.changes.emplace_back(RecordMarked{request.key, row.digest, sound});
+  group.finished.push_back(std::move(finished));
+}
+
+void SqliteWriter::apply(MarkHint& request, Group& group) {
+  const std::optional<StoredHint> current = rows_->hint(request.key);
+  if (!current) return;
+  const bool sound = current->row.found.condition == Condition::Sound;
+  if (!sound && current->row.digest == 0) return;
+  if (sound && !group.hints_anew.insert(request.key).second) return;
+  found_damaged("hint", request.key.record);
+  if (sound) {
+    group.bytes += current->row.found.value.size();
+    return rows_->rewrite_hint(request.key, *current);
+  }
+  rows_->mark_hint(request.key);
+}
+
+// Counted and logged where the row is marked or written anew. A mark that comes after its row was
+// mended counts once more: the digest cannot tell, for it may be what rotted.
+void SqliteWriter::found_damaged(const char* what, const RecordKey& key) {
+  metrics_.damaged.add();
+  log_.error("store.damaged", {{"what", what},
+                               {"keyspace", key.keyspace},
+                               {"token", key.token},
+                               {"key_hex", to_hex(ByteView(key.key).substr(0, 64))}});
+}
+
+// --- checkpoints ---
+
+void SqliteWriter::hear_copier(std::deque<WriteRequest>& queue) {
+  if (!checkpoints_.is_under_way()) return;
+  const auto copied = std::find_if(queue.begin(), queue.end(), [](const WriteRequest& request) {
+    return std::holds_alternative<LogCopied>(request);
+  });
+  if (copied == queue.end()) return;
+  checkpoints_.copier_is_back();
+  checkpointed(std::get<LogCopied>(*copied).error);
+  queue.erase(copied);
+}
+
+void SqliteWriter::checkpointed(const std::optional<SqliteError>& error) {
+  if (!error) return;
+  // Nothing is lost: it is all in the log still.
+  if (error->disk_full()) return room_.found_none("checkpoint");
+  fail_stop("checkpoint", *error);
+}
+
+void SqliteWriter::close() {
+  if (!failed_) checkpointed(checkpoints_.close());
+}
+
+void SqliteWriter::measure_files() {
+  std::uint64_t total = 0;
+  for (const int which : {SQLITE_FCNTL_FILE_POINTER, SQLITE_FCNTL_JOURNAL_POINTER}) {
+    sqlite3_file* file = nullptr;
+    sqlite3_int64 size = 0;
+    if (sqlite3_file_control(connection_.get(), "main", which, &file) != SQLITE_OK) continue;
+    if (file == nullptr || file->pMethods == nullptr) continue;
+    if (file->pMethods->xFileSize(file, &size) == SQLITE_OK) total += loaded_number(size);
+  }
+  bytes_on_disk_.store(total, std::memory_order_relaxed);
+}
+
+// Not after each commit: a file whose size was asked for has its inode written at its next change.
+void SqliteWriter::measure() {
+  const Instant now = world_.now();
+  const bool is_due = now - measured_ >= kMeasurePause;
+  if (checkpoints_.sizes_may_have_changed() || is_due) measure_files();
+  if (!is_due) return;
+  measured_ = now;
+  room_.set_reusable(rows_->reusable_bytes());
+}
+
+}  // namespace parley::storage

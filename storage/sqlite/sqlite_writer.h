@@ -1,0 +1,126 @@
+// The writer: one batch of requests is one transaction, and the records in it are one row of the
+// journal. Runs on the writer's thread (or inline); owns the only connection that writes.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <set>
+
+#include "base/codec.h"
+#include "base/log.h"
+#include "base/metric.h"
+#include "storage/disk/disk_room.h"
+#include "storage/sqlite/sqlite_checkpoints.h"
+#include "storage/sqlite/sqlite_rows.h"
+#include "storage/write_request.h"
+
+namespace parley::storage {
+
+struct WriterMetrics {
+  explicit WriterMetrics(MetricRegistry& metrics);
+  Counter commits, updates, damaged, checkpoints, refused;
+  Histogram commit_seconds;
+};
+
+class SqliteWriter {
+ public:
+  // The world as the writer sees it. All are called on its thread.
+  struct World {
+    std::function<Instant()> now;
+    std::function<void(Delivery)> deliver;    // to the loop, in order
+    std::function<void(const Error&)> fatal;  // at most once; nothing is delivered after it
+    std::function<void(std::deque<WriteRequest>)> bury;  // destroyed on the loop, never answered
+    std::function<void()> call_copier;                   // answered by LogCopied
+    // Adds the records that have come since the batch began, up to the first other request.
+    std::function<void(std::deque<WriteRequest>&)> take_late_records;
+  };
+  // `commits`: how many the database has had.
+  SqliteWriter(Connection connection, std::uint64_t commits, std::uint64_t checkpoint_pages,
+               DiskRoom& room, World world, Logger log, WriterMetrics& metrics);
+  ~SqliteWriter();
+
+  // One group: takes requests from the front until all are done or the group is large in bytes;
+  // what it leaves is to be run next, and never more than it got, late records included.
+  void run_batch(std::deque<WriteRequest>& queue);
+  // A last checkpoint, so that the log is empty. After the last batch.
+  void close();
+
+  const Connection& connection() const { return connection_; }
+  // From any thread.
+  std::uint64_t bytes_on_disk() const { return bytes_on_disk_.load(std::memory_order_relaxed); }
+  std::uint64_t commits() const { return commits_.load(std::memory_order_relaxed); }  // store.h
+
+ private:
+  // One request's work, written but not yet committed; or that of several appended records.
+  struct Finished {
+    std::vector<Change> changes;
+    std::size_t records = 0;
+    std::function<void(const Error*)> answer;  // nullptr: success
+  };
+  struct Group {
+    std::vector<Finished> finished;
+    ByteWriter journal;  // entries
+    std::size_t bytes = 0;
+    bool takes_late_records = false;
+    std::vector<WriteRequest> again;  // the rest of sliced requests
+    // Sound to this connection, rotten in the file: written anew once, however many readers met it.
+    std::set<RecordKey> records_anew;
+    std::set<HintKey> hints_anew;
+  };
+
+  // Takes all it refuses out of the queue; with `but_needed`, not what is small and needed, was
+  // decided upon already, or makes room.
+  void refuse(std::deque<WriteRequest>& queue, bool but_needed, Delivery& delivery);
+  // Nothing that was decided upon until now is written any more.
+  void undo_records(Delivery& delivery);
+  void write(std::deque<WriteRequest>& queue);
+  void work(std::deque<WriteRequest>& queue, Group& group);
+  void commit(const Group& group);
+  void deliver(Delivery delivery);
+  void deliver_committed(Group& group);
+  void roll_back_full(Group& group, std::deque<WriteRequest>& queue);
+  void fail_stop(const std::string& doing, const SqliteError& error);
+  void bury(Group& group, std::deque<WriteRequest>& queue);
+
+  void put_in_table(const Version& version);
+  // Deletes what a fold made needless; false: there is no more of it.
+  bool trim_journal(std::uint64_t to);
+
+  void apply(AppendRecord& request, Group& group);
+  void apply(Fold& request, Group& group);
+  void apply(UpdateHint& request, Group& group);
+  void apply(EraseHint& request, Group& group);
+  void apply(DropHints& request, Group& group);
+  void apply(PutNamed& request, Group& group);
+  void apply(MarkRecord& request, Group& group);
+  void apply(MarkHint& request, Group& group);
+  void apply(LogCopied&, Group&) {}  // heard before
+  void found_damaged(const char* what, const RecordKey& key);
+
+  void hear_copier(std::deque<WriteRequest>& queue);
+  void checkpointed(const std::optional<SqliteError>& error);
+  void measure();
+  void measure_files();
+
+  Connection connection_;
+  Statement begin_, commit_;
+  std::unique_ptr<WriterRows> rows_;
+  DiskRoom& room_;
+  const World world_;
+  const Logger log_;
+  WriterMetrics& metrics_;
+
+  bool failed_ = false;
+  std::uint64_t era_ = 0;                     // of the records that came last
+  std::uint64_t undone_era_ = 0;              // records up to this era are not written any more
+  std::size_t new_rows_ = 0, new_bytes_ = 0;  // of the journal, since a fold came by
+  Instant measured_{};
+  Checkpoints checkpoints_;
+  std::optional<Fold> held_;  // until the checkpoint is over
+  std::atomic<std::uint64_t> bytes_on_disk_{0};
+  std::atomic<std::uint64_t> commits_;
+};
+
+}  // namespace parley::storage
