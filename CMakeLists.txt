@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(parley VERSION 0.1.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
+project(parley VERSION 0.3.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -22,11 +22,14 @@ option(PARLEY_LINK_WHOLE "The simulator with archives and tcmalloc, where they a
 
 find_program(PARLEY_CCACHE ccache)
 if(PARLEY_CCACHE)
-  # Without this sloppiness ccache keeps nothing that was compiled with a precompiled header. And
-  # with the dependencies that the compiler lists, it need not run the preprocessor first.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
-                                  ${PARLEY_CCACHE})
+  # Without this sloppiness ccache keeps nothing that was compiled with a precompiled header. The
+  # rest lets all clones share their results. CCACHE_DEPEND would prevent that, since CMake writes
+  # absolute paths into unity sources and precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros
+      CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${PARLEY_CCACHE})
 endif()
+# __FILE__ is the same in every clone.
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 find_program(PARLEY_MOLD mold)
 if(PARLEY_MOLD)
   add_link_options(-fuse-ld=mold)
@@ -65,8 +68,6 @@ if(CMAKE_UNITY_BUILD)
   # g++ takes the sources for headers then, and warns of what has no place in a header.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
-
-add_compile_definitions(PARLEY_VERSION="${PROJECT_VERSION}")
 
 find_package(Threads REQUIRED)
 find_package(CapnProto REQUIRED)
@@ -163,6 +164,12 @@ parley_floor(api/console parley_api_http parley_api_client CapnProto::capnp-json
 parley_floor(api/redis parley_api_http)
 parley_floor(api/node parley_api_console parley_api_redis)
 
+# Only for those that print it, so that a new version does not compile everything again.
+function(parley_define_version)
+  set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS PARLEY_VERSION="${PROJECT_VERSION}")
+endfunction()
+parley_define_version(parley_api_redis parley_api_node)
+
 # The console's page is compiled in, so a node needs no file beside it; CMake alone turns it into a
 # string. A change of it configures anew.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS api/console/console.html)
@@ -220,7 +227,11 @@ endfunction()
 
 # Version 2 of Catch2 is a header, version 3 a library.
 find_package(Catch2 QUIET)
-add_library(parley_catch OBJECT tests/catch_main.cpp)
+add_library(parley_catch OBJECT tests/catch_main.cpp tests/paths.cpp)
+set_target_properties(parley_catch PROPERTIES UNITY_BUILD OFF)
+target_include_directories(parley_catch PUBLIC ${PROJECT_SOURCE_DIR})
+set_source_files_properties(tests/paths.cpp PROPERTIES COMPILE_DEFINITIONS
+  "PARLEY_SOURCE_DIR=\"${PROJECT_SOURCE_DIR}\";PARLEY_BINARY_DIR=\"${PROJECT_BINARY_DIR}\"")
 if(TARGET Catch2::Catch2)
   target_link_libraries(parley_catch PUBLIC Catch2::Catch2)
 endif()

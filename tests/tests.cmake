@@ -7,8 +7,6 @@ foreach(floor base runtime ring storage membership replication repair api)
 endforeach()
 
 parley_test_program(test_tidy tests/tidy/tidy_test.cpp)
-target_include_directories(test_tidy PRIVATE ${PROJECT_SOURCE_DIR})
-target_compile_definitions(test_tidy PRIVATE PARLEY_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 add_test(NAME tidy COMMAND test_tidy)
 
 # parleyd's own words: what it makes of flags, variables and files.
@@ -44,7 +42,7 @@ add_dependencies(unit_tests test_bench)
 
 # What a program links against that uses the client library.
 set(PARLEY_CLIENT_LINK
-    "-I${PROJECT_BINARY_DIR}/generated -L${PROJECT_BINARY_DIR} -lparley_api_client -lparley_api_schema -lparley_ring -lparley_runtime \
+    "-lparley_api_client -lparley_api_schema -lparley_ring -lparley_runtime \
 -lparley_base -lcapnp-rpc -lcapnp -lkj-async -lkj -lxxhash -lcrypto -lspdlog -lfmt -lpthread")
 
 # Archives of a sanitizer build want its runtime.
@@ -60,11 +58,7 @@ function(parley_process_tests)
   parley_test_program(test_process ${sources} tools/demo/traffic.cpp)
   target_link_libraries(test_process PRIVATE parley_storage_harness parley_local
                         nlohmann_json::nlohmann_json)
-  target_compile_definitions(test_process PRIVATE
-    PARLEY_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
-    PARLEY_BINARY_DIR="${PROJECT_BINARY_DIR}"
-    PARLEY_TEST_OUTPUT="${PROJECT_BINARY_DIR}/test-output"
-    PARLEY_EXAMPLE_LINK="${PARLEY_CLIENT_LINK}")
+  target_compile_definitions(test_process PRIVATE PARLEY_EXAMPLE_LINK="${PARLEY_CLIENT_LINK}")
   target_precompile_headers(test_process PRIVATE <nlohmann/json.hpp> api/client.h
                             tools/local/local_cluster.h)
   parley_compile_fastest(test_process)
@@ -83,7 +77,7 @@ function(parley_process_tests)
     get_filename_component(stem ${source} NAME_WE)
     if(stem MATCHES "^(.*)_test$")
       set(tag ${CMAKE_MATCH_1})
-      add_test(NAME process.${tag} COMMAND test_process "[${tag}]")
+      add_test(NAME process.${tag} COMMAND test_process --filenames-as-tags "[#${stem}]~[.]")
       set_tests_properties(process.${tag} PROPERTIES TIMEOUT 400)
     endif()
   endforeach()
@@ -167,7 +161,6 @@ function(parley_sim_tests)
   parley_link_whole(parley-sim)
   parley_test_program(test_sim ${tests})
   target_link_libraries(test_sim PRIVATE parley_simulator)
-  target_compile_definitions(test_sim PRIVATE PARLEY_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   # The same seeds every time, each twice: a change that breaks one has broken it for certain.
   # A sanitizer's build is twenty times slower: it looks at memory, not at histories.
   set(seeds 300)
@@ -210,7 +203,7 @@ function(parley_sim_tests)
   foreach(test ${tests})
     get_filename_component(stem ${test} NAME_WE)
     string(REGEX REPLACE "_test$" "" tag ${stem})
-    add_test(NAME sim.${tag} COMMAND test_sim "[${tag}]")
+    add_test(NAME sim.${tag} COMMAND test_sim --filenames-as-tags "[#${stem}]~[.]")
     # Time is virtual there, so only one that hangs is to be ended: a thousand members take minutes.
     set_tests_properties(sim.${tag} PROPERTIES TIMEOUT 1200)
   endforeach()
@@ -253,6 +246,7 @@ function(parley_mutants)
     "unfit.txt:5: error: the bug forgotten cannot be planted: replication/level.cpp lacks")
   add_library(parley_mutants OBJECT ${copies} ${others})
   target_link_libraries(parley_mutants PRIVATE parley_api_node)
+  parley_define_version(parley_mutants)
   target_compile_options(parley_mutants PRIVATE
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # as for api/
   add_executable(parley-sim-mutants tests/sim/mutants/mutant_hunt.cpp
@@ -292,8 +286,6 @@ function(parley_cost_test)
   target_link_libraries(counted_requests PRIVATE parley_simulator parley_load)
   parley_test_program(test_cost tests/cost/cost_test.cpp)
   target_link_libraries(test_cost PRIVATE parley_local)
-  target_compile_definitions(test_cost PRIVATE PARLEY_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
-    PARLEY_COUNTED_REQUESTS="$<TARGET_FILE:counted_requests>")
   add_dependencies(test_cost counted_requests)
   add_test(NAME cost COMMAND test_cost)
   set_tests_properties(cost PROPERTIES TIMEOUT 400)

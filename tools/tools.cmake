@@ -56,6 +56,7 @@ target_link_libraries(parley PRIVATE parley_cli)
 parley_program(parley-demo demo parley_local CLI11::CLI11 nlohmann_json::nlohmann_json)
 parley_compile_fast(parley_daemon parley_daemon_main parley_help parley_local parley_cli parley)
 parley_compile_fastest(parley-demo)
+parley_define_version(parley_daemon parley_cli)
 # The load that parley-bench puts on servers, for tests too.
 file(GLOB load_sources CONFIGURE_DEPENDS tools/bench/load/*.cpp)
 add_library(parley_load STATIC ${load_sources})

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "tests/catch.h"
+#include "tests/paths.h"
 #include "tools/local/process.h"
 
 using namespace parley;
@@ -25,7 +26,7 @@ struct Costs {
 
 // "put 1 get 2 get-one 3": instructions on all three nodes for one request.
 Costs recorded() {
-  std::istringstream line(local::read_file(std::string(PARLEY_SOURCE_DIR) + "/" + kRecord));
+  std::istringstream line(local::read_file(source_dir() + "/" + kRecord));
   std::string put, get, get_one;
   Costs out;
   line >> put >> out.put >> get >> out.get >> get_one >> out.get_one;
@@ -47,10 +48,10 @@ double collected(const std::string& file) {
 Costs counted(int nodes) {
   const local::ScratchDirectory scratch;
   const std::string out = scratch.path() + "/out";
-  const auto run =
-      local::run({"valgrind", "--tool=callgrind", "--instr-atstart=no",
-                  "--callgrind-out-file=" + out, PARLEY_COUNTED_REQUESTS, std::to_string(nodes)},
-                 {}, std::chrono::minutes(5));
+  const auto run = local::run(
+      {"valgrind", "--tool=callgrind", "--instr-atstart=no", "--callgrind-out-file=" + out,
+       binary_dir() + "/bin/counted_requests", std::to_string(nodes)},
+      {}, std::chrono::minutes(5));
   INFO(run.err);
   REQUIRE(run.exit_code == 0);
   const double requests = std::atof(run.out.c_str());

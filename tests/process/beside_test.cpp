@@ -5,6 +5,7 @@
 
 #include "tests/process/load.h"
 #include "tests/process/shrinking.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -13,7 +14,7 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
           "[beside]") {
   const char* const folder = std::getenv("PARLEY_RELEASED");
   if (folder == nullptr) {
-    WARN("skipped: ./dev test --beside 884505f runs it");
+    report_skip("./dev test --beside 884505f runs it");
     return;
   }
   const std::string released = folder;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/catch.h"
+#include "tests/paths.h"
 
 namespace parley::process_test {
 namespace {
@@ -182,7 +183,7 @@ void Browser::press(const std::string& key) {
 void Browser::type(const std::string& text) { call("Input.insertText", {{"text", text}}); }
 
 void Browser::screenshot(const std::string& name) {
-  const fs::path folder = fs::path(PARLEY_TEST_OUTPUT) / "console";
+  const fs::path folder = fs::path(binary_dir() + "/test-output") / "console";
   fs::create_directories(folder);
   value("scrollTo(0, 0)");
   const Json shot = call("Page.captureScreenshot", {{"format", "png"}});

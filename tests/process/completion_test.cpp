@@ -2,6 +2,7 @@
 #include <sstream>
 
 #include "tests/process/harness.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -64,7 +65,7 @@ TEST_CASE("completion: bash completes verbs, options and their values", "[comple
 
 TEST_CASE("completion: zsh completes the same", "[completion]") {
   if (local::run({"sh", "-c", "command -v zsh"}).exit_code != 0) {
-    WARN("zsh is not installed: its script was not run");
+    report_skip("zsh is not installed: its script was not run");
     return;
   }
   CHECK(zsh_offers("parley get -c ''") == "all\nquorum\none\nany\n");

@@ -5,9 +5,11 @@
 #include <filesystem>
 #include <fstream>
 
+#include "tests/paths.h"
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
 #include "tests/process/sockets.h"
+#include "tests/skip.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tools/daemon/ending.h"
 
@@ -178,7 +180,7 @@ TEST_CASE("daemon: unusable data directories are refused with one line", "[daemo
 
 TEST_CASE("daemon: a full disk refuses writes, serves reads and recovers", "[daemon]") {
   if (!Firewall::available()) {
-    WARN("skipped: needs root to mount a small file system");
+    report_skip("needs root to mount a small file system");
     return;
   }
   SmallDisk disk("24m");
@@ -208,7 +210,7 @@ TEST_CASE("daemon: a full disk refuses writes, serves reads and recovers", "[dae
 
 TEST_CASE("daemon: an owner with a full disk leaves a write to the others", "[daemon]") {
   if (!Firewall::available()) {
-    WARN("skipped: needs root to mount a small file system");
+    report_skip("needs root to mount a small file system");
     return;
   }
   SmallDisk disk("64m");
@@ -244,7 +246,7 @@ TEST_CASE("daemon: an owner with a full disk leaves a write to the others", "[da
 
 TEST_CASE("daemon: a node starts on a disk that is nearly full, and serves reads", "[daemon]") {
   if (!Firewall::available()) {
-    WARN("skipped: needs root to mount a small file system");
+    report_skip("needs root to mount a small file system");
     return;
   }
   SmallDisk disk("200m");
@@ -330,10 +332,10 @@ TEST_CASE("daemon: a kill -9 is known to all of five nodes within 8 s", "[daemon
 
 TEST_CASE("daemon: a clock set an hour wrong on one node harms nothing", "[daemon]") {
 #ifdef PARLEY_SANITIZED
-  WARN("skipped: a sanitizer's runtime wants to be loaded first");
+  report_skip("a sanitizer's runtime wants to be loaded first");
   return;
 #endif
-  const std::string library = std::string(PARLEY_BINARY_DIR) + "/libhour_ahead.so";
+  const std::string library = binary_dir() + "/libhour_ahead.so";
   REQUIRE(fs::exists(library));
   LocalClusterOptions options;
   options.nodes = 3;

@@ -1,7 +1,9 @@
 // The programs in examples/ do what docs/examples.md says of them.
 #include <sstream>
 
+#include "tests/paths.h"
 #include "tests/process/expected.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -10,11 +12,11 @@ namespace {
 
 bool has_program(const std::string& command) {
   if (local::run({"sh", "-c", command + " >/dev/null 2>&1"}).exit_code == 0) return true;
-  WARN("skipped, as this fails: " << command);
+  report_skip("this fails: " + command);
   return false;
 }
 
-std::string example(const std::string& name) { return PARLEY_SOURCE_DIR "/examples/" + name; }
+std::string example(const std::string& name) { return source_dir() + "/examples/" + name; }
 
 struct Served {
   Served() : cluster(options()) { REQUIRE(cluster.start()); }

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "tests/catch.h"
+#include "tests/paths.h"
 #include "tests/process/installed.h"
 #include "tools/local/local_cluster.h"
 #include "tools/local/process.h"
@@ -21,12 +22,12 @@ TEST_CASE("fetch content: a project builds the client library alone, under both 
        "tar -c --exclude=./build --exclude='./build-*' --exclude=./.git . | tar -x -C \"$1\"\n"
        "cd \"$1\"; git init -q -b main; git add -A\n"
        "git -c user.name=test -c user.email=test@localhost commit -q -m all\n",
-       PARLEY_SOURCE_DIR, repository});
+       source_dir(), repository});
   INFO(copied.err);
   REQUIRE(copied.exit_code == 0);
 
   const std::string app = scratch.path() + "/app/fetch", build = scratch.path() + "/build";
-  std::filesystem::copy(std::string(PARLEY_SOURCE_DIR) + "/tests/install", scratch.path() + "/app",
+  std::filesystem::copy(source_dir() + "/tests/install", scratch.path() + "/app",
                         std::filesystem::copy_options::recursive);
   // Not optimised, as most of the time is the compiler's; ccache, where there is one, finds what an
   // earlier run compiled in another folder.

@@ -7,9 +7,11 @@
 #include <thread>
 #include <vector>
 
+#include "tests/paths.h"
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
 #include "tests/process/sockets.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -207,13 +209,13 @@ TEST_CASE("http api: its clients do not crowd out monitors", "[http_api]") {
 
 TEST_CASE("http api: the example in Python loses no word", "[http_api]") {
   if (local::run({"python3", "--version"}).exit_code != 0) {
-    WARN("skipped: there is no python3");
+    report_skip("there is no python3");
     return;
   }
   LocalCluster cluster(nodes(3));
   REQUIRE(cluster.start());
   const auto add = [&](std::size_t i, const std::string& word) {
-    return local::run({"python3", PARLEY_SOURCE_DIR "/examples/shared_list.py",
+    return local::run({"python3", source_dir() + "/examples/shared_list.py",
                        "http://" + cluster.address(i) + ":7404/v1/default/list", word});
   };
   std::vector<std::thread> writers;

@@ -8,6 +8,7 @@
 
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -73,7 +74,7 @@ bool may_open_enough_files() {
   getrlimit(RLIMIT_NOFILE, &limit);
   limit.rlim_cur = std::max(limit.rlim_cur, kFiles);
   if (setrlimit(RLIMIT_NOFILE, &limit) == 0) return true;
-  WARN("skipped, as fewer than " << kFiles << " files may be open");
+  report_skip("fewer than " + std::to_string(kFiles) + " files may be open");
   return false;
 }
 

@@ -7,8 +7,10 @@
 #include <sstream>
 
 #include "tests/notify_listener.h"
+#include "tests/paths.h"
 #include "tests/process/harness.h"
 #include "tests/process/installed.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -98,7 +100,7 @@ TEST_CASE("install: two nodes run as the unit says, and serve the installed prog
   CHECK(run_installed({parley, "get", "greeting", "-o", "raw", "-e", second}) == "hello");
 
   const std::string app = installed.scratch() + "/app";
-  std::filesystem::copy(std::string(PARLEY_SOURCE_DIR) + "/tests/install/client", app);
+  std::filesystem::copy(source_dir() + "/tests/install/client", app);
   run_installed(
       {"cmake", "-S", app, "-B", app + "/build", "-DCMAKE_PREFIX_PATH=" + installed.file("")});
   run_installed({"cmake", "--build", app + "/build"});
@@ -136,8 +138,8 @@ TEST_CASE("install: no file names the checkout or the build folder", "[install]"
     CHECK_FALSE(content.empty());
     if (is_text(content)) {
       ++texts;
-      CHECK(content.find(PARLEY_SOURCE_DIR) == std::string::npos);
-      CHECK(content.find(PARLEY_BINARY_DIR) == std::string::npos);
+      CHECK(content.find(source_dir()) == std::string::npos);
+      CHECK(content.find(binary_dir()) == std::string::npos);
     } else if (content.starts_with("\x7f"
                                    "ELF")) {
       ++programs;
@@ -176,7 +178,7 @@ TEST_CASE("install: the configuration file's examples can all be meant", "[insta
 
 TEST_CASE("install: systemd knows every word of the unit", "[install]") {
   if (local::run({"sh", "-c", "command -v systemd-analyze"}).exit_code != 0) {
-    WARN("systemd-analyze is not installed: it did not read the unit");
+    report_skip("systemd-analyze is not installed: it did not read the unit");
     return;
   }
   const Installed installed;
@@ -201,7 +203,7 @@ TEST_CASE("install: what an administrator has written stays", "[install]") {
   const std::string file = installed.file("etc/parley/parley.toml");
   std::ofstream(file) << "cluster = \"mine\"\n";
   const auto again =
-      local::run({"cmake", "--install", PARLEY_BINARY_DIR, "--prefix", installed.file("")});
+      local::run({"cmake", "--install", binary_dir(), "--prefix", installed.file("")});
   INFO(again.err);
   REQUIRE(again.exit_code == 0);
   CHECK(local::read_file(file) == "cluster = \"mine\"\n");

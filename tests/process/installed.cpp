@@ -3,6 +3,8 @@
 #include <chrono>
 
 #include "tests/catch.h"
+#include "tests/paths.h"
+#include "tests/skip.h"
 
 namespace parley::process_test {
 namespace {
@@ -20,20 +22,19 @@ const char* const kHide =
 
 Installed::Installed() {
   const auto run = local::run(
-      {"cmake", "--install", PARLEY_BINARY_DIR, "--prefix", scratch() + "/prefix"}, {}, kLimit);
+      {"cmake", "--install", binary_dir(), "--prefix", scratch() + "/prefix"}, {}, kLimit);
   INFO(run.out << run.err);
   REQUIRE(run.exit_code == 0);
 }
 
 std::vector<std::string> without_checkout(std::vector<std::string> command) {
-  const std::vector<std::string> hide = {
-      "unshare", "-m", "sh", "-c", kHide, PARLEY_SOURCE_DIR, PARLEY_BINARY_DIR};
+  const std::vector<std::string> hide = {"unshare", "-m",         "sh",        "-c",
+                                         kHide,     source_dir(), binary_dir()};
   static const bool can_hide = [&hide] {
     std::vector<std::string> look = hide;
-    look.insert(look.end(),
-                {"test", "!", "-e", std::string(PARLEY_SOURCE_DIR) + "/CMakeLists.txt"});
+    look.insert(look.end(), {"test", "!", "-e", source_dir() + "/CMakeLists.txt"});
     const bool hidden = local::run(look).exit_code == 0;
-    if (!hidden) WARN("the checkout cannot be hidden here, so this test sees it");
+    if (!hidden) report_skip("the checkout cannot be hidden here, so this test sees it");
     return hidden;
   }();
   if (can_hide) command.insert(command.begin(), hide.begin(), hide.end());

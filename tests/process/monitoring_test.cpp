@@ -1,6 +1,7 @@
 // The files under docs/monitoring/ name metrics: each is served by a node.
 #include <regex>
 
+#include "tests/paths.h"
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
 
@@ -10,7 +11,7 @@ using namespace parley::process_test;
 namespace {
 
 std::string monitoring_file(const std::string& name) {
-  std::string text = local::read_file(PARLEY_SOURCE_DIR "/docs/monitoring/" + name);
+  std::string text = local::read_file(source_dir() + "/docs/monitoring/" + name);
   REQUIRE_FALSE(text.empty());
   return text;
 }

@@ -6,6 +6,7 @@
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
 #include "tests/process/sockets.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -66,7 +67,7 @@ bool is_ready(const std::string& address) {
 // True, after saying so, where namespaces cannot be made.
 bool skipped() {
   if (Firewall::available()) return false;
-  WARN("skipped: needs root to make namespaces");
+  report_skip("needs root to make namespaces");
   return true;
 }
 

@@ -4,6 +4,8 @@
 #include <sstream>
 
 #include "tests/catch.h"
+#include "tests/paths.h"
+#include "tests/skip.h"
 #include "tools/local/process.h"
 
 using namespace parley;
@@ -23,7 +25,7 @@ bool has(const std::string& text, const std::string& part) {
 
 bool has_command(const std::string& name) {
   if (local::run({"sh", "-c", "command -v " + name}).exit_code == 0) return true;
-  WARN(name << " is not installed: this was not tested");
+  report_skip(name + " is not installed: this was not tested");
   return false;
 }
 
@@ -33,8 +35,7 @@ struct Packages {
   local::ScratchDirectory scratch;
 
   Packages() {
-    printed({"cpack", "--config", std::string(PARLEY_BINARY_DIR) + "/CPackConfig.cmake", "-B",
-             scratch.path()});
+    printed({"cpack", "--config", binary_dir() + "/CPackConfig.cmake", "-B", scratch.path()});
   }
   std::string file(const std::string& name) const {
     for (const auto& entry : std::filesystem::directory_iterator(scratch.path())) {
@@ -78,7 +79,7 @@ TEST_CASE("package: each Debian package asks for what it needs, and holds its pa
     const std::string docs = root + "/usr/share/doc/" + name;
     CHECK(has(local::read_file(docs + "/copyright"), "\nUpstream-Name: Parley\n"));
     CHECK(printed({"zcat", docs + "/changelog.gz"}) ==
-          local::read_file(std::string(PARLEY_SOURCE_DIR) + "/CHANGELOG.md"));
+          local::read_file(source_dir() + "/CHANGELOG.md"));
   }
   const std::string unit = local::read_file(root + "/usr/lib/systemd/system/parleyd.service");
   CHECK(has(unit, "\nExecStart=/usr/bin/parleyd --config /etc/parley/parley.toml\n"));

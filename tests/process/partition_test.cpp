@@ -1,6 +1,7 @@
 // Scenario d: a firewall cuts five nodes into two and three.
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -79,7 +80,7 @@ void check_quorum_during_cut(Split& split) {
 
 TEST_CASE("partition: both sides take writes at any, and heal into siblings", "[partition]") {
   if (!Firewall::available()) {
-    WARN("skipped: needs root and nft");
+    report_skip("needs root and nft");
     return;
   }
   Split split;

@@ -5,6 +5,7 @@
 
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
+#include "tests/skip.h"
 #include "tools/local/node_command.h"
 
 using namespace parley;
@@ -156,7 +157,7 @@ TEST_CASE("places: two nodes swap their addresses, and each copy counts once", "
 // The copies have the higher generations: they were started often where they reached nobody.
 TEST_CASE("places: copies of a backup harm no running cluster", "[places]") {
   if (!Firewall::available()) {
-    WARN("skipped: needs root to make namespaces");
+    report_skip("needs root to make namespaces");
     return;
   }
   Disks disks(20);

@@ -6,6 +6,7 @@
 #include <regex>
 #include <sstream>
 
+#include "tests/paths.h"
 #include "tests/process/client_program.h"
 #include "tests/process/own_cluster.h"
 #include "tests/process/terminal.h"
@@ -16,7 +17,7 @@ using namespace parley::process_test;
 namespace {
 
 std::string source_file(const std::string& path) {
-  return local::read_file(std::string(PARLEY_SOURCE_DIR) + "/" + path);
+  return local::read_file(source_dir() + "/" + path);
 }
 
 // The text of the first ```cpp block.
@@ -153,7 +154,7 @@ TEST_CASE("readme: what stands below a command line is what it prints", "[readme
 }
 
 TEST_CASE("readme: ./dev knows the commands that are shown", "[readme]") {
-  const std::string help = local::run({PARLEY_SOURCE_DIR "/dev", "help"}).out;
+  const std::string help = local::run({source_dir() + "/dev", "help"}).out;
   REQUIRE(help.find("usage: ./dev COMMAND") != std::string::npos);
   const std::regex command("\\./dev ([a-z]+)");
   std::size_t count = 0;
@@ -222,8 +223,9 @@ TEST_CASE("readme: another project may add the folder and link parley_client", "
   std::filesystem::create_directory(from);
   std::ofstream(from + "/CMakeLists.txt") << "cmake_minimum_required(VERSION 3.25)\n"
                                              "project(app LANGUAGES C CXX)\n"
-                                             "add_subdirectory(" PARLEY_SOURCE_DIR
-                                             " parley)\n"
+                                             "add_subdirectory("
+                                          << source_dir()
+                                          << " parley)\n"
                                              "add_executable(app app.cpp)\n"
                                              "target_link_libraries(app parley_client)\n"
                                              "add_executable(part part.cpp)\n"

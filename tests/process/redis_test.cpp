@@ -6,6 +6,7 @@
 
 #include "tests/process/expected.h"
 #include "tests/process/metrics.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -19,7 +20,7 @@ bool has_program(const std::vector<std::string>& command) {
   }
   std::string line;
   for (const std::string& word : command) line += " " + word;
-  WARN("skipped, as this fails:" << line);
+  report_skip("this fails:" + line);
   return false;
 }
 

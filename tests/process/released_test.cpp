@@ -2,6 +2,7 @@
 // directory of a single node of that version, with the keys below.
 #include <filesystem>
 
+#include "tests/paths.h"
 #include "tests/process/harness.h"
 
 using namespace parley;
@@ -14,7 +15,7 @@ TEST_CASE("released: data written by 884505f opens whole, and takes new writes",
   options.nodes = 1;
   LocalCluster cluster(options);
   std::filesystem::copy(
-      std::string(PARLEY_SOURCE_DIR) + "/tests/released/884505f", cluster.data_dir(0),
+      source_dir() + "/tests/released/884505f", cluster.data_dir(0),
       std::filesystem::copy_options::recursive | std::filesystem::copy_options::overwrite_existing);
   for (int life = 0; life < 2; ++life) {  // the second one runs on what this version has written
     INFO(cluster.log(0));

@@ -5,6 +5,7 @@
 #include "tests/process/own_cluster.h"
 #include "tests/process/shrinking.h"
 #include "tests/process/sockets.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -290,7 +291,7 @@ TEST_CASE("scan: the CSV pages of HTTP are imported one by one, or as one file",
 
 TEST_CASE("scan: redis-cli lists, counts, exports and imports", "[scan]") {
   if (local::run({"sh", "-c", "command -v redis-cli"}).exit_code != 0) {
-    WARN("skipped: there is no redis-cli");
+    report_skip("there is no redis-cli");
     return;
   }
   LocalClusterOptions options;

@@ -8,6 +8,7 @@
 
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -115,7 +116,7 @@ TEST_CASE("sets: every acknowledged element survives kills, pauses and cuts", "[
   if (Firewall::available())
     firewall = std::make_unique<Firewall>();
   else
-    WARN("no cuts: needs root and nft");
+    report_skip("no cuts: needs root and nft");
   const unsigned seed = std::random_device{}();
   INFO("seed " << seed);
   Acknowledged acknowledged;

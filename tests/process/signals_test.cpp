@@ -12,7 +12,9 @@
 #include <map>
 #include <sstream>
 
+#include "tests/paths.h"
 #include "tests/process/harness.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -67,7 +69,7 @@ std::map<std::string, std::string> greatest_values() {
 
 // Those that docs/options.md names as taken by SIGHUP.
 std::vector<std::string> live_options() {
-  const std::string page = local::read_file(std::string(PARLEY_SOURCE_DIR) + "/docs/options.md");
+  const std::string page = local::read_file(source_dir() + "/docs/options.md");
   const auto begin = page.find("take effect at once"), end = page.find("The options that limit");
   REQUIRE(begin < end);
   std::vector<std::string> out;
@@ -128,7 +130,7 @@ TEST_CASE("signals: as process 1 a node that is still starting stops when told t
   }
   if (writer >= 0) close(writer);
   if (!begun) {
-    WARN("skipped: no process namespace may be made here");
+    report_skip("no process namespace may be made here");
     return;
   }
   CHECK(ended);
@@ -177,7 +179,7 @@ TEST_CASE("signals: SIGTERM is heard while SIGHUP reads a file that hangs", "[si
   REQUIRE(fcntl(file, F_SETSIG, SIGURG) == 0);  // tells of who waits, and does nothing
   if (fcntl(file, F_SETLEASE, F_WRLCK) != 0) {
     close(file);
-    WARN("skipped: no lease on this file system");
+    report_skip("no lease on this file system");
     return;
   }
   node.hang_up();

@@ -4,6 +4,7 @@
 #include <regex>
 #include <sstream>
 
+#include "tests/paths.h"
 #include "tests/process/own_cluster.h"
 #include "tests/process/terminal.h"
 
@@ -19,7 +20,7 @@ struct Step {
 };
 
 std::vector<Step> steps_of_tour() {
-  std::istringstream in(local::read_file(PARLEY_SOURCE_DIR "/docs/tour.md"));
+  std::istringstream in(local::read_file(source_dir() + "/docs/tour.md"));
   std::vector<Step> steps;
   bool console = false;
   for (std::string line; std::getline(in, line);) {

@@ -4,6 +4,7 @@
 #include <fstream>
 #include <thread>
 
+#include "tests/paths.h"
 #include "tests/process/expected.h"
 #include "tests/process/own_cluster.h"
 #include "tests/process/typing_terminal.h"
@@ -60,7 +61,7 @@ TEST_CASE("import: a terminal shows how far it is, and a pipe does not", "[trans
   std::string rows = "key,value\n";
   for (int i = 0; i < 1500; ++i) rows += std::to_string(i) + ",v\n";
   const std::string file = transfer.save("many.csv", rows);
-  const std::string program = PARLEY_BINARY_DIR "/bin/parley";
+  const std::string program = binary_dir() + "/bin/parley";
   Terminal terminal({program, "import", file, "-e", transfer.cluster.client_endpoint(0)}, {});
   CHECK(terminal.shows(" a second"));
   CHECK(terminal.end(std::chrono::seconds(60)) == 0);

@@ -11,11 +11,12 @@
 #include <vector>
 
 #include "tests/catch.h"
+#include "tests/paths.h"
 
 namespace {
 
 namespace fs = std::filesystem;
-const fs::path kRoot = PARLEY_SOURCE_DIR;
+const fs::path kRoot = parley::source_dir();
 const std::vector<std::string> kFloors = {"base",       "runtime",     "ring",   "storage",
                                           "membership", "replication", "repair", "api"};
 

@@ -23,8 +23,9 @@ install(CODE "
   endif()" COMPONENT dev)
 install(TARGETS parley_client_archive ARCHIVE DESTINATION \${PARLEY_LIBDIR} COMPONENT dev)
 install(FILES api/parley.capnp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/parley COMPONENT dev)
+# A program that asks for an earlier version works with this one.
 write_basic_package_version_file(${PARLEY_STAGE_DIR}/parley-config-version.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY AnyNewerVersion)
 install(FILES ${PARLEY_STAGE_DIR}/parley-config-version.cmake
         DESTINATION \${PARLEY_LIBDIR}/cmake/parley COMPONENT dev)
 install(CODE "

@@ -12,6 +12,7 @@
 #include "api/server/fault_desk.h"
 #include "runtime/kj/kj_port.h"
 #include "tests/catch.h"
+#include "tests/paths.h"
 #include "tests/sim/run/door.h"
 #include "tests/sim/world/sim_process.h"
 
@@ -20,8 +21,8 @@ namespace {
 
 constexpr std::size_t kNodes = 5;
 constexpr std::size_t kOwners = 3;  // the first three
-constexpr const char* kTable = PARLEY_SOURCE_DIR "/tests/sim/cases/levels_table.txt";
-constexpr const char* kPage = PARLEY_SOURCE_DIR "/docs/consistency.md";
+const std::string kTable = source_dir() + "/tests/sim/cases/levels_table.txt";
+const std::string kPage = source_dir() + "/docs/consistency.md";
 // In the order of the table's columns; a number is the level that needs as many of three.
 const std::vector<std::vector<std::string>> kLevels = {
     {"all", "3"}, {"quorum", "2"}, {"one", "1"}, {"any"}};
@@ -218,7 +219,7 @@ std::vector<std::string> lines_of(std::istream& in) {
   return out;
 }
 
-std::vector<std::string> lines_of_file(const char* path) {
+std::vector<std::string> lines_of_file(const std::string& path) {
   std::ifstream in(path);
   return lines_of(in);
 }

@@ -1,6 +1,5 @@
 // docs/openapi.json says what the server takes and answers.
 #include <cctype>
-#include <filesystem>
 #include <fstream>
 #include <set>
 #include <string>
@@ -10,15 +9,13 @@
 #include "api/http/kv_request.h"
 #include "api/http/scan_request.h"
 #include "api/json/result_json.h"
+#include "tests/paths.h"
 #include "tests/unit/api/api_world.h"
 
 namespace parley::api {
 namespace {
 
-Json document() {
-  const auto here = std::filesystem::path(__FILE__).parent_path();
-  return Json::parse(std::ifstream(here / "../../../docs/openapi.json"));
-}
+Json document() { return Json::parse(std::ifstream(source_dir() + "/docs/openapi.json")); }
 
 // What it says itself, or what it refers to.
 Json resolved(const Json& all, const Json& one) {

@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "base/units.h"
 #include "tests/catch.h"
+#include "tests/skip.h"
 
 namespace parley::daemon {
 namespace {
@@ -42,7 +43,7 @@ bool is_available() {
     return true;
   }
 #endif
-  WARN("skipped: this build or this kernel has no io_uring");
+  report_skip("this build or this kernel has no io_uring");
   CHECK(make_uring_calls(Logger()).error().code == ErrorCode::Unsupported);
   return false;
 }

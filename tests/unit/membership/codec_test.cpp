@@ -11,6 +11,7 @@
 #include "membership/records/records.h"
 #include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
+#include "tests/paths.h"
 
 namespace parley::membership {
 namespace {
@@ -165,9 +166,7 @@ std::vector<Form> forms() {
 
 // Frozen: bytes that other nodes or older disks may hold. "name: hex" lines.
 std::map<std::string, Bytes> golden_forms() {
-  const auto file =
-      std::filesystem::path(__FILE__).parent_path() / "../../golden/membership_forms.txt";
-  std::ifstream in(file);
+  std::ifstream in(source_dir() + "/tests/golden/membership_forms.txt");
   std::map<std::string, Bytes> out;
   for (std::string line; std::getline(in, line);) {
     const auto colon = line.find(": ");

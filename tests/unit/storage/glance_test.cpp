@@ -6,6 +6,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "tests/skip.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -24,7 +25,8 @@ struct Table : StoreCase {
     store.reopen();
     file = ::open((store.directory() + "/parley.db").c_str(), O_RDONLY | O_CLOEXEC);
     REQUIRE(file >= 0);
-    if (!tells_of_waits()) WARN("this file system allows no glances, so only the reader is tested");
+    if (!tells_of_waits())
+      report_skip("this file system allows no glances, so only the reader is tested");
   }
   ~Table() {
     store.close();
