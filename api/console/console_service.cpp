@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
+#include "api/server/cluster_admin_rows.h"
 
 namespace parley::api {
 namespace {
@@ -46,9 +47,9 @@ struct ConsoleService::Healing {
   Done<std::string> done;
 };
 
-ConsoleService::ConsoleService(ClusterAdmin& admin, runtime::KjPort& port, runtime::Loop& loop,
+ConsoleService::ConsoleService(ClusterAdmin& admin, const KvWorld& world, runtime::KjPort& port,
                                runtime::Network& network)
-    : admin_(admin), loop_(loop), lines_(port, loop, network) {}
+    : admin_(admin), access_(world, {}), loop_(world.loop), lines_(port, world.loop, network) {}
 
 void ConsoleService::cluster(Done<std::string> done) {
   waiting_.push_back({epoch_, std::move(done)});
@@ -155,17 +156,20 @@ void ConsoleService::key(const std::string& keyspace, Bytes key, Done<std::strin
     keys_since_ = now;
     keys_asked_ = 0;
   }
-  if (++keys_asked_ > kKeysPerSecond) {
-    return loop_.post(lifetime_.guard([done = std::move(done)] {
-      done(Error{ErrorCode::Overloaded, "too many keys were asked for in this second", 1000});
-    }));
+  const auto plan =
+      ++keys_asked_ > kKeysPerSecond
+          ? Error{ErrorCode::Overloaded, "too many keys were asked for in this second", 1000}
+          : access_.plan({}, keyspace, kv::Operation::Inspect, {.timeout = kKeyQuestion});
+  if (!plan) {
+    return loop_.post(
+        lifetime_.guard([done = std::move(done), error = plan.error()] { done(error); }));
   }
-  admin_.inspect(keyspace, key, kKeyQuestion,
-                 lifetime_.guard([keyspace, key, done = std::move(done)](
-                                     const Result<client::InspectResult>& found) {
-                   if (!found) return done(found.error());
-                   done(key_json(keyspace, key, *found));
-                 }));
+  access_.inspect(*plan, key,
+                  lifetime_.guard([keyspace, key, done = std::move(done)](const auto& reply) {
+                    const auto found = inspect_result(reply);
+                    if (!found) return done(found.error());
+                    done(key_json(keyspace, key, *found));
+                  }));
 }
 
 Result<Endpoint> ConsoleService::client_port_of(const std::string& address) const {

@@ -11,6 +11,7 @@
 #include "api/console/console.h"
 #include "api/console/console_lines.h"
 #include "api/console/work_tally.h"
+#include "api/kv/access.h"
 #include "api/server/cluster_admin.h"
 #include "base/lifetime.h"
 #include "runtime/loop.h"
@@ -22,7 +23,7 @@ class ConsoleService final : public Console {
   // A key's replicas are asked for it: nobody shall make them work by holding a key down.
   static constexpr std::size_t kKeysPerSecond = 20;
 
-  ConsoleService(ClusterAdmin& admin, runtime::KjPort& port, runtime::Loop& loop,
+  ConsoleService(ClusterAdmin& admin, const KvWorld& world, runtime::KjPort& port,
                  runtime::Network& network);
 
   void cluster(Done<std::string> done) override;
@@ -54,6 +55,7 @@ class ConsoleService final : public Console {
   Result<Endpoint> client_port_of(const std::string& address) const;
 
   ClusterAdmin& admin_;
+  kv::Access access_;
   runtime::Loop& loop_;
   ConsoleLines lines_;
   WorkTally tally_;

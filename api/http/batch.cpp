@@ -187,12 +187,6 @@ std::optional<std::string_view> batch_keyspace(std::string_view target) {
   return keyspace;
 }
 
-BatchItem read_batch_item(const std::string& keyspace, const Json& item) {
-  Bytes value;
-  auto request = read_item(std::string(kKeysPath) + keyspace + "/", "", item, value);
-  return {std::move(request), std::move(value)};
-}
-
 Result<std::vector<BatchItem>> read_batch(std::string_view target, std::string_view body) {
   const std::string path = std::string(kKeysPath) + std::string(*batch_keyspace(target)) + "/";
   std::string query(query_of(target));

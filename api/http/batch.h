@@ -23,8 +23,6 @@ struct BatchItem {
   Bytes value;
   std::size_t line = 0;  // where it begins in JSON Lines or CSV, from 1 on
 };
-// One request by itself.
-BatchItem read_batch_item(const std::string& keyspace, const Json& item);
 // `target`: its parameters hold for all items. InvalidArgument: nothing of it is to be done.
 Result<std::vector<BatchItem>> read_batch(std::string_view target, std::string_view body);
 

@@ -1,5 +1,7 @@
 #include "api/http/batch_run.h"
 
+#include <kj/vector.h>
+
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -19,10 +21,10 @@ struct Batch {
   Instant end{};  // nothing of it begins later
   std::size_t begun = 0;
   BatchReply reply = {};
-  std::vector<CallGate::TicketPtr> answered = {};  // room for what the reply holds
+  std::vector<kv::TicketPtr> answered = {};  // room for what the reply holds
 
-  Result<CallGate::TicketPtr> room_for(std::size_t bytes) const {
-    return terms.gate.extend(std::make_shared<CallGate::ConnectionCalls>(), 0, bytes);
+  Result<kv::TicketPtr> room_for(std::size_t bytes) const {
+    return terms.work.access().extend(terms.caller, 0, bytes);
   }
 };
 
@@ -33,7 +35,7 @@ kj::Promise<HttpReply> run_item(const BatchTerms& terms, BatchItem& item) {
   const bool writes = item.request->verb != KvVerb::Get;
   std::size_t largest = item.value.size();
   for (const Bytes& value : item.request->siblings) largest = std::max(largest, value.size());
-  auto job = terms.work.plan(std::move(*item.request));
+  auto job = terms.work.plan(terms.caller, std::move(*item.request));
   if (!job) return refusal_reply(job.error(), writes);
   if (largest > terms.value_bytes_most) {
     const std::string most = std::to_string(terms.value_bytes_most);
@@ -48,12 +50,12 @@ kj::Promise<HttpReply> run_item(const BatchTerms& terms, BatchItem& item) {
 kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
   const std::size_t value_most = std::max<std::size_t>(batch->terms.value_bytes_most, 1);
   const std::size_t reads_most = std::max<std::size_t>(kBatchBytesMost / value_most, 1);
-  const bool is_late = batch->terms.work.world().loop.now() >= batch->end;
+  const bool is_late = batch->terms.work.access().loop().now() >= batch->end;
   const std::size_t first = batch->begun;
   kj::Vector<kj::Promise<HttpReply>> answers(kBatchAtOnce);
   std::vector<bool> reads;
   std::set<Bytes> keys;
-  std::vector<CallGate::TicketPtr> rooms;
+  std::vector<kv::TicketPtr> rooms;
   for (; answers.size() < kBatchAtOnce && rooms.size() < reads_most; ++batch->begun) {
     if (batch->begun == batch->items.size()) break;
     BatchItem& item = batch->items[batch->begun];
@@ -64,7 +66,7 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
       answers.add(left_out ? HttpReply{} : refusal_reply(too_late(), !reads.back()));
       continue;
     }
-    const auto room = reads.back() ? batch->room_for(value_most) : CallGate::TicketPtr();
+    const auto room = reads.back() ? batch->room_for(value_most) : kv::TicketPtr();
     if (!room && !answers.empty()) {
       reads.pop_back();
       break;
@@ -90,8 +92,8 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
 }  // namespace
 
 kj::Promise<HttpReply> run_batch(BatchTerms terms, std::vector<BatchItem> items) {
-  const KvWorld& world = terms.work.world();
-  const Instant end = world.loop.now() + world.options.timeout_most();
+  const kv::Access& access = terms.work.access();
+  const Instant end = access.loop().now() + access.options().timeout_most();
   return run_some(std::make_shared<Batch>(Batch{std::move(terms), std::move(items), end}));
 }
 

@@ -9,13 +9,12 @@
 
 #include "api/http/batch.h"
 #include "api/http/kv_work.h"
-#include "api/server/call_gate.h"
 
 namespace parley::api {
 
 struct BatchTerms {
-  KvWork& work;    // outlives the run
-  CallGate& gate;  // too; it counts what is read
+  KvWork& work;  // outlives the run
+  kv::CallerPtr caller;
   std::size_t value_bytes_most = 0;
   // Told of each write that was begun.
   std::function<void(const Bytes& key, const replication::WriteReply&)> wrote = {};

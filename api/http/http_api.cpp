@@ -10,9 +10,7 @@
 #include "api/http/page_guard.h"
 #include "api/http/query.h"
 #include "api/http/request_body.h"
-#include "api/server/call_gate.h"
 #include "api/server/connection_room.h"
-#include "api/server/kv_scan.h"
 
 namespace parley::api {
 namespace {
@@ -66,21 +64,23 @@ struct Task {
 
 // One that is under way, and the room that is kept for it.
 struct Request {
+  ~Request() { caller->has_left = true; }
+  const kv::CallerPtr caller = std::make_shared<kv::Caller>();
   std::optional<HttpReply> early;  // nothing is to be carried out
   Task task;
-  CallGate::TicketPtr place, body, answer;
+  kv::TicketPtr place, body, answer;
 };
 
 class Site final : public HttpSite {
  public:
   Site(const Endpoint& at, KvWorld world, ClusterAdmin& admin, const HttpApiTerms& terms,
        kj::Timer& timer)
-      : work_(std::move(world), admin),
+      : access_(std::move(world), limits_of(terms)),
+        work_(access_, admin),
         terms_(terms),
         at_(at),
         names_(!is_loopback_address(at.address)),
-        timer_(timer),
-        gate_(limits_of(terms)) {
+        timer_(timer) {
     kj::HttpHeaderTable::Builder headers;
     accept_ = headers.add("Accept");
     context_ = headers.add("Parley-Context");
@@ -95,8 +95,7 @@ class Site final : public HttpSite {
 
   const kj::HttpHeaderTable& header_table() const override { return *table_; }
   std::function<void()> give_up;  // empty: somebody asked for the port
-  CallGate& gate() { return gate_; }
-  const CallGate& gate() const { return gate_; }
+  kv::Access& access() const { return work_.access(); }
   kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,
                                 const kj::HttpHeaders& headers,
                                 kj::AsyncInputStream& body) override;
@@ -112,22 +111,17 @@ class Site final : public HttpSite {
   // What needs neither a key nor a body.
   std::optional<HttpReply> answer_early(kj::HttpMethod method, kj::StringPtr url,
                                         const kj::HttpHeaders& headers) const;
-  Result<Task> task_of(kj::HttpMethod method, std::string_view target,
+  Result<Task> task_of(const kv::CallerPtr& caller, kj::HttpMethod method, std::string_view target,
                        const kj::HttpHeaders& headers);
-  Result<Task> batch_task(std::string_view target);
-  Result<Task> list_task(std::string_view target);
+  Result<Task> batch_task(const kv::CallerPtr& caller, std::string_view target);
+  Result<Task> list_task(const kv::CallerPtr& caller, std::string_view target);
   Result<Task> status_task(std::string_view target);
-  Result<Task> task_of(KvRequest request);
+  Result<Task> task_of(const kv::CallerPtr& caller, KvRequest request);
   Status make_room(Request& request, std::size_t bytes);
   // What keeps the task from being run.
   std::optional<HttpReply> judge(Request& request, const RequestBody& body);
-  Result<CallGate::TicketPtr> enter() {
-    return gate_.enter(std::make_shared<CallGate::ConnectionCalls>(), 1, 0);
-  }
-  Result<CallGate::TicketPtr> extend(std::size_t calls, std::size_t bytes) {
-    return gate_.extend(std::make_shared<CallGate::ConnectionCalls>(), calls, bytes);
-  }
 
+  kv::Access access_;
   KvWork work_;
   const HttpApiTerms terms_;
   const Endpoint at_;
@@ -135,7 +129,6 @@ class Site final : public HttpSite {
   // everything anyway.
   const bool names_;
   kj::Timer& timer_;
-  CallGate gate_;
   kj::HttpHeaderId accept_, context_, op_id_, origin_, fetch_site_;
   kj::Own<kj::HttpHeaderTable> table_;
 };
@@ -174,46 +167,51 @@ std::optional<HttpReply> Site::answer_early(kj::HttpMethod method, kj::StringPtr
   return std::nullopt;
 }
 
-Result<Task> Site::task_of(kj::HttpMethod method, std::string_view target,
-                           const kj::HttpHeaders& headers) {
+Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
+                           std::string_view target, const kj::HttpHeaders& headers) {
   const auto verb = verb_of(method);
   Status known = Done{};
   headers.forEach([&](kj::StringPtr name, kj::StringPtr) {
     if (known) known = check_header({name.begin(), name.size()}, verb);
   });
   if (!known) return known.error();
-  if (!verb) return batch_task(target);
+  if (!verb) return batch_task(caller, target);
   if (target.substr(0, target.find('?')) == kStatusPath) return status_task(target);
-  if (batch_keyspace(target)) return list_task(target);
+  if (batch_keyspace(target)) return list_task(caller, target);
   auto request = read_kv_request(
       *verb, target,
       {header(headers, accept_), header(headers, context_), header(headers, op_id_)});
   if (!request) return request.error();
-  return task_of(std::move(*request));
+  return task_of(caller, std::move(*request));
 }
 
-Result<Task> Site::batch_task(std::string_view target) {
+Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view target) {
   const auto name = uri_decoded(*batch_keyspace(target));
   if (!name) return name.error();
-  if (const auto keyspace = work_.keyspace(*name); !keyspace) return keyspace.error();
+  // Each item gets a plan of its own. This one refuses early what would keep all of them out.
+  const auto plan = access_.plan(*caller, *name, kv::Operation::Read, {});
+  if (!plan) return plan.error();
   Task task;
   task.writes = true;
   task.body_most = kBatchBytesMost;
   task.too_large = "a batch has at most " + std::to_string(kBatchBytesMost) + " bytes";
-  task.run = [this, target = std::string(target)](const Bytes& body) -> kj::Promise<HttpReply> {
+  task.run = [this, caller,
+              target = std::string(target)](const Bytes& body) -> kj::Promise<HttpReply> {
     auto items = read_batch(target, body);
     if (!items) return refusal_reply(items.error(), true);
-    return run_batch({work_, gate_, terms_.value_bytes_most()}, std::move(*items));
+    return run_batch({work_, caller, terms_.value_bytes_most()}, std::move(*items));
   };
   return task;
 }
 
-Result<Task> Site::list_task(std::string_view target) {
+Result<Task> Site::list_task(const kv::CallerPtr& caller, std::string_view target) {
   auto list = read_list_request(target);
   if (!list) return list.error();
   Task task;
-  task.answer_bytes = scan_bytes_of(list->scan.wants);
-  task.run = [this, list = std::move(*list)](const Bytes&) { return work_.list(list); };
+  task.answer_bytes = kv::scan_bytes_of(list->scan.wants);
+  task.run = [this, caller, list = std::move(*list)](const Bytes&) {
+    return work_.list(*caller, list);
+  };
   return task;
 }
 
@@ -228,8 +226,8 @@ Result<Task> Site::status_task(std::string_view target) {
   return task;
 }
 
-Result<Task> Site::task_of(KvRequest request) {
-  auto job = work_.plan(std::move(request));
+Result<Task> Site::task_of(const kv::CallerPtr& caller, KvRequest request) {
+  auto job = work_.plan(caller, std::move(request));
   if (!job) return job.error();
   Task task;
   task.writes = job->request.verb != KvVerb::Get;
@@ -248,8 +246,8 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
   const auto request = std::make_shared<Request>();
   request->early = answer_early(method, url, headers);
   if (!request->early) {
-    auto planned = task_of(method, {url.begin(), url.size()}, headers);
-    const auto entered = planned ? enter() : planned.error();
+    auto planned = task_of(request->caller, method, {url.begin(), url.size()}, headers);
+    const auto entered = planned ? access_.admit(request->caller, 1, 0) : planned.error();
     if (entered) {
       request->place = *entered;
       request->task = std::move(*planned);
@@ -258,7 +256,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
     }
   }
   const auto keep = [this, request](std::size_t bytes) { return make_room(*request, bytes); };
-  return take_body(body, keep, timer_, work_.world().options.message_most())
+  return take_body(body, keep, timer_, access_.options().message_most())
       .then([this, request](RequestBody&& taken) -> kj::Promise<HttpReply> {
         const bool whole = taken.end == RequestBody::End::Whole;
         if (!request->early) request->early = judge(*request, taken);
@@ -268,11 +266,12 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
                                            : request->task.run(std::move(taken.bytes));
         return reply.then([this, whole, is_told, request](HttpReply&& ready) {
           // Counted until the client has it. What was begun before the node stops is still told.
-          const auto room = extend(1, ready.body.size());
+          const auto room = access_.extend(request->caller, 1, ready.body.size());
           if (!room && !is_told) ready = refusal_reply(room.error());
           ready.held = room ? *room : request->place;
           ready.took_body = whole;
-          ready.is_last = gate_.is_closed();  // else the client's next request would be cut off
+          // Else the client's next request would be cut off.
+          ready.is_last = access_.gate().is_closed();
           ready.headers.emplace_back("X-Content-Type-Options", "nosniff");
           return kj::mv(ready);
         });
@@ -283,7 +282,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
 Status Site::make_room(Request& request, std::size_t bytes) {
   request.body.reset();
   if (bytes > request.task.body_most) return Error{ErrorCode::TooLarge, request.task.too_large};
-  const auto entered = extend(0, bytes);
+  const auto entered = access_.extend(request.caller, 0, bytes);
   if (!entered) return entered.error();
   request.body = *entered;
   return Done{};
@@ -304,7 +303,7 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
     return reply;
   }
   if (task.answer_bytes == 0) return std::nullopt;
-  const auto room = extend(0, task.answer_bytes);
+  const auto room = access_.extend(request.caller, 0, task.answer_bytes);
   if (!room) return refusal_reply(room.error(), task.writes);
   request.answer = *room;
   return std::nullopt;
@@ -316,8 +315,8 @@ class ServedApi final : public HttpApi {
             kj::Timer& timer)
       : site(at, std::move(world), admin, terms, timer) {}
   ~ServedApi() noexcept override = default;
-  void drain() override { site.gate().close(); }
-  std::size_t requests_under_way() const override { return site.gate().calls(); }
+  void drain() override { site.access().drain(); }
+  std::size_t requests_under_way() const override { return site.access().gate().calls(); }
 
   Site site;
   std::unique_ptr<HttpPort> port;

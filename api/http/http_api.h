@@ -8,8 +8,8 @@
 #include <memory>
 
 #include "api/http/http_port.h"
+#include "api/kv/access.h"
 #include "api/server/cluster_admin.h"
-#include "api/server/kv_service.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/kj/kj_port.h"

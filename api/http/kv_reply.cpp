@@ -6,7 +6,6 @@
 
 #include "api/http/kv_request.h"
 #include "api/json/result_json.h"
-#include "api/server/kv_codec.h"
 
 namespace parley::api {
 namespace {
@@ -156,28 +155,20 @@ HttpReply conflict_reply(const std::string& message, const Json& receipt) {
   return {409, kJsonType, json_text(json) + "\n"};
 }
 
-Replaced replaced_by(const replication::ReadReply& seen, const replication::Level& level,
-                     bool siblings_too) {
-  if (seen.outcome != replication::Outcome::Ok) {
-    Error error = seen.error.value_or(Error{ErrorCode::Unavailable, "it failed"});
-    const bool nothing_to_ask =
-        level.kind == replication::Level::Kind::Any && error.code == ErrorCode::Unavailable;
-    if (nothing_to_ask) return {};  // the write goes on blind
-    error.message = "not written, as the read before it failed: " + error.message;
-    auto refusal = refused_write(std::move(error), level);
-    refusal.required = seen.required;
-    return {std::nullopt, write_reply(refusal)};
-  }
-  if (seen.values.size() > 1 && !siblings_too) {
-    auto refusal = refused_write({}, level);
-    refusal.required = seen.required;
+HttpReply update_reply(kv::Updated updated) {
+  using End = kv::Updated::End;
+  replication::WriteReply& reply = updated.reply;
+  if (updated.end == End::Refused) return refusal_reply(*reply.error, true);
+  if (updated.end == End::Conflict) {
     const std::string why =
-        "not written: the key has " + std::to_string(seen.values.size()) +
+        "not written: the key has " + std::to_string(*updated.values_found) +
         " concurrent values; write with the context of a read, or say replace or blind";
-    return {std::nullopt, conflict_reply(why, put_json(result_of(refusal)))};
+    return conflict_reply(why, put_json(result_of(reply)));
   }
-  if (seen.context.empty()) return {};
-  return {seen.context, std::nullopt};
+  if (updated.end == End::ReadFailed) {
+    reply.error->message.insert(0, "not written, as the read before it failed: ");
+  }
+  return write_reply(reply);
 }
 
 }  // namespace parley::api

@@ -4,12 +4,10 @@
 // was not written and never will be.
 #pragma once
 
-#include <optional>
-
 #include "api/http/http_reply.h"
 #include "api/json/result_json.h"
+#include "api/kv/update.h"
 #include "api/schema/requests.h"
-#include "replication/requests.h"
 
 namespace parley::api {
 
@@ -17,6 +15,7 @@ client::WriteResult result_of(const replication::WriteReply& reply);
 client::ReadResult result_of(const replication::ReadReply& reply);
 
 HttpReply write_reply(const replication::WriteReply& reply);
+HttpReply update_reply(kv::Updated updated);
 // Of the answer to a write that is not ok.
 inline bool may_be_written(const HttpReply& reply) {
   return reply.status >= 500 && reply.status != 503;
@@ -27,13 +26,5 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json);
 HttpReply refusal_reply(const Error& error, bool writes = false);
 // 409: a key has several values, and only one can be meant. `receipt`: what is known besides.
 HttpReply conflict_reply(const std::string& message, const Json& receipt = Json::object());
-
-// A write that names no context replaces what the read before it saw.
-struct Replaced {
-  std::optional<Bytes> context;
-  std::optional<HttpReply> refusal;  // set: the write is not to be begun
-};
-Replaced replaced_by(const replication::ReadReply& seen, const replication::Level& level,
-                     bool siblings_too);
 
 }  // namespace parley::api

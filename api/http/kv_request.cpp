@@ -31,14 +31,15 @@ Status read_path(std::string_view path, KvRequest& out) {
 }
 
 Status read_parameter(const std::string& name, const std::string& text, KvRequest& out) {
-  if (name == "level") return read_level(text, out.level);
-  if (name == "timeout") return read_timeout(text, out.timeout);
+  if (name == "level") return read_level(text, out.options.level);
+  if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "format") {
     if (text != "json" && text != "raw") return invalid("format must be json or raw");
     out.json = text == "json";
   } else if (name == "durability") {
     if (text != "fsync" && text != "memory") return invalid("durability must be fsync or memory");
-    out.durability = text == "memory" ? storage::Durability::Memory : storage::Durability::Fsync;
+    out.options.durability =
+        text == "memory" ? storage::Durability::Memory : storage::Durability::Fsync;
   } else if (name == "inspect" || name == "endpoints") {
     bool on = false;
     Status read = read_switch(name, text, on);

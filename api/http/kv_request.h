@@ -6,12 +6,11 @@
 #include <string_view>
 #include <vector>
 
+#include "api/kv/request.h"
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"
-#include "replication/level.h"
-#include "storage/store.h"
 
 namespace parley::api {
 
@@ -34,13 +33,11 @@ struct KvRequest {
   KvAsks asks = KvAsks::Value;
   std::string keyspace;
   Bytes key;
-  std::optional<replication::Level> level;  // nullopt: the keyspace's default
-  std::optional<Duration> timeout;
+  kv::Options options;
   bool json = false;  // the answer to a Get, also where it is one value
   // Of writes. Empty: of a key that was never seen, so there is nothing to replace.
   std::optional<Bytes> context;
   OpId op;  // nil: none was given
-  storage::Durability durability = storage::Durability::Fsync;
   bool blind = false, replace = false;
   // Of a Put in a batch: further values, which are to stand beside its first one.
   std::vector<Bytes> siblings;

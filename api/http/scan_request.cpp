@@ -8,7 +8,6 @@
 #include "api/http/query.h"
 #include "api/json/row_json.h"
 #include "api/rows/rows.h"
-#include "api/server/kv_scan.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -47,8 +46,8 @@ Status read_format(const std::string& text, ListFormat& out) {
 
 Status read_parameter(const std::string& name, const std::string& text, ListRequest& out) {
   replication::ScanRequest& scan = out.scan;
-  if (name == "level") return read_level(text, out.level);
-  if (name == "timeout") return read_timeout(text, out.timeout);
+  if (name == "level") return read_level(text, out.options.level);
+  if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "from") return read_number(name, text, scan.from);
   if (name == "limit") return read_number(name, text, scan.rows_most);
   if (name == "prefix") scan.filter.prefix = text;
@@ -83,7 +82,7 @@ Result<ListRequest> read_list_request(std::string_view target) {
   const bool is_csv = out.format == ListFormat::Csv;
   if (is_csv && out.scan.wants != ScanWants::Values) return invalid("the format csv needs values");
   if (out.skips_siblings && !is_csv) return invalid("only the format csv skips siblings");
-  out.scan.rows_most = rows_wanted(out.scan.wants, out.scan.rows_most);
+  out.scan.rows_most = kv::rows_wanted(out.scan.wants, out.scan.rows_most);
   return out;
 }
 

@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "api/http/http_reply.h"
+#include "api/kv/request.h"
 #include "base/result.h"
 #include "base/units.h"
-#include "replication/level.h"
 #include "replication/scan/scan.h"
 
 namespace parley::api {
@@ -22,8 +22,7 @@ enum class ListFormat : std::uint8_t { Object, JsonLines, Csv };
 
 struct ListRequest {
   std::string keyspace;
-  std::optional<replication::Level> level;  // nullopt: the keyspace's default
-  std::optional<Duration> timeout;
+  kv::Options options;
   replication::ScanRequest scan;  // without keyspace, level and deadline
   ListFormat format = ListFormat::Object;
   bool skips_siblings = false;  // else a CSV page is refused if one of its keys has several values

@@ -344,7 +344,7 @@ Status WiredNode::build_face() {
                                       network_, log_, metrics_, [this] { return room(); });
   if (!clients.ok()) return clients.error();
   clients_ = std::move(*clients);
-  console_ = std::make_unique<ConsoleService>(*admin_, kj_, loop_, network_);
+  console_ = std::make_unique<ConsoleService>(*admin_, kv_world(), kj_, network_);
   HttpLimits limits;
   limits.connections_most = room().monitors;
   auto http =

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "api/server/serve_options.h"
+#include "api/kv/serve_options.h"
 #include "base/ids.h"
 #include "base/option.h"
 #include "membership/options.h"

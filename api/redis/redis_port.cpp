@@ -21,10 +21,9 @@ class OpenRedisPort final : public RedisPort {
  public:
   OpenRedisPort(KvWorld world, ClusterAdmin& admin, std::size_t connections_most,
                 MetricRegistry& metrics)
-      : world_(std::move(world)),
-        work_(world_, admin),
+      : access_(std::move(world), limits_of(connections_most)),
+        work_(access_, admin),
         connections_most_(connections_most),
-        gate_(limits_of(connections_most)),
         commands_(metrics, "redis_commands_total", "Commands begun on the Redis port."),
         errors_(metrics, "redis_errors_total", "Commands on the Redis port answered by an error."),
         displaced_(metrics, "redis_connections_displaced_total",
@@ -41,8 +40,8 @@ class OpenRedisPort final : public RedisPort {
     listener_ = std::move(*listener);
     return Done{};
   }
-  void drain() override { gate_.close(); }
-  std::size_t calls_under_way() const override { return gate_.calls(); }
+  void drain() override { access_.drain(); }
+  std::size_t calls_under_way() const override { return access_.gate().calls(); }
 
  private:
   void accept(std::unique_ptr<runtime::Connection> connection) {
@@ -51,8 +50,8 @@ class OpenRedisPort final : public RedisPort {
       return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }
     const std::uint64_t number = ++begun_;
-    visits_[number] = std::make_unique<RedisVisit>(std::move(connection), world_, work_, gate_,
-                                                   number, RedisMeters{commands_, errors_},
+    visits_[number] = std::make_unique<RedisVisit>(std::move(connection), work_, number,
+                                                   RedisMeters{commands_, errors_},
                                                    [this, number] { visits_.erase(number); });
   }
 
@@ -62,17 +61,16 @@ class OpenRedisPort final : public RedisPort {
       guests.push_back(
           {number, visit->host(), visit->quiet_since(), visit->busy(), visit->has_asked()});
     }
-    const auto number = who_gives_way(guests, host, world_.loop.now(), kQuietAtOnce);
+    const auto number = who_gives_way(guests, host, access_.loop().now(), kQuietAtOnce);
     if (!number) return false;
     visits_.erase(*number);
     displaced_.add();
     return true;
   }
 
-  const KvWorld world_;
+  kv::Access access_;
   KvWork work_;
   const std::size_t connections_most_;
-  CallGate gate_;
   Counter commands_, errors_, displaced_, refused_;
   Gauge open_;
   std::uint64_t begun_ = 0;

@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <memory>
 
+#include "api/kv/access.h"
 #include "api/server/cluster_admin.h"
-#include "api/server/kv_service.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/network.h"

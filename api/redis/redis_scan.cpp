@@ -1,12 +1,11 @@
-// RedisSession: which keys there are.
+// Commands that tell which keys there are.
 #include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <limits>
 #include <utility>
 
-#include "api/redis/redis_session.h"
-#include "api/server/kv_scan.h"
+#include "api/redis/redis_commands.h"
 #include "ring/ring.h"
 
 namespace parley::api {
@@ -56,7 +55,7 @@ Result<ScanWords> read_scan_words(const std::vector<Bytes>& words) {
     } else if (option == "COUNT") {
       const auto count = number_of(value);
       if (!count || *count == 0) return invalid("syntax error");
-      out.request.rows_most = std::min(*count, kScanRowsMost);
+      out.request.rows_most = std::min(*count, kv::kScanRowsMost);
     } else if (option == "TYPE") {
       out.keys = out.keys && capitals(value) == "STRING";
     } else {
@@ -66,17 +65,16 @@ Result<ScanWords> read_scan_words(const std::vector<Bytes>& words) {
   return out;
 }
 
-}  // namespace
-
 // All pages of a command, within its deadline.
-struct RedisSession::Listing {
-  Call call;
-  Target target;
+struct Listing {
+  Listing(RedisCall a_call, const kv::Plan& a_plan) : call(std::move(a_call)), plan(a_plan) {}
+  RedisCall call;
+  kv::Plan plan;
   replication::ScanRequest request;
   std::vector<Bytes> keys;
   std::size_t bytes = 0;  // of them
   std::uint64_t count = 0;
-  CallGate::TicketPtr room;
+  kv::TicketPtr room;
   std::optional<Token> cursor;  // of SCAN: it has enough once the next page has another one
   std::function<void(Listing& all)> done;  // when it has enough, is full, or the time is over
   bool has_enough() const {
@@ -85,28 +83,43 @@ struct RedisSession::Listing {
   bool is_full() const { return keys.size() > kKeysMost || bytes > kKeyBytesMost; }
 };
 
-void RedisSession::scan(Call&& call) {
+void list_all(RedisSession& session, const std::shared_ptr<Listing>& listing) {
+  auto then = [&session, listing](ScanReply page) {
+    if (page.error) return session.refuse(listing->call, error_line(*page.error, ""));
+    listing->count += page.count;
+    for (auto& row : page.rows) {
+      listing->bytes += row.key.size();
+      listing->keys.push_back(std::move(row.key));
+    }
+    listing->request.from = page.next;
+    const Duration left = listing->plan.deadline - session.access.loop().now();
+    const bool is_late = left < listing->plan.timeout / 2;
+    if (listing->has_enough() || is_late || listing->is_full()) return listing->done(*listing);
+    list_all(session, listing);
+  };
+  session.access.scan(listing->plan, listing->request, session.alive.guard(std::move(then)));
+}
+
+void scan_command(RedisSession& session, RedisCall&& call) {
   auto words = read_scan_words(call.words);
-  if (!words) return refuse(call, "ERR " + words.error().message);
+  if (!words) return session.refuse(call, "ERR " + words.error().message);
   if (!words->keys) {
-    RespAnswer none = answer();
+    RespAnswer none = session.answer();
     none.array(2).bytes("0").array(0);
     return call.done(none.take());
   }
-  const auto to = target(call);
-  if (!to) return;
-  const auto room = gate_.enter(calls_, 0, scan_bytes_of(ScanWants::Keys));
-  if (!room) return refuse(call, error_line(room.error(), ""));
-  const auto listing = std::make_shared<Listing>();
+  const auto plan = session.plan(call, kv::Operation::Scan);
+  if (!plan) return;
+  const auto room = session.access.admit(session.caller, 0, kv::scan_bytes_of(ScanWants::Keys));
+  if (!room) return session.refuse(call, error_line(room.error(), ""));
+  const auto listing = std::make_shared<Listing>(std::move(call), *plan);
   listing->room = *room;
-  listing->call = std::move(call);
-  listing->target = *to;
   listing->request = std::move(words->request);
   listing->cursor = cursor_of_token(listing->request.from);
-  listing->done = [this, out = answer()](Listing& all) mutable {
+  listing->done = [&session, out = session.answer()](Listing& all) mutable {
     if (!all.has_enough()) {
-      return refuse(all.call,
-                    "UNAVAILABLE SCAN: too many keys share this cursor: use PARLEY.EXPORT");
+      return session.refuse(all.call,
+                            "UNAVAILABLE SCAN: too many keys share this cursor: use PARLEY.EXPORT");
     }
     // Keys with the cursor of the next page are left to that one.
     const Token next = cursor_of_token(all.request.from);
@@ -118,71 +131,68 @@ void RedisSession::scan(Call&& call) {
     for (const Bytes& key : all.keys) out.bytes(key);
     all.call.done(out.take());
   };
-  list_all(listing);
+  list_all(session, listing);
 }
 
-void RedisSession::list_all(const std::shared_ptr<Listing>& listing) {
-  replication::ScanRequest request = listing->request;
-  request.keyspace = listing->target.keyspace;
-  request.level = listing->target.read;
-  request.deadline = listing->target.deadline;
-  world_.coordinator.scan(std::move(request), alive_.guard([this, listing](ScanReply page) {
-    if (page.error) return refuse(listing->call, error_line(*page.error, ""));
-    listing->count += page.count;
-    for (auto& row : page.rows) {
-      listing->bytes += row.key.size();
-      listing->keys.push_back(std::move(row.key));
-    }
-    listing->request.from = page.next;
-    const Duration left = listing->target.deadline - world_.loop.now();
-    const bool is_late = left < timeout_of(0, world_.options) / 2;
-    if (listing->has_enough() || is_late || listing->is_full()) return listing->done(*listing);
-    list_all(listing);
-  }));
-}
-
-void RedisSession::keys(Call&& call) {
-  if (call.words[1].empty()) return call.done(answer().array(0).take());
-  const auto to = target(call);
-  if (!to) return;
-  const auto room = gate_.enter(calls_, 0, kKeyBytesMost);
-  if (!room) return refuse(call, error_line(room.error(), ""));
-  const auto listing = std::make_shared<Listing>();
+void keys_command(RedisSession& session, RedisCall&& call) {
+  if (call.words[1].empty()) return call.done(session.answer().array(0).take());
+  const auto plan = session.plan(call, kv::Operation::Scan);
+  if (!plan) return;
+  const auto room = session.access.admit(session.caller, 0, kKeyBytesMost);
+  if (!room) return session.refuse(call, error_line(room.error(), ""));
+  const auto listing = std::make_shared<Listing>(std::move(call), *plan);
   listing->room = *room;
-  const Bytes pattern = call.words[1] == "*" ? Bytes() : call.words[1];
-  listing->call = std::move(call);
-  listing->target = *to;
-  listing->request.filter.pattern = pattern;
-  listing->request.rows_most = kScanRowsMost;
-  listing->done = [this, out = answer()](const Listing& all) mutable {
+  const Bytes& pattern = listing->call.words[1];
+  listing->request.filter.pattern = pattern == "*" ? Bytes() : pattern;
+  listing->request.rows_most = kv::kScanRowsMost;
+  listing->done = [&session, out = session.answer()](const Listing& all) mutable {
     if (all.is_full()) {
-      return refuse(all.call, "TOOLARGE KEYS: there are too many keys for one answer: use SCAN");
+      return session.refuse(all.call,
+                            "TOOLARGE KEYS: there are too many keys for one answer: use SCAN");
     }
     if (all.request.from != 0) {
-      return refuse(all.call, "UNAVAILABLE KEYS: the keys did not all come in time: use SCAN");
+      return session.refuse(all.call,
+                            "UNAVAILABLE KEYS: the keys did not all come in time: use SCAN");
     }
     out.array(all.keys.size());
     for (const Bytes& key : all.keys) out.bytes(key);
     all.call.done(out.take());
   };
-  list_all(listing);
+  list_all(session, listing);
 }
 
 // Tokens are spread evenly. So the keys in one part of them tell how many there are in all.
-void RedisSession::database_size(Call&& call) {
-  const auto to = target(call);
-  if (!to) return;
-  const auto listing = std::make_shared<Listing>();
-  listing->call = std::move(call);
-  listing->target = *to;
+void database_size_command(RedisSession& session, RedisCall&& call) {
+  const auto plan = session.plan(call, kv::Operation::Scan);
+  if (!plan) return;
+  const auto listing = std::make_shared<Listing>(std::move(call), *plan);
   listing->request.wants = ScanWants::Count;
   listing->request.rows_most = std::numeric_limits<std::size_t>::max();
-  listing->done = [out = answer()](const Listing& all) mutable {
+  listing->done = [out = session.answer()](const Listing& all) mutable {
     auto keys = static_cast<double>(all.count);
     if (all.request.from != 0) keys /= std::ldexp(static_cast<double>(all.request.from), -64);
     all.call.done(out.number(std::llround(keys)).take());
   };
-  list_all(listing);
+  list_all(session, listing);
+}
+
+}  // namespace
+
+std::vector<RedisRow> scan_commands() {
+  return {
+      {{"SCAN", 2, 8, 0, RedisKind::Lists},
+       scan_command,
+       "generic",
+       "Lists keys, a page at a time."},
+      {{"KEYS", 2, 2, 0, RedisKind::Lists},
+       keys_command,
+       "generic",
+       "Lists all keys that match a pattern."},
+      {{"DBSIZE", 1, 1, 0, RedisKind::Lists},
+       database_size_command,
+       "server",
+       "Counts the keys, or estimates their number."},
+  };
 }
 
 }  // namespace parley::api

@@ -1,27 +1,21 @@
-// RedisSession: export, count and import. They are requests of the HTTP API, and take its
+// Commands for export, count and import. They are requests of the HTTP API, and take its
 // parameters.
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "api/http/batch_run.h"
 #include "api/http/kv_reply.h"
-#include "api/http/query.h"
-#include "api/redis/redis_session.h"
-#include "api/server/kv_codec.h"
-#include "api/server/kv_scan.h"
+#include "api/redis/redis_commands.h"
 #include "base/text.h"
 
 namespace parley::api {
 namespace {
 
-using Parameters = std::map<std::string, std::string>;
-
 constexpr std::size_t kOptionBytesMost = 1_KiB;
 
 // The target of the HTTP request. The options of the command overrule the `given` parameters.
-Result<std::string> target_of(const std::vector<Bytes>& words, Parameters given,
-                              const std::vector<std::string>& known) {
+Result<std::string> target_of(const std::string& keyspace, const std::vector<Bytes>& words,
+                              Parameters given, const std::vector<std::string>& known) {
   for (std::size_t i = 2; i < words.size(); ++i) {
     const std::string name = lower_case(words[i].substr(0, 64));
     if (std::find(known.begin(), known.end(), name) == known.end()) {
@@ -36,9 +30,7 @@ Result<std::string> target_of(const std::vector<Bytes>& words, Parameters given,
   }
   if (given["format"] != "jsonl" && given["format"] != "csv")
     return invalid("format must be jsonl or csv");
-  std::string target = std::string(kKeysPath) + "default?";
-  for (const auto& [name, value] : given) target += name + "=" + uri_encoded(value) + "&";
-  return target;
+  return http_target(keyspace, given);
 }
 
 std::string header_in(const HttpReply& reply, std::string_view name) {
@@ -64,71 +56,95 @@ struct Imported {
   }
 };
 
-}  // namespace
-
-void RedisSession::parley_export(Call&& call) { list_page(std::move(call), "values"); }
-
-void RedisSession::parley_count(Call&& call) { list_page(std::move(call), "count"); }
-
 // It reads at quorum unless LEVEL is given, since at `one` keys could be missing.
-void RedisSession::list_page(Call&& call, const std::string& wanted) {
-  if (!number_of(call.words[1])) return refuse(call, "ERR invalid cursor");
+void list_page(RedisSession& session, RedisCall&& call, const std::string& wanted) {
+  if (!number_of(call.words[1])) return session.refuse(call, "ERR invalid cursor");
   const bool counts = wanted == "count";
   Parameters usual = {
       {"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}, {"level", "quorum"}};
   std::vector<std::string> known = {"match", "level", "timeout"};
   if (!counts) known.insert(known.end(), {"count", "format", "skip_siblings"});
-  const auto target = target_of(call.words, std::move(usual), known);
+  const auto target = target_of(session.terms.keyspace, call.words, std::move(usual), known);
   auto list = target ? read_list_request(*target) : target.error();
-  if (!list) return refuse(call, "ERR syntax error: " + list.error().message);
-  const auto room = gate_.enter(calls_, 0, scan_bytes_of(list->scan.wants));
-  if (!room) return refuse(call, error_line(room.error(), ""));
-  keep(work_.list(std::move(*list))
-           .then([this, out = answer(), call = std::move(call), counts,
-                  room = *room](HttpReply&& page) mutable {
-             if (page.status != 200) return refuse(call, error_line(page, false));
-             out.array(counts ? 2 : 3).bytes(header_in(page, kNextHeader));
-             if (counts) {
-               out.number(Json::parse(page.body).at("count").get<std::int64_t>());
-             } else {
-               out.bytes(page.body).number(std::stoll(header_in(page, kSkippedHeader)));
-             }
-             call.done(out.take());
-           }));
+  if (!list) return session.refuse(call, "ERR syntax error: " + list.error().message);
+  const auto room = session.access.admit(session.caller, 0, kv::scan_bytes_of(list->scan.wants));
+  if (!room) return session.refuse(call, error_line(room.error(), ""));
+  session.keep(session.work.list(*session.caller, std::move(*list))
+                   .then([&session, out = session.answer(), call = std::move(call), counts,
+                          room = *room](HttpReply&& page) mutable {
+                     if (page.status != 200) return session.refuse(call, error_line(page, false));
+                     out.array(counts ? 2 : 3).bytes(header_in(page, kNextHeader));
+                     if (counts) {
+                       out.number(Json::parse(page.body).at("count").get<std::int64_t>());
+                     } else {
+                       out.bytes(page.body).number(std::stoll(header_in(page, kSkippedHeader)));
+                     }
+                     call.done(out.take());
+                   }));
 }
 
-void RedisSession::parley_import(Call&& call) {
+void parley_export_command(RedisSession& session, RedisCall&& call) {
+  list_page(session, std::move(call), "values");
+}
+
+void parley_count_command(RedisSession& session, RedisCall&& call) {
+  list_page(session, std::move(call), "count");
+}
+
+void parley_import_command(RedisSession& session, RedisCall&& call) {
   if (call.words[1].size() > kBatchBytesMost) {
-    return refuse(call, "TOOLARGE written=no: an import has at most 8 MiB");
+    return session.refuse(call, "TOOLARGE written=no: an import has at most 8 MiB");
   }
-  Parameters usual = {{"format", "jsonl"}};
-  if (terms_.write) usual["level"] = to_text(*terms_.write);
-  if (terms_.durability == storage::Durability::Memory) usual["durability"] = "memory";
-  const auto target = target_of(call.words, std::move(usual),
+  Parameters usual = session.terms.parameters(true);
+  usual["format"] = "jsonl";
+  const auto target = target_of(session.terms.keyspace, call.words, std::move(usual),
                                 {"format", "columns", "replace", "level", "timeout", "durability"});
-  if (!target) return refuse(call, "ERR syntax error written=no: " + target.error().message);
+  if (!target)
+    return session.refuse(call, "ERR syntax error written=no: " + target.error().message);
   auto items = read_batch(*target, call.words[1]);
-  if (!items) return refuse(call, error_line(items.error(), "no"));
+  if (!items) return session.refuse(call, error_line(items.error(), "no"));
   const auto all = std::make_shared<Imported>();
   for (BatchItem& item : *items) {
-    all->rows.emplace_back(item.line,
-                           item.request ? item.request->key.substr(0, kKeyKeptMost) : "");
+    all->rows.emplace_back(
+        item.line, item.request ? item.request->key.substr(0, RedisSession::kKeyKeptMost) : "");
     if (item.request && item.request->verb != KvVerb::Put)
       item.request = invalid("there is no value");
   }
   call.words.resize(1);  // the values are in the items
   // The coordinator refuses a value that is too large.
-  BatchTerms terms{work_, gate_, kBatchBytesMost};
-  terms.wrote = std::bind_front(&RedisSession::note, this, call.number);
+  BatchTerms terms{session.work, session.caller, kBatchBytesMost};
+  terms.wrote = std::bind_front(&RedisSession::note, &session, call.number);
   terms.answered = std::bind_front(&Imported::add, all);
-  keep(run_batch(std::move(terms), std::move(*items))
-           .then([this, out = answer(), call = std::move(call), all](HttpReply&&) mutable {
-             if (all->first.empty())
-               return call.done(out.number(static_cast<std::int64_t>(all->ok)).take());
-             keep_receipt(call.number, all->first_key, refused_write({}, std::nullopt), all->first);
-             call.done(out.error(partial_line(all->ok, all->not_written, all->unknown, all->first))
-                           .take());
-           }));
+  session.keep(
+      run_batch(std::move(terms), std::move(*items))
+          .then([&session, out = session.answer(), call = std::move(call),
+                 all](HttpReply&&) mutable {
+            if (all->first.empty())
+              return call.done(out.number(static_cast<std::int64_t>(all->ok)).take());
+            session.keep_receipt(call.number, all->first_key, kv::refused_write({}, std::nullopt),
+                                 all->first);
+            call.done(out.error(partial_line(all->ok, all->not_written, all->unknown, all->first))
+                          .take());
+          }));
+}
+
+}  // namespace
+
+std::vector<RedisRow> transfer_commands() {
+  return {
+      {{"PARLEY.EXPORT", 2, 13, 0, RedisKind::Lists},
+       parley_export_command,
+       "parley",
+       "Gives keys and values as JSON Lines or CSV, a page at a time."},
+      {{"PARLEY.COUNT", 2, 8, 0, RedisKind::Lists},
+       parley_count_command,
+       "parley",
+       "Counts keys exactly, a page at a time."},
+      {{"PARLEY.IMPORT", 2, 13, 0, RedisKind::Imports},
+       parley_import_command,
+       "parley",
+       "Writes the rows of JSON Lines or CSV."},
+  };
 }
 
 }  // namespace parley::api

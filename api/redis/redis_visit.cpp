@@ -25,20 +25,18 @@ bool is_http(const std::vector<Bytes>& words) {
 
 }  // namespace
 
-RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, const KvWorld& world,
-                       KvWork& work, CallGate& gate, std::uint64_t number,
-                       const RedisMeters& meters, std::function<void()> ended)
-    : world_(world),
-      gate_(gate),
+RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
+                       std::uint64_t number, const RedisMeters& meters, std::function<void()> ended)
+    : access_(work.access()),
       meters_(meters),
       ended_(std::move(ended)),
       host_(connection->remote().address),
       connection_(std::move(connection)),
-      quiet_since_(world.loop.now()),
-      timer_(world.loop),
-      partial_timer_(world.loop),
-      transaction_timer_(world.loop),
-      session_(world, work, gate, calls_, number) {
+      quiet_since_(access_.loop().now()),
+      timer_(access_.loop()),
+      partial_timer_(access_.loop()),
+      transaction_timer_(access_.loop()),
+      session_(work, number) {
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },
                          [this](const Error&) { end(); });
 }
@@ -48,7 +46,7 @@ void RedisVisit::receive(ByteView bytes) {
   piece_ += bytes.size();
   if (piece_ >= kPieceLeast) {
     piece_ = 0;
-    quiet_since_ = world_.loop.now();
+    quiet_since_ = access_.loop().now();
   }
   reader_.add(bytes);
   go_on();
@@ -76,7 +74,7 @@ void RedisVisit::go_on() {
 
 // Its client may never send EXEC, as MULTI was refused, and all else is refused until then.
 void RedisVisit::watch_transaction() {
-  const auto since = session_.refused_since();
+  const auto since = session_.refused_since;
   if (!since) return transaction_timer_.cancel();
   transaction_timer_.at(*since + kTransactionMost, [this] { end(); });
 }
@@ -92,8 +90,8 @@ void RedisVisit::watch_sending() {
   const bool blocked = unsent >= kUnsentMost;
   if (!blocked || unsent < unsent_last_) stuck_since_.reset();
   unsent_last_ = unsent;
-  if (blocked && !stuck_since_) stuck_since_ = world_.loop.now();
-  if (blocked && world_.loop.now() - *stuck_since_ > kStuckMost) return end();
+  if (blocked && !stuck_since_) stuck_since_ = access_.loop().now();
+  if (blocked && access_.loop().now() - *stuck_since_ > kStuckMost) return end();
   if (blocked || !leaving_.empty()) timer_.after(kLook, [this] { go_on(); });
   connection_->set_reading(!next_ && !blocked && !closing_);
 }
@@ -104,13 +102,13 @@ void RedisVisit::watch_partial() {
   const std::size_t kept = reader_.kept_bytes();
   if (kept == 0) partial_timer_.cancel();
   if (kept > 0 && !partial_timer_.pending()) {
-    partial_timer_.after(world_.options.message_most(), [this] { end(); });
+    partial_timer_.after(access_.options().message_most(), [this] { end(); });
   }
   if (kept > kSmallPart && kept == partial_bytes_) return;
   partial_.reset();
   partial_bytes_ = 0;
   if (kept <= kSmallPart) return;
-  const auto room = gate_.enter(calls_, 0, kept);
+  const auto room = access_.admit(session_.caller, 0, kept);
   if (!room) return reader_.refuse(room.error());
   partial_ = *room;
   partial_bytes_ = kept;
@@ -132,7 +130,7 @@ bool RedisVisit::read_next() {
   if (!*read) return false;
   partial_timer_.cancel();
   next_ = std::move(**read);
-  next_word_ = RedisSession::word_of(next_->words.front());
+  next_word_ = word_of(next_->words.front());
   return true;
 }
 
@@ -175,7 +173,7 @@ void RedisVisit::begin() {
   if (!command.refusal && !steers) {
     std::size_t bytes = 0;
     for (const Bytes& word : command.words) bytes += word.size();
-    const auto ticket = gate_.enter(calls_, 1, bytes);
+    const auto ticket = access_.admit(session_.caller, 1, bytes);
     if (ticket) slot->ticket = *ticket;
     if (!ticket) command.refusal = ticket.error();
   }
@@ -183,10 +181,11 @@ void RedisVisit::begin() {
     for (const ByteView key : keys_of(*next_word_, command.words)) slot->keys.emplace_back(key);
     keys_.insert(slot->keys.begin(), slot->keys.end());
   }
-  session_.run({std::move(command.words),
-                alive_.guard([this, slot](Bytes answer) { answered(slot, std::move(answer)); })},
-               command.refusal);
-  closing_ = session_.has_quit();
+  run_command(session_, {std::move(command.words), alive_.guard([this, slot](Bytes answer) {
+                           answered(slot, std::move(answer));
+                         })},
+              command.refusal);
+  closing_ = session_.has_quit;
 }
 
 void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
@@ -198,7 +197,7 @@ void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   slot->ticket.reset();
   if (answer.starts_with('-')) meters_.errors.add();
   if (answer.size() > kSmallAnswer) {  // what was read: to say no changes nothing
-    const auto room = gate_.extend(calls_, 0, answer.size());
+    const auto room = access_.extend(session_.caller, 0, answer.size());
     if (!room) answer = RespAnswer(2).error(error_line(room.error(), "")).take();
     if (room) slot->ticket = *room;
   }
@@ -218,7 +217,7 @@ bool RedisVisit::send_ready() {
     slots_.pop_front();
   }
   if (out.empty()) return false;
-  if (slots_.empty()) quiet_since_ = world_.loop.now();
+  if (slots_.empty()) quiet_since_ = access_.loop().now();
   connection_->send(std::move(out));
   return true;
 }
@@ -229,7 +228,7 @@ void RedisVisit::end() {
   partial_timer_.cancel();
   transaction_timer_.cancel();
   alive_.reset();  // what is under way has nobody to tell
-  world_.loop.post(alive_.guard(ended_));
+  access_.loop().post(alive_.guard(ended_));
 }
 
 }  // namespace parley::api

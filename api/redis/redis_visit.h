@@ -8,9 +8,8 @@
 #include <optional>
 #include <set>
 
-#include "api/redis/redis_session.h"
+#include "api/redis/redis_commands.h"
 #include "api/redis/resp.h"
-#include "api/server/call_gate.h"
 #include "base/metric.h"
 #include "runtime/network.h"
 
@@ -24,9 +23,8 @@ struct RedisMeters {
 class RedisVisit {
  public:
   // `ended` comes at most once, in a later turn.
-  RedisVisit(std::unique_ptr<runtime::Connection> connection, const KvWorld& world, KvWork& work,
-             CallGate& gate, std::uint64_t number, const RedisMeters& meters,
-             std::function<void()> ended);
+  RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
+             const RedisMeters& meters, std::function<void()> ended);
 
   bool busy() const { return !slots_.empty(); }
   Instant quiet_since() const { return quiet_since_; }
@@ -37,7 +35,7 @@ class RedisVisit {
   // A command that has begun, or ended before those in front of it.
   struct Slot {
     std::vector<Bytes> keys;
-    CallGate::TicketPtr ticket;  // of the command, and then of its answer
+    kv::TicketPtr ticket;  // of the command, and then of its answer
     std::optional<Bytes> answer;
     bool reads = false;
     std::size_t bytes = 0;  // of the command, and those expected of its answer
@@ -57,13 +55,11 @@ class RedisVisit {
   void watch_transaction();
   void end();
 
-  const KvWorld& world_;
-  CallGate& gate_;
+  kv::Access& access_;
   const RedisMeters meters_;
   const std::function<void()> ended_;
   const std::string host_;
   std::unique_ptr<runtime::Connection> connection_;
-  CallGate::ConnectionPtr calls_ = std::make_shared<CallGate::ConnectionCalls>();
   RespReader reader_;
   std::optional<RedisCommand> next_;  // it waits for others
   const RedisWord* next_word_ = nullptr;
@@ -79,13 +75,13 @@ class RedisVisit {
   // Large answers that have not left yet count as long.
   struct Leaving {
     std::size_t bytes;
-    CallGate::TicketPtr ticket;
+    kv::TicketPtr ticket;
   };
   std::deque<Leaving> leaving_;
   std::size_t leaving_bytes_ = 0;
   std::size_t unsent_last_ = 0;
   std::optional<Instant> stuck_since_;  // its client reads nothing
-  CallGate::TicketPtr partial_;         // of a command that is not whole, or has not begun
+  kv::TicketPtr partial_;               // of a command that is not whole, or has not begun
   std::size_t partial_bytes_ = 0;
   runtime::Timer timer_, partial_timer_, transaction_timer_;
   RedisSession session_;

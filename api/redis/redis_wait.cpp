@@ -1,9 +1,9 @@
-// RedisSession: on how many disks the writes of its client are.
+// Commands that tell on how many disks the writes of their client are.
 #include <algorithm>
 #include <limits>
 #include <utility>
 
-#include "api/redis/redis_session.h"
+#include "api/redis/redis_commands.h"
 #include "replication/version/context_token.h"
 
 namespace parley::api {
@@ -18,40 +18,21 @@ std::size_t and_the_first(std::size_t others) {
   return others == 0 ? 0 : std::min(others, kMost) + 1;
 }
 
-}  // namespace
-
-struct RedisSession::Waiting {
-  Call call;
-  Target target;
+struct Waiting {
+  RedisCall call;
+  kv::Plan plan;
   WrittenCopies copies;
   std::size_t left = 0;  // questions
   std::function<Bytes(std::size_t)> say;
 };
 
-// A read from so many replicas answers when as many have what it found. All questions are asked at
-// once: if a replica is silent until the end, it is known by then how many others have the writes.
-void RedisSession::count_copies(Call&& call, std::size_t wanted, std::size_t millis,
-                                std::function<Bytes(std::size_t copies)> say) {
-  was_waited_ = true;
-  const auto questions = copies_.questions(wanted);
-  if (questions.empty()) return call.done(say(copies_.least()));
-  const auto to = target(call);
-  if (!to) return;
-  const auto waiting = std::make_shared<Waiting>(
-      Waiting{std::move(call), *to, copies_, questions.size(), std::move(say)});
-  constexpr std::size_t kMillisMost = std::numeric_limits<std::uint32_t>::max();
-  const auto patience = static_cast<std::uint32_t>(std::min(millis, kMillisMost));
-  waiting->target.deadline = world_.loop.now() + timeout_of(patience, world_.options);
-  for (const auto& question : questions) look_for(waiting, question);
-}
-
-void RedisSession::look_for(const std::shared_ptr<Waiting>& waiting,
-                            const WrittenCopies::Question& question) {
-  Target from = waiting->target;
-  from.read = {replication::Level::Kind::Number, static_cast<std::uint32_t>(question.copies)};
-  read(from, question.key, [this, waiting, question](const ReadReply& reply) {
-    const auto view = world_.view();
-    const auto seen = view ? replication::open_context(view->cluster_key, waiting->target.keyspace,
+void look_for(RedisSession& session, const std::shared_ptr<Waiting>& waiting,
+              const WrittenCopies::Question& question) {
+  kv::Plan from = waiting->plan;
+  from.level = {replication::Level::Kind::Number, static_cast<std::uint32_t>(question.copies)};
+  auto then = [&session, waiting, question](const ReadReply& reply) {
+    const auto view = session.access.view();
+    const auto seen = view ? replication::open_context((*view)->cluster_key, waiting->plan.keyspace,
                                                        question.key, reply.context)
                            : Result<replication::CausalContext>(Error{});
     const bool is_there = reply.agreed + reply.repaired >= question.copies && seen &&
@@ -59,41 +40,75 @@ void RedisSession::look_for(const std::shared_ptr<Waiting>& waiting,
     if (is_there) waiting->copies.found(question);
     // A write may still be on its way to the replicas that were asked, or a replica to come back.
     constexpr Duration kPause = 20ms;
-    const Instant again = world_.loop.now() + kPause;
-    if (!is_there && again < waiting->target.deadline) {
-      world_.loop.start_timer(
-          again, alive_.guard([this, waiting, question] { look_for(waiting, question); }));
+    const Instant again = session.access.loop().now() + kPause;
+    if (!is_there && again < waiting->plan.deadline) {
+      session.access.loop().start_timer(again, session.alive.guard([&session, waiting, question] {
+        look_for(session, waiting, question);
+      }));
       return;
     }
     if (--waiting->left > 0) return;
-    if (was_waited_) copies_ = waiting->copies;  // for the next time
+    if (session.was_waited) session.copies = waiting->copies;  // for the next time
     waiting->call.done(waiting->say(waiting->copies.least()));
-  });
+  };
+  session.access.read_later(from, question.key, session.alive.guard(std::move(then)));
+}
+
+// A read from so many replicas answers when as many have what it found. All questions are asked at
+// once: if a replica is silent until the end, it is known by then how many others have the writes.
+void count_copies(RedisSession& session, RedisCall&& call, std::size_t wanted, std::size_t millis,
+                  std::function<Bytes(std::size_t copies)> say) {
+  session.was_waited = true;
+  const auto questions = session.copies.questions(wanted);
+  if (questions.empty()) return call.done(say(session.copies.least()));
+  constexpr std::size_t kMillisMost = std::numeric_limits<std::uint32_t>::max();
+  const auto timeout = kv::timeout_in_ms(static_cast<std::uint32_t>(std::min(millis, kMillisMost)));
+  const auto plan = session.plan(call, kv::Operation::Read, {.timeout = timeout});
+  if (!plan) return;
+  const auto waiting = std::make_shared<Waiting>(
+      Waiting{std::move(call), *plan, session.copies, questions.size(), std::move(say)});
+  for (const auto& question : questions) look_for(session, waiting, question);
 }
 
 // WAIT replicas milliseconds
-void RedisSession::wait(Call&& call) {
+void wait_command(RedisSession& session, RedisCall&& call) {
   const auto wanted = number_of(call.words[1]), millis = number_of(call.words[2]);
-  if (!wanted || !millis) return refuse(call, "ERR value is not an integer or out of range");
-  const auto say = [out = answer()](std::size_t copies) mutable {
+  if (!wanted || !millis)
+    return session.refuse(call, "ERR value is not an integer or out of range");
+  const auto say = [out = session.answer()](std::size_t copies) mutable {
     return out.number(static_cast<std::int64_t>(copies > 0 ? copies - 1 : 0)).take();
   };
-  count_copies(std::move(call), and_the_first(*wanted), *millis, say);
+  count_copies(session, std::move(call), and_the_first(*wanted), *millis, say);
 }
 
 // WAITAOF own replicas milliseconds: also whether there is any copy at all.
-void RedisSession::wait_for_disks(Call&& call) {
+void wait_for_disks_command(RedisSession& session, RedisCall&& call) {
   const auto own = number_of(call.words[1]), others = number_of(call.words[2]),
              millis = number_of(call.words[3]);
   if (!own || *own > 1 || !others || !millis) {
-    return refuse(call, "ERR value is not an integer or out of range");
+    return session.refuse(call, "ERR value is not an integer or out of range");
   }
-  const auto say = [out = answer()](std::size_t copies) mutable {
+  const auto say = [out = session.answer()](std::size_t copies) mutable {
     const auto all = static_cast<std::int64_t>(copies);
     const std::int64_t first = std::min<std::int64_t>(all, 1);
     return out.array(2).number(first).number(all - first).take();
   };
-  count_copies(std::move(call), std::max(*own, and_the_first(*others)), *millis, say);
+  count_copies(session, std::move(call), std::max(*own, and_the_first(*others)), *millis, say);
+}
+
+}  // namespace
+
+std::vector<RedisRow> wait_commands() {
+  return {
+      {{"WAIT", 3, 3, 0, RedisKind::Waits},
+       wait_command,
+       "generic",
+       "Tells how many disks beyond the first have the last writes."},
+      {{"WAITAOF", 4, 4, 0, RedisKind::Waits},
+       wait_for_disks_command,
+       "generic",
+       "Tells how many disks have the last writes."},
+  };
 }
 
 }  // namespace parley::api

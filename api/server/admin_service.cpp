@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "api/schema/client_codec.h"
+#include "api/server/cluster_admin_rows.h"
+#include "api/server/later.h"
 
 namespace parley::api {
 
@@ -34,24 +36,23 @@ constexpr auto kWriteGathered = [](const auto& gathered, auto out) {
 }  // namespace
 
 Duration AdminService::timeout(std::uint32_t timeout_ms) const {
-  return timeout_of(timeout_ms, state_->world.options);
+  return state_->access.timeout(kv::timeout_in_ms(timeout_ms));
 }
 
 // `begin` starts the work with a callback; `write` puts the value into the results.
 template <typename T, typename Context, typename Begin, typename Write>
 kj::Promise<void> AdminService::answer_later(Context context, Begin begin, Write write) {
   state_->require_open();
-  const auto ticket = state_->gate.enter(connection_, 1, 0);
+  const auto ticket = state_->access.admit(caller_, 1, 0);
   if (!ticket) {
     write_failure(ticket.error(), context.getResults().initFailure());
     return kj::READY_NOW;
   }
-  auto pair = kj::newPromiseAndFulfiller<Result<T>>();
-  auto fulfiller =
-      std::make_shared<kj::Own<kj::PromiseFulfiller<Result<T>>>>(kj::mv(pair.fulfiller));
-  begin(context.getParams(),
-        [fulfiller, held = *ticket](Result<T> result) { (*fulfiller)->fulfill(kj::mv(result)); });
-  return pair.promise.then([context, write](Result<T>&& result) mutable {
+  auto answer = later<Result<T>>([&](auto done) {
+    begin(context.getParams(),
+          [done, held = *ticket](Result<T> result) { done(std::move(result)); });
+  });
+  return answer.then([context, write](Result<T>&& result) mutable {
     if (result)
       write(*result, context.getResults());
     else
@@ -98,8 +99,12 @@ kj::Promise<void> AdminService::inspect(InspectContext context) {
   return answer_later<client::InspectResult>(
       context,
       [this](auto in, auto done) {
-        admin_.inspect(text_of(in.getKeyspace()), client::bytes_of(in.getKey()),
-                       timeout(in.getTimeoutMs()), std::move(done));
+        const auto plan =
+            state_->access.plan(*caller_, text_of(in.getKeyspace()), kv::Operation::Inspect,
+                                {.timeout = kv::timeout_in_ms(in.getTimeoutMs())});
+        if (!plan) return done(plan.error());
+        state_->access.inspect(*plan, client::bytes_of(in.getKey()),
+                               [done](const auto& reply) { done(inspect_result(reply)); });
       },
       [](const auto& value, auto out) { write_struct(value, out.initResult()); });
 }

@@ -10,8 +10,8 @@ namespace parley::api {
 
 class AdminService final : public Cancellable<schema::Admin> {
  public:
-  AdminService(ClusterAdmin& admin, ServeStatePtr state, CallGate::ConnectionPtr connection)
-      : admin_(admin), state_(std::move(state)), connection_(std::move(connection)) {}
+  AdminService(ClusterAdmin& admin, ServeStatePtr state, kv::CallerPtr caller)
+      : admin_(admin), state_(std::move(state)), caller_(std::move(caller)) {}
 
   kj::Promise<void> status(StatusContext context) override;
   kj::Promise<void> ring(RingContext context) override;
@@ -41,7 +41,7 @@ class AdminService final : public Cancellable<schema::Admin> {
 
   ClusterAdmin& admin_;
   const ServeStatePtr state_;
-  const CallGate::ConnectionPtr connection_;
+  const kv::CallerPtr caller_;
 };
 
 }  // namespace parley::api

@@ -9,7 +9,6 @@
 
 #include "api/schema/client_codec.h"
 #include "api/server/admin_service.h"
-#include "api/server/crowded_key_value.h"
 #include "api/server/message_limits.h"
 #include "api/server/short_way.h"
 #include "runtime/kj/kj_port.h"
@@ -82,9 +81,9 @@ struct ClientListener::Activity {
   Instant quiet_since;
   bool served = true;     // else it came when all places were taken
   bool receives = false;  // a message that is not whole yet
-  CallGate::ConnectionPtr calls = std::make_shared<CallGate::ConnectionCalls>();
+  kv::CallerPtr caller = std::make_shared<kv::Caller>();
 
-  bool is_busy() const { return receives || calls->calls > 0 || calls->unread > 0; }
+  bool is_busy() const { return receives || caller->calls > 0 || caller->unread > 0; }
 };
 
 struct ClientListener::Session {
@@ -127,7 +126,7 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
       admin_(admin),
       log_(log.on_floor("api")),
       room_(room_now ? std::move(room_now) : [state = state_] {
-        return room_for_connections(0, 0, state->world.options.connections_most());
+        return room_for_connections(0, 0, state->access.options().connections_most());
       }),
       connections_gauge_(metrics, "client_connections", "Client connections open.",
                          [this] { return static_cast<double>(sessions_.size()); }),
@@ -138,10 +137,10 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
                     return static_cast<double>(room.clients + room.operators);
                   }),
       calls_gauge_(metrics, "client_calls_in_flight", "Client calls under way (items of batches).",
-                   [this] { return static_cast<double>(state_->gate.calls()); }),
+                   [this] { return static_cast<double>(state_->access.gate().calls()); }),
       unread_gauge_(metrics, "client_unread_bytes",
                     "Answers unread by clients that are behind with reading.",
-                    [this] { return static_cast<double>(state_->gate.unread()); }),
+                    [this] { return static_cast<double>(state_->access.gate().unread()); }),
       accepted_(metrics, "client_connections_total", "Client connections taken."),
       displaced_(metrics, "client_connections_displaced_total",
                  "Client connections closed for a new one, after a while without a call."),
@@ -153,7 +152,7 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
                 "Client connections closed for silence where a message or a read was due."),
       shed_(metrics, "client_calls_shed_total",
             "Client calls refused because more came than the node could read in time.") {
-  state_->on_shed = lifetime_.guard([this] { shed_.add(); });
+  state_->access.on_shed = lifetime_.guard([this] { shed_.add(); });
 }
 
 ClientListener::~ClientListener() { state_->open = false; }
@@ -175,7 +174,7 @@ Result<std::unique_ptr<ClientListener>> ClientListener::open(const Endpoint& at,
 
 runtime::KjStreamLimits ClientListener::limits_for(const runtime::Connection& connection,
                                                    const std::shared_ptr<Activity>& activity) {
-  const ServeOptions& options = state_->world.options;
+  const ServeOptions& options = state_->access.options();
   const std::string from = to_text(connection.remote());
   runtime::KjStreamLimits limits;
   limits.answers_first = true;
@@ -192,11 +191,11 @@ runtime::KjStreamLimits ClientListener::limits_for(const runtime::Connection& co
   });
   limits.on_input = [state = state_, activity](bool partial) {
     activity->receives = partial;
-    activity->quiet_since = state->world.loop.now();
+    activity->quiet_since = state->access.loop().now();
   };
   limits.on_output = [state = state_, activity](std::size_t written, std::size_t unread) {
-    state->gate.note_output(*activity->calls, written, unread);
-    if (written > 0) activity->quiet_since = state->world.loop.now();
+    state->access.note_output(*activity->caller, written, unread);
+    if (written > 0) activity->quiet_since = state->access.loop().now();
   };
   return limits;
 }
@@ -211,7 +210,7 @@ void ClientListener::accept(std::unique_ptr<runtime::Connection> connection) {
   if (crowd_ >= room.operators) make_room(host, false);
   if (crowd_ < room.operators) return welcome(std::move(connection), false);
   turned_away(to_text(connection->remote()));
-  connection->send(farewell(crowded(room, state_->world.options).message));
+  connection->send(farewell(crowded(room, state_->access.options()).message));
 }
 
 void ClientListener::welcome(std::unique_ptr<runtime::Connection> connection, bool served) {
@@ -219,23 +218,15 @@ void ClientListener::welcome(std::unique_ptr<runtime::Connection> connection, bo
   const std::uint64_t id = ++sessions_begun_;
   const auto activity = std::make_shared<Activity>();
   activity->host = connection->remote().address;
-  activity->quiet_since = state_->world.loop.now();
+  activity->quiet_since = state_->access.loop().now();
   activity->served = served;
   const runtime::KjStreamLimits limits = limits_for(*connection, activity);
-  auto service = kj::heap<KvService>(state_, activity->calls);
-  schema::KeyValue::Client key_value = nullptr;
-  if (served) {
-    key_value = kj::mv(service);
-  } else {
-    // Asked only while the state is open, so while this lives.
-    key_value = kj::heap<CrowdedKeyValue>(kj::mv(service), [this, state = state_, id] {
-      state->require_open();
-      return refusal(id);
-    });
-  }
-  schema::Parley::Client bootstrap = kj::heap<Bootstrap>(
-      kj::mv(key_value), kj::heap<AdminService>(admin_, state_, activity->calls));
-  auto door = std::make_unique<ShortWay>(KvCalls(state_, activity->calls),
+  // Asked only while the state is open, so while this lives.
+  if (!served) activity->caller->refusal = [this, id] { return refusal(id); };
+  schema::Parley::Client bootstrap =
+      kj::heap<Bootstrap>(kj::heap<KvService>(state_, activity->caller),
+                          kj::heap<AdminService>(admin_, state_, activity->caller));
+  auto door = std::make_unique<ShortWay>(KvCalls(state_, activity->caller),
                                          [activity] { return activity->served; });
   auto session = std::make_unique<Session>(std::move(connection), limits, activity, std::move(door),
                                            kj::mv(bootstrap));
@@ -261,7 +252,7 @@ bool ClientListener::make_room(const std::string& host, bool served) {
     if (activity.served != served) continue;
     guests.push_back({id, activity.host, activity.quiet_since, activity.is_busy()});
   }
-  const auto id = who_gives_way(guests, host, state_->world.loop.now(), kQuietLeast);
+  const auto id = who_gives_way(guests, host, state_->access.loop().now(), kQuietLeast);
   if (!id) return false;
   sessions_.at(*id)->last_words.bytes =
       farewell("closed for another client after a while without a call; connect again");
@@ -275,7 +266,7 @@ std::optional<Error> ClientListener::refusal(std::uint64_t id) {
   const ConnectionRoom room = room_();
   const auto found = sessions_.find(id);
   // capnp may dispatch a call that it took before the session ended.
-  if (found == sessions_.end()) return crowded(room, state_->world.options);
+  if (found == sessions_.end()) return crowded(room, state_->access.options());
   Session& session = *found->second;
   if (session.activity->served) return std::nullopt;
   if (sessions_.size() - crowd_ < room.clients) {
@@ -284,27 +275,27 @@ std::optional<Error> ClientListener::refusal(std::uint64_t id) {
     return std::nullopt;
   }
   if (!std::exchange(session.refused, true)) turned_away(session.activity->host);
-  return crowded(room, state_->world.options);
+  return crowded(room, state_->access.options());
 }
 
 void ClientListener::turned_away(const std::string& from) {
   turned_away_.add();
-  const auto times = refusals_.count(state_->world.loop.now());
+  const auto times = refusals_.count(state_->access.loop().now());
   if (!times) return;
   log_.warn("client.no_place", {{"from", from},
                                 {"times", *times},
                                 {"connections", sessions_.size()},
-                                {"advice", advice(room_(), state_->world.options)}});
+                                {"advice", advice(room_(), state_->access.options())}});
 }
 
 void ClientListener::forget(std::uint64_t session) {
   // A session cannot be destroyed inside one of its own promises.
-  state_->world.loop.post(lifetime_.guard([this, session] { end(session); }));
+  state_->access.loop().post(lifetime_.guard([this, session] { end(session); }));
 }
 
 void ClientListener::drain() {
   listener_.reset();
-  state_->gate.close();
+  state_->access.drain();
 }
 
 }  // namespace parley::api

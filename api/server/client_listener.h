@@ -8,10 +8,10 @@
 #include <map>
 #include <memory>
 
+#include "api/kv/serve_options.h"
 #include "api/server/cluster_admin.h"
 #include "api/server/connection_room.h"
 #include "api/server/kv_service.h"
-#include "api/server/serve_options.h"
 #include "base/lifetime.h"
 #include "base/log.h"
 #include "base/log_pause.h"
@@ -39,7 +39,7 @@ class ClientListener {
   // Takes no more connections; new calls are answered NotReady. Those under way go on.
   void drain();
   // Items of batches counted singly.
-  std::size_t calls_under_way() const { return state_->gate.calls(); }
+  std::size_t calls_under_way() const { return state_->access.gate().calls(); }
   std::size_t connections() const { return sessions_.size(); }
 
  private:

@@ -27,8 +27,6 @@ class ClusterAdmin {
   virtual std::vector<client::GossipRow> gossip() = 0;
   virtual Result<std::vector<client::ReplicaAddress>> endpoints(const std::string& keyspace,
                                                                 const Bytes& key) = 0;
-  virtual void inspect(const std::string& keyspace, Bytes key, Duration timeout,
-                       Done<client::InspectResult> done) = 0;
   // Of every node that is up and answers.
   virtual void hints(Duration timeout, Done<client::Gathered<client::HintRow>> done) = 0;
   // `target`: an address or a node id; empty: all. NotFound when there is no such node.

@@ -116,7 +116,7 @@ std::vector<client::WaitingRow> all_waiting(const std::vector<client::WaitingRow
 
 Result<std::vector<client::ReplicaAddress>> replicas_of(const View& view,
                                                         const std::string& keyspace, ByteView key) {
-  const auto found = find_keyspace(view, keyspace);
+  const auto found = kv::find_keyspace(view, keyspace);
   if (!found) return found.error();
   if (key.empty()) return Error{ErrorCode::InvalidArgument, "the key is empty", 0};
   std::vector<client::ReplicaAddress> out;

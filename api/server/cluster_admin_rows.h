@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
+#include "api/kv/request.h"
 #include "api/schema/admin_rows.h"
 #include "api/schema/peer_admin.h"
-#include "api/server/kv_codec.h"
 #include "base/metric.h"
 #include "membership/driver/gossiper.h"
 #include "membership/view.h"
-#include "replication/coordinator.h"
 #include "replication/latency/latency_book.h"
+#include "replication/requests.h"
 
 namespace parley::api {
 

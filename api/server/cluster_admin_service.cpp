@@ -261,19 +261,6 @@ Result<std::vector<client::ReplicaAddress>> ClusterAdminService::endpoints(
   return replicas_of(**view, keyspace, key);
 }
 
-void ClusterAdminService::inspect(const std::string& keyspace, Bytes key, Duration timeout,
-                                  Done<client::InspectResult> done) {
-  const auto view = ready_view();
-  if (!view) return fail_later(std::move(done), view.error());
-  const auto found = find_keyspace(**view, keyspace);
-  if (!found) return fail_later(std::move(done), found.error());
-  world_.replication.coordinator().inspect(
-      (*found)->id, std::move(key), world_.loop.now() + timeout,
-      [done = std::move(done)](const replication::InspectReply& reply) {
-        done(inspect_result(reply));
-      });
-}
-
 void ClusterAdminService::hints(Duration timeout, Done<client::Gathered<client::HintRow>> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
@@ -379,7 +366,7 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
                                     Duration timeout, Done<client::ConflictPage> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
-  const auto found = find_keyspace(**view, keyspace);
+  const auto found = kv::find_keyspace(**view, keyspace);
   if (!found) return fail_later(std::move(done), found.error());
   const ConflictQuestion question{(*found)->id, std::move(after), conflict_rows_of(limit),
                                   timeout / 2};
@@ -413,7 +400,7 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
 Result<client::KeyspaceInfo> ClusterAdminService::keyspace(const std::string& name) {
   const auto view = ready_view();
   if (!view) return view.error();
-  const auto found = find_keyspace(**view, name);
+  const auto found = kv::find_keyspace(**view, name);
   if (!found) return found.error();
   return keyspace_info(**found);
 }
@@ -423,7 +410,7 @@ void ClusterAdminService::set_consistency(const std::string& name, const std::st
                                           Done<client::KeyspaceInfo> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
-  const auto found = find_keyspace(**view, name);
+  const auto found = kv::find_keyspace(**view, name);
   if (!found) return fail_later(std::move(done), found.error());
   const auto change = parse_levels(**found, read_level, write_level);
   if (!change) return fail_later(std::move(done), change.error());

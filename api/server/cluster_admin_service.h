@@ -47,8 +47,6 @@ class ClusterAdminService final : public ClusterAdmin {
   std::vector<client::GossipRow> gossip() override;
   Result<std::vector<client::ReplicaAddress>> endpoints(const std::string& keyspace,
                                                         const Bytes& key) override;
-  void inspect(const std::string& keyspace, Bytes key, Duration timeout,
-               Done<client::InspectResult> done) override;
   void hints(Duration timeout, Done<client::Gathered<client::HintRow>> done) override;
   void drop_hints(const std::string& target, Duration timeout, Done<std::uint64_t> done) override;
   void repair(bool wait, Duration timeout, Done<std::uint64_t> done) override;

@@ -2,9 +2,6 @@
 
 #include <kj/debug.h>
 
-#include <algorithm>
-#include <utility>
-
 #include "api/schema/client_codec.h"
 #include "api/server/kv_codec.h"
 
@@ -18,12 +15,6 @@ Error unknown_needs() {
           "upgrade the node"};
 }
 
-replication::Level default_level(const membership::KeyspaceRecord& keyspace, bool is_read) {
-  const auto kept =
-      replication::level_from_code(is_read ? keyspace.read_level : keyspace.write_level);
-  return kept.value_or(replication::Level{});  // a newer node's word: quorum is safe
-}
-
 }  // namespace
 
 void ServeState::require_open() const {
@@ -32,120 +23,49 @@ void ServeState::require_open() const {
   }
 }
 
-Duration timeout_of(std::uint32_t timeout_ms, const ServeOptions& options) {
-  const Duration wanted =
-      timeout_ms == 0 ? kTimeoutUsual : Duration(std::chrono::milliseconds(timeout_ms));
-  return std::min<Duration>(wanted, options.timeout_most());
-}
-
-Result<membership::ViewPtr> ready_view(const KvWorld& world) {
-  auto view = world.view();
-  if (view != nullptr) return view;
-  return Error{ErrorCode::NotReady, "this node is not serving yet: " + world.waiting_for(), 500};
-}
-
-std::size_t bytes_of(schema::Write::Reader write) {
-  return write.getKey().size() + write.getValue().size() + write.getContext().size();
-}
-
-Result<replication::WriteRequest> write_request(schema::Write::Reader write, bool is_delete,
-                                                const KvCalls::Terms& terms) {
-  auto request = read_write(write, is_delete);
-  if (!request) return request;
-  request->keyspace = terms.keyspace;
-  request->level = terms.level;
-  request->durability = terms.durability;
-  request->deadline = terms.deadline;
-  request->trace = terms.trace;
-  request->others_left = terms.others_left;
-  return request;
-}
-
-Result<KvCalls::Terms> KvCalls::terms(schema::WriteOptions::Reader options) const {
-  if (options.getNeeds() != 0) return unknown_needs();
-  auto out = terms(options.getKeyspace(), options.getLevel(), options.getTimeoutMs(), false);
-  if (!out) return out;
-  out->trace = options.getTrace();
-  out->others_left = options.getOthersLeft();
-  switch (options.getDurability()) {
-    case schema::Durability::FSYNC: return out;
-    case schema::Durability::MEMORY: out->durability = storage::Durability::Memory; return out;
-  }
-  return Error{ErrorCode::Unsupported, "unknown durability", 0};
-}
-
-Result<KvCalls::Terms> KvCalls::terms(schema::ReadOptions::Reader options) const {
-  if (options.getNeeds() != 0) return unknown_needs();
-  auto out = terms(options.getKeyspace(), options.getLevel(), options.getTimeoutMs(), true);
-  if (!out) return out;
-  out->trace = options.getTrace();
-  out->others_left = options.getOthersLeft();
+template <typename Reader>
+KvCalls::Planned KvCalls::plan(Reader in, kv::Operation operation, kv::Options options) const {
+  const auto level = read_level(in.getLevel());
+  if (level) options.level = *level;
+  options.timeout = kv::timeout_in_ms(in.getTimeoutMs());
+  options.trace = in.getTrace();
+  options.others_left = in.getOthersLeft();
+  const auto keyspace = in.getKeyspace();
+  Planned out{access().plan(*caller_, {keyspace.begin(), keyspace.size()}, operation, options),
+              options.level};
+  if (out.plan && !level) out.plan = level.error();
+  if (out.plan) out.level = out.plan->level;
+  if (in.getNeeds() != 0) out.plan = unknown_needs();
   return out;
 }
 
-Result<KvCalls::Terms> KvCalls::terms(capnp::Text::Reader keyspace, schema::Level::Reader level,
-                                      std::uint32_t timeout_ms, bool is_read) const {
-  const auto view = ready_view(state_->world);
-  if (!view) return view.error();
-  const auto found = find_keyspace(**view, {keyspace.begin(), keyspace.size()});
-  if (!found) return found.error();
-  const auto wanted = read_level(level);
-  if (!wanted) return wanted.error();
-  Terms out;
-  out.keyspace = (*found)->id;
-  out.deadline = state_->world.loop.now() + timeout_of(timeout_ms, state_->world.options);
-  out.level = *wanted ? **wanted : default_level(**found, is_read);
+KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options) const {
+  const bool in_memory = options.getDurability() == schema::Durability::MEMORY;
+  Planned out =
+      plan(options, kv::Operation::Write,
+           {.durability = in_memory ? storage::Durability::Memory : storage::Durability::Fsync});
+  if (out.plan && !in_memory && options.getDurability() != schema::Durability::FSYNC) {
+    out.plan = Error{ErrorCode::Unsupported, "unknown durability", 0};
+  }
   return out;
 }
 
-std::optional<replication::Level> KvCalls::known_level(capnp::Text::Reader keyspace,
-                                                       schema::Level::Reader level,
-                                                       bool is_read) const {
-  const auto wanted = read_level(level);
-  if (!wanted || *wanted) return wanted ? *wanted : std::nullopt;
-  const auto view = ready_view(state_->world);
-  if (!view) return std::nullopt;
-  const auto found = find_keyspace(**view, {keyspace.begin(), keyspace.size()});
-  if (!found) return std::nullopt;
-  return default_level(**found, is_read);
-}
-
-std::optional<Error> KvCalls::shed(Duration waited, bool is_read, Instant& deadline) const {
-  const Instant now = state_->world.loop.now();
-  const auto pause = state_->shedding.refuses(
-      {waited, deadline - now, state_->gate.calls(), connection_->calls, state_->world.loop.lag(),
-       state_->backlog, state_->world.coordinator.is_full()},
-      now);
-  const Duration spent = state_->shedding.spent(waited, now), timeout = deadline - now;
-  // With less than half of its time left, a write would be likely to end as unknown. A read does no
-  // harm, so it is tried for as long as its client may listen.
-  if (!pause && spent < (is_read ? timeout : timeout / 2)) {
-    deadline -= std::min(spent, timeout / 2);
-    return std::nullopt;
-  }
-  state_->on_shed();
-  return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",
-               to_millis(pause.value_or(Shedding::kPauseLeast))};
+KvCalls::Planned KvCalls::plan(schema::ReadOptions::Reader options, kv::Operation operation) const {
+  return plan(options, operation, {});
 }
 
 KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,
                                    schema::WriteOptions::Reader options) const {
-  const auto shared = terms(options);
-  if (!shared) {
-    return {shared.error(), 0, known_level(options.getKeyspace(), options.getLevel(), false)};
-  }
-  return {write_request(write, is_delete, *shared), bytes_of(write), shared->level};
+  Write out{plan(options), {}};
+  if (!out.plan) return out;
+  const Status read = api::read_write(write, is_delete, out.argument);
+  if (!read) out.plan = read.error();
+  return out;
 }
 
 KvCalls::Read KvCalls::read_get(capnp::Data::Reader key,
                                 schema::ReadOptions::Reader options) const {
-  const auto shared = terms(options);
-  if (!shared) {
-    return {shared.error(), 0, known_level(options.getKeyspace(), options.getLevel(), true)};
-  }
-  return {replication::ReadRequest{shared->keyspace, client::bytes_of(key), shared->level,
-                                   shared->deadline, shared->trace, shared->others_left, true},
-          key.size(), shared->level};
+  return {plan(options, kv::Operation::Read), client::bytes_of(key)};
 }
 
 }  // namespace parley::api

@@ -78,8 +78,7 @@ void write_level(const replication::Level& level, schema::Level::Builder out) {
   }
 }
 
-Result<replication::WriteRequest> read_write(schema::Write::Reader in, bool is_delete) {
-  replication::WriteRequest out;
+Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out) {
   out.key = bytes_of(in.getKey());
   if (!is_delete) out.value = bytes_of(in.getValue());
   // Empty is what a read of a key that was never seen gives: nothing to replace.
@@ -90,7 +89,7 @@ Result<replication::WriteRequest> read_write(schema::Write::Reader in, bool is_d
     if (!op) return Error{ErrorCode::InvalidArgument, "an op-id has 16 bytes", 0};
     out.op = *op;
   }
-  return out;
+  return Done{};
 }
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out) {
@@ -136,22 +135,6 @@ void write_result(const replication::ReadReply& reply, schema::ReadResult::Build
   if (!reply.trace.empty()) write_trace(reply.trace, out.initTrace(count(reply.trace.size())));
 }
 
-replication::WriteReply refused_write(Error error, std::optional<replication::Level> level) {
-  replication::WriteReply reply;
-  reply.outcome = replication::Outcome::NotWritten;
-  reply.error = std::move(error);
-  reply.level = level;
-  return reply;
-}
-
-replication::ReadReply refused_read(Error error, std::optional<replication::Level> level) {
-  replication::ReadReply reply;
-  reply.outcome = replication::Outcome::NotWritten;
-  reply.error = std::move(error);
-  reply.level = level;
-  return reply;
-}
-
 std::size_t reply_bytes(const replication::WriteReply& reply) {
   constexpr std::size_t kReceiptBytes = 128;
   return kStructBytes + reply.version.size() + reply.context.size() +
@@ -163,20 +146,6 @@ std::size_t reply_bytes(const replication::ReadReply& reply) {
   std::size_t bytes = kStructBytes + reply.context.size() + reply.trace.size() * kRowBytes;
   for (const auto& value : reply.values) bytes += value.value.size() + value.version.size() + 64;
   return bytes;
-}
-
-std::size_t reply_bytes_least(const replication::ReadReply& reply) {
-  std::size_t bytes = reply.context.size();
-  for (const auto& value : reply.values) bytes += value.value.size() + value.version.size();
-  return bytes;
-}
-
-Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& view,
-                                                        std::string_view name) {
-  const auto* found = view.keyspace(name.empty() ? std::string_view("default") : name);
-  if (found != nullptr) return found;
-  return Error{ErrorCode::NotFound,
-               "there is no keyspace \"" + std::string(name.substr(0, 64)) + "\"", 0};
 }
 
 void write_topology(const membership::View& view, const membership::KeyspaceRecord& keyspace,

@@ -1,26 +1,18 @@
-#include "api/server/kv_scan.h"
-
-#include <algorithm>
-#include <limits>
-#include <memory>
+// KeyValue.scan: the schema and replication's scan, one into the other.
 #include <utility>
 
 #include "api/schema/client_codec.h"
 #include "api/server/kv_codec.h"
 #include "api/server/kv_service.h"
+#include "api/server/later.h"
 
 namespace parley::api {
+namespace {
 
 using replication::ScanReply;
 using replication::ScanWants;
 
-std::size_t rows_wanted(ScanWants wants, std::size_t limit) {
-  if (wants == ScanWants::Count) return std::numeric_limits<std::size_t>::max();
-  return limit == 0 ? kScanRowsUsual : std::min(limit, kScanRowsMost);
-}
-
-std::size_t scan_bytes_of(ScanWants wants) { return wants == ScanWants::Values ? 4_MiB : 512_KiB; }
-
+// Unsupported: it wants what is not known here.
 Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
   replication::ScanRequest out;
   out.from = in.getFrom();
@@ -33,7 +25,7 @@ Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
       return Error{ErrorCode::Unsupported,
                    "this version of Parley does not know what the scan wants"};
   }
-  out.rows_most = rows_wanted(out.wants, in.getLimit());
+  out.rows_most = kv::rows_wanted(out.wants, in.getLimit());
   return out;
 }
 
@@ -65,38 +57,27 @@ std::size_t page_bytes(const ScanReply& reply, std::size_t overhead) {
   return bytes;
 }
 
+}  // namespace
+
 kj::Promise<void> KvService::scan(ScanContext context) {
   const ServeStatePtr& state = calls_.state();
   state->require_open();
   const auto params = context.getParams();
-  const auto refuse = [&context](const Error& error) {
-    client::write_failure(error, context.getResults().initFailure());
-    return kj::READY_NOW;
-  };
-  const auto shared = calls_.terms(params.getOptions());
-  if (!shared) return refuse(shared.error());
+  const auto plan = calls_.plan(params.getOptions(), kv::Operation::Scan).plan;
+  if (!plan) return refuse(context, plan.error());
   auto request = read_scan(params.getScan());
-  if (!request) return refuse(request.error());
-  const auto ticket = state->gate.enter(calls_.connection(), 1, scan_bytes_of(request->wants));
-  if (!ticket) return refuse(ticket.error());
-  request->keyspace = shared->keyspace;
-  request->level = shared->level;
-  request->deadline = shared->deadline;
-  request->others_left = shared->others_left;
-  // The callback may come late, or after the client is gone.
-  auto pair = kj::newPromiseAndFulfiller<ScanReply>();
-  auto fulfiller =
-      std::make_shared<kj::Own<kj::PromiseFulfiller<ScanReply>>>(kj::mv(pair.fulfiller));
-  state->world.coordinator.scan(
-      std::move(*request),
-      [fulfiller, ticket = *ticket](ScanReply reply) { (*fulfiller)->fulfill(kj::mv(reply)); });
-  return pair.promise.then([state, connection = calls_.connection(),
-                            context](ScanReply&& reply) mutable {
+  if (!request) return refuse(context, request.error());
+  const auto ticket = state->access.admit(calls_.caller(), 1, kv::scan_bytes_of(request->wants));
+  if (!ticket) return refuse(context, ticket.error());
+  auto page = later<ScanReply>([&](auto done) {
+    state->access.scan(*plan, std::move(*request),
+                       [done, held = *ticket](ScanReply reply) { done(std::move(reply)); });
+  });
+  return page.then([state, caller = calls_.caller(), context](ScanReply&& reply) mutable {
     state->require_open();
     const std::size_t bytes = page_bytes(reply, 0);  // at least
-    const Status room = reply.error
-                            ? Status(*reply.error)
-                            : state->gate.admit_answer(*connection, bytes, state->world.loop.now());
+    const Status room =
+        reply.error ? Status(*reply.error) : state->access.admit_answer(*caller, bytes);
     if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
     write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 40))).initPage());
   });

@@ -8,6 +8,7 @@
 
 #include "api/schema/client_codec.h"
 #include "api/server/kv_codec.h"
+#include "api/server/later.h"
 
 namespace parley::api {
 
@@ -19,36 +20,28 @@ using replication::WriteReply;
 // Of getMany (parley.capnp). One key's values may be more, and are then read by get().
 constexpr std::size_t kReplyBytesMost = 7_MiB;
 
-// A promise whose callback may come late, never, or after the client is gone. It is the answer to
-// the client who has the ticket, if there is one.
-template <typename T>
-struct Expected {
-  kj::Promise<T> promise = nullptr;
-  std::function<void(T)> done;
-};
-
-template <typename T>
-Expected<T> expect(CallGate::TicketPtr ticket = nullptr) {
-  auto pair = kj::newPromiseAndFulfiller<T>();
-  auto fulfiller = std::make_shared<kj::Own<kj::PromiseFulfiller<T>>>(kj::mv(pair.fulfiller));
-  return {kj::mv(pair.promise), [fulfiller, ticket = std::move(ticket)](T value) {
-            if (ticket != nullptr) ticket->answered();
-            (*fulfiller)->fulfill(kj::mv(value));
-          }};
+// The replies of one batch, once all are in. `begin` is given each index and its callback.
+template <typename Reply, typename Begin>
+kj::Promise<std::vector<Reply>> gather(unsigned items, const kv::TicketPtr& ticket, Begin begin) {
+  struct Batch {
+    std::vector<Reply> replies;
+    std::size_t left;
+    kv::TicketPtr ticket;
+    std::function<void(std::vector<Reply>)> done;
+  };
+  return later<std::vector<Reply>>([&](auto done) {
+    const auto batch =
+        std::make_shared<Batch>(Batch{std::vector<Reply>(items), items, ticket, std::move(done)});
+    for (unsigned i = 0; i < items; ++i) {
+      begin(i, [batch, i](Reply reply) {
+        batch->replies[i] = std::move(reply);
+        if (--batch->left > 0) return;
+        batch->ticket->answered();
+        batch->done(std::move(batch->replies));
+      });
+    }
+  });
 }
-
-// The replies of one batch, until all are in.
-template <typename Reply>
-struct Batch {
-  std::vector<Reply> replies;
-  std::size_t left = 0;
-  std::function<void(std::vector<Reply>)> done;
-
-  void take(std::size_t index, Reply reply) {
-    replies[index] = std::move(reply);
-    if (--left == 0) done(std::move(replies));
-  }
-};
 
 Status check_batch(std::size_t items, std::size_t bytes) {
   if (items > client::kBatchItemsMost) {
@@ -72,10 +65,11 @@ template <typename Context>
 kj::Promise<void> KvService::write(Context context, bool is_delete) {
   calls_.state()->require_open();
   const auto params = context.getParams();
-  auto reply = expect<WriteReply>();
-  calls_.start(calls_.read_write(params.getWrite(), is_delete, params.getOptions()),
-               std::move(reply.done));
-  return reply.promise.then([context](WriteReply&& done) mutable {
+  auto reply = later<WriteReply>([&](auto done) {
+    calls_.start(calls_.read_write(params.getWrite(), is_delete, params.getOptions()),
+                 std::move(done));
+  });
+  return reply.then([context](WriteReply&& done) mutable {
     write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
   });
 }
@@ -86,9 +80,10 @@ kj::Promise<void> KvService::delete_(DeleteContext context) { return write(conte
 kj::Promise<void> KvService::get(GetContext context) {
   calls_.state()->require_open();
   const auto params = context.getParams();
-  auto reply = expect<ReadReply>();
-  calls_.start(calls_.read_get(params.getKey(), params.getOptions()), std::move(reply.done));
-  return reply.promise.then([context](ReadReply&& done) mutable {
+  auto reply = later<ReadReply>([&](auto done) {
+    calls_.start(calls_.read_get(params.getKey(), params.getOptions()), std::move(done));
+  });
+  return reply.then([context](ReadReply&& done) mutable {
     write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
   });
 }
@@ -96,37 +91,29 @@ kj::Promise<void> KvService::get(GetContext context) {
 kj::Promise<void> KvService::putMany(PutManyContext context) {
   calls_.state()->require_open();
   const auto params = context.getParams();
-  const auto refuse = [&context](const Error& error) {
-    client::write_failure(error, context.getResults().initFailure());
-    return kj::READY_NOW;
-  };
   const auto writes = params.getWrites();
-  const std::size_t items = writes.size();
+  const unsigned items = writes.size();
   // Before a look at any item: the count itself may be hostile.
-  if (const Status sound = check_batch(items, 0); !sound) return refuse(sound.error());
+  if (const Status sound = check_batch(items, 0); !sound) return refuse(context, sound.error());
   std::size_t bytes = 0;
-  for (const auto write : writes) bytes += bytes_of(write);
-  if (const Status sound = check_batch(items, bytes); !sound) return refuse(sound.error());
-  const auto shared = calls_.terms(params.getOptions());
-  if (!shared) return refuse(shared.error());
-  const auto ticket = calls_.state()->gate.enter(calls_.connection(), items, bytes);
-  if (!ticket) return refuse(ticket.error());
+  for (const auto write : writes) {
+    bytes += write.getKey().size() + write.getValue().size() + write.getContext().size();
+  }
+  if (const Status sound = check_batch(items, bytes); !sound) return refuse(context, sound.error());
+  auto plan = calls_.plan(params.getOptions()).plan;
+  if (!plan) return refuse(context, plan.error());
+  const auto ticket = calls_.access().admit(calls_.caller(), items, bytes);
+  if (!ticket) return refuse(context, ticket.error());
   if (items == 0) return kj::READY_NOW;
 
-  auto all = expect<std::vector<WriteReply>>(*ticket);
-  const auto batch = std::make_shared<Batch<WriteReply>>(
-      Batch<WriteReply>{std::vector<WriteReply>(items), items, std::move(all.done)});
-  for (unsigned i = 0; i < items; ++i) {
-    auto request = write_request(writes[i], writes[i].getIsDelete(), *shared);
-    if (!request) {
-      batch->take(i, refused_write(request.error(), shared->level));
-      continue;
-    }
-    request->trace = false;  // the traces of a batch have no room in one message
-    calls_.state()->world.coordinator.write(
-        std::move(*request), [batch, i](WriteReply reply) { batch->take(i, std::move(reply)); });
-  }
-  return all.promise.then([context](std::vector<WriteReply>&& replies) mutable {
+  plan->options.trace = false;  // the traces of a batch have no room in one message
+  auto all = gather<WriteReply>(items, *ticket, [&](unsigned i, auto done) {
+    kv::Write one;
+    const Status read = read_write(writes[i], writes[i].getIsDelete(), one);
+    if (!read) return done(kv::refused_write(read.error(), plan->level));
+    calls_.access().write(*plan, std::move(one), std::move(done));
+  });
+  return all.then([context](std::vector<WriteReply>&& replies) mutable {
     std::size_t room = 0;
     for (const WriteReply& reply : replies) room += reply_bytes(reply);
     auto results =
@@ -138,43 +125,34 @@ kj::Promise<void> KvService::putMany(PutManyContext context) {
 kj::Promise<void> KvService::getMany(GetManyContext context) {
   calls_.state()->require_open();
   const auto params = context.getParams();
-  const auto refuse = [&context](const Error& error) {
-    client::write_failure(error, context.getResults().initFailure());
-    return kj::READY_NOW;
-  };
   const auto keys = params.getKeys();
-  const std::size_t items = keys.size();
-  if (const Status sound = check_batch(items, 0); !sound) return refuse(sound.error());
+  const unsigned items = keys.size();
+  if (const Status sound = check_batch(items, 0); !sound) return refuse(context, sound.error());
   std::size_t bytes = 0;
   for (const auto key : keys) bytes += key.size();
-  if (const Status sound = check_batch(items, bytes); !sound) return refuse(sound.error());
-  const auto shared = calls_.terms(params.getOptions());
-  if (!shared) return refuse(shared.error());
-  const auto ticket = calls_.state()->gate.enter(calls_.connection(), items, bytes);
-  if (!ticket) return refuse(ticket.error());
+  if (const Status sound = check_batch(items, bytes); !sound) return refuse(context, sound.error());
+  auto plan = calls_.plan(params.getOptions(), kv::Operation::Read).plan;
+  if (!plan) return refuse(context, plan.error());
+  const auto ticket = calls_.access().admit(calls_.caller(), items, bytes);
+  if (!ticket) return refuse(context, ticket.error());
   if (items == 0) return kj::READY_NOW;
 
-  auto all = expect<std::vector<ReadReply>>(*ticket);
-  const auto batch = std::make_shared<Batch<ReadReply>>(
-      Batch<ReadReply>{std::vector<ReadReply>(items), items, std::move(all.done)});
-  for (unsigned i = 0; i < items; ++i) {
-    calls_.state()->world.coordinator.read(
-        {shared->keyspace, client::bytes_of(keys[i]), shared->level, shared->deadline, false, false,
-         true},
-        [batch, i](ReadReply reply) { batch->take(i, std::move(reply)); });
-  }
-  return all.promise.then([state = calls_.state(), connection = calls_.connection(),
-                           context](std::vector<ReadReply>&& replies) mutable {
+  plan->options.trace = plan->options.others_left = false;
+  auto all = gather<ReadReply>(items, *ticket, [&](unsigned i, auto done) {
+    calls_.access().read(*plan, client::bytes_of(keys[i]), std::move(done));
+  });
+  return all.then([state = calls_.state(), caller = calls_.caller(),
+                   context](std::vector<ReadReply>&& replies) mutable {
     state->require_open();
     auto results = context.getResults().initResults(static_cast<unsigned>(replies.size()));
     std::size_t used = 0;
     for (unsigned i = 0; i < replies.size(); ++i) {
       const std::size_t more = reply_bytes(replies[i]);
-      const Status room = used + more > kReplyBytesMost
-                              ? Error{ErrorCode::Overloaded, "no more room in this reply", 1}
-                              : state->gate.admit_answer(*connection, reply_bytes_least(replies[i]),
-                                                         state->world.loop.now());
-      if (!room) replies[i] = refused_read(room.error(), replies[i].level);
+      const Status room =
+          used + more > kReplyBytesMost
+              ? Error{ErrorCode::Overloaded, "no more room in this reply", 1}
+              : state->access.admit_answer(*caller, kv::reply_bytes_least(replies[i]));
+      if (!room) replies[i] = kv::refused_read(room.error(), replies[i].level);
       used += reply_bytes(replies[i]);
       write_result(replies[i], results[i]);
     }
@@ -183,14 +161,11 @@ kj::Promise<void> KvService::getMany(GetManyContext context) {
 
 kj::Promise<void> KvService::topology(TopologyContext context) {
   calls_.state()->require_open();
-  const auto refuse = [&context](const Error& error) {
-    client::write_failure(error, context.getResults().initFailure());
-    return kj::READY_NOW;
-  };
-  const auto view = ready_view(calls_.state()->world);
-  if (!view) return refuse(view.error());
-  const auto keyspace = find_keyspace(**view, client::text_of(context.getParams().getKeyspace()));
-  if (!keyspace) return refuse(keyspace.error());
+  const auto view = calls_.access().view();
+  if (!view) return refuse(context, view.error());
+  const auto keyspace =
+      kv::find_keyspace(**view, client::text_of(context.getParams().getKeyspace()));
+  if (!keyspace) return refuse(context, keyspace.error());
   write_topology(**view, **keyspace, context.getResults().initTopology());
   return kj::READY_NOW;
 }

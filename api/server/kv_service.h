@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "api/schema/client_codec.h"
 #include "api/server/cancellable.h"
 #include "api/server/kv_calls.h"
 
@@ -11,8 +12,8 @@ namespace parley::api {
 
 class KvService final : public Cancellable<schema::KeyValue> {
  public:
-  KvService(ServeStatePtr state, CallGate::ConnectionPtr connection)
-      : calls_(std::move(state), std::move(connection)) {}
+  KvService(ServeStatePtr state, kv::CallerPtr caller)
+      : calls_(std::move(state), std::move(caller)) {}
 
   kj::Promise<void> put(PutContext context) override;
   kj::Promise<void> delete_(DeleteContext context) override;
@@ -26,6 +27,11 @@ class KvService final : public Cancellable<schema::KeyValue> {
   // The whole call: put and delete differ in nothing else.
   template <typename Context>
   kj::Promise<void> write(Context context, bool is_delete);
+  template <typename Context>
+  static kj::Promise<void> refuse(Context& context, const Error& error) {
+    client::write_failure(error, context.getResults().initFailure());
+    return kj::READY_NOW;
+  }
 
   const KvCalls calls_;
 };

@@ -70,7 +70,7 @@ Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader
   }
   const bool free = reader_is_done && takes_calls();
   // A refusal overtakes nothing, and keeps nothing under way.
-  const bool may_shed = calls_.state()->shedding.may_refuse(waited) && serves_();
+  const bool may_shed = calls_.access().may_shed(waited) && serves_();
   Question question;
   // Nothing begins before all was read: the library can still take what is malformed, and answers
   // it as it answers such things.
@@ -212,7 +212,7 @@ void ShortWay::send_exception(std::uint32_t question, kj::StringPtr reason) {
 }
 
 void ShortWay::note_backlog(std::size_t messages) {
-  calls_.state()->backlog += messages - std::exchange(backlog_, messages);
+  calls_.access().note_backlog(std::exchange(backlog_, messages), messages);
 }
 
 void ShortWay::note_written(ByteView messages) {

@@ -46,7 +46,7 @@ class ShortWay final : public runtime::MessageDoor {
   std::function<void(Bytes)> send_;
   CallSorter sorter_;
   std::size_t words_under_way_ = 0;
-  std::size_t backlog_ = 0;  // its part of ServeState::backlog
+  std::size_t backlog_ = 0;  // as kv::Access was told last
   Lifetime lifetime_;
 };
 

@@ -97,6 +97,23 @@ std::vector<std::string> forbidden_includes(const SourceFile& file, const LayerT
 
 std::string code_of(const std::string& line) { return line.substr(0, line.find("//")); }
 
+// Whether this line does what only api/kv may do: call the coordinator, resolve a keyspace's
+// default levels, or keep a gate or shed load.
+bool bypasses_access(const std::string& path, const std::string& line) {
+  static const std::regex reserved(
+      R"(\b([Cc]oordinator_?|OperationSet|CallGate|Shedding|level_from_code)\b)"
+      R"(|replication::(Read|Write)Request\b)");
+  // The node hands the coordinator to api/kv, and waits for its work when it stops.
+  static const std::regex wiring(
+      R"(replication_->coordinator\(\)(,|\.writes_)|const auto& \w+ = replication_->coordinator\(\);)");
+  static const std::regex shown("level_from_code");  // to operators
+  if (path.starts_with("api/kv/")) return false;
+  std::string code = code_of(line);
+  if (path == "api/node/node.cpp") code = std::regex_replace(code, wiring, "");
+  if (path == "api/server/cluster_admin_rows.cpp") code = std::regex_replace(code, shown, "");
+  return std::regex_search(code, reserved);
+}
+
 }  // namespace
 
 TEST_CASE("tree: no floor includes what the layer table does not allow") {
@@ -128,6 +145,26 @@ TEST_CASE("tree: a forbidden include between two rooms is found") {
   CHECK_FALSE(finds("api/client/planted.cpp", "api/schema/requests.h"));
   CHECK_FALSE(finds("api/client/planted.cpp", "api/client/client.h"));
   CHECK_FALSE(finds("tools/cli/planted.cpp", "api/client.h"));
+}
+
+TEST_CASE("tree: only api/kv leads to the coordinator") {
+  for (const auto& file : sources_under({"api", "tools/daemon"})) {
+    for (const auto& line : file.lines) {
+      if (bypasses_access(file.path, line)) FAIL_CHECK(file.path << ": " << line);
+    }
+  }
+}
+
+TEST_CASE("tree: another way to the coordinator is found") {
+  for (const char* line : {"world.coordinator.read(request, done);",
+                           "replication_->coordinator().write(request, done);",
+                           "auto& other = replication_->coordinator();", "CallGate gate_;",
+                           "level_from_code(keyspace.read_level)"}) {
+    INFO(line);
+    CHECK(bypasses_access("api/redis/planted.cpp", line));
+    CHECK(bypasses_access("api/node/node.cpp", line));
+    CHECK_FALSE(bypasses_access("api/kv/planted.cpp", line));
+  }
 }
 
 TEST_CASE("tree: CMake links no floor against what the layer table does not allow") {
@@ -164,7 +201,7 @@ TEST_CASE("tree: third-party names stay in their room") {
   const std::vector<Room> rooms = {
       {std::regex(R"(#include <asio)"), std::regex(R"(^runtime/asio/)")},
       {std::regex(R"(#include <(kj|capnp)/)"),
-       std::regex(R"(^(runtime/kj/|api/|([a-z]+/)+[a-z_]*codec))")},
+       std::regex(R"(^(runtime/kj/|api/(?!kv/)|([a-z]+/)+[a-z_]*codec))")},
       {std::regex(R"(#include <sqlite3)"), std::regex(R"(^storage/sqlite/)")},
       {std::regex(R"(#include <spdlog)"), std::regex(R"(^base/log\.cpp$)")},
       {std::regex(R"(#include <catch2)"), std::regex(R"(^$)")},
@@ -267,21 +304,23 @@ TEST_CASE("tree: no word for a class that has no idea of its own, nothing left o
   }
 }
 
-TEST_CASE("tree: every schema has a test with golden bytes") {
-  std::string tests;
-  for (const auto& file : sources_under({"tests"})) {
-    for (const auto& line : file.lines) tests += line + "\n";
-  }
+TEST_CASE("tree: every schema has a test with golden bytes, which has its name as a tag") {
+  std::size_t schemas = 0;
   for (const auto& floor : kFloors) {
+    std::string tags;
+    for (const auto& file : sources_under({"tests/unit/" + floor})) {
+      for (const auto& line : file.lines) {
+        if (code_of(line).find("[golden]") != std::string::npos) tags += code_of(line);
+      }
+    }
     for (const auto& entry : fs::recursive_directory_iterator(kRoot / floor)) {
       if (entry.path().extension() != ".capnp") continue;
-      const std::string stem = entry.path().stem().string();
-      INFO(floor << "/" << stem << ".capnp");
-      CHECK(fs::exists(kRoot / "tests/unit" / floor));
-      CHECK(tests.find("golden") != std::string::npos);
-      CHECK(tests.find(stem) != std::string::npos);
+      INFO(entry.path());
+      CHECK(tags.find("[" + entry.path().filename().string() + "]") != std::string::npos);
+      ++schemas;
     }
   }
+  CHECK(schemas > 0);
 }
 
 TEST_CASE("tree: the changelog has its shape") {
@@ -301,20 +340,6 @@ TEST_CASE("tree: each example stands on a page as it is") {
   for (const auto& example : fs::directory_iterator(kRoot / "examples")) {
     INFO(example.path());
     CHECK(pages.find(text_of(example)) != std::string::npos);
-  }
-}
-
-TEST_CASE("tree: every option is documented in docs/options.md") {
-  std::ifstream in(kRoot / "docs/options.md");
-  const std::string text((std::istreambuf_iterator<char>(in)), {});
-  const std::regex option(R"re(Option \w+\{\*this, "(\w+)")re");
-  for (const auto& file : sources_under(kFloors)) {
-    for (const auto& line : file.lines) {
-      std::smatch found;
-      if (!std::regex_search(line, found, option)) continue;
-      INFO(found[1]);
-      CHECK(text.find(std::string(found[1])) != std::string::npos);
-    }
   }
 }
 

@@ -183,21 +183,22 @@ TEST_CASE("codec: a write request means the same at both ends", "[api][golden]")
   write_write("key", Bytes("value"), Bytes("ctx"), op, message.initRoot<schema::Write>());
   CHECK(golden_of(message) == Golden{96, 0x92916afa92d56b8a});
   const auto in = message.getRoot<schema::Write>().asReader();
-  const auto out = api::read_write(in, false);
-  REQUIRE(out.ok());
-  CHECK(out->key == "key");
-  CHECK(out->value == Bytes("value"));
-  CHECK(out->context == Bytes("ctx"));
-  CHECK(out->op == op);
-  CHECK_FALSE(api::read_write(in, true)->value.has_value());
+  api::kv::Write out, erase, blind;
+  REQUIRE(api::read_write(in, false, out).ok());
+  CHECK(out.key == "key");
+  CHECK(out.value == Bytes("value"));
+  CHECK(out.context == Bytes("ctx"));
+  CHECK(out.op == op);
+  REQUIRE(api::read_write(in, true, erase).ok());
+  CHECK_FALSE(erase.value.has_value());
   capnp::MallocMessageBuilder bare;
   write_write("key", std::nullopt, Bytes(), OpId{}, bare.initRoot<schema::Write>());
-  const auto blind = api::read_write(bare.getRoot<schema::Write>().asReader(), false);
-  CHECK_FALSE(blind->context.has_value());
-  CHECK(blind->op.is_nil());
+  REQUIRE(api::read_write(bare.getRoot<schema::Write>().asReader(), false, blind).ok());
+  CHECK(blind.context.empty());
+  CHECK(blind.op.is_nil());
   CHECK(bare.getRoot<schema::Write>().getIsDelete());
   bare.getRoot<schema::Write>().setOpId(data_of("short"));
-  CHECK(api::read_write(bare.getRoot<schema::Write>().asReader(), false).error().code ==
+  CHECK(api::read_write(bare.getRoot<schema::Write>().asReader(), false, blind).error().code ==
         ErrorCode::InvalidArgument);
 }
 
@@ -317,7 +318,7 @@ TEST_CASE("codec: an empty message is no success", "[api]") {
   CHECK(out.error.has_value());
 }
 
-TEST_CASE("codec: options, levels and failures are frozen", "[api][golden]") {
+TEST_CASE("codec: options, levels and failures are frozen", "[api][golden][parley.capnp]") {
   const auto write_golden = [](const WriteOptions& options) {
     capnp::MallocMessageBuilder message;
     write_options(options, 1500, message.initRoot<schema::WriteOptions>());
@@ -448,8 +449,8 @@ TEST_CASE("codec: an answer counts no more while it is on its way than it takes"
   capnp::MallocMessageBuilder message;
   const auto result = message.initRoot<api::schema::ReadResult>();
   api::write_result(reply, result);
-  CHECK(api::reply_bytes_least(reply) >= 104 * reply.values.size());
-  CHECK(api::reply_bytes_least(reply) <= result.totalSize().wordCount * sizeof(capnp::word));
+  CHECK(api::kv::reply_bytes_least(reply) >= 104 * reply.values.size());
+  CHECK(api::kv::reply_bytes_least(reply) <= result.totalSize().wordCount * sizeof(capnp::word));
 }
 
 TEST_CASE("client codec: every text is UTF-8, whatever users' bytes were put into it", "[api]") {

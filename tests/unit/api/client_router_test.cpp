@@ -3,7 +3,7 @@
 #include <set>
 
 #include "api/client/client_batch.h"
-#include "api/server/call_gate.h"
+#include "api/kv/call_gate.h"
 #include "tests/catch.h"
 
 namespace parley::client {
@@ -233,8 +233,8 @@ TEST_CASE("batch: cut by home, by count and by bytes; each item once, in order",
 TEST_CASE("call gate: bounds per connection, in all and in bytes; tickets give back",
           "[api][gate]") {
   api::CallGate gate({2, 3, 100});
-  const auto a = std::make_shared<api::CallGate::ConnectionCalls>();
-  const auto b = std::make_shared<api::CallGate::ConnectionCalls>();
+  const auto a = std::make_shared<api::kv::Caller>();
+  const auto b = std::make_shared<api::kv::Caller>();
   auto two = gate.enter(a, 2, 10);
   REQUIRE(two.ok());
   CHECK(gate.enter(a, 1, 0).error().code == ErrorCode::Overloaded);
@@ -253,7 +253,7 @@ TEST_CASE("call gate: bounds per connection, in all and in bytes; tickets give b
 
 TEST_CASE("call gate: answers left unread are bounded, for those who leave them", "[api][gate]") {
   api::CallGate gate({2, 3, 100, 50, 70});
-  api::CallGate::ConnectionCalls a, b, c, d;
+  api::kv::Caller a, b, c, d;
   const Instant now = Instant{} + 1000s;
   CHECK(gate.admit_answer(a, 1000, now).ok());  // one that reads may get anything
   CHECK(gate.admit_answer(a, 1, now).error().code == ErrorCode::Overloaded);  // not there yet
@@ -281,7 +281,7 @@ TEST_CASE("call gate: answers left unread are bounded, for those who leave them"
 
 TEST_CASE("call gate: an answer on its way counts, whenever it came", "[api][gate]") {
   api::CallGate gate({2, 3, 100, 50, 70});
-  api::CallGate::ConnectionCalls calls;
+  api::kv::Caller calls;
   const Instant now = Instant{} + 1000s;
   REQUIRE(gate.admit_answer(calls, 1, now).ok());
   gate.note_output(calls, 1, 0);

@@ -77,8 +77,9 @@ struct Two {
   fake::Coordinator coordinator{there.loop()};
   ServeOptions options;
   std::unique_ptr<ClientListener> listener;
-  std::unique_ptr<ConsoleService> console =
-      std::make_unique<ConsoleService>(own, port, here.loop(), here.network());
+  std::unique_ptr<ConsoleService> console = std::make_unique<ConsoleService>(
+      own, KvWorld{options, here.loop(), coordinator, fake::one_keyspace, {}}, port,
+      here.network());
 
   Two() { listen(); }
   void listen() {

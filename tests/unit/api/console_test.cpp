@@ -182,7 +182,7 @@ ConsoleFacts two_nodes() {
   return facts;
 }
 
-TEST_CASE("console json: the cluster, in golden bytes", "[api][console][golden]") {
+TEST_CASE("console json: the cluster, in golden bytes", "[api][console][golden][console.capnp]") {
   const std::string node_tail =
       R"("rack":"","dc":"","loadBytes":0,"owns":0.5,"tokens":0,"hintsFor":0,)";
   const std::string json = cluster_json(two_nodes());

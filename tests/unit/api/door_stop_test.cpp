@@ -1,5 +1,5 @@
 // A node that stops finishes what it has begun at the HTTP API and at the Redis port.
-#include "api/server/call_gate.h"
+#include "api/kv/call_gate.h"
 #include "tests/unit/api/api_world.h"
 #include "tests/unit/api/redis_world.h"
 
@@ -21,7 +21,7 @@ TEST_CASE("call gate: begun work gets room within the limit (the gate is closed)
   CallLimits limits;
   limits.bytes_most = 100;
   CallGate gate(limits);
-  const auto connection = std::make_shared<CallGate::ConnectionCalls>();
+  const auto connection = std::make_shared<kv::Caller>();
   gate.close();
   CHECK(gate.enter(connection, 1, 0).error().code == ErrorCode::NotReady);
   const auto all = gate.extend(connection, 0, 100);

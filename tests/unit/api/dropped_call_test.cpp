@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "api/server/admin_service.h"
-#include "api/server/crowded_key_value.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/runtime/kj_pair.h"
 
@@ -33,13 +32,8 @@ class Door final : public Parley::Server {
 
   bool crowded = false;
   kj::Promise<void> keyValue(KeyValueContext context) override {
-    auto service = kj::heap<api::KvService>(state_, connection_);
-    if (crowded) {
-      context.getResults().setService(
-          kj::heap<api::CrowdedKeyValue>(kj::mv(service), [] { return std::nullopt; }));
-    } else {
-      context.getResults().setService(kj::mv(service));
-    }
+    if (crowded) connection_->refusal = [] { return std::nullopt; };
+    context.getResults().setService(kj::heap<api::KvService>(state_, connection_));
     return kj::READY_NOW;
   }
   kj::Promise<void> admin(AdminContext context) override {
@@ -50,15 +44,8 @@ class Door final : public Parley::Server {
  private:
   const api::ServeStatePtr state_;
   api::ClusterAdmin& admin_;
-  const api::CallGate::ConnectionPtr connection_ =
-      std::make_shared<api::CallGate::ConnectionCalls>();
+  const api::kv::CallerPtr connection_ = std::make_shared<api::kv::Caller>();
 };
-
-membership::ViewPtr one_keyspace() {
-  auto view = std::make_shared<membership::View>();
-  view->keyspaces.emplace_back().name = "default";
-  return view;
-}
 
 kj::Promise<void> get(Parley::Client& node) {
   auto request = node.keyValueRequest().send().getService().getRequest();
@@ -83,7 +70,7 @@ TEST_CASE("client calls: a dropped call ends before it has an answer", "[api][cl
   SilentAdmin admin(pair.here.loop());
   api::ServeOptions options;
   const auto state = std::make_shared<api::ServeState>(
-      api::KvWorld{options, pair.here.loop(), coordinator, one_keyspace, [] { return ""; }},
+      api::KvWorld{options, pair.here.loop(), coordinator, fake::one_keyspace, [] { return ""; }},
       api::CallLimits{});
 
   kj::Own<kj::AsyncIoStream> near, far;

@@ -11,6 +11,12 @@ NodeId node_id(std::uint8_t n) {
   return id;
 }
 
+membership::ViewPtr one_keyspace() {
+  auto view = std::make_shared<membership::View>();
+  view->keyspaces.emplace_back().name = "default";
+  return view;
+}
+
 void Coordinator::write(replication::WriteRequest request,
                         std::function<void(replication::WriteReply)> done) {
   ++writes;
@@ -85,7 +91,9 @@ void Coordinator::scan(replication::ScanRequest request,
 
 void Coordinator::inspect(KeyspaceId, Bytes, Instant,
                           std::function<void(replication::InspectReply)> done) {
-  loop_.post([done = std::move(done)] { done({}); });
+  const replication::InspectRow row{node_id(1), "127.0.0.1", true, true, false, false,
+                                    "v",        "c",         13,   true, 2};
+  loop_.post([done = std::move(done), row] { done({std::nullopt, {row}, false}); });
 }
 
 void Coordinator::be_silent() {
@@ -123,14 +131,6 @@ Result<std::vector<client::ReplicaAddress>> ClusterAdmin::endpoints(const std::s
                                                                     const Bytes&) {
   if (keyspace != "default") return Error{ErrorCode::NotFound, "no keyspace", 0};
   return std::vector<client::ReplicaAddress>{{"127.0.0.1", "n1"}};
-}
-
-void ClusterAdmin::inspect(const std::string&, Bytes, Duration, Done<client::InspectResult> done) {
-  client::InspectResult result;
-  result.replicas = {{"127.0.0.1", "n1", "v", "c", "d", true, true, false, 2}};
-  result.diverged = false;
-  result.exists = true;
-  later<client::InspectResult>(std::move(done), result);
 }
 
 void ClusterAdmin::hints(Duration, Done<client::Gathered<client::HintRow>> done) {

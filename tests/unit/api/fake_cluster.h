@@ -19,6 +19,7 @@
 namespace parley::fake {
 
 NodeId node_id(std::uint8_t n);
+membership::ViewPtr one_keyspace();
 
 class Coordinator final : public replication::Coordinator {
  public:
@@ -80,7 +81,6 @@ class ClusterAdmin : public api::ClusterAdmin {
   std::vector<client::GossipRow> gossip() override;
   Result<std::vector<client::ReplicaAddress>> endpoints(const std::string& keyspace,
                                                         const Bytes&) override;
-  void inspect(const std::string&, Bytes, Duration, Done<client::InspectResult> done) override;
   void hints(Duration, Done<client::Gathered<client::HintRow>> done) override;
   void drop_hints(const std::string& target, Duration, Done<std::uint64_t> done) override;
   void repair(bool wait, Duration, Done<std::uint64_t> done) override;

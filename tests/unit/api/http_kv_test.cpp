@@ -3,7 +3,6 @@
 #include "api/http/kv_request.h"
 #include "api/http/page_guard.h"
 #include "api/json/result_json.h"
-#include "api/server/kv_codec.h"
 #include "tests/catch.h"
 
 namespace parley::api {
@@ -60,9 +59,9 @@ TEST_CASE("http api: parameters choose level, time and more", "[api][http_api]")
   const auto put = read_kv_request(
       KvVerb::Put, "/v1/default/k?level=ALL&timeout=500ms&durability=memory&replace", {});
   REQUIRE(put.ok());
-  CHECK(put->level == replication::Level{replication::Level::Kind::All, 0});
-  CHECK(put->timeout == 500ms);
-  CHECK(put->durability == storage::Durability::Memory);
+  CHECK(put->options.level == replication::Level{replication::Level::Kind::All, 0});
+  CHECK(put->options.timeout == 500ms);
+  CHECK(put->options.durability == storage::Durability::Memory);
   CHECK(put->replace);
   CHECK(put->reads_first());
   CHECK_FALSE(read_kv_request(KvVerb::Put, "/v1/default/k?blind=1", {})->reads_first());
@@ -116,7 +115,7 @@ TEST_CASE("http api: the three outcomes of a write are never the same status", "
     INFO(to_text(error.code));
     CHECK(unknown.status == 504);
     CHECK(Json::parse(unknown.body).at("outcome") == "unknown");
-    const HttpReply refusal = write_reply(refused_write(error, std::nullopt));
+    const HttpReply refusal = write_reply(kv::refused_write(error, std::nullopt));
     CHECK(refusal.status >= 400);
     CHECK(refusal.status != 500);
     CHECK(refusal.status != 504);
@@ -150,23 +149,15 @@ TEST_CASE("http api: a read gives one value as it is, and several as JSON", "[ap
   replication::ReadReply unseen = seen({});
   unseen.context.clear();
   CHECK(header(read_reply(unseen, false), "Parley-Context") == kNoContext);
-  const HttpReply failed = read_reply(refused_read({ErrorCode::Unavailable, "why"}, {}), false);
+  const HttpReply failed = read_reply(kv::refused_read({ErrorCode::Unavailable, "why"}, {}), false);
   CHECK(failed.status == 503);
   CHECK_FALSE(Json::parse(failed.body).contains("found"));
 }
 
-TEST_CASE("http api: a write without a context replaces the one value that is there",
-          "[api][http_api]") {
-  const replication::Level quorum, any{replication::Level::Kind::Any, 0};
-  CHECK(replaced_by(seen({"a"}), quorum, false).context == "ctx");
-  const Replaced two = replaced_by(seen({"a", "b"}), quorum, false);
-  REQUIRE(two.refusal);
-  CHECK(two.refusal->status == 409);
-  CHECK(replaced_by(seen({"a", "b"}), quorum, true).context == "ctx");
-  const auto failed = refused_read({ErrorCode::Unavailable, "why"}, {});
-  REQUIRE(replaced_by(failed, quorum, false).refusal);
-  CHECK(replaced_by(failed, quorum, false).refusal->status == 503);
-  CHECK_FALSE(replaced_by(failed, any, false).refusal);
+TEST_CASE("http api: the status says why the read before a write ended it", "[api][http_api]") {
+  const auto failed = kv::refused_write({ErrorCode::Unavailable, "why"}, {});
+  CHECK(update_reply({kv::Updated::End::Conflict, failed, 2}).status == 409);
+  CHECK(update_reply({kv::Updated::End::ReadFailed, failed}).status == 503);
 }
 
 TEST_CASE("http api: pages in a browser are refused", "[api][http_api]") {

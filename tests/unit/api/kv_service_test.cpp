@@ -10,20 +10,14 @@
 namespace parley::api {
 namespace {
 
-membership::ViewPtr one_keyspace() {
-  auto view = std::make_shared<membership::View>();
-  view->keyspaces.emplace_back().name = "default";
-  return view;
-}
-
 struct Service {
   runtime::KjPair pair;
   ServeOptions options;
   fake::Coordinator coordinator{pair.here.loop()};
   const ServeStatePtr state = std::make_shared<ServeState>(
-      KvWorld{options, pair.here.loop(), coordinator, one_keyspace, [] { return ""; }},
+      KvWorld{options, pair.here.loop(), coordinator, fake::one_keyspace, [] { return ""; }},
       CallLimits{});
-  const CallGate::ConnectionPtr connection = std::make_shared<CallGate::ConnectionCalls>();
+  const kv::CallerPtr connection = std::make_shared<kv::Caller>();
   schema::KeyValue::Client client = kj::heap<KvService>(state, connection);
 };
 
@@ -41,14 +35,14 @@ TEST_CASE(
   one.initWrite().setKey(kj::StringPtr("k").asBytes());
   service.pair.await(one.send().ignoreResult());
   CHECK(service.connection->calls == 0);
-  CHECK(service.state->gate.calls() == 1);
+  CHECK(service.state->access.gate().calls() == 1);
   auto many = service.client.putManyRequest();
   for (auto write : many.initWrites(2)) write.setKey(kj::StringPtr("k").asBytes());
   service.pair.await(many.send().ignoreResult());
   CHECK(service.connection->calls == 0);
-  CHECK(service.state->gate.calls() == 3);
+  CHECK(service.state->access.gate().calls() == 3);
   unended.clear();
-  CHECK(service.state->gate.calls() == 0);
+  CHECK(service.state->access.gate().calls() == 0);
 }
 
 TEST_CASE("kv service: the reads of a batch may be answered at once", "[api][client]") {

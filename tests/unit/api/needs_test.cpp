@@ -19,8 +19,7 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
       api::KvWorld{options, pair.here.loop(), coordinator,
                    [view] { return membership::ViewPtr(view); }, [] { return ""; }},
       api::CallLimits{});
-  KeyValue::Client service(
-      kj::heap<api::KvService>(state, std::make_shared<api::CallGate::ConnectionCalls>()));
+  KeyValue::Client service(kj::heap<api::KvService>(state, std::make_shared<api::kv::Caller>()));
   const std::uint8_t needs = GENERATE(std::uint8_t{0}, std::uint8_t{1}, std::uint8_t{128});
   std::optional<api::schema::ErrorCode> wrote, read;
   auto put = service.putRequest();

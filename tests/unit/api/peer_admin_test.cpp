@@ -24,7 +24,7 @@ const ConflictQuestion kQuestion{keyspace_of(4), "after", 7, std::chrono::millis
 const ConflictPart kPart{{{"key", "set"}, {"other", "more"}}, "scanned", true};
 
 // Frozen: nodes of different versions talk to each other.
-TEST_CASE("peer admin: golden bytes", "[api][golden]") {
+TEST_CASE("peer admin: golden bytes", "[api][golden][peer_admin.capnp]") {
   CHECK(to_hex(encode_hint_totals(kTotals)) ==
         "000000000a0000000000000000000100010000002f00000004000000040001000500000000000000"
         "02000000000000002c01000000000000a00f00000000000001000000820000000101010101010101"

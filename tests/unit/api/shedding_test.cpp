@@ -1,4 +1,4 @@
-#include "api/server/shedding.h"
+#include "api/kv/shedding.h"
 
 #include <array>
 

@@ -9,7 +9,7 @@ TEST_CASE("short way: a call that has waited too long is refused, and nothing is
   runtime::KjPair pair;
   Server server(pair, true);
   int shed = 0;
-  server.state->on_shed = [&shed] { ++shed; };
+  server.state->access.on_shed = [&shed] { ++shed; };
   server.client.connection->send(fake::bootstrap(0) + fake::key_value(1, {0, true, false}));
   pair.world.run_for(20ms);
   server.client.received.clear();
@@ -55,8 +55,8 @@ TEST_CASE("short way: the backlogs of all open connections together swamp a node
   Server server(pair, true);
   server.client.connection->send(fake::bootstrap(0) + fake::key_value(1, {0, true, false}));
   pair.world.run_for(20ms);
-  auto other = std::make_unique<ShortWay>(
-      KvCalls(server.state, std::make_shared<CallGate::ConnectionCalls>()), [] { return true; });
+  auto other = std::make_unique<ShortWay>(KvCalls(server.state, std::make_shared<kv::Caller>()),
+                                          [] { return true; });
   other->note_backlog(Shedding::kSwamped / 2);
   server.its_door->note_backlog(Shedding::kSwamped / 2);
   bool is_served = true;

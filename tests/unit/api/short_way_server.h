@@ -35,12 +35,6 @@ class Bootstrap final : public schema::Parley::Server {
   schema::KeyValue::Client service_;
 };
 
-inline membership::ViewPtr one_keyspace() {
-  auto view = std::make_shared<membership::View>();
-  view->keyspaces.emplace_back().name = "default";
-  return view;
-}
-
 // A get on the service that is not plain, so that the library answers it.
 inline Bytes get_of_library(std::uint32_t question, const char* key) {
   return fake::get(question, {1}, key, [](auto call) { call.getParams().initCapTable(1); });
@@ -63,7 +57,7 @@ struct Server {
         done(std::move(reply));
       });
     };
-    const auto calls = std::make_shared<CallGate::ConnectionCalls>();
+    const auto calls = std::make_shared<kv::Caller>();
     runtime::KjStreamLimits limits;
     limits.answers_first = true;
     std::unique_ptr<runtime::MessageDoor> door;
@@ -83,7 +77,7 @@ struct Server {
 
   ServeStatePtr state_of(runtime::Loop& loop, fake::Coordinator& asked) {
     return std::make_shared<ServeState>(
-        KvWorld{options, loop, asked, one_keyspace, [] { return ""; }}, CallLimits{});
+        KvWorld{options, loop, asked, fake::one_keyspace, [] { return ""; }}, CallLimits{});
   }
 
   // What came for each question since the last time, in order.

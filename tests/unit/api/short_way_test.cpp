@@ -228,7 +228,7 @@ TEST_CASE("short way: a call that is cancelled is not answered, nor is its succe
   waiting[1]({});
   CHECK(say({}).at(4).size() == 1);
   waiting.clear();
-  CHECK(server.state->gate.calls() == 0);
+  CHECK(server.state->access.gate().calls() == 0);
 }
 
 TEST_CASE("short way: an id that is in use ends the connection", "[api][client]") {

@@ -189,7 +189,8 @@ TEST_CASE("codec: a node that rebuilds itself says so in its record", "[membersh
   CHECK(*decode_record(encode_record(record)) == record);
 }
 
-TEST_CASE("codec: every message reads back, and its bytes are frozen", "[membership][golden]") {
+TEST_CASE("codec: every message reads back, and its bytes are frozen",
+          "[membership][golden][gossip.capnp][membership.capnp]") {
   auto golden = golden_forms();
   CHECK(golden.size() == forms().size() + 8);  // and earlier forms
   for (const Form& form : forms()) {

@@ -83,7 +83,7 @@ TEST_CASE("sync codec: what was encoded is decoded", "[repair]") {
           store_reply().outcomes);
 }
 
-TEST_CASE("sync codec: the bytes are frozen", "[repair][golden]") {
+TEST_CASE("sync codec: the bytes are frozen", "[repair][golden][sync.capnp]") {
   const auto all = samples();
   REQUIRE(all.size() == std::size(kGoldenMessages));
   for (std::size_t i = 0; i < all.size(); ++i) {

@@ -125,7 +125,7 @@ std::vector<Sample> samples() {
 
 }  // namespace
 
-TEST_CASE("replica codec: the bytes are frozen", "[replication][golden]") {
+TEST_CASE("replica codec: the bytes are frozen", "[replication][golden][replica.capnp]") {
   const auto all = samples();
   REQUIRE(all.size() == std::size(kGoldenMessages));
   for (std::size_t i = 0; i < all.size(); ++i) {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/kv/caller.h"
 #include "base/result.h"
 #include "base/units.h"
 
@@ -25,16 +26,6 @@ class CallGate {
  public:
   explicit CallGate(const CallLimits& limits) : limits_(limits) {}
 
-  // What is under way on one connection; outlives it while calls end.
-  struct ConnectionCalls {
-    std::size_t calls = 0;
-    std::size_t unread = 0;      // bytes of answers that wait in the stream
-    std::size_t on_the_way = 0;  // and of those that are not there yet
-    std::size_t recent = 0;      // of the latter, those that came since `counted_since`
-    Instant counted_since{}, last_answer{};
-  };
-  using ConnectionPtr = std::shared_ptr<ConnectionCalls>;
-
   struct Totals {
     std::size_t calls = 0, bytes = 0, unread = 0;
   };
@@ -43,7 +34,7 @@ class CallGate {
   // Counts while it lives; on its connection only until its client is answered.
   class Ticket {
    public:
-    Ticket(TotalsPtr totals, ConnectionPtr connection, std::size_t calls, std::size_t bytes)
+    Ticket(TotalsPtr totals, kv::CallerPtr connection, std::size_t calls, std::size_t bytes)
         : totals_(std::move(totals)),
           connection_(std::move(connection)),
           calls_(calls),
@@ -65,19 +56,19 @@ class CallGate {
 
    private:
     const TotalsPtr totals_;  // a call may end after the gate is gone
-    const ConnectionPtr connection_;
+    const kv::CallerPtr connection_;
     const std::size_t calls_, bytes_;
     std::size_t unanswered_;
   };
   using TicketPtr = std::shared_ptr<Ticket>;
 
   // Overloaded, with a retry time, when there is no room; NotReady once closed.
-  Result<TicketPtr> enter(const ConnectionPtr& connection, std::size_t calls, std::size_t bytes) {
+  Result<TicketPtr> enter(const kv::CallerPtr& connection, std::size_t calls, std::size_t bytes) {
     if (closed_) return Error{ErrorCode::NotReady, "this node is stopping", 1000};
     return extend(connection, calls, bytes);
   }
   // More room for work that has entered already. The limits hold, but a closed gate lets it end.
-  Result<TicketPtr> extend(const ConnectionPtr& connection, std::size_t calls, std::size_t bytes) {
+  Result<TicketPtr> extend(const kv::CallerPtr& connection, std::size_t calls, std::size_t bytes) {
     constexpr std::int64_t kRetryMs = 20;
     if (connection->calls + calls > limits_.connection_calls_most) {
       return Error{ErrorCode::Overloaded, "too many calls under way on this connection", kRetryMs};
@@ -90,7 +81,7 @@ class CallGate {
   }
   bool is_closed() const { return closed_; }
   // From a connection's stream: what was written to it, and what its client leaves unread.
-  void note_output(ConnectionCalls& connection, std::size_t written, std::size_t unread) {
+  void note_output(kv::Caller& connection, std::size_t written, std::size_t unread) {
     connection.on_the_way -= std::min(connection.on_the_way, written);
     connection.recent -= std::min(connection.recent, written);
     totals_->unread += unread - connection.unread;
@@ -100,7 +91,7 @@ class CallGate {
   // much; else it is on its way to the stream. What others leave unread counts only against clients
   // that leave something unread themselves. A client that is owed nothing gets an answer of any
   // size.
-  Status admit_answer(ConnectionCalls& connection, std::size_t bytes, Instant now) {
+  Status admit_answer(kv::Caller& connection, std::size_t bytes, Instant now) {
     constexpr std::int64_t kRetryMs = 100;
     forget_cancelled(connection, now);
     const std::size_t owed = connection.unread + connection.on_the_way;
@@ -120,7 +111,7 @@ class CallGate {
 
  private:
   // An answer whose call was cancelled never arrives. So each is forgotten within 3 s.
-  static void forget_cancelled(ConnectionCalls& connection, Instant now) {
+  static void forget_cancelled(kv::Caller& connection, Instant now) {
     constexpr Duration kPeriod = 1s;
     if (now - connection.counted_since <= kPeriod) return;
     connection.on_the_way = now - connection.last_answer > kPeriod ? 0 : connection.recent;

@@ -1,0 +1,187 @@
+#include "api/kv/access.h"
+
+#include <algorithm>
+
+namespace parley::api::kv {
+namespace {
+
+using replication::Level;
+using replication::Outcome;
+using replication::ReadReply;
+using replication::WriteReply;
+
+constexpr Duration kDefaultTimeout = 2s;
+
+Level default_level(const membership::KeyspaceRecord& keyspace, Operation operation) {
+  constexpr Level kQuorum{Level::Kind::Quorum, 0};
+  const bool is_read = operation != Operation::Write;
+  const auto code = is_read ? keyspace.read_level : keyspace.write_level;
+  // A newer node may have set a level that this one does not know.
+  const Level level = replication::level_from_code(code).value_or(kQuorum);
+  if (operation != Operation::Export) return level;
+  // A single replica may lack some keys.
+  return replication::required_replicas(level, keyspace.replication_factor) > 1 ? level : kQuorum;
+}
+
+replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_once) {
+  PARLEY_CHECK(plan.operation == Operation::Read || plan.operation == Operation::Write);
+  return {plan.keyspace,      std::move(key),           plan.level, plan.deadline,
+          plan.options.trace, plan.options.others_left, at_once};
+}
+
+}  // namespace
+
+Result<membership::ViewPtr> Access::view() const {
+  auto view = world_.view();
+  if (view != nullptr) return view;
+  return Error{ErrorCode::NotReady, "this node is not serving yet: " + world_.waiting_for(), 500};
+}
+
+Duration Access::timeout(const std::optional<Duration>& wanted) const {
+  return std::min<Duration>(wanted.value_or(kDefaultTimeout), world_.options.timeout_most());
+}
+
+Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Operation operation,
+                          const Options& options) const {
+  // Connections beyond the limit are taken so that operators can find out what is wrong.
+  if (caller.refusal && operation != Operation::Inspect) {
+    if (auto refusal = caller.refusal()) return std::move(*refusal);
+  }
+  const auto serving = view();
+  if (!serving) return serving.error();
+  const auto found = find_keyspace(**serving, keyspace);
+  if (!found) return found.error();
+  Plan out;
+  out.operation = operation;
+  out.options = options;
+  out.keyspace = (*found)->id;
+  out.keeps_siblings = (*found)->conflict_rule == membership::ConflictRule::Siblings;
+  out.level = options.level ? *options.level : default_level(**found, operation);
+  if (!options.takes_hints && operation != Operation::Write && out.level.kind == Level::Kind::Any) {
+    out.level.kind = Level::Kind::One;
+  }
+  out.timeout = timeout(options.timeout);
+  restart_timeout(out);
+  return out;
+}
+
+std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration waited) {
+  const Instant now = world_.loop.now();
+  const Duration left = plan.deadline - now;
+  const auto pause = shedding_.refuses({waited, left, gate_.calls(), caller.calls,
+                                        world_.loop.lag(), backlog_, world_.coordinator.is_full()},
+                                       now);
+  const Duration spent = shedding_.spent(waited, now);
+  // With less than half of its time left, a write would be likely to end as unknown. A read does no
+  // harm, so it is tried for as long as its client may listen.
+  if (!pause && spent < (plan.operation == Operation::Write ? left / 2 : left)) {
+    plan.deadline -= std::min(spent, left / 2);
+    return std::nullopt;
+  }
+  on_shed();
+  return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",
+               to_millis(pause.value_or(Shedding::kPauseLeast))};
+}
+
+void Access::read(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
+  world_.coordinator.read(read_request(plan, std::move(key), true), std::move(done));
+}
+
+void Access::read_later(const Plan& plan, Bytes key, Then<ReadReply> done) {
+  if (plan.level.kind != Level::Kind::One) {
+    return world_.coordinator.read(read_request(plan, std::move(key), false), std::move(done));
+  }
+  // At this level it is cheaper to get the answer at once and to post it.
+  read(plan, std::move(key),
+       [&loop = world_.loop, done = std::move(done)](ReadReply reply) mutable {
+         loop.post([done = std::move(done), reply = std::move(reply)]() mutable {
+           done(std::move(reply));
+         });
+       });
+}
+
+void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
+  PARLEY_CHECK(plan.operation == Operation::Write);
+  world_.coordinator.write(
+      {.keyspace = plan.keyspace,
+       .key = std::move(write.key),
+       .value = std::move(write.value),
+       .level = plan.level,
+       .context = write.context.empty() ? std::nullopt : std::optional(std::move(write.context)),
+       .durability = plan.options.durability,
+       .op = write.op,
+       .deadline = plan.deadline,
+       .trace = plan.options.trace,
+       .others_left = plan.options.others_left},
+      std::move(done));
+}
+
+struct Access::Updating {
+  CallerPtr caller;
+  Plan plan;
+  Update update;
+  Then<Updated> done;
+  Updated result = {};
+};
+
+void Access::update(CallerPtr caller, const Plan& plan, Update update, Then<Updated> done) {
+  if (!update.siblings.empty() && !plan.keeps_siblings) {
+    const Error error{ErrorCode::Unsupported,
+                      "the last writer wins here: a key cannot have several values"};
+    return done({Updated::End::Refused, refused_write(error, plan.level)});
+  }
+  const auto it = std::make_shared<Updating>(
+      Updating{std::move(caller), plan, std::move(update), std::move(done)});
+  if (!reads_first(plan, it->update)) return write_next(it);
+  read_later(plan, it->update.write.key,
+             alive_.guard([this, it, begun = world_.loop.now()](ReadReply seen) {
+               auto end = end_after_read(it->plan, it->update, seen, begun, world_.loop.now());
+               if (end) return it->done(std::move(*end));
+               if (seen.outcome == Outcome::Ok) {
+                 it->result.values_found = seen.values.size();
+                 if (it->plan.keeps_siblings) it->update.write.context = std::move(seen.context);
+               }
+               write_next(it);
+             }));
+}
+
+// All values carry the same context, so none replaces another. Once the first one is written, the
+// request can no longer end as not_written.
+void Access::write_next(const std::shared_ptr<Updating>& it) {
+  if (it->caller->has_left) return;
+  Write& next = it->update.write;
+  write(it->plan, {next.key, std::move(next.value), next.context, next.op},
+        alive_.guard([this, it](WriteReply reply) {
+          const std::size_t written = it->result.earlier.size();
+          if (reply.outcome == Outcome::Ok && written < it->update.siblings.size()) {
+            it->result.earlier.push_back(std::move(reply));
+            it->update.write.value = std::move(it->update.siblings[written]);
+            return write_next(it);
+          }
+          if (reply.outcome != Outcome::Ok && written > 0) {
+            const std::string why = reply.error ? reply.error->message : "it failed";
+            reply.outcome = Outcome::Unknown;
+            reply.error = Error{ErrorCode::Unknown, "written in part; value " +
+                                                        std::to_string(written + 1) + ": " + why};
+          }
+          it->result.reply = std::move(reply);
+          it->done(std::move(it->result));
+        }));
+}
+
+void Access::scan(const Plan& plan, replication::ScanRequest page,
+                  Then<replication::ScanReply> done) {
+  PARLEY_CHECK(plan.operation == Operation::Scan || plan.operation == Operation::Export);
+  page.keyspace = plan.keyspace;
+  page.level = plan.level;
+  page.deadline = plan.deadline;
+  page.others_left = plan.options.others_left;
+  world_.coordinator.scan(std::move(page), std::move(done));
+}
+
+void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done) {
+  PARLEY_CHECK(plan.operation == Operation::Inspect);
+  world_.coordinator.inspect(plan.keyspace, std::move(key), plan.deadline, std::move(done));
+}
+
+}  // namespace parley::api::kv

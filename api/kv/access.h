@@ -1,0 +1,139 @@
+// Access: the one way from a client to the Coordinator. A protocol translates its request into a
+// caller, a keyspace, an operation and options, and gets a Plan for them or a refusal. It has the
+// request admitted, and then has the plan carried out, for one key or several. Nothing is carried
+// out without a plan, so a rule in plan() holds for all protocols.
+//
+// Each listener has an Access with limits of its own, so that the clients of one cannot use up the
+// room of another. A driver; loop thread only.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "api/kv/call_gate.h"
+#include "api/kv/request.h"
+#include "api/kv/serve_options.h"
+#include "api/kv/shedding.h"
+#include "api/kv/update.h"
+#include "base/lifetime.h"
+#include "replication/coordinator.h"
+#include "runtime/loop.h"
+
+namespace parley::api {
+
+struct KvWorld {
+  const ServeOptions& options;
+  runtime::Loop& loop;
+  replication::Coordinator& coordinator;
+  std::function<membership::ViewPtr()> view;  // nullptr while not serving
+  std::function<std::string()> waiting_for;   // then: why
+};
+
+namespace kv {
+
+using TicketPtr = CallGate::TicketPtr;
+
+class Access {
+ public:
+  template <typename Reply>
+  using Then = std::function<void(Reply)>;
+
+  Access(KvWorld world, const CallLimits& limits) : world_(std::move(world)), gate_(limits) {}
+
+  runtime::Loop& loop() const { return world_.loop; }
+  const ServeOptions& options() const { return world_.options; }
+  // NotReady, with the reason, while the node does not serve.
+  Result<membership::ViewPtr> view() const;
+
+  // --- Planning ---
+
+  // The timeout begins now. Errors: the caller's refusal, NotReady, and NotFound for the keyspace.
+  Result<Plan> plan(const Caller& caller, std::string_view keyspace, Operation operation,
+                    const Options& options) const;
+  void restart_timeout(Plan& plan) const { plan.deadline = world_.loop.now() + plan.timeout; }
+  // What a client gets that asks for this one.
+  Duration timeout(const std::optional<Duration>& wanted) const;
+
+  // --- Admission. CallGate has the rules; what is admitted counts while its ticket lives. ---
+
+  Result<TicketPtr> admit(const CallerPtr& caller, std::size_t calls, std::size_t bytes) {
+    return gate_.enter(caller, calls, bytes);
+  }
+  Result<TicketPtr> extend(const CallerPtr& caller, std::size_t calls, std::size_t bytes) {
+    return gate_.extend(caller, calls, bytes);
+  }
+  Status admit_answer(Caller& caller, std::size_t bytes) {
+    return gate_.admit_answer(caller, bytes, world_.loop.now());
+  }
+  void note_output(Caller& caller, std::size_t written, std::size_t unread) {
+    gate_.note_output(caller, written, unread);
+  }
+  void drain() { gate_.close(); }
+  const CallGate& gate() const { return gate_; }
+
+  // --- Shedding, for protocols that know how long a request has waited to be read. ---
+
+  // False: shed() would neither refuse it nor change its plan.
+  bool may_shed(Duration waited) const { return shedding_.may_refuse(waited); }
+  // The refusal, if it is shed. Else a long wait is taken off its deadline.
+  std::optional<Error> shed(const Caller& caller, Plan& plan, Duration waited);
+  // The number of messages that wait in one connection has changed.
+  void note_backlog(std::size_t before, std::size_t now) { backlog_ += now - before; }
+  std::function<void()> on_shed = [] {};
+
+  // --- Carrying out what was admitted. `done` comes once, unless the node stops first. ---
+
+  // `done` may come inside the call, which costs less.
+  void read(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);
+  // It comes in a later turn.
+  void read_later(const Plan& plan, Bytes key, Then<replication::ReadReply> done);
+  void write(const Plan& plan, Write&& write, Then<replication::WriteReply> done);
+  // `done` comes inside the call only with End::Refused, and may not come once the caller has left.
+  void update(CallerPtr caller, const Plan& plan, Update update, Then<Updated> done);
+  // Keyspace, level and deadline of `page` are taken from the plan.
+  void scan(const Plan& plan, replication::ScanRequest page, Then<replication::ScanReply> done);
+  void inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done);
+
+  // Both steps, for a call of one key. A refusal comes inside the call.
+  template <typename Answer>
+  void admit_and_run(const CallerPtr& caller, const Plan& plan, Write&& wanted, Answer done) {
+    const std::size_t value_bytes = wanted.value ? wanted.value->size() : 0;
+    auto ticket = admit(caller, 1, wanted.key.size() + value_bytes + wanted.context.size());
+    if (!ticket) return done(refused_write(ticket.error(), plan.level));
+    write(plan, std::move(wanted),
+          [ticket = std::move(*ticket),
+           done = std::move(done)](replication::WriteReply&& reply) mutable {
+            ticket->answered();
+            done(std::move(reply));
+          });
+  }
+  template <typename Answer>
+  void admit_and_run(const CallerPtr& caller, const Plan& plan, Bytes&& key, Answer done) {
+    auto ticket = admit(caller, 1, key.size());
+    if (!ticket) return done(refused_read(ticket.error(), plan.level));
+    // The ticket keeps its caller alive.
+    read(plan, std::move(key),
+         alive_.guard([this, &asker = *caller, ticket = std::move(*ticket),
+                       done = std::move(done)](replication::ReadReply&& reply) mutable {
+           const Status room = admit_answer(asker, reply_bytes_least(reply));
+           if (!room) return done(refused_read(room.error(), reply.level));
+           done(std::move(reply));
+         }));
+  }
+
+ private:
+  struct Updating;
+  void write_next(const std::shared_ptr<Updating>& it);
+
+  const KvWorld world_;
+  CallGate gate_;
+  Shedding shedding_;
+  std::size_t backlog_ = 0;  // messages that wait for their turn in all connections
+  Lifetime alive_;
+};
+
+}  // namespace kv
+}  // namespace parley::api

@@ -1,0 +1,48 @@
+#include "api/kv/request.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+namespace parley::api::kv {
+
+using replication::ScanWants;
+
+replication::WriteReply refused_write(Error error, std::optional<replication::Level> level) {
+  replication::WriteReply reply;
+  reply.outcome = replication::Outcome::NotWritten;
+  reply.error = std::move(error);
+  reply.level = level;
+  return reply;
+}
+
+replication::ReadReply refused_read(Error error, std::optional<replication::Level> level) {
+  replication::ReadReply reply;
+  reply.outcome = replication::Outcome::NotWritten;
+  reply.error = std::move(error);
+  reply.level = level;
+  return reply;
+}
+
+std::size_t reply_bytes_least(const replication::ReadReply& reply) {
+  std::size_t bytes = reply.context.size();
+  for (const auto& value : reply.values) bytes += value.value.size() + value.version.size();
+  return bytes;
+}
+
+Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& view,
+                                                        std::string_view name) {
+  const auto* found = view.keyspace(name.empty() ? std::string_view("default") : name);
+  if (found != nullptr) return found;
+  return Error{ErrorCode::NotFound,
+               "there is no keyspace \"" + std::string(name.substr(0, 64)) + "\"", 0};
+}
+
+std::size_t rows_wanted(ScanWants wants, std::size_t limit) {
+  if (wants == ScanWants::Count) return std::numeric_limits<std::size_t>::max();
+  return limit == 0 ? kScanRowsUsual : std::min(limit, kScanRowsMost);
+}
+
+std::size_t scan_bytes_of(ScanWants wants) { return wants == ScanWants::Values ? 4_MiB : 512_KiB; }
+
+}  // namespace parley::api::kv

@@ -1,0 +1,79 @@
+// What a client can ask of keys and values, in the same words for every protocol. Plain values.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "membership/view.h"
+#include "replication/requests.h"
+#include "replication/scan/scan.h"
+
+namespace parley::api::kv {
+
+enum class Operation : std::uint8_t {
+  Read,
+  Write,  // or delete, with the read before it
+  Scan,
+  Export,   // a scan that is to find every key
+  Inspect,  // where the replicas of a key are, and what each has
+};
+
+// What the client has chosen. nullopt: the default.
+struct Options {
+  std::optional<replication::Level> level = {};
+  std::optional<Duration> timeout = {};
+  storage::Durability durability = storage::Durability::Fsync;
+  bool trace = false;
+  bool others_left = false;  // the client will ask another node if this one refuses
+  bool takes_hints = true;   // its answer can say that a value comes from a hint
+};
+
+// For protocols in which 0 means the default.
+inline std::optional<Duration> timeout_in_ms(std::uint32_t millis) {
+  if (millis == 0) return std::nullopt;
+  return std::chrono::milliseconds(millis);
+}
+
+// A request that its caller may make, with all defaults resolved. Only Access makes one.
+class Plan {
+ public:
+  Operation operation = Operation::Read;
+  Options options;
+  KeyspaceId keyspace;
+  bool keeps_siblings = true;  // else the last writer wins
+  replication::Level level;
+  Duration timeout{};
+  Instant deadline;
+
+ private:
+  friend class Access;
+  Plan() = default;
+};
+
+struct Write {
+  Bytes key;
+  std::optional<Bytes> value = {};  // nullopt: a delete
+  Bytes context = {};               // empty: it replaces nothing
+  OpId op = {};                     // nil: the client named none
+};
+
+// By name, "" being "default"; points into the view. NotFound with a clear line.
+Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& view,
+                                                        std::string_view name);
+
+// Replies to requests that no replica has seen. `level`: nullopt if it is not known.
+replication::WriteReply refused_write(Error error, std::optional<replication::Level> level);
+replication::ReadReply refused_read(Error error, std::optional<replication::Level> level);
+// What a reply takes at least. For CallGate, which keeps counting the bytes that are never written.
+std::size_t reply_bytes_least(const replication::ReadReply& reply);
+
+inline constexpr std::size_t kScanRowsUsual = 1000, kScanRowsMost = 10'000;
+// Of a page: a limit of 0 is the default, and a higher one than the maximum is the maximum. Keys
+// that are only counted are limited by time alone.
+std::size_t rows_wanted(replication::ScanWants wants, std::size_t limit);
+// What a page holds in memory while it is made.
+std::size_t scan_bytes_of(replication::ScanWants wants);
+
+}  // namespace parley::api::kv

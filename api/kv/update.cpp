@@ -1,0 +1,43 @@
+#include "api/kv/update.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace parley::api::kv {
+
+bool reads_first(const Plan& plan, const Update& update) {
+  return update.replaces != Replaces::Context && (plan.keeps_siblings || update.counts_deleted);
+}
+
+std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
+                                      const replication::ReadReply& seen, Instant begun,
+                                      Instant now) {
+  using End = Updated::End;
+  const auto ended = [&](End end, Error error) {
+    Updated out{end, refused_write(std::move(error), plan.level), seen.values.size()};
+    out.reply.required = seen.required;
+    return out;
+  };
+  if (seen.outcome != replication::Outcome::Ok) {
+    Error error = seen.error.value_or(Error{ErrorCode::Unavailable, "it failed"});
+    // A write at `any` is for the case that no replica can be asked.
+    const bool goes_on_blind =
+        plan.level.kind == replication::Level::Kind::Any && error.code == ErrorCode::Unavailable;
+    if (!goes_on_blind) return ended(End::ReadFailed, std::move(error));
+  } else if (seen.values.size() > 1 && update.replaces == Replaces::OneValue) {
+    return ended(End::Conflict, {});
+  } else if (update.counts_deleted && !seen.found && plan.keeps_siblings) {
+    // Under the other rule the delete is sent, since it wins over a write that is still on its way.
+    Updated out = ended(End::NothingToDelete, {});
+    out.reply.outcome = replication::Outcome::Ok;
+    return out;
+  }
+  constexpr Duration kMinWriteTime = 50ms;
+  if (plan.deadline - now >= std::min(kMinWriteTime, (plan.deadline - begun) / 2)) {
+    return std::nullopt;
+  }
+  return ended(End::TimedOut,
+               {ErrorCode::Unavailable, "not written: the read before it left no time"});
+}
+
+}  // namespace parley::api::kv

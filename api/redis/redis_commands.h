@@ -1,0 +1,33 @@
+// The commands of the Redis port. Each is one free function, and one row in the table at the end of
+// the same file. Dispatch, the order within a pipeline and COMMAND all go by these rows.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "api/redis/redis_session.h"
+#include "api/redis/redis_words.h"
+
+namespace parley::api {
+
+inline constexpr std::size_t kAnyNumber = RespReader::kWordsMost;
+
+struct RedisRow {
+  RedisWord word;
+  void (*run)(RedisSession&, RedisCall&&);  // the number of its words has been checked
+  const char *group, *summary;              // for COMMAND DOCS
+};
+
+std::vector<RedisRow> connection_commands();
+std::vector<RedisRow> data_commands();
+std::vector<RedisRow> receipt_commands();
+std::vector<RedisRow> scan_commands();
+std::vector<RedisRow> transfer_commands();
+std::vector<RedisRow> wait_commands();
+
+// nullptr: it is not served, and run_command() says why. In any case of letters.
+const RedisWord* word_of(const Bytes& name);
+// `refusal`: why the command is not to be carried out; its answer says so.
+void run_command(RedisSession& session, RedisCall&& call, const std::optional<Error>& refusal);
+
+}  // namespace parley::api

@@ -1,0 +1,243 @@
+// Commands about the connection and the server.
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "api/redis/redis_commands.h"
+
+namespace parley::api {
+namespace {
+
+using replication::Level;
+
+constexpr Level kOne{Level::Kind::One, 0}, kQuorum{Level::Kind::Quorum, 0},
+    kAll{Level::Kind::All, 0};
+
+struct Profile {
+  std::optional<Level> read, write;
+};
+// By the number of a database, which every client lets its user choose.
+const std::array<Profile, 5> kProfiles = {
+    {{}, {kOne, kOne}, {kQuorum, kQuorum}, {kOne, kQuorum}, {kOne, kAll}}};
+
+constexpr std::size_t kClientNameMost = 1_KiB;
+
+// The error line for a name that a connection cannot have. CLIENT INFO shows it as one word.
+std::optional<std::string> why_not_name(ByteView name) {
+  if (name.size() > kClientNameMost) {
+    return "ERR Client names have at most " + std::to_string(kClientNameMost) + " bytes.";
+  }
+  if (std::any_of(name.begin(), name.end(), [](char c) { return c < '!' || c > '~'; })) {
+    return "ERR Client names cannot contain spaces, newlines or special characters.";
+  }
+  return std::nullopt;
+}
+
+void echo_command(RedisSession& session, RedisCall&& call) {
+  call.done(session.answer().bytes(call.words[1]).take());
+}
+
+void ping_command(RedisSession& session, RedisCall&& call) {
+  if (call.words.size() == 2) return echo_command(session, std::move(call));
+  call.done(session.answer().text("PONG").take());
+}
+
+void quit_command(RedisSession& session, RedisCall&& call) {
+  session.has_quit = true;
+  call.done(session.answer().text("OK").take());
+}
+
+void reset_command(RedisSession& session, RedisCall&& call) {
+  session.terms = {};
+  session.refused_since.reset();
+  call.done(session.answer().text("RESET").take());
+}
+
+void select_command(RedisSession& session, RedisCall&& call) {
+  const auto number = number_of(call.words[1]);
+  if (!number || *number >= kProfiles.size()) {
+    return session.refuse(call, "ERR DB index is out of range");
+  }
+  session.terms.database = *number;
+  session.terms.read = kProfiles[*number].read;
+  session.terms.write = kProfiles[*number].write;
+  session.terms.durability = storage::Durability::Fsync;
+  call.done(session.answer().text("OK").take());
+}
+
+void read_only_command(RedisSession& session, RedisCall&& call) {
+  session.terms.read = kOne;
+  call.done(session.answer().text("OK").take());
+}
+
+void read_write_command(RedisSession& session, RedisCall&& call) {
+  session.terms.read = kProfiles[session.terms.database].read;
+  call.done(session.answer().text("OK").take());
+}
+
+// In the words of Redis: by them some clients know that they may go on without a password.
+void auth_command(RedisSession& session, RedisCall&& call) {
+  session.refuse(call,
+                 "ERR AUTH <password> called without any password configured for the default user. "
+                 "Are you sure your configuration is correct?");
+}
+
+void hello_command(RedisSession& session, RedisCall&& call) {
+  RedisTerms terms = session.terms;
+  if (call.words.size() > 1) {
+    const auto version = number_of(call.words[1]);
+    if (version != 2u && version != 3u)
+      return session.refuse(call, "NOPROTO unsupported protocol version");
+    terms.protocol = static_cast<int>(*version);
+  }
+  for (std::size_t i = 2; i < call.words.size(); i += 2) {
+    const std::string option = capitals(call.words[i]);
+    if (option == "AUTH") return auth_command(session, std::move(call));
+    if (option != "SETNAME" || i + 1 == call.words.size()) {
+      return session.refuse(call, "ERR syntax error in HELLO");
+    }
+    if (const auto why = why_not_name(call.words[i + 1])) return session.refuse(call, *why);
+    terms.name = call.words[i + 1];
+  }
+  session.terms = std::move(terms);
+  RespAnswer out = session.answer();
+  out.map(7).bytes("server").bytes("parley").bytes("version").bytes(PARLEY_VERSION);
+  out.bytes("proto").number(session.terms.protocol).bytes("id");
+  out.number(static_cast<std::int64_t>(session.number)).bytes("mode").bytes("standalone");
+  out.bytes("role").bytes("master").bytes("modules").array(0);
+  call.done(out.take());
+}
+
+void client_command(RedisSession& session, RedisCall&& call) {
+  const std::string what = capitals(call.words[1]);
+  const std::size_t words = call.words.size();
+  const bool only_asks = what == "GETNAME" || what == "ID" || what == "INFO";
+  if ((only_asks && words != 2) || (what == "SETNAME" && words != 3) ||
+      (what == "SETINFO" && words != 4)) {
+    return session.refuse(call, wrong_arguments("client|" + what));
+  }
+  if (what == "SETNAME") {
+    if (const auto why = why_not_name(call.words[2])) return session.refuse(call, *why);
+    session.terms.name = call.words[2];
+    return call.done(session.answer().text("OK").take());
+  }
+  if (what == "SETINFO") {
+    const std::string option = capitals(call.words[2].substr(0, 64));
+    if (option == "LIB-NAME" || option == "LIB-VER")
+      return call.done(session.answer().text("OK").take());
+    return session.refuse(call, "ERR Unrecognized option '" + option + "'");
+  }
+  if (what == "GETNAME" && session.terms.name.empty())
+    return call.done(session.answer().nothing().take());
+  if (what == "GETNAME") return call.done(session.answer().bytes(session.terms.name).take());
+  if (what == "ID")
+    return call.done(session.answer().number(static_cast<std::int64_t>(session.number)).take());
+  if (what == "INFO") {
+    const std::string text = "id=" + std::to_string(session.number) +
+                             " name=" + session.terms.name +
+                             " db=" + std::to_string(session.terms.database);
+    return call.done(session.answer().bytes(text).take());
+  }
+  session.refuse(call, "NOTSUPPORTED CLIENT " + what.substr(0, 64));
+}
+
+void config_command(RedisSession& session, RedisCall&& call) {
+  if (capitals(call.words[1]) != "GET")
+    return session.refuse(call, "NOTSUPPORTED CONFIG: see parley info");
+  if (call.words.size() < 3) return session.refuse(call, wrong_arguments("config|get"));
+  call.done(session.answer().map(0).take());  // none of Redis's settings is there
+}
+
+void info_command(RedisSession& session, RedisCall&& call) {
+  const auto view = session.access.view();
+  std::string text = "# Parley\r\nparley_version:" PARLEY_VERSION "\r\nloading:";
+  text += view ? "0\r\n" : "1\r\n";
+  if (view) {
+    text += "node:" + to_text((*view)->self) +
+            "\r\nmembers:" + std::to_string((*view)->members.size()) + "\r\n";
+  }
+  call.done(session.answer().bytes(text).take());
+}
+
+void time_command(RedisSession& session, RedisCall&& call) {
+  const std::int64_t millis = session.access.loop().wall().millis;
+  RespAnswer out = session.answer();
+  out.array(2).bytes(std::to_string(millis / 1000)).bytes(std::to_string(millis % 1000 * 1000));
+  call.done(out.take());
+}
+
+// Clients send MULTI, the commands and EXEC in one go: none of them may be carried out.
+void multi_command(RedisSession& session, RedisCall&& call) {
+  session.refused_since = session.access.loop().now();
+  session.refuse(
+      call,
+      "NOTSUPPORTED MULTI: there are no transactions here; nothing is carried out until EXEC or "
+      "DISCARD");
+}
+
+void exec_command(RedisSession& session, RedisCall&& call) {
+  if (!std::exchange(session.refused_since, {}))
+    return session.refuse(call, "ERR EXEC without MULTI");
+  session.refuse(call, "EXECABORT written=no: there are no transactions here");
+}
+
+void discard_command(RedisSession& session, RedisCall&& call) {
+  if (!std::exchange(session.refused_since, {}))
+    return session.refuse(call, "ERR DISCARD without MULTI");
+  call.done(session.answer().text("OK").take());
+}
+
+}  // namespace
+
+std::vector<RedisRow> connection_commands() {
+  return {
+      {{"PING", 1, 2}, ping_command, "connection", "Answers PONG, or the given text."},
+      {{"ECHO", 2, 2}, echo_command, "connection", "Answers the given text."},
+      {{"QUIT", 1, kAnyNumber, 0, RedisKind::Steers},
+       quit_command,
+       "connection",
+       "Closes the connection."},
+      {{"RESET", 1, 1, 0, RedisKind::Steers},
+       reset_command,
+       "connection",
+       "Makes the connection like a new one."},
+      {{"SELECT", 2, 2, 0, RedisKind::Steers},
+       select_command,
+       "connection",
+       "Chooses levels by a number. All numbers have the same keys."},
+      {{"HELLO", 1, 7}, hello_command, "connection", "Chooses version 2 or 3 of the protocol."},
+      {{"AUTH", 2, 3}, auth_command, "connection", "Is refused, as there are no passwords."},
+      {{"CLIENT", 2, kAnyNumber},
+       client_command,
+       "connection",
+       "Names or describes this connection."},
+      {{"CONFIG", 2, kAnyNumber}, config_command, "server", "Lists nothing: see parley info."},
+      {{"INFO", 1, kAnyNumber},
+       info_command,
+       "server",
+       "Tells the version, and whether the node serves."},
+      {{"TIME", 1, 1}, time_command, "server", "Tells the time of this node."},
+      {{"READONLY", 1, 1, 0, RedisKind::Steers},
+       read_only_command,
+       "connection",
+       "Makes this connection read at the level one."},
+      {{"READWRITE", 1, 1, 0, RedisKind::Steers},
+       read_write_command,
+       "connection",
+       "Takes back READONLY."},
+      {{"MULTI", 1, 1, 0, RedisKind::Steers},
+       multi_command,
+       "transactions",
+       "Is refused, and so is all that follows until EXEC or DISCARD."},
+      {{"EXEC", 1, 1, 0, RedisKind::Steers},
+       exec_command,
+       "transactions",
+       "Ends a refused MULTI with an error."},
+      {{"DISCARD", 1, 1, 0, RedisKind::Steers},
+       discard_command,
+       "transactions",
+       "Ends a refused MULTI."},
+  };
+}
+
+}  // namespace parley::api
