@@ -10,11 +10,20 @@
 using namespace parley;
 using namespace parley::process_test;
 
+namespace {
+
+// Of a stopped node: the lowest byte of SQLite's `user_version`.
+int format_of(const std::string& data_dir) {
+  return static_cast<unsigned char>(local::read_file(data_dir + "/parley.db").at(63));
+}
+
+}  // namespace
+
 TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
           "[beside]") {
   const char* const folder = std::getenv("PARLEY_RELEASED");
   if (folder == nullptr) {
-    report_skip("./dev test --beside 884505f runs it");
+    report_skip("./dev test --beside COMMIT runs it");
     return;
   }
   const std::string released = folder;
@@ -28,21 +37,32 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 1000, "value ", expected);
   Load load(cluster, {0, 1, 2});
+  std::vector<std::size_t> members = {0, 1, 2};
+  int released_format = 0;
   for (const std::size_t i : {0U, 1U, 2U}) {
     const std::size_t then = load.done();
     REQUIRE(eventually(20s, [&] { return load.done() > then + 100; }));
     CHECK(cluster.terminate(i) == 0);
+    released_format = format_of(cluster.data_dir(i));
     cluster.use_program(i, "");
     cluster.launch(i);
     REQUIRE(cluster.wait_ready(i));
-    REQUIRE(eventually(20s, [&] { return cluster.consists_of({0, 1, 2}); }));
+    REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
     if (i == 2) break;
-    // A released member lets nobody in where there is data.
+    if (released_format > 1) {  // the cluster grows while it has both versions
+      members.push_back(members.size());
+      cluster.launch(members.back());
+      REQUIRE(cluster.wait_ready(members.back(), 60s));
+      REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
+      continue;
+    }
+    // A member of the first release lets nobody in where there is data.
     cluster.launch(3);
     CHECK(cluster.process(3)->wait(20s) == 1);
     CHECK(says(cluster.log(3), "joining a cluster with data is not supported yet"));
   }
-  for (const std::size_t i : {3U, 4U, 5U}) {
+  for (std::size_t i = members.size(); i < 6; ++i) {
+    members.push_back(i);
     cluster.launch(i);
     REQUIRE(cluster.wait_ready(i, 60s));
   }
@@ -51,7 +71,6 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   std::filesystem::remove_all(cluster.data_dir(1));
   cluster.launch(1);
   REQUIRE(cluster.wait_ready(1, 60s));
-  std::vector<std::size_t> members = {0, 1, 2, 3, 4, 5};
   for (const std::size_t i : {0U, 2U, 5U}) {
     REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
     REQUIRE(cluster.decommission(3, i, {"--yes"}).exit_code == 0);
@@ -75,8 +94,16 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(Json::parse(status.out).at("nodes").size() == 3);
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
 
-  // The released node refuses a database of this version in one line, and leaves it as it is.
   REQUIRE(cluster.terminate(3) == 0);
+  if (format_of(cluster.data_dir(3)) == released_format) {  // the upgrade can be taken back
+    cluster.use_program(3, released + "/parleyd");
+    cluster.launch(3);
+    REQUIRE(cluster.wait_ready(3));
+    REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
+    CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
+    return;
+  }
+  // The released node refuses a newer format in one line, and leaves the database as it is.
   const std::string database = cluster.data_dir(3) + "/parley.db";
   const std::string before = local::read_file(database);
   REQUIRE(!before.empty());

@@ -1,5 +1,6 @@
 // What a released version has written opens whole in this one. `tests/released/COMMIT` is the data
-// directory of a single node of that version, with the keys below.
+// directory of a single node of that version, with the keys below. In that of ab116ede the table
+// has `large` and older states of the other keys, whose last changes are only in the journal.
 #include <filesystem>
 
 #include "tests/paths.h"
@@ -10,12 +11,15 @@ using namespace parley::process_test;
 
 namespace {
 
-TEST_CASE("released: data written by 884505f opens whole, and takes new writes", "[released]") {
+TEST_CASE("released: data written by each release opens whole, and takes new writes",
+          "[released]") {
+  const std::string release = GENERATE(as<std::string>{}, "884505f", "ab116ede");
+  INFO(release);
   LocalClusterOptions options;
   options.nodes = 1;
   LocalCluster cluster(options);
   std::filesystem::copy(
-      source_dir() + "/tests/released/884505f", cluster.data_dir(0),
+      source_dir() + "/tests/released/" + release, cluster.data_dir(0),
       std::filesystem::copy_options::recursive | std::filesystem::copy_options::overwrite_existing);
   for (int life = 0; life < 2; ++life) {  // the second one runs on what this version has written
     INFO(cluster.log(0));
