@@ -9,6 +9,18 @@ endforeach()
 parley_test_program(test_tidy tests/tidy/tidy_test.cpp)
 add_test(NAME tidy COMMAND test_tidy)
 
+parley_test_program(test_runner tests/runner/samples.cpp)
+add_test(NAME runner COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/runner_test.sh $<TARGET_FILE:test_runner>)
+
+# Stands in for a test that this build cannot run, so that it shows as skipped.
+function(parley_skipped_test name reason)
+  if(PARLEY_ASAN OR PARLEY_TSAN)
+    set(reason "it does not work under a sanitizer")
+  endif()
+  add_test(NAME ${name} COMMAND sh -c "echo 'SKIPPED: ${name}: ${reason}' && exit 77")
+  add_custom_target(test_${name})
+endfunction()
+
 # parleyd's own words: what it makes of flags, variables and files.
 file(GLOB daemon_tests CONFIGURE_DEPENDS tests/unit/daemon/*.cpp)
 parley_test_program(test_daemon ${daemon_tests})
@@ -26,6 +38,8 @@ if(PARLEY_ALLOCATOR AND NOT PARLEY_ASAN AND NOT PARLEY_TSAN)
   target_link_libraries(test_heap PRIVATE parley_storage ${PARLEY_ALLOCATOR})
   add_test(NAME heap COMMAND test_heap)
   set_tests_properties(heap PROPERTIES TIMEOUT 900)
+else()
+  parley_skipped_test(heap "it needs tcmalloc")
 endif()
 
 file(GLOB cli_tests CONFIGURE_DEPENDS tests/unit/cli/*.cpp)
@@ -66,17 +80,19 @@ function(parley_process_tests)
   add_dependencies(test_process parleyd parley parley-demo install-files hour_ahead)
   # Programs of other people are compiled there, and have no sanitizer's runtime.
   if(PARLEY_ASAN OR PARLEY_TSAN)
-    list(FILTER sources EXCLUDE REGEX "/(install|package|fetch_content)_test\\.cpp$")
+    foreach(name install package fetch_content)
+      parley_skipped_test(process.${name} "")
+    endforeach()
   endif()
   if(TARGET parley-bench)
     add_dependencies(test_process parley-bench)
   else()
-    list(FILTER sources EXCLUDE REGEX "/load_test\\.cpp$")
+    parley_skipped_test(process.load "it needs Google Benchmark")
   endif()
   foreach(source ${sources})
     get_filename_component(stem ${source} NAME_WE)
-    if(stem MATCHES "^(.*)_test$")
-      set(tag ${CMAKE_MATCH_1})
+    string(REGEX REPLACE "_test$" "" tag ${stem})
+    if(stem MATCHES "_test$" AND NOT TEST process.${tag})
       add_test(NAME process.${tag} COMMAND test_process --filenames-as-tags "[#${stem}]~[.]")
       set_tests_properties(process.${tag} PROPERTIES TIMEOUT 400)
     endif()
@@ -86,9 +102,8 @@ parley_process_tests()
 # Writers that have to wait for a core share fewer fsyncs.
 set_tests_properties(process.group_commit PROPERTIES RUN_SERIAL ON)
 set_tests_properties(process.readme PROPERTIES TIMEOUT 900)  # it compiles a floor
-if(TEST process.fetch_content)  # it compiles the client library
-  set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
-endif()
+# It compiles the client library.
+set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
 
 # The archive beside the shared library that a target stands for; so both are of one version.
 function(parley_archive_of out target name)
@@ -279,7 +294,7 @@ function(parley_cost_test)
   find_path(headers valgrind/callgrind.h NO_CACHE)
   if(PARLEY_ASAN OR PARLEY_TSAN OR PARLEY_COVERAGE OR NOT valgrind OR NOT headers
      OR NOT CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo OR NOT CapnProto_VERSION VERSION_LESS 1)
-    message(STATUS "The test `cost` is left out: it needs valgrind, Cap'n Proto 0.x and a plain RelWithDebInfo build")
+    parley_skipped_test(cost "it needs valgrind, capnp 0.x and a plain RelWithDebInfo build")
     return()
   endif()
   add_executable(counted_requests tests/cost/counted_requests.cpp)
@@ -291,3 +306,12 @@ function(parley_cost_test)
   set_tests_properties(cost PROPERTIES TIMEOUT 400)
 endfunction()
 parley_cost_test()
+
+get_property(tests DIRECTORY PROPERTY TESTS)
+set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_main.cpp
+
+# What `./dev test` leaves to `./dev test --all`. Each feature keeps a test among the others.
+list(FILTER tests INCLUDE REGEX "mutants")
+set_tests_properties(${tests} process.demo_broken  # planted bugs
+  process.beside process.package process.fetch_content sim.big_membership
+  PROPERTIES LABELS slow)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `./dev lint [--all]`: clang-tidy over the sources that changed since the newest release, or over
 # all. Asks the build folder how each is compiled. Fails if it finds anything, and says it once.
+# A source that was clean is not checked again, in any clone, until something that it reads changes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -19,18 +20,20 @@ newest_release() {
   git rev-list --no-walk --max-count=1 --abbrev-commit $(ls tests/released) -- 2>/dev/null
 }
 
-# R100 was only moved.
+# A file that was moved, or whose includes followed a move, has no new code.
 changed() {
-  git diff --find-renames --diff-filter=AMR --name-status "$release" -- "$@" |
-    awk '$1 != "R100" { print $NF }'
+  git diff --find-renames --diff-filter=AMR --unified=0 --no-prefix --no-ext-diff --no-color \
+    "$release" -- "$@" |
+    awk '/^\+\+\+ / { file = $2; next } /^[-+]/ && !/^(--- |.#include ")/ && !seen[file]++ { print file }'
+  git ls-files --others --exclude-standard -- "$@"
 }
 
 # A header is checked with a source that includes it, perhaps through other headers.
 includers() {
   local header
   while read -r header; do
-    git grep -lF "#include \"$header\"" -- "${sources[@]}" | sed -n 1p ||
-      { git grep -lF "#include \"$header\"" -- '*.h' || true; } | sed -n 1p | includers
+    git grep --untracked -lF "#include \"$header\"" -- "${sources[@]}" | sed -n 1p ||
+      { git grep --untracked -lF "#include \"$header\"" -- '*.h' || true; } | sed -n 1p | includers
   done
 }
 
@@ -47,8 +50,31 @@ if [ "$which" = --all ]; then
 else
   files=$({ changed "${sources[@]}"; changed '*.h' | includers; } | sort -u)
 fi
-count=$(printf '%s' "$files" | grep -c . || true)
-say "clang-tidy over $count sources: those $since"
+
+# A clean result is an empty file. Its name is a hash of the checker, the command that compiles the
+# source, and all files that this reads.
+export clean=${XDG_CACHE_HOME:-$HOME/.cache}/parley/lint
+mkdir -p "$clean"
+find "$clean" -type f -mtime +30 -delete
+checker=$(clang-tidy --version | grep -i version; cat .clang-tidy tools/dev/{lint.sh,own_code.cpp})
+key_of() {
+  local command
+  command=$(grep -F -- "-c $PWD/$1\"" "$build_dir/compile_commands.json") || true
+  {
+    echo "$checker" "${command//"$PWD"/}"
+    c++ -std=c++20 -M -MT '' -I. -isystem "$build_dir/generated" "$1" | tr -d ':\\' |
+      sed "s|$PWD/||g" | xargs b2sum
+  } | sha256sum | cut -d ' ' -f 1
+}
+declare -A key_for
+all=$(wc -w <<<"$files")
+for source in $files; do
+  key=$(key_of "$source")
+  if [ -e "$clean/$key" ]; then touch "$clean/$key"; else key_for[$source]=$key; fi
+done
+count=$(wc -w <<<"${!key_for[*]}")
+files=$(printf '%s\n' "${!key_for[@]}" | sort)
+say "clang-tidy over $count of the $all sources $since; the others were clean before"
 [ "$count" -gt 0 ] || exit 0
 
 # The plugin needs the headers of this very clang-tidy. Without it the same is found.
@@ -86,9 +112,9 @@ having() {
   while [ "$lines" != "$known" ]; do
     known=$lines
     lines=$(echo "#include <$1>"
-      git grep -lF "$known" -- '*.h' | sed 's/.*/#include "&"/') || true
+      git grep --untracked -lF "$known" -- '*.h' | sed 's/.*/#include "&"/') || true
   done
-  git grep -lF "$known" -- '*.cpp' | grep -xF "$2" || true
+  git grep --untracked -lF "$known" -- '*.cpp' | grep -xF "$2" || true
 }
 
 precompile tests "$(grep '_test\.cpp$' <<<"$files")" \
@@ -108,11 +134,12 @@ done
 # shellcheck disable=SC2016  # the inner shell's own words
 one='
   [ "$3" != none ] &&
-    clang-tidy -p "$0" $1 --extra-arg=-include-pch --extra-arg="$3" "$2" >/dev/null 2>&1 && exit
-  found=$(clang-tidy -p "$0" $1 "$2" 2>&1) && exit
+    clang-tidy -p "$0" $1 --extra-arg=-include-pch --extra-arg="$3" "$2" >/dev/null 2>&1 &&
+    exec touch "$clean/$4"
+  found=$(clang-tidy -p "$0" $1 "$2" 2>&1) && exec touch "$clean/$4"
   printf "%s\n" "$found" | grep -Ev "^[0-9]+ warnings? (and|generated|treated)|^Error while processing "
   exit 1'
 # What is wrong in a header is found with each source that includes it.
-for source in $files; do echo "$source" "${precompiled_for[$source]:-none}"; done |
-  xargs -P "$jobs" -n 2 sh -c "$one" "$build_dir" "$options" |
+for source in $files; do echo "$source" "${precompiled_for[$source]:-none}" "${key_for[$source]}"; done |
+  xargs -P "$jobs" -n 3 sh -c "$one" "$build_dir" "$options" |
   awk 'BEGIN { new = 1 } /^[^ ].*: (warning|error): / { new = !seen[$0]++ } new { print; fflush() }'

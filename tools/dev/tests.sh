@@ -1,0 +1,176 @@
+# shellcheck shell=bash disable=SC2154,SC2034  # ./dev reads this file, and has the variables
+# `./dev check` and `./dev test`: which tests run, what they need, and how long each phase took.
+
+phases=()
+failures=0
+
+# phase NAME COMMAND...: a failure is counted, and the next phase runs all the same. Never call it
+# in a condition, where bash would ignore the errors inside COMMAND.
+phase() {
+  local name=$1 begun=$SECONDS code verdict=ok
+  shift
+  set +e
+  (set -e; "$@")
+  code=$?
+  set -e
+  [ $code -eq 0 ] || verdict=FAILED failures=$((failures + 1))
+  phases+=("$(printf '%6d s  %-6s  %s' $((SECONDS - begun)) $verdict "$name")")
+}
+
+end_phases() {
+  printf '%s\n' '' "${phases[@]}"
+  printf '%6d s  in all\n' $SECONDS
+  exit $((failures > 0))
+}
+
+# The targets that the tests named on standard input need.
+targets_of_tests() {
+  local name
+  while read -r name; do
+    case $name in
+      tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
+      process.demo_broken) echo test_process parleyd-mutants ;;
+      process.*) echo test_process ;;
+      sim.plant) echo planted_sources ;;
+      sim.*mutants*) echo planted_programs ;;
+      sim.seeds* | sim.linked-whole.*) echo parley-sim ;;
+      sim.*) echo test_sim parley-sim ;;
+      *) echo all ;;
+    esac
+  done
+}
+
+# Where one of these cannot be installed, its tests are skipped.
+need_clients() {
+  need_packages "${browser_packages[@]}" || true
+  local entry
+  for entry in "${client_packages[@]}"; do
+    command -v "${entry%%=*}" >/dev/null || need_packages "${entry#*=}" || true
+  done
+  [ -d build/npm/node_modules/redis ] ||
+    npm install --silent --ignore-scripts --prefix build/npm "${npm_packages[@]}" || true
+}
+
+# build_tests CTEST-OPTION...
+build_tests() {
+  need_packages "${test_packages[@]}"  # first, since CMake looks for some of them
+  prepare
+  local targets
+  targets=$(ctest --test-dir "$build_dir" -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p' | targets_of_tests)
+  [ -n "$targets" ] || die "no test matches: $*"
+  case $targets in *test_process*) need_clients ;; esac
+  # shellcheck disable=SC2086  # names without spaces
+  compile $targets
+}
+
+run_tests() {
+  local code=0
+  NODE_PATH=${NODE_PATH:+$NODE_PATH:}$PWD/build/npm/node_modules \
+    ctest --test-dir "$build_dir" --output-on-failure --no-tests=error -j 2 "$@" || code=$?
+  tools/dev/skips.sh "$build_dir/Testing/Temporary/LastTest.log" tests/expected_skips.txt
+  return $code
+}
+
+# suite NAME CTEST-OPTION...: builds what the selected tests need, and runs them.
+suite() {
+  local name=$1 before=$failures
+  shift
+  phase "$name: build" build_tests "$@"
+  if [ $failures -eq "$before" ]; then phase "$name: run" run_tests "$@"; fi
+}
+
+asan_suite() {
+  local build_dir=build/asan build_type=Debug extra=(-DPARLEY_ASAN=ON)
+  suite "address sanitizer" "$@"
+}
+
+# Where there are threads: the store's, the client's, and whole daemons under load.
+tsan_suite() {
+  local build_dir=build/tsan extra=(-DPARLEY_TSAN=ON)
+  suite "thread sanitizer" -R '^(unit\.(runtime|storage|api)|process\.(crash|levels|cli))$' "$@"
+}
+
+upgrade_from() {
+  build_tests -R '^process\.beside$'
+  PARLEY_RELEASED=$(tools/dev/released.sh "$1")
+  export PARLEY_RELEASED
+  run_tests -R '^process\.beside$'
+}
+
+# Last, so that the end of a log shows their findings.
+style_phases() {
+  phase format check_format
+  phase clang-tidy lint
+}
+
+dev_test() {
+  local release
+  case "${1:-}" in
+    '')
+      suite tests -LE slow
+      if [ -n "${CI:-}" ]; then style_phases; fi ;;
+    --all)
+      [ $# -eq 1 ] || die "--all takes no other options"
+      suite tests -LE slow
+      suite "slow tests" -L slow -E '^process\.beside$'
+      for release in tests/released/*; do
+        phase "upgrade from ${release##*/}" upgrade_from "${release##*/}"
+      done
+      asan_suite -LE slow
+      tsan_suite
+      style_phases ;;
+    --asan) asan_suite -E '^process\.beside$' "${@:2}" ;;
+    --tsan) tsan_suite "${@:2}" ;;
+    --on)
+      need_packages "debootstrap:makes a folder with another release"
+      exec tools/dev/on_release.sh "${@:2}" ;;
+    --beside)
+      [ $# -eq 2 ] || die "which released commit? ($(cd tests/released && echo *))"
+      phase "upgrade from $2" upgrade_from "$2" ;;
+    *) suite tests "$@" ;;
+  esac
+  end_phases
+}
+
+# The quickest tests that cover a folder or file, as a regular expression.
+tests_of_path() {
+  local second third
+  IFS=/ read -r _ second third _ <<<"$1"
+  case $1/ in
+    base/* | ring/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)
+      echo "unit.${1%%/*}" ;;
+    tools/cli/* | tools/daemon/* | tools/bench/*) echo "unit.$second" ;;
+    tools/ | tools/help/*) echo 'unit.(cli|daemon|bench)' ;;
+    tools/local/*) echo process.cluster_verb ;;
+    tools/demo/*) echo process.demo ;;
+    tools/package/* | tests/install/*) echo process.install ;;
+    examples/*) echo process.examples ;;
+    tests/ | tests/unit/ | tests/fake/*) echo 'unit\..*' ;;
+    tests/unit/*) echo "unit.$third" ;;
+    tests/golden/*) echo unit.membership ;;
+    tests/sim/mutants/* | tests/mutants/*) echo sim.plant ;;
+    tests/process/*_test.cpp/ | tests/sim/*_test.cpp/) echo "$second.$(basename "$1" _test.cpp)" ;;
+    tests/process/*) echo process.cli ;;
+    tests/released/*) echo process.released ;;
+    tests/sim/*) echo sim.seeds ;;
+    tests/cost/* | tests/heap/* | tests/tidy/*) echo "$second" ;;
+    dev/ | tools/dev/* | tests/*) echo runner ;;
+    *) echo tidy ;;
+  esac
+}
+
+dev_check() {
+  local path paths=() selected
+  for path in "$@"; do
+    [ -e "$path" ] || die "there is no $path: name a folder or file from the top of the tree"
+    paths+=("$(realpath --relative-to=. "$path")")
+    case ${paths[-1]} in . | ..*) die "$path is no folder inside the tree: try ./dev test" ;; esac
+  done
+  if [ $# -eq 0 ]; then
+    mapfile -t paths < <(git diff --name-only HEAD; git ls-files --others --exclude-standard)
+    [ ${#paths[@]} -gt 0 ] || mapfile -t paths < <(git show --first-parent --name-only --format=)
+  fi
+  selected=$({ echo tidy; for path in "${paths[@]}"; do tests_of_path "$path"; done; } | sort -u)
+  suite tests -R "^(${selected//$'\n'/|})\$"
+  end_phases
+}
