@@ -1,0 +1,66 @@
+// A node that lacks an acknowledged write must not answer as if it had everything.
+#include "tests/sim/run/quiet.h"
+
+namespace parley::sim {
+namespace {
+
+bool acknowledges_put(Door& door, const std::string& level) {
+  return door.write({"key", "value", std::nullopt}, level, door.mint_op()).outcome ==
+         client::Outcome::Ok;
+}
+
+TEST_CASE("missing data: a restored disk counts for no quorum before it is rebuilt") {
+  Quiet quiet;
+  Scene& scene = quiet.scene;
+  SimProcess &restored = *scene.nodes[0], &holder = *scene.nodes[1], &behind = *scene.nodes[2];
+  const DiskImage backup = restored.disk().durable_image();
+  restored.die(Death::Kill);
+  restored.start();  // the others learn of a start that the backup lacks
+  scene.world.run_for(15s);
+  behind.die(Death::Kill);
+  REQUIRE(acknowledges_put(scene.door(restored), "quorum"));
+  holder.die(Death::Kill);
+  restored.die(Death::Kill);
+  scene.lose(restored.name());
+  restored.disk().restore(backup);
+  restored.start();
+  behind.start();
+  for (int second = 0; second < 15; ++second) {
+    scene.world.run_for(1s);
+    REQUIRE(quiet.get(behind, "key", "quorum").substr(0, kRefused.size()) == kRefused);
+  }
+  holder.start();
+  REQUIRE(scene.world.run_until([&] { return restored.ready(); }, 60s));
+  CHECK(quiet.get(restored, "key", "one") == "value");
+}
+
+// A node that joins an empty cluster copies nothing. Its slow disk widens the gap between the
+// founder's consent and the new ring, and the write comes before, within and after that gap.
+TEST_CASE("missing data: a joiner has the cluster's first write (at any moment of the join)") {
+  int acknowledged = 0;
+  for (Duration delay{0}; delay < 3s; delay += 100ms) {
+    INFO("the write comes after " << to_millis(delay) << " ms");
+    Scene scene(three_nodes());
+    const auto make_node = [&scene](const std::string& address) {
+      return SimProcess(scene.world, scene.kj, scene.vfs, address, {{"127.0.8.1", 7401}},
+                        scene.draw("node " + address), scene.log());
+    };
+    SimProcess founder = make_node("127.0.8.1"), joiner = make_node("127.0.8.2");
+    founder.start();
+    REQUIRE(scene.world.run_until([&] { return founder.ready(); }, 10s));
+    joiner.disk_delay = [] { return Duration(300ms); };
+    joiner.start();
+    scene.world.run_for(delay);
+    if (!acknowledges_put(scene.door(founder), "all")) continue;
+    ++acknowledged;
+    REQUIRE(scene.world.run_until([&] { return joiner.ready(); }, 60s));
+    founder.die(Death::Kill);
+    const auto read = scene.door(joiner).read("key", "one");
+    REQUIRE(read.outcome == client::Outcome::Ok);
+    CHECK(read.found);
+  }
+  CHECK(acknowledged > 0);
+}
+
+}  // namespace
+}  // namespace parley::sim
