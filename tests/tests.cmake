@@ -225,67 +225,7 @@ function(parley_sim_tests)
 endfunction()
 parley_sim_tests()
 
-# Planted bugs (docs/simulation.md). The sources concerned are copied with a switch for each bug. With
-# all others of their libraries they stand before the floors' archives: the linker takes nothing of
-# these from there, where several sources may be one object.
-function(parley_mutants)
-  set(planted ${PROJECT_BINARY_DIR}/planted)
-  set(lists)
-  set(sources)
-  foreach(floor replication repair storage membership runtime api)  # the order of --list-mutants
-    set(list ${PROJECT_SOURCE_DIR}/tests/sim/mutants/plants/${floor}.txt)
-    file(STRINGS ${list} named REGEX "^[a-z0-9_/]+\\.cpp$")
-    list(APPEND lists ${list})
-    list(APPEND sources ${named})
-  endforeach()
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lists})
-  list(REMOVE_DUPLICATES sources)
-  list(TRANSFORM sources REPLACE "^(api/[a-z]+|[a-z]+)/.*" "\\1/*.cpp" OUTPUT_VARIABLE folders)
-  list(REMOVE_DUPLICATES folders)
-  list(TRANSFORM folders PREPEND ${PROJECT_SOURCE_DIR}/)
-  file(GLOB_RECURSE others CONFIGURE_DEPENDS ${folders})
-  list(TRANSFORM sources PREPEND ${planted}/ OUTPUT_VARIABLE copies)
-  list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)
-  list(REMOVE_ITEM others ${sources})
-  list(APPEND copies ${planted}/planted.cpp)
-  add_executable(parley-plant tests/sim/mutants/plant.cpp)
-  set_target_properties(parley-plant PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${planted})
-  add_custom_command(OUTPUT ${copies}
-    COMMAND parley-plant ${PROJECT_SOURCE_DIR} ${planted} ${lists}
-    DEPENDS parley-plant ${lists} ${sources}
-    COMMENT "Planting bugs in copies of the sources" VERBATIM)
-  # A bug whose place has gone ends the build.
-  add_test(NAME sim.plant COMMAND parley-plant ${PROJECT_SOURCE_DIR} ${planted}/unfit
-                                  ${PROJECT_SOURCE_DIR}/tests/sim/mutants/unfit.txt)
-  set_tests_properties(sim.plant PROPERTIES PASS_REGULAR_EXPRESSION
-    "unfit.txt:5: error: the bug forgotten cannot be planted: replication/level.cpp lacks")
-  add_library(parley_mutants OBJECT ${copies} ${others})
-  target_link_libraries(parley_mutants PRIVATE parley_api_node)
-  parley_define_version(parley_mutants)
-  target_compile_options(parley_mutants PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # as for api/
-  add_executable(parley-sim-mutants tests/sim/mutants/mutant_hunt.cpp
-                 $<TARGET_OBJECTS:parley_mutants>)
-  target_link_libraries(parley-sim-mutants PRIVATE parley_sim_main)
-  # An object of an archive may come in for a function of the standard library that it brings along.
-  # What it has of ours is there already, and nobody calls it.
-  target_link_options(parley-sim-mutants PRIVATE -Wl,--allow-multiple-definition)
-  parley_link_whole(parley-sim-mutants)
-  # A daemon in which the environment plants one: does a demo see that its property is broken?
-  file(GLOB choice CONFIGURE_DEPENDS tests/mutants/*.cpp)
-  add_executable(parleyd-mutants ${choice} $<TARGET_OBJECTS:parley_mutants>)
-  target_link_libraries(parleyd-mutants PRIVATE parley_daemon_main)
-  target_link_options(parleyd-mutants PRIVATE -Wl,--allow-multiple-definition)
-  add_dependencies(test_process parleyd-mutants)
-  # The sanitizers have nothing to say about planted bugs. And the recorded seeds hold for the
-  # libraries that they were recorded with, those of Debian 12: others take other turns.
-  if(NOT PARLEY_ASAN AND NOT PARLEY_TSAN AND CapnProto_VERSION VERSION_LESS 1)
-    add_test(NAME sim.mutants COMMAND parley-sim-mutants --jobs 2
-             --replay ${PROJECT_SOURCE_DIR}/tests/sim/mutants/mutants.txt)
-    set_tests_properties(sim.mutants PROPERTIES TIMEOUT 400)
-  endif()
-endfunction()
-parley_mutants()
+include(tests/sim/mutants/mutants.cmake)
 
 # What a put and a get cost, counted in instructions. They differ with compilers and libraries: the
 # record is of Debian 12.

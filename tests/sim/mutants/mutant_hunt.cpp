@@ -9,8 +9,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cctype>
 #include <cstdio>
-#include <deque>
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <map>
@@ -25,21 +27,25 @@ namespace {
 
 // Of processor time. A seed takes a fifth of a second, and a few seconds where nothing converges.
 constexpr rlim_t kSecondsMost = 60;
+constexpr int kExitSkipped = 77;  // of tests/catch_main.cpp
 constexpr std::size_t kWordsKept = std::size_t{64} << 10;
 
 // Instead of a checker: no seed has found it.
 constexpr const char* kNoChecker = "none";
-// Fewer would say little about the checkers.
+// Of bugs that seeds find. Fewer would say little about the checkers.
 constexpr std::size_t kFoundLeast = 30;
 
 // One line of the record: the mutant, the seed that finds it, the checker, how many seeds it took,
-// and options of the runs, if it needs some.
+// and options of the runs, if it needs some. Or the mutant and the scripted case that finds it.
 struct Row {
   std::string mutant;
   std::uint64_t seed = 0;
   std::string checker = kNoChecker;
   std::uint64_t seeds = 0;
   std::vector<std::string> options;
+  std::string case_source, case_name;
+
+  bool is_scripted() const { return !case_source.empty(); }
 };
 
 std::map<std::string, Row> read_rows(const std::string& path) {
@@ -49,8 +55,13 @@ std::map<std::string, Row> read_rows(const std::string& path) {
     if (line.empty() || line[0] == '#') continue;
     std::istringstream words(line);
     Row row;
-    words >> row.mutant >> row.seed >> row.checker >> row.seeds;
-    for (std::string option; words >> option;) row.options.push_back(option);
+    words >> row.mutant >> std::ws;
+    if (std::isalpha(words.peek()) != 0) {
+      std::getline(words >> row.case_source >> std::ws, row.case_name);
+    } else {
+      words >> row.seed >> row.checker >> row.seeds;
+      for (std::string option; words >> option;) row.options.push_back(option);
+    }
     rows[row.mutant] = row;
   }
   return rows;
@@ -58,11 +69,17 @@ std::map<std::string, Row> read_rows(const std::string& path) {
 
 void write_rows(const std::string& path, const std::map<std::string, Row>& rows) {
   std::ofstream out(path);
-  out << "# What the swarm found: mutant, seed, checker, seeds tried, options of the run.\n"
-         "# Written by `./dev sim --mutants --record`; the test sim.mutants replays it.\n";
+  out << "# What finds each planted bug (docs/simulation.md). The test sim.mutants replays it.\n"
+         "# A hint, from `./dev sim --mutants --record`: bug, seed, checker, seeds tried, "
+         "options.\n"
+         "# A scripted case: bug, source of the case, name of the case.\n";
   for (const PlantedBug& one : planted_bugs()) {
     const auto row = rows.find(one.name);
     if (row == rows.end()) continue;
+    if (row->second.is_scripted()) {
+      out << one.name << " " << row->second.case_source << " " << row->second.case_name << "\n";
+      continue;
+    }
     out << one.name << " " << row->second.seed << " " << row->second.checker << " "
         << row->second.seeds;
     for (const auto& option : row->second.options) out << " " << option;
@@ -70,15 +87,27 @@ void write_rows(const std::string& path, const std::map<std::string, Row>& rows)
   }
 }
 
-// One seed with one mutant, in a process of its own.
+std::vector<std::string> command_of(const Row& row, bool planted) {
+  const std::string self = "/proc/self/exe";
+  if (row.is_scripted()) {
+    std::string filter;
+    for (const char c : row.case_name) {
+      if (c == ',' || c == '[' || c == '\\') filter += '\\';  // Catch2 gives them a meaning
+      filter += c;
+    }
+    return {std::filesystem::read_symlink(self).replace_filename("test_mutants").string(), filter};
+  }
+  std::vector<std::string> words = {self, "--shrink", "0", "--seed", std::to_string(row.seed)};
+  if (planted) words.insert(words.end(), {"--mutant", row.mutant});
+  words.insert(words.end(), row.options.begin(), row.options.end());
+  return words;
+}
+
+// The seed or the case of a row, with its bug or without, in a process of its own.
 class Trial {
  public:
-  Trial(const std::string& mutant, std::uint64_t seed, const std::vector<std::string>& options)
-      : seed_(seed) {
-    std::vector<std::string> words = {"parley-sim-mutants", "--shrink", "0", "--seed",
-                                      std::to_string(seed)};
-    if (!mutant.empty()) words.insert(words.end(), {"--mutant", mutant});
-    words.insert(words.end(), options.begin(), options.end());
+  Trial(Row row, bool planted) : row_(std::move(row)), planted_(planted) {
+    std::vector<std::string> words = command_of(row_, planted);
     int ends[2];
     PARLEY_CHECK(::pipe2(ends, O_CLOEXEC) == 0);
     pid_ = ::fork();
@@ -91,7 +120,8 @@ class Trial {
       arguments.reserve(words.size());
       for (auto& word : words) arguments.push_back(word.data());
       arguments.push_back(nullptr);
-      ::execv("/proc/self/exe", arguments.data());
+      ::setenv("PARLEY_MUTANT", planted ? row_.mutant.c_str() : "none", 1);  // for test_mutants
+      ::execv(arguments[0], arguments.data());
       ::_exit(127);
     }
     ::close(ends[1]);
@@ -101,7 +131,8 @@ class Trial {
   Trial(const Trial&) = delete;
   Trial& operator=(const Trial&) = delete;
 
-  std::uint64_t seed() const { return seed_; }
+  const Row& row() const { return row_; }
+  bool planted() const { return planted_; }
   int out() const { return out_; }
 
   // True once it has ended. To be called when there is something to read.
@@ -115,14 +146,15 @@ class Trial {
     int status = 0;
     rusage used{};
     ::wait4(pid_, &status, 0, &used);
-    failed_ = status != 0;
+    // A case that is skipped neither finds the bug nor is clean without it.
+    failed_ = WEXITSTATUS(status) == kExitSkipped ? !planted_ : status != 0;
     hung_ = used.ru_utime.tv_sec + used.ru_stime.tv_sec >= static_cast<time_t>(kSecondsMost) - 1;
     return true;
   }
 
   // What found it; empty: nothing did.
   std::string checker() const {
-    const std::string head = "seed " + std::to_string(seed_) + ": ";
+    const std::string head = "seed " + std::to_string(row_.seed) + ": ";
     std::istringstream lines(words_);
     for (std::string line; std::getline(lines, line);) {
       if (!line.starts_with(head)) continue;
@@ -132,7 +164,8 @@ class Trial {
   }
 
  private:
-  const std::uint64_t seed_;
+  const Row row_;
+  const bool planted_;
   pid_t pid_ = 0;
   int out_ = -1;
   std::string words_;
@@ -166,14 +199,13 @@ void run_trials(std::uint64_t jobs, const std::function<std::unique_ptr<Trial>()
   }
 }
 
-std::string checker_of(const std::string& mutant, std::uint64_t seed,
-                       const std::vector<std::string>& options) {
-  std::string found;
-  std::unique_ptr<Trial> only = std::make_unique<Trial>(mutant, seed, options);
+bool is_clean_without_bug(const Row& row) {
+  bool clean = false;
+  auto only = std::make_unique<Trial>(row, false);
   run_trials(
       1, [&only] { return std::move(only); },
-      [&found](const Trial& trial) { found = trial.checker(); });
-  return found;
+      [&clean](const Trial& trial) { clean = trial.checker().empty(); });
+  return clean;
 }
 
 // The least seed that finds it and is clean without it. Other seeds may end before that one.
@@ -182,22 +214,25 @@ Row hunt_one(const std::string& mutant, const std::vector<std::string>& options,
   const auto flag = std::ranges::find(options, "--first");
   const std::uint64_t first = options.end() - flag >= 2 ? std::stoull(flag[1]) : 1;
   std::uint64_t next = first, last = first + said.seeds - 1;
-  Row found{mutant, 0, kNoChecker, said.seeds, options};
+  Row found{mutant, 0, kNoChecker, said.seeds, options, {}, {}};
   run_trials(
       said.jobs,
       [&]() -> std::unique_ptr<Trial> {
         if (next > last) return nullptr;
-        return std::make_unique<Trial>(mutant, next++, options);
+        Row row = found;
+        row.seed = next++;
+        return std::make_unique<Trial>(std::move(row), true);
       },
       [&](const Trial& trial) {
         const std::string checker = trial.checker();
-        if (checker.empty() || trial.seed() > last) return;
-        if (!checker_of("", trial.seed(), options).empty()) {
-          std::printf("seed %llu fails by itself\n", static_cast<unsigned long long>(trial.seed()));
+        const std::uint64_t seed = trial.row().seed;
+        if (checker.empty() || seed > last) return;
+        if (!is_clean_without_bug(trial.row())) {
+          std::printf("seed %llu fails by itself\n", static_cast<unsigned long long>(seed));
           return;
         }
-        found = Row{mutant, trial.seed(), checker, trial.seed() - first + 1, options};
-        last = trial.seed() - 1;
+        found = Row{mutant, seed, checker, seed - first + 1, options, {}, {}};
+        last = seed - 1;
       });
   return found;
 }
@@ -221,6 +256,7 @@ int hunt_all(const HuntSaid& said) {
   for (const PlantedBug& one : planted_bugs()) {
     if (!is_wanted(said, one.name)) continue;
     Row& row = rows[one.name];
+    if (row.is_scripted()) continue;
     row = hunt_one(one.name, row.options, said);
     if (row.checker == kNoChecker) missed.push_back(one.name);
     std::fprintf(stderr, "%s: %s %llu\n", one.name, row.checker.c_str(),
@@ -230,7 +266,7 @@ int hunt_all(const HuntSaid& said) {
   std::printf("| mutant | what it does | found by | seeds |\n|---|---|---|---|\n");
   for (const PlantedBug& one : planted_bugs()) {
     const auto row = rows.find(one.name);
-    if (row != rows.end()) print_row(one, row->second);
+    if (row != rows.end() && !row->second.is_scripted()) print_row(one, row->second);
   }
   for (const auto& name : missed) {
     std::printf("not found within %llu seeds: %s\n", static_cast<unsigned long long>(said.seeds),
@@ -239,60 +275,74 @@ int hunt_all(const HuntSaid& said) {
   return missed.empty() ? 0 : 1;
 }
 
+// Runs each row with its bug and without. Returns the bugs that were not found so, and why not.
+std::map<std::string, std::string> misses_of(const std::vector<Row>& rows, std::uint64_t jobs) {
+  std::map<std::string, std::string> misses;
+  std::size_t started = 0;
+  run_trials(
+      jobs,
+      [&]() -> std::unique_ptr<Trial> {
+        if (started == 2 * rows.size()) return nullptr;
+        const std::size_t number = started++;
+        return std::make_unique<Trial>(rows[number / 2], number % 2 == 0);
+      },
+      [&](const Trial& trial) {
+        const bool clean = trial.checker().empty();
+        if (trial.planted() && clean) misses.emplace(trial.row().mutant, "passes with the bug");
+        if (!trial.planted() && !clean) {
+          misses[trial.row().mutant] = "fails without the bug, or cannot be run";
+        }
+      });
+  return misses;
+}
+
 int replay(const HuntSaid& said) {
   const auto rows = read_rows(said.replay);
   int wrong = 0;
-  const auto complain = [&wrong](const std::string& mutant, const char* what) {
-    std::printf("%s %s\n", mutant.c_str(), what);
+  const auto tell = [](const std::string& subject, const std::string& what) {
+    std::printf("%s %s\n", subject.c_str(), what.c_str());
+    std::fflush(stdout);  // a search takes long
+  };
+  const auto complain = [&](const std::string& subject, const std::string& what) {
+    tell(subject, what);
     ++wrong;
   };
-  std::deque<Row> left;
-  std::size_t found = 0;
+  std::vector<Row> selected;
   for (const PlantedBug& one : planted_bugs()) {
     if (!is_wanted(said, one.name)) continue;
     const auto row = rows.find(one.name);
-    if (row == rows.end()) {
-      complain(one.name, "has no record: ./dev sim --mutants --record");
-      continue;
+    if (row == rows.end() || (row->second.seed == 0 && row->second.case_name.empty())) {
+      complain(one.name, "has neither a seed nor a case: ./dev sim --mutants --record");
+    } else {
+      selected.push_back(row->second);
     }
-    if (row->second.checker == kNoChecker) {
-      complain(one.name, "was not found by any seed");
-      continue;
-    }
-    ++found;
-    left.push_back(row->second);
-    Row without = row->second;
-    without.mutant.clear();
-    left.push_back(without);
   }
+  std::size_t hints = 0;
   for (const auto& [name, row] : rows) {
     if (planted_bug(name) == nullptr) complain(name, "is recorded and not planted");
+    if (!row.is_scripted()) ++hints;
   }
-  std::map<const Trial*, Row> replayed;
-  run_trials(
-      said.jobs,
-      [&]() -> std::unique_ptr<Trial> {
-        if (left.empty()) return nullptr;
-        const Row row = left.front();
-        left.pop_front();
-        auto trial = std::make_unique<Trial>(row.mutant, row.seed, row.options);
-        replayed[trial.get()] = row;
-        return trial;
-      },
-      [&](const Trial& trial) {
-        const std::string mutant = replayed[&trial].mutant, checker = trial.checker();
-        const std::string seed = std::to_string(trial.seed());
-        if (mutant.empty() && !checker.empty()) {
-          complain("seed " + seed, ("fails without a mutant: " + checker).c_str());
-        } else if (!mutant.empty() && checker.empty()) {
-          complain(mutant, ("is no longer found by seed " + seed).c_str());
-        } else if (!mutant.empty() && checker != replayed[&trial].checker) {
-          complain(mutant, ("is found by another checker now: " + checker).c_str());
-        }
-      });
-  if (found < kFoundLeast && said.only.empty())
-    complain("the record", "has too few that are found");
-  std::printf("%zu of %zu mutants found, %d complaints\n", found, planted_bugs().size(), wrong);
+  if (hints < kFoundLeast && said.only.empty()) complain("the record", "has too few seeds");
+  if (selected.empty()) complain("the selection", "is empty");
+  const auto misses = misses_of(selected, said.jobs);
+  std::size_t found = selected.size() - misses.size();
+  for (const auto& [name, why] : misses) {
+    const Row& row = rows.at(name);
+    if (row.is_scripted()) {
+      complain(name, "is not found: the case \"" + row.case_name + "\" " + why);
+      continue;
+    }
+    tell(name, "has a stale hint: seed " + std::to_string(row.seed) + " " + why);
+    const Row fresh = hunt_one(name, row.options, said);
+    if (fresh.checker == kNoChecker) {
+      complain(name, "is not found within " + std::to_string(said.seeds) + " seeds");
+    } else {
+      ++found;
+      tell(name, "is found by seed " + std::to_string(fresh.seed) + " (" + fresh.checker +
+                     "): ./dev sim --mutants --record --only " + name);
+    }
+  }
+  std::printf("%zu of %zu mutants found, %d complaints\n", found, selected.size(), wrong);
   return wrong == 0 ? 0 : 1;
 }
 
@@ -308,9 +358,10 @@ void add_options(CLI::App& app, HuntSaid& said) {
   app.add_flag("--list-mutants", said.list, "What can be planted");
   app.add_flag("--hunt", said.hunt, "Of each mutant: the first seed that finds it");
   app.add_option("--record", said.record, "Hunt, and write what was found to this file");
-  app.add_option("--replay", said.replay, "Is each mutant still found by its recorded seed?");
+  app.add_option("--replay", said.replay, "Is each mutant found by its case, its seed or a hunt?")
+      ->check(CLI::ExistingFile);
   app.add_option("--only", said.only, "Hunt or replay these alone")->check(known);
-  app.add_option("--hunt-seeds", said.seeds, "How many seeds a hunt tries [10000]");
+  app.add_option("--hunt-seeds", said.seeds, "How many seeds a hunt tries [2000]");
 }
 
 std::optional<int> run_hunt(const HuntSaid& said) {

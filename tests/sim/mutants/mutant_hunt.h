@@ -19,7 +19,7 @@ struct HuntSaid {
   bool list = false, hunt = false;
   std::string replay, record;     // files
   std::vector<std::string> only;  // of the mutants
-  std::uint64_t seeds = 10000;
+  std::uint64_t seeds = 2000;
   std::uint64_t jobs = 1;  // as for runs
 };
 

@@ -1,4 +1,4 @@
-// Which bug is planted in parleyd-mutants: the environment's PARLEY_MUTANT says it.
+// Which bug is planted in parleyd-mutants and test_mutants: the variable PARLEY_MUTANT says it.
 #include <cstdio>
 #include <cstdlib>
 #include <string>
