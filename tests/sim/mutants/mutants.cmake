@@ -1,4 +1,4 @@
-# Planted bugs (docs/simulation.md). The default build only plants them; this target compiles them.
+# Planted bugs (docs/simulation.md). `./dev test` only plants them; this target compiles them.
 add_custom_target(planted_programs)
 
 function(parley_link_planted program)
@@ -6,7 +6,6 @@ function(parley_link_planted program)
   # An object of an archive may come in for a function of the standard library that it brings along.
   # What it has of ours is there already, and nobody calls it.
   target_link_options(${program} PRIVATE -Wl,--allow-multiple-definition)
-  set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL ON)
   add_dependencies(planted_programs ${program})
 endfunction()
 
@@ -45,7 +44,7 @@ function(parley_mutants)
                                   ${PROJECT_SOURCE_DIR}/tests/sim/mutants/unfit.txt)
   set_tests_properties(sim.plant PROPERTIES PASS_REGULAR_EXPRESSION
     "unfit.txt:5: error: the bug forgotten cannot be planted: replication/level.cpp lacks")
-  add_library(parley_mutants OBJECT EXCLUDE_FROM_ALL ${copies} ${others})
+  add_library(parley_mutants OBJECT ${copies} ${others})
   add_dependencies(parley_mutants planted_sources)
   target_link_libraries(parley_mutants PRIVATE parley_api_node)
   parley_define_version(parley_mutants)
@@ -102,6 +101,10 @@ if(NOT PARLEY_ASAN AND NOT PARLEY_TSAN)  # the sanitizers have nothing to say ab
   add_test(NAME sim.mutants COMMAND parley-sim-mutants --jobs 2
            --replay ${CMAKE_CURRENT_LIST_DIR}/mutants.txt)
   set_tests_properties(sim.mutants PROPERTIES TIMEOUT 1800 PROCESSORS 2)  # every hint may be stale
+  # It has a scripted case, but no other bug shows that the rule `core-members` can fail.
+  add_test(NAME sim.mutants.core_members COMMAND parley-sim-mutants --jobs 2 --hunt
+           --only one_way_cut_taken_for_alive)
+  set_tests_properties(sim.mutants.core_members PROPERTIES TIMEOUT 1800 PROCESSORS 2)
   parley_replay_test(any_checker quorum_off_by_one 0 0 "1 of 1 mutants found")
   parley_replay_test(stale_hint seeds_only_to_join 200 0 "stale hint: seed 1 passes.*found by seed")
   parley_replay_test(never_found disk_full_for_ever 2 1 "not found within 2 seeds")
