@@ -133,40 +133,44 @@ void Access::update(CallerPtr caller, const Plan& plan, Update update, Then<Upda
   const auto it = std::make_shared<Updating>(
       Updating{std::move(caller), plan, std::move(update), std::move(done)});
   if (!reads_first(plan, it->update)) return write_next(it);
-  read_later(plan, it->update.write.key,
-             alive_.guard([this, it, begun = world_.loop.now()](ReadReply seen) {
-               auto end = end_after_read(it->plan, it->update, seen, begun, world_.loop.now());
-               if (end) return it->done(std::move(*end));
-               if (seen.outcome == Outcome::Ok) {
-                 it->result.values_found = seen.values.size();
-                 if (it->plan.keeps_siblings) it->update.write.context = std::move(seen.context);
-               }
-               write_next(it);
-             }));
+  read(plan, Bytes(it->update.write.key),
+       alive_.guard([this, it, begun = world_.loop.now()](ReadReply seen) {
+         auto end = end_after_read(it->plan, it->update, seen, begun, world_.loop.now());
+         if (end) {
+           it->result = std::move(*end);
+           return world_.loop.post(alive_.guard([it] { it->done(std::move(it->result)); }));
+         }
+         if (seen.outcome == Outcome::Ok) {
+           it->result.values_found = seen.values.size();
+           if (it->plan.keeps_siblings) it->update.write.context = std::move(seen.context);
+         }
+         write_next(it);
+       }));
 }
 
 // All values carry the same context, so none replaces another. Once the first one is written, the
 // request can no longer end as not_written.
 void Access::write_next(const std::shared_ptr<Updating>& it) {
   if (it->caller->has_left) return;
-  Write& next = it->update.write;
-  write(it->plan, {next.key, std::move(next.value), next.context, next.op},
-        alive_.guard([this, it](WriteReply reply) {
-          const std::size_t written = it->result.earlier.size();
-          if (reply.outcome == Outcome::Ok && written < it->update.siblings.size()) {
-            it->result.earlier.push_back(std::move(reply));
-            it->update.write.value = std::move(it->update.siblings[written]);
-            return write_next(it);
-          }
-          if (reply.outcome != Outcome::Ok && written > 0) {
-            const std::string why = reply.error ? reply.error->message : "it failed";
-            reply.outcome = Outcome::Unknown;
-            reply.error = Error{ErrorCode::Unknown, "written in part; value " +
-                                                        std::to_string(written + 1) + ": " + why};
-          }
-          it->result.reply = std::move(reply);
-          it->done(std::move(it->result));
-        }));
+  auto value = std::exchange(it->update.write.value, std::nullopt);  // so that it is not copied
+  Write next = it->update.write;
+  next.value = std::move(value);
+  write(it->plan, std::move(next), alive_.guard([this, it](WriteReply reply) {
+    const std::size_t written = it->result.earlier.size();
+    if (reply.outcome == Outcome::Ok && written < it->update.siblings.size()) {
+      it->result.earlier.push_back(std::move(reply));
+      it->update.write.value = std::move(it->update.siblings[written]);
+      return write_next(it);
+    }
+    if (reply.outcome != Outcome::Ok && written > 0) {
+      const std::string why = reply.error ? reply.error->message : "it failed";
+      reply.outcome = Outcome::Unknown;
+      reply.error = Error{ErrorCode::Unknown,
+                          "written in part; value " + std::to_string(written + 1) + ": " + why};
+    }
+    it->result.reply = std::move(reply);
+    it->done(std::move(it->result));
+  }));
 }
 
 void Access::scan(const Plan& plan, replication::ScanRequest page,

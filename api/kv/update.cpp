@@ -15,7 +15,7 @@ std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
   using End = Updated::End;
   const auto ended = [&](End end, Error error) {
     Updated out{end, refused_write(std::move(error), plan.level), seen.values.size()};
-    out.reply.required = seen.required;
+    if (end != End::TimedOut) out.reply.required = seen.required;
     return out;
   };
   if (seen.outcome != replication::Outcome::Ok) {
