@@ -73,8 +73,8 @@ function(parley_process_tests)
   target_link_libraries(test_process PRIVATE parley_storage_harness parley_local
                         nlohmann_json::nlohmann_json)
   target_compile_definitions(test_process PRIVATE PARLEY_EXAMPLE_LINK="${PARLEY_CLIENT_LINK}")
-  target_precompile_headers(test_process PRIVATE <nlohmann/json.hpp> api/client.h
-                            tools/local/local_cluster.h)
+  # None of our own: ccache would not notice a change of their macros or comments.
+  target_precompile_headers(test_process PRIVATE <nlohmann/json.hpp>)
   parley_compile_fastest(test_process)
   add_library(hour_ahead MODULE tests/process/preload/hour_ahead.cpp)
   add_dependencies(test_process parleyd parley parley-demo install-files hour_ahead)

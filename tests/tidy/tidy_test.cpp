@@ -104,8 +104,8 @@ bool bypasses_access(const std::string& path, const std::string& line) {
       R"(\b([Cc]oordinator_?|OperationSet|CallGate|Shedding|level_from_code)\b)"
       R"(|replication::(Read|Write)Request\b)");
   // The node hands the coordinator to api/kv, and waits for its work when it stops.
-  static const std::regex wiring(
-      R"(replication_->coordinator\(\)(,|\.writes_)|const auto& \w+ = replication_->coordinator\(\);)");
+  static const std::regex wiring(R"(replication_->coordinator\(\)(,|\.writes_))"
+                                 R"(|const auto& \w+ = replication_->coordinator\(\);)");
   static const std::regex shown("level_from_code");  // to operators
   if (path.starts_with("api/kv/")) return false;
   std::string code = code_of(line);

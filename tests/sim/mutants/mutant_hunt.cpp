@@ -32,6 +32,7 @@ constexpr std::size_t kWordsKept = std::size_t{64} << 10;
 
 // Instead of a checker: no seed has found it.
 constexpr const char* kNoChecker = "none";
+constexpr const char* kPassesWithBug = "passes with the bug";
 // Of bugs that seeds find. Fewer would say little about the checkers.
 constexpr std::size_t kFoundLeast = 30;
 
@@ -208,9 +209,10 @@ bool is_clean_without_bug(const Row& row) {
   return clean;
 }
 
-// The least seed that finds it and is clean without it. Other seeds may end before that one.
+// The least seed that finds it and is clean without it. Other seeds may end before that one. A seed
+// that fails without it has found a real bug, and is counted in `failures`.
 Row hunt_one(const std::string& mutant, const std::vector<std::string>& options,
-             const HuntSaid& said) {
+             const HuntSaid& said, int& failures) {
   const auto flag = std::ranges::find(options, "--first");
   const std::uint64_t first = options.end() - flag >= 2 ? std::stoull(flag[1]) : 1;
   std::uint64_t next = first, last = first + said.seeds - 1;
@@ -229,6 +231,7 @@ Row hunt_one(const std::string& mutant, const std::vector<std::string>& options,
         if (checker.empty() || seed > last) return;
         if (!is_clean_without_bug(trial.row())) {
           std::printf("seed %llu fails by itself\n", static_cast<unsigned long long>(seed));
+          ++failures;
           return;
         }
         found = Row{mutant, seed, checker, seed - first + 1, options, {}, {}};
@@ -253,11 +256,16 @@ int hunt_all(const HuntSaid& said) {
   std::map<std::string, Row> rows;
   if (!said.record.empty()) rows = read_rows(said.record);
   std::vector<std::string> missed;
+  int failures = 0;
   for (const PlantedBug& one : planted_bugs()) {
     if (!is_wanted(said, one.name)) continue;
     Row& row = rows[one.name];
-    if (row.is_scripted()) continue;
-    row = hunt_one(one.name, row.options, said);
+    if (row.is_scripted()) {
+      if (said.only.empty()) continue;
+      std::printf("%s has a scripted case: delete its line to record a seed\n", one.name);
+      return 1;
+    }
+    row = hunt_one(one.name, row.options, said, failures);
     if (row.checker == kNoChecker) missed.push_back(one.name);
     std::fprintf(stderr, "%s: %s %llu\n", one.name, row.checker.c_str(),
                  static_cast<unsigned long long>(row.seeds));
@@ -272,7 +280,7 @@ int hunt_all(const HuntSaid& said) {
     std::printf("not found within %llu seeds: %s\n", static_cast<unsigned long long>(said.seeds),
                 name.c_str());
   }
-  return missed.empty() ? 0 : 1;
+  return missed.empty() && failures == 0 ? 0 : 1;
 }
 
 // Runs each row with its bug and without. Returns the bugs that were not found so, and why not.
@@ -288,7 +296,7 @@ std::map<std::string, std::string> misses_of(const std::vector<Row>& rows, std::
       },
       [&](const Trial& trial) {
         const bool clean = trial.checker().empty();
-        if (trial.planted() && clean) misses.emplace(trial.row().mutant, "passes with the bug");
+        if (trial.planted() && clean) misses.emplace(trial.row().mutant, kPassesWithBug);
         if (!trial.planted() && !clean) {
           misses[trial.row().mutant] = "fails without the bug, or cannot be run";
         }
@@ -333,7 +341,8 @@ int replay(const HuntSaid& said) {
       continue;
     }
     tell(name, "has a stale hint: seed " + std::to_string(row.seed) + " " + why);
-    const Row fresh = hunt_one(name, row.options, said);
+    if (why != kPassesWithBug) ++wrong;  // it has found a real bug
+    const Row fresh = hunt_one(name, row.options, said, wrong);
     if (fresh.checker == kNoChecker) {
       complain(name, "is not found within " + std::to_string(said.seeds) + " seeds");
     } else {

@@ -101,14 +101,15 @@ if(NOT PARLEY_ASAN AND NOT PARLEY_TSAN)  # the sanitizers have nothing to say ab
   add_test(NAME sim.mutants COMMAND parley-sim-mutants --jobs 2
            --replay ${CMAKE_CURRENT_LIST_DIR}/mutants.txt)
   set_tests_properties(sim.mutants PROPERTIES TIMEOUT 1800 PROCESSORS 2)  # every hint may be stale
-  # It has a scripted case, but no other bug shows that the rule `core-members` can fail.
-  add_test(NAME sim.mutants.core_members COMMAND parley-sim-mutants --jobs 2 --hunt
-           --only one_way_cut_taken_for_alive)
-  set_tests_properties(sim.mutants.core_members PROPERTIES TIMEOUT 1800 PROCESSORS 2)
+  # They have scripted cases, but no other bugs show that `core-members` and `unlisted` can fail.
+  add_test(NAME sim.mutants.rare_rules COMMAND parley-sim-mutants --jobs 2 --hunt
+           --only one_way_cut_taken_for_alive listing_of_one_owner)
+  set_tests_properties(sim.mutants.rare_rules PROPERTIES TIMEOUT 1800 PROCESSORS 2)
   parley_replay_test(any_checker quorum_off_by_one 0 0 "1 of 1 mutants found")
   parley_replay_test(stale_hint seeds_only_to_join 200 0 "stale hint: seed 1 passes.*found by seed")
   parley_replay_test(never_found disk_full_for_ever 2 1 "not found within 2 seeds")
-  parley_replay_test(failing_seed hint_counts_as_ack 2 1 "fails without the bug.*fails by itself")
+  parley_replay_test(failing_seed hint_counts_as_ack 2 1
+                     "fails without the bug.*fails by itself.* 4 complaints")
   parley_replay_test(missing_case sole_mark_lost 2 1 "no such case. fails without the bug")
   parley_replay_test(passing_case only_copy_expires 2 1 "the case .* passes with the bug")
   parley_replay_test(empty_selection never_redials 2 1 "the selection is empty")

@@ -98,6 +98,7 @@ TEST_CASE("glances: they do not wait for the disk") {
     refused = test.store->known(nth(i)) == nullptr;
     CHECK(test.get(nth(i))->value == test.value);
   }
+  if (!dropped) report_skip("this file system keeps its pages in memory");
   CHECK((refused || !dropped));
   CHECK_FALSE(test.store.fatal().has_value());
 }

@@ -1,4 +1,5 @@
 // What open() refuses, with which words, leaving what it found alone; and the frozen format.
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -70,9 +71,11 @@ TEST_CASE("open: the path is a file") {
 TEST_CASE("open: a directory that cannot be made or written") {
   OpenCase test;
   CHECK(test.refused("/proc/parley").code == ErrorCode::InvalidArgument);
-  if (::geteuid() == 0) return;  // root may write anywhere
-  REQUIRE(::chmod(test.directory.path().c_str(), 0500) == 0);
-  CHECK(has(test.refused(test.directory.path()), "Permission denied"));
+  REQUIRE(::chmod(test.directory.path().c_str(), 0555) == 0);
+  const int user = ::setfsuid(65534);  // root may write anywhere; for others this does nothing
+  const auto opened = test.open(test.directory.path(), {});
+  ::setfsuid(static_cast<uid_t>(user));
+  CHECK((!opened.ok() && has(opened.error(), "Permission denied")));
   REQUIRE(::chmod(test.directory.path().c_str(), 0700) == 0);
 }
 
