@@ -28,6 +28,8 @@ targets_of_tests() {
   local name
   while read -r name; do
     case $name in
+      unit.cli) echo test_cli parley ;;
+      unit.daemon) echo test_daemon parleyd ;;
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo test_process ;;
@@ -127,7 +129,9 @@ dev_test() {
     --beside)
       [ $# -eq 2 ] || die "which released commit? ($(cd tests/released && echo *))"
       phase "upgrade from $2" upgrade_from "$2" ;;
-    *) suite tests "$@" ;;
+    *)
+      [ -n "${PARLEY_RELEASED:-}" ] || set -- -E '^process\.beside$' "$@"
+      suite tests "$@" ;;
   esac
   end_phases
 }
@@ -148,11 +152,20 @@ tests_of_path() {
     tests/ | tests/unit/ | tests/fake/*) echo 'unit\..*' ;;
     tests/unit/*) echo "unit.$third" ;;
     tests/golden/*) echo unit.membership ;;
-    tests/sim/mutants/* | tests/mutants/*) echo sim.plant ;;
+    tests/sim/mutants/*.cpp/ | tests/sim/mutants/*.h/ | tests/mutants/*) echo 'sim.mutants\..*' ;;
+    tests/sim/mutants/*) echo sim.plant ;;
     tests/process/*_test.cpp/ | tests/sim/*_test.cpp/) echo "$second.$(basename "$1" _test.cpp)" ;;
     tests/process/*) echo process.cli ;;
     tests/released/*) echo process.released ;;
+    tests/sim/cases/* | tests/sim/history/*)
+      basename -s _test.cpp "tests/sim/$third"/*_test.cpp | sed 's/^/sim./' ;;
     tests/sim/*) echo sim.seeds ;;
+    CMakeLists.txt/ | *.cmake/) echo process.install ;;
+    README.md/) echo process.readme ;;
+    docs/*tour.md/) echo process.tour ;;
+    docs/*openapi.json/) echo unit.api ;;
+    docs/*monitoring/*) echo 'process.(monitoring|metrics_page)' ;;
+    docs/*options.md/) echo 'process.(readme|signals)' ;;
     tests/cost/* | tests/heap/* | tests/tidy/*) echo "$second" ;;
     dev/ | tools/dev/* | tests/*) echo runner ;;
     *) echo tidy ;;
