@@ -292,7 +292,7 @@ TEST_CASE("restore: a copy beside the running node is refused, and may follow wh
   const bool took_its_place = eventually(60s, ready);
   INFO(local::read_file(log));
   REQUIRE(took_its_place);
-  CHECK(says(local::read_file(log), "node.rebuilt"));
+  CHECK(eventually(10s, [&] { return says(local::read_file(log), "node.rebuilt"); }));
   CHECK((*made)->info()->node == before.node);
   CHECK(count_wrong(**made, expected) == 0);
 }
