@@ -18,6 +18,8 @@ class NodeNames {
   // From now on, and nobody else is there.
   void is_at(const std::string& name, const std::string& address) {
     std::string& there = by_address_[address];
+    const auto began_there = [&address](const auto& node) { return node.second == address; };
+    if (there.empty() && std::ranges::any_of(by_node_, began_there)) there = address;
     if (!there.empty() && there != name) shared_.insert(address);
     there = name;
   }
