@@ -89,7 +89,8 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   const auto put = local::run({released + "/parley", "put", "old", "value", "-e", node});
   INFO(put.err);
   CHECK(put.exit_code == 0);
-  CHECK(local::run({released + "/parley", "get", "old", "-e", node}).out == "value\n");
+  CHECK(local::run({released + "/parley", "get", "old", "-e", node}).out ==
+        (released_format == 1 ? "value\n" : "value"));
   const auto status = local::run({released + "/parley", "status", "-o", "json", "-e", node});
   CHECK(Json::parse(status.out).at("nodes").size() == 3);
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
