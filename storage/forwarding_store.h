@@ -36,6 +36,11 @@ class ForwardingStore : public Store {
                     std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done) override {
     store_->list_records(keyspace, std::move(after), limit, bytes_limit, std::move(done));
   }
+  void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
+                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
+    store_->scan_records(after, limit, bytes_limit, detail, std::move(done));
+  }
+  Room room() override { return store_->room(); }
   std::uint64_t undone() const override { return store_->undone(); }
   bool holds_data() const override { return store_->holds_data(); }
   std::uint64_t bytes_on_disk() const override { return store_->bytes_on_disk(); }

@@ -16,6 +16,16 @@ class HoldingDecide {
       : decide_(std::move(decide)), bytes_(bytes), copies_(copies) {}
   std::optional<Bytes> operator()(const Found& current) const { return decide_(current); }
 
+  // It makes room, so it is carried out also when other writes are refused for want of room.
+  HoldingDecide with_reserve(bool wanted = true) && {
+    uses_reserve_ = wanted;
+    return std::move(*this);
+  }
+  static bool uses_reserve(const Decide& decide) {
+    const auto* holding = decide.target<HoldingDecide>();
+    return holding == nullptr ? decide.target<EraseIf>() != nullptr : holding->uses_reserve_;
+  }
+
   // Both are 0 for one that does not say.
   static std::size_t bytes_of(const Decide& decide) {
     const auto* holding = decide.target<HoldingDecide>();
@@ -29,6 +39,7 @@ class HoldingDecide {
  private:
   Decide decide_;
   std::size_t bytes_, copies_;
+  bool uses_reserve_ = false;
 };
 
 }  // namespace parley::storage

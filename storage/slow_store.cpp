@@ -90,6 +90,12 @@ void SlowStore::list_records(KeyspaceNumber keyspace, std::optional<RecordKey> a
                                 later(reads_, std::move(done)));
 }
 
+void SlowStore::scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
+                             const DetailOf& detail, Completion<std::vector<ListedRecord>> done) {
+  if (refuse(done)) return;
+  ForwardingStore::scan_records(after, limit, bytes_limit, detail, later(reads_, std::move(done)));
+}
+
 void SlowStore::update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                             Completion<Updated> done) {
   if (refuse(done)) return;

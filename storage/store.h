@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -58,11 +59,11 @@ struct Found {
 
 enum class Durability : std::uint8_t { Fsync, Memory };
 
-// Decides what becomes of one record or hint. For a hint it runs on the writer's thread, for a
-// record on the loop, at once if the record is in memory. It must be pure but for what it alone
-// owns (captured shared state is published by the completion). nullopt leaves the record as it is;
-// a value replaces it, and an empty one erases a record. Called exactly once per submitted update,
-// or not at all when the call fails before its turn.
+// Decides what becomes of one record or hint. It runs on the loop, at once if the record is in
+// memory. It must be pure but for what it alone owns (captured shared state is published by the
+// completion). nullopt leaves the record as it is; a value replaces it, and an empty one erases a
+// record. Called exactly once per submitted update, or not at all when the call fails before its
+// turn.
 using Decide = std::function<std::optional<Bytes>(const Found& current)>;
 
 // A Decide that erases the record with this digest, and no later one. It is carried out also when
@@ -94,6 +95,18 @@ struct ListedKey {
 struct ListedRecord {
   RecordKey key;
   Found found;
+};
+
+// How much of a record a listing needs. With less than Value, `Found::value` may hold only that.
+enum class Detail : std::uint8_t { Digest, Summary, Value };
+// Pure; any thread. Empty: every value is needed.
+using DetailOf = std::function<Detail(const RecordKey&)>;
+
+// Of the disk that a store is on.
+struct Room {
+  std::uint64_t free_bytes = UINT64_MAX;  // that can be written before writes are refused
+  std::uint64_t disk_bytes = 0;           // of the file system; 0: unknown
+  bool is_full() const { return free_bytes == 0; }
 };
 
 struct HintRow {
@@ -164,6 +177,12 @@ class Store {
   virtual void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after,
                             std::size_t limit, std::size_t bytes_limit,
                             Completion<std::vector<ListedRecord>> done) = 0;
+  // The same, but a large value is read only if it is needed.
+  virtual void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
+                            const DetailOf& /*detail*/,
+                            Completion<std::vector<ListedRecord>> done) {
+    list_records(after.keyspace, after, limit, bytes_limit, std::move(done));
+  }
   // How often updates were decided and then undone, because the commit found the disk full. Any
   // thread; the Decide of a record sees the count of all that was undone before it.
   virtual std::uint64_t undone() const = 0;
@@ -171,6 +190,7 @@ class Store {
   // alone. A table too large to survey at open counts. (What a joining node's cluster is asked.)
   virtual bool holds_data() const = 0;
   virtual std::uint64_t bytes_on_disk() const = 0;
+  virtual Room room() { return {}; }
   // How many commits have changed records or hints since the directory was made, as far as they are
   // durable. A copy of the directory goes on from the number that it was taken at.
   virtual std::uint64_t commits() const = 0;
@@ -190,7 +210,7 @@ class Store {
                            Completion<Updated> done) = 0;
   // Erases it only if the stored digest is still this one; true if erased.
   virtual void erase_hint(HintKey key, std::uint64_t digest, Completion<bool> done) = 0;
-  // In key order after `after`, stopping at `limit` rows or `bytes_limit` of values (at least one).
+  // By token after `after`, stopping at `limit` rows or `bytes_limit` of values (at least one).
   virtual void list_hints(NodeId target, std::optional<HintKey> after, std::size_t limit,
                           std::size_t bytes_limit, Completion<std::vector<HintRow>> done) = 0;
   // Hints held here for one key, whatever their target.

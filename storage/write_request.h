@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "runtime/loop.h"
-#include "storage/hint_ledger.h"
 #include "storage/memtable/record_memory.h"
 #include "storage/sqlite/sqlite_statement.h"
 #include "storage/store.h"
@@ -35,23 +34,11 @@ struct Fold {
   Bytes marks;                   // encoded, of earlier slices; empty: they have not moved
   Completion<bool> done;         // true: more of the journal could go
 };
-struct UpdateHint {
-  HintKey key;
-  bool sole = false;
-  WallTime now;
-  Decide decide;
-  Completion<Updated> done;
-};
-struct EraseHint {
-  HintKey key;
-  std::uint64_t digest = 0;
-  Completion<bool> done;
-};
-struct DropHints {
-  std::optional<NodeId> target;
-  std::optional<HintKey> after;  // where the next slice begins
-  std::uint64_t dropped = 0;     // by the slices before
-  Completion<std::uint64_t> done;
+// One step of maintenance.h.
+enum class Maintained : std::uint8_t { Some, All, NoRoom };
+struct Maintain {
+  bool is_idle = false;  // so the files need no free pages
+  Completion<Maintained> done;
 };
 struct PutNamed {
   Bytes name, value;
@@ -61,15 +48,11 @@ struct PutNamed {
 struct MarkRecord {
   RecordKey key;
 };
-struct MarkHint {
-  HintKey key;
-};
 // From the copier (sqlite_checkpoints.h).
 struct LogCopied {
   std::optional<SqliteError> error;
 };
-using WriteRequest = std::variant<AppendRecord, Fold, UpdateHint, EraseHint, DropHints, PutNamed,
-                                  MarkRecord, MarkHint, LogCopied>;
+using WriteRequest = std::variant<AppendRecord, Fold, Maintain, PutNamed, MarkRecord, LogCopied>;
 
 // A row of the table failed its checksum.
 struct RecordMarked {
@@ -77,15 +60,11 @@ struct RecordMarked {
   std::uint64_t before = 0;  // its digest
   bool mended = false;       // the writer still had the page as it was written
 };
-struct HintChange {
-  NodeId target;
-  std::optional<HintShare> before, after;
-};
 struct NamedChange {
   Bytes name;
   std::optional<Bytes> before, after;
 };
-using Change = std::variant<RecordMarked, HintChange, NamedChange>;
+using Change = std::variant<RecordMarked, NamedChange>;
 
 // One thing that a group did, in the order of the requests.
 struct Answer {

@@ -78,8 +78,9 @@ void on_slice(const std::shared_ptr<Scan>& scan,
 }
 
 void next_slice(const std::shared_ptr<Scan>& scan) {
-  scan->store.list_records(
-      scan->keyspace, scan->after, kSliceRecords, kSliceBytes,
+  scan->store.scan_records(
+      scan->after.value_or(storage::RecordKey{scan->keyspace, 0, {}}), kSliceRecords, kSliceBytes,
+      [](const storage::RecordKey&) { return storage::Detail::Summary; },
       scan->alive.guard([scan](const Result<std::vector<storage::ListedRecord>>& records) {
         on_slice(scan, records);
       }));

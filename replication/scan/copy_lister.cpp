@@ -20,7 +20,6 @@ Error too_many() { return {ErrorCode::Overloaded, "too many scans are under way"
 
 struct CopyLister::Listing {
   PartBuilder part;
-  storage::KeyspaceNumber keyspace;
   storage::RecordKey after;
   Instant end;
   std::function<void(Result<CopyPart>)> done;
@@ -96,15 +95,14 @@ void CopyLister::list(const PartQuestion& question, std::uint64_t ring_digest,
     done(std::move(part));
   };
   next_slice(std::make_shared<Listing>(Listing{PartBuilder(question),
-                                               *keyspace,
                                                {*keyspace, question.first, {}},
                                                world_.loop.now() + question.time_most,
                                                std::move(ended)}));
 }
 
 void CopyLister::next_slice(const ListingPtr& listing) {
-  world_.store.list_records(
-      listing->keyspace, listing->after, listing->part.records_wanted(), kSliceBytes,
+  world_.store.scan_records(
+      listing->after, listing->part.records_wanted(), kSliceBytes, listing->part.detail_wanted(),
       alive_.guard([this, listing](const Result<std::vector<storage::ListedRecord>>& records) {
         on_slice(listing, records);
       }));

@@ -34,6 +34,18 @@ std::size_t PartBuilder::records_wanted() {
   return wanted;
 }
 
+storage::DetailOf PartBuilder::detail_wanted() const {
+  using storage::Detail;
+  if (question_.detail != CopyDetail::Whole) {
+    const Detail same = question_.detail == CopyDetail::State ? Detail::Summary : Detail::Digest;
+    return [same](const storage::RecordKey&) { return same; };
+  }
+  return [last = ends_soon() && at_ ? *at_ : question_.last,
+          filter = PartBuilder(question_)](const storage::RecordKey& key) {
+    return key.token <= last && filter.is_wanted(key.key) ? Detail::Value : Detail::Digest;
+  };
+}
+
 bool PartBuilder::is_wanted(ByteView key) const {
   return key.starts_with(question_.filter.prefix) && (!pattern_ || pattern_->matches(key));
 }

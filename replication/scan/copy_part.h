@@ -69,6 +69,9 @@ class PartBuilder {
   // the part has enough already, the next record only tells where it ends.
   std::size_t records_wanted();
 
+  // How much it needs of each of these records.
+  storage::DetailOf detail_wanted() const;
+
   // After take() was false, or after the last record. TooLarge: too many keys have the same token.
   Result<CopyPart> finish();
 

@@ -50,8 +50,13 @@ class FoldPlan {
   bool is_due(std::uint64_t unfolded_bytes, bool needs_room) const {
     return unfolded_bytes > memory_bytes_ - memory_bytes_ / 4 ||
            now_.bytes - paid_ > memory_bytes_ / kStretches ||
-           (needs_room && now_.bytes > marked_bytes_[marks_.next]);
+           (needs_room ? now_.bytes : std::max(flush_to_, idle_at_)) > marked_bytes_[marks_.next];
   }
+  // The fold goes on until the table has all that was written by now.
+  void flush() { flush_to_ = now_.bytes; }
+  // The same, but only for as long as the store is idle.
+  void set_idle(bool is_idle) { idle_at_ = is_idle ? now_.bytes : 0; }
+  bool is_flushed() const { return now_.bytes <= marked_bytes_[marks_.next]; }
   // Memory drives the fold, so it writes about one record for each that changes. The limit is below
   // that of is_due(), since each slice takes memory under that one for a moment.
   bool is_heavy(std::uint64_t unfolded_bytes) const {
@@ -95,6 +100,7 @@ class FoldPlan {
   Moment now_;
   Moment entered_;      // the stretch that the fold is in
   std::uint64_t paid_;  // bytes of the journal for which the fold has gone its way
+  std::uint64_t flush_to_ = 0, idle_at_ = 0;  // in bytes of the journal
   std::optional<RecordKey> after_;
 };
 

@@ -17,6 +17,7 @@ constexpr std::size_t kSliceBytes = 1_MiB;
 // When writers are quicker than the fold, its slices grow.
 constexpr std::size_t kHurry = 8;
 
+constexpr std::uint64_t kMinFreedBytes = 4_MiB;
 constexpr std::uint64_t kRowBytes = 16;  // of a row of the journal, without its entries
 
 // With so many records waiting for the reader, either the disk or the loop has enough to do.
@@ -134,7 +135,7 @@ void RecordKeeper::take_page(const SurveyPage& page) {
 // --- updates ---
 
 bool RecordKeeper::overloaded(std::size_t bytes) const {
-  // Hints and named values wait there, too.
+  // Named values wait there, too.
   const std::size_t count = updates_ + std::max(pending_.size(), world_.writes());
   return finished_ || count >= limits_.updates_most ||
          (count > 0 && bytes_ + bytes > limits_.bytes_most);
@@ -183,7 +184,7 @@ void RecordKeeper::refuse(Update update, const Error& error) {
 bool RecordKeeper::has_room_for(const Update& update) {
   const DiskRoom::Left left = room_.look();
   if (left != DiskRoom::Left::Reserve) return left == DiskRoom::Left::Enough;
-  return update.decide.target<EraseIf>() != nullptr;  // it makes room
+  return HoldingDecide::uses_reserve(update.decide);
 }
 
 void RecordKeeper::decide(Update update, RecordMemory::Place place) {
@@ -255,7 +256,7 @@ bool RecordKeeper::commit(std::size_t records) {
     if (!one.version) continue;
     const KeyView key = one.version.key();
     const std::uint64_t before = memory_.commit(one.version), after = one.version.digest();
-    if (observer_ == nullptr || before == after) continue;
+    if (observer_ == nullptr || before == after || is_hint_keyspace(key.keyspace)) continue;
     observer_->record_changed(key.keyspace, key.token, key.key, before, after);
     if (!*alive) return false;
   }
@@ -298,6 +299,7 @@ void RecordKeeper::marked(const RecordMarked& row) {
   memory_.learn_of_damage(row.key);
   const auto place = memory_.find(row.key);
   if (place == nullptr || (place->in_table && place->committed.condition() == Condition::Damaged)) {
+    if (is_hint_keyspace(row.key.keyspace)) return;
     memory_.survey().marked(row.key, row.before);
     if (observer_ == nullptr) return;
     return observer_->record_changed(row.key.keyspace, row.key.token, row.key.key, row.before, 0);
@@ -315,10 +317,19 @@ void RecordKeeper::marked(const RecordMarked& row) {
 // --- the fold ---
 
 void RecordKeeper::wrote(std::uint64_t commits, std::size_t journal_bytes) {
-  // A commit that changes only hints adds a row, too.
   plan_.wrote(commits, journal_bytes + kRowBytes * (commits - plan_.now().commits));
+  // Deletes write too little to push the fold, which alone frees the room of their values.
+  if (memory_.freed_bytes() > std::max(kMinFreedBytes, limits_.memory_bytes / 8)) {
+    memory_.reset_freed_bytes();
+    plan_.flush();
+  }
   fold();
   memory_.make_room();
+}
+
+void RecordKeeper::set_idle(bool is_idle) {
+  plan_.set_idle(is_idle);
+  fold();
 }
 
 // Digests make the fold begin earlier, so that some memory is left for the cache of records.

@@ -50,6 +50,10 @@ class RecordKeeper {
 
   void observe(RecordObserver* observer) { observer_ = observer; }
   const RecordMemory& memory() const { return memory_; }
+  const Limits& limits() const { return limits_; }
+  // While the store is idle, everything is flushed.
+  void set_idle(bool is_idle);
+  bool is_flushed() const { return plan_.is_flushed() && trim_to_ == 0; }
   bool has_heavy_fold() const { return plan_.is_heavy(fold_pressure()); }
   // What can be known at once; nullptr: the reader would have to be asked. Valid until the
   // next call of anything here, or the end of this turn.
@@ -64,7 +68,8 @@ class RecordKeeper {
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
                  std::size_t limit, Completion<std::vector<ListedKey>> done);
   void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
-                    std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done);
+                    std::size_t bytes_limit, DetailOf detail,
+                    Completion<std::vector<ListedRecord>> done);
 
   void take_page(const SurveyPage& page);
   Survey& survey() { return memory_.survey(); }

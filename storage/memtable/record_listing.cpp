@@ -12,9 +12,9 @@ Token last_token(Slot slot) { return first_token(slot) | UINT64_MAX >> 16; }
 
 // Gives `add` every record behind `after` that there is, in order: a row, or one of memory's up
 // to the token `last`, for which `within` must be true. It says whether to go on.
-template <typename Row, typename Within, typename Add>
+template <typename Row, typename Within, typename RowOf, typename Add>
 void lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
-              std::vector<Row>& rows, const Within& within, const Add& add) {
+              std::vector<Row>& rows, const Within& within, const RowOf& row_of, const Add& add) {
   auto row = rows.begin();
   bool going_on = true;
   memory.walk(after, last, [&](const Version& version) {
@@ -25,7 +25,7 @@ void lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
       if (!going_on) return false;
     }
     if (row != rows.end() && key == row->key) ++row;
-    if (version.condition() != Condition::Missing) going_on = add(Row::of(version));
+    if (version.condition() != Condition::Missing) going_on = add(row_of(version));
     return going_on;
   });
   for (; going_on && row != rows.end(); ++row) going_on = add(std::move(*row));
@@ -46,6 +46,7 @@ struct RecordKeeper::RecordListing {
   RecordKey after;
   std::size_t limit;
   std::size_t bytes_limit;
+  DetailOf detail;
   Completion<std::vector<ListedRecord>> done;
   std::uint64_t number;
 };
@@ -68,6 +69,9 @@ void RecordKeeper::go_on(const std::shared_ptr<SlotListing>& listing) {
     lay_over(
         memory_, listing->after, last_token(listing->slot), *rows,
         [&](const KeyView& key) { return !more || key <= last; },
+        [](const Version& one) {
+          return SlotRow{one.key().copy(), one.digest()};
+        },
         [&](SlotRow row) {
           if (listing->keys.size() == listing->limit) return false;
           listing->keys.push_back({std::move(row.key.key), row.digest});
@@ -84,16 +88,16 @@ void RecordKeeper::go_on(const std::shared_ptr<SlotListing>& listing) {
 }
 
 void RecordKeeper::list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after,
-                                std::size_t limit, std::size_t bytes_limit,
+                                std::size_t limit, std::size_t bytes_limit, DetailOf detail,
                                 Completion<std::vector<ListedRecord>> done) {
   if (refuse_read(done)) return;
   go_on(std::make_shared<RecordListing>(
       RecordListing{after ? std::move(*after) : RecordKey{keyspace, 0, {}}, limit, bytes_limit,
-                    std::move(done), memory_.begin_listing()}));
+                    std::move(detail), std::move(done), memory_.begin_listing()}));
 }
 
 void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
-  auto take = [this, listing](Result<std::vector<RecordRow>> rows) {
+  auto take = [this, listing](Result<std::vector<ListedRecord>> rows) {
     if (!rows) return end(*listing, Result<std::vector<ListedRecord>>(rows.error()));
     const bool more = !rows->empty();
     const RecordKey last = more ? rows->back().key : RecordKey{};
@@ -102,11 +106,17 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
     lay_over(
         memory_, listing->after, more ? last.token : UINT64_MAX, *rows,
         [&](const KeyView& key) { return !more || key <= last; },
-        [&](RecordRow row) {
+        [&](const Version& one) {
+          ListedRecord row{one.key().copy(), {one.condition(), {}, one.digest()}};
+          const bool is_needed = !listing->detail || listing->detail(row.key) != Detail::Digest;
+          if (is_needed) row.found.value = one.value();
+          return row;
+        },
+        [&](ListedRecord row) {
           bytes += row.found.value.size();
           if (out.size() == listing->limit) return false;
           if (!out.empty() && bytes > listing->bytes_limit) return false;
-          out.push_back({std::move(row.key), std::move(row.found)});
+          out.push_back(std::move(row));
           return true;
         });
     // None means the end, so there must be one if there is any.
@@ -117,7 +127,7 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
     go_on(listing);
   };
   world_.read(ListRecords{listing->after.keyspace, listing->after, listing->limit,
-                          listing->bytes_limit, std::move(take)});
+                          listing->bytes_limit, listing->detail, std::move(take)});
 }
 
 template <typename Listing, typename T>

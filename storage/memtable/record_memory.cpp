@@ -15,7 +15,7 @@ constexpr std::uint64_t kUsualBytes = 256;  // of a small record, with that
 constexpr int kLooksMost = 256;
 constexpr int kLooksAhead = 8;  // while memory is under its limit
 constexpr int kFoldLooksMost = 8192;
-constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 60) - 1;  // as Record::settled has it
+constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 59) - 1;  // as Record::settled has it
 
 }  // namespace
 
@@ -47,8 +47,9 @@ const Version* RecordMemory::committed(const RecordKey& key) {
 RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, Source source) {
   if (const Place there = records_.find(key)) return there;
   make_room();
-  digests_.erase(key.token);
   const Place place = records_.insert({key.token, Version(key, std::move(found)), {}});
+  place->is_hint = is_hint_keyspace(key.keyspace);
+  if (!place->is_hint) digests_.erase(key.token);
   place->in_table = source != Source::Journal;
   place->unread = source == Source::Digest;
   survey_.enters(place->committed);
@@ -81,7 +82,9 @@ void RecordMemory::forget(Place place) {
 
 void RecordMemory::keep_only_digest(Place place) {
   const Version& version = place->committed;
-  if (version.condition() == Condition::Sound) digests_.add(version.key(), version.digest());
+  if (version.condition() == Condition::Sound && !place->is_hint) {
+    digests_.add(version.key(), version.digest());
+  }
   forget(place);
 }
 
@@ -141,6 +144,10 @@ std::uint64_t RecordMemory::commit(const Version& version) {
   PARLEY_CHECK(place != nullptr && place->staged);
   if (place->committed.condition() != Condition::Sound) note(place->token);
   const std::uint64_t before = place->committed.digest();
+  if (!place->unread) {
+    freed_bytes_ += place->committed.value().size();
+    freed_bytes_ -= std::min<std::uint64_t>(freed_bytes_, version.value().size());
+  }
   take_out(place);
   place->in_table = false;
   place->used = false;

@@ -34,11 +34,12 @@ class RecordMemory {
     Token token = 0;
     Version committed;
     Version staged;                  // none: nothing is on its way
-    std::uint64_t settled : 60 = 0;  // the last listing that had begun when the table got it
+    std::uint64_t settled : 59 = 0;  // the last listing that had begun when the table got it
     bool in_table : 1 = true;        // the committed one is
     bool used : 1 = true;            // asked for since its last commit and its last second chance
     bool queued : 1 = false;         // make_room() will meet it
     bool unread : 1 = false;         // the committed one is only a digest: see stand_in()
+    bool is_hint : 1 = false;  // so that a walk passes the other kind without a look at its key
     const Version& latest() const { return staged ? staged : committed; }
   };
   using Records = RecordIndex<Record>;
@@ -96,6 +97,13 @@ class RecordMemory {
   // Whether any record exists, or may exist as far as the survey has come. At the start only.
   bool may_have_records() const;
 
+  void note(Token token);  // that the table may have it from now on
+  template <typename See>
+  void for_each(const See& see) const {
+    Records::Cursor cursor;
+    for (; const Record* record = records_.at(cursor); ++cursor.at) see(record->committed);
+  }
+
   // --- folds ---
   struct Slice {
     std::vector<Version> records;
@@ -118,7 +126,8 @@ class RecordMemory {
   void walk(const RecordKey& after, Token last, const See& see) const {
     auto cursor = records_.behind(after);
     for (; const Record* record = records_.at(cursor, last); ++cursor.at) {
-      if (record->unread || record->committed.key().keyspace != after.keyspace) continue;
+      if (record->unread || record->is_hint != is_hint_keyspace(after.keyspace)) continue;
+      if (record->committed.key().keyspace != after.keyspace) continue;
       if (!see(record->committed)) return;
     }
   }
@@ -130,6 +139,9 @@ class RecordMemory {
   std::uint64_t bytes() const { return bytes_ + digests_.bytes(); }
   std::uint64_t digest_bytes() const { return digests_.bytes(); }
   std::uint64_t unfolded_bytes() const { return unfolded_bytes_; }
+  // By how much the values have become smaller since their sum was at its highest.
+  std::uint64_t freed_bytes() const { return freed_bytes_; }
+  void reset_freed_bytes() { freed_bytes_ = 0; }
   std::size_t size() const { return records_.size(); }
   // Whether memory is asked for this record, not the table.
   bool holds(const KeyView& key) { return records_.find(key) != nullptr; }
@@ -140,7 +152,6 @@ class RecordMemory {
   static std::uint64_t bytes_of(const Record& record);
   Place add(const RecordKey& key, Found found, Source source);
   void set_in_table(Place place, bool in_table);
-  void note(Token token);  // that the table may have it from now on
   bool table_may_have(Token token) const { return !survey_.is_over() || filter_.may_hold(token); }
   void take_row(const KeyView& key, std::uint64_t digest);
   // Before and after each change of what is committed, or of where it is.
@@ -158,6 +169,7 @@ class RecordMemory {
   BloomFilter filter_;                // every key that is or was in the table, or may come there
   std::uint64_t bytes_ = 0;           // of what is committed
   std::uint64_t unfolded_bytes_ = 0;  // of that, what the table has not
+  std::uint64_t freed_bytes_ = 0;
   // The token of each record that may be forgotten, the next one first. Some of these records have
   // changed or gone since. Records with one token take each other's places.
   std::deque<Token> queue_;

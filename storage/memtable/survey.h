@@ -18,6 +18,7 @@
 #include <set>
 #include <vector>
 
+#include "storage/hints/hint_record.h"
 #include "storage/memtable/record_version.h"
 
 namespace parley::storage {
@@ -90,7 +91,9 @@ class Survey {
   static std::uint64_t term_of(const Version& version) {
     return slot_term(version.key().token, version.key().key, version.digest());
   }
-  bool is_ahead(const KeyView& key) const { return !is_over_ && (!last_ || KeyView(*last_) < key); }
+  bool is_ahead(const KeyView& key) const {
+    return !is_over_ && !is_hint_keyspace(key.keyspace) && (!last_ || KeyView(*last_) < key);
+  }
   std::uint64_t& sum_of(const KeyView& key);
 
   bool is_over_ = true;

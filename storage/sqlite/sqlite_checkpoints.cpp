@@ -60,6 +60,12 @@ std::optional<SqliteError> Checkpoints::go_on() {
   if (step_ == Step::Copier) return std::nullopt;
   const bool is_copied = std::exchange(step_, Step::None) == Step::Writer;
   if (is_copied) sizes_changed_ = true;
+  if (std::exchange(truncates_, false)) {
+    sizes_changed_ = true;
+    log_pages_ = called_at_ = 0;  // so the copier is not called before the next commit
+    due_at_ = pages_;
+    return make(SQLITE_CHECKPOINT_TRUNCATE);
+  }
   if (log_pages_ < due_at_) {
     if (is_copied) made_.add();  // the copier reached the end, and the log has begun anew
     return std::nullopt;

@@ -40,6 +40,8 @@ class Checkpoints {
   void copier_is_back() { step_ = Step::Writer; }
   // Since the last call. A log that has begun anew is written over, and grows only at its old end.
   bool sizes_may_have_changed() { return std::exchange(sizes_changed_, false); }
+  // The writer's next step copies all and cuts both files to size, however short the log is.
+  void truncate_soon() { truncates_ = true; }
   // Takes the step that is due, if any.
   std::optional<SqliteError> go_on();
   // The last one, which leaves the log empty. The copier has ended.
@@ -59,7 +61,7 @@ class Checkpoints {
   std::uint64_t due_at_;
   std::uint64_t called_at_ = 0;  // the copier
   std::uint64_t longest_ = 0;    // the log, since it was truncated
-  bool sizes_changed_ = true;
+  bool sizes_changed_ = true, truncates_ = false;
 };
 
 }  // namespace parley::storage

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "storage/sqlite/sqlite_no_wait.h"
-#include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
 
@@ -12,7 +11,7 @@ SqliteGlance::SqliteGlance(Connection connection, std::function<void(runtime::Ta
     : connection_(std::move(connection)),
       begin_(connection_, "BEGIN"),
       commit_(connection_, "COMMIT"),
-      get_(connection_, kGetRecord),
+      lookup_(connection_),
       post_(std::move(post)),
       glances_(metrics, "store_glances_total",
                "Records that were read from the table at once, since the kernel had their pages.") {
@@ -37,7 +36,7 @@ std::optional<Found> SqliteGlance::read(const RecordKey& key) {
   const NoWait no_wait(kPagesMost);
   try {
     if (sqlite3_get_autocommit(connection_.get()) != 0) begin_.run();
-    return get_record(get_, key).found;
+    return lookup_.get(key).found;
   } catch (const SqliteError&) {
     possible_ = !no_wait.is_unsupported();
     return std::nullopt;

@@ -13,6 +13,7 @@
 #include "runtime/loop.h"
 #include "storage/sqlite/sqlite_statement.h"
 #include "storage/store.h"
+#include "storage/table/table_reader.h"
 
 namespace parley::storage {
 
@@ -33,7 +34,8 @@ class SqliteGlance {
   void end_turn();
 
   Connection connection_;
-  Statement begin_, commit_, get_;
+  Statement begin_, commit_;
+  TableLookup lookup_;
   const std::function<void(runtime::Task)> post_;
   int taken_ = 0;  // in this turn
   bool possible_ = true;

@@ -10,7 +10,7 @@ namespace parley::storage {
 Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
                                                 const std::string& directory,
                                                 const StoreOptions& options,
-                                                const std::function<Instant()>& now,
+                                                const std::function<Instant()>& now, WallTime wall,
                                                 const Logger& log, MetricRegistry& metrics) {
   const Instant deadline = now() + options.survey_wait();
   auto parts = std::make_unique<SqliteParts>(options.memory_bytes());
@@ -36,7 +36,7 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
   parts->writing = std::move(*writing);
   try {
     parts->reading = open_reading(path, vfs);
-    parts->state = scan(parts->writing, parts->memory, {settings.survey_rows, now}, deadline);
+    parts->state = scan(parts->writing, parts->memory, {settings.survey_rows, now}, deadline, wall);
     if (parts->state.marks_damaged) log.warn("store.fold_marks_damaged", {{"path", path}});
     parts->copying = open_reading(path, vfs);
     if (glances) parts->glancing = open_reading(path, vfs);

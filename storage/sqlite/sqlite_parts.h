@@ -31,7 +31,7 @@ inline std::string database_in(const std::string& directory) { return directory 
 Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
                                                 const std::string& directory,
                                                 const StoreOptions& options,
-                                                const std::function<Instant()>& now,
+                                                const std::function<Instant()>& now, WallTime wall,
                                                 const Logger& log, MetricRegistry& metrics);
 
 }  // namespace parley::storage

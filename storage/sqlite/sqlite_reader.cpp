@@ -1,28 +1,14 @@
 #include "storage/sqlite/sqlite_reader.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
-
-#include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
 namespace {
 
 constexpr Duration kTransactionMost = 5ms;
 constexpr std::size_t kListedInOneStep = 4096;  // about 1 ms
-
-constexpr const char* kListSlot =
-    "SELECT token, key, digest FROM records WHERE keyspace=?1 AND token<=?2 "
-    "AND (token, key)>(?3,?4) ORDER BY token, key LIMIT ?5";
-constexpr const char* kListRecords =
-    "SELECT token, key, digest, value FROM records WHERE keyspace=?1 AND (token, key)>(?2,?3) "
-    "ORDER BY token, key LIMIT ?4";
-constexpr const char* kListHints =
-    "SELECT target, keyspace, token, key, digest, created, sole, value FROM hints "
-    "WHERE target=?1 AND (keyspace, token, key)>(?2,?3,?4) ORDER BY keyspace, token, key LIMIT ?5";
-constexpr const char* kFindHints =
-    "SELECT target, keyspace, token, key, digest, created, sole, value FROM hints "
-    "INDEXED BY hints_by_record WHERE keyspace=?1 AND token=?2 AND key=?3 ORDER BY target";
 
 Token highest_token(Slot slot) { return static_cast<Token>(slot) << 48 | ((Token{1} << 48) - 1); }
 
@@ -34,11 +20,9 @@ SqliteReader::SqliteReader(Connection connection, World world)
     : connection_(std::move(connection)),
       begin_(connection_, "BEGIN"),
       commit_(connection_, "COMMIT"),
-      get_(connection_, kGetRecord),
-      list_slot_(connection_, kListSlot),
-      list_records_(connection_, kListRecords),
-      list_hints_(connection_, kListHints),
-      find_hints_(connection_, kFindHints),
+      lookup_(connection_),
+      keys_(connection_, TableCursor::Columns::Keys),
+      records_(connection_, TableCursor::Columns::All),
       world_(std::move(world)) {}
 
 void SqliteReader::run_batch(std::deque<ReadRequest>& queue) {
@@ -93,24 +77,16 @@ void SqliteReader::fail(std::deque<ReadRequest>& queue, Answers& answers,
   if (!error.busy()) world_.fatal(told);
 }
 
-Found SqliteReader::load_record(const Statement& row, int digest, int value, const RecordKey& key) {
-  StoredRow stored = load_row(row, digest, value, key.key);
-  if (stored.found.condition == Condition::Damaged && stored.digest != 0) {
-    world_.mark(MarkRecord{key});
-  }
-  return std::move(stored.found);
-}
-
 Result<Found> SqliteReader::record(const RecordKey& key) {
   try {
-    return get_record(get_, key).found;
+    return lookup_.get(key).found;
   } catch (const SqliteError& error) {
     return Error{ErrorCode::Internal, "the store cannot read: " + error.text};
   }
 }
 
 bool SqliteReader::read(GetRecord& request, Answers& answers) {
-  Found found = get_record(get_, request.key).found;
+  Found found = lookup_.get(request.key).found;
   answers.push_back({0, [done = std::move(request.done), found = std::move(found)]() mutable {
                        done(std::move(found));
                      }});
@@ -120,17 +96,12 @@ bool SqliteReader::read(GetRecord& request, Answers& answers) {
 bool SqliteReader::read(ListSlot& request, Answers& answers) {
   const std::size_t wanted = std::min(kListedInOneStep, request.limit - request.so_far.size());
   std::size_t got = 0;
-  {
-    const StatementReset reset(list_slot_);
-    list_slot_.with(static_cast<std::int64_t>(request.keyspace),
-                    stored_token(highest_token(request.slot)), stored_token(request.after.token),
-                    ByteView(request.after.key), static_cast<std::int64_t>(wanted));
-    while (list_slot_.step()) {
-      ++got;
-      request.so_far.push_back(
-          {{request.keyspace, loaded_token(list_slot_.number(0)), Bytes(list_slot_.blob(1))},
-           loaded_number(list_slot_.number(2))});
-    }
+  const ClosesRow closes(keys_);
+  for (bool more = keys_.seek_after(request.after); more && got < wanted; more = keys_.next()) {
+    const KeyView key = keys_.key();
+    if (key.keyspace != request.keyspace || key.token > highest_token(request.slot)) break;
+    ++got;
+    request.so_far.push_back({key.copy(), keys_.digest()});
   }
   if (got == wanted && request.so_far.size() < request.limit) {
     request.after = request.so_far.back().key;
@@ -141,76 +112,36 @@ bool SqliteReader::read(ListSlot& request, Answers& answers) {
   return true;
 }
 
-bool SqliteReader::read(ListRecords& request, Answers& answers) {
-  const StatementReset reset(list_records_);
-  list_records_.with(static_cast<std::int64_t>(request.keyspace), stored_token(request.after.token),
-                     ByteView(request.after.key), static_cast<std::int64_t>(request.limit));
-  std::vector<RecordRow> records;
+std::vector<ListedRecord> SqliteReader::list_table(const ListRecords& request) {
+  const ClosesRow closes(records_);
+  std::vector<ListedRecord> out;
   std::size_t bytes = 0;
-  while (list_records_.step()) {
-    bytes += list_records_.blob(3).size();
-    if (bytes > request.bytes_limit && !records.empty()) break;
-    RecordKey key{request.keyspace, loaded_token(list_records_.number(0)),
-                  Bytes(list_records_.blob(1))};
-    Found found = load_record(list_records_, 2, 3, key);
-    records.push_back({std::move(key), std::move(found)});
+  for (bool more = records_.seek_after(request.after); more; more = records_.next()) {
+    if (out.size() == request.limit || records_.key().keyspace != request.keyspace) break;
+    RecordKey key = records_.key().copy();
+    const Detail detail = request.detail ? request.detail(key) : Detail::Value;
+    const std::size_t coming = detail == Detail::Value ? records_.value_bytes() : 0;
+    if (bytes + coming > request.bytes_limit && !out.empty()) break;
+    StoredRow row = records_.load(detail);
+    if (row.found.condition == Condition::Damaged && row.digest != 0) world_.mark(MarkRecord{key});
+    bytes += row.found.value.size();
+    out.push_back({std::move(key), std::move(row.found)});
+  }
+  return out;
+}
+
+bool SqliteReader::read(ListRecords& request, Answers& answers) {
+  std::vector<ListedRecord> records = list_table(request);
+  auto old = lookup_.old_hints().list(request.after, request.limit, request.bytes_limit);
+  if (!old.empty()) {
+    // Either list may go on behind its last record.
+    const RecordKey last = std::min(old.back().key, (records.empty() ? old : records).back().key);
+    std::ranges::move(old, std::back_inserter(records));
+    std::erase_if(records, [&last](const ListedRecord& one) { return one.key > last; });
+    std::ranges::sort(records, {}, &ListedRecord::key);
   }
   answers.push_back({0, [done = std::move(request.done), records = std::move(records)]() mutable {
                        done(std::move(records));
-                     }});
-  return true;
-}
-
-HintRow SqliteReader::load_hint(const Statement& row) {
-  HintRow hint;
-  hint.key.target = NodeId::from_bytes(row.blob(0)).value_or(NodeId{});
-  hint.key.record = {static_cast<KeyspaceNumber>(row.number(1)), loaded_token(row.number(2)),
-                     Bytes(row.blob(3))};
-  hint.created = {row.number(5)};
-  hint.sole = row.number(6) != 0;
-  StoredRow stored = load_row(row, 4, 7, hint.key.record.key);
-  if (stored.found.condition == Condition::Sound) {
-    hint.value = std::move(stored.found.value);
-    hint.digest = stored.digest;
-  } else {
-    hint.damaged = true;
-    if (stored.digest != 0) world_.mark(MarkHint{hint.key});
-  }
-  return hint;
-}
-
-bool SqliteReader::read(ListHints& request, Answers& answers) {
-  const StatementReset reset(list_hints_);
-  const RecordKey from = request.after && request.after->target == request.target
-                             ? request.after->record
-                             : RecordKey{0, 0, {}};
-  std::vector<HintRow> rows;
-  const bool past = request.after && request.after->target > request.target;
-  if (!past) {
-    list_hints_.with(request.target.view(), static_cast<std::int64_t>(from.keyspace),
-                     stored_token(from.token), ByteView(from.key),
-                     static_cast<std::int64_t>(request.limit));
-    std::size_t bytes = 0;
-    while (list_hints_.step()) {
-      bytes += list_hints_.blob(7).size();
-      if (bytes > request.bytes_limit && !rows.empty()) break;
-      rows.push_back(load_hint(list_hints_));
-    }
-  }
-  answers.push_back({0, [done = std::move(request.done), rows = std::move(rows)]() mutable {
-                       done(std::move(rows));
-                     }});
-  return true;
-}
-
-bool SqliteReader::read(FindHints& request, Answers& answers) {
-  const StatementReset reset(find_hints_);
-  find_hints_.with(static_cast<std::int64_t>(request.key.keyspace), stored_token(request.key.token),
-                   ByteView(request.key.key));
-  std::vector<HintRow> rows;
-  while (find_hints_.step()) rows.push_back(load_hint(find_hints_));
-  answers.push_back({0, [done = std::move(request.done), rows = std::move(rows)]() mutable {
-                       done(std::move(rows));
                      }});
   return true;
 }

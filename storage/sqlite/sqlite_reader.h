@@ -9,6 +9,7 @@
 
 #include "runtime/loop.h"
 #include "storage/sqlite/sqlite_statement.h"
+#include "storage/table/table_reader.h"
 #include "storage/write_request.h"
 
 namespace parley::storage {
@@ -21,12 +22,6 @@ struct GetRecord {
 struct SlotRow {
   RecordKey key;
   std::uint64_t digest = 0;
-  static SlotRow of(const Version& version) { return {version.key().copy(), version.digest()}; }
-};
-struct RecordRow {
-  RecordKey key;
-  Found found;
-  static RecordRow of(const Version& version) { return {version.key().copy(), version.found()}; }
 };
 struct ListSlot {
   KeyspaceNumber keyspace = 0;
@@ -41,27 +36,17 @@ struct ListRecords {
   RecordKey after;
   std::size_t limit = 0;
   std::size_t bytes_limit = 0;
-  Completion<std::vector<RecordRow>> done;
+  DetailOf detail;
+  Completion<std::vector<ListedRecord>> done;
 };
-struct ListHints {
-  NodeId target;
-  std::optional<HintKey> after;
-  std::size_t limit = 0;
-  std::size_t bytes_limit = 0;
-  Completion<std::vector<HintRow>> done;
-};
-struct FindHints {
-  RecordKey key;
-  Completion<std::vector<HintRow>> done;
-};
-using ReadRequest = std::variant<GetRecord, ListSlot, ListRecords, ListHints, FindHints>;
+using ReadRequest = std::variant<GetRecord, ListSlot, ListRecords>;
 
 class SqliteReader {
  public:
   struct World {
     std::function<Instant()> now;
     std::function<void(std::vector<Answer>)> deliver;
-    // A listed row failed its checksum: MarkRecord or MarkHint for the writer. May be dropped: the
+    // A listed row failed its checksum: MarkRecord for the writer. May be dropped: the
     // next listing asks again. (Whoever asks for one record marks it by himself.)
     std::function<void(WriteRequest)> mark;
     std::function<void(const Error&)> fatal;
@@ -81,15 +66,14 @@ class SqliteReader {
   bool read(GetRecord& request, Answers& answers);
   bool read(ListSlot& request, Answers& answers);
   bool read(ListRecords& request, Answers& answers);
-  bool read(ListHints& request, Answers& answers);
-  bool read(FindHints& request, Answers& answers);
-  Found load_record(const Statement& row, int digest, int value, const RecordKey& key);
-  HintRow load_hint(const Statement& row);
+  std::vector<ListedRecord> list_table(const ListRecords& request);
   void fail(std::deque<ReadRequest>& queue, Answers& answers, const SqliteError& error);
 
   bool others_first_ = false;  // gets took all of the last transaction
   Connection connection_;
-  Statement begin_, commit_, get_, list_slot_, list_records_, list_hints_, find_hints_;
+  Statement begin_, commit_;
+  TableLookup lookup_;
+  TableCursor keys_, records_;
   const World world_;
 };
 

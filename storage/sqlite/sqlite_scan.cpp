@@ -4,7 +4,7 @@
 #include <set>
 
 #include "storage/journal_entry.h"
-#include "storage/sqlite/sqlite_rows.h"
+#include "storage/table/migration.h"
 
 namespace parley::storage {
 namespace {
@@ -21,16 +21,19 @@ void restore_key(JournalEntry& entry, const Connection& connection, const Record
   };
   memory.walk({key.keyspace, key.token, {}}, key.token,
               [&](const Version& version) { return see(version.key().key); });
-  Statement rows(connection, "SELECT key FROM records WHERE keyspace=?1 AND token=?2");
-  rows.with(std::int64_t{key.keyspace}, stored_token(key.token));
-  while (rows.step()) see(rows.blob(0));
+  TableCursor rows(connection, TableCursor::Columns::Keys);
+  for (bool more = rows.seek_after({key.keyspace, key.token, {}});
+       more && rows.key().keyspace == key.keyspace && rows.key().token == key.token;
+       more = rows.next()) {
+    see(rows.key().key);
+  }
   if (known.size() != 1) return;
   key.key = *known.begin();
   entry.verify();
 }
 
 void scan_journal(const Connection& connection, RecordMemory& memory, StoredState& state) {
-  Statement get(connection, kGetRecord);
+  TableLookup table(connection);
   Statement rows(connection, "SELECT number, entries FROM journal ORDER BY number");
   std::map<RecordKey, std::uint64_t> damaged;  // with their digests
   while (rows.step()) {
@@ -53,7 +56,7 @@ void scan_journal(const Connection& connection, RecordMemory& memory, StoredStat
   // If rows were taken away by hand, new ones must not count as folded.
   state.commits = std::max(state.commits, std::ranges::max(state.marks.commits));
   for (const auto& [key, digest] : damaged) {
-    if (get_record(get, key).found.digest == digest) memory.forget_replayed(key);
+    if (table.get(key).found.digest == digest) memory.forget_replayed(key);
   }
 }
 
@@ -70,14 +73,25 @@ std::optional<RecordKey> scan_records(const Connection& connection, RecordMemory
   }
 }
 
-void scan_hints(const Connection& connection, StoredState& state) {
-  Statement rows(connection, "SELECT target, created, sole, length(value) FROM hints");
-  while (rows.step()) {
-    const NodeId target = NodeId::from_bytes(rows.blob(0)).value_or(NodeId{});
-    state.hints.change(
-        target, std::nullopt,
-        HintShare{loaded_number(rows.number(3)), {rows.number(1)}, rows.number(2) != 0});
+void scan_hints(const Connection& connection, RecordMemory& memory, StoredState& state) {
+  const auto count = [&](const KeyView& key, const HintShare& share) {
+    if (const auto hint = hint_key_of(key)) state.hints.change(hint->target, std::nullopt, share);
+  };
+  const auto count_row = [&](const KeyView& key, const HintShare& share) {
+    memory.note(key.token);
+    if (!memory.holds(key)) count(key, share);
+  };
+  OldHints(connection).for_each(count_row);
+  TableCursor rows(connection, TableCursor::Columns::All);
+  for (bool more = rows.seek_after({kFirstHintKeyspace, 0, {}}); more; more = rows.next()) {
+    if (!is_hint_keyspace(rows.key().keyspace)) break;
+    const Found head = rows.load(Detail::Summary).found;
+    count_row(rows.key(), hint_share_of(head.value, rows.value_bytes(), state.opened));
   }
+  memory.for_each([&](const Version& one) {
+    if (one.condition() == Condition::Missing) return;
+    count(one.key(), hint_share_of(one.value(), one.value().size(), state.opened));
+  });
 }
 
 void scan_named(const Connection& connection, StoredState& state) {
@@ -85,6 +99,10 @@ void scan_named(const Connection& connection, StoredState& state) {
   while (rows.step()) {
     const Bytes name(rows.blob(0));
     StoredRow row = load_row(rows, 1, 2, name);
+    if (name == kMigrationName) {  // if it is damaged, the migration begins again
+      state.is_migrating = true;
+      continue;
+    }
     if (name == FoldMarks::kName) {
       state.marks = FoldMarks::decode(row.found.value);  // none if it is damaged
       state.marks_damaged = row.found.condition != Condition::Sound;
@@ -98,15 +116,16 @@ void scan_named(const Connection& connection, StoredState& state) {
 }  // namespace
 
 StoredState scan(const Connection& connection, RecordMemory& memory, const TableWalk::Pages& pages,
-                 Instant deadline) {
+                 Instant deadline, WallTime opened) {
   StoredState state;
+  state.opened = opened;
   // A table that fits into memory is read once, and then stays there: it needs no digests.
   const std::uint64_t bytes = loaded_number(connection.number("PRAGMA page_count")) * kPageBytes;
   memory.begin_survey(bytes > memory.bytes_most());
   scan_named(connection, state);
   scan_journal(connection, memory, state);
   state.surveyed_to = scan_records(connection, memory, pages, deadline);
-  scan_hints(connection, state);
+  scan_hints(connection, memory, state);
   return state;
 }
 

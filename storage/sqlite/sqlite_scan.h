@@ -6,10 +6,10 @@
 #include <optional>
 #include <string>
 
-#include "storage/hint_ledger.h"
+#include "storage/hints/hint_ledger.h"
 #include "storage/memtable/fold_marks.h"
 #include "storage/memtable/record_memory.h"
-#include "storage/sqlite/sqlite_table_walk.h"
+#include "storage/table/sqlite_table_walk.h"
 
 namespace parley::storage {
 
@@ -19,6 +19,8 @@ struct StoredState {
   std::uint64_t commits = 0;  // Store::commits
   FoldMarks marks;
   bool marks_damaged = false;
+  bool is_migrating = false;
+  WallTime opened;
   HintLedger hints;
   std::map<Bytes, Bytes, std::less<>> named;
   std::string damaged;  // what cannot be used, in words; empty: nothing
@@ -27,6 +29,6 @@ struct StoredState {
 // Puts into `memory` what the journal has and the table may lack. The survey reads one page,
 // and more until `deadline`.
 StoredState scan(const Connection& connection, RecordMemory& memory, const TableWalk::Pages& pages,
-                 Instant deadline);
+                 Instant deadline, WallTime opened);
 
 }  // namespace parley::storage

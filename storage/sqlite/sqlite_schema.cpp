@@ -4,12 +4,14 @@
 #include <optional>
 
 #include "storage/sqlite/sqlite_raw_file.h"
+#include "storage/table/migration.h"
 
 namespace parley::storage {
 
 // Frozen since version 1 (tests/unit/storage/open_test.cpp). WITHOUT ROWID: the rows lie in key
 // order, so a slot is one range. `digest` stands before `value`, so that a scan of digests never
-// reads overflow pages. `keyspaces` is kept for later.
+// reads overflow pages. `keyspaces` is kept for later, and `hints` only has rows of earlier
+// formats.
 const char* const kSchemaSql = R"sql(
 CREATE TABLE named(
   name BLOB NOT NULL PRIMARY KEY,
@@ -54,6 +56,14 @@ CREATE TABLE journal(
 )sql";
 
 namespace {
+
+// What version 3 added (table/row_format.h).
+constexpr const char* kBlobsSql = R"sql(
+CREATE TABLE blobs(
+  id INTEGER NOT NULL PRIMARY KEY,
+  bytes BLOB NOT NULL
+) STRICT;
+)sql";
 
 constexpr std::size_t kHeaderBytes = 100;
 
@@ -109,20 +119,25 @@ void create_schema(const Connection& connection) {
   // and a crash in between leaves an empty file.
   connection.exec("PRAGMA page_size=" + std::to_string(kPageBytes));
   connection.exec("PRAGMA synchronous=FULL");
-  connection.exec("BEGIN EXCLUSIVE");
+  connection.exec("BEGIN");  // deferred: the first write fixes whether the file can shrink
+  connection.exec("PRAGMA auto_vacuum=INCREMENTAL");
   connection.exec("PRAGMA application_id=" + std::to_string(kApplicationId));
   connection.exec("PRAGMA user_version=" + std::to_string(kSchemaVersion));
   connection.exec(kSchemaSql);
   connection.exec(kJournalSql);
+  connection.exec(kBlobsSql);
   connection.exec("COMMIT");
 }
 
-// A file of version 1 lacks the journal and nothing else. The bits of later versions stay.
+// Adds the tables that the file lacks; its rows are migrated later. The bits of later versions
+// stay.
 void upgrade(const Connection& connection) {
   const std::int64_t version = connection.number("PRAGMA user_version");
   if ((version & kFormatMask) == kSchemaVersion) return;
   connection.exec("BEGIN EXCLUSIVE");
-  connection.exec(kJournalSql);
+  if ((version & kFormatMask) == 1) connection.exec(kJournalSql);
+  connection.exec(kBlobsSql);
+  WriterRows(connection).put_named(kMigrationName, {});
   connection.exec("PRAGMA user_version=" +
                   std::to_string((version & ~kFormatMask) | kSchemaVersion));
   connection.exec("COMMIT");

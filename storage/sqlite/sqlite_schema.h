@@ -12,7 +12,7 @@
 namespace parley::storage {
 
 inline constexpr std::int64_t kApplicationId = 0x5041524c;  // "PARL"
-inline constexpr std::int64_t kSchemaVersion = 2;
+inline constexpr std::int64_t kSchemaVersion = 3;
 // The part of `user_version` that a program must know. The rest counts what later versions only
 // added, and a program that does not know it may use the file.
 inline constexpr std::int64_t kFormatMask = 0xffff;
@@ -24,6 +24,10 @@ inline std::int64_t stored_token(Token token) {
 }
 inline Token loaded_token(std::int64_t stored) {
   return static_cast<Token>(stored) ^ (Token{1} << 63);
+}
+// Those of hints are negative, so they lie before all records.
+inline std::int64_t stored_keyspace(KeyspaceNumber keyspace) {
+  return static_cast<std::int32_t>(keyspace);
 }
 inline std::int64_t stored_number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 inline std::uint64_t loaded_number(std::int64_t value) { return static_cast<std::uint64_t>(value); }

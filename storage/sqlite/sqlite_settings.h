@@ -1,5 +1,5 @@
-// What a simulator or a test may change about the engine; the daemon takes the defaults. Not part
-// of the floor's contract.
+// What a simulator or a test may change about the engine; the daemon sets only `summarize`. Not
+// part of the floor's contract.
 #pragma once
 
 #include <functional>
@@ -18,7 +18,11 @@ enum class StoreThreads : std::uint8_t {
 // The values of PRAGMA synchronous.
 enum class Synchronous : std::uint8_t { Normal = 1, Full = 2 };
 
+// What listings need to know of a value (Detail::Summary); empty: all of it. Pure; any thread.
+using Summarize = Bytes (*)(ByteView value);
+
 struct SqliteSettings {
+  Summarize summarize = nullptr;
   std::string vfs;  // name of a registered SQLite VFS; empty: SQLite's default
   // Normal does not fsync the log at commit: it breaks the contract of Durability::Fsync, and a
   // power cut may damage the file. It exists for tests, and to show that they notice.

@@ -5,7 +5,8 @@
 #include "base/hash.h"
 #include "storage/batch_queue.h"
 #include "storage/disk/data_directory.h"
-#include "storage/holding_decide.h"
+#include "storage/hints/hint_keeper.h"
+#include "storage/maintenance.h"
 #include "storage/memtable/record_keeper.h"
 #include "storage/sqlite/sqlite_glance.h"
 #include "storage/sqlite/sqlite_parts.h"
@@ -44,6 +45,8 @@ class SqliteStore final : public Store {
                  std::size_t limit, Completion<std::vector<ListedKey>> done) override;
   void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
                     std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done) override;
+  void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
+                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
   std::uint64_t undone() const override { return undone_; }
   bool holds_data() const override { return holds_data_; }
   std::uint64_t bytes_on_disk() const override { return writer_.bytes_on_disk(); }
@@ -59,7 +62,7 @@ class SqliteStore final : public Store {
                   std::size_t bytes_limit, Completion<std::vector<HintRow>> done) override;
   void find_hints(RecordKey key, Completion<std::vector<HintRow>> done) override;
   void drop_hints(std::optional<NodeId> target, Completion<std::uint64_t> done) override;
-  const std::map<NodeId, HintTotals>& hint_totals() const override { return state_.hints.totals(); }
+  const std::map<NodeId, HintTotals>& hint_totals() const override { return hints_.totals(); }
 
   std::optional<Bytes> named(ByteView name) const override;
   void put_named(Bytes name, Bytes value, Completion<Done> done) override;
@@ -84,13 +87,6 @@ class SqliteStore final : public Store {
   void stop_for_good(const Error& error);
   void deliver(const std::shared_ptr<Shared>& shared, Delivery& delivery);
   void tell(const Change& change);
-  template <typename Request, typename Done>
-  void write(Request request, std::size_t bytes, const Done& done);
-  template <typename Request, typename Done>
-  void read(Request request, const Done& done);
-  static std::size_t bytes_of(const RecordKey& key, const Decide& decide) {
-    return sizeof(WriteRequest) + key.key.size() + HoldingDecide::bytes_of(decide);
-  }
 
   // Constant after construction.
   runtime::Loop& loop_;
@@ -112,11 +108,13 @@ class SqliteStore final : public Store {
   SqliteReader reader_;
   std::unique_ptr<SqliteGlance> glance_;  // loop only; may be none
   RecordKeeper records_;                  // loop only
+  HintKeeper hints_;                      // loop only
   // Last, so that the threads end before what they use.
   std::unique_ptr<BatchQueue<WriteRequest>> writes_;
   std::unique_ptr<BatchQueue<ReadRequest>> reads_;
   std::unique_ptr<BatchQueue<CopyLog>> copier_;
   std::unique_ptr<SqliteSurveyor> surveyor_;  // none if the start has finished the survey
+  Maintenance maintenance_;
   Gauge write_queue_, read_queue_, disk_bytes_, memory_bytes_, unfolded_bytes_, digest_bytes_;
   Gauge surveyed_;
 };
@@ -149,7 +147,7 @@ SqliteStore::SqliteStore(SqliteParts&& parts, const SqliteSettings& settings,
              directory] { return free_bytes(directory); },
             options.free_bytes_least(), clock_of(settings, loop_), log),
       writer_(std::move(parts.writing), state_.commits, checkpoint_pages(options, directory), room_,
-              writer_world(settings), log, writer_metrics_),
+              writer_world(settings), log, writer_metrics_, settings.summarize),
       copying_(std::move(parts.copying)),
       reader_(std::move(parts.reading), reader_world(settings)),
       glance_(parts.glancing.get() == nullptr
@@ -159,6 +157,7 @@ SqliteStore::SqliteStore(SqliteParts&& parts, const SqliteSettings& settings,
                         [this](runtime::Task task) { post(std::move(task)); }, metrics)),
       records_(std::move(parts.memory), state_.marks, {state_.commits, state_.journal_bytes},
                record_limits(options), room_, writer_metrics_.refused, records_world()),
+      hints_(records_, std::move(state_.hints), state_.opened, records_world().post),
       writes_(std::make_unique<BatchQueue<WriteRequest>>(
           QueueLimits{options.write_queue_most(), options.queued_bytes_most(), options.group_most(),
                       options.gather()},
@@ -169,6 +168,11 @@ SqliteStore::SqliteStore(SqliteParts&& parts, const SqliteSettings& settings,
       copier_(std::make_unique<BatchQueue<CopyLog>>(
           QueueLimits{.count_most = 1, .batch_most = 1, .in_background = true},
           [this](auto& queue) { copy(queue); }, schedule(settings, copier_))),
+      maintenance_(
+          {loop, records_,
+           [this](Maintain step) { writes_->push_always(std::move(step), sizeof(Maintain)); },
+           [this] { return writer_.bytes_on_disk(); }, log},
+          state_.is_migrating, metrics),
       write_queue_(metrics, "store_write_queue", "Writes that wait for the writer.",
                    [this] { return static_cast<double>(writes_->size()); }),
       read_queue_(metrics, "store_read_queue", "Reads that wait for the reader.",
@@ -334,6 +338,7 @@ void SqliteStore::deliver(const std::shared_ptr<Shared>& shared, Delivery& deliv
   if (!records_.commit(records)) return;
   if (delivery.journal_bytes > 0) holds_data_ = true;
   if (delivery.commits > 0) records_.wrote(delivery.commits, delivery.journal_bytes);
+  if (delivery.journal_bytes > 0) maintenance_.wrote(delivery.journal_bytes);
   for (const Answer& answer : delivery.answers) {
     if (answer.records > 0 && !records_.answer(answer.records)) return;
     if (answer.task) answer.task();
@@ -344,9 +349,6 @@ void SqliteStore::deliver(const std::shared_ptr<Shared>& shared, Delivery& deliv
 void SqliteStore::tell(const Change& change) {
   if (const auto* marked = std::get_if<RecordMarked>(&change)) {
     records_.marked(*marked);
-  } else if (const auto* hint = std::get_if<HintChange>(&change)) {
-    holds_data_ = true;
-    state_.hints.change(hint->target, hint->before, hint->after);
   } else {
     const auto& named = std::get<NamedChange>(change);
     if (named.after) {
@@ -355,20 +357,6 @@ void SqliteStore::tell(const Change& change) {
       state_.named.erase(named.name);
     }
   }
-}
-
-template <typename Request, typename Done>
-void SqliteStore::write(Request request, std::size_t bytes, const Done& done) {
-  if (shared_->stopped) return;  // never answered, as everything since the failure
-  if (writes_->push(std::move(request), bytes)) return;
-  post([done] { done(queue_full()); });
-}
-
-template <typename Request, typename Done>
-void SqliteStore::read(Request request, const Done& done) {
-  if (shared_->stopped) return;
-  if (reads_->push(std::move(request), sizeof(ReadRequest))) return;
-  post([done] { done(queue_full()); });
 }
 
 // --- the interface ---
@@ -407,7 +395,13 @@ void SqliteStore::list_records(KeyspaceNumber keyspace, std::optional<RecordKey>
                                std::size_t limit, std::size_t bytes_limit,
                                Completion<std::vector<ListedRecord>> done) {
   if (shared_->stopped) return;
-  records_.list_records(keyspace, std::move(after), limit, bytes_limit, std::move(done));
+  records_.list_records(keyspace, std::move(after), limit, bytes_limit, {}, std::move(done));
+}
+
+void SqliteStore::scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
+                               const DetailOf& detail, Completion<std::vector<ListedRecord>> done) {
+  if (shared_->stopped) return;
+  records_.list_records(after.keyspace, after, limit, bytes_limit, detail, std::move(done));
 }
 
 void SqliteStore::when_surveyed(const std::function<void()>& done) {
@@ -420,26 +414,24 @@ std::vector<SlotDigest> SqliteStore::take_slot_digests(KeyspaceNumber keyspace) 
 
 void SqliteStore::update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                               Completion<Updated> done) {
-  const std::size_t bytes = bytes_of(key.record, decide);
-  write(UpdateHint{std::move(key), sole, now, std::move(decide), done}, bytes, done);
+  if (!shared_->stopped) hints_.update(key, sole, now, std::move(decide), std::move(done));
 }
 
 void SqliteStore::erase_hint(HintKey key, std::uint64_t digest, Completion<bool> done) {
-  const std::size_t bytes = sizeof(WriteRequest) + key.record.key.size();
-  write(EraseHint{std::move(key), digest, done}, bytes, done);
+  if (!shared_->stopped) hints_.erase(key, digest, std::move(done));
 }
 
 void SqliteStore::list_hints(NodeId target, std::optional<HintKey> after, std::size_t limit,
                              std::size_t bytes_limit, Completion<std::vector<HintRow>> done) {
-  read(ListHints{target, std::move(after), limit, bytes_limit, done}, done);
+  if (!shared_->stopped) hints_.list(target, after, limit, bytes_limit, std::move(done));
 }
 
 void SqliteStore::find_hints(RecordKey key, Completion<std::vector<HintRow>> done) {
-  read(FindHints{std::move(key), done}, done);
+  if (!shared_->stopped) hints_.find(key, std::move(done));
 }
 
 void SqliteStore::drop_hints(std::optional<NodeId> target, Completion<std::uint64_t> done) {
-  write(DropHints{target, std::nullopt, 0, done}, sizeof(WriteRequest), done);
+  if (!shared_->stopped) hints_.drop(target, std::move(done));
 }
 
 std::optional<Bytes> SqliteStore::named(ByteView name) const {
@@ -450,7 +442,9 @@ std::optional<Bytes> SqliteStore::named(ByteView name) const {
 
 void SqliteStore::put_named(Bytes name, Bytes value, Completion<Done> done) {
   const std::size_t bytes = sizeof(WriteRequest) + name.size() + value.size();
-  write(PutNamed{std::move(name), std::move(value), done}, bytes, done);
+  if (shared_->stopped) return;  // never answered, as everything since the failure
+  if (writes_->push(PutNamed{std::move(name), std::move(value), done}, bytes)) return;
+  post([done] { done(queue_full()); });
 }
 
 }  // namespace
@@ -461,7 +455,8 @@ Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& sett
                                                       runtime::Loop& loop, Logger log,
                                                       MetricRegistry& metrics,
                                                       std::function<void(const Error&)> fatal) {
-  auto parts = open_parts(settings, directory, options, clock_of(settings, loop), log, metrics);
+  auto parts =
+      open_parts(settings, directory, options, clock_of(settings, loop), loop.wall(), log, metrics);
   if (!parts) return parts.error();
   try {
     return std::unique_ptr<Store>(std::make_unique<SqliteStore>(

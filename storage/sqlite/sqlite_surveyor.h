@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "storage/batch_queue.h"
-#include "storage/sqlite/sqlite_table_walk.h"
+#include "storage/table/sqlite_table_walk.h"
 
 namespace parley::storage {
 

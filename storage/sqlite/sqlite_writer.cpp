@@ -4,6 +4,7 @@
 
 #include "storage/journal_entry.h"
 #include "storage/memtable/fold_marks.h"
+#include "storage/table/migration.h"
 
 namespace parley::storage {
 namespace {
@@ -17,6 +18,9 @@ constexpr Duration kFoldMost = 2ms;
 constexpr std::size_t kTrimmedMost = 64;
 constexpr std::size_t kTrimmedBytesMost = 1_MiB;
 constexpr Duration kMeasurePause = 100ms;
+// Free pages that a file keeps, since it would soon need them again.
+constexpr std::uint64_t kIdleFreeBytes = 256_KiB, kBusyFreeBytes = 16_MiB;
+constexpr int kMaxVacuumCalls = 16;  // in one commit
 
 // The answer to a part of a request: the last one says that all is done.
 template <typename T>
@@ -47,11 +51,12 @@ WriterMetrics::WriterMetrics(MetricRegistry& metrics)
 
 SqliteWriter::SqliteWriter(Connection connection, std::uint64_t commits,
                            std::uint64_t checkpoint_pages, DiskRoom& room, World world, Logger log,
-                           WriterMetrics& metrics)
+                           WriterMetrics& metrics, Summarize summarize)
     : connection_(std::move(connection)),
       begin_(connection_, "BEGIN IMMEDIATE"),
       commit_(connection_, "COMMIT"),
       rows_(std::make_unique<WriterRows>(connection_)),
+      table_(connection_, summarize),
       room_(room),
       world_(std::move(world)),
       log_(log),
@@ -80,10 +85,9 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
   Group group;
   const char* doing = "write";
   try {
-    const DiskRoom::Left left = room_.look();
-    if (left != DiskRoom::Left::Enough) {
+    if (room_.look() == DiskRoom::Left::None) {
       Delivery delivery;
-      refuse(queue, left != DiskRoom::Left::None, delivery);
+      refuse(queue, delivery);
       deliver(std::move(delivery));
     }
     if (queue.empty()) return;
@@ -121,14 +125,8 @@ void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
 // A copy of the directory that lacks what was committed after it was taken is told from the others'
 // knowledge of this number. So it counts what clients may miss: records and hints.
 void SqliteWriter::commit(const Group& group) {
-  const auto changes_hints = [](const Finished& finished) {
-    return std::any_of(finished.changes.begin(), finished.changes.end(), [](const Change& change) {
-      return std::holds_alternative<HintChange>(change);
-    });
-  };
   std::uint64_t count = commits();
-  if (!group.journal.bytes().empty() ||
-      std::any_of(group.finished.begin(), group.finished.end(), changes_hints)) {
+  if (!group.journal.bytes().empty()) {
     rows_->append_journal(++count, group.journal.bytes());
     ++new_rows_;
     new_bytes_ += group.journal.bytes().size();
@@ -146,18 +144,9 @@ void SqliteWriter::undo_records(Delivery& delivery) {
   delivery.undone_era = era_;
 }
 
-void SqliteWriter::refuse(std::deque<WriteRequest>& queue, bool but_needed, Delivery& delivery) {
-  std::deque<WriteRequest> kept;
+void SqliteWriter::refuse(std::deque<WriteRequest>& queue, Delivery& delivery) {
   bool records = false;
   for (auto& request : queue) {
-    const bool needed = std::holds_alternative<PutNamed>(request) ||
-                        std::holds_alternative<AppendRecord>(request) ||
-                        std::holds_alternative<MarkRecord>(request) ||
-                        std::holds_alternative<Fold>(request);
-    if (but_needed && needed) {
-      kept.push_back(std::move(request));
-      continue;
-    }
     if (const auto* record = std::get_if<AppendRecord>(&request)) {
       era_ = std::max(era_, record->era);
       if (record->era <= undone_era_) continue;
@@ -174,7 +163,7 @@ void SqliteWriter::refuse(std::deque<WriteRequest>& queue, bool but_needed, Deli
         },
         request);
   }
-  queue = std::move(kept);
+  queue.clear();
   if (records) undo_records(delivery);
 }
 
@@ -202,7 +191,7 @@ void SqliteWriter::roll_back_full(Group& group, std::deque<WriteRequest>& queue)
                                 }});
   }
   if (records) undo_records(delivery);
-  refuse(queue, false, delivery);
+  refuse(queue, delivery);
   deliver(std::move(delivery));
   bury(group, queue);
 }
@@ -263,10 +252,9 @@ void SqliteWriter::apply(AppendRecord& request, Group& group) {
   ++group.finished.back().records;
 }
 
-// A damaged one has the digest 0, and no value.
 void SqliteWriter::put_in_table(const Version& version) {
-  if (version.condition() == Condition::Missing) return rows_->erase_record(version.key());
-  rows_->put_record(version.key(), version.digest(), version.value());
+  if (version.condition() == Condition::Missing) return table_.erase(version.key());
+  table_.put(version.key(), version.digest(), version.value());
 }
 
 // Twice as much as was written meanwhile: otherwise the journal would grow as long as a load lasts.
@@ -274,8 +262,11 @@ bool SqliteWriter::trim_journal(std::uint64_t to) {
   const std::size_t rows = std::max(kTrimmedMost, 2 * std::exchange(new_rows_, 0));
   const std::size_t bytes = std::max(kTrimmedBytesMost, 2 * std::exchange(new_bytes_, 0));
   // The last row stays: its number counts the commits.
-  to = std::min(to, std::max<std::uint64_t>(commits(), 1) - 1);
-  if (to == 0 || rows_->trim_journal(to, rows, bytes) == 0) return false;
+  const std::uint64_t last = std::max<std::uint64_t>(commits(), 1);
+  if (to == 0) return false;
+  // Its entries go after all others, which would otherwise be the newest if the marks were lost.
+  const bool trimmed = rows_->trim_journal(std::min(to, last - 1), rows, bytes) > 0;
+  if (!trimmed && !(to >= last && rows_->empty_journal_row(last))) return false;
   measured_ = {};  // there may be room again
   return true;
 }
@@ -307,90 +298,33 @@ void SqliteWriter::apply(Fold& request, Group& group) {
   group.finished.push_back(std::move(finished));
 }
 
-void SqliteWriter::apply(UpdateHint& request, Group& group) {
-  const std::optional<StoredHint> current = rows_->hint(request.key);
-  const StoredRow row = current ? current->row : StoredRow{};
-  Updated updated;
-  updated.before = row.found.condition;
-  updated.digest = row.found.digest;
-  Finished finished;
-  const std::optional<Bytes> value = request.decide(row.found);
-  if (value && value->size() > kValueBytesMost) {
-    finished.answer = [done = std::move(request.done)](const Error* error) {
-      done(error != nullptr ? *error : Error{ErrorCode::TooLarge, "the hint is too large"});
-    };
-    group.finished.push_back(std::move(finished));
-    return;
-  }
-  const bool damaged = updated.before == Condition::Damaged && row.digest != 0;
-  if (damaged) found_damaged("hint", request.key.record);
-  if (value) {
-    HintShare share{value->size(), request.now, request.sole};
-    if (current) {
-      // The age is that of the oldest write it may hold.
-      share.created = current->share.created;
-      share.sole = share.sole || current->share.sole;
-    }
-    const bool same = updated.before == Condition::Sound && *value == row.found.value &&
-                      share.sole == current->share.sole;
-    if (!same) {
-      updated.changed = true;
-      updated.digest = record_digest(request.key.record.key, *value);
-      rows_->put_hint(request.key, updated.digest, share, *value);
-      group.bytes += request.key.record.key.size() + value->size();
-      HintChange change{request.key.target, std::nullopt, share};
-      if (current) change.before = current->share;
-      finished.changes.push_back(change);
-    }
-  } else if (damaged) {
-    rows_->mark_hint(request.key);
-  }
-  finished.answer = [done = std::move(request.done), updated](const Error* error) {
-    if (error != nullptr) return done(*error);
-    done(updated);
+void SqliteWriter::apply(Maintain& request, Group& group) {
+  const auto result = checkpoints_.is_under_way() ? Maintained::Some : maintain(request.is_idle);
+  group.takes_late_records = true;
+  group.finished.emplace_back().answer = [done = std::move(request.done),
+                                          result](const Error* error) {
+    error == nullptr ? done(result) : done(*error);
   };
-  group.finished.push_back(std::move(finished));
 }
 
-void SqliteWriter::apply(EraseHint& request, Group& group) {
-  const std::optional<StoredHint> current = rows_->hint(request.key);
-  // A damaged hint is listed with digest 0, and can be erased by it.
-  const bool erased = current && current->row.found.digest == request.digest;
-  Finished finished;
-  if (erased) {
-    rows_->erase_hint(request.key);
-    group.bytes += request.key.record.key.size();
-    finished.changes.push_back(HintChange{request.key.target, current->share, std::nullopt});
+Maintained SqliteWriter::maintain(bool is_idle) {
+  const auto is_late = [this, begin = world_.now()] { return world_.now() - begin >= kFoldMost; };
+  if (rows_->named(kMigrationName)) {
+    // A step frees about as many pages as it takes, so it may use the reserve.
+    if (room_.look() > DiskRoom::Left::Reserve) return Maintained::NoRoom;
+    if (migrate_some(connection_, table_, *rows_, is_late)) return Maintained::Some;
   }
-  finished.answer = [done = std::move(request.done), erased](const Error* error) {
-    if (error != nullptr) return done(*error);
-    done(erased);
-  };
-  group.finished.push_back(std::move(finished));
-}
-
-void SqliteWriter::apply(DropHints& request, Group& group) {
-  constexpr std::size_t kSliceRows = 512;
-  auto rows = rows_->droppable(request.target, request.after, kSliceRows);
-  Finished finished;
-  for (const auto& row : rows) {
-    rows_->erase_hint(row.key);
-    finished.changes.push_back(HintChange{row.key.target, row.share, std::nullopt});
+  measured_ = {};
+  if (connection_.number("PRAGMA auto_vacuum") != 0) {
+    const auto size = loaded_number(connection_.number("PRAGMA page_count")) * kPageBytes;
+    const std::uint64_t kept = is_idle ? kIdleFreeBytes : std::max(kBusyFreeBytes, size / 4);
+    for (int calls = 1; rows_->reusable_bytes() > kept; ++calls) {
+      connection_.exec("PRAGMA incremental_vacuum(32)");
+      if (calls == kMaxVacuumCalls || is_late()) return Maintained::Some;
+    }
   }
-  const std::uint64_t dropped = request.dropped + rows.size();
-  if (rows.size() < kSliceRows) {
-    finished.answer = [done = std::move(request.done), dropped](const Error* error) {
-      if (error != nullptr) return done(*error);
-      done(dropped);
-    };
-  } else {
-    // What earlier slices dropped stays dropped.
-    DropHints rest{request.target, request.after, dropped, request.done};
-    rest.after = rows.back().key;
-    finished.answer = only_an_error_of(request.done);
-    group.again.push_back(std::move(rest));
-  }
-  group.finished.push_back(std::move(finished));
+  if (is_idle) checkpoints_.truncate_soon();
+  return Maintained::All;
 }
 
 void SqliteWriter::apply(PutNamed& request, Group& group) {
@@ -407,39 +341,26 @@ void SqliteWriter::apply(PutNamed& request, Group& group) {
 }
 
 void SqliteWriter::apply(MarkRecord& request, Group& group) {
-  const StoredRow row = rows_->record(request.key);
+  const StoredRow row = table_.get(request.key);
   const bool sound = row.found.condition == Condition::Sound;
   if (row.found.condition == Condition::Missing || row.digest == 0) return;
   if (sound && !group.records_anew.insert(request.key).second) return;
-  found_damaged("record", request.key);
-  if (sound) {
-    group.bytes += row.found.value.size();
-    rows_->rewrite_record(request.key, row);
-  } else {
-    rows_->mark_record(request.key);
-  }
+  found_damaged(request.key);
+  // Also before it is written anew: SQLite leaves a page alone that an update would not change.
+  table_.put(request.key, 0, {});
+  if (sound) table_.put(request.key, row.digest, row.found.value);
+  group.bytes += row.found.value.size();
   Finished finished;
   finished.changes.emplace_back(RecordMarked{request.key, row.digest, sound});
   group.finished.push_back(std::move(finished));
 }
 
-void SqliteWriter::apply(MarkHint& request, Group& group) {
-  const std::optional<StoredHint> current = rows_->hint(request.key);
-  if (!current) return;
-  const bool sound = current->row.found.condition == Condition::Sound;
-  if (!sound && current->row.digest == 0) return;
-  if (sound && !group.hints_anew.insert(request.key).second) return;
-  found_damaged("hint", request.key.record);
-  if (sound) {
-    group.bytes += current->row.found.value.size();
-    return rows_->rewrite_hint(request.key, *current);
-  }
-  rows_->mark_hint(request.key);
-}
-
 // Counted and logged where the row is marked or written anew. A mark that comes after its row was
 // mended counts once more: the digest cannot tell, for it may be what rotted.
-void SqliteWriter::found_damaged(const char* what, const RecordKey& key) {
+void SqliteWriter::found_damaged(const RecordKey& stored) {
+  const auto hint = hint_key_of(stored);
+  const RecordKey& key = hint ? hint->record : stored;
+  const char* what = hint ? "hint" : "record";
   metrics_.damaged.add();
   log_.error("store.damaged", {{"what", what},
                                {"keyspace", key.keyspace},

@@ -14,6 +14,7 @@
 #include "storage/disk/disk_room.h"
 #include "storage/sqlite/sqlite_checkpoints.h"
 #include "storage/sqlite/sqlite_rows.h"
+#include "storage/table/table_writer.h"
 #include "storage/write_request.h"
 
 namespace parley::storage {
@@ -38,7 +39,8 @@ class SqliteWriter {
   };
   // `commits`: how many the database has had.
   SqliteWriter(Connection connection, std::uint64_t commits, std::uint64_t checkpoint_pages,
-               DiskRoom& room, World world, Logger log, WriterMetrics& metrics);
+               DiskRoom& room, World world, Logger log, WriterMetrics& metrics,
+               Summarize summarize = nullptr);
   ~SqliteWriter();
 
   // One group: takes requests from the front until all are done or the group is large in bytes;
@@ -67,12 +69,10 @@ class SqliteWriter {
     std::vector<WriteRequest> again;  // the rest of sliced requests
     // Sound to this connection, rotten in the file: written anew once, however many readers met it.
     std::set<RecordKey> records_anew;
-    std::set<HintKey> hints_anew;
   };
 
-  // Takes all it refuses out of the queue; with `but_needed`, not what is small and needed, was
-  // decided upon already, or makes room.
-  void refuse(std::deque<WriteRequest>& queue, bool but_needed, Delivery& delivery);
+  // All of the queue, which is empty then.
+  void refuse(std::deque<WriteRequest>& queue, Delivery& delivery);
   // Nothing that was decided upon until now is written any more.
   void undo_records(Delivery& delivery);
   void write(std::deque<WriteRequest>& queue);
@@ -90,14 +90,12 @@ class SqliteWriter {
 
   void apply(AppendRecord& request, Group& group);
   void apply(Fold& request, Group& group);
-  void apply(UpdateHint& request, Group& group);
-  void apply(EraseHint& request, Group& group);
-  void apply(DropHints& request, Group& group);
+  void apply(Maintain& request, Group& group);
   void apply(PutNamed& request, Group& group);
   void apply(MarkRecord& request, Group& group);
-  void apply(MarkHint& request, Group& group);
   void apply(LogCopied&, Group&) {}  // heard before
-  void found_damaged(const char* what, const RecordKey& key);
+  void found_damaged(const RecordKey& key);
+  Maintained maintain(bool is_idle);
 
   void hear_copier(std::deque<WriteRequest>& queue);
   void checkpointed(const std::optional<SqliteError>& error);
@@ -107,6 +105,7 @@ class SqliteWriter {
   Connection connection_;
   Statement begin_, commit_;
   std::unique_ptr<WriterRows> rows_;
+  TableWriter table_;
   DiskRoom& room_;
   const World world_;
   const Logger log_;

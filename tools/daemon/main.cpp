@@ -22,8 +22,10 @@
 #include "api/node/api_port_claim.h"
 #include "api/node/node.h"
 #include "base/server_output.h"
+#include "replication/version/summary.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/process_metrics.h"
+#include "storage/sqlite/sqlite_settings.h"
 #include "storage/sqlite/sqlite_store.h"
 #include "tools/daemon/advertised.h"
 #include "tools/daemon/captured_errors.h"
@@ -232,9 +234,11 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew) {
       runtime::make_asio_world(log.on_floor("runtime"), metrics, socket_calls(config.node, log));
   runtime::KjPort kj(world->loop());
   const auto resolver = runtime::make_resolver(world->loop());
-  auto store = storage::open_sqlite_store(
-      config.node.data_dir, config.node.storage, world->loop(), log.on_floor("storage"), metrics,
-      [&log](const Error& error) { end_with_failed_store(log, error); });
+  storage::SqliteSettings settings;
+  settings.summarize = replication::summary_of;
+  auto store = storage::open_sqlite_store_with(
+      settings, config.node.data_dir, config.node.storage, world->loop(), log.on_floor("storage"),
+      metrics, [&log](const Error& error) { end_with_failed_store(log, error); });
   if (!store.ok()) return refuse(store.error());
   prepare_console(config, log);
   api::claim_api_port(config.node);

@@ -27,7 +27,7 @@ class BusyStore {
     work(kWriters);
     store_.reset();
     storage::Connection("/one/parley.db", SQLITE_OPEN_READWRITE, SimVfs::kName)
-        .exec("DROP TABLE journal; DELETE FROM named; PRAGMA user_version=1");
+        .exec("DROP TABLE journal; DROP TABLE blobs; DELETE FROM named; PRAGMA user_version=1");
     // The journal then calls for a slice only when more records have changed than one takes.
     REQUIRE(options_.memory_bytes.set(1280_KiB).ok());
   }

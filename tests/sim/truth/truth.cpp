@@ -4,12 +4,9 @@
 #include <set>
 #include <utility>
 
-#include <xxhash.h>
-
-#include "base/codec.h"
-#include "storage/memtable/fold_marks.h"
 #include "storage/sqlite/sqlite_schema.h"
 #include "storage/sqlite/sqlite_statement.h"
+#include "tests/sim/truth/disk_reader.h"
 #include "tests/sim/truth/ledger.h"
 
 namespace parley::sim {
@@ -31,103 +28,7 @@ std::set<WriteNumber> names_in(const Bytes& file) {
   return out;
 }
 
-// docs/storage.md, Format: the checksum of a row, computed apart from the store that is judged.
-std::uint64_t checksum_of(ByteView key, ByteView value) {
-  const auto seed = XXH3_64bits(key.data(), key.size());
-  const auto sum = XXH3_64bits_withSeed(value.data(), value.size(), seed);
-  return sum == 0 ? 1 : sum;
-}
-
-// Columns digest and value of a row.
-bool is_sound(const storage::Statement& row, ByteView key) {
-  if (!row.is_number(0) || !row.is_blob(1) || row.number(0) == 0) return false;
-  return checksum_of(key, row.blob(1)) == static_cast<std::uint64_t>(row.number(0));
-}
-
-// What the newest entry for the key says. storage/journal_entry.h describes the bytes; they are
-// read apart from the store, too.
-struct Entry {
-  Token token = 0;
-  std::uint64_t digest = 0;
-  ByteView value;
-  bool sound = false;
-};
-std::optional<Entry> newest_entry(ByteView entries, ByteView key) {
-  std::optional<Entry> out;
-  ByteReader in(entries);
-  while (in.left() > 0) {
-    in.number<std::uint32_t>();  // keyspace
-    const auto token = in.number<std::uint64_t>();
-    const auto digest = in.number<std::uint64_t>();
-    const auto key_bytes = in.number<std::uint32_t>(), value_bytes = in.number<std::uint32_t>();
-    in.number<std::uint32_t>();  // checksum of these
-    const ByteView name = in.raw(key_bytes), value = in.raw(value_bytes);
-    if (!in.ok()) break;
-    if (name == key)
-      out = {token, digest, value, digest == 0 || checksum_of(name, value) == digest};
-  }
-  return out;
-}
-
 }  // namespace
-
-// The record and the hints of keys in one database.
-class DiskReader {
- public:
-  // Throws storage::SqliteError, as read() does.
-  explicit DiskReader(const std::string& path)
-      : connection_(storage::open_reading(path, SimVfs::kName)),
-        journal_(connection_, "SELECT entries, number FROM journal ORDER BY number DESC"),
-        marks_(connection_, "SELECT digest, value FROM named WHERE name=?"),
-        record_(connection_, "SELECT digest, value FROM records WHERE keyspace=1 AND key=?"),
-        hint_(connection_, "SELECT digest, value, target FROM hints WHERE keyspace=1 AND key=?") {}
-
-  Result<DurableCopy> read(const std::string& key) {
-    // The store's own checkpoints must not meet a snapshot left open here.
-    const storage::StatementReset end_journal(journal_), end_record(record_), end_hint(hint_);
-    DurableCopy out;
-    std::optional<Entry> entry;
-    while (!entry && journal_.step()) entry = newest_entry(journal_.blob(0), key);
-    if (entry && marks().covers(entry->token, static_cast<std::uint64_t>(journal_.number(1)))) {
-      entry.reset();  // a start leaves it out
-    }
-    const bool in_table = record_.with(ByteView(key)).step();
-    const auto digest = static_cast<std::uint64_t>(in_table ? record_.number(0) : 0);
-    const bool table_sound = in_table && is_sound(record_, key);
-    // A rotten entry does no harm where the table has the same.
-    if (entry && !entry->sound && table_sound && digest == entry->digest) entry.reset();
-    if (entry ? entry->digest != 0 : in_table) {
-      out.condition = storage::Condition::Damaged;
-      if (entry ? entry->sound : table_sound) {
-        auto set = VersionSet::decode(entry ? entry->value : record_.blob(1));
-        if (!set) return set.error();
-        out.condition = storage::Condition::Sound;
-        out.record = std::move(*set);
-      }
-    }
-    hint_.with(ByteView(key));
-    while (hint_.step()) {
-      if (!is_sound(hint_, key)) continue;
-      const auto target = NodeId::from_bytes(hint_.blob(2));
-      auto set = VersionSet::decode(hint_.blob(1));
-      if (set && target) out.hints.push_back({*target, std::move(*set)});
-    }
-    return out;
-  }
-  // The next read finds what is in the file then, also where no log tells of a change (rot).
-  void forget_pages() { sqlite3_db_release_memory(connection_.get()); }
-
- private:
-  storage::FoldMarks marks() {
-    const storage::StatementReset end(marks_);
-    const ByteView name = storage::FoldMarks::kName;
-    const bool sound = marks_.with(name).step() && is_sound(marks_, name);
-    return storage::FoldMarks::decode(sound ? marks_.blob(1) : ByteView());
-  }
-
-  const storage::Connection connection_;
-  storage::Statement journal_, marks_, record_, hint_;
-};
 
 Truth::Truth(SimVfs& vfs, History& history, Random random, std::uint64_t sampling)
     : vfs_(vfs),

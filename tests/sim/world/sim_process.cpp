@@ -4,6 +4,7 @@
 
 #include "api/server/fault_desk.h"
 #include "base/check.h"
+#include "replication/version/summary.h"
 #include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::sim {
@@ -71,6 +72,7 @@ void SimProcess::start() {
   metrics_ = std::make_unique<MetricRegistry>();
   const Logger log = log_ == nullptr ? Logger{} : Logger(*log_, "storage");
   storage::SqliteSettings settings;
+  settings.summarize = replication::summary_of;
   settings.vfs = SimVfs::kName;
   settings.threads = storage::StoreThreads::Inline;
   settings.free_bytes = [](const std::string&) { return kRoomy; };

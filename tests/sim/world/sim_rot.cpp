@@ -44,10 +44,10 @@ bool rot_record(const std::string& directory, Random& random) {
   // Checkpoints are the store's.
   sqlite3_wal_autocheckpoint(opened, 0);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
-  const Statement find =
-      prepare(connection,
-              "SELECT token, key, value FROM records WHERE digest<>0 ORDER BY token, key "
-              "LIMIT 1 OFFSET ?1 % (SELECT max(1, count(*)) FROM records WHERE digest<>0)");
+  const Statement find = prepare(
+      connection,
+      "SELECT token, key, value FROM records WHERE digest<>0 AND keyspace=1 ORDER BY token, key "
+      "LIMIT 1 OFFSET ?1 % (SELECT max(1, count(*)) FROM records WHERE digest<>0 AND keyspace=1)");
   if (!find) return false;
   sqlite3_bind_int64(find.get(), 1, static_cast<sqlite3_int64>(random.below(1024)));
   if (sqlite3_step(find.get()) != SQLITE_ROW) return false;

@@ -60,6 +60,7 @@ TEST_CASE("full disk: the group rolls back, writes are refused, reads go on, it 
   Sums sums;
   test.store->observe(&sums);
   REQUIRE(test.update(record_key("a"), put("before")).ok());
+  REQUIRE(test.update_hint(hint_key(2, "k"), false, {1}, put("v")).ok());
   const std::uint64_t sum = sums.sum;
 
   vfs.inject({VfsFile::Wal, VfsCall::Write, VfsVerdict::NoSpace, 2});
@@ -87,7 +88,8 @@ TEST_CASE("full disk: the group rolls back, writes are refused, reads go on, it 
   CHECK(test.drop_hints(std::nullopt).error().code == ErrorCode::DiskFull);
   CHECK(vfs.faults() == faults);
   CHECK_FALSE(test.store->named("n").has_value());
-  CHECK(test.store->hint_totals().empty());
+  CHECK_FALSE(test.store->hint_totals().contains(node_id(1)));
+  CHECK(test.store->hint_totals().contains(node_id(2)));
 
   vfs.heal();
   test.world.run_for(150ms);
@@ -179,6 +181,7 @@ TEST_CASE("full disk: erasing goes on, and what was erased is room again") {
   test.store.reopen();
   const auto large = test.update(record_key("large"), put(Bytes(6_MiB, 'x')));
   REQUIRE(large.ok());
+  test.world.run_for(30s);  // the file gives back what the journal took
   free_bytes = 5_MiB;
   test.world.run_for(100ms);
   CHECK(test.update(record_key("a"), put("1")).error().code == ErrorCode::DiskFull);
@@ -324,8 +327,13 @@ TEST_CASE("damage: what rots below the writer's own sound page is written anew")
   test.use_the_table();
   const RecordKey key = record_key("a", 7);
   const Bytes value = Bytes(size, 'v') + "the end";
+  for (int i = 0; i < 40; ++i) {  // so that record and hint lie on different pages
+    REQUIRE(test.update(record_key(std::to_string(i), 3), put(Bytes(600, 'x'))).ok());
+  }
   REQUIRE(test.update(key, put(value)).ok());
   REQUIRE(test.update_hint(hint_key(1, "h"), true, {1}, put(value)).ok());
+  REQUIRE(test.world.run_real_until([&] { return test.metric("parley_store_memory_bytes") == 0; },
+                                    10s));
   CHECK(rot(test.store.directory() + "/parley.db-wal", "the end") > 0);
   CHECK(test.get(key)->condition == Condition::Damaged);
   CHECK(test.list_hints(node_id(1))->front().damaged);
@@ -399,10 +407,12 @@ TEST_CASE("damage: an update that leaves a damaged record marks it") {
 
 TEST_CASE("damage: hints are listed as damaged, and can be replaced or erased") {
   StoreCase test;
+  test.use_the_table();
   REQUIRE(test.update_hint(hint_key(1, "a"), true, {1}, put("value")).ok());
   REQUIRE(test.update_hint(hint_key(1, "b"), false, {1}, put("value")).ok());
   test.store.close();
-  raw_sql(test.store.directory() + "/parley.db", "UPDATE hints SET value=x'00'");
+  raw_sql(test.store.directory() + "/parley.db",
+          "UPDATE records SET value=x'00'; DELETE FROM journal");
   test.store.open();
   const auto rows = test.list_hints(node_id(1));
   REQUIRE(rows->size() == 2);

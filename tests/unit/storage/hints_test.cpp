@@ -1,4 +1,4 @@
-#include "storage/hint_ledger.h"
+#include "storage/hints/hint_ledger.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;

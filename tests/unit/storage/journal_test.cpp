@@ -404,7 +404,8 @@ TEST_CASE("journal: a file of version 1 gets one when it is opened, and keeps wh
   REQUIRE(test.update(record_key("a"), put("value")).ok());
   test.store.close();
   const std::string path = test.store.directory() + "/parley.db";
-  raw_sql(path, "DROP TABLE journal; DELETE FROM named; PRAGMA user_version=65537");
+  raw_sql(path,
+          "DROP TABLE journal; DROP TABLE blobs; DELETE FROM named; PRAGMA user_version=65537");
   test.store.open();
   CHECK(test.store->commits() == 0);
   CHECK(test.get(record_key("a"))->value == "value");
@@ -413,5 +414,5 @@ TEST_CASE("journal: a file of version 1 gets one when it is opened, and keeps wh
   test.store.reopen();
   CHECK(test.get(record_key("a"))->value == "later");
   test.store.close();
-  CHECK(raw_sql(path, "PRAGMA user_version") == std::vector<std::string>{"65538"});
+  CHECK(raw_sql(path, "PRAGMA user_version") == std::vector<std::string>{"65539"});
 }

@@ -122,13 +122,13 @@ TEST_CASE("open: another program's database stays as it is") {
 TEST_CASE("open: a newer format is unsupported, and stays as it is") {
   OpenCase test;
   test.fill();
-  raw_sql(test.path, "PRAGMA user_version=3");
+  raw_sql(test.path, "PRAGMA user_version=4");
   const std::string before = test.read_file();
   const Error error = test.refused(test.directory.path());
   CHECK(error.code == ErrorCode::Unsupported);
   CHECK(has(error, "newer version"));
   CHECK(test.read_file() == before);
-  raw_sql(test.path, "PRAGMA user_version=65538; CREATE TABLE added(x)");
+  raw_sql(test.path, "PRAGMA user_version=65539; CREATE TABLE added(x)");
   {
     const std::string later = test.read_file();
     CHECK(test.open(test.directory.path(), {}).ok());
@@ -179,7 +179,7 @@ TEST_CASE("open: an unknown VFS") {
   CHECK(test.refused(test.directory.path(), settings).code == ErrorCode::InvalidArgument);
 }
 
-TEST_CASE("format: schema, identity and rows of version 2 are frozen") {
+TEST_CASE("format: schema, identity and rows of version 3 are frozen") {
   OpenCase test;
   REQUIRE(test.options.memory_bytes.set(0).ok());  // so that the table has the record, too
   {
@@ -193,17 +193,16 @@ TEST_CASE("format: schema, identity and rows of version 2 are frozen") {
     test.world.run_for(0ms);
   }
   CHECK(raw_sql(test.path, "PRAGMA application_id") == std::vector<std::string>{"1346458188"});
-  CHECK(raw_sql(test.path, "PRAGMA user_version") == std::vector<std::string>{"2"});
+  CHECK(raw_sql(test.path, "PRAGMA user_version") == std::vector<std::string>{"3"});
   CHECK(raw_sql(test.path, "PRAGMA page_size") == std::vector<std::string>{"4096"});
   CHECK(raw_sql(test.path, "PRAGMA journal_mode") == std::vector<std::string>{"wal"});
+  CHECK(raw_sql(test.path, "PRAGMA auto_vacuum") == std::vector<std::string>{"2"});
   const char* quoted_record = "SELECT keyspace, token, hex(key), digest, hex(value) FROM records";
   CHECK(raw_sql(test.path, quoted_record) ==
-        std::vector<std::string>{"1|1|6B6579|-5647567288328449650|76616C7565"});
-  const char* quoted_hint =
-      "SELECT hex(target), keyspace, token, hex(key), digest, created, sole, hex(value) FROM hints";
-  CHECK(raw_sql(test.path, quoted_hint) ==
-        std::vector<std::string>{"ABABABABABABABABABABABABABABABAB|1|-9223372036854775803|6B6579|-"
-                                 "1329499749159434815|1234|1|68696E74"});
+        std::vector<std::string>{
+            "-2104592911|-9223372036854775803|ABABABABABABABABABABABABABABABAB010000006B6579|"
+            "-608216894014170972|D2040000000000000168696E74",
+            "1|1|6B6579|-5647567288328449650|76616C7565"});
   std::string marks = "00";  // of the fold, which has gone round after the first commit
   for (int stretch = 0; stretch < 64; ++stretch) marks += "0100000000000000";
   CHECK(raw_sql(test.path, "SELECT hex(name), digest, hex(value) FROM named") ==
@@ -211,12 +210,18 @@ TEST_CASE("format: schema, identity and rows of version 2 are frozen") {
                                  "6E616D65|-684576687327113960|6E616D6564"});
   CHECK(raw_sql(test.path, "SELECT number, hex(entries) FROM journal") ==
         std::vector<std::string>{
-            "1|0100000001000000000000808E11112E79CF9FB1030000000500000023373A1B6B657976616C7565"});
+            "1|0100000001000000000000808E11112E79CF9FB1030000000500000023373A1B6B657976616C7565"
+            "F1758E820500000000000000A4D8E415F52D8FF7170000000D000000431931CB"
+            "ABABABABABABABABABABABABABABABAB010000006B6579D2040000000000000168696E74"});
   const std::vector<std::string> schema =
       raw_sql(test.path, "SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY name");
   std::string text;
   for (const auto& line : schema) text += line + "\n";
-  CHECK(text == R"sql(CREATE TABLE hints(
+  CHECK(text == R"sql(CREATE TABLE blobs(
+  id INTEGER NOT NULL PRIMARY KEY,
+  bytes BLOB NOT NULL
+) STRICT
+CREATE TABLE hints(
   target BLOB NOT NULL,
   keyspace INTEGER NOT NULL,
   token INTEGER NOT NULL,

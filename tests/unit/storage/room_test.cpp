@@ -181,7 +181,7 @@ TEST_CASE("bounds: after a large value small ones are charged what they hold") {
 
   ok = 0;
   for (int i = 0; i < 4; ++i) {
-    test.store->update_hint(hint_key(1, "h" + std::to_string(i)), false, {1}, holding(400_KiB),
+    test.store->update_hint(hint_key(1, "h" + std::to_string(i)), false, {1}, holding(250_KiB),
                             count);
   }
   test.world.run_for(0ms);

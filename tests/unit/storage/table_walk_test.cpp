@@ -1,12 +1,12 @@
-#include "storage/sqlite/sqlite_table_walk.h"
+#include "storage/table/sqlite_table_walk.h"
 
 #include <algorithm>
 #include <fstream>
 #include <iterator>
 
 #include "base/random.h"
-#include "storage/sqlite/sqlite_rows.h"
 #include "storage/sqlite/sqlite_schema.h"
+#include "storage/table/table_writer.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -19,9 +19,9 @@ struct Table {
   void write(const std::vector<RecordKey>& keys) const {
     const auto connection = open_writing(path, "", Synchronous::Normal);
     REQUIRE(connection.ok());
-    WriterRows rows(*connection);
+    TableWriter rows(*connection, nullptr);
     connection->exec("BEGIN");
-    for (std::size_t i = 0; i < keys.size(); ++i) rows.put_record(keys[i], i + 1, Bytes(100, 'v'));
+    for (std::size_t i = 0; i < keys.size(); ++i) rows.put(keys[i], i + 1, Bytes(100, 'v'));
     connection->exec("COMMIT");
     connection->exec("PRAGMA wal_checkpoint(TRUNCATE)");
   }

@@ -157,9 +157,6 @@ TEST_CASE(
   world.call_copier = [] {};
   world.take_late_records = [](std::deque<WriteRequest>&) {};
   Connection connection = open_new(directory.path() + "/parley.db");
-  connection.exec(
-      "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<2000) "
-      "INSERT INTO hints SELECT zeroblob(16), 1, i, x'6b', 1, 0, 0, x'76' FROM n");
   SqliteWriter writer(std::move(connection), 0, 1, room, std::move(world), Logger{}, metrics);
   const auto run = [&](std::deque<WriteRequest> queue) {
     const std::size_t taken = queue.size();
@@ -174,9 +171,9 @@ TEST_CASE(
   fold.done = [&](const Result<bool>&) { folded = true; };
   REQUIRE(run({fold}).empty());
   REQUIRE_FALSE(folded);
-  // The log outgrows the hold while the hints take several commits.
-  auto queue = run({DropHints{{}, {}, 0, [](const auto&) {}}});
-  writer.connection().exec("INSERT INTO named VALUES(x'6e', 1, zeroblob(5000000))");
+  // The log outgrows the hold while these take several commits.
+  const PutNamed large{"large", Bytes(16_MiB, 'x'), [](const Status&) {}};
+  auto queue = run({large, large});
   for (int i = 0; i < 10 && !queue.empty(); ++i) queue = run(std::move(queue));
   CHECK(folded);
 }

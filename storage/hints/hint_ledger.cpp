@@ -1,4 +1,4 @@
-#include "storage/hint_ledger.h"
+#include "storage/hints/hint_ledger.h"
 
 #include <algorithm>
 
@@ -31,6 +31,7 @@ void HintLedger::take(const NodeId& target, const HintShare& share) {
   if (age != ages.end() && --age->second == 0) ages.erase(age);
   totals.hints -= std::min<std::uint64_t>(totals.hints, 1);
   totals.sole_hints -= std::min<std::uint64_t>(totals.sole_hints, share.sole ? 1 : 0);
+  totals.sole_hints = std::min(totals.sole_hints, totals.hints);
   totals.bytes -= std::min<std::uint64_t>(totals.bytes, share.bytes);
   if (totals.hints == 0 || ages.empty()) {
     totals_.erase(target);

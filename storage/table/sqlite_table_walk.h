@@ -1,4 +1,4 @@
-// Reads the key and the digest of every row of `records`, a page at a time.
+// Reads the key and the digest of every row of `records` that is no hint, a page at a time.
 //
 // Each page has a transaction of its own, so that checkpoints go on, and begins with a search for
 // the end of the page before. A key that has rotted is out of order, and may mislead a search. So a
@@ -12,7 +12,7 @@
 
 #include "runtime/loop.h"
 #include "storage/memtable/survey.h"
-#include "storage/sqlite/sqlite_statement.h"
+#include "storage/table/table_reader.h"
 
 namespace parley::storage {
 
@@ -29,14 +29,13 @@ class TableWalk {
   SurveyPage next_page();
 
  private:
-  bool search(Statement& statement, Bytes& lent) const;
+  bool search(TableCursor& cursor) const;
   bool search_finds(const KeyView& next);
   bool is_full(const SurveyPage& page, Instant begun) const;
 
-  Statement rows_, trial_;
+  TableCursor rows_, trial_;
   const Pages pages_;
   std::optional<RecordKey> last_;  // of the page before
-  Bytes sought_;                   // `rows_` has borrowed it
   bool keeps_snapshot_ = false;    // `rows_` still stands at the row behind the page before
 };
 

@@ -1,0 +1,51 @@
+// The hints of a store, on top of its records (hint_record.h). Each call is the one of that name in
+// store.h. Loop only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "storage/hints/hint_record.h"
+#include "storage/memtable/record_keeper.h"
+
+namespace parley::storage {
+
+class HintKeeper {
+ public:
+  using Rows = std::vector<HintRow>;
+
+  // `post`: a later turn of the loop, unless the store is gone by then.
+  HintKeeper(RecordKeeper& records, HintLedger ledger, WallTime opened,
+             std::function<void(runtime::Task)> post)
+      : records_(records), ledger_(std::move(ledger)), opened_(opened), post_(std::move(post)) {}
+
+  void update(const HintKey& key, bool sole, WallTime now, Decide decide, Completion<Updated> done);
+  void erase(const HintKey& key, std::uint64_t digest, Completion<bool> done);
+  void list(const NodeId& target, const std::optional<HintKey>& after, std::size_t limit,
+            std::size_t bytes_limit, Completion<Rows> done);
+  void find(const RecordKey& key, Completion<Rows> done);
+  void drop(const std::optional<NodeId>& target, Completion<std::uint64_t> done);
+  const std::map<NodeId, HintTotals>& totals() const { return ledger_.totals(); }
+
+ private:
+  struct Dropping;
+
+  HintRow row_of(HintKey key, const Found& record) const;
+  void list_from(const NodeId& target, const RecordKey& after, std::size_t limit,
+                 std::size_t bytes_limit, Completion<Rows> done);
+  void erase_if(const HintKey& key, std::function<bool(const HintRow&)> goes,
+                Completion<bool> done);
+  void drop_next(const std::shared_ptr<Dropping>& it);
+  void drop_listed(const std::shared_ptr<Dropping>& it, const Rows& rows);
+
+  RecordKeeper& records_;
+  HintLedger ledger_;
+  const WallTime opened_;
+  const std::function<void(runtime::Task)> post_;
+};
+
+}  // namespace parley::storage

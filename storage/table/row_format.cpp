@@ -1,0 +1,52 @@
+#include "storage/table/row_format.h"
+
+#include "base/codec.h"
+#include "storage/store.h"
+
+namespace parley::storage {
+namespace {
+
+constexpr ByteView kReferenceMark = "\xff";
+constexpr std::size_t kReferenceBytes = 25;  // before the checks
+
+std::uint32_t row_check(ByteView row_key, ByteView bytes) {
+  return static_cast<std::uint32_t>(record_digest(row_key, bytes));
+}
+
+}  // namespace
+
+bool is_plain_value(ByteView value) {
+  return value.size() <= kMaxRowValueBytes && !value.starts_with(kReferenceMark);
+}
+
+Bytes Reference::encode(ByteView row_key) const {
+  ByteWriter out(kReferenceBytes + 8 + in_row.size());
+  out.raw(kReferenceMark);
+  for (const BlobRef& blob : {key_rest, value}) {
+    out.number(static_cast<std::uint64_t>(blob.id));
+    out.number(blob.bytes);
+  }
+  out.number(row_check(row_key, out.bytes()));
+  out.number(row_check(row_key, in_row));
+  out.raw(in_row);
+  return out.take();
+}
+
+std::optional<Reference> Reference::decode(ByteView row_key, ByteView column) {
+  ByteReader in(column);
+  if (in.raw(1) != kReferenceMark) return std::nullopt;
+  Reference out;
+  for (BlobRef* blob : {&out.key_rest, &out.value}) {
+    blob->id = static_cast<std::int64_t>(in.number<std::uint64_t>());
+    blob->bytes = in.number<std::uint32_t>();
+  }
+  const auto check = in.number<std::uint32_t>(), rest_check = in.number<std::uint32_t>();
+  if (!in.ok() || check != row_check(row_key, column.substr(0, kReferenceBytes))) {
+    return std::nullopt;
+  }
+  const ByteView rest = in.raw(in.left());
+  if (rest_check == row_check(row_key, rest)) out.in_row = rest;
+  return out;
+}
+
+}  // namespace parley::storage

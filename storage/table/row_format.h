@@ -1,0 +1,50 @@
+// How a record lies in the table `records`. Pure.
+//
+// SQLite gives a row of over 1,000 bytes a page of its own, and a search reads all of each such row
+// that it passes. So no row is that large. A large value, and the rest of a long key, are in the
+// table `blobs`, and the column `value` holds a *reference* to them:
+//
+//   0xff, the key's rest (id u64, bytes u32), the value (id u64, bytes u32), check u32 of these,
+//   check u32 of what follows, then the value if its id is 0, and otherwise its summary or nothing
+//
+// A check is the lower half of record_digest() with the key of the row. Any other record has its
+// value in that column, as all records of formats 1 and 2 have.
+//
+// A key is cut to its prefix only while no other key with its token begins with that prefix. So the
+// rows are in the order of their whole keys.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/bytes.h"
+
+namespace parley::storage {
+
+inline constexpr std::size_t kKeyPrefixBytes = 256;
+inline constexpr std::size_t kMaxRowKeyBytes = 320;
+inline constexpr std::size_t kMaxRowValueBytes = 640;
+
+struct BlobRef {
+  std::int64_t id = 0;  // 0: none
+  std::uint32_t bytes = 0;
+
+  explicit operator bool() const { return id != 0; }
+  // A row of over half a page may leave the rest of that page empty. So a blob of up to two pages
+  // is cut into equal parts of at most a third of one, in rows with consecutive ids.
+  std::uint32_t rows() const { return bytes > 8192 ? 1 : (bytes + 1349) / 1350; }
+};
+
+struct Reference {
+  BlobRef key_rest, value;
+  ByteView in_row;
+
+  Bytes encode(ByteView row_key) const;
+  // nullopt: the column holds a value, or has rotted. An `in_row` that has rotted is left empty.
+  static std::optional<Reference> decode(ByteView row_key, ByteView column);
+};
+
+// It needs no reference, and cannot be taken for one.
+bool is_plain_value(ByteView value);
+
+}  // namespace parley::storage

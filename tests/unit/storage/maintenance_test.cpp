@@ -1,0 +1,61 @@
+#include <filesystem>
+
+#include "tests/unit/storage/store_case.h"
+
+using namespace parley;
+using namespace parley::storage_test;
+
+namespace {
+
+struct FilledStore : StoreCase {
+  static constexpr int kRecords = 120;
+  void write_all(std::size_t bytes) {
+    for (int i = 0; i < kRecords; ++i) REQUIRE(update(nth(i), put(Bytes(bytes, 'v'))).ok());
+  }
+  std::uintmax_t file_bytes() const {
+    const std::string path = store.directory() + "/parley.db";
+    return std::filesystem::file_size(path) + std::filesystem::file_size(path + "-wal");
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(FilledStore, "maintenance: the files shrink, and then nothing is written (idle)") {
+  write_all(100_KiB);
+  world.run_for(30s);
+  CHECK(file_bytes() < 13_MiB);
+  write_all(10);
+  if (GENERATE(false, true)) store.reopen();
+  world.run_for(30s);
+  CHECK(file_bytes() < 1_MiB);
+  CHECK(store->bytes_on_disk() == file_bytes());
+  const auto commits = metric("parley_store_commits_total");
+  world.run_for(60s);
+  CHECK(metric("parley_store_commits_total") == commits);
+  store.reopen();
+  CHECK(list_records({}, 1000, std::size_t{10} * kRecords)->size() == kRecords);
+}
+
+TEST_CASE_METHOD(FilledStore, "maintenance: the files shrink while other writes go on") {
+  write_all(512_KiB);
+  world.run_for(30s);
+  REQUIRE(file_bytes() > 60_MiB);
+  write_all(10);
+  for (char fill = 'a'; fill < 'z'; ++fill) {
+    REQUIRE(update(record_key("busy"), put(Bytes(100_KiB, fill))).ok());
+    world.run_for(1s);
+  }
+  CHECK(file_bytes() < 45_MiB);
+}
+
+TEST_CASE_METHOD(FilledStore, "maintenance: delivered hints give their room back") {
+  for (int i = 0; i < kRecords; ++i) {
+    REQUIRE(update_hint({node_id(1), nth(i)}, false, {1}, put(Bytes(100_KiB, 'v'))).ok());
+  }
+  world.run_for(30s);
+  store.reopen();
+  CHECK(store->hint_totals().at(node_id(1)).bytes == kRecords * 100_KiB);
+  CHECK(*drop_hints(node_id(1)) == kRecords);
+  world.run_for(30s);
+  CHECK(file_bytes() < 1_MiB);
+}
