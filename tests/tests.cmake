@@ -212,6 +212,9 @@ function(parley_sim_tests)
   add_test(NAME sim.seeds.changes_amid_surveys COMMAND parley-sim --first 300001 --seeds 10 --jobs 2
            --shrink 30 --keys 40 --faults join,leave,shift,wipe,kill,restarts)
   set_tests_properties(sim.seeds.surveys sim.seeds.changes_amid_surveys PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # Keys and values of all sizes.
+  add_test(NAME sim.seeds.sizes COMMAND parley-sim --first 1000001 --seeds 60 --jobs 2 --shrink 30)
+  set_tests_properties(sim.seeds.sizes PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --faults copies,kill,cut,pause,power-cut)

@@ -34,6 +34,8 @@ TEST_CASE("released: data written by each release opens whole, and takes new wri
     const std::string key = "new" + std::to_string(life);
     CHECK(cluster.cli(0, {"put", key, "two"}).exit_code == 0);
     CHECK(values_of(cli_json(cluster, 0, {"get", "new0"}).json) == std::set<std::string>{"two"});
+    CHECK(eventually(10s,
+                     [&] { return cluster.log(0).find("store.migrated") != std::string::npos; }));
     CHECK(cluster.log(0).find("old_copy") == std::string::npos);
     REQUIRE(cluster.terminate(0) == 0);
   }

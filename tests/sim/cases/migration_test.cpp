@@ -47,7 +47,8 @@ class OldFile {
     settings.threads = StoreThreads::Inline;
     settings.free_bytes = [this](const std::string&) { return free_bytes; };
     settings.real_directory = false;
-    auto opened = open_sqlite_store_with(settings, "/one", options_, loop_, {}, metrics_, nullptr);
+    auto opened =
+        open_sqlite_store_with(settings, "/one", options_, loop_, {}, metrics_.emplace(), nullptr);
     if (opened) store = std::move(*opened);
     return opened.ok();
   }
@@ -109,7 +110,7 @@ class OldFile {
         "WHERE length(key) + length(value) > 970");
   }
   bool is_migrating() {
-    return metrics_.render().find("\nparley_store_migrating 1") != Bytes::npos;
+    return metrics_->render().find("\nparley_store_migrating 1") != Bytes::npos;
   }
 
   fake::World world{1};
@@ -126,7 +127,7 @@ class OldFile {
   runtime::Loop& loop_ = world.node("one").loop();
   SimVfs vfs_{1, [this] { return loop_.wall(); }};
   StoreOptions options_;
-  MetricRegistry metrics_;
+  std::optional<MetricRegistry> metrics_;                 // of one life
   std::map<RecordKey, std::set<Bytes>> records_, hints_;  // what each may be; empty: erased
 
  public:
@@ -166,7 +167,7 @@ TEST_CASE("migration: it resumes and loses nothing (a power cut or no room at an
     REQUIRE(OldFile::old_rows() == 0);
     file.check();
   }
-  CHECK(stages.size() > 3);
+  CHECK(stages.size() > (is_full ? 1 : 3));  // without a cut it goes on at once
 }
 
 TEST_CASE("migration: it waits for room while the store serves, and reuses the pages it frees") {

@@ -114,4 +114,14 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
   }
 }
 
+void restore_size_limits(api::NodeConfig& config) {
+  api::NodeConfig usual;
+  for (const OptionGroup* group : usual.groups()) {
+    for (const OptionBase* option : group->options()) {
+      const std::string name = group->name() + "." + option->name();
+      if (name.ends_with("_bytes_most")) PARLEY_CHECK(config.set_option(name, option->text()).ok());
+    }
+  }
+}
+
 }  // namespace parley::sim

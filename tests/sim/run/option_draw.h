@@ -18,4 +18,7 @@ using Draw = std::function<Random(const std::string& concern)>;
 // `address`: of the node.
 void draw_options(api::NodeConfig& config, const std::string& address, Mode mode, const Draw& draw);
 
+// The limits of keys, values and messages are the defaults again.
+void restore_size_limits(api::NodeConfig& config);
+
 }  // namespace parley::sim

@@ -31,6 +31,8 @@ constexpr Duration kStopSlack = 1s;      // beyond serve.drain
 constexpr Duration kSlowDiskMost = 8ms;  // for a batch
 // From this seed on, nodes serve while they survey their tables. Earlier seeds keep their meaning.
 constexpr std::uint64_t kFirstWithSurveys = 300'001, kSurveyMsMost = 300;
+// From this seed on, every fourth has keys and values of all sizes up to the default limits.
+bool has_all_sizes(std::uint64_t seed) { return seed > 1'000'000 && seed % 4 == 1; }
 constexpr double kListings = 0.03;  // of what clients do, where they do it
 constexpr std::size_t kListedLeast = 20, kListedMost = 80;
 constexpr Duration kHintsLast = 3600s;        // longer than a run
@@ -157,6 +159,7 @@ void Scene::make_nodes() {
     api::NodeConfig& config = nodes.back()->config();
     draw_options(config, seed.address, report.mode,
                  [this](const std::string& concern) { return draw(concern); });
+    if (has_all_sizes(options.seed)) restore_size_limits(config);
     config.conflict_rule = rule_;
     if (has_racks) config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
     truth.hints_age = config.replication.hint_age_most() < kHintsLast;
@@ -320,6 +323,7 @@ void Scene::make_clients() {
     if (keys < kListedMost) workload.keys = draw_key_names(draw("keys"), kListedLeast + keys);
   }
   if (options.keys) limit_keys(*options.keys);
+  if (has_all_sizes(options.seed)) workload.use_all_sizes(draw("sizes"));
   if (options.levels) workload.levels = *options.levels;
   report.keys = workload.keys.size() + workload.sets.size();
   report.clients = options.clients.value_or(drawn);

@@ -239,9 +239,7 @@ SimClient::Sending SimClient::compose(const std::string& key, const Known& known
     record.elements.insert(record.number);
     out.item.value = set_value_of(record.number, record.elements);
   } else if (!is_delete) {
-    const bool large = random_.unit() < options_.large;
-    const std::size_t most = large ? options_.large_bytes_most : options_.value_bytes_most;
-    out.item.value = value_of(record.number, 8 + random_.below(most));
+    out.item.value = value_of(record.number, options_.draw_value_bytes(random_));
   }
   if (out.item.value) record.value_hash = hash64(*out.item.value);
   out.options.level = record.level;

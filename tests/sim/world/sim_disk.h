@@ -107,6 +107,7 @@ class SimDisk {
     return faults_added_;
   }
   std::uint64_t calls() const { return calls_; }
+  std::uint64_t bytes_read = 0, bytes_written = 0;  // by SQLite
   std::uint64_t syncs() const { return syncs_; }
   std::uint64_t bytes() const;
 

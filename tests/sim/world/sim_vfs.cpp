@@ -50,6 +50,7 @@ int file_read(sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
   const auto at = static_cast<std::size_t>(offset);
   const auto wanted = static_cast<std::size_t>(size);
   const std::size_t there = at >= bytes.size() ? 0 : std::min(wanted, bytes.size() - at);
+  own.disk->bytes_read += there;
   if (there > 0) std::memcpy(to, bytes.data() + at, there);
   if (there == wanted) return SQLITE_OK;
   std::memset(static_cast<char*>(to) + there, 0, wanted - there);
@@ -59,6 +60,7 @@ int file_read(sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
 int file_write(sqlite3_file* file, const void* from, int size, sqlite3_int64 offset) {
   Handle& own = handle_of(file);
   if (const int code = trouble(own, DiskCall::Write, SQLITE_IOERR_WRITE)) return code;
+  own.disk->bytes_written += static_cast<std::uint64_t>(size);
   own.disk->write(*own.file, offset,
                   ByteView(static_cast<const char*>(from), static_cast<std::size_t>(size)));
   return SQLITE_OK;

@@ -15,6 +15,12 @@ unsigned& weight(WorkloadOptions& options, Act act) {
 
 bool one_in(Random& random, std::uint64_t n) { return random.below(n) == 0; }
 
+// From 16 to 2^max_bits.
+std::size_t draw_size(Random& random, std::size_t max_bits) {
+  const std::size_t least = std::size_t{16} << random.below(max_bits - 3);
+  return std::min(least + random.below(least), std::size_t{1} << max_bits);
+}
+
 void draw_levels(WorkloadOptions& options, Random& random) {
   switch (random.below(4)) {
     case 0: options.levels = {"quorum"}; break;
@@ -59,6 +65,18 @@ void pairs_first(std::vector<Name>& names) {
 }
 
 }  // namespace
+
+void WorkloadOptions::use_all_sizes(Random random) {
+  all_sizes = true;
+  large = one_in(random, 4) ? 0.2 : 0.02;
+  for (std::string& key : keys) key.resize(std::max(key.size(), draw_size(random, 12)), '-');
+}
+
+std::size_t WorkloadOptions::draw_value_bytes(Random& random) const {
+  const bool is_large = random.unit() < large;
+  if (all_sizes) return draw_size(random, is_large ? 20 : 13);
+  return 8 + random.below(is_large ? large_bytes_most : value_bytes_most);
+}
 
 Act WorkloadOptions::draw_act(Random& random) const {
   std::uint64_t at = random.below(std::accumulate(weights.begin(), weights.end(), 0U));

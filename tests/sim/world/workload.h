@@ -43,7 +43,11 @@ struct WorkloadOptions {
   bool one_node = false;                   // it knows no other, but for retries
   double list = 0;                         // of all acts list every key, page by page
   bool cut_batches = false;                // of all keys at times, by the library's sender
+  bool all_sizes = false;
 
+  // Makes some keys long. Sizes are then drawn evenly by their logarithm, and at the limits.
+  void use_all_sizes(Random random);
+  std::size_t draw_value_bytes(Random& random) const;
   Act draw_act(Random& random) const;
   const std::string& draw_key(Random& random) const;
 };
