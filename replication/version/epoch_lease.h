@@ -1,5 +1,5 @@
-// Driver of the key epochs' counter: draws on the loop for records and on the store's writer thread
-// for hints, and leases ahead in the named value "epoch_lease" from the loop.
+// Driver of the key epochs' counter: draws for records and hints, and leases ahead in the named
+// value "epoch_lease".
 #pragma once
 
 #include <functional>
