@@ -37,7 +37,7 @@ void Maintenance::check() {
   is_idle_ = std::exchange(written_, 0) <= kMaxIdleBytes;
   world_.records.set_idle(is_idle_);
   if (!is_idle_ || !world_.records.is_flushed()) wrote(0);
-  if (!is_stepping_) step();
+  if (is_idle_ && !is_stepping_) step();
 }
 
 void Maintenance::step() {

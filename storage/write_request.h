@@ -33,6 +33,8 @@ struct Fold {
   std::uint64_t journal_to = 0;  // 0: all of it is needed
   Bytes marks;                   // encoded, of earlier slices; empty: they have not moved
   Completion<bool> done;         // true: more of the journal could go
+  // With more free pages than this, the file shrinks first.
+  std::uint64_t max_free_bytes = UINT64_MAX;
 };
 // One step of maintenance.h.
 enum class Maintained : std::uint8_t { Some, All, NoRoom };

@@ -17,6 +17,7 @@ constexpr std::size_t kSliceBytes = 1_MiB;
 // When writers are quicker than the fold, its slices grow.
 constexpr std::size_t kHurry = 8;
 
+constexpr std::uint64_t kKeptFreeBytes = 24_MiB;  // in the file, for journal and table
 constexpr std::uint64_t kMinFreedBytes = 4_MiB;
 constexpr std::uint64_t kRowBytes = 16;  // of a row of the journal, without its entries
 
@@ -359,7 +360,13 @@ void RecordKeeper::fold() {
   // A stretch of memory with nothing for the table.
   if (slice->records.empty() && trim_to_ == 0) return world_.post([done] { done(false); });
   Bytes marks = std::exchange(marks_moved_, false) ? plan_.marks().encode() : Bytes();
-  world_.write(Fold{{slice, &slice->records}, 0, hurried, trim_to_, std::move(marks), done},
+  world_.write(Fold{{slice, &slice->records},
+                    0,
+                    hurried,
+                    trim_to_,
+                    std::move(marks),
+                    done,
+                    std::max(kKeptFreeBytes, most / 16)},
                sizeof(Fold));
 }
 

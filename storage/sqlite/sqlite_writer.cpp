@@ -4,6 +4,7 @@
 
 #include "storage/journal_entry.h"
 #include "storage/memtable/fold_marks.h"
+#include "storage/sqlite/sqlite_vacuum.h"
 #include "storage/table/migration.h"
 
 namespace parley::storage {
@@ -19,8 +20,7 @@ constexpr std::size_t kTrimmedMost = 64;
 constexpr std::size_t kTrimmedBytesMost = 1_MiB;
 constexpr Duration kMeasurePause = 100ms;
 // Free pages that a file keeps, since it would soon need them again.
-constexpr std::uint64_t kIdleFreeBytes = 256_KiB, kBusyFreeBytes = 16_MiB;
-constexpr int kMaxVacuumCalls = 16;  // in one commit
+constexpr std::uint64_t kIdleFreeBytes = 256_KiB;
 
 // The answer to a part of a request: the last one says that all is done.
 template <typename T>
@@ -276,10 +276,15 @@ void SqliteWriter::apply(Fold& request, Group& group) {
     held_ = std::move(request);
     return;
   }
-  const Instant begin = world_.now();
+  const auto is_late = [this, begin = world_.now()] { return world_.now() - begin >= kFoldMost; };
+  if (!request.hurried && vacuum_some(connection_, request.max_free_bytes, is_late)) {
+    group.finished.emplace_back().answer = only_an_error_of(request.done);
+    group.again.emplace_back(std::move(request));
+    return;
+  }
   while (request.written < request.records->size()) {
     put_in_table((*request.records)[request.written++]);
-    if (!request.hurried && world_.now() - begin >= kFoldMost) break;
+    if (!request.hurried && is_late()) break;
   }
   // That took a while, and whoever came meanwhile need not wait for another commit.
   group.takes_late_records = !request.hurried;
@@ -315,15 +320,9 @@ Maintained SqliteWriter::maintain(bool is_idle) {
     if (migrate_some(connection_, table_, *rows_, is_late)) return Maintained::Some;
   }
   measured_ = {};
-  if (connection_.number("PRAGMA auto_vacuum") != 0) {
-    const auto size = loaded_number(connection_.number("PRAGMA page_count")) * kPageBytes;
-    const std::uint64_t kept = is_idle ? kIdleFreeBytes : std::max(kBusyFreeBytes, size / 4);
-    for (int calls = 1; rows_->reusable_bytes() > kept; ++calls) {
-      connection_.exec("PRAGMA incremental_vacuum(32)");
-      if (calls == kMaxVacuumCalls || is_late()) return Maintained::Some;
-    }
-  }
-  if (is_idle) checkpoints_.truncate_soon();
+  if (!is_idle) return Maintained::All;
+  if (vacuum_some(connection_, kIdleFreeBytes, is_late)) return Maintained::Some;
+  checkpoints_.truncate_soon();
   return Maintained::All;
 }
 
