@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "base/units.h"
+#include "storage/disk/memory_limit.h"
 
 namespace parley::storage {
 namespace {
@@ -21,7 +22,7 @@ ReadAhead::ReadAhead(const std::string& path)
   struct stat file {};
   if (descriptor_ < 0 || ::fstat(descriptor_, &file) != 0 || file.st_size <= kStep) return;
   // More would push out what came first.
-  const off_t memory = static_cast<off_t>(::sysconf(_SC_PHYS_PAGES)) * ::sysconf(_SC_PAGESIZE);
+  const auto memory = static_cast<off_t>(memory_limit());
   thread_ =
       std::jthread([this, end = std::min(file.st_size, memory / 2)](const std::stop_token& asked) {
         for (off_t at = 0; at < end && !asked.stop_requested(); at += kStep) {

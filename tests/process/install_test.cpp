@@ -198,6 +198,25 @@ TEST_CASE("install: systemd knows every word of the unit", "[install]") {
   CHECK(verify().find("NoSuchWord") != std::string::npos);  // it does read it
 }
 
+TEST_CASE("install: a boot does not wait for the node, and a shutdown does", "[install]") {
+  if (local::run({"sh", "-c", "command -v systemd-analyze"}).exit_code != 0) {
+    report_skip("systemd-analyze is not installed: it did not order the unit");
+    return;
+  }
+  const Installed installed;
+  const std::string target = installed.file("lib/systemd/system/booted.target");
+  std::ofstream(target) << "[Unit]\nWants=parleyd.service\n";
+  const std::string unit = installed.file("lib/systemd/system/parleyd.service");
+  const std::string dump = local::run({"systemd-analyze", "verify", "--man=no", target, unit}, {},
+                                      60s, {"SYSTEMD_LOG_LEVEL=debug"})
+                               .out;
+  const auto service = dump.find("Unit parleyd.service:");
+  REQUIRE(dump.find("WantedBy: booted.target", service) != std::string::npos);
+  CHECK(dump.find("Before: booted.target", service) == std::string::npos);
+  CHECK(dump.find("Before: shutdown.target", service) != std::string::npos);
+  CHECK(dump.find("After: basic.target", service) != std::string::npos);
+}
+
 TEST_CASE("install: what an administrator has written stays", "[install]") {
   const Installed installed;
   const std::string file = installed.file("etc/parley/parley.toml");

@@ -1,0 +1,13 @@
+// How much memory this process may use, the kernel's cache of its files included.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace parley::storage {
+
+// The machine's memory in bytes, or the lowest limit of the process's cgroup (v1 or v2) and of
+// those above it. `root` is the folder that has /proc and /sys.
+std::uint64_t memory_limit(const std::string& root = "");
+
+}  // namespace parley::storage
