@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "tests/process/harness.h"
+#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -49,6 +50,45 @@ TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {
   CHECK(result.out.find(" with 20 keys, median") != std::string::npos);
 }
 
+TEST_CASE("load: Redis and etcd get the same mixes (large values, one replica down)", "[load]") {
+  const std::string peer = GENERATE("redis", "etcd");
+  // A value is larger than the first window of HTTP/2.
+  const auto result = bench({"ycsb-a", "ycsb-b", "get:one", "--against", peer, "--one-down",
+                             "--value-size", "70kB", "--shape", "2x2", "--rate", "100", "--keys",
+                             "40", "--rounds", "1", "--seconds", "0.5", "--json"});
+  if (result.err.find("there is no " + peer) != std::string::npos ||
+      result.err.find("libnghttp2-dev") != std::string::npos) {
+    report_skip("no load was put on " + peer + ": " + result.err);
+    return;
+  }
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  std::istringstream lines(result.out);
+  std::vector<Json> loads;
+  for (std::string line; std::getline(lines, line);) loads.push_back(Json::parse(line));
+  REQUIRE(loads.size() == 6);
+  for (const Json& load : loads) {
+    CHECK(load["value_size"] == 70'000);
+    CHECK(load["peak_mb"] > 0);
+    CHECK(load["not_ok"].empty());
+  }
+  CHECK(loads[1]["servers"] == peer);
+  for (const std::size_t side : {0U, 1U}) {
+    CHECK(loads[side]["disk_bytes_per_put"].is_number());
+    CHECK(loads[4 + side]["disk_bytes_per_put"].is_null());
+    CHECK(loads[4 + side]["requests_per_second"] > 0);
+  }
+}
+
+TEST_CASE("load: the level all is refused (one replica down)", "[load]") {
+  const auto result = bench({"get:all", "--one-down", "--shape", "2x1", "--keys", "20", "--rounds",
+                             "1", "--seconds", "0.1", "--json"});
+  INFO(result.out << result.err);
+  const Json load = Json::parse(result.out);
+  CHECK(load["requests_per_second"] == 0);
+  CHECK_FALSE(load["not_ok"].empty());
+}
+
 TEST_CASE("load: it says when hot keys cannot take their share of the writes", "[load]") {
   const bool is_hot = GENERATE(false, true);
   const auto result =
@@ -69,6 +109,8 @@ TEST_CASE("load: what it cannot do it says in one line", "[load]") {
                                                        {"--value-size", "3"},
                                                        {"--connect", "nowhere"},
                                                        {"--nodes", "0"},
+                                                       {"--value-size", "2MiB"},
+                                                       {"--one-down", "--nodes", "2"},
                                                        {"--rate", "-5"},
                                                        {"--against", "/none"},
                                                        {"--against-keys", "100"},

@@ -45,6 +45,7 @@ targets_of_tests() {
 # Where one of these cannot be installed, its tests are skipped.
 need_clients() {
   need_packages "${browser_packages[@]}" || true
+  need_etcd || true
   local entry
   for entry in "${client_packages[@]}"; do
     command -v "${entry%%=*}" >/dev/null || need_packages "${entry#*=}" || true

@@ -44,7 +44,7 @@ struct Asked {
 
 void add_flags(CLI::App& app, Asked& asked) {
   app.add_option("WORK", asked.works,
-                 "put, get or mix, each with or without :LEVEL [put get get:one]");
+                 "put, get, mix, ycsb-a or ycsb-b, each with or without :LEVEL [put get get:one]");
   app.add_option("--shape", asked.shapes,
                  "CONNECTIONSxREQUESTS in flight on each, with commas [64x1,64x16,1x1]")
       ->delimiter(',')
@@ -55,11 +55,14 @@ void add_flags(CLI::App& app, Asked& asked) {
       ->check(CLI::Range(1, 1000));
   app.add_option("--seconds", asked.seconds, "How long each load lasts [5]")
       ->check(CLI::Range(0.1, 86400.0));
-  app.add_option("--keys", asked.population.keys, "How many are written before [100000]")
+  app.add_option("--keys", asked.population.keys,
+                 "How many are written before [100000, up to 400 MiB]")
       ->check(CLI::Range(1, 100'000'000));
   app.add_option("--key-size", asked.population.sizes.key, "Bytes [16]")
       ->check(CLI::Range(kKeySizeLeast, std::size_t{4096}));
-  app.add_option("--value-size", asked.population.sizes.value, "Bytes [100]")
+  app.add_option("--value-size", asked.population.sizes.value,
+                 "Bytes, or such as 1kB and 1MiB [100]")
+      ->transform(CLI::AsSizeValue(true).description(""))
       ->check(CLI::Range(kValueSizeLeast, std::size_t{1} << 20));
   app.add_option("--drawn", asked.population.drawn,
                  "Keys are drawn uniform, zipf[:THETA], or hot:KEYS [uniform]");
@@ -75,11 +78,52 @@ void add_flags(CLI::App& app, Asked& asked) {
   app.add_option("--connect", asked.connect, "Load nodes that run already: ADDRESS:PORT")
       ->delimiter(',')
       ->allow_extra_args(false);
-  app.add_option("--against", asked.against, "Compare with redis, or with another parleyd: PATH");
+  app.add_option("--against", asked.against, "Compare with redis, etcd, or another parleyd: PATH");
   app.add_option("--against-keys", asked.against_keys,
                  "Compare with nodes that have this many keys")
       ->check(CLI::Range(1, 100'000'000));
+  app.add_option("--settle", asked.population.settle,
+                 "Seconds to wait for the flush after writes [11, or 0 below 4 MiB of values]")
+      ->check(CLI::Range(0, 60));
+  app.add_flag("--one-down", asked.population.one_down, "Kill a replica before the loads")
+      ->excludes("--connect");
   app.add_flag("--json", asked.json, "One JSON object for each load instead of tables");
+}
+
+// Large values come with fewer keys and fewer requests in flight, unless these are given.
+Asked fit_to_size(Asked asked, const CLI::App& app) {
+  constexpr std::uint64_t kDataBytes = 400_MiB, kLargeValue = 64_KiB;
+  Population& population = asked.population;
+  if (app.count("--keys") == 0) {
+    population.keys = std::min(population.keys, kDataBytes / population.sizes.value);
+  }
+  // An idle node begins to flush within 10 s, unless its file is small.
+  if (app.count("--settle") == 0 && population.keys * population.sizes.value >= 4_MiB)
+    population.settle = 11;
+  if (app.count("--shape") == 0 && population.sizes.value > kLargeValue) asked.shapes = {"8x1"};
+  return asked;
+}
+
+// Each of them gets servers of its own. Whoever names no load gets the whole suite.
+std::vector<Asked> scenarios_of(const Asked& asked, const CLI::App& app) {
+  std::vector<Asked> out = {fit_to_size(asked, app)};
+  for (const char* name : {"WORK", "--shape", "--value-size", "--keys", "--against-keys",
+                           "--one-down", "--nodes", "--connect"}) {
+    if (app.count(name) > 0) return out;
+  }
+  const auto add = [&](std::size_t value_size, bool one_down, std::vector<std::string> works) {
+    Asked next = asked;
+    next.works = std::move(works);
+    next.shapes = {"64x1"};
+    next.population.sizes.value = value_size;
+    next.population.one_down = one_down;
+    out.push_back(fit_to_size(std::move(next), app));
+  };
+  add(1000, false, {"put", "get", "ycsb-a", "ycsb-b"});
+  add(1000, true, {"put", "get"});
+  add(10'000, false, {"put", "get"});
+  add(1_MiB, false, {"put", "get"});
+  return out;
 }
 
 struct Shape {
@@ -147,6 +191,9 @@ Result<Plan> understand(Asked& asked) {
     return Error{ErrorCode::InvalidArgument, "nodes that run already take no flags"};
   }
   Population& population = asked.population;
+  if (population.one_down && asked.nodes < 3) {
+    return Error{ErrorCode::InvalidArgument, "--one-down needs three nodes or more"};
+  }
   population.reads = asked.reads_percent / 100;
   population.writes = asked.writes == "fresh"   ? Writes::Fresh
                       : asked.writes == "blind" ? Writes::Blind
@@ -181,6 +228,8 @@ Result<std::vector<std::unique_ptr<Servers>>> make_sides(const Asked& asked, con
   }
   if (asked.against == "redis") {
     out.push_back(redis_nodes());
+  } else if (asked.against == "etcd") {
+    out.push_back(etcd_nodes());
   } else if (!asked.against.empty() || asked.against_keys > 0) {
     const Status added = add_nodes(asked.against.empty() ? asked.parleyd : asked.against);
     if (!added) return added.error();
@@ -236,16 +285,16 @@ std::optional<Error> measure(const Asked& asked, const Plan& plan,
   return std::nullopt;
 }
 
-int run(Asked& asked) {
+int run(Asked& asked, bool is_first) {
   const auto plan = understand(asked);
   if (!plan) return fail(plan.error());
   auto servers = make_sides(asked, *plan);
   if (!servers) return fail(servers.error());
-  if (plan->connect.empty()) {
+  if (is_first && plan->connect.empty()) {
     enter_own_network();
     warn_of_memory_disk();
   }
-  Report report(asked.json);
+  Report report(asked.json, asked.population);
   std::vector<std::unique_ptr<Side>> sides;
   for (auto& one : *servers) {
     Population population = asked.population;
@@ -273,6 +322,7 @@ int run_load(int argc, char** argv) {
   }
   CLI::App app(
       "Puts load on three nodes that it starts on this machine, and checks the answers.\n"
+      "Unless a load is named, it runs values of 100 B to 1 MiB, YCSB, and one replica down.\n"
       "Flags for every parleyd follow after --.",
       "parley-bench load");
   Asked asked;
@@ -289,7 +339,11 @@ int run_load(int argc, char** argv) {
     fmt::print(stderr, "parley-bench: {}\n", e.what());
     return kUsage;
   }
-  return run(asked);
+  bool is_first = true;
+  for (Asked& scenario : scenarios_of(asked, app)) {
+    if (const int code = run(scenario, std::exchange(is_first, false)); code != 0) return code;
+  }
+  return 0;
 }
 
 }  // namespace parley::bench

@@ -356,6 +356,7 @@ void Driver::answered(Connection& connection, const Reply& reply) {
   const bool counts = now_ >= measured_from_ && now_ < ends_;
   if (reply.verdict == Verdict::Ok) {
     ++figures_.ok;
+    if (slot.act.write) ++figures_.puts;
     if (counts) {
       ++figures_.measured;
       figures_.latencies.note(now_ - slot.begun);

@@ -44,6 +44,7 @@ struct Rules {
 
 struct Figures {
   std::uint64_t ok = 0;        // all, so also while it warmed up
+  std::uint64_t puts = 0;      // of them
   std::uint64_t measured = 0;  // of them, in the measured time
   Duration span{};             // that time
   Latencies latencies;         // of what was ok then

@@ -8,7 +8,6 @@
 
 #include "api/client.h"
 #include "api/client/client_router.h"
-#include "replication/level.h"
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/driver.h"
 #include "tools/bench/load/parley_codec.h"
@@ -50,12 +49,15 @@ Placement placement_of(const client::Topology& topology, const std::vector<Endpo
   client::ClientRouter router(nodes, true);
   const Instant now = real_now();
   router.learned(topology, now);
-  const std::size_t copies = std::min<std::size_t>(topology.replication_factor, nodes.size());
+  std::size_t copies = std::min<std::size_t>(topology.replication_factor, topology.nodes.size());
+  // In the place of a replica that is down, the order has a node without a copy.
+  if (nodes.size() < topology.nodes.size() && copies > 1) --copies;
   Placement out{std::vector<std::uint8_t>(kSlotCount), std::vector<std::uint64_t>(kSlotCount)};
   for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
     const auto order = router.order(client::Purpose::Write, static_cast<Slot>(slot), now);
     for (std::size_t i = copies; i-- > 0;) {
       const auto index = std::find(nodes.begin(), nodes.end(), order[i]) - nodes.begin();
+      if (index == std::ssize(nodes)) continue;  // it is down
       out.first[slot] = static_cast<std::uint8_t>(index);
       out.replicas[slot] |= std::uint64_t{1} << index;
     }
@@ -73,6 +75,7 @@ class ParleyServers : public Servers {
     return [calls] { return parley_wire(calls, fresh_random()); };
   }
   std::string words_for(const Work& work) const override { return work.name(); }
+  bool flushes_when_idle() const override { return true; }
 
  protected:
   explicit ParleyServers(bool memory_durability) : memory_durability_(memory_durability) {}
@@ -101,6 +104,7 @@ class StartedNodes final : public ParleyServers {
   Status start(const std::atomic<bool>& interrupted) override {
     const auto prefix = local::fresh_prefix(plan_.nodes);
     if (!prefix) return prefix.error();
+    prefix_ = *prefix;
     for (std::size_t i = 1; i <= plan_.nodes; ++i) {
       const std::string name = "/n" + std::to_string(i), path = directory_.path() + name;
       const local::NodeCommand command{
@@ -109,6 +113,19 @@ class StartedNodes final : public ParleyServers {
       processes_.push_back(std::make_unique<local::Process>(words_of(command), "", logs_.back()));
       pids_.push_back(processes_.back()->pid());
     }
+    return wait_until_ready(interrupted);
+  }
+
+  Status kill_replica(const std::atomic<bool>& interrupted) override {
+    processes_.pop_back();
+    pids_.pop_back();
+    return wait_until_ready(interrupted);
+  }
+
+  std::optional<Used> used() override { return used_by(pids_); }
+
+ private:
+  Status wait_until_ready(const std::atomic<bool>& interrupted) {
     Status ready = Error{ErrorCode::NotReady, "the nodes did not get ready within a minute"};
     local::eventually(kStartMost, [&] {
       if (interrupted) return true;
@@ -116,16 +133,13 @@ class StartedNodes final : public ParleyServers {
         ready = *ended;
         return true;
       }
-      if (!all_see_all(*prefix)) return false;
+      if (!all_see_all()) return false;
       ready = Done{};
       return true;
     });
     return ready;
   }
 
-  std::optional<Used> used() override { return used_by(pids_); }
-
- private:
   std::optional<Error> who_ended() {
     for (std::size_t i = 0; i < processes_.size(); ++i) {
       if (!processes_[i]->exit_code()) continue;
@@ -134,17 +148,18 @@ class StartedNodes final : public ParleyServers {
     return std::nullopt;
   }
 
-  bool all_see_all(const std::string& prefix) {
-    for (std::size_t i = 1; i <= plan_.nodes; ++i) {
-      const auto node = parse_endpoint(local::client_endpoint_of(prefix + std::to_string(i)));
+  bool all_see_all() {
+    for (std::size_t i = 1; i <= pids_.size(); ++i) {
+      const auto node = parse_endpoint(local::client_endpoint_of(prefix_ + std::to_string(i)));
       const auto topology = topology_of(*node);
-      if (!topology.ok() || nodes_up(*topology).size() != plan_.nodes) return false;
-      if (i == plan_.nodes) return learn(*topology).ok();
+      if (!topology.ok() || nodes_up(*topology).size() != pids_.size()) return false;
+      if (i == pids_.size()) return learn(*topology).ok();
     }
     return false;
   }
 
   const ParleyPlan plan_;
+  std::string prefix_;  // of their addresses
   local::ScratchDirectory directory_;
   std::vector<std::string> logs_;
   std::vector<std::unique_ptr<local::Process>> processes_;
@@ -181,11 +196,15 @@ class RunningNodes final : public ParleyServers {
     return last;
   }
 
+  Status kill_replica(const std::atomic<bool>&) override {
+    return Error{ErrorCode::InvalidArgument, "nodes that run already are not killed"};
+  }
+
   // As the nodes themselves tell it; what went to their disks they do not count.
   std::optional<Used> used() override {
     if (metrics_.size() != nodes().size()) return std::nullopt;
     Used out;
-    out.disk = std::nan("");
+    out.disk = out.peak = std::nan("");
     for (const Endpoint& at : metrics_) {
       const auto text = ask_once(at, kAskMetrics, [](const Bytes&) { return false; });
       if (!text.ok()) return std::nullopt;
@@ -211,39 +230,6 @@ class RunningNodes final : public ParleyServers {
 };
 
 }  // namespace
-
-Result<Work> Work::parse(const std::string& text) {
-  const auto colon = std::min(text.find(':'), text.size());
-  const std::string kind = text.substr(0, colon);
-  Work out;
-  if (kind == "put") {
-    out.kind = Kind::Put;
-  } else if (kind == "mix") {
-    out.kind = Kind::Mix;
-  } else if (kind != "get") {
-    return Error{ErrorCode::InvalidArgument,
-                 "'" + text + "' is no work: it is put, get or mix, and perhaps :LEVEL"};
-  }
-  if (colon == text.size()) return out;
-  const auto level = replication::parse_level(text.substr(colon + 1));
-  if (!level) return level.error();
-  out.level = to_text(*level);
-  return out;
-}
-
-std::string Work::name() const {
-  const char* const kinds[] = {"put ", "get ", "mix "};
-  return kinds[static_cast<std::size_t>(kind)] + level;
-}
-
-std::string last_words_in(const std::string& log_file) {
-  const std::string text = local::read_file(log_file);
-  const auto end = text.find_last_not_of('\n');
-  if (end == text.npos) return "it said nothing";
-  const auto before = text.rfind('\n', end);
-  const std::size_t begin = before == text.npos ? 0 : before + 1;
-  return text.substr(begin, end + 1 - begin);
-}
 
 std::unique_ptr<Servers> parley_nodes(ParleyPlan plan) {
   return std::make_unique<StartedNodes>(std::move(plan));

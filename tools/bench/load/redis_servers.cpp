@@ -1,12 +1,9 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <chrono>
-#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <optional>
-#include <sstream>
 #include <utility>
 
 #include "tools/bench/load/dialogue.h"
@@ -21,16 +18,6 @@ namespace {
 constexpr std::uint16_t kPort = 6379;
 constexpr std::size_t kNodes = 3;
 constexpr auto kRedisStartMost = std::chrono::seconds(30);
-
-std::optional<std::string> find_program(const std::string& name) {
-  const char* const path = std::getenv("PATH");
-  std::istringstream folders(path != nullptr ? path : "");
-  for (std::string folder; std::getline(folders, folder, ':');) {
-    const std::string program = folder + "/" + name;
-    if (access(program.c_str(), X_OK) == 0) return program;
-  }
-  return std::nullopt;
-}
 
 class RedisServers final : public Servers {
  public:
@@ -54,6 +41,12 @@ class RedisServers final : public Servers {
                  "redis-server did not start: " + last_words_in(directory_.path() + "/n1.log")};
   }
 
+  Status kill_replica(const std::atomic<bool>&) override {
+    processes_.pop_back();
+    pids_.pop_back();
+    return Done{};
+  }
+
   std::function<std::unique_ptr<Wire>()> wires(const Work& work, const Sizes&) override {
     return [replicas = replicas_for(work)] { return redis_wire(replicas); };
   }
@@ -61,8 +54,7 @@ class RedisServers final : public Servers {
   std::string words_for(const Work& work) const override {
     const std::uint32_t replicas = replicas_for(work);
     const std::string set = replicas == 0 ? "SET" : fmt::format("SET + WAIT {}", replicas);
-    if (work.kind == Work::Kind::Get) return "GET";
-    return work.kind == Work::Kind::Put ? set : "GET, " + set;
+    return work.in_words("GET", set);
   }
 
   std::optional<Used> used() override { return used_by(pids_); }

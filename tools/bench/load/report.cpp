@@ -25,14 +25,16 @@ constexpr Heading kHeadings[] = {
     {Row::ServerCpu, "server us", "server_cpu_us", 1},
     {Row::OwnCpu, "bench us", "bench_cpu_us", 1},
     {Row::Loopback, "loopback B", "loopback_bytes", 0},
-    {Row::Disk, "disk B", "disk_bytes", 0},
+    {Row::Disk, "  disk B", "disk_bytes", 0},
+    {Row::DiskPerPut, "disk B/put", "disk_bytes_per_put", 0},
     {Row::Resident, "memory MB", "resident_mb", 0},
+    {Row::Peak, "peak MB", "peak_mb", 0},
     {Row::LeftOver, "left over s", "left_over_s", 1},
 };
-constexpr std::size_t kWorkWidth = 18, kShapeWidth = 7;
+constexpr std::size_t kWorkWidth = 25, kShapeWidth = 7;
 
 std::string number(double value, int digits) {
-  return std::isnan(value) ? "-" : fmt::format("{:.{}f}", value, digits);
+  return !std::isfinite(value) ? "-" : fmt::format("{:.{}f}", value, digits);
 }
 
 double median(std::vector<double> values) {
@@ -68,6 +70,8 @@ void Report::add(const Cell& cell, const Row& row, const Trouble& trouble) {
   nlohmann::ordered_json line = {
       {"servers", sides_[cell.side]}, {"work", cell.work}, {"shape", cell.shape}};
   for (const Heading& heading : kHeadings) line[heading.json] = row.values[heading.column];
+  line["value_size"] = population_.sizes.value;
+  line["one_down"] = population_.one_down;
   line["not_ok"] = trouble.not_ok;
   line["wrong"] = trouble.wrong;
   line["redrawn_share"] = trouble.redrawn;
@@ -94,8 +98,11 @@ Row Report::median_of(const std::vector<Row>& rounds) {
 void Report::print() const {
   if (json_) return;
   if (isatty(STDERR_FILENO) != 0) fmt::print(stderr, "\r\033[K");
+  fmt::print("== {} keys, values of {} B{}\n", population_.keys, population_.sizes.value,
+             population_.one_down ? ", one replica down" : "");
   for (std::size_t side = 0; side < sides_.size(); ++side) print_side(side);
   if (!pairs_.empty()) print_ratios();
+  std::fflush(stdout);
 }
 
 void Report::print_side(std::size_t side) const {
@@ -121,8 +128,8 @@ void Report::print_side(std::size_t side) const {
 // Of each round by itself, as the machine changes between them.
 void Report::print_ratios() const {
   fmt::print("{} / {}, median of the rounds' ratios\n", sides_[0], sides_[1]);
-  fmt::print("{:<{}}{:<{}}{:<{}}  server us  p50 ms  p99 ms  requests/s\n", "", kWorkWidth, "",
-             kWorkWidth, "", kShapeWidth);
+  fmt::print("{:<{}}{:<{}}{:<{}}  server us  p50 ms  p99 ms  requests/s  disk B/put\n", "",
+             kWorkWidth, "", kWorkWidth, "", kShapeWidth);
   for (const auto& [ours, theirs] : pairs_) {
     const auto ratio = [&, &a = loads_, &ours = ours, &theirs = theirs](Row::Column column) {
       if (!a.contains(ours) || !a.contains(theirs)) return std::string("-");
@@ -134,10 +141,11 @@ void Report::print_ratios() const {
       }
       return number(median(std::move(ratios)), 2);
     };
-    fmt::print("{:<{}}{:<{}}{:<{}}  {:>9}  {:>6}  {:>6}  {:>10}\n", ours.work, kWorkWidth,
+    fmt::print("{:<{}}{:<{}}{:<{}}  {:>9}  {:>6}  {:>6}  {:>10}  {:>10}\n", ours.work, kWorkWidth,
                theirs.work, kWorkWidth, ours.shape, kShapeWidth, ratio(Row::ServerCpu),
-               ratio(Row::P50), ratio(Row::P99), ratio(Row::PerSecond));
+               ratio(Row::P50), ratio(Row::P99), ratio(Row::PerSecond), ratio(Row::DiskPerPut));
   }
+  fmt::print("\n");
 }
 
 }  // namespace parley::bench

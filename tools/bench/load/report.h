@@ -21,7 +21,7 @@ struct Cell {
 
 class Report {
  public:
-  explicit Report(bool json) : json_(json) {}
+  Report(bool json, Population population) : json_(json), population_(std::move(population)) {}
 
   void name_side(std::string name) { sides_.push_back(std::move(name)); }
   // On which side `cell` is what the first side calls `work`.
@@ -43,6 +43,7 @@ class Report {
   void print_ratios() const;
 
   const bool json_;
+  const Population population_;
   std::vector<std::string> sides_;
   std::vector<Cell> order_;
   std::map<Cell, Loads> loads_;

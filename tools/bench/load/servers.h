@@ -1,4 +1,4 @@
-// Servers that load is put on: nodes of Parley or of Redis, started on this machine for it, or
+// Servers that load is put on: nodes of Parley, Redis or etcd, started on this machine for it, or
 // nodes that run already.
 #pragma once
 
@@ -15,14 +15,20 @@
 
 namespace parley::bench {
 
-// What is asked, and how: "put", "get:one", "mix:quorum".
+// What is asked, and how: "put", "get:one", "mix:quorum", "ycsb-a".
 struct Work {
-  enum class Kind : std::uint8_t { Put, Get, Mix };
+  enum class Kind : std::uint8_t { Put, Get, Mix, YcsbA, YcsbB };
   Kind kind = Kind::Get;
   std::string level = "quorum";
 
   static Result<Work> parse(const std::string& text);
   std::string name() const;
+  // Its name on servers that have these words for a read and a write.
+  std::string in_words(const std::string& read, const std::string& write) const;
+  // The share of reads; `of_mix` is that of a plain mix.
+  double reads(double of_mix) const;
+  // YCSB draws its keys by Zipf's law.
+  bool is_ycsb() const { return kind == Kind::YcsbA || kind == Kind::YcsbB; }
   bool is_quorum() const { return level == "quorum" || level == "all"; }
 };
 
@@ -41,6 +47,8 @@ class Servers {
   virtual ~Servers() = default;
   // Until all serve. Waits no longer than a minute.
   virtual Status start(const std::atomic<bool>& interrupted) = 0;
+  // Kills one node, which is neither a primary nor a leader, and waits until requests avoid it.
+  virtual Status kill_replica(const std::atomic<bool>& interrupted) = 0;
   virtual std::string name() const = 0;
   // Where clients connect to.
   virtual const std::vector<Endpoint>& nodes() const = 0;
@@ -49,6 +57,8 @@ class Servers {
   virtual std::function<std::unique_ptr<Wire>()> wires(const Work& work, const Sizes& sizes) = 0;
   // How these servers call the work.
   virtual std::string words_for(const Work& work) const = 0;
+  // They put off some work for writes until no more have come for a while.
+  virtual bool flushes_when_idle() const { return false; }
   // nullopt: they cannot be looked into.
   virtual std::optional<Used> used() = 0;
 };
@@ -64,6 +74,11 @@ std::unique_ptr<Servers> parley_nodes(ParleyPlan plan);
 std::unique_ptr<Servers> running_nodes(std::vector<Endpoint> ask, bool memory_durability);
 // One that takes writes and two replicas; each fsyncs its log before it answers.
 std::unique_ptr<Servers> redis_nodes();
+// Three members with their defaults.
+std::unique_ptr<Servers> etcd_nodes();
+
+// In the folders of PATH.
+std::optional<std::string> find_program(const std::string& name);
 
 // The last line that a server wrote there: why it ended.
 std::string last_words_in(const std::string& log_file);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <poll.h>
 
+#include <algorithm>
 #include <cmath>
 #include <limits>
 #include <random>
@@ -13,10 +14,11 @@
 namespace parley::bench {
 namespace {
 
-constexpr int kFillings = 5;  // of keys that were refused
+constexpr int kFillings = 5;                  // of keys that were refused
+constexpr std::size_t kFillingBytes = 8_MiB;  // under way at once
 // What nodes do while nobody asks them is far less than this share of a processor.
 constexpr double kIdleShare = 0.04;
-constexpr Duration kLook = 100ms, kIdleMost = 30s;
+constexpr Duration kLook = 100ms, kIdleMost = 120s;
 constexpr int kDrawsMost = 10'000;
 constexpr double kRedrawnToTell = 0.05;  // less hardly changes a distribution
 
@@ -95,7 +97,10 @@ Status Side::prepare() {
   all.kind = Work::Kind::Put;
   all.level = "all";
   Pace pace;
-  pace.in_flight = 16;
+  const std::size_t at_once =
+      std::max(kFillingBytes / population_.sizes.value, servers_->nodes().size());
+  pace.connections = std::min(pace.connections, at_once);
+  pace.in_flight = std::min<std::size_t>(16, at_once / pace.connections);
   pace.warm_up = 0s;
   pace.measured = 24h;  // as long as it takes
   for (int i = 0; i < kFillings && !interrupted_; ++i) {
@@ -106,7 +111,8 @@ Status Side::prepare() {
     return Error{ErrorCode::Unavailable,
                  "the keys could not be written: " + Trouble(*filled).text()};
   }
-  wait_until_idle();
+  wait_until_idle(true);
+  if (population_.one_down) return servers_->kill_replica(interrupted_);
   return Done{};
 }
 
@@ -141,10 +147,8 @@ Source Side::filling() {
 }
 
 Source Side::drawing(const Work& work) {
-  const double reads = work.kind == Work::Kind::Get   ? 1
-                       : work.kind == Work::Kind::Put ? 0
-                                                      : population_.reads;
-  const auto draw = Draw::parse(population_.drawn, keys_.keys());
+  const double reads = work.reads(population_.reads);
+  const auto draw = Draw::parse(work.is_ycsb() ? "zipf" : population_.drawn, keys_.keys());
   return [this, reads, draw = *draw](std::size_t node) -> std::optional<Act> {
     Act act;
     act.write = reads == 0 || (reads < 1 && random_.unit() >= reads);
@@ -162,8 +166,9 @@ Source Side::drawing(const Work& work) {
   };
 }
 
-Duration Side::wait_until_idle() {
+Duration Side::wait_until_idle(bool wrote) {
   const Instant begun = real_now();
+  const double settle = wrote && servers_->flushes_when_idle() ? population_.settle : 0;
   Instant idle_since = begun;
   // Twice in a row: on a busy machine they may not have had their turn.
   int idle = 0;
@@ -171,7 +176,7 @@ Duration Side::wait_until_idle() {
     poll(nullptr, 0, static_cast<int>(to_millis(kLook)));
     const auto after = servers_->used();
     const bool works = after && after->cpu - before->cpu >= kIdleShare * to_seconds(kLook);
-    idle = works ? 0 : idle + 1;
+    idle = works || to_seconds(real_now() - begun) < settle ? 0 : idle + 1;
     if (works) idle_since = real_now();
     if (idle_since - begun > kIdleMost) break;
     before = after;
@@ -187,7 +192,7 @@ Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
   if (!figures) return figures.error();
   trouble = Trouble(*figures);
   if (writes_ > 0) trouble.redrawn = static_cast<double>(redrawn_) / static_cast<double>(writes_);
-  const Duration left_over = wait_until_idle();
+  const Duration left_over = wait_until_idle(figures->puts > 0);
   const auto after = servers_->used();
   const double ok = std::max(1.0, static_cast<double>(figures->ok));
   Row row;
@@ -200,7 +205,11 @@ Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
   set(Row::OwnCpu, figures->own_cpu / ok * 1e6);
   set(Row::Resident, part(after, &Used::resident).value_or(std::nan("")) / 1e6);
   set(Row::Loopback, difference(passed_before, loopback_bytes()) / ok);
-  set(Row::Disk, difference(part(before, &Used::disk), part(after, &Used::disk)) / ok);
+  const double disk = difference(part(before, &Used::disk), part(after, &Used::disk));
+  set(Row::Disk, disk / ok);
+  set(Row::DiskPerPut,
+      figures->puts > 0 ? disk / static_cast<double>(figures->puts) : std::nan(""));
+  set(Row::Peak, part(after, &Used::peak).value_or(std::nan("")) / 1e6);
   set(Row::LeftOver, to_seconds(left_over));
   return row;
 }

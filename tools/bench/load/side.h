@@ -26,7 +26,9 @@ struct Population {
   Sizes sizes;
   std::string drawn = "uniform";
   Writes writes = Writes::Replace;
-  double reads = 0.5;  // the share of them in a mix
+  double reads = 0.5;     // the share of them in a mix
+  double settle = 0;      // seconds after writes in which an idle flush may still begin
+  bool one_down = false;  // a replica is killed once the keys are written
 };
 
 // What one load, or the median of several, came to. NaN: not known.
@@ -41,6 +43,8 @@ struct Row {
     Resident,   // MB, over all processes
     Loopback,   // bytes a request, like the next one
     Disk,
+    DiskPerPut,
+    Peak,      // MB of one process, since its start
     LeftOver,  // s that the servers went on after the last answer
     kColumns,
   };
@@ -68,7 +72,7 @@ class Side {
        const std::atomic<bool>& interrupted);
 
   Servers& servers() { return *servers_; }
-  // Starts the servers and writes each key once, on all replicas.
+  // Starts the servers and writes each key once, on all replicas. Then one may be killed.
   Status prepare();
   Result<Row> run(const Work& work, const Pace& pace, Trouble& trouble);
 
@@ -78,7 +82,7 @@ class Side {
   Source drawing(const Work& work);
   bool holds(std::size_t node, const Act& act);
   // Until the servers do nothing any more; how long that took.
-  Duration wait_until_idle();
+  Duration wait_until_idle(bool wrote);
 
   const std::unique_ptr<Servers> servers_;
   const Population population_;

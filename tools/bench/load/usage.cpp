@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <sstream>
 #include <string>
@@ -38,8 +39,8 @@ double resident_of(pid_t process) {
 
 // The number behind a name and a colon.
 double number_after(const std::string& text, const std::string& name) {
-  const auto at = text.find("\n" + name + ": ");
-  return at == text.npos ? 0 : std::strtod(text.c_str() + at + name.size() + 3, nullptr);
+  const auto at = text.find("\n" + name + ":");
+  return at == text.npos ? 0 : std::strtod(text.c_str() + at + name.size() + 2, nullptr);
 }
 
 }  // namespace
@@ -49,6 +50,7 @@ Used used_by(const std::vector<pid_t>& processes) {
   for (const pid_t process : processes) {
     out.cpu += cpu_of(process);
     out.resident += resident_of(process);
+    out.peak = std::max(out.peak, 1024 * number_after(proc_file(process, "status"), "VmHWM"));
     const std::string io = proc_file(process, "io");
     out.disk += number_after(io, "write_bytes") - number_after(io, "cancelled_write_bytes");
   }

@@ -12,6 +12,7 @@ namespace parley::bench {
 struct Used {
   double cpu = 0;       // seconds, of all threads, also of those that have ended
   double resident = 0;  // bytes, now
+  double peak = 0;      // the highest resident bytes that one process has had
   double disk = 0;      // bytes handed to the disk
 };
 

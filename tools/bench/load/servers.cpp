@@ -1,0 +1,77 @@
+#include "tools/bench/load/servers.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <sstream>
+
+#include "replication/level.h"
+#include "tools/local/process.h"
+
+namespace parley::bench {
+namespace {
+
+constexpr std::array kWorkNames = {"put", "get", "mix", "ycsb-a", "ycsb-b"};
+
+std::string name_of_kind(Work::Kind kind) { return kWorkNames.at(static_cast<std::size_t>(kind)); }
+
+}  // namespace
+
+Result<Work> Work::parse(const std::string& text) {
+  const auto colon = std::min(text.find(':'), text.size());
+  const auto* const kind = std::find(kWorkNames.begin(), kWorkNames.end(), text.substr(0, colon));
+  if (kind == kWorkNames.end()) {
+    return Error{
+        ErrorCode::InvalidArgument,
+        "'" + text + "' is no work: it is put, get, mix, ycsb-a or ycsb-b, and perhaps :LEVEL"};
+  }
+  Work out;
+  out.kind = static_cast<Kind>(kind - kWorkNames.begin());
+  if (colon == text.size()) return out;
+  const auto level = replication::parse_level(text.substr(colon + 1));
+  if (!level) return level.error();
+  out.level = to_text(*level);
+  return out;
+}
+
+std::string Work::name() const { return name_of_kind(kind) + " " + level; }
+
+std::string Work::in_words(const std::string& read, const std::string& write) const {
+  if (kind == Kind::Get) return read;
+  if (kind == Kind::Put) return write;
+  return (is_ycsb() ? name_of_kind(kind) + " " : "") + read + ", " + write;
+}
+
+double Work::reads(double of_mix) const {
+  switch (kind) {
+    case Kind::Put: return 0;
+    case Kind::Get: return 1;
+    case Kind::YcsbA: return 0.5;
+    case Kind::YcsbB: return 0.95;
+    case Kind::Mix: break;
+  }
+  return of_mix;
+}
+
+std::optional<std::string> find_program(const std::string& name) {
+  const char* const path = std::getenv("PATH");
+  std::istringstream folders(path != nullptr ? path : "");
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    const std::string program = folder + "/" + name;
+    if (access(program.c_str(), X_OK) == 0) return program;
+  }
+  return std::nullopt;
+}
+
+std::string last_words_in(const std::string& log_file) {
+  const std::string text = local::read_file(log_file);
+  const auto end = text.find_last_not_of('\n');
+  if (end == text.npos) return "it said nothing";
+  const auto before = text.rfind('\n', end);
+  const std::size_t begin = before == text.npos ? 0 : before + 1;
+  return text.substr(begin, end + 1 - begin);
+}
+
+}  // namespace parley::bench
