@@ -68,11 +68,12 @@ AntiEntropy::AntiEntropy(const RepairWorld& world, SlotIndex& index, SharedCache
 }
 
 // A node that fetches what it lacks compares itself with everybody, and faster than others could
-// push all that to it.
+// push all that to it. But it may wait for a removal, which needs what it has.
 std::function<bool(const NodeId&)> AntiEntropy::liveness() const {
   return [view = world_.view()](const NodeId& node) {
     const auto* member = view == nullptr ? nullptr : view->find(node);
     if (member == nullptr || !view->is_up(node)) return false;
+    if (view->change != nullptr && view->change->is_removal()) return true;
     return member->record.serves || is_rebuilding(*view);
   };
 }

@@ -39,12 +39,11 @@ void RingRemoval::look() {
 void RingRemoval::step(const membership::View& view) {
   const NodeId lost = view.change->node();
   const membership::Member* member = view.find(lost);
-  const membership::Member* self = view.find(view.self);
-  if (member == nullptr || self == nullptr) return;
+  if (member == nullptr || !membership::may_lead_removal(view)) return;
   membership::RemovalSeen seen;
   seen.status = member->record.ring.status;
   seen.is_up = member->is_up();
-  seen.others_serve = view.others_serve() && self->serves();
+  seen.others_are_up = membership::remaining_are_up(view);
   seen.others_have_all = world_.takers.have_all();
   const auto next = membership::next_step(seen);
   if (!next) return;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "membership/topology/removal.h"
+
 namespace parley::api {
 namespace {
 
@@ -58,6 +60,8 @@ bool Takers::has_taken(std::uint64_t change) const {
   // Whoever reaches a node that the others take for lost is not ready to do without it.
   const bool is_back = view->change->is_removal() && view->is_up(view->change->node());
   if (is_back && !view->change->is_made()) return false;
+  // Another process with this node's id may still make quorums with the lost one.
+  if (view->change->is_removal() && gossiper_.may_run_twice()) return false;
   return repair_.has_all();
 }
 
@@ -85,7 +89,10 @@ bool Takers::have_all() const {
 
 std::string Takers::state() const {
   const auto view = gossiper_.view();
-  if (!view || !view->others_serve()) return "it waits until all other nodes serve";
+  const bool removes = view && view->change && view->change->is_removal();
+  if (!view || !(removes ? membership::remaining_are_up(*view) : view->others_serve())) {
+    return "it waits until all other nodes serve";
+  }
   const bool is_made = view->change && view->change->is_made();
   const auto left = missing();
   if (left.empty() && view->change && view->change->is_shift()) return "all data is copied";
@@ -111,7 +118,8 @@ void Takers::ask() {
   options.timeout = kQuestionTimeout;
   for (const membership::Member& member : view->members) {
     const NodeId node = member.record.node;
-    const bool asked = node != view->self && node != view->change->node() && member.serves() &&
+    const bool takes_part = view->change->is_removal() ? member.is_up() : member.serves();
+    const bool asked = node != view->self && node != view->change->node() && takes_part &&
                        (asks_again || !has_all_[node]);
     if (!asked || calls_.contains(node)) continue;
     options.callee = node;

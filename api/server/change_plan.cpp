@@ -171,6 +171,13 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   plan.lost_some = lost.some;
   plan.lost_most = lost.most;
   plan.lost_all = lost.all;
+  // A node that rebuilds itself may have forgotten what it acknowledged together with a lost one.
+  const std::size_t gone_count = gone.size();
+  for (const Member& member : view.members) {
+    const membership::NodeRecord& record = member.record;
+    if (are_lost && !record.serves && !has(gone, record.node)) gone.push_back(record.node);
+  }
+  if (gone.size() > gone_count) plan.lost_most = ring::shares_without(*at_first, gone, factor).most;
   return plan;
 }
 

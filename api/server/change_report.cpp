@@ -62,7 +62,8 @@ std::string state_of(const View& view, const Member& mover, const RingChange& ch
                                          : !record.ring.owns() || record.ring.is_removed()) {
       continue;
     }
-    if (!is_up || (!record.serves && record.node != mover.record.node)) add(down, record.address);
+    const bool must_serve = record.node != mover.record.node && !mover.record.ring.is_removed();
+    if (!is_up || (must_serve && !record.serves)) add(down, record.address);
   }
   if (!down.empty()) return "it waits until all nodes serve: " + down;
   for (const auto& [node, taken] : answers) {

@@ -250,7 +250,10 @@ void GossiperDriver::received(const Endpoint& from, ByteView bytes) {
   const auto datagram = decode_datagram(cluster_, bytes);
   if (!datagram.ok()) {
     switch (datagram.error().code) {
-      case ErrorCode::WrongCluster: metrics_.foreign.add(); break;
+      case ErrorCode::WrongCluster:
+        metrics_.foreign.add();
+        if (const auto caller = namesake_that_pings(cluster_, bytes)) ask_former(*caller, from);
+        break;
       case ErrorCode::Damaged: metrics_.damaged.add(); break;
       default: metrics_.malformed.add(); break;
     }
@@ -365,6 +368,8 @@ void GossiperDriver::publish(const std::vector<NodeId>& returned) {
       if (view_ && !view_->ring_saved) publish({});
     });
   }
+  if (former_ && former_->covers(records_.nodes())) return;
+  former_.reset();
   const ViewPtr shown = view_;
   for (MembershipObserver* observer : observers_) observer->view_changed(shown);
   for (const NodeId& node : returned) {

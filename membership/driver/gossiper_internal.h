@@ -10,6 +10,7 @@
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
 #include "membership/driver/recent_lines.h"
+#include "membership/identity/former_cluster.h"
 #include "membership/identity/inquiry.h"
 #include "membership/identity/own_life.h"
 #include "membership/peer_clocks.h"
@@ -44,7 +45,7 @@ class GossiperDriver final : public Gossiper {
   Status bind();
 
   void start(std::function<void(const Refusal&)> refused) override;
-  ViewPtr view() const override { return view_; }
+  ViewPtr view() const override { return former_ ? nullptr : view_; }
   std::string waiting_for() const override;
   bool accepts_writes() const override { return !desk_.stops_writes(loop_.now()); }
   void observe(MembershipObserver* observer) override { observers_.push_back(observer); }
@@ -134,6 +135,11 @@ class GossiperDriver final : public Gossiper {
   void log_foreign(const Endpoint& seed, const Error& reason);
   void begin_again_for(const Endpoint& seed);
 
+  // gossiper_former.cpp
+  void greet_stranger(const Endpoint& at);
+  void ask_former(const NodeId& caller, const Endpoint& at);
+  void heed_former(FormerCluster former);
+
   // gossiper_join.cpp
   void begin_joining();
   void carry_out(JoinOutbox out);
@@ -142,6 +148,7 @@ class GossiperDriver final : public Gossiper {
   void tell_done(const JoinOutbox::Grant& granter, bool gave_up);
   void take_place(const JoinOutbox::Place& place);
   void copy_first();
+  void join_anew();
   void found_cluster();
   void take_slots();
   void disown(const NodeRecord& later);
@@ -269,6 +276,8 @@ class GossiperDriver final : public Gossiper {
   GrantDesk desk_;
   WaitingJoiners waiting_joiners_;
   ViewPtr view_;
+  std::optional<FormerCluster> former_;  // while there is one, no other floor gets the view
+  Instant member_since_{}, ask_former_from_{};
   RecentLines logged_waiting_;
   std::optional<Instant> copy_logged_at_, foreign_seed_logged_at_, datagrams_logged_at_;
   std::size_t next_seed_ = 0;

@@ -84,6 +84,7 @@ void GossiperDriver::log_waiting() {
 }
 
 std::string GossiperDriver::waiting_for() const {
+  if (former_) return "its operator: " + way_back(*former_);
   if (own_life_.doubted() || !own_life_.serves()) {
     const auto& places = own_life_.places();
     const auto& objections = own_life_.objections();
@@ -164,6 +165,21 @@ void GossiperDriver::copy_first() {
   refuse(refusal);
 }
 
+// An id that is out stays out, so the next life joins under a new one. The directory stays bound to
+// its cluster: with a part of that one's data it must neither found nor join another.
+void GossiperDriver::join_anew() {
+  if (leaving_) return;
+  leaving_ = true;
+  member_ = false;
+  view_ = nullptr;
+  stop_timers();
+  Refusal refusal{{ErrorCode::NotReady,
+                   "this node's earlier join was taken back: it joins again as a new node"}};
+  refusal.later = self_.generation;
+  refusal.becomes = random_.id<NodeId>();
+  save([this, refusal] { refuse(refusal); });
+}
+
 void GossiperDriver::found_cluster() {
   if (given_up_) return take_cluster_back();
   cluster_.id = random_.id<ClusterId>();
@@ -202,6 +218,7 @@ void GossiperDriver::take_slots() {
     }
   }
   for (const HeldKeyspace& keyspace : shown.keyspaces) records_.merge(keyspace);
+  if (own != nullptr && own->ring.is_out()) return join_anew();
   const bool known = own != nullptr && own->ring.has_place();
   if (own != nullptr) {
     resumes_ = known;
@@ -241,6 +258,7 @@ void GossiperDriver::disown(const NodeRecord& later) {
 }
 
 void GossiperDriver::become_member() {
+  member_since_ = loop_.now();
   if (self_.rack != start_.self.rack) {
     log_.warn("membership.rack_stays", {{"is", self_.rack}, {"asked", start_.self.rack}});
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "membership/driver/gossiper_internal.h"
+#include "membership/topology/own_ring.h"
 #include "membership/topology/removal.h"
 
 namespace parley::membership {
@@ -16,7 +17,7 @@ void GossiperDriver::remove_members(const std::vector<NodeId>& lost, bool vouche
     const Member* member = view_ && member_ && !leaving_ ? view_->find(node) : nullptr;
     if (member == nullptr) return done(Error{ErrorCode::NotReady, "it is no member here", 500});
     if (member->record.ring.is_removed()) continue;
-    auto can = may_remove(*member, self_.serves);
+    auto can = may_remove(*member, may_lead_removal(*view_));
     if (!can.ok()) return done(can.error());
     left.push_back(node);
   }
@@ -41,7 +42,7 @@ Status GossiperDriver::begin_removal(const std::vector<NodeId>& lost, const Stat
     const Member* member = view_ ? view_->find(node) : nullptr;
     if (member == nullptr || member->record.ring.is_removed()) continue;
     if (!consent.ok()) return consent;
-    auto can = may_remove(*member, self_.serves);
+    auto can = may_remove(*member, may_lead_removal(*view_));
     if (!can.ok()) return can;
     steps.emplace_back(node, first_step(member->record.ring));
   }
@@ -95,6 +96,17 @@ bool GossiperDriver::is_dismissed(const MemberSync& message) {
                                    return record.node == self_.node && record.ring.is_out();
                                  });
   if (told == message.node_records.end() || self_.ring.has_left()) return false;
+  // A new start asks for a new join. A process that ran on, cut off, is what the operator aborted.
+  if (is_aborted_join(self_.ring) || (self_.ring.comes() && !view_)) {
+    join_anew();
+    return true;
+  }
+  if (self_.ring.comes()) {
+    refuse(
+        {{ErrorCode::Refused,
+          "this node was removed from its cluster before it had joined: to join, start it again"}});
+    return true;
+  }
   const bool has_left = told->ring.status == RingStatus::Left;
   refuse(
       {{ErrorCode::Refused,

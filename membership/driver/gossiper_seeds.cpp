@@ -195,12 +195,17 @@ void GossiperDriver::log_foreign(const Endpoint& seed, const Error& reason) {
   const Instant now = loop_.now();
   if (foreign_seed_logged_at_ && now - *foreign_seed_logged_at_ < kForeignLogInterval) return;
   foreign_seed_logged_at_ = now;
-  log_.error("membership.seed_of_another_cluster",
-             {{"seed", seed},
-              {"reason", reason.message},
-              {"advice",
-               "to stay in this node's cluster, remove the seed from --seed; to join the seed's, "
-               "start with an empty --data-dir"}});
+  const bool was_ours = view_ && view_->find_peer(seed) != nullptr;
+  log_.error(
+      "membership.seed_of_another_cluster",
+      {{"seed", seed},
+       {"reason", reason.message},
+       {"advice",
+        was_ours
+            ? "a member of this cluster had that address: if it has lost its data, start that node "
+              "with an empty --data-dir and another member as --seed"
+            : "to stay in this node's cluster, remove the seed from --seed; to join the seed's, "
+              "start with an empty --data-dir"}});
 }
 
 // This node consents to its own going as it does to a joiner: no writes from here on, and none that

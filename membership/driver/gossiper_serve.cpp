@@ -194,6 +194,7 @@ void GossiperDriver::serve_join_done(const runtime::RpcRequest& request,
   if (!done.ok()) return respond(done.error());
   if (!member_) return respond(Error{ErrorCode::NotReady, "no member of a cluster yet", 100});
   if (done->cluster != cluster_.id) {
+    if (!done->record.empty()) ask_former(done->node, done->record.front().peer());
     return respond(Error{ErrorCode::WrongCluster, "another cluster of the same name"});
   }
   if (!done->record.empty()) {

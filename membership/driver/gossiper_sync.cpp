@@ -145,6 +145,7 @@ void GossiperDriver::probe_over_stream(const SwimOutbox::StreamProbe& probe) {
          if (leaving_) return;
          SwimOutbox out;
          if (!answer.ok()) {
+           if (answer.error().code == ErrorCode::WrongCluster) return greet_stranger(probe.at);
            // Another node has the address now: as good as a refused connection.
            if (answer.error().code != ErrorCode::NotFound) return;
            swim_.on_refused(loop_.now(), {probe.node, probe.at, life}, out);

@@ -152,4 +152,11 @@ Result<Datagram> decode_datagram(const GossipCluster& cluster, ByteView bytes) {
   return read->datagram;
 }
 
+std::optional<NodeId> namesake_that_pings(const GossipCluster& cluster, ByteView bytes) {
+  const auto read = read_flat<wire::Datagram>(bytes.substr(kHeaderBytes), read_datagram);
+  if (!read || read->cluster.name_hash != cluster.name_hash) return std::nullopt;
+  if (read->datagram.kind != DatagramKind::Ping) return std::nullopt;
+  return read->datagram.sender;
+}
+
 }  // namespace parley::membership

@@ -53,7 +53,7 @@ Result<std::vector<Endpoint>> who_must_consent(const View& view, const std::vect
     if (!member.is_up()) {
       absent += " " + record.address;
       silent.push_back(record.node);
-    } else if (!member.serves()) {
+    } else if (!member.serves() && lost.empty()) {  // a rebuild may wait for this very removal
       rebuilding += " " + record.address;
     }
     members.push_back(record.peer());

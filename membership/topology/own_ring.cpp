@@ -48,6 +48,10 @@ RingStatus status_at_end(const RingRecord& ring) {
   return ring.shifts() ? RingStatus::Normal : RingStatus::Left;
 }
 
+bool is_aborted_join(const RingRecord& ring) {
+  return ring.status == RingStatus::Emptying && ring.slots.empty();
+}
+
 ResumedRing resume(const RingRecord& last, bool lacks_data) {
   ResumedRing out{last};
   // It had all its data, and was ended before it could say so; or it had not, and the old owners

@@ -24,6 +24,9 @@ bool may_stay(const ring::RingRecord& ring, bool ends);
 // What the disk says once a step ends, whether or not anybody has heard of it.
 ring::RingStatus status_at_end(const ring::RingRecord& ring);
 
+// Of a record that resume() gave: its join was taken back in an earlier life.
+bool is_aborted_join(const ring::RingRecord& ring);
+
 struct ResumedRing {
   ring::RingRecord record;
   bool ends = false;

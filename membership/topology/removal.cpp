@@ -15,32 +15,57 @@ bool has(const std::vector<NodeId>& nodes, const NodeId& node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
+bool remains(const Member& member) {
+  return member.record.ring.owns() && !member.record.ring.is_removed();
+}
+
 }  // namespace
 
-Status may_remove(const Member& lost, bool serves) {
+bool may_lead_removal(const View& view) {
+  const Member* self = view.find(view.self);
+  if (self != nullptr && self->record.serves) return true;
+  return std::none_of(view.members.begin(), view.members.end(),
+                      [](const Member& member) { return remains(member) && member.serves(); });
+}
+
+bool remaining_are_up(const View& view) {
+  return std::all_of(view.members.begin(), view.members.end(),
+                     [](const Member& member) { return !remains(member) || member.is_up(); });
+}
+
+Status may_remove(const Member& lost, bool leads) {
   const std::string& address = lost.record.address;
   if (lost.is_up()) {
     return Error{ErrorCode::Refused,
                  address + " is up: to let it leave, parley decommission " + address};
   }
-  if (!serves) return Error{ErrorCode::NotReady, "the node asked does not serve yet", 1000};
+  if (!leads) return Error{ErrorCode::NotReady, "the node asked does not serve yet", 1000};
   return Done{};
 }
 
 Status check_majority(const View& view, const std::vector<NodeId>& lost) {
   std::size_t owners = 0, remain = 0;
+  std::string rebuilding;
   for (const Member& member : view.members) {
     const NodeRecord& record = member.record;
     if (record.ring.owns() && !record.ring.comes()) ++owners;
     const bool is_gone = has(lost, record.node) || record.ring.is_removed();
-    if (record.node == view.self || (!is_gone && record.ring.has_place())) ++remain;
+    if (record.node != view.self && (is_gone || !record.ring.has_place())) continue;
+    if (record.serves || record.ring.comes()) {
+      ++remain;
+    } else {
+      rebuilding += " " + record.address;
+    }
   }
   if (2 * remain > owners) return Done{};
   const std::string address = view.find(lost.front())->record.address;
-  return Error{ErrorCode::Refused,
-               "those that remain are no majority, and cannot tell whether " + address +
-                   " is lost or only cut off: replace it (parleyd --replace " + address +
-                   "), or use parley recover if you know that it is lost for ever"};
+  return Error{
+      ErrorCode::Refused,
+      "those that remain are no majority, and cannot tell whether " + address +
+          " is lost or only cut off: replace it (parleyd --replace " + address +
+          "), or use parley recover if you know that it is lost for ever" +
+          (rebuilding.empty() ? ""
+                              : ". Nodes that still fetch their data do not count:" + rebuilding)};
 }
 
 bool others_have_keys(const View& view, const std::vector<NodeId>& lost) {
@@ -65,18 +90,20 @@ RingStatus first_step(const ring::RingRecord& ring) {
 
 std::optional<ring::RingStatus> next_step(const RemovalSeen& seen) {
   using ring::RingStatus;
-  if (!seen.others_serve || !seen.others_have_all) return std::nullopt;
+  if (!seen.others_are_up || !seen.others_have_all) return std::nullopt;
   if (seen.status == RingStatus::Removing && !seen.is_up) return RingStatus::Dropped;
   if (seen.status == RingStatus::Dropped) return RingStatus::Removed;
   return std::nullopt;
 }
 
 std::optional<NodeId> remover_of(const View& view, const NodeId& lost) {
+  std::optional<NodeId> rebuilding;
   for (const Member& member : view.members) {
-    const bool can = member.record.node != lost && member.record.ring.owns() && member.serves();
-    if (can) return member.record.node;
+    if (member.record.node == lost || !member.record.ring.owns()) continue;
+    if (member.serves()) return member.record.node;
+    if (member.is_up() && !rebuilding) rebuilding = member.record.node;
   }
-  return std::nullopt;
+  return rebuilding;
 }
 
 }  // namespace parley::membership

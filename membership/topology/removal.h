@@ -26,11 +26,19 @@ inline constexpr const char* kRacksDoNotCount =
     "racks do not count in this cluster: start the node with another --rack to change what is "
     "shown";
 
-// Refused: it is up. `serves`: the node that is asked to remove it does.
-Status may_remove(const Member& lost, bool serves);
+// Refused: it is up. `leads`: may_lead_removal() of the node that is asked.
+Status may_remove(const Member& lost, bool leads);
+
+// A node that rebuilds itself leaves a removal to those that serve, if there are any.
+bool may_lead_removal(const View& view);
+
+// Are all owners up that remain? They need not serve, as a rebuild waits for the lost nodes until
+// these are dropped.
+bool remaining_are_up(const View& view);
 
 // On both sides of a cut it would look right to remove the other one. Only one can be a majority.
-// Refused: those that remain are none.
+// A node that rebuilds itself does not count: it may replace one that runs on the other side.
+// Refused: those that remain are no majority.
 Status check_majority(const View& view, const std::vector<NodeId>& lost);
 
 // Does anybody who remains own keys? A node that changes its rack has none for a while.
@@ -42,13 +50,14 @@ ring::RingStatus first_step(const ring::RingRecord& ring);
 struct RemovalSeen {
   ring::RingStatus status = ring::RingStatus::Normal;  // of the lost node
   bool is_up = false;                                  // it is back
-  bool others_serve = false;
+  bool others_are_up = false;
   bool others_have_all = false;  // that they need of this very step
 };
 // The status that it gets now; nullopt: it keeps the one that it has.
 std::optional<ring::RingStatus> next_step(const RemovalSeen& seen);
 
-// Who goes on with the removal of this node unless it is told to: the first that serves.
+// Who goes on with the removal of this node unless it is told to: the first that serves, or
+// the first that is up if all rebuild themselves.
 std::optional<NodeId> remover_of(const View& view, const NodeId& lost);
 
 }  // namespace parley::membership

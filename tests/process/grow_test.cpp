@@ -193,6 +193,11 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   REQUIRE(cluster.wait_ready(5, 60s));
   CHECK(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 5}); }));
   CHECK(count_wrong(*cluster.client({5}, 20s, false), expected) == 0);
+  // Both join when they are started again, with the directories that they have.
+  for (const std::size_t node : {3U, 4U}) cluster.launch(node);
+  for (const std::size_t node : {3U, 4U}) REQUIRE(cluster.wait_ready(node, 60s));
+  CHECK(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 3, 4, 5}); }));
+  CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
 }
 
 TEST_CASE("grow: a new node says whom it waits for, and joins later (a majority is down)",

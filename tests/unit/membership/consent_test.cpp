@@ -35,12 +35,13 @@ constexpr Instant kAsked{Duration(1s)};
 }  // namespace
 
 TEST_CASE("consent: nobody is advised to remove a node that rebuilds itself", "[membership]") {
-  View view = view_of({kIn, kIn, kIn, kIn});
+  View view = view_of({kIn, kIn, kIn, kIn, kIn});
   view.members[3].record.serves = false;
   CHECK(who_must_consent(view, {}).error().message.find("fetch their data: 127.0.0.4") !=
         std::string::npos);
   view.members[2].liveness = Liveness::Dead;
   CHECK(who_must_consent(view, {}).error().message.ends_with("parley remove 127.0.0.3"));
+  CHECK(*who_must_consent(view, {id(3)}) == std::vector{at(2), at(4), at(5)});
 }
 
 TEST_CASE("consent: all others that own keys are asked, but for those that are lost",

@@ -59,6 +59,21 @@ TEST_CASE("removal: only a majority may remove the others", "[membership]") {
   CHECK(check_majority(view_of({kIn, kIn, kIn, RingStatus::Joining}), {id(3)}));
 }
 
+TEST_CASE("removal: a node that rebuilds itself takes part, and makes no majority",
+          "[membership]") {
+  View view = view_of({kIn, kIn, RingStatus::Removing});
+  view.members[2].liveness = Liveness::Dead;
+  CHECK(check_majority(view, {id(3)}));
+  view.members[0].record.serves = false;
+  CHECK(check_majority(view, {id(3)}).error().message.ends_with("do not count: 127.0.0.1"));
+  CHECK(remaining_are_up(view));
+  CHECK_FALSE(may_lead_removal(view));
+  view.members[1].record.serves = false;
+  CHECK(may_lead_removal(view));
+  view.members[1].liveness = Liveness::Dead;
+  CHECK_FALSE(remaining_are_up(view));
+}
+
 TEST_CASE("removal: somebody has to have keys", "[membership]") {
   const View view = view_of({kIn, kIn, RingStatus::Removing});
   CHECK(others_have_keys(view, {id(2)}));
@@ -83,7 +98,7 @@ TEST_CASE("removal: how it begins follows from what the lost node was doing", "[
 TEST_CASE("removal: each step waits for all others, and only the first for the lost node",
           "[membership]") {
   struct Row {
-    RemovalSeen seen;  // status, it is up, others serve, others have all
+    RemovalSeen seen;  // status, it is up, others are up, others have all
     std::optional<RingStatus> next;
   };
   const std::vector<Row> rows = {
@@ -102,7 +117,7 @@ TEST_CASE("removal: each step waits for all others, and only the first for the l
   };
   for (const Row& row : rows) {
     INFO(static_cast<int>(row.seen.status)
-         << row.seen.is_up << row.seen.others_serve << row.seen.others_have_all);
+         << row.seen.is_up << row.seen.others_are_up << row.seen.others_have_all);
     CHECK(next_step(row.seen) == row.next);
   }
 }
@@ -122,6 +137,8 @@ TEST_CASE("removal: the first node that serves goes on with it", "[membership]")
   view.members[1].record.serves = false;
   CHECK(remover_of(view, id(4)) == id(3));
   view.members[2].record.ring.status = RingStatus::Joining;
+  CHECK(remover_of(view, id(4)) == id(2));  // nobody serves
+  view.members[1].liveness = Liveness::Dead;
   CHECK(remover_of(view, id(4)) == std::nullopt);
 }
 

@@ -220,7 +220,10 @@ void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan) {
     return say(plan.address + (is_shift(way) ? " has all keys" : " cannot leave") +
                ": it is the only node");
   }
-  if (!absent.empty()) say("it has to wait for " + absent + ", as all others have to serve");
+  if (!absent.empty()) {
+    say("it has to wait for " + absent + ", as all others have to " +
+        (is_removal(way) ? "be up and fetch each other's data" : "serve"));
+  }
   if (!plan.moving.empty()) {
     say("it has to wait for " + plan.moving + ", which joins, leaves or shifts at the moment" +
         (is_removal(way) ? ": take that back first (parley topology abort), or if it is lost too, "
