@@ -136,19 +136,33 @@ struct HintKeeper::Dropping {
 };
 
 void HintKeeper::drop(const std::optional<NodeId>& target, Completion<std::uint64_t> done) {
+  if (drops_.size() >= records_.limits().updates_most) {
+    return post_([done = std::move(done)] { done(queue_full()); });
+  }
   const auto it = std::make_shared<Dropping>();
   it->done = std::move(done);
   for (const auto& [one, sums] : totals()) {
     if (one == target.value_or(one)) it->targets.push_back(one);
   }
-  post_([this, it] { drop_next(it); });
+  drops_.push_back(it);
+  if (drops_.size() == 1) post_([this, it] { drop_next(it); });
 }
 
 void HintKeeper::drop_next(const std::shared_ptr<Dropping>& it) {
-  if (!it->dropped || it->targets.empty()) return it->done(it->dropped);
+  std::erase_if(it->targets, [&](const NodeId& target) {
+    const auto sums = totals().find(target);
+    return !it->after && (sums == totals().end() || sums->second.hints == sums->second.sole_hints);
+  });
+  if (!it->dropped || it->targets.empty()) {
+    drops_.pop_front();
+    if (!drops_.empty()) post_([this, next = drops_.front()] { drop_next(next); });
+    return it->done(it->dropped);
+  }
   const std::size_t limit = std::min(kMaxDroppedAtOnce, records_.limits().updates_most / 2);
   list(it->targets.back(), it->after, limit, 4_MiB, [this, it](const Result<Rows>& rows) {
-    rows ? drop_listed(it, *rows) : it->done(rows.error());
+    if (rows) return drop_listed(it, *rows);
+    it->dropped = rows.error();
+    drop_next(it);
   });
 }
 

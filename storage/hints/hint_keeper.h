@@ -2,6 +2,7 @@
 // store.h. Loop only.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -44,6 +45,7 @@ class HintKeeper {
 
   RecordKeeper& records_;
   HintLedger ledger_;
+  std::deque<std::shared_ptr<Dropping>> drops_;  // one at a time, or each would read every hint
   const WallTime opened_;
   const std::function<void(runtime::Task)> post_;
 };

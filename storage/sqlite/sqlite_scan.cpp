@@ -83,8 +83,11 @@ void scan_hints(const Connection& connection, RecordMemory& memory, StoredState&
   };
   OldHints(connection).for_each(count_row);
   TableCursor rows(connection, TableCursor::Columns::All);
+  int others = 0;
   for (bool more = rows.seek_after({kFirstHintKeyspace, 0, {}}); more; more = rows.next()) {
-    if (!is_hint_keyspace(rows.key().keyspace)) break;
+    others = is_hint_keyspace(rows.key().keyspace) ? 0 : others + 1;
+    if (others == 2) break;
+    if (others == 1) continue;  // its keyspace may have rotted
     const Found head = rows.load(Detail::Summary).found;
     count_row(rows.key(), hint_share_of(head.value, rows.value_bytes(), state.opened));
   }

@@ -26,9 +26,8 @@ Bytes encode_progress(const RecordKey& key) {
 }
 
 bool is_too_large(const TableRow& row) {
-  const auto& reference = row.reference();
-  if (row.key().key.size() > kMaxRowKeyBytes && !(reference && reference->key_rest)) return true;
-  return !reference && row.value_bytes() > kMaxRowValueBytes;
+  return !row.reference() &&
+         (row.key().key.size() > kMaxRowKeyBytes || row.value_bytes() > kMaxRowValueBytes);
 }
 
 }  // namespace
@@ -44,21 +43,24 @@ bool migrate_some(const Connection& connection, TableWriter& table, WriterRows& 
   RecordKey passed = decode_progress(*progress);
   std::vector<ListedRecord> large;
   TableCursor cursor(connection, TableCursor::Columns::All);
+  TableLookup lookup(connection);
   bool more = cursor.seek_after(passed);
   for (std::size_t bytes = 0; more; more = cursor.next()) {
-    // The key of a damaged row may have rotted, and would lead the next step astray.
-    Found found = cursor.load(is_too_large(cursor) ? Detail::Value : Detail::Digest).found;
-    if (found.condition != Condition::Sound) continue;
+    bytes += kStepRowBytes + cursor.key().key.size();
+    if (!is_too_large(cursor) && bytes < kMaxStepBytes && !is_late()) continue;
+    // A row whose key or token has rotted would lead the next step astray, so it is left as it is.
+    const ClosesRow closes(lookup);
+    if (cursor.key() <= passed || !lookup.find(cursor.key())) continue;
     passed = cursor.key().copy();
-    bytes += kStepRowBytes + passed.key.size() + found.value.size();
-    if (is_too_large(cursor)) large.push_back({passed, std::move(found)});
+    if (is_too_large(cursor)) {
+      bytes += cursor.value_bytes();
+      Found found = cursor.load().found;
+      if (found.condition == Condition::Sound) large.push_back({passed, std::move(found)});
+    }
     if (bytes >= kMaxStepBytes || is_late()) break;
   }
   cursor.close();
-  for (const auto& [key, found] : large) {
-    if (key.key.size() > kMaxRowKeyBytes) table.erase(key);
-    table.put(key, found.digest, found.value);
-  }
+  for (const auto& [key, found] : large) table.put(key, found.digest, found.value);
   more ? rows.put_named(kMigrationName, encode_progress(passed)) : rows.erase_named(kMigrationName);
   return more;
 }

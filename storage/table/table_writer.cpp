@@ -12,6 +12,9 @@ namespace {
 constexpr const char* kPutRow =
     "INSERT INTO records(keyspace, token, key, digest, value) VALUES(?1,?2,?3,?4,?5) "
     "ON CONFLICT(keyspace, token, key) DO UPDATE SET digest=excluded.digest, value=excluded.value";
+// A reference would lose its blobs, and a much larger row would keep its room.
+constexpr const char* kUnlessLarger =
+    " WHERE length(value)<length(excluded.value)+128 AND value<x'ff'";
 
 ByteView row_key_of(const KeyView& key, const Reference& blobs) {
   return blobs.key_rest ? key.key.substr(0, kKeyPrefixBytes) : key.key;
@@ -24,8 +27,7 @@ TableWriter::TableWriter(const Connection& connection, Summarize summarize)
       summarize_(summarize),
       lookup_(connection),
       cursor_(connection, TableCursor::Columns::All),
-      // It leaves a reference alone, whose blobs would be lost.
-      put_plain_(connection, (std::string(kPutRow) + " WHERE value<x'ff'").c_str()),
+      put_plain_(connection, (std::string(kPutRow) + kUnlessLarger).c_str()),
       put_(connection, kPutRow),
       erase_(connection, "DELETE FROM records WHERE keyspace=?1 AND token=?2 AND key=?3"),
       add_blob_(connection, "INSERT INTO blobs(bytes) VALUES(?1)"),
@@ -44,7 +46,11 @@ void TableWriter::put(const KeyView& key, std::uint64_t digest, ByteView value) 
         .run();
     if (sqlite3_changes(connection_.get()) > 0) return;
   }
-  const auto old = blobs_of(key);
+  auto old = blobs_of(key);
+  if (old && !old->key_rest && !old->value) {
+    erase(key);  // SQLite merges pages when rows go, but not when they shrink
+    old.reset();
+  }
   Reference blobs = old.value_or(Reference{});
   if (!old && !is_short && claim_prefix(key) && key.key.size() > kMaxRowKeyBytes) {
     blobs.key_rest = write_blob({}, key.key.substr(kKeyPrefixBytes));

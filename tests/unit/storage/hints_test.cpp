@@ -135,6 +135,21 @@ TEST_CASE("hints: dropping spares sole ones and other targets, over many slices"
   CHECK(scanned.oldest == totals.oldest);
 }
 
+TEST_CASE("hints: many drops at once erase each hint once") {
+  StoreCase test;
+  for (int i = 0; i < 50; ++i) {
+    REQUIRE(test.update_hint({node_id(1), nth(i)}, i == 0, {1}, put("v")).ok());
+  }
+  const auto before = test.metric("parley_store_updates_total");
+  std::vector<std::uint64_t> dropped;
+  for (int i = 0; i < 3; ++i) {
+    test.store->drop_hints(node_id(1), [&](const auto& count) { dropped.push_back(*count); });
+  }
+  test.world.run_for(0ms);
+  CHECK(dropped == std::vector<std::uint64_t>{49, 0, 0});
+  CHECK(test.metric("parley_store_updates_total") - before == 49);
+}
+
 TEST_CASE("hints: a store that holds a hint alone holds data") {
   StoreCase test;
   CHECK_FALSE(test.store->holds_data());

@@ -106,6 +106,19 @@ TEST_CASE_METHOD(BareTable, "table: the value stands in for a summary that has r
   CHECK(cursor.load(Detail::Summary).found.value.size() == (rots ? 1000 : 70));
 }
 
+TEST_CASE_METHOD(BareTable, "table: rows that shrink free their pages (an older format, deletes)") {
+  const std::size_t bytes = GENERATE(800U, 60U);
+  file.exec(
+      "BEGIN; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<1000) "
+      "INSERT INTO records SELECT 1, i, x'6b', 1, zeroblob(800) FROM n");
+  const auto used = [this] {
+    return file.number("PRAGMA page_count") - file.number("PRAGMA freelist_count");
+  };
+  const auto before = used();
+  for (int i = 1; i <= 1000; ++i) write(record_key("k", loaded_token(i)), Bytes(bytes, 'v'));
+  CHECK(used() < (bytes == 800 ? before * 4 / 3 : before / 4));
+}
+
 TEST_CASE("table: the bytes of a reference stay as they are") {
   CHECK(to_hex(Reference{{1, 2}, {3, 4}, "summary"}.encode("key")) ==
         "ff010000000000000002000000030000000000000004000000889bae4dfee24e9f73756d6d617279");
