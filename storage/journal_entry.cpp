@@ -35,6 +35,12 @@ void append_entry(ByteWriter& out, const Version& version) {
   out.raw(version.value());
 }
 
+bool starts_with_entry(ByteView bytes) {
+  ByteReader in(bytes);
+  const ByteView head = in.raw(kCheckedBytes);
+  return in.number<std::uint32_t>() == check_of(head) && in.ok();
+}
+
 std::optional<JournalEntry> take_entry(ByteView& in) {
   ByteReader reader(in);
   JournalEntry out;

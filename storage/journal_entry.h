@@ -28,6 +28,8 @@ struct JournalEntry {
 void append_entry(ByteWriter& out, const Version& version);
 std::size_t entry_bytes(const Version& version);
 
+// Only the head is looked at.
+bool starts_with_entry(ByteView bytes);
 // Takes the first entry from `in`. nullopt: what stands there is none, and whatever follows cannot
 // be found.
 std::optional<JournalEntry> take_entry(ByteView& in);

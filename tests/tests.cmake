@@ -215,6 +215,10 @@ function(parley_sim_tests)
   # Keys and values of all sizes.
   add_test(NAME sim.seeds.sizes COMMAND parley-sim --first 1000001 --seeds 60 --jobs 2 --shrink 30)
   set_tests_properties(sim.seeds.sizes PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # Pages turn to zeros on several nodes at once.
+  add_test(NAME sim.seeds.bad_pages COMMAND parley-sim --first 300001 --seeds 20 --twice --jobs 2
+           --shrink 30 --keys 40 --faults bad-pages,kill,power-cut,cut)
+  set_tests_properties(sim.seeds.bad_pages PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --faults copies,kill,cut,pause,power-cut)

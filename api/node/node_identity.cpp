@@ -51,11 +51,15 @@ Result<Generation> stored_rebuild(const storage::Store& store) {
   return later;
 }
 
-void store_rebuild(storage::Store& store, Generation later, std::function<void(Status)> done) {
+Bytes encode_rebuild(Generation later) {
   ByteWriter out;
   out.number(kFormat);
   out.number(later);
-  store.put_named(Bytes(kRebuildName), out.take(), std::move(done));
+  return out.take();
+}
+
+void store_rebuild(storage::Store& store, Generation later, std::function<void(Status)> done) {
+  store.put_named(Bytes(kRebuildName), encode_rebuild(later), std::move(done));
 }
 
 Generation stored_generation(const storage::Store& store, ByteView name) {
@@ -92,6 +96,13 @@ void begin_rebuild(storage::Store& store, Generation later, std::function<void(S
 
 void end_rebuild(storage::Store& store, std::function<void(Status)> done) {
   store_rebuild(store, 0, std::move(done));
+}
+
+// The next life exceeds the stored generation in any case. A mark that is there may name a later
+// one.
+void mark_forgetful(std::map<Bytes, Bytes, std::less<>>& named) {
+  Bytes& mark = named[Bytes(kRebuildName)];
+  if (mark.empty() || mark == encode_rebuild(0)) mark = encode_rebuild(1);
 }
 
 void end_life(storage::Store& store, const NodeIdentity& identity) {

@@ -28,6 +28,8 @@ struct NodeIdentity {
 // That is the one step to take: begin_life does the rest, at each start until end_rebuild.
 void begin_rebuild(storage::Store& store, Generation later, std::function<void(Status)> done);
 void end_rebuild(storage::Store& store, std::function<void(Status)> done);
+// The same mark as begin_rebuild, in the named values of a file that is being salvaged.
+void mark_forgetful(std::map<Bytes, Bytes, std::less<>>& named);
 
 // Durably makes this data directory, which holds nothing, that member's. After begin_rebuild, which
 // keeps the next life from serving without the member's data.

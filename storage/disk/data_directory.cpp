@@ -18,9 +18,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::array<const char*, 6> kFiles = {"parley.db",     "parley.db-wal",
-                                               "parley.db-shm", "parley.db-journal",
-                                               "parley.lock",   "console-token"};
+constexpr std::array<const char*, 7> kFiles = {
+    "parley.db",   "parley.db-wal", "parley.db-shm",  "parley.db-journal",
+    "parley.lock", "console-token", "parley.db.named"};
 constexpr mode_t kOthers = S_IRWXG | S_IRWXO;
 
 std::optional<mode_t> mode_of(const std::string& path) {
@@ -37,7 +37,8 @@ std::string octal(mode_t mode) {
 
 // A mount point has `lost+found`.
 bool is_ours(const std::string& name) {
-  return name == "lost+found" || std::find(kFiles.begin(), kFiles.end(), name) != kFiles.end();
+  return name == "lost+found" || name.starts_with("parley.db.") ||
+         std::find(kFiles.begin(), kFiles.end(), name) != kFiles.end();
 }
 
 // Empty: the directory is Parley's alone.

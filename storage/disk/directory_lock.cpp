@@ -17,9 +17,20 @@ Result<std::unique_ptr<DirectoryLock>> DirectoryLock::take(const std::string& di
   const Status made = make_data_directory(directory, sync_directory);
   if (!made) return made.error();
   const std::string path = directory + "/parley.lock";
-  const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  return hold(directory, ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX);
+}
+
+Result<std::unique_ptr<DirectoryLock>> DirectoryLock::share(const std::string& directory) {
+  const std::string path = directory + "/parley.lock";
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0 && errno == ENOENT) return std::unique_ptr<DirectoryLock>();
+  return hold(directory, descriptor, LOCK_SH);
+}
+
+Result<std::unique_ptr<DirectoryLock>> DirectoryLock::hold(const std::string& directory,
+                                                           int descriptor, int mode) {
   if (descriptor < 0) return refused_directory(directory, errno);
-  if (::flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
+  if (::flock(descriptor, mode | LOCK_NB) != 0) {
     const int number = errno;
     ::close(descriptor);
     if (number != EWOULDBLOCK) return refused_directory(directory, number);

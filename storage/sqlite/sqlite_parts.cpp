@@ -20,6 +20,14 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
     auto lock = DirectoryLock::take(directory);
     if (!lock) return lock.error();
     parts->lock = std::move(*lock);
+  }
+  const DataFiles files(settings, directory);
+  try {
+    files.finish_replacement();
+  } catch (const SqliteError& error) {
+    return open_error(path, error);
+  }
+  if (settings.real_directory) {
     close_to_others(directory, log);
     const Status made = make_private_file(path);
     if (!made) return made.error();
@@ -48,6 +56,7 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
     return Error{ErrorCode::Damaged,
                  path + ": damaged: " + parts->state.damaged + " fails its checksum"};
   }
+  if (settings.copies_named) parts->state.backup = std::make_unique<NamedBackup>(files, log);
   return parts;
 }
 

@@ -24,7 +24,7 @@ std::optional<RawFile> RawFile::open(const std::string& path, const std::string&
   int exists = 0;
   code = vfs->xAccess(vfs, full.c_str(), SQLITE_ACCESS_EXISTS, &exists);
   if (code != SQLITE_OK) throw SqliteError{code, "cannot be looked at"};
-  if (exists == 0) return std::nullopt;
+  if (exists == 0 && (flags & SQLITE_OPEN_CREATE) == 0) return std::nullopt;
   RawFile out;
   out.memory_.resize(static_cast<std::size_t>(vfs->szOsFile) / sizeof(std::max_align_t) + 1);
   out.file()->pMethods = nullptr;
@@ -60,6 +60,17 @@ void RawFile::read(std::size_t at, std::span<char> into) {
   check(file()->pMethods->xRead(file(), into.data(), static_cast<int>(into.size()),
                                 static_cast<sqlite3_int64>(at)),
         "cannot be read");
+}
+
+bool RawFile::try_read(std::size_t at, std::span<char> into) {
+  try {
+    read(at, into);
+    return true;
+  } catch (const SqliteError& error) {
+    if (!error.corrupt()) throw;
+    std::ranges::fill(into, '\0');
+    return false;
+  }
 }
 
 void RawFile::write(std::size_t at, ByteView bytes) {

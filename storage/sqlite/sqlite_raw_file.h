@@ -18,7 +18,7 @@ namespace parley::storage {
 // Every call throws SqliteError.
 class RawFile {
  public:
-  // nullopt: there is no such file. `flags` as for sqlite3_vfs::xOpen; nothing is created.
+  // nullopt: there is no such file. `flags` as for sqlite3_vfs::xOpen.
   static std::optional<RawFile> open(const std::string& path, const std::string& vfs, int flags);
   RawFile(RawFile&& other) noexcept;
   RawFile& operator=(RawFile&&) = delete;
@@ -26,6 +26,8 @@ class RawFile {
 
   std::size_t size();
   void read(std::size_t at, std::span<char> into);  // all of it must be there
+  // False, and zeros: a bad sector. Other errors say nothing about the data, and are thrown.
+  bool try_read(std::size_t at, std::span<char> into);
   void write(std::size_t at, ByteView bytes);
   void sync();
 

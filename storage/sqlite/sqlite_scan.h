@@ -9,6 +9,7 @@
 #include "storage/hints/hint_ledger.h"
 #include "storage/memtable/fold_marks.h"
 #include "storage/memtable/record_memory.h"
+#include "storage/salvage/named_backup.h"
 #include "storage/table/sqlite_table_walk.h"
 
 namespace parley::storage {
@@ -22,8 +23,9 @@ struct StoredState {
   bool is_migrating = false;
   WallTime opened;
   HintLedger hints;
-  std::map<Bytes, Bytes, std::less<>> named;
-  std::string damaged;  // what cannot be used, in words; empty: nothing
+  NamedValues named;
+  std::unique_ptr<NamedBackup> backup;  // may be none
+  std::string damaged;                  // what cannot be used, in words; empty: nothing
 };
 
 // Puts into `memory` what the journal has and the table may lack. The survey reads one page,

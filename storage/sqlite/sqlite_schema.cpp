@@ -105,15 +105,6 @@ std::optional<Error> judge_identity(const std::string& path, std::int64_t applic
   return std::nullopt;
 }
 
-// SQLite replays logs and rewrites headers when it opens a file, so foreign files are refused
-// before. Offsets: the database header of SQLite's file format, 1.3.
-std::optional<Error> judge_header(const std::string& path, const Bytes& header) {
-  if (header.size() < kHeaderBytes || header.substr(0, 16) != Bytes("SQLite format 3\0", 16)) {
-    return damaged(path, "not a database");
-  }
-  return judge_identity(path, big_endian(header, 68), big_endian(header, 60));
-}
-
 void create_schema(const Connection& connection) {
   // In rollback mode and in one transaction: the file's own header is complete from the start,
   // and a crash in between leaves an empty file.
@@ -181,6 +172,23 @@ Result<Connection> open_checked(const std::string& path, const std::string& vfs,
 }
 
 }  // namespace
+
+// SQLite replays logs and rewrites headers when it opens a file, so foreign files are refused
+// before. Offsets: the database header of SQLite's file format, 1.3.
+std::optional<Error> judge_header(const std::string& path, const Bytes& header) {
+  if (header.size() < kHeaderBytes || header.substr(0, 16) != Bytes("SQLite format 3\0", 16)) {
+    return damaged(path, "not a database");
+  }
+  return judge_identity(path, big_endian(header, 68), big_endian(header, 60));
+}
+
+Connection create_without_log(const std::string& path, const std::string& vfs) {
+  Connection connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs);
+  set_up(connection);
+  connection.exec("PRAGMA journal_mode=MEMORY");
+  create_schema(connection);
+  return connection;
+}
 
 Result<Connection> open_writing(const std::string& path, const std::string& vfs,
                                 Synchronous synchronous) {

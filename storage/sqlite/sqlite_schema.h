@@ -2,6 +2,7 @@
 // is trusted (docs/storage.md).
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "base/ids.h"
@@ -41,6 +42,11 @@ Result<Connection> open_writing(const std::string& path, const std::string& vfs,
                                 Synchronous synchronous);
 // Throws SqliteError.
 Connection open_reading(const std::string& path, const std::string& vfs);
+// A new database, of which a crash before the last commit leaves nothing useful. Throws
+// SqliteError.
+Connection create_without_log(const std::string& path, const std::string& vfs);
+// What is wrong with a file that begins with these bytes.
+std::optional<Error> judge_header(const std::string& path, const Bytes& header);
 
 // One clear line, with the code that a caller of open can act on.
 Error open_error(const std::string& path, const SqliteError& error);

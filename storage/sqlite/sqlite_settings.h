@@ -1,5 +1,5 @@
-// What a simulator or a test may change about the engine; the daemon sets only `summarize`. Not
-// part of the floor's contract.
+// What a simulator or a test may change about the engine; the daemon sets only `summarize` and
+// `copies_named`. Not part of the floor's contract.
 #pragma once
 
 #include <functional>
@@ -41,6 +41,11 @@ struct SqliteSettings {
   bool glances = true;
   // False for a VFS whose files are not on this machine's disk: no directory, no lock file.
   bool real_directory = true;
+  // Only without a real directory: renames a file in it durably, which no VFS can. False: it
+  // failed.
+  std::function<bool(const std::string& from, const std::string& to)> rename;
+  // Keeps a second copy of the named values (salvage/named_backup.h).
+  bool copies_named = false;
 };
 
 Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& settings,

@@ -20,7 +20,11 @@ struct SqliteError {
   int primary() const { return code & 0xff; }
   // The second: no room for the shared index of the write-ahead log.
   bool disk_full() const { return primary() == SQLITE_FULL || code == SQLITE_IOERR_SHMSIZE; }
-  bool corrupt() const { return primary() == SQLITE_CORRUPT || primary() == SQLITE_NOTADB; }
+  // The third: the medium cannot give a sector (EIO).
+  bool corrupt() const {
+    return primary() == SQLITE_CORRUPT || primary() == SQLITE_NOTADB ||
+           code == SQLITE_IOERR_CORRUPTFS;
+  }
   bool busy() const { return primary() == SQLITE_BUSY || primary() == SQLITE_LOCKED; }
 };
 

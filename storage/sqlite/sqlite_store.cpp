@@ -356,6 +356,7 @@ void SqliteStore::tell(const Change& change) {
     } else {
       state_.named.erase(named.name);
     }
+    if (state_.backup) state_.backup->save(state_.named);
   }
 }
 

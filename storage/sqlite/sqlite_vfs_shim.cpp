@@ -9,6 +9,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "storage/salvage/btree_page.h"
 #include "storage/sqlite/log_frames.h"
 #include "storage/sqlite/sqlite_schema.h"
 
@@ -120,11 +121,23 @@ int file_close(sqlite3_file* file) {
   file->pMethods = nullptr;
   return code;
 }
+int check_page(sqlite3_file* real, ByteView page) {
+  if (!has_blank_row(page)) return SQLITE_OK;
+  // In a huge file an overflow page, which begins with a page number, may look like that.
+  sqlite3_int64 size = 0;
+  if (const int code = real->pMethods->xFileSize(real, &size)) return code;
+  constexpr sqlite3_int64 kMaxLoggedPages = 1 << 24;  // that the file does not have yet
+  return number_at(page, 0) > size / kPageBytes + kMaxLoggedPages ? SQLITE_CORRUPT : SQLITE_OK;
+}
 int file_read(sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
-  if (const int code = write_held(file)) return code;
+  if (const int held = write_held(file)) return held;
   if (LogFrames* const frames = shim_of(file).frames) frames->note_read(offset);
-  return guarded(file, VfsCall::Read, {}, offset,
-                 [&](sqlite3_file* real) { return real->pMethods->xRead(real, to, size, offset); });
+  const int code = guarded(file, VfsCall::Read, {}, offset, [&](sqlite3_file* real) {
+    return real->pMethods->xRead(real, to, size, offset);
+  });
+  if (code != SQLITE_OK || size != kPageBytes || shim_of(file).kind != VfsFile::Database)
+    return code;
+  return check_page(real_of(file), {static_cast<const char*>(to), kPageBytes});
 }
 int file_write(sqlite3_file* file, const void* from, int size, sqlite3_int64 offset) {
   const ByteView data(static_cast<const char*>(from), static_cast<std::size_t>(size));

@@ -1,6 +1,6 @@
 // A SQLite VFS that passes every call on to another one and lets a subclass see, and veto, the
 // calls that move data: syncs are counted in production, and tests break them. No sqlite3 type
-// shows here.
+// shows here. A page with a row of zeros is read as corrupt.
 #pragma once
 
 #include <cstdint>

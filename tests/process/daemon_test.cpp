@@ -153,7 +153,7 @@ TEST_CASE("daemon: unusable data directories are refused with one line", "[daemo
   std::ofstream(scratch.path() + "/file") << "x";
   check_refusal(parleyd({"--data-dir", scratch.path() + "/file", "--listen", "127.9.9.9"}), "file");
   check_refusal(parleyd({"--data-dir", "/proc/parley", "--listen", "127.9.9.9"}), "/proc/parley");
-  // Not a database; another cluster's name; a damaged database.
+  // Not a database; another cluster's name; a database of which nothing is left.
   fs::create_directory(scratch.path() + "/garbage");
   std::ofstream(scratch.path() + "/garbage/parley.db") << std::string(100000, 'x');
   check_refusal(parleyd({"--data-dir", scratch.path() + "/garbage", "--listen", "127.9.9.9"}),
@@ -166,14 +166,11 @@ TEST_CASE("daemon: unusable data directories are refused with one line", "[daemo
   REQUIRE(cluster.wait_ready(0));
   CHECK(cluster.cli(0, {"get", "k", "-o", "raw"}).out == "v");
   REQUIRE(cluster.terminate(0) == 0);
-  storage_test::raw_sql(cluster.data_dir(0) + "/parley.db", "PRAGMA user_version=3");
+  storage_test::raw_sql(cluster.data_dir(0) + "/parley.db", "PRAGMA user_version=4");
   check_refusal(parleyd({"--data-dir", cluster.data_dir(0), "--listen", cluster.address(0)}),
                 "newer version");
-  std::fstream db(cluster.data_dir(0) + "/parley.db",
-                  std::ios::in | std::ios::out | std::ios::binary);
-  db.seekp(0);
-  db << std::string(200, '\x5a');
-  db.close();
+  std::ofstream(cluster.data_dir(0) + "/parley.db") << std::string(8192, '\x5a');
+  fs::remove(cluster.data_dir(0) + "/parley.db.named");
   check_refusal(parleyd({"--data-dir", cluster.data_dir(0), "--listen", cluster.address(0)}),
                 "parley.db");
 }

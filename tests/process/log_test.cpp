@@ -146,6 +146,7 @@ TEST_CASE("log: a store that fails ends the node at once, and its last line gets
   local::Process process(node.words, "", err.path());
   REQUIRE(node.serves());
   if (reads) CHECK(err.gives(" node.ready "));
+  fs::create_directory(node.data_dir + "/parley.db.new");  // so no salvage can help
   CHECK(node.parley({"get", "large"}).exit_code != 0);
   if (reads) CHECK(err.gives("parleyd: the store cannot read"));
   CHECK(process.wait(8s).value_or(-1) == 70);

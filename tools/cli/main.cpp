@@ -36,6 +36,8 @@ int play_demo(const CommandLine& line) {
 int run(const CommandLine& line) {
   if (line.verb == "demo") return play_demo(line);
   if (line.verb == "completion") return completion(line);
+  if (line.verb == "compact") return compact(line);
+  if (!line.scan.data_dir.empty()) return export_directory(line);
   static const Verbs kVerbs = {{"put", put_or_del},
                                {"del", put_or_del},
                                {"get", get},

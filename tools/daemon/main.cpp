@@ -21,12 +21,10 @@
 
 #include "api/node/api_port_claim.h"
 #include "api/node/node.h"
+#include "api/node/node_store.h"
 #include "base/server_output.h"
-#include "replication/version/summary.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/process_metrics.h"
-#include "storage/sqlite/sqlite_settings.h"
-#include "storage/sqlite/sqlite_store.h"
 #include "tools/daemon/advertised.h"
 #include "tools/daemon/captured_errors.h"
 #include "tools/daemon/console_token.h"
@@ -222,8 +220,31 @@ std::unique_ptr<runtime::SocketCalls> socket_calls(const api::NodeConfig& node, 
   return nullptr;
 }
 
+// Bad pages that the node met while it ran.
+struct Damage {
+  static constexpr int kMaxTimes = 3;  // then the disk is not worth another copy
+  std::optional<Error> unsalvaged;
+  int times = 0;
+};
+
+api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const Logger& log) {
+  api::StoreStart start;
+  start.settings.copies_named = true;
+  start.damage = damage.unsalvaged;
+  start.fatal = [&damage, &events, log](const Error& error) {
+    if (error.code != ErrorCode::Damaged || ++damage.times > Damage::kMaxTimes) {
+      end_with_failed_store(log, error);
+    }
+    damage.unsalvaged = error;
+    events.begin_again(error);
+  };
+  start.progress = [] { service().alive("it salvages its damaged file"); };
+  start.salvaged = [&damage](const storage::FileReport&) { damage.unsalvaged.reset(); };
+  return start;
+}
+
 // One life of the node, in a world of its own; nullopt: the next one is to begin.
-std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew) {
+std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& damage) {
   SignalWatch& signals = SignalWatch::of_process();
   signals.listen(end_at_once);
   Logger log(stderr_log(config.log_level), "daemon");
@@ -234,17 +255,15 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew) {
       runtime::make_asio_world(log.on_floor("runtime"), metrics, socket_calls(config.node, log));
   runtime::KjPort kj(world->loop());
   const auto resolver = runtime::make_resolver(world->loop());
-  storage::SqliteSettings settings;
-  settings.summarize = replication::summary_of;
-  auto store = storage::open_sqlite_store_with(
-      settings, config.node.data_dir, config.node.storage, world->loop(), log.on_floor("storage"),
-      metrics, [&log](const Error& error) { end_with_failed_store(log, error); });
+  api::NodeEvents events;
+  auto store = api::open_node_store(config.node, store_start(damage, events, log), world->loop(),
+                                    log.on_floor("storage"), metrics);
+  if (!store.ok() && damage.unsalvaged) end_with_failed_store(log, store.error());
   if (!store.ok()) return refuse(store.error());
   prepare_console(config, log);
   api::claim_api_port(config.node);
   Ending ending;
   std::unique_ptr<api::Node> node;
-  api::NodeEvents events;
   Pulse pulse(world->loop(), node);
   events.ready = [&](const std::string& line) {
     print_line(line);
@@ -274,8 +293,7 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew) {
   events.left = [&] { world->loop().post(stop); };
   events.stall = [&world](Duration span) { world->stall(span); };
   node = api::make_node(config.node, std::move(*store), world->loop(), world->network(), kj,
-                        Random(runtime::os_entropy32()), log, metrics, std::move(events),
-                        resolver.get());
+                        Random(runtime::os_entropy32()), log, metrics, events, resolver.get());
   const auto hear = [&](int signal) {
     if (signal == SIGHUP) {
       take_changes(config, *anew.newest(), log);
@@ -336,7 +354,8 @@ int main(int argc, char** argv) {
     return changes;
   });
   std::optional<int> exit_code;
-  while (!exit_code) exit_code = live(config, anew);
+  Damage damage;
+  while (!exit_code) exit_code = live(config, anew, damage);
   parley::finish_output();
   // Who still reads needs what a return takes apart.
   if (!SignalWatch::of_process().end_hangups()) _exit(*exit_code);

@@ -48,6 +48,7 @@ const char* to_text(Fault fault) {
     case Fault::Partial: return "partial";
     case Fault::ClientCut: return "client-cut";
     case Fault::Damage: return "damage";
+    case Fault::BadPages: return "bad-pages";
     case Fault::OldCopy: return "old-copy";
     case Fault::Wipe: return "wipe";
     case Fault::ClientKill: return "client-kill";
@@ -257,6 +258,7 @@ void Nemesis::heal() {
   }
   held_back_.clear();
   tell("heal all");
+  reveal_bad_pages();
   for (const auto& node : nodes_) {
     if (has(Fault::Leave) && founded_) let_in(*node);
     node->host().loop().set_wall_skew(Duration{0});

@@ -57,6 +57,7 @@ enum class Fault : std::uint8_t {
   Leave,        // the same, and nodes leave for good; their machines join again, empty
   Shift,        // nodes get other weights, or other racks, and serve on
   Recover,      // half of the nodes or more are lost for ever, and the others go on without them
+  BadPages,     // pages turn to zeros on several nodes at once
   CountOfFaults,
 };
 // What a run has or has not, beside its strikes.
@@ -197,6 +198,8 @@ class Nemesis {
   void strike_time(Stroke& stroke, SimProcess& victim);
   void strike_disk(Stroke& stroke, SimProcess& victim);
   void wipe(Stroke& stroke, SimProcess& victim);
+  void spoil_pages(Stroke& stroke, SimProcess& victim);
+  void reveal_bad_pages();
   void replace_machine(Stroke& stroke, SimProcess& victim);
   void put_old_copy_back(Stroke& stroke, SimProcess& victim);
   void strike_link(Stroke& stroke, SimProcess& one, SimProcess& other);
@@ -273,6 +276,8 @@ class Nemesis {
     }
   };
   std::set<SimProcess*, ByName> lost_for_ever_;
+  std::set<SimProcess*, ByName> spoiled_;  // have bad pages, and have not met them
+  const SimProcess* unmended_ = nullptr;   // may have damaged records
   Instant ask_again_{};
   std::uint64_t asks_ = 0;
   RingChanges changes_;

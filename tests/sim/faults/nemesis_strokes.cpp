@@ -50,6 +50,7 @@ bool Nemesis::strike_at(Stroke& stroke, SimProcess& victim) {
     case Fault::Operator: order(stroke, victim); return true;
     case Fault::OldCopy: put_old_copy_back(stroke, node_for(old_copy_)); return true;
     case Fault::Wipe: wipe(stroke, victim); return true;
+    case Fault::BadPages: spoil_pages(stroke, victim); return true;
     case Fault::Move: move(stroke); return true;
     case Fault::Copies: strike_copies(stroke, victim); return true;
     case Fault::Join: return true;

@@ -83,6 +83,7 @@ void make_nemesis(Scene& scene) {
   };
   for (const auto& node : scene.nodes) {
     node->config().allow_faults = scene.nemesis->has(Fault::Operator);
+    node->expects_bad_pages = scene.nemesis->has(Fault::BadPages);
   }
 }
 
@@ -185,10 +186,10 @@ RunReport run_seed(const RunOptions& options) {
   const auto has = [&scene](Fault fault) {
     return std::count(scene.faults.begin(), scene.faults.end(), fault) > 0;
   };
-  // Nor is it known who owns what while nodes join.
+  // Nor is it known who owns what while nodes join. And a rebuild needs all nodes.
   const bool liveness = scene.draw("mode").below(3) == 0 && !has(Fault::Copies) &&
                         !has(Fault::Join) && !has(Fault::Leave) && !has(Fault::Shift) &&
-                        !has(Fault::Recover);
+                        !has(Fault::Recover) && !has(Fault::BadPages);
   scene.report.mode = options.mode.value_or(liveness ? Mode::Liveness : Mode::Safety);
   const Instant begun = scene.world.now();
   if (!scene.settle_strangers()) return scene.report;

@@ -73,6 +73,15 @@ FilePtr SimDisk::open(const std::string& name, bool create) {
 
 void SimDisk::remove(const std::string& name) { files_.erase(name); }
 
+bool SimDisk::rename(const std::string& from, const std::string& to) {
+  const std::uint64_t life = life_;
+  if (before(DiskCall::Delete, from) != DiskVerdict::Proceed || life != life_) return false;
+  files_[to] = files_.at(from);
+  files_[to]->durable_entry = true;
+  files_.erase(from);
+  return true;
+}
+
 void SimDisk::write(DiskFile& file, std::int64_t offset, ByteView data) {
   if (data.empty()) return;
   const auto at = static_cast<std::size_t>(offset);

@@ -70,6 +70,8 @@ class SimDisk {
   FilePtr open(const std::string& name, bool create);
   bool exists(const std::string& name) const { return files_.contains(name); }
   void remove(const std::string& name);
+  // Durably. To faults it is a deletion. False: one of them was in the way.
+  bool rename(const std::string& from, const std::string& to);
   void write(DiskFile& file, std::int64_t offset, ByteView data);
   void truncate(DiskFile& file, std::int64_t size);
   void sync(DiskFile& file);

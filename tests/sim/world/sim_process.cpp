@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "api/node/node_store.h"
 #include "api/server/fault_desk.h"
 #include "base/check.h"
-#include "replication/version/summary.h"
 #include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::sim {
@@ -72,7 +72,10 @@ void SimProcess::start() {
   metrics_ = std::make_unique<MetricRegistry>();
   const Logger log = log_ == nullptr ? Logger{} : Logger(*log_, "storage");
   storage::SqliteSettings settings;
-  settings.summarize = replication::summary_of;
+  settings.copies_named = expects_bad_pages;
+  settings.rename = [this, life = disk_.life()](const std::string& from, const std::string& to) {
+    return life == disk_.life() && disk_.rename(from, to);
+  };
   settings.vfs = SimVfs::kName;
   settings.threads = storage::StoreThreads::Inline;
   settings.free_bytes = [](const std::string&) { return kRoomy; };
@@ -83,9 +86,13 @@ void SimProcess::start() {
     settings.survey_rows = 2;
     settings.survey_time = *survey_time;
   }
-  auto store =
-      storage::open_sqlite_store_with(settings, directory_, config_.storage, host_->loop(), log,
-                                      *metrics_, [this](const Error& error) { fail(error); });
+  const auto fatal = [this](const Error& error) {
+    if (error.code == ErrorCode::Damaged) damage_ = error;
+    fail(error);
+  };
+  auto store = api::open_node_store(
+      config_, {settings, std::exchange(damage_, {}), fatal, {}, on_salvage, expects_bad_pages},
+      host_->loop(), log, *metrics_);
   if (!store.ok()) {
     failed_ = store.error();
     return;

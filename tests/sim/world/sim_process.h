@@ -10,6 +10,7 @@
 #include "api/node/node.h"
 #include "base/lifetime.h"
 #include "runtime/kj/kj_port.h"
+#include "storage/salvage/salvage.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/world/sim_disk.h"
 #include "tests/sim/world/sim_vfs.h"
@@ -90,6 +91,10 @@ class SimProcess {
   std::function<void(const Error&)> on_other_life;
   // This life ended, by itself or not.
   std::function<void()> on_end;
+  std::function<void(const storage::FileReport&)> on_salvage;
+  // It copies its named values and checks its log, as the daemon does. Not in all runs, since more
+  // calls of the disk would change what seeds mean.
+  bool expects_bad_pages = false;
   // Puts something between the node and its store, in each life.
   std::function<std::unique_ptr<storage::Store>(std::unique_ptr<storage::Store>)> tap;
   // How long the disk takes for one batch.
@@ -118,6 +123,7 @@ class SimProcess {
   std::optional<Instant> stopping_;
   std::function<void()> left_;
   std::optional<Error> failed_;
+  std::optional<Error> damage_;  // that the last life met
   std::unique_ptr<MetricRegistry> metrics_;
   std::unique_ptr<api::Node> node_;
   const storage::Store* store_ = nullptr;  // in node_

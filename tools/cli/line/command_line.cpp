@@ -333,6 +333,9 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
     const auto wrong = understand_local(line.verb, line.yes, line.local);
     return wrong ? usage_error(typed, *wrong) : -1;
   }
+  if (!line.scan.data_dir.empty() && !typed.level.empty()) {
+    return usage_error(typed, "--data-dir reads one node's copies, so it takes no -c");
+  }
   done = understand_endpoints(typed, line);
   if (done >= 0) return done;
   const bool keyed = line.verb == "put" || line.verb == "get" || line.verb == "del" ||

@@ -49,12 +49,13 @@ struct ChangeWords {
   bool aborts = false, no_wait = false;
 };
 
-// scan, count, export, import
+// scan, count, export, import, compact
 struct ScanWords {
   Bytes prefix, pattern;
   std::uint64_t limit = 0;  // 0: all
   std::uint64_t from = 0;   // token
   std::string file;         // "-": standard input or output
+  std::string data_dir;     // read instead of a cluster
   bool csv = false;
   std::vector<std::string> columns;  // of keys and of values; empty: as the file names them
 };

@@ -16,6 +16,7 @@ void group_verbs(CLI::App& app) {
                                                              {"count", "All keys"},
                                                              {"export", "All keys"},
                                                              {"import", "All keys"},
+                                                             {"compact", "All keys"},
                                                              {"inspect", "Truth"},
                                                              {"endpoints", "Truth"},
                                                              {"conflicts", "Truth"},

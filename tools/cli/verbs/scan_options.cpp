@@ -24,6 +24,14 @@ void declare_shared(CLI::App& verb, std::string& level, CommandLine& line) {
   verb.add_option("-k,--keyspace", line.keyspace, "Keyspace [default]")->type_name("KEYSPACE");
 }
 
+CLI::Option* declare_data_dir(CLI::App& verb, const char* doc, CommandLine& line) {
+  return verb.add_option("--data-dir", line.scan.data_dir, doc)
+      ->check([](const std::string& path) {
+        return std::string(path.empty() ? "the path is empty" : "");
+      })
+      ->type_name("DIRECTORY");
+}
+
 bool ends_with(const std::string& name, const char* ending) {
   return lower_case(name).ends_with(ending);
 }
@@ -49,6 +57,9 @@ void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, Com
   out->add_option("--form", typed.form, "What is written [by the name]")->type_name("jsonl|csv");
   for (CLI::App* verb : {scan, count, out}) declare_filter(*verb, line);
   for (CLI::App* verb : {scan, count, out, in}) declare_shared(*verb, level, line);
+  declare_data_dir(*out, "Read this directory of a stopped node, and ask no cluster", line);
+  CLI::App* compact = app.add_subcommand("compact", "Shrink the file of a stopped node");
+  declare_data_dir(*compact, "The node's data directory", line)->required();
   in->footer(
       "A key that has another value keeps it, and is named, unless you say --replace.\n"
       "So an import can be repeated, or go on after it was interrupted.");

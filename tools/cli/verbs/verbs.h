@@ -49,6 +49,10 @@ ExitCode consistency_advise(client::Client& client, const CommandLine& line);
 // Lines of verbs, from a person or a script; which ones is for the caller to say.
 int shell(const CommandLine& line, const Verbs& verbs);
 
+// With --data-dir: about the files of a node that does not run.
+ExitCode export_directory(const CommandLine& line);
+ExitCode compact(const CommandLine& line);
+
 // `cluster ...`: about processes of this machine, not asked of a cluster.
 ExitCode cluster_up(const CommandLine& line);
 ExitCode cluster_down(const CommandLine& line);

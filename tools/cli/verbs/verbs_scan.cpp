@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <filesystem>
 #include <utility>
 
 #include "api/json/row_json.h"
@@ -9,6 +10,7 @@
 #include "base/text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
+#include "tools/cli/transfer/directory_walk.h"
 #include "tools/cli/transfer/key_walk.h"
 #include "tools/cli/transfer/text_file.h"
 #include "tools/cli/verbs/verbs.h"
@@ -103,6 +105,7 @@ class Export {
                        api::kCsvHead);
   }
   bool take(const ScanPage& page) {
+    if (!written_) return false;
     for (const client::ScannedKey& row : page.rows) {
       if (line_.scan.csv && row.values.size() > 1) {
         leave_out(row);
@@ -134,6 +137,18 @@ class Export {
   std::uint64_t keys_ = 0, left_out_ = 0;
 };
 
+ExitCode end_export(const CommandLine& line, Export& out, const Json& more = Json::object()) {
+  if (const Status ended = out.end(); !ended) return fail(line, ended.error());
+  if (line.scan.file != "-" && line.output == OutputForm::Json) {
+    Json json = {{"exported", out.keys()}, {"left_out", out.left_out()}, {"file", line.scan.file}};
+    json.update(more);
+    print_json(json);
+  } else {
+    std::fprintf(stderr, "%llu keys exported\n", static_cast<unsigned long long>(out.keys()));
+  }
+  return out.left_out() > 0 ? kConflict : kOk;
+}
+
 // A single replica may lack what others have, and nobody would see it in the file.
 bool may_miss_keys(const std::string& level) {
   return level == "one" || level == "any" || level == "1";
@@ -142,6 +157,7 @@ bool may_miss_keys(const std::string& level) {
 }  // namespace
 
 ExitCode export_keys(client::Client& client, const CommandLine& given) {
+  if (!given.scan.data_dir.empty()) return export_directory(given);  // in a shell
   CommandLine line = given;
   if (line.level.empty()) {
     const auto keyspace = client.keyspace(line.keyspace);
@@ -161,13 +177,40 @@ ExitCode export_keys(client::Client& client, const CommandLine& given) {
       });
   progress.clear();
   if (walked.error) return fail_walk(line, walked);
-  if (const Status ended = out.end(); !ended) return fail(line, ended.error());
-  if (!prints && line.output == OutputForm::Json) {
-    print_json({{"exported", out.keys()}, {"left_out", out.left_out()}, {"file", line.scan.file}});
-  } else {
-    std::fprintf(stderr, "%llu keys exported\n", static_cast<unsigned long long>(out.keys()));
+  return end_export(line, out);
+}
+
+ExitCode export_directory(const CommandLine& line) {
+  const bool prints = line.scan.file == "-";
+  std::error_code none;
+  const auto folder = std::filesystem::absolute(line.scan.file, none).parent_path();
+  if (!prints && std::filesystem::equivalent(folder, line.scan.data_dir, none)) {
+    return fail(line, invalid(line.scan.file + " is in the data directory: name a file elsewhere"));
   }
-  return out.left_out() > 0 ? kConflict : kOk;
+  ProgressLine progress(!prints || isatty(STDOUT_FILENO) == 0);
+  Export out(line, progress);
+  if (const Status begun = out.begin(); !begun) return fail(line, begun.error());
+  const auto take = [&](client::ScannedKey row) {
+    ScanPage page;
+    page.rows.push_back(std::move(row));
+    out.take(page);
+    progress.show(out.keys(), -1);
+  };
+  bool is_damaged = false;
+  const auto report = walk_directory(line, take, [&](const Bytes& key) {
+    is_damaged = true;
+    progress.clear();
+    std::fprintf(stderr, "parley: left out: %s cannot be read\n", key_text(key).c_str());
+  });
+  progress.clear();
+  if (!report) return fail(line, report.error());
+  is_damaged = is_damaged || report->has_forgotten() || report->damaged > 0;
+  if (is_damaged) {
+    std::fprintf(stderr, "parley: %s is damaged: keys may be missing, or have older values\n",
+                 line.scan.data_dir.c_str());
+  }
+  const ExitCode code = end_export(line, out, {{"damaged", is_damaged}});
+  return code == kOk && is_damaged ? kNegative : code;
 }
 
 }  // namespace parley::cli

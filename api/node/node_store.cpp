@@ -1,0 +1,51 @@
+#include "api/node/node_store.h"
+
+#include "api/node/node_identity.h"
+#include "replication/version/summary.h"
+#include "ring/ring.h"
+
+namespace parley::api {
+
+Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config, StoreStart start,
+                                                        runtime::Loop& loop, const Logger& log,
+                                                        MetricRegistry& metrics) {
+  start.settings.summarize = replication::summary_of;
+  const auto open = [&] {
+    return storage::open_sqlite_store_with(start.settings, config.data_dir, config.storage, loop,
+                                           log, metrics, start.fatal);
+  };
+  const storage::ClosedDirectory directory{config.data_dir, start.settings, ring::token_of,
+                                           start.progress};
+  if (start.checks_log && storage::has_damaged_log(directory)) {
+    start.damage = {ErrorCode::Damaged, config.data_dir + ": the write-ahead log is damaged"};
+  }
+  if (!start.damage) {
+    const MetricRegistry before = metrics;
+    auto store = open();
+    if (store || store.error().code != ErrorCode::Damaged) return store;
+    metrics = before;  // those of that store are gone
+    start.damage = store.error();
+  }
+  const std::string& reason = start.damage->message;
+  const auto mark = [&](storage::NamedValues& named) {
+    log.warn("store.salvaging", {{"reason", reason}});
+    mark_forgetful(named);
+  };
+  const auto report =
+      storage::salvage_directory(directory, config.storage.free_bytes_least(), mark);
+  if (!report) {
+    const Error& error = report.error();
+    if (error.code == ErrorCode::Damaged) return error;
+    return Error{error.code, reason + "; " + error.message};
+  }
+  log.error("store.salvaged", {{"records", report->records},
+                               {"hints", report->hints},
+                               {"damaged", report->damaged},
+                               {"bad_pages", report->bad_pages},
+                               {"bad_rows", report->bad_rows},
+                               {"old_file", report->set_aside}});
+  if (start.salvaged) start.salvaged(*report);
+  return open();
+}
+
+}  // namespace parley::api

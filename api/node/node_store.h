@@ -1,0 +1,29 @@
+// Opens the store of a node. If its file is damaged, what is readable is kept, and the node
+// rebuilds itself (docs/decisions/0040).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "api/node/node_config.h"
+#include "storage/salvage/salvage.h"
+
+namespace parley::api {
+
+struct StoreStart {
+  storage::SqliteSettings settings;
+  std::optional<Error> damage;  // that the last life met, and that a start may not meet
+  std::function<void(const Error&)> fatal;
+  // Both may be empty. The first is called again and again during a salvage.
+  std::function<void()> progress;
+  std::function<void(const storage::FileReport&)> salvaged;
+  bool checks_log = true;  // false spares the disk these reads
+};
+
+// Blocking. Errors as of open_sqlite_store() and salvage_directory().
+Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config, StoreStart start,
+                                                        runtime::Loop& loop, const Logger& log,
+                                                        MetricRegistry& metrics);
+
+}  // namespace parley::api

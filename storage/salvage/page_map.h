@@ -1,0 +1,69 @@
+// Which pages of a file hold the rows of which table. It follows each tree from its root. If a tree
+// has a hole, the pages below it are *orphans*: they are found among all pages that are not free,
+// by the types of their columns. Takes up to 50 bytes a page. Throws SqliteError.
+#pragma once
+
+#include <array>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "storage/salvage/page_file.h"
+
+namespace parley::storage {
+
+enum class Table : std::uint8_t { Named, Records, Hints, Journal, Blobs };
+
+bool is_row_of(Table table, const RawRow& row);
+
+// Where a row lies in its table: keyspace and token as they are stored, or 0 and the rowid.
+using RowOrder = std::pair<std::int64_t, std::int64_t>;
+RowOrder order_of(Table table, const Cell& cell);
+
+struct TablePage {
+  RowOrder first;
+  PageNumber number = 0;
+  bool is_orphan = false;  // if the list of free pages is damaged too, its rows may be old
+};
+
+class PageMap {
+ public:
+  // `format`: 0 if the header is lost.
+  PageMap(PageFile& file, std::int64_t format);
+
+  // By their first rows.
+  const std::vector<TablePage>& pages(Table table) const { return trees_[index(table)].pages; }
+  bool has_hole(Table table) const { return trees_[index(table)].has_hole; }
+  std::uint64_t bad_pages() const { return bad_pages_; }
+  // Only those that are rows of this table.
+  std::vector<Cell> cells(Table table, PageNumber number);
+  // A chain of overflow pages broke, and so many pages are missing. Gives the first page of the
+  // only chain of this length that nothing leads to, or 0.
+  PageNumber find_tail(std::size_t missing);
+
+ private:
+  struct Tree {
+    std::vector<TablePage> pages;
+    bool has_hole = false;
+  };
+  static std::size_t index(Table table) { return static_cast<std::size_t>(table); }
+  bool is_unclaimed(PageNumber number) const;
+  void claim(PageNumber number);
+  void walk(Table table, PageNumber root);
+  void add(Table table, const BtreePage& page, PageNumber number, bool is_orphan);
+  bool claim_listed(ByteView trunk, PageNumber number);
+  void claim_free_pages();
+  void adopt_orphans();
+  void find_tails();
+
+  PageFile& file_;
+  std::array<Tree, 5> trees_;
+  std::vector<bool> claimed_;      // in a tree, or free
+  std::vector<bool> has_pointer_;  // overflow pages that something leads to
+  bool knows_free_pages_ = false;
+  std::optional<std::multimap<std::size_t, PageNumber>> tails_;  // by length
+  std::uint64_t bad_pages_ = 0;
+};
+
+}  // namespace parley::storage

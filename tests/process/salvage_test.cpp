@@ -1,0 +1,223 @@
+// Real nodes with bad pages, and the verbs that take the directory of a stopped node.
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <sstream>
+
+#include "tests/process/harness.h"
+#include "tests/process/metrics.h"
+
+using namespace parley;
+using namespace parley::process_test;
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr std::size_t kPage = 4096, kKeys = 600, kNamedPage = 2;  // counted from 0
+using Rows = std::map<std::string, std::string>;
+
+Rows rows_of(const std::string& text) {
+  Rows out;
+  std::istringstream in(text);
+  for (std::string line; std::getline(in, line);) {
+    const Json row = Json::parse(line);
+    out[row.at("key")] += row.at("value").get<std::string>();
+  }
+  return out;
+}
+
+// With all its records in the table.
+struct Filled : LocalCluster {
+  explicit Filled(std::size_t nodes, std::size_t keys = kKeys)
+      : LocalCluster({.nodes = nodes, .flags = {"--set", "storage.memory_bytes=0"}}) {
+    REQUIRE(start());
+    std::string text;
+    for (std::size_t i = 0; i < keys; ++i) {
+      const Json row = {{"key", "<" + std::to_string(i) + ">"},
+                        {"value", std::string(i == 0 ? 50'000 : 100, i == 0 ? 'L' : 'v')}};
+      text += row.dump() + "\n";
+    }
+    rows = rows_of(text);
+    REQUIRE(cli(0, {"import", "-", "-c", "all"}, text).exit_code == 0);
+    for (std::size_t i = 0; i < nodes; ++i) {
+      REQUIRE(terminate(i) == 0);
+      REQUIRE(cli(i, {"compact", "--data-dir", data_dir(i)}).exit_code == 0);
+    }
+  }
+
+  std::string file(std::size_t i) const { return data_dir(i) + "/parley.db"; }
+  void zero(std::size_t i, std::size_t page) const {
+    std::fstream out(file(i), std::ios::in | std::ios::out | std::ios::binary);
+    out.seekp(static_cast<std::streamoff>(page * kPage)) << std::string(kPage, '\0');
+  }
+  // The last leaf of records that has none of the keys that were hit before.
+  void zero_leaf(std::size_t i) {
+    const std::string bytes = local::read_file(file(i));
+    for (std::size_t page = bytes.size() / kPage - 1; page > kNamedPage; --page) {
+      const std::string leaf = bytes.substr(page * kPage, kPage);
+      const auto has = [&leaf](const std::string& key) { return leaf.find(key) != leaf.npos; };
+      if (leaf[0] != 10 || std::ranges::any_of(hit, has)) continue;
+      for (const auto& [key, value] : rows) {
+        if (has(key)) hit.insert(key);
+      }
+      return zero(i, page);
+    }
+    FAIL("there is no such leaf");
+  }
+  void zero_large_value(std::size_t i) const {
+    zero(i, local::read_file(file(i)).find(std::string(kPage - 4, 'L')) / kPage);
+  }
+  void launch_all() {
+    for (std::size_t i = 0; i < size(); ++i) launch(i);
+    for (std::size_t i = 0; i < size(); ++i) {
+      const bool is_ready = wait_ready(i);
+      INFO(log(i));
+      REQUIRE(is_ready);
+    }
+  }
+  bool logs(std::size_t i, const char* event) const {
+    return eventually(20s, [&] { return log(i).find(event) != std::string::npos; });
+  }
+  bool serves_all() {
+    return eventually(20s, [&] {
+      return rows_of(cli(0, {"export", "-", "-c", "all"}).out) == rows;
+    });
+  }
+  RunResult offline(std::size_t i) { return cli(i, {"export", "-", "--data-dir", data_dir(i)}); }
+  Rows files(std::size_t i) const {
+    Rows out;
+    for (const auto& entry : fs::directory_iterator(data_dir(i))) {
+      out[entry.path()] = std::to_string(entry.last_write_time().time_since_epoch().count()) +
+                          local::read_file(entry.path());
+    }
+    return out;
+  }
+
+  Rows rows;
+  std::set<std::string> hit;
+};
+
+}  // namespace
+
+TEST_CASE("salvage: nodes give each other what they can read (all damaged at once)") {
+  Filled cluster(3);
+  const bool forget_themselves = GENERATE(false, true);
+  for (std::size_t i = 0; i < 3; ++i) {
+    cluster.zero_leaf(i);
+    for (std::size_t page = 0; forget_themselves && page <= kNamedPage; ++page)
+      cluster.zero(i, page);
+  }
+  cluster.launch_all();
+  for (std::size_t i = 0; i < 3; ++i) {
+    CHECK(http_get(cluster.address(i), 7402, "/metrics").status == 200);
+    REQUIRE(cluster.terminate(i) == 0);
+    CHECK(fs::exists(cluster.file(i) + ".damaged-1"));
+    CHECK((rows_of(cluster.offline(i).out) == cluster.rows));
+  }
+}
+
+TEST_CASE("salvage: a node counts in no quorum until it is refilled (also after a restart)") {
+  Filled cluster(3);
+  cluster.zero_leaf(0);
+  cluster.launch(0);
+  REQUIRE(cluster.logs(0, "node.rebuilding"));
+  cluster.kill9(0);
+  cluster.launch(0);
+  cluster.launch(1);
+  REQUIRE(cluster.wait_ready(1));
+  REQUIRE(eventually(20s, [&] {
+    return http_get(cluster.address(0), 7402, "/readyz").body.find("1 of 2") != std::string::npos;
+  }));
+  CHECK(cluster.cli(1, {"get", *cluster.hit.begin(), "-c", "quorum"}).exit_code == 4);
+  cluster.launch(2);
+  CHECK(cluster.serves_all());
+}
+
+TEST_CASE("salvage: a node that meets a bad page while it serves needs no operator") {
+  const bool by_scan = GENERATE(false, true);
+  Filled cluster(2, by_scan ? 3000 : kKeys);
+  by_scan ? cluster.zero_leaf(1) : cluster.zero_large_value(1);
+  cluster.add_flags(1, {"--set", "storage.survey_wait=0s"});
+  cluster.launch_all();
+  if (!by_scan) cluster.cli(1, {"get", "<0>", "-c", "all"});
+  CHECK(cluster.logs(1, "daemon.begins_again"));
+  CHECK(cluster.logs(1, "node.rebuilt"));
+  CHECK(cluster.serves_all());
+}
+
+TEST_CASE("salvage: a node whose identity is lost for good keeps its records") {
+  Filled cluster(GENERATE(1U, 3U));
+  const std::size_t last = cluster.size() - 1;
+  cluster.zero(last, kNamedPage);
+  REQUIRE(fs::remove(cluster.file(last) + ".named"));
+  cluster.launch_all();
+  CHECK(cluster.serves_all());
+  CHECK(cli_json(cluster, 0, {"status"}).json.at("nodes").size() == cluster.size());
+}
+
+TEST_CASE("salvage: a lone node waits for room, and then serves what an export finds") {
+  Filled cluster(1);
+  cluster.zero_leaf(0);
+  const RunResult exported = cluster.offline(0);
+  CHECK(exported.exit_code == 1);
+  cluster.rows = rows_of(exported.out);
+  CHECK(cluster.rows.size() < kKeys);
+  CHECK(cluster.rows.size() >= kKeys - cluster.hit.size());
+  const std::string before = local::read_file(cluster.file(0));
+  const RunResult refused =
+      local::run({local::program_folder() + "/parleyd", "--listen", cluster.address(0),
+                  "--data-dir", cluster.data_dir(0), "--set", "storage.free_bytes_least=1024GiB"});
+  CHECK(refused.exit_code == 1);
+  CHECK(refused.err.find(" bytes of free disk") != std::string::npos);
+  CHECK((local::read_file(cluster.file(0)) == before));
+  cluster.launch_all();
+  CHECK(cluster.serves_all());
+}
+
+TEST_CASE("salvage: a start notices a bad page in the log that a crash has left") {
+  Filled cluster(1);
+  cluster.launch_all();
+  REQUIRE(cluster.cli(0, {"put", "<1>", cluster.rows["<1>"] = "new"}).exit_code == 0);
+  cluster.kill9(0);
+  std::fstream(cluster.file(0) + "-wal", std::ios::in | std::ios::out) << std::string(kPage, '\0');
+  cluster.launch_all();
+  CHECK(cluster.logs(0, "store.salvaged"));
+  CHECK(cluster.serves_all());
+}
+
+TEST_CASE("export: reads a directory without changing it (a log left by a crash)") {
+  Filled cluster(2);
+  cluster.launch_all();
+  REQUIRE(cluster.wait_settled());
+  CHECK(cluster.log(0).find("node.rebuilding") == std::string::npos);  // after `compact`
+  REQUIRE(cluster.cli(0, {"put", "<1>", cluster.rows["<1>"] = "new", "-c", "all"}).exit_code == 0);
+  REQUIRE(cluster.cli(0, {"del", "<2>", "-c", "all"}).exit_code == 0);
+  cluster.rows.erase("<2>");
+  const std::string directory = cluster.data_dir(0);
+  CHECK(cluster.offline(0).err.find("in use") != std::string::npos);
+  CHECK(cluster.cli(0, {"compact", "--data-dir", directory}).exit_code == 2);
+  cluster.kill9(0);
+  REQUIRE(fs::file_size(cluster.file(0) + "-wal") > 0);
+  const Rows before = cluster.files(0);
+  const RunResult exported = cluster.offline(0);
+  CHECK(exported.exit_code == 0);
+  CHECK((rows_of(exported.out) == cluster.rows));
+  CHECK(rows_of(cluster.cli(0, {"export", "-", "--data-dir", directory, "--match", "<1?>"}).out)
+            .size() == 10);
+  CHECK(cluster.cli(0, {"export", cluster.file(0), "--data-dir", directory}).exit_code == 2);
+  CHECK(cluster.cli(1, {"export", "-", "--data-dir", ""}).exit_code == 2);
+  CHECK(cluster.cli(0, {"compact", "--data-dir", directory + "/none"}).exit_code == 2);
+  CHECK((cluster.files(0) == before));
+}
+
+TEST_CASE("export: a directory gives the writes that are only in its hints") {
+  LocalCluster cluster({.nodes = 4});
+  REQUIRE(cluster.start());
+  const std::string key = keys_owned_by(cluster, 0, {1, 2, 3}, 1, "k").front();
+  for (std::size_t i = 1; i < 4; ++i) REQUIRE(cluster.terminate(i) == 0);
+  REQUIRE(cluster.wait_settled());
+  REQUIRE(cluster.cli(0, {"put", key, "v", "-c", "any", "--blind"}).exit_code == 0);
+  cluster.kill9(0);
+  const RunResult exported = cluster.cli(0, {"export", "-", "--data-dir", cluster.data_dir(0)});
+  CHECK(rows_of(exported.out) == Rows{{key, "v"}});
+}
