@@ -31,7 +31,9 @@ Bytes FileReader::whole_row(const Cell& cell, bool seeks_tail) {
   const std::size_t size = std::min<std::size_t>(cell.size, file_.bytes());
   Bytes row = cell.local + file_.read_chain(cell.overflow, size - cell.local.size());
   if (const std::size_t missing = size - row.size(); missing > 0 && seeks_tail) {
-    row += file_.read_chain(map_.find_tail((missing - 1) / kOverflowBytes + 1), missing);
+    const std::size_t pages = (missing - 1) / kOverflowBytes + 1;
+    const auto& tails = map_.tails();
+    if (tails.count(pages) == 1) row += file_.read_chain(tails.find(pages)->second, missing);
   }
   row.resize(size);
   return row;
@@ -72,23 +74,29 @@ void FileReader::read_named() {
 
 std::uint64_t FileReader::walk_journal(const std::function<void(JournalEntry&, Position)>& see) {
   std::uint64_t gaps = 0;
+  const auto walk = [&](ByteView entries, std::uint64_t commit) {
+    bool in_gap = false;
+    for (ByteView rest = entries; !rest.empty();) {
+      auto entry = take_entry(rest);
+      if (!entry) {  // the next one is known by the check in its head
+        if (!in_gap && commit != kUnknownCommit) ++gaps;
+        rest.remove_prefix(1);
+      } else if (commit == kUnknownCommit ? entry->found.condition == Condition::Sound
+                                          : !marks_.covers(entry->key.token, commit)) {
+        see(*entry, {commit, entries.size() - rest.size()});
+      }
+      in_gap = !entry;
+    }
+  };
   for (const TablePage& page : map_.pages(Table::Journal)) {
     for (const Cell& cell : map_.cells(Table::Journal, page.number)) {
-      const std::uint64_t commit = loaded_number(cell.rowid);
-      commits_ = std::max(commits_, commit);
-      const Bytes bytes = whole_row(cell, true);
-      bool in_gap = false;
-      for (ByteView rest = RawRow(bytes).columns[1].bytes; !rest.empty();) {
-        auto entry = take_entry(rest);
-        if (!entry) {  // the next one is known by the check in its head
-          if (!in_gap) ++gaps;
-          rest.remove_prefix(1);
-        } else if (!marks_.covers(entry->key.token, commit)) {
-          see(*entry, {commit, bytes.size() - rest.size()});
-        }
-        in_gap = !entry;
-      }
+      commits_ = std::max(commits_, loaded_number(cell.rowid));
+      walk(RawRow(whole_row(cell, true)).columns[1].bytes, loaded_number(cell.rowid));
     }
+  }
+  if (gaps == 0 && !map_.has_hole(Table::Journal)) return 0;
+  for (const auto& [pages, first] : map_.tails()) {
+    walk(file_.read_chain(first, pages * kOverflowBytes), kUnknownCommit);
   }
   return gaps;
 }
@@ -178,7 +186,8 @@ void FileReader::read_journal(bool hints, const See& see) {
 void FileReader::give_flushed(const ListedRecord& record, const See& see) {
   if (const auto found = unflushed_.find(record.key); found != unflushed_.end()) {
     Unflushed& newest = found->second;
-    if (!newest.is_damaged || newest.digest != record.found.digest) return;
+    const bool is_same = newest.is_damaged && newest.digest == record.found.digest;
+    if (!is_same && newest.position.first != kUnknownCommit) return;
     newest.is_given = true;
   }
   give(record.key, record.found, see);

@@ -33,6 +33,8 @@ class FileReader {
 
  private:
   using Position = std::pair<std::uint64_t, std::size_t>;  // commit, offset
+  // Of an entry whose row has lost its beginning. It counts only if its key has no other version.
+  static constexpr std::uint64_t kUnknownCommit = 0;
   struct Unflushed {
     Position position;
     std::uint64_t digest = 0;

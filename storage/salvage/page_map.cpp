@@ -191,9 +191,9 @@ void PageMap::find_tails() {
   }
 }
 
-PageNumber PageMap::find_tail(std::size_t missing) {
+const std::multimap<std::size_t, PageNumber>& PageMap::tails() {
   if (!tails_) find_tails();
-  return tails_->count(missing) == 1 ? tails_->find(missing)->second : 0;
+  return *tails_;
 }
 
 }  // namespace parley::storage

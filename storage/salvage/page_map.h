@@ -38,9 +38,8 @@ class PageMap {
   std::uint64_t bad_pages() const { return bad_pages_; }
   // Only those that are rows of this table.
   std::vector<Cell> cells(Table table, PageNumber number);
-  // A chain of overflow pages broke, and so many pages are missing. Gives the first page of the
-  // only chain of this length that nothing leads to, or 0.
-  PageNumber find_tail(std::size_t missing);
+  // The first pages of the chains of overflow pages that nothing leads to, by their lengths.
+  const std::multimap<std::size_t, PageNumber>& tails();
 
  private:
   struct Tree {

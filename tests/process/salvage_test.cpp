@@ -145,6 +145,23 @@ TEST_CASE("salvage: a node that meets a bad page while it serves needs no operat
   CHECK(cluster.serves_all());
 }
 
+TEST_CASE("salvage: a write meets a bad page (the pointer map, when the file shrinks)") {
+  Filled cluster(1);
+  cluster.launch_all();
+  for (const char* key : {"first", "second"}) {
+    REQUIRE(cluster.cli(0, {"put", key, "-"}, std::string(900'000, 'x')).exit_code == 0);
+  }
+  REQUIRE(cluster.terminate(0) == 0);
+  cluster.zero(0, 1);
+  cluster.launch(0);
+  for (const char* key : {"first", "second"}) {
+    CHECK(eventually(20s, [&] { return cluster.cli(0, {"del", key}).exit_code == 0; }));
+  }
+  CHECK(cluster.logs(0, "store.failed"));
+  CHECK(cluster.logs(0, "store.salvaged"));
+  CHECK(cluster.serves_all());
+}
+
 TEST_CASE("salvage: a node whose identity is lost for good keeps its records") {
   Filled cluster(GENERATE(1U, 3U));
   const std::size_t last = cluster.size() - 1;

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "base/codec.h"
 #include "base/hash.h"
 #include "storage/sqlite/sqlite_schema.h"
 #include "storage/table/migration.h"
@@ -189,13 +190,19 @@ class Stopped {
   std::unique_ptr<Store> store;
 };
 
-// The keys that differ although the page had no part of them.
+// The keys that differ although the page had no part of them. With the beginning of the last commit
+// its number is lost, so its keys may have the versions before.
 std::set<Bytes> lost_needlessly(Contents before, Contents after, ByteView page) {
   for (const auto& [key, value] : after) before.try_emplace(key);
+  ByteWriter first;
+  first.number(record_digest(key_for(0).key, value_for(0, 'c')));
+  const bool begins_last = page.find(first.bytes()) != ByteView::npos;
   std::set<Bytes> out;
   for (const auto& [key, value] : before) {
     const std::size_t begin = key.find('<');
     const Bytes name = key.substr(begin, key.find('>') + 1 - begin);
+    const bool is_in_last = std::stoul(name.substr(1)) % 4 == 0;
+    if (begins_last && is_in_last && !after[key].empty()) continue;
     const bool has_rest = key.ends_with('k') && page.find("kkkk") != ByteView::npos;
     if (after[key] != value && page.find(name) == ByteView::npos && !has_rest) out.insert(name);
   }
