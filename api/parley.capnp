@@ -589,6 +589,8 @@ struct ClusterStatus {
     tokens @8 :UInt32;         # how many places it has on the ring
     faults @9 :UInt64;         # how many faults were injected into it, as it last reported
     clientPort @10 :UInt16;
+    freeBytes @11 :UInt64;     # room on its disk until it refuses writes, as it last reported
+    capacityBytes @12 :UInt64; # the size of that disk; 0: neither number is known
   }
 
   struct Waiting {

@@ -41,6 +41,17 @@ int steps_to(const membership::View& view, const NodeId& node) {
   return self->record.rack == member->record.rack ? 0 : 1;
 }
 
+// Whoever gains a slot takes it from all earlier owners, so no write has fewer copies afterwards.
+// The other owners need not catch up for that, unless too few nodes remain and nobody gains it.
+std::function<bool(Slot)> needed_slots(const membership::View& view, std::size_t factor) {
+  if (view.change == nullptr || view.change->is_join() || is_rebuilding(view)) return nullptr;
+  const std::size_t copies = std::min(factor, view.change->before().nodes().size());
+  if (view.change->after().nodes().size() < copies) return nullptr;
+  return [change = view.change, self = view.self, factor](Slot slot) {
+    return change->gains(self, slot, factor);
+  };
+}
+
 // Nothing can be had from it.
 bool is_lost(const membership::View& view, const NodeId& node) {
   const auto* member = view.find(node);
@@ -93,6 +104,7 @@ std::optional<int> AntiEntropy::steps_most() const {
   std::optional<int> most;
   for (const auto& [node, peer] : schedule_.peers()) {
     if (peer.took_all || peer.failures >= kNearFailuresMost || !is_up(node)) continue;
+    if (took_needed_.contains(node)) continue;
     most = std::min(most.value_or(steps_to(*view, node)), steps_to(*view, node));
   }
   return most;
@@ -129,6 +141,7 @@ void AntiEntropy::view_changed() {
   if (SharedCache::stage(*view) != stage_) {
     stage_ = SharedCache::stage(*view);
     ++stages_;
+    took_needed_.clear();
     const bool rebuilds = is_rebuilding(*view);
     const bool all_gain = view->change != nullptr && !view->change->is_join();
     const std::vector<NodeId> peers = peers_of(*view, rebuilds);
@@ -192,7 +205,8 @@ void AntiEntropy::begin_with(const NodeId& peer, const membership::View& view) {
   }
   const bool eager = is_rebuilding(view);
   const SyncOrder order = eager ? kOrders.at(runs_begun_ % kTogetherMost) : SyncOrder{};
-  const SyncPeer with{peer, member->record.peer(), record->id, digest, eager, order};
+  SyncPeer with{peer, member->record.peer(), record->id, digest, eager, order};
+  with.is_needed = needed_slots(view, record->replication_factor);
   Run& run = runs_[peer];
   run.number = ++runs_begun_;
   run.stages = stages_;
@@ -209,6 +223,7 @@ void AntiEntropy::on_ended(const NodeId& peer, const SyncOutcome& outcome) {
   keys_total_.with({"pulled"}).add(outcome.pulled);
   keys_total_.with({"pushed"}).add(outcome.pushed);
   if (outcome.took_all && run.stages == stages_) schedule_.took_all(peer, outcome.damaged_there);
+  if (outcome.took_needed && run.stages == stages_) took_needed_.insert(peer);
   if (outcome.error) {
     rounds_total_.with({"failed"}).add();
     schedule_.failed(peer, now);
@@ -317,8 +332,9 @@ bool AntiEntropy::has_all() const {
   const auto& peers = schedule_.peers();
   return started_ && view != nullptr && view->ring != nullptr &&
          SharedCache::stage(*view) == stage_ &&
-         std::all_of(peers.begin(), peers.end(), [&view](const auto& peer) {
-           return peer.second.took_all || is_lost(*view, peer.first);
+         std::all_of(peers.begin(), peers.end(), [&](const auto& peer) {
+           return peer.second.took_all || took_needed_.contains(peer.first) ||
+                  is_lost(*view, peer.first);
          });
 }
 
@@ -329,6 +345,7 @@ void AntiEntropy::when_compared(std::function<void()> done) {
 
 void AntiEntropy::when_compared_anew(std::function<void()> done) {
   ++stages_;
+  took_needed_.clear();
   schedule_.take_anew(world_.loop.now());
   when_compared(std::move(done));
   schedule_next();

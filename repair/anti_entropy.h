@@ -83,7 +83,8 @@ class AntiEntropy {
   bool started_ = false;
   SyncSchedule schedule_;
   std::uint64_t runs_begun_ = 0;
-  std::uint64_t stages_ = 0;  // how many there were
+  std::uint64_t stages_ = 0;      // how many there were
+  std::set<NodeId> took_needed_;  // as in SyncOutcome, in this stage
   std::map<NodeId, Run> runs_;
   std::list<Round> rounds_;
   std::function<void()> compared_;

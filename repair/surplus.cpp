@@ -71,9 +71,14 @@ std::optional<Slot> Surplus::next_slot() const {
 void Surplus::look() {
   const auto view = world_.view();
   const auto slot = next_slot();
+  const storage::Room room = world_.store.room();
+  is_hurried_ = is_hurried_ || room.free_bytes <= room.disk_bytes / 10;
   if (view == nullptr || !is_quiet(*view) || !slot) {
+    // Other owners make room too, and may soon take what they have refused.
+    const bool comes_back_soon = is_hurried_ && (has_erased_ || slot.has_value());
+    is_hurried_ = has_erased_ = false;
     at_ = 0;
-    return timer_.after(kRest, [this] { look(); });
+    return timer_.after(comes_back_soon ? kSettle : kRest, [this] { look(); });
   }
   at_ = std::size_t{*slot} + 1;
   list(*slot, {});
@@ -197,20 +202,24 @@ void Surplus::erase() {
     world_.store.update({storage::kDefaultKeyspace, ring::token_of(mine.key), mine.key},
                         storage::EraseIf{mine.digest}, storage::Durability::Fsync,
                         page_->alive.guard([this, one_done](const Result<storage::Updated>& gone) {
-                          if (gone && gone->changed) erased_.add();
+                          if (gone && gone->changed) {
+                            erased_.add();
+                            has_erased_ = true;
+                          }
                           one_done();
                         }));
   }
   one_done();
 }
 
-// Foreground work comes first: it rests for as long as the page took.
+// Foreground work comes first: it rests for as long as the page took, unless writes need the room.
 void Surplus::next_page() {
   const bool more = !page_->keys.empty() && !page_->last;
   const Slot slot = page_->slot;
   Bytes after = more ? page_->keys.back().key : Bytes();
   const Duration took = world_.loop.now() - begun_;
-  timer_.after(std::max(took, kPauseLeast), [this, more, slot, after = std::move(after)] {
+  const Duration pause = is_hurried_ ? Duration{0} : std::max(took, kPauseLeast);
+  timer_.after(pause, [this, more, slot, after = std::move(after)] {
     page_.reset();
     const auto view = world_.view();
     if (!more || view == nullptr || !is_quiet(*view)) return look();

@@ -60,9 +60,11 @@ class Surplus {
   SlotIndex& index_;
   CopySender& sender_;
   bool started_ = false;
-  std::uint64_t ring_ = 0;  // digest
-  SlotSet owned_;           // under it
-  std::size_t at_ = 0;      // the first slot that this pass has not seen
+  std::uint64_t ring_ = 0;   // digest
+  SlotSet owned_;            // under it
+  std::size_t at_ = 0;       // the first slot that this pass has not seen
+  bool is_hurried_ = false;  // the disk was short of room during this pass
+  bool has_erased_ = false;  // in this pass
   std::unique_ptr<Page> page_;
   runtime::CallHandle call_;
   Instant begun_;

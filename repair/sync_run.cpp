@@ -60,7 +60,8 @@ void SyncRun::step() {
     case SyncSession::Step::Ended:
       if (!is_settled()) return;  // the last answer goes on
       outcome_.damaged_there += damaged_there_.size();
-      outcome_.took_all = !merge_failed_;
+      outcome_.took_needed = !merge_failed_;
+      outcome_.took_all = !merge_failed_ && !left_out_;
       return finish(trouble_);
     case SyncSession::Step::List: break;
   }
@@ -129,10 +130,19 @@ void SyncRun::on_listed(const Status& taken) {
   join();
 }
 
+// For a key that the disk has no room for.
+bool SyncRun::leaves_out(const Bytes& key) {
+  if (!peer_.is_needed || peer_.is_needed(slot_of(ring::token_of(key)))) return false;
+  if (!std::exchange(left_out_, true)) note({ErrorCode::DiskFull, "the disk is full"});
+  return true;
+}
+
 void SyncRun::settle(std::vector<KeyDifference> differences) {
+  const bool is_full = left_out_ || (peer_.is_needed && world_.store.room().is_full());
   for (KeyDifference& difference : differences) {
     if (difference.damaged_there) damaged_there_.insert(difference.key);
     const bool push_only = difference.want == KeyDifference::Want::Push;
+    if (!push_only && is_full && leaves_out(difference.key)) continue;
     (push_only ? to_push_ : to_fetch_).push_back(std::move(difference.key));
   }
   go_on();
@@ -194,7 +204,8 @@ void SyncRun::merge(const Bytes& key, Bytes set) {
                        alive_.guard([this, key, theirs, bytes](Result<storage::Updated> merged) {
                          // A damaged record takes no copy: it was told, and mends itself.
                          if (!merged && merged.error().code != ErrorCode::Damaged) {
-                           merge_failed_ = true;
+                           const bool is_full = merged.error().code == ErrorCode::DiskFull;
+                           if (!is_full || !leaves_out(key)) merge_failed_ = true;
                            note(merged.error());
                          }
                          if (merged) ++outcome_.pulled;

@@ -23,6 +23,8 @@ struct SyncPeer {
   std::uint64_t ring_digest = 0;
   bool eager = false;  // this node serves nobody before it has all
   SyncOrder order = {};
+  // The slots that a change of the ring needs this node to copy. Empty: all.
+  std::function<bool(Slot)> is_needed = nullptr;
 };
 
 struct SyncOutcome {
@@ -30,6 +32,7 @@ struct SyncOutcome {
   std::uint64_t pulled = 0;
   std::uint64_t pushed = 0;
   bool took_all = false;  // all that the peer could give and this node lacked is durable here now
+  bool took_needed = false;  // the same, but for unneeded slots that the disk had no room for
   std::uint64_t damaged_there = 0;  // keys met whose copies are damaged at the peer
   std::optional<Error> error;       // it ended early; what was moved stays moved
 };
@@ -49,6 +52,7 @@ class SyncRun {
   void on_listed(const Status& taken);
   void join();
   void settle(std::vector<KeyDifference> differences);
+  bool leaves_out(const Bytes& key);
   bool is_settled() const;
   void go_on();
   void fetch();
@@ -81,7 +85,7 @@ class SyncRun {
   // Merges without an answer yet, and the bytes of their sets.
   std::size_t merging_ = 0, merging_bytes_ = 0;
   std::optional<Error> trouble_;  // the first that did not end the run
-  bool merge_failed_ = false;
+  bool merge_failed_ = false, left_out_ = false;
   SyncOutcome outcome_;
   runtime::CallHandle call_, list_call_;
   Lifetime alive_;

@@ -25,6 +25,7 @@ struct StoreCopyRequest {
   # The digest of the record that `set` was minted onto, if it adds only the dot of one of its
   # siblings to that record's context; otherwise 0.
   onto @3 :UInt64;
+  urgent @4 :Bool;  # a read or a delete fails without it, so it may use a full disk's reserve
 }
 
 struct StoreCopyReply {

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "storage/disk/disk_budget.h"
 #include "storage/store.h"
 
 namespace parley::storage {
@@ -16,14 +17,18 @@ class HoldingDecide {
       : decide_(std::move(decide)), bytes_(bytes), copies_(copies) {}
   std::optional<Bytes> operator()(const Found& current) const { return decide_(current); }
 
-  // It makes room, so it is carried out also when other writes are refused for want of room.
-  HoldingDecide with_reserve(bool wanted = true) && {
-    uses_reserve_ = wanted;
+  // Tells how much of a full disk's reserve it may use. With any purpose but Write it may be
+  // refused after it was called. For a Delete that counts in Store::undone().
+  HoldingDecide with_purpose(Purpose purpose) && {
+    purpose_ = purpose;
     return std::move(*this);
   }
-  static bool uses_reserve(const Decide& decide) {
-    const auto* holding = decide.target<HoldingDecide>();
-    return holding == nullptr ? decide.target<EraseIf>() != nullptr : holding->uses_reserve_;
+  HoldingDecide with_reserve(bool is_delete = true) && {
+    return std::move(*this).with_purpose(is_delete ? Purpose::Delete : Purpose::Write);
+  }
+  static Purpose purpose_of(const Decide& decide) {
+    if (const auto* holding = decide.target<HoldingDecide>()) return holding->purpose_;
+    return decide.target<EraseIf>() == nullptr ? Purpose::Write : Purpose::Delete;
   }
 
   // Both are 0 for one that does not say.
@@ -39,7 +44,7 @@ class HoldingDecide {
  private:
   Decide decide_;
   std::size_t bytes_, copies_;
-  bool uses_reserve_ = false;
+  Purpose purpose_ = Purpose::Write;
 };
 
 }  // namespace parley::storage

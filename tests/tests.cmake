@@ -202,6 +202,12 @@ function(parley_sim_tests)
            --shrink 30 --change-pause 1500 --pause 5000
            --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
   set_tests_properties(sim.seeds.changes_amid_moves PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # All disks fill up at once, also while the ring changes.
+  add_test(NAME sim.seeds.full COMMAND parley-sim --first 100001 --seeds 20 --twice --jobs 2
+           --shrink 30 --faults all-full,kill,power-cut,cut)
+  add_test(NAME sim.seeds.changes_amid_full COMMAND parley-sim --first 100001 --seeds 10 --jobs 2
+           --shrink 30 --faults all-full,leave,shift,kill)
+  set_tests_properties(sim.seeds.full sim.seeds.changes_amid_full PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # Half of the nodes or more are lost for ever, again and again.
   add_test(NAME sim.seeds.recover COMMAND parley-sim --first 100001 --seeds 20 --jobs 2 --shrink 30
            --seconds 60 --faults recover,kill,power-cut,pause,cut,restarts,stop,one-way,partial)

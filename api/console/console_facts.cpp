@@ -84,6 +84,8 @@ void write_node(const ConsoleFacts& facts, const client::StatusRow& row,
   out.setRack(text_for(row.rack));
   out.setDc(text_for(row.dc));
   out.setLoadBytes(real(row.load_bytes));
+  out.setFreeBytes(real(row.free_bytes));
+  out.setCapacityBytes(real(row.capacity_bytes));
   out.setOwns(row.owns);
   out.setTokens(row.tokens);
   out.setHintsFor(real(row.hints_for));

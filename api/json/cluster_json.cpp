@@ -7,6 +7,7 @@ namespace parley::api {
 Json status_json(const client::ClusterStatus& status) {
   Json nodes = Json::array();
   for (const auto& node : status.nodes) {
+    const bool knows_room = node.capacity_bytes > 0;
     nodes.push_back({{"address", node.address},
                      {"status", node.status},
                      {"node", node.node},
@@ -14,7 +15,9 @@ Json status_json(const client::ClusterStatus& status) {
                      {"load_bytes", node.load_bytes},
                      {"owns", node.owns},
                      {"hints_for", node.hints_for},
-                     {"faults", node.faults}});
+                     {"faults", node.faults},
+                     {"free_bytes", knows_room ? Json(node.free_bytes) : Json()},
+                     {"capacity_bytes", knows_room ? Json(node.capacity_bytes) : Json()}});
   }
   return {{"nodes", std::move(nodes)},         {"ring_digest", status.ring_digest},
           {"views_agree", status.views_agree}, {"cluster", status.cluster_name},

@@ -312,7 +312,7 @@ Status WiredNode::build_floors() {
   replication_->observe(repair_.get());
   gossiper_->observe(repair_.get());
   gossiper_->observe(this);
-  takers_ = std::make_unique<Takers>(loop_, *rpc_, *gossiper_, *repair_);
+  takers_ = std::make_unique<Takers>(loop_, *rpc_, *gossiper_, *repair_, *store_);
   removal_ = std::make_unique<RingRemoval>(RingRemovalWorld{loop_, *gossiper_, *takers_, log_});
   history_ = std::make_unique<RingHistory>(*store_, loop_, *rpc_, *gossiper_);
   // Its process ends as if it had been told to, once the others know.

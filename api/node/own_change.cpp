@@ -106,8 +106,12 @@ std::string OwnChange::state() const {
   }
   const bool empties = world_.gossiper.ring_status() == RingStatus::Emptying;
   if (empties && world_.takers.have_all()) {
-    return holds_hints() ? "it delivers the hints that it keeps for others"
-                         : "it waits for the last writes";
+    std::vector<NodeId> targets;
+    for (const auto& [target, totals] : world_.hints.totals()) {
+      if (totals.hints > 0) targets.push_back(target);
+    }
+    if (targets.empty()) return "it waits for the last writes";
+    return "it delivers the hints that it keeps for others" + world_.takers.full_disks(targets);
   }
   return world_.takers.state();
 }

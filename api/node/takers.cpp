@@ -2,18 +2,26 @@
 
 #include <utility>
 
+#include "api/server/change_report.h"
 #include "membership/topology/removal.h"
 
 namespace parley::api {
 namespace {
 
 constexpr Duration kQuestionTimeout = 2s;
+// A full disk gets about so much back from each flush, until the next copies come.
+constexpr std::uint64_t kMinRoomToCopy = 4_MiB;
 
 }  // namespace
 
 Takers::Takers(runtime::Loop& loop, runtime::Rpc& rpc, membership::Gossiper& gossiper,
-               repair::Repair& repair)
-    : loop_(loop), rpc_(rpc), gossiper_(gossiper), repair_(repair), begun_(loop.now()) {
+               repair::Repair& repair, storage::Store& store)
+    : loop_(loop),
+      rpc_(rpc),
+      gossiper_(gossiper),
+      repair_(repair),
+      store_(store),
+      begun_(loop.now()) {
   rpc_.serve(
       runtime::Verb::PeerTaken, runtime::Admission::Members,
       lifetime_.guard([this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
@@ -31,6 +39,7 @@ void Takers::view_changed() {
   // What was said of a step holds no more once another one came between.
   if (!view->change || view->change->id() != change_) {
     has_all_.clear();
+    is_full_.clear();
     change_ = 0;
   }
   const NodeId mover = view->change ? view->change->node() : NodeId{};
@@ -43,6 +52,7 @@ void Takers::view_changed() {
 PeerTaken Takers::taken(std::uint64_t change) const {
   PeerTaken out;
   out.has_all = change == 0 ? repair_.has_all() : has_taken(change);
+  out.is_full = lacks_room();
   if (change != 0) return out;  // asked again and again
   const auto copied = repair_.copied();
   out.gains = copied.gains;
@@ -65,9 +75,9 @@ bool Takers::has_taken(std::uint64_t change) const {
   return repair_.has_all();
 }
 
-std::vector<std::string> Takers::missing() const {
+std::vector<NodeId> Takers::missing() const {
   const auto view = gossiper_.view();
-  std::vector<std::string> out;
+  std::vector<NodeId> out;
   if (!view || !view->change) return out;
   for (const membership::Member& member : view->members) {
     const NodeId& node = member.record.node;
@@ -77,7 +87,7 @@ std::vector<std::string> Takers::missing() const {
     const bool has_all = node == view->self ? has_taken(view->change->id())
                                             : change_ == view->change->id() &&
                                                   said != has_all_.end() && said->second;
-    if (!has_all) out.push_back(member.record.address);
+    if (!has_all) out.push_back(node);
   }
   return out;
 }
@@ -100,8 +110,28 @@ std::string Takers::state() const {
     return is_made ? "the others have all its data" : "the others have its data";
   }
   std::string text = is_made ? "the last changes are still to come to " : "data is copied to ";
-  for (std::size_t i = 0; i < left.size(); ++i) text += (i == 0 ? "" : ", ") + left[i];
-  return text;
+  for (std::size_t i = 0; i < left.size(); ++i) {
+    text += (i == 0 ? "" : ", ") + view->find(left[i])->record.address;
+  }
+  return text + full_disks(left);
+}
+
+bool Takers::lacks_room() const { return store_.room().free_bytes < kMinRoomToCopy; }
+
+bool Takers::is_full(const NodeId& node) const {
+  const auto said = is_full_.find(node);
+  return said != is_full_.end() && said->second;
+}
+
+std::string Takers::full_disks(const std::vector<NodeId>& nodes) const {
+  const auto view = gossiper_.view();
+  std::vector<std::string> full;
+  for (const NodeId& node : nodes) {
+    const auto* member = view ? view->find(node) : nullptr;
+    if (member == nullptr) continue;
+    if (node == view->self ? lacks_room() : is_full(node)) full.push_back(member->record.address);
+  }
+  return full_disks_text(full);
 }
 
 void Takers::ask() {
@@ -133,6 +163,7 @@ void Takers::ask() {
           calls_.erase(node);
           const auto taken = answer ? decode_taken_reply(*answer) : answer.error();
           has_all_[node] = taken && taken->has_all;
+          is_full_[node] = taken && taken->is_full;
         }));
   }
 }

@@ -13,13 +13,14 @@
 #include "repair/repair.h"
 #include "runtime/loop.h"
 #include "runtime/rpc/rpc.h"
+#include "storage/store.h"
 
 namespace parley::api {
 
 class Takers {
  public:
   Takers(runtime::Loop& loop, runtime::Rpc& rpc, membership::Gossiper& gossiper,
-         repair::Repair& repair);
+         repair::Repair& repair, storage::Store& store);
   ~Takers();
 
   void view_changed();
@@ -29,23 +30,29 @@ class Takers {
   bool have_all() const;
   // How far it is: one line for people.
   std::string state() const;
+  // The end of such a line, which names those of these nodes whose disks are full.
+  std::string full_disks(const std::vector<NodeId>& nodes) const;
   // Of this node. 0: whatever changes at the moment, be it that this node rebuilds itself.
   PeerTaken taken(std::uint64_t change) const;
 
  private:
   bool has_taken(std::uint64_t change) const;
-  std::vector<std::string> missing() const;
+  bool is_full(const NodeId& node) const;
+  bool lacks_room() const;
+  std::vector<NodeId> missing() const;
 
   runtime::Loop& loop_;
   runtime::Rpc& rpc_;
   const membership::Gossiper& gossiper_;
   const repair::Repair& repair_;
+  storage::Store& store_;
   // Whose change it is, since when, and what was here then.
   std::optional<NodeId> mover_;  // nil: nobody's
   Instant begun_;
   std::uint32_t filled_first_ = 0;
   std::uint64_t change_ = 0;  // what the answers are about
   std::map<NodeId, bool> has_all_;
+  std::map<NodeId, bool> is_full_;  // as each said last
   std::map<NodeId, runtime::CallHandle> calls_;
   Lifetime lifetime_;
 };

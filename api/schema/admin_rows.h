@@ -21,6 +21,8 @@ struct StatusRow {
   std::uint32_t tokens = 0;
   std::uint64_t faults = 0;  // that an operator has put on it
   std::uint16_t client_port = 0;
+  std::uint64_t free_bytes = 0;      // room on its disk until it refuses writes
+  std::uint64_t capacity_bytes = 0;  // the size of that disk; 0: neither number is known
 };
 // A node that is to join, and has to wait.
 struct WaitingRow {

@@ -26,6 +26,8 @@ void write_struct(const StatusRow& in, schema::ClusterStatus::Row::Builder out) 
   out.setTokens(in.tokens);
   out.setFaults(in.faults);
   out.setClientPort(in.client_port);
+  out.setFreeBytes(in.free_bytes);
+  out.setCapacityBytes(in.capacity_bytes);
 }
 
 StatusRow read_struct(schema::ClusterStatus::Row::Reader in) {
@@ -41,6 +43,8 @@ StatusRow read_struct(schema::ClusterStatus::Row::Reader in) {
   out.tokens = in.getTokens();
   out.faults = in.getFaults();
   out.client_port = in.getClientPort();
+  out.free_bytes = in.getFreeBytes();
+  out.capacity_bytes = in.getCapacityBytes();
   return out;
 }
 

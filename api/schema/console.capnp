@@ -55,6 +55,8 @@ struct Cluster {
     syncing @21 :Bool;
     node @22 :Text;             # id
     faultCount @23 :Float64;    # as it last said
+    freeBytes @24 :Float64;     # room on its disk until it refuses writes
+    capacityBytes @25 :Float64; # the size of that disk; 0: neither number is known
   }
   struct Change {
     kind @0 :Kind;

@@ -90,6 +90,7 @@ struct TakenReply {
   # Since it heard of the change, and how many were filled then.
   sinceMs @5 :Int64;
   filledFirst @6 :UInt32;
+  isFull @7 :Bool;          # its disk has no room for more copies
 }
 
 struct RingHistoryReply {
@@ -111,6 +112,8 @@ struct LoadReply {
   bytes @0 :UInt64;
   faults @1 :UInt64;        # that an operator has put on this node
   waiting @2 :List(Waiting);  # who asked this node to let it join, and has to wait
+  freeBytes @3 :UInt64;     # until writes are refused
+  capacityBytes @4 :UInt64; # of the disk; 0: neither number is known
 
   struct Waiting {
     address @0 :Text;

@@ -216,16 +216,17 @@ Bytes encode_taken_reply(const PeerTaken& taken) {
     out.setKeptFilled(taken.kept_filled);
     out.setSinceMs(to_millis(taken.since));
     out.setFilledFirst(taken.filled_first);
+    out.setIsFull(taken.is_full);
   });
 }
 
 Result<PeerTaken> decode_taken_reply(ByteView bytes) {
   return read_flat<peer_schema::TakenReply>(bytes, [](auto in) -> Result<PeerTaken> {
     return PeerTaken{
-        in.getHasAll(),     in.getGains(),
-        in.getFilled(),     in.getKeeps(),
-        in.getKeptFilled(), std::chrono::milliseconds(std::max<std::int64_t>(0, in.getSinceMs())),
-        in.getFilledFirst()};
+        in.getHasAll(),      in.getGains(),
+        in.getFilled(),      in.getKeeps(),
+        in.getKeptFilled(),  std::chrono::milliseconds(std::max<std::int64_t>(0, in.getSinceMs())),
+        in.getFilledFirst(), in.getIsFull()};
   });
 }
 
@@ -268,6 +269,8 @@ Bytes encode_load_reply(const PeerLoad& load) {
   return write_flat<peer_schema::LoadReply>([&load](auto out) {
     out.setBytes(load.bytes_on_disk);
     out.setFaults(load.faults);
+    out.setFreeBytes(load.free_bytes);
+    out.setCapacityBytes(load.capacity_bytes);
     auto rows = out.initWaiting(static_cast<unsigned>(load.waiting.size()));
     for (unsigned i = 0; i < load.waiting.size(); ++i) {
       rows[i].setAddress(client::text_for(load.waiting[i].address));
@@ -279,7 +282,7 @@ Bytes encode_load_reply(const PeerLoad& load) {
 
 Result<PeerLoad> decode_load_reply(ByteView bytes) {
   return read_flat<peer_schema::LoadReply>(bytes, [](auto in) -> Result<PeerLoad> {
-    PeerLoad load{in.getBytes(), in.getFaults()};
+    PeerLoad load{in.getBytes(), in.getFaults(), {}, in.getFreeBytes(), in.getCapacityBytes()};
     if (in.getWaiting().size() > kPeerRowsMost) return malformed();
     for (const auto row : in.getWaiting()) {
       load.waiting.push_back({client::text_of(row.getAddress()), client::text_of(row.getNode()),

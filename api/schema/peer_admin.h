@@ -66,6 +66,7 @@ struct PeerTaken {
   std::uint32_t gains = 0, filled = 0, keeps = 0, kept_filled = 0;
   Duration since{0};  // it heard of the change
   std::uint32_t filled_first = 0;
+  bool is_full = false;  // its disk has no room for more copies
   bool operator==(const PeerTaken&) const = default;
 };
 // 0: whatever changes at the moment.
@@ -90,7 +91,8 @@ Result<std::vector<PeerRingEvent>> decode_ring_events(ByteView bytes);
 
 struct PeerLoad {
   std::uint64_t bytes_on_disk = 0, faults = 0;
-  std::vector<client::WaitingRow> waiting = {};  // who asked this node to let it join
+  std::vector<client::WaitingRow> waiting = {};      // who asked this node to let it join
+  std::uint64_t free_bytes = 0, capacity_bytes = 0;  // as in StatusRow
   bool operator==(const PeerLoad&) const = default;
 };
 Bytes encode_load_reply(const PeerLoad& load);

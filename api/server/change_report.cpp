@@ -51,6 +51,17 @@ bool is_waited_for(const View& view, const Member& member, const PeerTaken& take
   return member.record.ring.owns() && !gives_all;
 }
 
+std::vector<std::string> awaited_full_disks(const View& view,
+                                            const PeerAnswers<PeerTaken>& answers) {
+  std::vector<std::string> out;
+  for (const auto& [node, taken] : answers) {
+    if (!taken || !taken->is_full || taken->has_all) continue;
+    const Member& member = *view.find(node);
+    if (is_waited_for(view, member, *taken)) out.push_back(member.record.address);
+  }
+  return out;
+}
+
 // Whom all wait for. A node that rebuilds itself or joins is not waited for, but works.
 std::string state_of(const View& view, const Member& mover, const RingChange& change,
                      const PeerAnswers<PeerTaken>& answers) {
@@ -99,6 +110,13 @@ double gains_of_down(const View& view, std::vector<std::string>& silent) {
 
 }  // namespace
 
+std::string full_disks_text(const std::vector<std::string>& addresses) {
+  if (addresses.empty()) return {};
+  std::string list;
+  for (const std::string& address : addresses) add(list, address);
+  return "; the disk is full on " + list + ": it goes on when there is room";
+}
+
 RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers) {
   RingChange out;
   const Member* mover = find_mover(view);
@@ -134,7 +152,9 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
   }
   out.copied = wanted > 0 ? there / wanted : (out.no_answer.empty() ? 1 : 0);
   sort_by_address(out.rows);
-  out.state = state_of(view, *mover, out, answers);
+  const auto full = awaited_full_disks(view, answers);
+  if (!full.empty()) out.left_ms = -1;
+  out.state = state_of(view, *mover, out, answers) + full_disks_text(full);
   return out;
 }
 

@@ -1,6 +1,7 @@
 // What the members tell of a change of the ring, put together for an operator. Pure.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "api/schema/admin_rows.h"
@@ -9,6 +10,9 @@
 #include "membership/view.h"
 
 namespace parley::api {
+
+// To be appended to the state of a change that waits for these nodes. Empty for none.
+std::string full_disks_text(const std::vector<std::string>& addresses);
 
 client::RingChange change_report(const membership::View& view,
                                  const PeerAnswers<PeerTaken>& answers);

@@ -115,6 +115,10 @@ void ClusterAdminService::serve_peers() {
 
 PeerLoad ClusterAdminService::own_load() const {
   PeerLoad load{world_.store.bytes_on_disk(), world_.faults ? world_.faults->active() : 0};
+  if (const storage::Room room = world_.store.room(); room.disk_bytes > 0) {
+    load.free_bytes = room.free_bytes;
+    load.capacity_bytes = room.disk_bytes;
+  }
   for (const auto& joiner : world_.gossiper.waiting_joiners()) {
     load.waiting.push_back(waiting_row(joiner));
   }
@@ -187,6 +191,8 @@ client::ClusterStatus ClusterAdminService::status_of(
     PeerLoad load = said == loads_.end() ? PeerLoad{} : said->second;
     if (member.record.node == view.self) load = own_load();
     row.load_bytes = load.bytes_on_disk;
+    row.free_bytes = load.free_bytes;
+    row.capacity_bytes = load.capacity_bytes;
     row.faults = load.faults;
     const auto waiting = hints_for.find(member.record.node);
     if (waiting != hints_for.end()) row.hints_for = waiting->second;

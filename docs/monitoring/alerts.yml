@@ -34,6 +34,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} refuses writes: its disk is full"
+      - alert: ParleyDiskFillsUp
+        expr: parley_store_free_bytes < 0.1 * parley_store_capacity_bytes
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has less than a tenth of its disk left for writes"
       - alert: ParleyRecordsDamaged
         expr: increase(parley_store_damaged_total[1h]) > 0
         labels: {severity: page}

@@ -1,6 +1,7 @@
 #include "replication/hints/store_hint_log.h"
 
 #include "replication/hints/hint_merge.h"
+#include "replication/version/deleted.h"
 #include "storage/holding_decide.h"
 
 namespace parley::replication {
@@ -81,11 +82,13 @@ void StoreHintLog::keep(const storage::HintKey& key, VersionSet set, Bytes encod
                         std::function<void(Status)> done) {
   const std::size_t bytes = encoded_set.size();
   const std::size_t holds = bytes + set.value_bytes();
+  // Hints free nothing here, so they leave some of the reserve to the deletes themselves.
+  const auto purpose = is_deleted(set) ? storage::Purpose::Urgent : storage::Purpose::Write;
   auto decide = [incoming = std::move(set),
                  encoded = std::move(encoded_set)](const storage::Found& current) {
     return decide_hint(current, incoming, encoded);
   };
-  update(key, sole, bytes, storage::HoldingDecide(std::move(decide), holds),
+  update(key, sole, bytes, storage::HoldingDecide(std::move(decide), holds).with_purpose(purpose),
          [done = std::move(done)](const Result<storage::Updated>& updated) {
            if (!updated) return done(updated.error());
            done(Done{});

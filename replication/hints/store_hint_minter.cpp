@@ -90,6 +90,7 @@ void StoreHintMinter::mint_onto(const NodeId& target, std::size_t bytes, MintReq
   epochs_->top_up();
   auto trace = std::make_shared<Trace>();
   const storage::RecordKey key = request.key;
+  const auto purpose = request.value ? storage::Purpose::Write : storage::Purpose::Urgent;
   auto decide = [own = storage_, epochs = epochs_, limits = limits_, trace,
                  known = std::move(known),
                  request = std::move(request)](const storage::Found& found) {
@@ -105,7 +106,8 @@ void StoreHintMinter::mint_onto(const NodeId& target, std::size_t bytes, MintReq
     return std::optional(trace->set);
   };
   hints_.update(
-      {target, key}, true, bytes, storage::HoldingDecide(std::move(decide), bytes),
+      {target, key}, true, bytes,
+      storage::HoldingDecide(std::move(decide), bytes).with_purpose(purpose),
       alive_.guard([trace, done = std::move(done)](const Result<storage::Updated>& updated) {
         if (!updated) return done(updated.error());
         if (!trace->decision) return done(trace->decision.error());

@@ -47,9 +47,12 @@ void ReadOperation::plan_and_ask() {
   if (plan_.refusal) return refuse(*plan_.refusal);
   asked_at_ = parts_.world.loop.now();
   merge_.emplace(request_.key, plan_.owners.size(),
-                 parts_.slow_owners.reading_order(plan_, asked_at_), plan_.required,
-                 plan_.majority);
-  hedge_timer_.at(asked_at_ + parts_.world.options.read_hedge(), [this] { hedge(); });
+                 full_owners_.reordered(parts_.slow_owners.reading_order(plan_, asked_at_)),
+                 plan_.required, plan_.majority);
+  // An early hedge would bring back what the full owners cannot store.
+  const Duration pause = full_owners_.come_first() ? parts_.world.options.replica_patience()
+                                                   : parts_.world.options.read_hedge();
+  hedge_timer_.at(asked_at_ + pause, [this] { hedge(); });
   parts_.replica.expect(plan_.key.token);  // each call prefetches more
   // Once for all rounds: rings that stay different must not keep the hints from answering.
   if (plan_.level.kind == Level::Kind::Any && round_ == 1) {
@@ -135,6 +138,7 @@ void ReadOperation::count(std::size_t owner, Result<ReadAnswer>&& answer) {
 void ReadOperation::repair(const std::vector<std::size_t>& owners) {
   if (owners.empty()) return;
   OutgoingCopy copy(plan_, merge_->merged_bytes(), storage::Durability::Fsync);
+  copy.set_urgent(full_owners_.uses_reserve());
   for (const std::size_t owner : owners) {
     repairing_.push_back(owner);
     const PlannedOwner& to = plan_.owners[owner];
@@ -175,6 +179,11 @@ void ReadOperation::on_unavailable() {
     return;
   }
   if (plan_.level.kind == Level::Kind::Any) return search_hints();
+  if (full_owners_.retries(failures_, plan_.required)) {
+    ++round_;  // who answers now is late
+    patience_timer_.cancel();
+    return ring_timer_.after(Duration{0}, [this] { plan_and_ask(); });
+  }
   refuse({ErrorCode::Unavailable, shortfall("")});
 }
 

@@ -10,6 +10,7 @@
 #include "base/lifetime.h"
 #include "replication/coordination.h"
 #include "replication/hints/hint_search.h"
+#include "replication/read/full_owners.h"
 #include "replication/read/read_merge.h"
 
 namespace parley::replication {
@@ -52,7 +53,8 @@ class ReadOperation {
   ReplicaPlan plan_;
   std::optional<ReadMerge> merge_;
   RequestTrace trace_;
-  std::vector<std::size_t> repairing_;         // not answered yet, nor late
+  std::vector<std::size_t> repairing_;  // not answered yet, nor late
+  FullOwners full_owners_;
   std::map<std::size_t, ErrorCode> failures_;  // of the present plan
   Instant asked_at_{};                         // when the present plan began to ask
   std::uint64_t round_ = 0;

@@ -5,6 +5,7 @@
 
 #include "base/lifetime.h"
 #include "base/prefetch.h"
+#include "replication/version/deleted.h"
 #include "replication/version/epoch_lease.h"
 #include "replication/version/mint.h"
 #include "storage/holding_decide.h"
@@ -60,6 +61,7 @@ struct Merge {
   std::shared_ptr<MergeBatch> batch;
   std::function<bool()> still_owned;
   std::function<void(Result<storage::Updated>)> done;
+  storage::Purpose purpose;
   int raises_left = kFloorRaisesMost;
   Result<MergeDecision> decision{undecided()};
   bool replaced = false;  // a damaged record
@@ -136,6 +138,14 @@ class StoreReplica final : public Replica {
             std::move(still_owned), onto);
   }
 
+  void merge_urgent(const storage::RecordKey& key, Bytes encoded_set,
+                    storage::Durability durability,
+                    std::function<void(Result<storage::Updated>)> done,
+                    std::function<bool()> still_owned) override {
+    take_in(key, std::move(encoded_set), durability, on_damage(key), std::move(done),
+            std::move(still_owned), 0, storage::Purpose::Urgent);
+  }
+
   void mend(const storage::RecordKey& key, Bytes encoded_set,
             std::function<void(Result<storage::Updated>)> done) override {
     take_in(key, std::move(encoded_set), storage::Durability::Fsync, OnDamage::Replace,
@@ -182,11 +192,11 @@ class StoreReplica final : public Replica {
       return out;
     };
     // It has the set twice then: encoded and decoded.
-    store_.update(key, storage::HoldingDecide(std::move(decide), holds, 2),
-                  mint->request.durability,
-                  alive_.guard([this, mint](const Result<storage::Updated>& updated) {
-                    end_mint(*mint, updated);
-                  }));
+    store_.update(
+        key, storage::HoldingDecide(std::move(decide), holds, 2).with_reserve(!mint->request.value),
+        mint->request.durability,
+        alive_.guard(
+            [this, mint](const Result<storage::Updated>& updated) { end_mint(*mint, updated); }));
     // A disk that is full, and at times seems to have room, would end epochs that others know.
     const bool has_room = store_.undone() == undone_before_;
     if (is_known && has_room && mint->decision && mint->before == durable_digest) mint->tell();
@@ -251,7 +261,7 @@ class StoreReplica final : public Replica {
 
   void take_in(const storage::RecordKey& key, Bytes encoded_set, storage::Durability durability,
                OnDamage damage, MergeDone done, std::function<bool()> still_owned = nullptr,
-               std::uint64_t onto = 0) {
+               std::uint64_t onto = 0, storage::Purpose purpose = storage::Purpose::Copy) {
     store_.expect(key.token);
     Result<VersionSet> set = VersionSet::decode(encoded_set);
     store_.expect(key.token);  // each call prefetches more
@@ -259,15 +269,18 @@ class StoreReplica final : public Replica {
     if (set->empty()) {
       return done(Error{ErrorCode::InvalidArgument, "an empty version set to merge", 0});
     }
-    if (onto != 0 && may_replace_unread(*set, storage_id_) && spares_read(key, onto)) {
+    // The store has to see what a delete frees, so that record is read.
+    if (is_deleted(*set)) {
+      purpose = storage::Purpose::Delete;
+    } else if (onto != 0 && may_replace_unread(*set, storage_id_) && spares_read(key, onto)) {
       return store_.replace(
           key, onto, std::move(encoded_set), durability,
           alive_.guard([batch = merges_, done = std::move(done)](
                            const Result<storage::Updated>& updated) { done(updated); }));
     }
-    submit(
-        std::make_shared<Merge>(Merge{key, std::move(encoded_set), std::move(*set), durability,
-                                      damage, merges_, std::move(still_owned), std::move(done)}));
+    submit(std::make_shared<Merge>(Merge{key, std::move(encoded_set), std::move(*set), durability,
+                                         damage, merges_, std::move(still_owned), std::move(done),
+                                         purpose}));
   }
 
   void submit(const std::shared_ptr<Merge>& merge) {
@@ -284,10 +297,11 @@ class StoreReplica final : public Replica {
       return out;
     };
     const std::size_t holds = merge->bytes.size() + merge->set.value_bytes();
-    store_.update(merge->key, storage::HoldingDecide(std::move(decide), holds), merge->durability,
-                  alive_.guard([this, merge](const Result<storage::Updated>& updated) {
-                    end_merge(merge, updated);
-                  }));
+    store_.update(
+        merge->key, storage::HoldingDecide(std::move(decide), holds).with_purpose(merge->purpose),
+        merge->durability, alive_.guard([this, merge](const Result<storage::Updated>& updated) {
+          end_merge(merge, updated);
+        }));
     merge->slim_down();
   }
 

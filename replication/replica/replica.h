@@ -83,6 +83,13 @@ class Replica {
                      std::function<void(Result<storage::Updated>)> done,
                      std::function<bool()> still_owned = nullptr,
                      std::uint64_t onto = 0) = 0;  // NOLINT: one default for all
+  // The same for a copy without which a read or a delete fails. It may use a full disk's reserve.
+  virtual void merge_urgent(const storage::RecordKey& key, Bytes encoded_set,
+                            storage::Durability durability,
+                            std::function<void(Result<storage::Updated>)> done,
+                            std::function<bool()> still_owned) {
+    merge(key, std::move(encoded_set), durability, std::move(done), std::move(still_owned));
+  }
   // `minted` comes first, and inside the call if all else in the set is durable: then others may be
   // told at once. `stored` comes when the write is here as durably as was asked for. Errors of it:
   // DiskFull after `minted`: the write is not here, whoever was told of it. Without `minted`

@@ -63,7 +63,9 @@ void ReplicaClient::note(const NodeId& peer, LatencyBook::Question question, Ins
 }
 
 const Bytes& OutgoingCopy::body() {
-  if (body_.empty()) body_ = encode_store_copy_request({copy_of(plan_), set_, durability_, onto_});
+  if (body_.empty()) {
+    body_ = encode_store_copy_request({copy_of(plan_), set_, durability_, onto_, is_urgent_});
+  }
   return body_;
 }
 
@@ -71,10 +73,13 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
                                std::function<void(Status)> done) {
   const ReplicaPlan& plan = copy.plan();
   if (to.self) {
-    return replica_.merge(plan.key, copy.set(), copy.durability(),
-                          [done = std::move(done)](const Result<storage::Updated>& merged) {
-                            done(as_status(merged));
-                          });
+    auto merged = [done = std::move(done)](const Result<storage::Updated>& result) {
+      done(as_status(result));
+    };
+    if (copy.is_urgent()) {
+      return replica_.merge_urgent(plan.key, copy.set(), copy.durability(), std::move(merged), {});
+    }
+    return replica_.merge(plan.key, copy.set(), copy.durability(), std::move(merged));
   }
   const Instant sent = world_.loop.now();
   call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline - sent,

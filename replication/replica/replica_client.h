@@ -32,6 +32,9 @@ class OutgoingCopy {
   const ReplicaPlan& plan() const { return plan_; }
   const Bytes& set() const { return set_; }
   storage::Durability durability() const { return durability_; }
+  // For Replica::merge_urgent. Before the first body().
+  void set_urgent(bool is_urgent) { is_urgent_ = is_urgent; }
+  bool is_urgent() const { return is_urgent_; }
   const Bytes& body();
 
  private:
@@ -39,6 +42,7 @@ class OutgoingCopy {
   const Bytes& set_;
   const storage::Durability durability_;
   const std::uint64_t onto_;
+  bool is_urgent_ = false;
   Bytes body_;
 };
 

@@ -23,6 +23,7 @@ Bytes encode_store_copy_request(const StoreCopyRequest& message) {
     out.setSet(data_of(message.set));
     out.setDurability(to_wire(message.durability));
     out.setOnto(message.onto);
+    out.setUrgent(message.is_urgent);
   });
 }
 
@@ -34,7 +35,8 @@ Result<StoreCopyRequest> decode_store_copy_request(ByteView bytes) {
         const auto durability = from_wire(in.getDurability());
         const auto set = in.getSet();
         if (!copy || !durability || set.size() == 0) return std::nullopt;
-        return StoreCopyRequest{std::move(*copy), bytes_of(set), *durability, in.getOnto()};
+        return StoreCopyRequest{std::move(*copy), bytes_of(set), *durability, in.getOnto(),
+                                in.getUrgent()};
       });
 }
 

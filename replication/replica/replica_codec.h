@@ -25,6 +25,7 @@ struct StoreCopyRequest {
   Bytes set;
   storage::Durability durability = storage::Durability::Fsync;
   std::uint64_t onto = 0;  // as in Minted
+  bool is_urgent = false;  // for Replica::merge_urgent
 };
 // When a replica had the question and when it answered, by its own clock.
 struct ServiceTimes {

@@ -82,23 +82,25 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
   auto still_owned = [this, ring = rpc.ring_digest, copy = std::move(request.copy)] {
     return admitted(copy, ring, true).ok();
   };
-  replica_.merge(key, std::move(request.set), durability,
-                 alive_.guard([this, respond = std::move(respond), received,
-                               durability](const Result<storage::Updated>& merged) {
-                   prefetch_parts(respond);
-                   if (!merged) return respond(merged.error());
-                   const ServiceTimes times = times_since(received);
-                   const Instant answered{times.answered};
-                   const bool on_disk = durability == storage::Durability::Fsync;
-                   latencies_.served(
-                       LatencyBook::Own::Merge,
-                       on_disk ? std::optional<Duration>(answered - received) : std::nullopt,
-                       answered);
-                   if (on_disk)
-                     slow_owners_.wrote(SlowOwners::kHere, answered - received, answered);
-                   respond(encode_store_copy_reply({merged ? merged->digest : 0, times}));
-                 }),
-                 std::move(still_owned), request.onto);
+  auto done = alive_.guard([this, respond = std::move(respond), received,
+                            durability](const Result<storage::Updated>& merged) {
+    prefetch_parts(respond);
+    if (!merged) return respond(merged.error());
+    const ServiceTimes times = times_since(received);
+    const Instant answered{times.answered};
+    const bool on_disk = durability == storage::Durability::Fsync;
+    latencies_.served(LatencyBook::Own::Merge,
+                      on_disk ? std::optional<Duration>(answered - received) : std::nullopt,
+                      answered);
+    if (on_disk) slow_owners_.wrote(SlowOwners::kHere, answered - received, answered);
+    respond(encode_store_copy_reply({merged ? merged->digest : 0, times}));
+  });
+  if (request.is_urgent) {
+    return replica_.merge_urgent(key, std::move(request.set), durability, std::move(done),
+                                 std::move(still_owned));
+  }
+  replica_.merge(key, std::move(request.set), durability, std::move(done), std::move(still_owned),
+                 request.onto);
 }
 
 void ReplicaService::read_copy(const runtime::RpcRequest&, ReadCopyRequest&& request,

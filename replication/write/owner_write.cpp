@@ -72,6 +72,7 @@ void OwnerWrite::decline() {
 
 void OwnerWrite::fan_out() {
   OutgoingCopy copy(plan_, minted_->set, write_.request.durability, minted_->onto);
+  copy.set_urgent(!write_.request.value);
   for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
     if (owner.self) {
@@ -153,6 +154,7 @@ void OwnerWrite::ask_again() {
   plan_ = std::move(*plan);
   if (same) {
     OutgoingCopy copy(plan_, minted_->set, write_.request.durability);
+    copy.set_urgent(!write_.request.value);
     for (const std::size_t owner : refused) send(owner, copy);
     return;
   }

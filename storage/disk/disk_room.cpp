@@ -1,42 +1,67 @@
 #include "storage/disk/disk_room.h"
 
+#include <filesystem>
 #include <utility>
 
 namespace parley::storage {
 namespace {
 
 constexpr Duration kPause = 100ms;
+constexpr std::uint64_t kMaxFreeBytes = std::uint64_t{1} << 62;  // so that sums do not overflow
 
 }  // namespace
 
-DiskRoom::Left DiskRoom::look() {
+std::uint64_t disk_bytes_of(const std::string& directory) {
+  std::error_code code;
+  const auto space = std::filesystem::space(directory, code);
+  return code ? 0 : space.capacity;
+}
+
+DiskBudget DiskRoom::look(std::uint64_t pending, std::uint64_t unflushed) {
   const std::lock_guard lock(mutex_);
+  budget_.pending = static_cast<std::int64_t>(pending);
+  budget_.unflushed = static_cast<std::int64_t>(unflushed);
+  return look_locked();
+}
+
+DiskBudget DiskRoom::look() {
+  const std::lock_guard lock(mutex_);
+  return look_locked();
+}
+
+DiskBudget DiskRoom::look_locked() {
   const Instant now = now_();
-  if (known_ && now - looked_ < kPause) return left_;
-  const std::uint64_t free = free_bytes_();
-  const bool half = free >= least_ / 2;
-  const bool enough =
-      free >= least_ || (half && free + reusable_.load(std::memory_order_relaxed) >= least_);
-  if (!enough && !std::exchange(full_, true)) {
-    log_.error("store.disk_full", {{"free_bytes_least", least_}});
+  if (!known_ || now - looked_ >= kPause) {
+    budget_.free = static_cast<std::int64_t>(std::min(free_bytes_(), kMaxFreeBytes));
+    budget_.is_exhausted = false;
+    known_ = true;
+    looked_ = now;
   }
-  left_ = enough ? Left::Enough : half ? Left::Reserve : Left::Little;
-  known_ = true;
-  looked_ = now;
-  return left_;
+  if (budget_.room() == 0 && !std::exchange(full_, true)) {
+    log_.error("store.disk_full", {{"free_bytes_least", budget_.reserve}});
+  }
+  return budget_;
+}
+
+void DiskRoom::set_reusable(std::int64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  budget_.reusable = bytes;
+  if (!budget_.is_exhausted) known_ = false;
 }
 
 void DiskRoom::found_none(const char* during) {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(full_, true)) log_.error("store.disk_full", {{"during", during}});
-  left_ = Left::None;
+  budget_.is_exhausted = true;
   known_ = true;
   looked_ = now_();
 }
 
 void DiskRoom::found_some() {
   const std::lock_guard lock(mutex_);
-  if (left_ == Left::Enough && std::exchange(full_, false)) log_.info("store.disk_has_room");
+  // At the limit each flush gives a little room back, which is not worth a line.
+  if (budget_.room() <= budget_.reserve / 16) return;
+  if (std::exchange(full_, false)) log_.info("store.disk_has_room");
 }
 
 }  // namespace parley::storage

@@ -35,6 +35,7 @@ void HintKeeper::update(const HintKey& key, bool sole, WallTime now, Decide deci
   };
   const auto decided = std::make_shared<Decided>();
   const std::size_t bytes = HoldingDecide::bytes_of(decide);
+  const Purpose purpose = HoldingDecide::purpose_of(decide);
   auto decide_record = [this, key, sole, now, decided,
                         decide = std::move(decide)](const Found& record) -> std::optional<Bytes> {
     HintRow current = row_of(key, record);
@@ -49,7 +50,8 @@ void HintKeeper::update(const HintKey& key, bool sole, WallTime now, Decide deci
     return hint_record_value(*decided->after, *set);
   };
   records_.update(
-      hint_record_key(key), HoldingDecide(std::move(decide_record), bytes), Durability::Fsync,
+      hint_record_key(key), HoldingDecide(std::move(decide_record), bytes).with_purpose(purpose),
+      Durability::Fsync,
       [this, target = key.target, decided, done = std::move(done)](const Result<Updated>& updated) {
         if (!updated) return done(updated.error());
         if (updated->changed) ledger_.change(target, decided->before, decided->after);

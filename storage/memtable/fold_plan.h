@@ -57,6 +57,7 @@ class FoldPlan {
   // The same, but only for as long as the store is idle.
   void set_idle(bool is_idle) { idle_at_ = is_idle ? now_.bytes : 0; }
   bool is_flushed() const { return now_.bytes <= marked_bytes_[marks_.next]; }
+  std::uint64_t needed_journal_bytes() const { return now_.bytes - marked_bytes_[marks_.next]; }
   // Memory drives the fold, so it writes about one record for each that changes. The limit is below
   // that of is_due(), since each slice takes memory under that one for a moment.
   bool is_heavy(std::uint64_t unfolded_bytes) const {

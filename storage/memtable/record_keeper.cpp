@@ -182,33 +182,39 @@ void RecordKeeper::refuse(Update update, const Error& error) {
   world_.post([done = std::move(update.done), error] { done(error); });
 }
 
-bool RecordKeeper::has_room_for(const Update& update) {
-  const DiskRoom::Left left = room_.look();
-  if (left != DiskRoom::Left::Reserve) return left == DiskRoom::Left::Enough;
-  return HoldingDecide::uses_reserve(update.decide);
+void RecordKeeper::refuse_for_room(Update update) {
+  refused_.add();
+  fold();  // it may make room, and no commit will come to start it
+  refuse(std::move(update), disk_full_error());
 }
 
 void RecordKeeper::decide(Update update, RecordMemory::Place place) {
-  if (!has_room_for(update)) {
-    refused_.add();
-    fold();  // it may make room, and no commit will come to start it
-    return refuse(std::move(update), disk_full_error());
+  const DiskBudget disk = budget();
+  const Purpose purpose =
+      disk.room() > 0 ? Purpose::Write : HoldingDecide::purpose_of(update.decide);
+  const bool may_grow = disk.may_grow(purpose);
+  if (disk.is_exhausted || (!may_grow && purpose == Purpose::Write)) {
+    return refuse_for_room(std::move(update));
   }
   const Found& current = place->latest().found(shown_);
   std::optional<Bytes> value = update.decide(current);
   if (value && value->size() > kValueBytesMost) {
     return refuse(std::move(update), {ErrorCode::TooLarge, "the record is too large"});
   }
+  const bool changes =
+      value && (current.condition == Condition::Damaged || *value != current.value);
+  if (changes && !may_grow &&
+      !(disk.may_shrink() && (value->empty() || value->size() < current.value.size()))) {
+    if (purpose == Purpose::Delete) world_.undone();
+    return refuse_for_room(std::move(update));
+  }
   Pending pending;
   pending.updated = {current.condition, false, current.digest};
   pending.done = std::move(update.done);
   pending.bytes = update.bytes;
-  const bool erased = value && value->empty() && current.condition != Condition::Missing;
-  const bool written = value && !value->empty() &&
-                       (current.condition != Condition::Sound || *value != current.value);
-  if (erased || written) {
+  if (changes) {
     Found found;
-    if (written) {
+    if (!value->empty()) {
       found.condition = Condition::Sound;
       found.digest = record_digest(update.key.key, *value);
       found.value = std::move(*value);
@@ -232,6 +238,7 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
 void RecordKeeper::append(Pending pending) {
   if (pending.version) pending.token = pending.version.key().token;
   const std::size_t bytes = pending.version ? entry_bytes(pending.version) : 0;
+  uncommitted_bytes_ += bytes;
   world_.write(AppendRecord{pending.version, era_}, sizeof(WriteRequest) + bytes);
   pending_.push_back(std::move(pending));
 }
@@ -255,6 +262,7 @@ bool RecordKeeper::commit(std::size_t records) {
     if (i % kPrefetched == 0) prefetch(std::min(kPrefetched, records - i));
     const Pending& one = pending_[committed_++];
     if (!one.version) continue;
+    uncommitted_bytes_ -= entry_bytes(one.version);
     const KeyView key = one.version.key();
     const std::uint64_t before = memory_.commit(one.version), after = one.version.digest();
     if (observer_ == nullptr || before == after || is_hint_keyspace(key.keyspace)) continue;
@@ -281,6 +289,7 @@ bool RecordKeeper::answer(std::size_t records) {
 void RecordKeeper::undo() {
   const std::deque<Pending> undone = std::exchange(pending_, {});
   ++era_;
+  uncommitted_bytes_ = 0;
   for (const Pending& one : undone) {
     if (one.version) memory_.undo(one.version);
     bytes_ -= one.bytes;
@@ -342,10 +351,13 @@ void RecordKeeper::fold() {
   if (at_work_ || finished_) return;
   const std::uint64_t unfolded = fold_pressure();
   const std::uint64_t most = limits_.memory_bytes;
-  const DiskRoom::Left left = room_.look();
-  // The table may grow by more than the journal gives back, and that only at the end.
-  const bool may_write = left == DiskRoom::Left::Enough || left == DiskRoom::Left::Reserve;
-  const bool is_due = may_write && plan_.is_due(unfolded, left == DiskRoom::Left::Reserve);
+  const DiskBudget disk = budget();
+  // Until its flush a record counts twice. That should end before writes are refused for it.
+  if (disk.room() / 4 < static_cast<std::int64_t>(plan_.needed_journal_bytes()) &&
+      !disk.is_exhausted) {
+    plan_.flush();
+  }
+  const bool is_due = disk.may_flush() && plan_.is_due(unfolded, disk.room() == 0);
   if (!is_due && trim_to_ == 0) return;
   const auto slice = std::make_shared<Slice>();
   const bool hurried = plan_.is_behind(unfolded);

@@ -54,6 +54,7 @@ class RecordKeeper {
   // While the store is idle, everything is flushed.
   void set_idle(bool is_idle);
   bool is_flushed() const { return plan_.is_flushed() && trim_to_ == 0; }
+  DiskBudget budget() { return room_.look(uncommitted_bytes_, memory_.growing_bytes()); }
   bool has_heavy_fold() const { return plan_.is_heavy(fold_pressure()); }
   // What can be known at once; nullptr: the reader would have to be asked. Valid until the
   // next call of anything here, or the end of this turn.
@@ -128,7 +129,7 @@ class RecordKeeper {
   void refuse(Update update, const Error& error);
   void append(Pending pending);
   void prefetch(std::size_t records);
-  bool has_room_for(const Update& update);
+  void refuse_for_room(Update update);
   bool overloaded(std::size_t bytes) const;
   std::uint64_t fold_pressure() const;  // in bytes, as FoldPlan takes them
   void fold();
@@ -152,8 +153,9 @@ class RecordKeeper {
   std::size_t reads_ = 0;    // that wait for the reader
   std::size_t updates_ = 0;  // that wait for it
   std::deque<Pending> pending_;
-  std::size_t committed_ = 0;  // of these from the front: durable, and not answered yet
-  std::size_t bytes_ = 0;      // of both
+  std::size_t committed_ = 0;          // of these from the front: durable, and not answered yet
+  std::size_t bytes_ = 0;              // of both
+  std::size_t uncommitted_bytes_ = 0;  // that are on their way to the journal
   std::uint64_t era_ = 1;
   bool finished_ = false;
 

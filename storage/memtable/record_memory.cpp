@@ -15,7 +15,7 @@ constexpr std::uint64_t kUsualBytes = 256;  // of a small record, with that
 constexpr int kLooksMost = 256;
 constexpr int kLooksAhead = 8;  // while memory is under its limit
 constexpr int kFoldLooksMost = 8192;
-constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 59) - 1;  // as Record::settled has it
+constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 58) - 1;  // as Record::settled has it
 
 }  // namespace
 
@@ -62,6 +62,7 @@ void RecordMemory::put_in(Place place) {
   bytes_ += bytes;
   if (!place->in_table) {
     unfolded_bytes_ += bytes;
+    if (!place->fits) growing_bytes_ += bytes;
   } else if (!place->queued && !place->unread) {
     place->queued = true;
     queue_.push_back(place->token);
@@ -71,7 +72,9 @@ void RecordMemory::put_in(Place place) {
 void RecordMemory::take_out(Place place) {
   const std::uint64_t bytes = bytes_of(*place);
   bytes_ -= bytes;
-  if (!place->in_table) unfolded_bytes_ -= bytes;
+  if (place->in_table) return;
+  unfolded_bytes_ -= bytes;
+  if (!place->fits) growing_bytes_ -= bytes;
 }
 
 void RecordMemory::forget(Place place) {
@@ -149,6 +152,8 @@ std::uint64_t RecordMemory::commit(const Version& version) {
     freed_bytes_ -= std::min<std::uint64_t>(freed_bytes_, version.value().size());
   }
   take_out(place);
+  place->fits =
+      (place->in_table || place->fits) && version.value().size() <= place->committed.value().size();
   place->in_table = false;
   place->used = false;
   place->unread = false;

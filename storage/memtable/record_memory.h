@@ -34,12 +34,13 @@ class RecordMemory {
     Token token = 0;
     Version committed;
     Version staged;                  // none: nothing is on its way
-    std::uint64_t settled : 59 = 0;  // the last listing that had begun when the table got it
+    std::uint64_t settled : 58 = 0;  // the last listing that had begun when the table got it
     bool in_table : 1 = true;        // the committed one is
     bool used : 1 = true;            // asked for since its last commit and its last second chance
     bool queued : 1 = false;         // make_room() will meet it
     bool unread : 1 = false;         // the committed one is only a digest: see stand_in()
     bool is_hint : 1 = false;  // so that a walk passes the other kind without a look at its key
+    bool fits : 1 = false;     // the committed one is no larger than that in the table
     const Version& latest() const { return staged ? staged : committed; }
   };
   using Records = RecordIndex<Record>;
@@ -139,6 +140,8 @@ class RecordMemory {
   std::uint64_t bytes() const { return bytes_ + digests_.bytes(); }
   std::uint64_t digest_bytes() const { return digests_.bytes(); }
   std::uint64_t unfolded_bytes() const { return unfolded_bytes_; }
+  // Of these, the records that may make the table grow.
+  std::uint64_t growing_bytes() const { return growing_bytes_; }
   // By how much the values have become smaller since their sum was at its highest.
   std::uint64_t freed_bytes() const { return freed_bytes_; }
   void reset_freed_bytes() { freed_bytes_ = 0; }
@@ -169,6 +172,7 @@ class RecordMemory {
   BloomFilter filter_;                // every key that is or was in the table, or may come there
   std::uint64_t bytes_ = 0;           // of what is committed
   std::uint64_t unfolded_bytes_ = 0;  // of that, what the table has not
+  std::uint64_t growing_bytes_ = 0;
   std::uint64_t freed_bytes_ = 0;
   // The token of each record that may be forgotten, the next one first. Some of these records have
   // changed or gone since. Records with one token take each other's places.

@@ -50,6 +50,7 @@ class SqliteStore final : public Store {
   std::uint64_t undone() const override { return undone_; }
   bool holds_data() const override { return holds_data_; }
   std::uint64_t bytes_on_disk() const override { return writer_.bytes_on_disk(); }
+  Room room() override { return {loaded_number(records_.budget().room()), disk_bytes_of(path_)}; }
   std::uint64_t commits() const override { return writer_.commits(); }
   void observe(RecordObserver* observer) override { records_.observe(observer); }
   void when_surveyed(const std::function<void()>& done) override;
@@ -92,6 +93,7 @@ class SqliteStore final : public Store {
   runtime::Loop& loop_;
   const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
   const std::function<void(const Error&)> fatal_;
+  const std::string path_;  // of the directory; empty if it is not on this machine
   std::unique_ptr<DirectoryLock> lock_;
   std::unique_ptr<ReadAhead> ahead_;
   std::unique_ptr<SyncCountVfs> vfs_;
@@ -116,7 +118,7 @@ class SqliteStore final : public Store {
   std::unique_ptr<SqliteSurveyor> surveyor_;  // none if the start has finished the survey
   Maintenance maintenance_;
   Gauge write_queue_, read_queue_, disk_bytes_, memory_bytes_, unfolded_bytes_, digest_bytes_;
-  Gauge surveyed_;
+  Gauge free_bytes_, capacity_bytes_, surveyed_;
 };
 
 // Nodes of one cluster, started together, would all stop for their checkpoints at the same time:
@@ -137,6 +139,7 @@ SqliteStore::SqliteStore(SqliteParts&& parts, const SqliteSettings& settings,
                          std::function<void(const Error&)> fatal)
     : loop_(loop),
       fatal_(std::move(fatal)),
+      path_(settings.real_directory ? directory : ""),
       lock_(std::move(parts.lock)),
       ahead_(std::move(parts.ahead)),
       vfs_(std::move(parts.vfs)),
@@ -190,6 +193,10 @@ SqliteStore::SqliteStore(SqliteParts&& parts, const SqliteSettings& settings,
           metrics, "store_digest_bytes",
           "Of the bytes in memory, those of digests of records that are only in the table.",
           [this] { return static_cast<double>(records_.memory().digest_bytes()); }),
+      free_bytes_(metrics, "store_free_bytes", "Room on the disk until writes are refused.",
+                  [this] { return static_cast<double>(records_.budget().room()); }),
+      capacity_bytes_(metrics, "store_capacity_bytes", "Size of the data directory's file system.",
+                      [this] { return static_cast<double>(disk_bytes_of(path_)); }),
       surveyed_(metrics, "store_surveyed_ratio",
                 "Share of the table that was read since the start. Anti-entropy waits for 1.",
                 [this] { return records_.survey().share_passed(); }) {

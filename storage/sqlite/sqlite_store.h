@@ -66,7 +66,7 @@ struct StoreOptions : OptionGroup {
       "free_bytes_least",
       64_MiB,
       {0, 1024ULL * 1024_MiB},
-      "With less free disk than this, writes are refused and reads served."};
+      "Disk that writes leave free, beyond what the flush still needs. Deletes may use it."};
 };
 
 // Reads what a store must know before it can be opened for good, and opens it: creates the

@@ -19,6 +19,7 @@ constexpr Duration kFoldMost = 2ms;
 constexpr std::size_t kTrimmedMost = 64;
 constexpr std::size_t kTrimmedBytesMost = 1_MiB;
 constexpr Duration kMeasurePause = 100ms;
+constexpr std::int64_t kAmpleRoom = 1024_MiB;  // more than is written in that time
 // Free pages that a file keeps, since it would soon need them again.
 constexpr std::uint64_t kIdleFreeBytes = 256_KiB;
 
@@ -38,7 +39,9 @@ constexpr bool kAnswered = requires(Request& request) {
 }  // namespace
 
 Error disk_full_error() {
-  return {ErrorCode::DiskFull, "the disk is full: writes are refused until there is room"};
+  return {ErrorCode::DiskFull,
+          "the disk is full: writes are refused until there is room "
+          "(delete keys, add nodes or enlarge the disk)"};
 }
 
 WriterMetrics::WriterMetrics(MetricRegistry& metrics)
@@ -73,19 +76,25 @@ void SqliteWriter::run_batch(std::deque<WriteRequest>& queue) {
   if (!failed_) hear_copier(queue);
   if (failed_) return world_.bury(std::exchange(queue, {}));
   write(queue);
+  if (log_wastes_room()) checkpoints_.truncate_soon();
   if (!failed_) checkpointed(checkpoints_.go_on());
   if (failed_) return;
   if (held_ && !checkpoints_.holds_folds_back() && queue.size() < taken) {
     queue.emplace_back(*std::exchange(held_, {}));
   }
-  measure();
+  try {
+    measure();
+  } catch (const SqliteError& error) {
+    fail_stop("read", error);
+  }
 }
 
 void SqliteWriter::write(std::deque<WriteRequest>& queue) {
   Group group;
   const char* doing = "write";
   try {
-    if (room_.look() == DiskRoom::Left::None) {
+    budget_ = room_.look();
+    if (budget_.is_exhausted) {
       Delivery delivery;
       refuse(queue, delivery);
       deliver(std::move(delivery));
@@ -315,8 +324,7 @@ void SqliteWriter::apply(Maintain& request, Group& group) {
 Maintained SqliteWriter::maintain(bool is_idle) {
   const auto is_late = [this, begin = world_.now()] { return world_.now() - begin >= kFoldMost; };
   if (rows_->named(kMigrationName)) {
-    // A step frees about as many pages as it takes, so it may use the reserve.
-    if (room_.look() > DiskRoom::Left::Reserve) return Maintained::NoRoom;
+    if (!budget_.may_migrate()) return Maintained::NoRoom;
     if (migrate_some(connection_, table_, *rows_, is_late)) return Maintained::Some;
   }
   measured_ = {};
@@ -391,26 +399,35 @@ void SqliteWriter::close() {
   if (!failed_) checkpointed(checkpoints_.close());
 }
 
-void SqliteWriter::measure_files() {
-  std::uint64_t total = 0;
-  for (const int which : {SQLITE_FCNTL_FILE_POINTER, SQLITE_FCNTL_JOURNAL_POINTER}) {
-    sqlite3_file* file = nullptr;
-    sqlite3_int64 size = 0;
-    if (sqlite3_file_control(connection_.get(), "main", which, &file) != SQLITE_OK) continue;
-    if (file == nullptr || file->pMethods == nullptr) continue;
-    if (file->pMethods->xFileSize(file, &size) == SQLITE_OK) total += loaded_number(size);
-  }
-  bytes_on_disk_.store(total, std::memory_order_relaxed);
+// Its file stays as large as the largest burst has made it.
+bool SqliteWriter::log_wastes_room() const {
+  const bool may_checkpoint = !budget_.is_exhausted && budget_.unused() >= 0;
+  return budget_.room() < log_bytes_ && may_checkpoint &&
+         log_bytes_ > std::clamp<std::int64_t>(budget_.free, 3_MiB, 8_MiB);
+}
+
+std::int64_t SqliteWriter::file_bytes(int which) const {
+  sqlite3_file* file = nullptr;
+  sqlite3_int64 size = 0;
+  if (sqlite3_file_control(connection_.get(), "main", which, &file) != SQLITE_OK) return 0;
+  if (file == nullptr || file->pMethods == nullptr) return 0;
+  return file->pMethods->xFileSize(file, &size) == SQLITE_OK ? size : 0;
 }
 
 // Not after each commit: a file whose size was asked for has its inode written at its next change.
 void SqliteWriter::measure() {
   const Instant now = world_.now();
-  const bool is_due = now - measured_ >= kMeasurePause;
-  if (checkpoints_.sizes_may_have_changed() || is_due) measure_files();
-  if (!is_due) return;
+  const bool is_due =
+      now - measured_ >= kMeasurePause || (budget_.room() == 0 && !budget_.is_exhausted);
+  if (!checkpoints_.sizes_may_have_changed() && !is_due) return;
+  const std::int64_t database = file_bytes(SQLITE_FCNTL_FILE_POINTER);
+  log_bytes_ = file_bytes(SQLITE_FCNTL_JOURNAL_POINTER);
+  bytes_on_disk_.store(loaded_number(database + log_bytes_), std::memory_order_relaxed);
+  if (!is_due && budget_.room() > kAmpleRoom) return;
   measured_ = now;
-  room_.set_reusable(rows_->reusable_bytes());
+  const std::int64_t used =
+      connection_.number("PRAGMA page_count") - connection_.number("PRAGMA freelist_count");
+  room_.set_reusable(database - used * static_cast<std::int64_t>(kPageBytes));
 }
 
 }  // namespace parley::storage

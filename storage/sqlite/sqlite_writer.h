@@ -100,7 +100,8 @@ class SqliteWriter {
   void hear_copier(std::deque<WriteRequest>& queue);
   void checkpointed(const std::optional<SqliteError>& error);
   void measure();
-  void measure_files();
+  std::int64_t file_bytes(int which) const;
+  bool log_wastes_room() const;
 
   Connection connection_;
   Statement begin_, commit_;
@@ -116,6 +117,8 @@ class SqliteWriter {
   std::uint64_t undone_era_ = 0;              // records up to this era are not written any more
   std::size_t new_rows_ = 0, new_bytes_ = 0;  // of the journal, since a fold came by
   Instant measured_{};
+  std::int64_t log_bytes_ = 0;  // of its file, then
+  DiskBudget budget_;           // when the batch began
   Checkpoints checkpoints_;
   std::optional<Fold> held_;  // until the checkpoint is over
   std::atomic<std::uint64_t> bytes_on_disk_{0};

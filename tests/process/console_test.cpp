@@ -105,6 +105,24 @@ TEST_CASE("console: the ring is live, a killed node turns to down, its hints are
   CHECK(shows(browser, count_of("up") + " === 5 && " + text_of("t-hints") + " === '0'", 40s));
 }
 
+TEST_CASE("console: free room is shown, and a key is not called absent without answers",
+          "[console]") {
+  if (!has_browser()) return;
+  LocalCluster cluster(breakable(4));
+  REQUIRE(cluster.start());
+  Browser browser;
+  open_console(browser, cluster);
+  CHECK(shows(browser,
+              "/^[0-9].*B$/.test(document.querySelector('#table tr').children[4].textContent)"));
+  const auto key = keys_owned_by(cluster, 0, {1, 2, 3}, 1, "away-").front();
+  for (const std::size_t i : {1U, 2U, 3U}) cluster.kill9(i);
+  browser.click("#key");
+  browser.type(key);
+  browser.press("Enter");
+  CHECK(shows(browser, text_of("detail-body") + ".includes('No replica could tell')"));
+  browser.screenshot("no-answer-1280-light");
+}
+
 TEST_CASE("console: a node that waits to join is named, and what it waits for", "[console]") {
   if (!has_browser()) return;
   LocalCluster cluster(breakable(3));

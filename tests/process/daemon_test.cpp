@@ -8,6 +8,7 @@
 #include "tests/paths.h"
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
+#include "tests/process/small_disk.h"
 #include "tests/process/sockets.h"
 #include "tests/skip.h"
 #include "tests/unit/storage/raw_database.h"
@@ -38,35 +39,6 @@ LocalClusterOptions single() {
   options.nodes = 1;
   return options;
 }
-
-// A file system in memory. Needs root.
-class SmallDisk {
- public:
-  explicit SmallDisk(const std::string& size) {
-    fs::create_directory(path());
-    REQUIRE(local::run({"mount", "-t", "tmpfs", "-o", "size=" + size, "tmpfs", path()}).exit_code ==
-            0);
-  }
-  ~SmallDisk() { local::run({"umount", "-l", path()}); }
-  SmallDisk(const SmallDisk&) = delete;
-  SmallDisk& operator=(const SmallDisk&) = delete;
-  std::string path() const { return scratch_.path() + "/disk"; }
-  std::string filler() const { return path() + "/filler"; }
-  void resize(const std::string& size) const {
-    REQUIRE(local::run({"mount", "-o", "remount,size=" + size, path()}).exit_code == 0);
-  }
-  // To the last page.
-  void fill() const {
-    std::ofstream file(filler(), std::ios::binary);
-    const std::string page(4096, 'f');
-    while (file.write(page.data(), static_cast<std::streamsize>(page.size())).flush()) {
-    }
-    REQUIRE(fs::space(path()).available == 0);
-  }
-
- private:
-  local::ScratchDirectory scratch_;
-};
 
 }  // namespace
 

@@ -46,7 +46,7 @@ std::string without_chance(std::string line) {
       {std::regex("\\b[0-9a-f]{16}\\b"), "<digest>"},
       {std::regex("#[0-9a-f]{8}\\b"), "<mark>"},
       {std::regex("[0-9.]+ (ms|s|min) ago"), "<time> ago"},
-      {std::regex("[0-9.]+ (B|KiB|MiB)\\b"), "<size>"},
+      {std::regex("[0-9.]+ (B|KiB|MiB|GiB|TiB)\\b"), "<size>"},
       {std::regex("[0-9]+ +running"), "<pid> running"},
       // A third replica may be asked when one is slow, and answer in time or not.
       {std::regex("asked [23], answered [23], agreed [23]"), "asked, answered, agreed"},

@@ -40,6 +40,7 @@ const char* to_text(Fault fault) {
     case Fault::Skew: return "skew";
     case Fault::DiskError: return "disk-error";
     case Fault::DiskFull: return "disk-full";
+    case Fault::AllFull: return "all-full";
     case Fault::ReadError: return "read-error";
     case Fault::Restarts: return "restarts";
     case Fault::Drift: return "drift";
@@ -239,6 +240,7 @@ void Nemesis::start_again(SimProcess& victim) {
 
 void Nemesis::heal_node(SimProcess& node) {
   node.disk().faults.clear();
+  node.disk().capacity = SimDisk::kRoomy;
   node.host().set_turn_cost(0ms);
   if (node.host().paused()) node.host().resume();
   if (auto* desk = node.fault_desk()) PARLEY_CHECK(desk->heal(0, "").ok());

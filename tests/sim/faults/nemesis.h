@@ -58,6 +58,7 @@ enum class Fault : std::uint8_t {
   Shift,        // nodes get other weights, or other racks, and serve on
   Recover,      // half of the nodes or more are lost for ever, and the others go on without them
   BadPages,     // pages turn to zeros on several nodes at once
+  AllFull,      // all disks fill up at once, for a while
   CountOfFaults,
 };
 // What a run has or has not, beside its strikes.
@@ -197,6 +198,7 @@ class Nemesis {
   void cut_at_work(Stroke& stroke, SimProcess& victim);
   void strike_time(Stroke& stroke, SimProcess& victim);
   void strike_disk(Stroke& stroke, SimProcess& victim);
+  void fill_disks(Stroke& stroke);
   void wipe(Stroke& stroke, SimProcess& victim);
   void spoil_pages(Stroke& stroke, SimProcess& victim);
   void reveal_bad_pages();

@@ -46,6 +46,7 @@ bool Nemesis::strike_at(Stroke& stroke, SimProcess& victim) {
     case Fault::DiskError:
     case Fault::DiskFull:
     case Fault::ReadError: strike_disk(stroke, victim); return true;
+    case Fault::AllFull: fill_disks(stroke); return true;
     case Fault::Swizzle: swizzle(stroke, victim); return true;
     case Fault::Operator: order(stroke, victim); return true;
     case Fault::OldCopy: put_old_copy_back(stroke, node_for(old_copy_)); return true;

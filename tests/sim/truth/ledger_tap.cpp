@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/forwarding_store.h"
+#include "storage/holding_decide.h"
 
 namespace parley::sim {
 namespace {
@@ -33,13 +34,15 @@ class LedgerTap final : public storage::ForwardingStore {
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
     const auto change = std::make_shared<Change>(Change{key.key, durability});
+    const auto purpose = storage::HoldingDecide::purpose_of(decide);
     auto judged = [this, change, decide = std::move(decide)](const storage::Found& current) {
       auto next = decide(current);
       judge(change, set_of(current), next);
       return next;
     };
-    storage::ForwardingStore::update(std::move(key), std::move(judged), durability,
-                                     told(change, std::move(done)));
+    storage::ForwardingStore::update(
+        std::move(key), storage::HoldingDecide(std::move(judged), 0).with_purpose(purpose),
+        durability, told(change, std::move(done)));
   }
 
   // Judged against what this life stored last, or else what the store takes itself to hold.
@@ -64,6 +67,7 @@ class LedgerTap final : public storage::ForwardingStore {
     auto after = std::make_shared<std::optional<VersionSet>>();
     // A hint of an earlier life is as old as it is, which nobody here has seen: it may expire.
     auto since = std::make_shared<WallTime>(now);
+    const auto purpose = storage::HoldingDecide::purpose_of(decide);
     auto judged = [this, key, after, since,
                    decide = std::move(decide)](const storage::Found& current) {
       if (current.condition != storage::Condition::Missing) *since = WallTime{};
@@ -83,8 +87,9 @@ class LedgerTap final : public storage::ForwardingStore {
       }
       done(std::move(result));
     };
-    storage::ForwardingStore::update_hint(std::move(key), sole, now, std::move(judged),
-                                          std::move(told));
+    storage::ForwardingStore::update_hint(
+        std::move(key), sole, now,
+        storage::HoldingDecide(std::move(judged), 0).with_purpose(purpose), std::move(told));
   }
 
   void erase_hint(storage::HintKey key, std::uint64_t digest,

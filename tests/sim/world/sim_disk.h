@@ -112,6 +112,10 @@ class SimDisk {
   std::uint64_t bytes_read = 0, bytes_written = 0;  // by SQLite
   std::uint64_t syncs() const { return syncs_; }
   std::uint64_t bytes() const;
+  // A write that would take the files beyond the capacity finds no space.
+  static constexpr std::uint64_t kRoomy = std::uint64_t{1} << 40;
+  std::uint64_t capacity = kRoomy;
+  std::uint64_t free_bytes() const { return capacity > bytes() ? capacity - bytes() : 0; }
 
  private:
   void survive(DiskFile& file, unsigned kept_of_8);

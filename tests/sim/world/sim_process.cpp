@@ -10,7 +10,6 @@
 namespace parley::sim {
 namespace {
 
-constexpr std::uint64_t kRoomy = std::uint64_t{1} << 40;
 // One that begins again for ever, in no time, would keep the run for ever.
 constexpr std::uint64_t kLivesMost = 1000;
 
@@ -78,7 +77,7 @@ void SimProcess::start() {
   };
   settings.vfs = SimVfs::kName;
   settings.threads = storage::StoreThreads::Inline;
-  settings.free_bytes = [](const std::string&) { return kRoomy; };
+  settings.free_bytes = [this](const std::string&) { return disk_.free_bytes(); };
   settings.real_directory = false;
   settings.batch_time = disk_delay;
   if (survey_time) {

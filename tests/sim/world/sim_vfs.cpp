@@ -61,6 +61,8 @@ int file_write(sqlite3_file* file, const void* from, int size, sqlite3_int64 off
   Handle& own = handle_of(file);
   if (const int code = trouble(own, DiskCall::Write, SQLITE_IOERR_WRITE)) return code;
   own.disk->bytes_written += static_cast<std::uint64_t>(size);
+  const auto end = static_cast<std::uint64_t>(offset + size);
+  if (end > own.file->written.size() + own.disk->free_bytes()) return SQLITE_FULL;
   own.disk->write(*own.file, offset,
                   ByteView(static_cast<const char*>(from), static_cast<std::size_t>(size)));
   return SQLITE_OK;

@@ -4,6 +4,7 @@
 
 #include "replication/version/version.h"
 #include "storage/forwarding_store.h"
+#include "storage/holding_decide.h"
 #include "tests/sim/history/history.h"
 
 namespace parley::sim {
@@ -83,12 +84,14 @@ class StoreTap final : public storage::ForwardingStore {
 
  private:
   storage::Decide listen(storage::Decide decide, std::string what) const {
-    return [decide = std::move(decide), what = std::move(what), node = node_,
-            tell = tell_](const storage::Found& current) {
+    const auto purpose = storage::HoldingDecide::purpose_of(decide);
+    auto heard = [decide = std::move(decide), what = std::move(what), node = node_,
+                  tell = tell_](const storage::Found& current) {
       auto next = decide(current);
       if (next) tell(node + " " + what + ": " + text_of(current) + " -> " + text_of_set(*next));
       return next;
     };
+    return storage::HoldingDecide(std::move(heard), 0).with_purpose(purpose);
   }
   storage::Completion<storage::Updated> listen(storage::Completion<storage::Updated> done,
                                                std::string what) const {

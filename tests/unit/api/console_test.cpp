@@ -194,12 +194,14 @@ TEST_CASE("console json: the cluster, in golden bytes", "[api][console][golden][
             R"("lastHeardMs":-1,"rttMs":-1,"answers":true,"ready":"ready","version":"1.2",)"
             R"("uptimeMs":5000,"hintsKept":0,"requests":6,"faultsAllowed":true,"faults":[{"id":0,)"
             R"("text":"text","note":"","leftMs":-1,"kind":"link"}],"oldestSyncMs":10,"coOwners":1,)"
-            R"("syncing":false,"node":"127.0.0.1-id","faultCount":0},{"address":"127.0.0.2",)"
+            R"("syncing":false,"node":"127.0.0.1-id","faultCount":0,)"
+            R"("freeBytes":0,"capacityBytes":0},{"address":"127.0.0.2",)"
             R"("status":"UN","liveness":"suspect",)" +
             node_tail +
             R"("lastHeardMs":20,"rttMs":0.5,"answers":false,"uptimeMs":0,"hintsKept":0,)"
             R"("requests":0,"faultsAllowed":false,"oldestSyncMs":-1,"coOwners":1,"syncing":true,)"
-            R"("node":"127.0.0.2-id","faultCount":0}],"links":[{"a":"127.0.0.1",)"
+            R"("node":"127.0.0.2-id","faultCount":0,)"
+            R"("freeBytes":0,"capacityBytes":0}],"links":[{"a":"127.0.0.1",)"
             R"("b":"127.0.0.2","toB":"cut","toA":"cut","because":["127.0.0.1: text"]}],"hints":[)"
             R"({"holder":"127.0.0.1","target":"127.0.0.2","hints":5,"soleHints":1,"bytes":100,)"
             R"("oldestMs":7}],"hintRows":1,"repair":{"oldestMs":10,"oldestHolder":"127.0.0.1",)"

@@ -41,7 +41,8 @@ struct Asked : Floors {
   }
 
   Acting gossiper;
-  Takers takers{cluster.loop(0), *cluster.nodes[0].rpc, gossiper, *cluster.nodes[0].repair};
+  Takers takers{cluster.loop(0), *cluster.nodes[0].rpc, gossiper, *cluster.nodes[0].repair,
+                *cluster.nodes[0].store};
   OwnChange change{{cluster.loop(0), *cluster.nodes[0].rpc, gossiper, takers,
                     *cluster.nodes[0].hints, Logger(), [] { return false; }, [] {}}};
   std::optional<Result<std::string>> answer;

@@ -40,9 +40,9 @@ TEST_CASE("peer admin: golden bytes", "[api][golden][peer_admin.capnp]") {
         "000000000a0000000000000000000100010000002f00000004000000040001000700000000000000"
         "08000000000000000900000000000000010000000000000001000000820000000202020202020202"
         "0202020202020202");
-  CHECK(to_hex(encode_load_reply({12, 3})) ==
-        "000000000500000000000000020001000c0000000000000003000000000000000100000007000000"
-        "0000000000000300");
+  CHECK(to_hex(encode_load_reply({12, 3, {}, 5, 9})) ==
+        "000000000700000000000000040001000c0000000000000003000000000000000500000000000000"
+        "090000000000000001000000070000000000000000000300");
   CHECK(to_hex(encode_conflict_question(kQuestion)) ==
         "0000000007000000000000000100020007000000fa0000000500000082000000090000002a000000"
         "040404040404040404040404040404046166746572000000");
@@ -63,9 +63,12 @@ TEST_CASE("peer admin: what was encoded comes back", "[api]") {
   CHECK(*decode_repair_reply(encode_repair_reply(11)) == 11);
   CHECK(*decode_sync_rows(encode_sync_rows(kRows)) == kRows);
   CHECK(*decode_load_reply(encode_load_reply({12, 3})) == PeerLoad{12, 3});
-  const PeerLoad with_waiting{12, 3, {{"127.0.0.8", "n8", "its turn"}}};
+  const PeerLoad with_waiting{12, 3, {{"127.0.0.8", "n8", "its turn"}}, 5, 9};
   CHECK(*decode_load_reply(encode_load_reply(with_waiting)) == with_waiting);
-  // As it was before those who wait were told, and before faults were.
+  // As it was before the room was told, before those who wait were, and before faults were.
+  CHECK(*decode_load_reply(*from_hex(
+            "000000000500000000000000020001000c0000000000000003000000000000000100000007000000"
+            "0000000000000300")) == PeerLoad{12, 3});
   CHECK(*decode_load_reply(
             *from_hex("000000000300000000000000020000000c000000000000000300000000000000")) ==
         PeerLoad{12, 3});

@@ -27,7 +27,8 @@ TEST_CASE("ring removal: of several nodes none is kept if it is too late for one
   view->members[3].record.ring.status = RingStatus::Removing;
   Writing gossiper;
   gossiper.shown = view;
-  Takers takers(cluster.loop(0), *cluster.nodes[0].rpc, gossiper, *cluster.nodes[0].repair);
+  Takers takers(cluster.loop(0), *cluster.nodes[0].rpc, gossiper, *cluster.nodes[0].repair,
+                *cluster.nodes[0].store);
   RingRemoval removal({cluster.loop(0), gossiper, takers, Logger()});
   std::optional<Result<std::string>> answer;
   const auto keep = [&](const std::vector<NodeId>& nodes) {

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "tools/cli/print/output.h"
+#include "tools/cli/print/room_text.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -173,7 +174,7 @@ void warn_of_loss(const CommandLine& line, const RingPlan& plan) {
   if (plan.lost_all > 0) say("lost are " + keys(plan.lost_all) + ": no copy of them is left");
   if (plan.lost_most > plan.lost_all) {
     say("of " + keys(plan.lost_most - plan.lost_all) +
-        " one copy is left, which may lack writes that were acknowledged at quorum");
+        " at most one copy is left, which may lack writes that were acknowledged at quorum");
   }
   say("until the removal is over, requests at level all are refused for their keys, and at quorum "
       "none of the other replicas may be down");
@@ -208,11 +209,23 @@ void tell_effects(const CommandLine& line, const Way& way, const RingPlan& plan)
   }
 }
 
-void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan) {
-  if (line.output == OutputForm::Json) return print_json(plan_json(way, "planned", plan));
+// The plan stands without them, so it is no error if nobody tells.
+std::vector<std::string> warnings_of(client::Client& client, const RingPlan& plan) {
+  const auto status = client.status();
+  return status ? room_warnings(*status, plan) : std::vector<std::string>();
+}
+
+void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan,
+                const std::vector<std::string>& warnings) {
+  if (line.output == OutputForm::Json) {
+    Json json = plan_json(way, "planned", plan);
+    json["room_warnings"] = warnings;
+    return print_json(json);
+  }
   print_rows(way, plan);
   if (plan.is_over) return say(plan.address + way.over);
-  if (plan.state.empty()) tell_time(plan);
+  std::ranges::for_each(warnings, say);
+  if (plan.state.empty() && warnings.empty()) tell_time(plan);
   tell_effects(line, way, plan);
   if (!plan.state.empty()) say(plan.address + way.begun + ": " + plan.state);
   const std::string absent = absent_of(plan);
@@ -383,7 +396,7 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const W
     }
     if (!plan && plan.error().code == ErrorCode::Refused) return refused(line, plan.error());
     if (!plan) return fail_read(line, plan.error(), plan.error().code != ErrorCode::Unreachable);
-    print_plan(line, way, *plan);
+    print_plan(line, way, *plan, warnings_of(client, *plan));
     return kOk;
   }
   // Before it begins: the one that answers may be the one that leaves.
@@ -398,7 +411,9 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const W
     return not_found(client, line, way, begun.error());
   }
   if (!begun) return refused(line, begun.error());
-  tell_time(*begun);
+  const auto warnings = warnings_of(everybody == nullptr ? client : *everybody, *begun);
+  std::ranges::for_each(warnings, say);
+  if (warnings.empty()) tell_time(*begun);
   tell_effects(line, way, *begun);
   if (line.change.no_wait || everybody == nullptr) {
     const char* outcome = is_shift(way) ? "shifts" : "leaves";

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "tools/cli/print/output.h"
+#include "tools/cli/print/room_text.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -113,11 +114,11 @@ void tell_balance(const Json& balance) {
 ExitCode status(client::Client& client, const CommandLine& line) {
   const auto result = client.status();
   if (!result.ok()) return failed(line, result);
-  Rows rows = {{"--", "Address", "Load", "Tokens", "Owns", "Hints-for", "Host ID", "Rack"}};
+  Rows rows = {{"--", "Address", "Load", "Tokens", "Owns", "Hints-for", "Host ID", "Rack", "Free"}};
   for (const auto& node : result->nodes) {
     rows.push_back({node.status, node.address, bytes_text(node.load_bytes),
                     std::to_string(node.tokens), fmt::format("{:.1f}%", node.owns * 100),
-                    std::to_string(node.hints_for), node.node, node.rack});
+                    std::to_string(node.hints_for), node.node, node.rack, free_text(node)});
   }
   constexpr std::size_t kIdColumn = 6;
   shorten_ids(rows, kIdColumn);
@@ -134,6 +135,7 @@ ExitCode status(client::Client& client, const CommandLine& line) {
   print(line, api::status_json(*result), rows, 2);
   name_idle_racks(line, *result);
   if (line.output != OutputForm::Json) {
+    for (const auto& text : room_warnings(*result)) std::fprintf(stderr, "%s\n", text.c_str());
     name_progress(client, *result);
     name_waiting(result->waiting);
   }

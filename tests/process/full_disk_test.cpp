@@ -1,0 +1,149 @@
+// Clients fill real disks, and an operator gets out of that with default options and no restart.
+#include <deque>
+
+#include "tests/process/expected.h"
+#include "tests/process/firewall.h"
+#include "tests/process/metrics.h"
+#include "tests/process/small_disk.h"
+#include "tests/skip.h"
+
+using namespace parley;
+using namespace parley::process_test;
+
+namespace {
+
+bool can_mount() {
+  if (!Firewall::available()) report_skip("needs root to mount a small file system");
+  return Firewall::available();
+}
+
+struct SmallDisks {
+  std::deque<SmallDisk> disks;
+};
+
+struct Filling : SmallDisks, LocalCluster {
+  // The first `started` nodes run. Of each disk, 64 MiB are the reserve.
+  Filling(const std::vector<int>& mebibytes, std::size_t started,
+          const std::string& rule = "siblings")
+      : LocalCluster(on_disks(disks, mebibytes, rule)) {
+    for (std::size_t i = 0; i < started; ++i) launch(i);
+    for (std::size_t i = 0; i < started; ++i) REQUIRE(wait_ready(i));
+    REQUIRE(eventually(20s, [&] { return takes_writes(); }));
+  }
+  static LocalClusterOptions on_disks(std::deque<SmallDisk>& made,
+                                      const std::vector<int>& mebibytes, const std::string& rule) {
+    LocalClusterOptions options;
+    options.nodes = mebibytes.size();
+    options.flags = {"--conflict-rule", rule, "--redis-port", "7403"};
+    options.replace_data_dir = true;
+    for (const int size : mebibytes) {
+      options.node_flags.push_back(
+          {"--data-dir", made.emplace_back(std::to_string(size) + "m").path() + "/node"});
+    }
+    return options;
+  }
+  // Goes on when writes fail, so that some are on one replica only.
+  void write(std::size_t total, std::size_t bytes) {
+    for (std::size_t at = 0; at < total / bytes; ++at) {
+      const std::string key = "key-" + std::to_string(at), value(bytes, 'v');
+      keys.push_back(key);
+      if (asker->put(key, value).outcome == client::Outcome::Ok) acked[key] = value;
+    }
+    REQUIRE_FALSE(acked.empty());
+  }
+  bool takes_writes() {
+    for (int i = 0; i < 20; ++i) {
+      const auto put = asker->put("probe-" + std::to_string(++probes), "v", write_at("all"));
+      if (put.outcome != client::Outcome::Ok) return false;
+    }
+    return true;
+  }
+  bool recovers() {
+    return eventually(
+        90s, [&] { return count_diverged(*asker, keys_of(acked)) == 0 && takes_writes(); });
+  }
+
+  const std::unique_ptr<client::Client> asker = client({0}, 20s, false);
+  std::vector<std::string> keys;
+  Expected acked;
+  int probes = 0;
+};
+
+}  // namespace
+
+TEST_CASE("full disks: all is read and exported, and deletes make room", "[full_disk]") {
+  if (!can_mount()) return;
+  const auto [rule, bytes] =
+      GENERATE(table<std::string, std::size_t>({{"siblings", 10'000}, {"lww", 1_MiB}}));
+  Filling cluster({76, 80, 84}, 3, rule);
+  const Json row = cli_json(cluster, 0, {"status"}).json.at("nodes").at(1);
+  CHECK(row.at("capacity_bytes") == 80_MiB);
+  CHECK(row.at("free_bytes") > 12_MiB);
+  CHECK(row.at("free_bytes") < 16_MiB);
+  CHECK(metric_of_all(cluster, "parley_store_free_bytes ") > 36e6);
+  cluster.write(30_MiB, bytes);
+  REQUIRE(cluster.acked.size() < cluster.keys.size());
+  CHECK(eventually(30s, [&] {
+    return says(cluster.cli(1, {"status"}).err, "the disk of " + cluster.address(0));
+  }));
+  for (std::size_t at = 0; at < 3; ++at) {
+    CHECK(count_wrong(*cluster.client({at}, 20s, false), cluster.acked) == 0);
+    CHECK(cluster.cli(at, {"count"}).exit_code == 0);
+  }
+  const local::ScratchDirectory scratch;
+  CHECK(cluster.cli(2, {"export", scratch.path() + "/all.jsonl"}).exit_code == 0);
+  CHECK(send_tcp(cluster.address(0), 7403, "DEL key-0\r\nQUIT\r\n", 10s).answer == ":1\r\n+OK\r\n");
+  CHECK(cluster.cli(0, {"del", "key-1"}).exit_code == 0);
+  for (const std::string& key : cluster.keys) {
+    client::WriteOptions options;
+    options.context = cluster.asker->get(key).context;
+    REQUIRE(cluster.asker->del(key, options).outcome == client::Outcome::Ok);
+  }
+  CHECK(cluster.recovers());
+}
+
+TEST_CASE("full disks: new nodes make room", "[full_disk]") {
+  if (!can_mount()) return;
+  Filling cluster({80, 81, 82, 200, 200, 200}, 3);
+  cluster.write(24_MiB, 20'000);
+  REQUIRE(cluster.acked.size() < cluster.keys.size());
+  for (std::size_t i = 3; i < 6; ++i) cluster.launch(i);
+  for (std::size_t i = 3; i < 6; ++i) REQUIRE(cluster.wait_ready(i, 60s));
+  CHECK(cluster.recovers());
+  CHECK(count_wrong(*cluster.asker, cluster.acked, "all") == 0);
+}
+
+TEST_CASE("full disks: a lower weight makes room (the node has missed writes)", "[full_disk]") {
+  if (!can_mount()) return;
+  Filling cluster({300, 300, 300, 76}, 4);
+  cluster.write(24_MiB, 20'000);
+  REQUIRE(count_diverged(*cluster.asker, cluster.keys) > 0);
+  REQUIRE(cluster.cli(0, {"weight", cluster.address(3), "4", "--yes", "--no-wait"}).exit_code == 0);
+  CHECK(cluster.recovers());
+  CHECK(eventually(30s, [&] {
+    return cli_json(cluster, 0, {"topology", "status"}).json.at("kind") == "none";
+  }));
+  CHECK(count_wrong(*cluster.asker, cluster.acked, "all") == 0);
+}
+
+TEST_CASE("full disks: a change names the disk that it waits for, and ends with room",
+          "[full_disk]") {
+  if (!can_mount()) return;
+  // Of three nodes none gains a key, but the two that stay need all.
+  const bool gains = GENERATE(true, false);
+  Filling cluster({300, 67, 300, 300}, gains ? 4 : 3);
+  cluster.write(16_MiB, 50'000);
+  const std::string leaver = cluster.address(2),
+                    named = "the disk is full on " + cluster.address(1);
+  CHECK(says(cluster.cli(0, {"decommission", leaver}).err, "the disk of " + cluster.address(1)) ==
+        gains);
+  CHECK(eventually(30s, [&] {
+    return says(cluster.cli(0, {"decommission", leaver, "--yes", "--timeout", "2s"}).err, named);
+  }));
+  const Json change = cli_json(cluster, 0, {"topology", "status"}).json;
+  CHECK(says(change.at("state").get<std::string>(), named));
+  CHECK(change.at("left_ms") == -1);
+  cluster.disks[1].resize("300m");
+  CHECK(eventually(90s, [&] { return !cluster.running(2); }));
+  CHECK(cluster.recovers());
+}

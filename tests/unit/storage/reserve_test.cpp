@@ -1,0 +1,97 @@
+// A store that fills its disk by itself, and who may use the reserve.
+#include <filesystem>
+
+#include "storage/holding_decide.h"
+#include "tests/unit/storage/raw_database.h"
+#include "tests/unit/storage/store_case.h"
+
+using namespace parley;
+using namespace parley::storage_test;
+
+namespace {
+
+struct OnSmallDisk : StoreCase {
+  OnSmallDisk() {
+    store.settings().free_bytes = [this](const std::string& directory) {
+      std::uint64_t free = capacity;
+      for (const auto& file : std::filesystem::directory_iterator(directory)) {
+        free -= std::min<std::uint64_t>(free, file.file_size());
+      }
+      min_free = std::min(min_free, free);
+      return free;
+    };
+    store.reopen();
+  }
+  ~OnSmallDisk() { store.close(); }
+
+  // How many of these records were written. No time passes, as if the disk were very quick.
+  int write(int first, int count, std::size_t bytes, Purpose purpose = Purpose::Write) {
+    int taken = 0;
+    for (int i = first; i < first + count; ++i) {
+      const Bytes key = std::to_string(i);
+      store->update(record_key(key, record_digest(key, "")),
+                    HoldingDecide(put(Bytes(bytes, 'v')), bytes).with_purpose(purpose),
+                    Durability::Fsync, [&](const Result<Updated>& done) { taken += done ? 1 : 0; });
+      if (i % 64 == 63) world.run_for(0ms);
+    }
+    world.run_for(0ms);
+    return taken;
+  }
+
+  std::uint64_t capacity = 96_MiB, min_free = UINT64_MAX;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(OnSmallDisk, "reserve: writes leave it free, and deletes make room for more") {
+  const std::size_t bytes = GENERATE(as<std::size_t>{}, 600, 3000, 1_MiB);
+  const bool can_shrink = GENERATE(true, false);
+  CAPTURE(bytes, can_shrink);
+  if (!can_shrink) {
+    store.close();
+    raw_sql(store.directory() + "/parley.db", "PRAGMA auto_vacuum=NONE; VACUUM");
+    store.open();
+  }
+  const int step = static_cast<int>(4_MiB / bytes);
+  int tried = 0, taken = 0;
+  for (; tried < 12 * step; tried += step) taken += write(tried, step, bytes);
+  CHECK(taken > 4 * step);
+  CHECK(store->room().is_full());
+  CHECK(metric("parley_store_unfolded_bytes") == 0);
+  CHECK(min_free > 56_MiB);
+  CHECK(write(0, tried, 40, Purpose::Delete) == tried);
+  CHECK(store->room().free_bytes > 4_MiB);
+  CHECK(write(tried, step / 4, bytes) == step / 4);
+}
+
+TEST_CASE_METHOD(OnSmallDisk, "reserve: the more an update helps, the more of it it may use") {
+  REQUIRE(write(0, 2, 100) == 2);
+  capacity = GENERATE(70_MiB, 40_MiB, 20_MiB, 10_MiB, 0_MiB);
+  CAPTURE(capacity);
+  world.run_for(100ms);
+  CHECK((write(2, 1, 100) == 1) == (capacity > 64_MiB));
+  CHECK((write(3, 1, 100, Purpose::Copy) == 1) == (capacity > 64_MiB));
+  CHECK((write(4, 1, 100, Purpose::Urgent) == 1) == (capacity > 32_MiB));
+  CHECK((write(5, 1, 100, Purpose::Delete) == 1) == (capacity > 16_MiB));
+  CHECK((store->undone() == 0) == (capacity > 16_MiB));
+  CHECK((write(0, 1, 99, Purpose::Copy) == 1) == (capacity > 8_MiB));
+  CHECK(write(1, 1, 100, Purpose::Copy) == 1);  // it changes nothing
+}
+
+TEST_CASE_METHOD(OnSmallDisk, "reserve: a burst is refused before it outgrows the disk") {
+  CHECK(write(0, 60, 1_MiB) < 16);
+  CHECK(min_free > 56_MiB);
+}
+
+TEST_CASE_METHOD(OnSmallDisk, "reserve: deletes free a disk on which the flush does not fit") {
+  capacity = 1024_MiB;
+  world.run_for(100ms);
+  for (int i = 0; i < 30; ++i) REQUIRE(write(i, 1, 1_MiB) == 1);
+  capacity = store->bytes_on_disk() + 12_MiB;
+  store.reopen();
+  CHECK(write(30, 1, 1) == 0);
+  REQUIRE(metric("parley_store_unfolded_bytes") > 12_MiB);
+  CHECK(write(0, 30, 40, Purpose::Delete) == 30);
+  world.run_for(30s);
+  CHECK(store->bytes_on_disk() < 1_MiB);
+}
