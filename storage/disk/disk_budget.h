@@ -35,8 +35,17 @@ struct DiskBudget {
   }
 
   bool may_grow(Purpose purpose) const {
-    const int share = purpose == Purpose::Delete ? 4 : purpose == Purpose::Urgent ? 2 : 1;
-    return may_log(pending) && unused() - owed() > reserve / share;
+    if (!may_log(pending)) return false;
+    const std::int64_t left = unused() - owed();
+    switch (purpose) {
+      case Purpose::Write: break;
+      // It may borrow what the journal will give back. So nodes that fill up together refuse new
+      // writes before they refuse each other's copies, which would leave writes half done.
+      case Purpose::Copy: return left > reserve / 4 * 3 && unused() - pending > reserve;
+      case Purpose::Urgent: return left > reserve / 2;
+      case Purpose::Delete: return left > reserve / 4;
+    }
+    return left > reserve;
   }
   // Also if more is owed than there is, since this may lower the debt.
   bool may_shrink() const { return may_log(pending) && unused() - pending >= reserve / 8; }

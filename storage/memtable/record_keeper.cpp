@@ -163,8 +163,10 @@ void RecordKeeper::replace(const RecordKey& key, std::uint64_t digest, Bytes val
   memory_.stand_in(key, digest);
   // Memory has the record now, so this is decided, or refused, inside the call.
   const std::size_t bytes = value.size();
-  update(key, HoldingDecide([&value](const Found&) { return std::move(value); }, bytes), durability,
-         std::move(done));
+  update(key,
+         HoldingDecide([&value](const Found&) { return std::move(value); }, bytes)
+             .with_purpose(Purpose::Copy),
+         durability, std::move(done));
   memory_.forget_unread(key);
 }
 
@@ -201,10 +203,11 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
   if (value && value->size() > kValueBytesMost) {
     return refuse(std::move(update), {ErrorCode::TooLarge, "the record is too large"});
   }
-  const bool changes =
-      value && (current.condition == Condition::Damaged || *value != current.value);
-  if (changes && !may_grow &&
-      !(disk.may_shrink() && (value->empty() || value->size() < current.value.size()))) {
+  const bool erased = value && value->empty() && current.condition != Condition::Missing;
+  const bool written = value && !value->empty() &&
+                       (current.condition != Condition::Sound || *value != current.value);
+  const bool shrinks = erased || (written && value->size() < current.value.size());
+  if ((erased || written) && !may_grow && !(shrinks && disk.may_shrink())) {
     if (purpose == Purpose::Delete) world_.undone();
     return refuse_for_room(std::move(update));
   }
@@ -212,9 +215,9 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
   pending.updated = {current.condition, false, current.digest};
   pending.done = std::move(update.done);
   pending.bytes = update.bytes;
-  if (changes) {
+  if (erased || written) {
     Found found;
-    if (!value->empty()) {
+    if (written) {
       found.condition = Condition::Sound;
       found.digest = record_digest(update.key.key, *value);
       found.value = std::move(*value);

@@ -74,7 +74,7 @@ struct Filling : SmallDisks, LocalCluster {
 TEST_CASE("full disks: all is read and exported, and deletes make room", "[full_disk]") {
   if (!can_mount()) return;
   const auto [rule, bytes] =
-      GENERATE(table<std::string, std::size_t>({{"siblings", 10'000}, {"lww", 1_MiB}}));
+      GENERATE(table<std::string, std::size_t>({{"siblings", 30'000}, {"lww", 1_MiB}}));
   Filling cluster({76, 80, 84}, 3, rule);
   const Json row = cli_json(cluster, 0, {"status"}).json.at("nodes").at(1);
   CHECK(row.at("capacity_bytes") == 80_MiB);

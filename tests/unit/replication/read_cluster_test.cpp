@@ -185,9 +185,9 @@ TEST_CASE("read: a replica that falls silent during its repair is replaced",
     CHECK(cluster.world.now() - begun >= 2s);
   }
   SECTION("nobody at all") {
-    cluster.refuse(owners[0], Verb::StoreCopy, ErrorCode::DiskFull);
-    cluster.refuse(owners[2], Verb::StoreCopy, ErrorCode::DiskFull);
+    for (const auto owner : owners) cluster.refuse(owner, Verb::StoreCopy, ErrorCode::DiskFull);
     const auto got = cluster.get(at, "k", "quorum");
+    REQUIRE(got.error);
     CHECK(got.error->code == ErrorCode::Unavailable);
     CHECK(cluster.world.now() - begun < 100ms);
   }

@@ -83,6 +83,11 @@ TEST_CASE_METHOD(OnSmallDisk, "reserve: a burst is refused before it outgrows th
   CHECK(min_free > 56_MiB);
 }
 
+TEST_CASE_METHOD(OnSmallDisk, "reserve: copies are still taken when a burst of writes is not") {
+  const Purpose purpose = GENERATE(Purpose::Write, Purpose::Copy);
+  CHECK((write(0, 14, 1_MiB, purpose) == 14) == (purpose == Purpose::Copy));
+}
+
 TEST_CASE_METHOD(OnSmallDisk, "reserve: deletes free a disk on which the flush does not fit") {
   capacity = 1024_MiB;
   world.run_for(100ms);

@@ -110,14 +110,14 @@ TEST_CASE("no room: a fold waits while the disk has no room for all of it") {
   settings.free_bytes = [&](const std::string&) { return free_bytes; };
   StoreCase test(settings);
   REQUIRE(test.update(record_key("a"), put("1")).ok());
-  REQUIRE(test.update(record_key("b"), put(Bytes(2_MiB, 'x'))).ok());
+  REQUIRE(test.update(record_key("b"), put(Bytes(1_MiB, 'x'))).ok());
   const auto commit_with = [&](std::uint64_t free) {
     free_bytes = free;
     test.world.run_for(100ms);
     REQUIRE(test.put_named("name", std::to_string(free)).ok());
     test.world.run_for(0ms);
   };
-  commit_with(6_MiB);
+  commit_with(5_MiB);
   CHECK(test.metric("parley_store_unfolded_bytes") > 0);
   CHECK(test.update(record_key("a"), EraseIf{record_digest("a", "1")}).error().code ==
         ErrorCode::DiskFull);
