@@ -46,7 +46,7 @@ TEST_CASE("client codec: status goes through whole", "[api][golden]") {
   in.no_answer = {"127.0.0.8", "127.0.0.9"};
   in.spreads_over_racks = true;
   in.waiting = {{"127.0.0.7", "n7", "its turn"}};
-  const auto out = through<schema::ClusterStatus>(in, {352, 0xa5d3e39143fbafe7});
+  const auto out = through<schema::ClusterStatus>(in, {368, 0xc67d41e10bd5a9e8});
   REQUIRE(out.nodes.size() == 1);
   const StatusRow& row = out.nodes[0];
   CHECK(row.address == "127.0.0.1");

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "api/schema/admin_rows.h"
+#include "api/client.h"
 
 namespace parley::cli {
 
