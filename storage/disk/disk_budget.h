@@ -54,8 +54,8 @@ struct DiskBudget {
   bool may_flush() const {
     return may_log(0) && (unused() - owed() >= reserve / 16 || unused() >= reserve / 2);
   }
-  // A step frees about as many pages as it takes.
-  bool may_migrate() const { return may_log(0) && unused() >= reserve / 4; }
+  // A step often frees more pages than it takes. If not, the rest of the reserve is for deletes.
+  bool may_migrate() const { return may_log(0) && unused() - owed() >= reserve / 4 * 3; }
 
  private:
   // The log cannot use the free pages of the database. What stays is for the node's own state.
