@@ -84,13 +84,14 @@ std::optional<BtreePage> BtreePage::parse(ByteView page, PageNumber number) {
 
 bool has_blank_row(ByteView page) {
   const std::uint32_t type = number_at(page, 0, 1);
-  if (type != kIndexLeaf && type != kTableLeaf) return false;
-  const std::size_t end = std::min<std::size_t>(8 + 2 * number_at(page, 3, 2), page.size());
-  for (std::size_t pointer = 8; pointer + 1 < end; pointer += 2) {
+  if (type != kIndexLeaf && type != kTableLeaf && type != kIndexInterior) return false;
+  const std::size_t child = type == kIndexInterior ? 4 : 0;  // a page number before each row
+  const std::size_t end = std::min<std::size_t>(8 + child + 2 * number_at(page, 3, 2), page.size());
+  for (std::size_t pointer = 8 + child; pointer + 1 < end; pointer += 2) {
     const auto byte = [page](std::size_t at) -> std::size_t {
       return static_cast<std::uint8_t>(page[at]);
     };
-    const std::size_t at = byte(pointer) << 8 | byte(pointer + 1);
+    const std::size_t at = child + (byte(pointer) << 8 | byte(pointer + 1));
     if (at < page.size() && page[at] == 0) return true;
   }
   return false;

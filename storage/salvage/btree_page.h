@@ -33,7 +33,7 @@ struct BtreePage {
   static std::optional<BtreePage> parse(ByteView page, PageNumber number);
 };
 
-// A leaf with zeros where a row begins. SQLite would pass over that row without a word.
+// A page with zeros where a row begins. SQLite would pass over that row without a word.
 bool has_blank_row(ByteView page);
 
 // The columns of a row. They borrow its bytes, and are cut short if those are.

@@ -95,8 +95,10 @@ std::uint64_t FileReader::walk_journal(const std::function<void(JournalEntry&, P
     }
   }
   if (gaps == 0 && !map_.has_hole(Table::Journal)) return 0;
-  for (const auto& [pages, first] : map_.tails()) {
-    walk(file_.read_chain(first, pages * kOverflowBytes), kUnknownCommit);
+  for (const auto* chains : {&map_.tails(), &map_.fragments()}) {
+    for (const auto& [pages, first] : *chains) {
+      walk(file_.read_chain(first, pages * kOverflowBytes), kUnknownCommit);
+    }
   }
   return gaps;
 }

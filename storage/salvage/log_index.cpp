@@ -24,8 +24,11 @@ bool has_log_checksum(ByteView before, std::initializer_list<ByteView> parts, By
 LogIndex::LogIndex(ByteView first_sector)
     : is_head_lost_(first_sector.find_first_not_of('\0') == ByteView::npos),
       is_behind_gap_(is_head_lost_) {
-  if (number_at(first_sector, 0) == 0) return;
-  if (!has_log_checksum({}, {first_sector.substr(0, 24)}, first_sector.substr(24))) return;
+  if (first_sector.find_first_not_of('\0') >= 32) return;  // lost, or erased for want of room
+  if (!has_log_checksum({}, {first_sector.substr(0, 24)}, first_sector.substr(24))) {
+    is_head_lost_ = is_behind_gap_ = true;
+    return;
+  }
   salt_ = first_sector.substr(16, 8);
   checksum_ = first_sector.substr(24, 8);
 }
@@ -33,7 +36,14 @@ LogIndex::LogIndex(ByteView first_sector)
 void LogIndex::add(ByteView frame, std::size_t offset) {
   const PageNumber page = number_at(frame, 0), page_count = number_at(frame, 4);
   const ByteView salt = frame.substr(8, 8), checksum = frame.substr(16, 8);
-  if (is_head_lost_ && salt_.empty() && page != 0) salt_ = salt;
+  // The head of the first frame shares a sector with that of the log, so the second one decides.
+  const bool is_early = offset < 2 * frame.size();
+  if (is_head_lost_ && page != 0 && salt != salt_ && (salt_.empty() || is_early)) {
+    salt_ = salt;
+    checksum_.clear();
+    uncommitted_.clear();
+    unproven_commit_ = 0;
+  }
   const bool has_head = salt == salt_ && page != 0;
   const Bytes before = std::exchange(checksum_, has_head ? checksum : ByteView());
   const PageNumber unproven = std::exchange(unproven_commit_, 0);

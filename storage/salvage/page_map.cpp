@@ -187,7 +187,7 @@ void PageMap::find_tails() {
     std::size_t length = 0;
     PageNumber at = first;
     for (; is_unclaimed(at); at = next[at], ++length) claim(at);
-    if (at == 0) tails_->emplace(length, first);
+    (at == 0 ? *tails_ : fragments_).emplace(length, first);
   }
 }
 

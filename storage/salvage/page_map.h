@@ -40,6 +40,8 @@ class PageMap {
   std::vector<Cell> cells(Table table, PageNumber number);
   // The first pages of the chains of overflow pages that nothing leads to, by their lengths.
   const std::multimap<std::size_t, PageNumber>& tails();
+  // After tails(): the same for chains that end at a bad page.
+  const std::multimap<std::size_t, PageNumber>& fragments() const { return fragments_; }
 
  private:
   struct Tree {
@@ -62,6 +64,7 @@ class PageMap {
   std::vector<bool> has_pointer_;  // overflow pages that something leads to
   bool knows_free_pages_ = false;
   std::optional<std::multimap<std::size_t, PageNumber>> tails_;  // by length
+  std::multimap<std::size_t, PageNumber> fragments_;
   std::uint64_t bad_pages_ = 0;
 };
 

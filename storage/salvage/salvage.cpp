@@ -147,11 +147,12 @@ Result<FileReport> compact_directory(const ClosedDirectory& directory) {
   const DataFiles files(directory.settings, directory.path);
   const auto write = [&](FileReader& reader, const NamedValues& named) -> Result<FileReport> {
     auto report = copy_if_room(files, reader, named, 0);
-    if (!report || !report->has_forgotten()) return report;
+    if (!report || (!report->has_forgotten() && report->damaged == 0)) return report;
     return Error{ErrorCode::Damaged,
                  files.path(DataFiles::kDatabase) +
                      " is damaged; nothing was changed: start the node, which keeps what is "
-                     "readable when it meets a bad page"};
+                     "readable when it meets the damage; if it never does, replace its disk by an "
+                     "empty one"};
   };
   return replace_database(directory, files, DataFiles::kCompacted, write);
 }

@@ -240,7 +240,8 @@ TEST_CASE("salvage: a start notices a sector of zeros in a page of records") {
   const DiskImage whole = node.disk.durable_image();
   std::size_t noticed = 0;
   for (std::size_t at = 0; at < whole.at("parley.db").size(); at += kPage) {
-    if (whole.at("parley.db")[at] != 10) continue;
+    const char type = whole.at("parley.db")[at];
+    if (type != 10 && type != 2) continue;  // a leaf, or a page above leaves
     CAPTURE(at / kPage + 1);
     node.zero(whole, at + kPage - 1024, 1024);
     if (const Status opened = node.open(); !opened) {
@@ -274,6 +275,12 @@ TEST_CASE("salvage: a bad page in the log is noticed, and later commits are kept
     REQUIRE(node.salvage().ok());
     CHECK(node.served().size() >= node.expected.size() - kKeys / 4);
     CHECK(node.store->named("last") == "1");
+  }
+  for (const std::size_t bytes : {1U, 512U}) {
+    DiskImage image = whole;
+    image.at("parley.db-wal").replace(0, bytes, bytes, '\xff');
+    node.zero(image, 0, 0);
+    CHECK(has_damaged_log(node.directory));
   }
   zero_log(whole.at("parley.db-wal").size() - 512, 512);  // as a power cut does
   CHECK_FALSE(has_damaged_log(node.directory));
@@ -365,6 +372,12 @@ TEST_CASE("compact: the copy is smaller, can shrink, and goes on with the count 
   node.zero(before, 4 * kPage);
   CHECK(compact_directory(node.directory).error().code == ErrorCode::Damaged);
   CHECK(node.disk.files().size() == before.size());
+  DiskImage rotten = before;
+  Bytes& file = rotten.at("parley.db");
+  for (auto at = file.find("<1>a"); at != Bytes::npos; at = file.find("<1>a", at))
+    file[at + 3] = '!';
+  node.zero(rotten, 0, 0);
+  CHECK_FALSE(compact_directory(node.directory).ok());
   node.zero(before, 0, 0);
   REQUIRE(compact_directory(node.directory).ok());
   CHECK(node.disk.bytes() < before.at("parley.db").size() * 3 / 4);
