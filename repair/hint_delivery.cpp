@@ -1,6 +1,7 @@
 #include "repair/hint_delivery.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "repair/ownership.h"
 
@@ -45,6 +46,8 @@ void HintDelivery::look() {
   pace_.wait(world_.loop.now(), world_.served());  // so that a new stream knows of recent clients
   const auto view = world_.view();
   if (view == nullptr) return;
+  std::erase_if(resumes_after_,
+                [&](const auto& one) { return !world_.hints.totals().contains(one.first); });
   std::vector<NodeId> fresh;
   for (const auto& [target, totals] : world_.hints.totals()) {
     const bool has_left = view->find(target) == nullptr;
@@ -52,6 +55,8 @@ void HintDelivery::look() {
     if (!has_left && !view->is_up(target)) continue;
     if (streams_.size() >= kStreamsMost) break;
     streams_[target] = {};
+    if (auto resume = resumes_after_.extract(target)) streams_[target].after = resume.mapped();
+    streams_[target].wraps = streams_[target].after.has_value();
     fresh.push_back(target);
   }
   for (const NodeId& target : fresh) pump(target);
@@ -107,6 +112,10 @@ void HintDelivery::charge(const std::vector<storage::HintRow>& listed, Instant b
 void HintDelivery::on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed) {
   Stream& stream = streams_.at(target);
   stream.listing = false;
+  if (listed && listed->empty() && stream.in_flight == 0 && std::exchange(stream.wraps, false)) {
+    stream.after.reset();
+    return pump(target);
+  }
   if (!listed || listed->empty()) {
     stream.ended = true;
     return pump(target);
@@ -166,6 +175,7 @@ void HintDelivery::on_sent(const NodeId& target, const Rows& rows,
       case StoreOutcome::Refused: useless(row, "its target refused it as no version set"); break;
     }
   }
+  if (std::ranges::count(reply->outcomes, StoreOutcome::Failed) > 0) refused(rows->back().key);
   if (!moved.empty()) readdress(target, std::move(moved));
   release(target);
 }
@@ -217,6 +227,15 @@ void HintDelivery::send_to_owner(const NodeId& target, const NodeId& owner, cons
                  }
                  release(target);
                }));
+}
+
+// A node that leaves does not wait for a target with a full disk, which anti-entropy can repair.
+void HintDelivery::refused(const storage::HintKey& last) {
+  resumes_after_[last.target] = last;
+  if (!leaves()) return;
+  ++streams_.at(last.target).in_flight;
+  world_.hints.drop(last.target,
+                    alive_.guard([this, target = last.target](const auto&) { release(target); }));
 }
 
 bool HintDelivery::leaves() const {

@@ -32,6 +32,7 @@ class HintDelivery {
   using Rows = std::shared_ptr<std::vector<storage::HintRow>>;
   struct Stream {
     std::optional<storage::HintKey> after;
+    bool wraps = false;  // it has not begun with the first hint
     bool listing = false;
     bool ended = false;  // nothing more to list, or stopped until the next look
     std::size_t in_flight = 0;
@@ -54,6 +55,7 @@ class HintDelivery {
                      const std::vector<std::size_t>& which);
   // It stays, unless this node leaves.
   void useless(const storage::HintRow& row, const char* why);
+  void refused(const storage::HintKey& last);
   bool leaves() const;
   void stop(const NodeId& target);
   void release(const NodeId& target);
@@ -62,6 +64,8 @@ class HintDelivery {
   CopySender& sender_;
   std::function<void(const NodeId&)> left_over_;
   std::map<NodeId, Stream> streams_;
+  // Where the next stream begins, so that hints which a target refuses hold up no later ones.
+  std::map<NodeId, storage::HintKey> resumes_after_;
   std::set<storage::HintKey> reported_;  // useless hints that were logged
   bool started_ = false;
   CopyPace pace_;  // of all streams together

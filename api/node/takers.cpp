@@ -116,7 +116,12 @@ std::string Takers::state() const {
   return text + full_disks(left);
 }
 
-bool Takers::lacks_room() const { return store_.room().free_bytes < kMinRoomToCopy; }
+bool Takers::lacks_room() const {
+  if (store_.room().free_bytes >= kMinRoomToCopy) return false;
+  const auto view = gossiper_.view();
+  const bool moves = view && view->change && view->change->node() == view->self;
+  return !moves || repair_.copied().gains > 0;  // giving keys away takes no room
+}
 
 bool Takers::is_full(const NodeId& node) const {
   const auto said = is_full_.find(node);

@@ -54,6 +54,8 @@ struct DiskBudget {
   bool may_flush() const {
     return may_log(0) && (unused() - owed() >= reserve / 16 || unused() >= reserve / 2);
   }
+  // Otherwise it still takes the records that have become no larger.
+  bool may_flush_smaller() const { return may_log(0); }
   // A step often frees more pages than it takes. If not, the rest of the reserve is for deletes.
   bool may_migrate() const { return may_log(0) && unused() - owed() >= reserve / 4 * 3; }
 

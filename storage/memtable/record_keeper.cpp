@@ -361,7 +361,9 @@ void RecordKeeper::fold() {
     plan_.flush();
   }
   const bool is_due = disk.may_flush() && plan_.is_due(unfolded, disk.room() == 0);
-  if (!is_due && trim_to_ == 0) return;
+  const bool makes_room = !disk.may_flush() && disk.may_flush_smaller() &&
+                          memory_.unfolded_bytes() > memory_.growing_bytes();
+  if (!is_due && !makes_room && trim_to_ == 0) return;
   const auto slice = std::make_shared<Slice>();
   const bool hurried = plan_.is_behind(unfolded);
   if (is_due) {
@@ -369,6 +371,9 @@ void RecordKeeper::fold() {
     const std::size_t pace = hurried ? kHurry * (1 + behind) : 1;
     *slice = {memory_.to_fold(plan_.after(), pace * kSliceRecords, pace * kSliceBytes),
               plan_.now()};
+  } else if (makes_room) {
+    *slice = {memory_.to_fold(freed_to_, kSliceRecords, kSliceBytes, true), std::nullopt};
+    freed_to_ = slice->last;
   }
   at_work_ = true;
   const auto done = [this, slice](const Result<bool>& more) { wrote_slice(*slice, more); };

@@ -113,7 +113,7 @@ class RecordKeeper {
     std::size_t bytes = 0;
   };
   struct Slice : RecordMemory::Slice {
-    std::optional<FoldPlan::Moment> taken;  // nullopt: no slice, only the journal is trimmed
+    std::optional<FoldPlan::Moment> taken;  // nullopt: the fold stays where it is
   };
   struct SlotListing;
   struct RecordListing;
@@ -160,9 +160,10 @@ class RecordKeeper {
   bool finished_ = false;
 
   FoldPlan plan_;
-  std::uint64_t trim_to_ = 0;  // the journal is not needed up to there; 0: it is trimmed
-  bool marks_moved_ = false;   // since they were stored
-  bool at_work_ = false;       // a slice is with the writer
+  std::optional<RecordKey> freed_to_;  // by slices that only make room
+  std::uint64_t trim_to_ = 0;          // the journal is not needed up to there; 0: it is trimmed
+  bool marks_moved_ = false;           // since they were stored
+  bool at_work_ = false;               // a slice is with the writer
 };
 
 template <typename T>

@@ -221,7 +221,8 @@ void RecordMemory::set_in_table(Place place, bool in_table) {
 }
 
 RecordMemory::Slice RecordMemory::to_fold(const std::optional<RecordKey>& after,
-                                          std::size_t records_most, std::size_t bytes_most) const {
+                                          std::size_t records_most, std::size_t bytes_most,
+                                          bool only_if_fits) const {
   Slice out;
   std::size_t bytes = 0;
   int looks = 0;
@@ -229,7 +230,7 @@ RecordMemory::Slice RecordMemory::to_fold(const std::optional<RecordKey>& after,
   const Record *last = nullptr, *record = records_.at(cursor);
   while (record != nullptr && out.records.size() < records_most && bytes < bytes_most &&
          looks < kFoldLooksMost) {
-    if (!record->in_table) {
+    if (!record->in_table && (record->fits || !only_if_fits)) {
       out.records.push_back(record->committed);
       bytes += bytes_of(*record);
     }

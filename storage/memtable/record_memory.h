@@ -113,7 +113,7 @@ class RecordMemory {
   // The next records that are newer than the table, in the order of their keys. There may be none
   // in a slice that is not the last.
   Slice to_fold(const std::optional<RecordKey>& after, std::size_t records_most,
-                std::size_t bytes_most) const;
+                std::size_t bytes_most, bool only_if_fits = false) const;
   // The table has them now.
   void folded(const std::vector<Version>& records);
 

@@ -24,14 +24,15 @@ struct SmallDisks {
 struct Filling : SmallDisks, LocalCluster {
   // The first `started` nodes run. Of each disk, 64 MiB are the reserve.
   Filling(const std::vector<int>& mebibytes, std::size_t started,
-          const std::string& rule = "siblings")
-      : LocalCluster(on_disks(disks, mebibytes, rule)) {
+          const std::string& rule = "siblings", const std::string& racks = "")
+      : LocalCluster(on_disks(disks, mebibytes, rule, racks)) {
     for (std::size_t i = 0; i < started; ++i) launch(i);
     for (std::size_t i = 0; i < started; ++i) REQUIRE(wait_ready(i));
     REQUIRE(eventually(20s, [&] { return takes_writes(); }));
   }
   static LocalClusterOptions on_disks(std::deque<SmallDisk>& made,
-                                      const std::vector<int>& mebibytes, const std::string& rule) {
+                                      const std::vector<int>& mebibytes, const std::string& rule,
+                                      const std::string& racks) {
     LocalClusterOptions options;
     options.nodes = mebibytes.size();
     options.flags = {"--conflict-rule", rule, "--redis-port", "7403"};
@@ -39,6 +40,9 @@ struct Filling : SmallDisks, LocalCluster {
     for (const int size : mebibytes) {
       options.node_flags.push_back(
           {"--data-dir", made.emplace_back(std::to_string(size) + "m").path() + "/node"});
+    }
+    for (std::size_t i = 0; i < racks.size(); ++i) {
+      options.node_flags[i].push_back("--rack=" + racks.substr(i, 1));
     }
     return options;
   }
@@ -126,6 +130,17 @@ TEST_CASE("full disks: a lower weight makes room (the node has missed writes)", 
   CHECK(count_wrong(*cluster.asker, cluster.acked, "all") == 0);
 }
 
+TEST_CASE("full disks: a node leaves although it has hints for a full one", "[full_disk]") {
+  if (!can_mount()) return;
+  Filling cluster({300, 67, 300, 300}, 4, "siblings", "abca");
+  cluster.write(12_MiB, 50'000);
+  REQUIRE(metric_of_all(cluster, "parley_hints_pending ") > 0);
+  REQUIRE(cluster.cli(2, {"decommission", cluster.address(0), "--yes", "--no-wait"}).exit_code ==
+          0);
+  CHECK(eventually(60s, [&] { return !cluster.running(0); }));
+  CHECK(count_wrong(*cluster.client({2}, 20s, false), cluster.acked) == 0);
+}
+
 TEST_CASE("full disks: a change names the disk that it waits for, and ends with room",
           "[full_disk]") {
   if (!can_mount()) return;
@@ -135,8 +150,7 @@ TEST_CASE("full disks: a change names the disk that it waits for, and ends with 
   cluster.write(16_MiB, 50'000);
   const std::string leaver = cluster.address(2),
                     named = "the disk is full on " + cluster.address(1);
-  CHECK(says(cluster.cli(0, {"decommission", leaver}).err, "the disk of " + cluster.address(1)) ==
-        gains);
+  CHECK(says(cluster.cli(0, {"decommission", leaver}).err, "the disk of " + cluster.address(1)));
   CHECK(eventually(30s, [&] {
     return says(cluster.cli(0, {"decommission", leaver, "--yes", "--timeout", "2s"}).err, named);
   }));

@@ -64,6 +64,20 @@ TEST_CASE_METHOD(OnSmallDisk, "reserve: writes leave it free, and deletes make r
   CHECK(write(tried, step / 4, bytes) == step / 4);
 }
 
+TEST_CASE_METHOD(OnSmallDisk, "reserve: deletes make room for a flush that lacks it") {
+  capacity = 4096_MiB;
+  REQUIRE(write(0, 30, 1_MiB) == 30);
+  world.run_for(30s);
+  REQUIRE(write(30, 16, 1_MiB) == 16);
+  store.reopen();
+  capacity = store->bytes_on_disk() + 12_MiB;
+  world.run_for(1s);
+  REQUIRE(metric("parley_store_unfolded_bytes") > 10_MiB);
+  CHECK(write(0, 30, 40, Purpose::Delete) == 30);
+  world.run_for(30s);
+  CHECK(metric("parley_store_unfolded_bytes") == 0);
+}
+
 TEST_CASE_METHOD(OnSmallDisk, "reserve: the more an update helps, the more of it it may use") {
   REQUIRE(write(0, 2, 100) == 2);
   capacity = GENERATE(70_MiB, 40_MiB, 20_MiB, 10_MiB, 0_MiB);

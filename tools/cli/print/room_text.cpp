@@ -12,6 +12,11 @@ std::string disk_text(const client::StatusRow& node) {
          (node.free_bytes == 0 ? " is full" : " has room for only " + bytes_text(node.free_bytes));
 }
 
+// A small node on a large disk that others have filled may still grow many times over.
+bool is_low(const client::StatusRow& node) {
+  return node.free_bytes < node.capacity_bytes / 10 && node.free_bytes / 10 <= node.load_bytes;
+}
+
 }  // namespace
 
 std::string free_text(const client::StatusRow& node) {
@@ -22,10 +27,8 @@ std::string free_text(const client::StatusRow& node) {
 std::vector<std::string> room_warnings(const client::ClusterStatus& status) {
   std::vector<std::string> out;
   for (const client::StatusRow& node : status.nodes) {
-    // A small node on a large disk that others have filled may still grow many times over.
-    const bool is_low =
-        node.free_bytes < node.capacity_bytes / 10 && node.free_bytes / 10 <= node.load_bytes;
-    if (is_low) out.push_back(disk_text(node) + ": delete keys, add nodes or lower its weight");
+    if (is_low(node))
+      out.push_back(disk_text(node) + ": delete keys, add nodes or lower its weight");
   }
   return out;
 }
@@ -38,6 +41,10 @@ std::vector<std::string> room_warnings(const client::ClusterStatus& status,
   for (const client::RingPlanRow& row : rows) {
     const auto node = std::ranges::find(status.nodes, row.node, &client::StatusRow::node);
     if (node == status.nodes.end() || node->capacity_bytes == 0) continue;
+    if (plan.copies_after < plan.copies && row.node != plan.node && is_low(*node)) {
+      out.push_back(disk_text(*node) + ": the change waits until it has all writes that it missed");
+      continue;
+    }
     if (row.gains_bytes <= node->free_bytes) continue;
     out.push_back(disk_text(*node) + ", and it is to copy about " + bytes_text(row.gains_bytes) +
                   " in all: the change may have to wait for room there");
