@@ -28,7 +28,7 @@ class LogIndex {
  private:
   void commit(PageNumber page_count);
 
-  const bool is_head_lost_;
+  bool is_head_lost_;
   Bytes salt_;      // empty: not known
   Bytes checksum_;  // in the head before; empty: that head is lost
   bool is_behind_gap_;
