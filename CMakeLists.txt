@@ -142,18 +142,20 @@ add_library(parley::client ALIAS parley_client)  # as find_package(parley) calls
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/parley/client.h
      CONTENT "#pragma once\n#include \"api/client.h\"\n" @ONLY)
 
-# The rest is a node. Who only wants the client need have neither SQLite nor nlohmann/json.
+# The rest is a node. The client needs none of these three libraries.
 find_package(SQLite3)
 find_package(nlohmann_json)
-if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND)
+find_package(ZLIB)
+if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND)
   if(PROJECT_IS_TOP_LEVEL)
-    message(FATAL_ERROR "Missing: SQLite, in which each node keeps its data (libsqlite3-dev), or "
+    message(FATAL_ERROR "Missing: SQLite, in which each node keeps its data (libsqlite3-dev), "
+                        "zlib, which reads and writes gzip (zlib1g-dev), or "
                         "nlohmann/json, which writes its answers over HTTP (nlohmann-json3-dev)")
   endif()
   return()
 endif()
 parley_floor(api/json parley_api_schema nlohmann_json::nlohmann_json)
-parley_floor(api/rows parley_api_json)
+parley_floor(api/rows parley_api_json ZLIB::ZLIB)
 parley_floor(storage parley_base parley_runtime SQLite::SQLite3 Threads::Threads)
 parley_floor(membership parley_base parley_runtime parley_ring capnp_words)
 parley_floor(replication parley_membership parley_storage capnp_words)

@@ -132,11 +132,6 @@ function(parley_link_whole target)
     message(STATUS "${plain} libtcmalloc_minimal.a (libgoogle-perftools-dev)")
     return()
   endif()
-  find_library(zlib z NO_CACHE)  # for kj-http of Cap'n Proto 1
-  if(NOT zlib)
-    message(STATUS "${plain} zlib (zlib1g-dev)")
-    return()
-  endif()
   set(archives)
   foreach(name capnp-rpc capnp-json capnp kj-http kj-async kj sqlite3)
     set(library CapnProto::${name})
@@ -152,7 +147,7 @@ function(parley_link_whole target)
   endforeach()
   target_link_options(${target} PRIVATE -Wl,--as-needed)
   target_link_libraries(${target} PRIVATE
-    -Wl,--whole-archive ${allocator} -Wl,--no-whole-archive ${archives} ${zlib} m)
+    -Wl,--whole-archive ${allocator} -Wl,--no-whole-archive ${archives} ZLIB::ZLIB m)
   # A program that needs one of them as a shared library after all works too, and is slower.
   add_test(NAME sim.linked-whole.${target}
            COMMAND ${CMAKE_OBJDUMP} -p $<TARGET_FILE:${target}>)
