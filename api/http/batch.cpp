@@ -7,36 +7,26 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
-#include "api/rows/rows.h"
+#include "api/rows/json_rows.h"
+#include "api/rows/repeated_keys.h"
+#include "api/rows/text_decoder.h"
 #include "base/text.h"
 
 namespace parley::api {
 namespace {
 
-// JSON values in a whole batch, where an item without siblings has up to eleven, and in one line.
-constexpr std::size_t kValuesMost = 13 * kRequestsMost, kLineValuesMost = 1000;
+// JSON values in a whole batch, where an item without siblings has up to eleven, and in one line,
+// where each of up to 1,024 siblings has two.
+constexpr std::size_t kValuesMost = 13 * kRequestsMost, kLineValuesMost = 2100;
 constexpr std::size_t kQueryBytesMost = 1_KiB;  // it is read again for each item
 constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
-
-// Discarded if it is no JSON. TooLarge: what is past so many values was not kept.
-Result<Json> parse(std::string_view text, std::size_t values_most) {
-  std::size_t events = 0;  // two of each list and object, and of each field
-  const auto counted = [&](int, Json::parse_event_t, const Json&) {
-    return ++events <= 2 * values_most;
-  };
-  Json json = Json::parse(text, counted, false);
-  if (events > 2 * values_most) return Error{ErrorCode::TooLarge, "it has too many values"};
-  return json;
-}
 
 // What the same request has in its path, its parameters and its headers.
 Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
   constexpr std::array<std::string_view, 7> kParameters = {
       "level", "timeout", "durability", "blind", "replace", "inspect", "endpoints"};
-  constexpr std::array<std::string_view, 6> kElsewhere = {"method", "key",          "key_base64",
-                                                          "value",  "value_base64", "values"};
   for (const auto& [name, value] : item.items()) {
-    if (std::find(kElsewhere.begin(), kElsewhere.end(), name) != kElsewhere.end()) continue;
+    if (name == "method" || is_row_field(name)) continue;
     const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
     if (name == "context") {
       headers.context = text;
@@ -45,7 +35,7 @@ Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
     } else if (std::find(kParameters.begin(), kParameters.end(), name) != kParameters.end()) {
       query += "&" + name + "=" + uri_encoded(text);
     } else {
-      return invalid("there is no field '" + name.substr(0, 64) + "'");
+      return invalid(unknown_field_text(name));
     }
   }
   return Done{};
@@ -109,72 +99,140 @@ Result<KvRequest> read_item(const std::string& path, std::string query, const Js
 }
 
 Error too_many() {
-  return {ErrorCode::TooLarge, "at most " + std::to_string(kRequestsMost) + " requests go in one"};
+  return {ErrorCode::TooLarge,
+          "at most " + std::to_string(kRequestsMost) + " requests go in one: send them in parts"};
 }
 
 // One request a line. A line that is wrong is refused by itself.
-Result<std::vector<BatchItem>> read_lines(const std::string& path, const std::string& query,
-                                          std::string_view body) {
-  std::vector<BatchItem> items;
+Result<BatchBody> read_lines(const std::string& path, const std::string& query,
+                             std::string_view body, const ImportOptions& options) {
+  if (const Status lines = check_json_lines(body.substr(0, kStartBytes)); !lines)
+    return lines.error();
+  BatchBody out;
   for (std::size_t number = 1; !body.empty(); ++number) {
     const std::string_view line = body.substr(0, body.find('\n'));
     body.remove_prefix(std::min(line.size() + 1, body.size()));
     if (trimmed(line).empty()) continue;
-    if (items.size() == kRequestsMost) return too_many();
-    const auto item = parse(line, kLineValuesMost);
+    if (out.items.size() == kRequestsMost) return too_many();
+    auto item = parse_json(trimmed(line), options.max_line_values);
+    if (!item && out.items.empty() && trimmed(line).find_first_of("{[") != 0) {
+      item = invalid(item.error().message + "; CSV needs " + options.spell("format", "csv"));
+    }
     Bytes value;
-    auto request = !item                  ? Result<KvRequest>(item.error())
-                   : item->is_discarded() ? Result<KvRequest>(invalid("the line is no JSON"))
-                                          : read_item(path, query, *item, value);
-    items.push_back({std::move(request), std::move(value), number});
+    auto request = item ? read_item(path, query, *item, value) : item.error();
+    out.items.push_back({std::move(request), std::move(value), number});
   }
-  return items;
+  return out;
 }
 
 // One PUT a row. A row that is wrong is refused by itself.
-Result<std::vector<BatchItem>> read_table(const std::string& path, const std::string& query,
-                                          const std::string& named, std::string_view body) {
-  const auto columns = read_columns(named);
-  if (!columns) return invalid("columns wants two, as in sku,price");
-  std::vector<BatchItem> items;
-  if (trimmed(body).empty()) return items;
-  const auto rows = read_csv_rows(body.substr(0, kStartBytes),
-                                  {*columns,
-                                   "give the option columns the names of those with keys and "
-                                   "values, or 1,2 where no line names them",
-                                   kBlankRowsMost});
-  if (!rows) return rows.error();
-  (*rows)->add(body);
-  (*rows)->end();
-  while (auto row = (*rows)->next()) {
-    if (items.size() == kRequestsMost) return too_many();
-    if (row->wrong == kTooManyBlankRows) return invalid(row->wrong + ": take them out");
+Result<BatchBody> read_puts(const std::string& path, const std::string& query,
+                            std::string_view body, RowReader& rows) {
+  BatchBody out;
+  rows.add(body);
+  rows.end();
+  while (auto row = rows.next()) {
+    if (out.items.size() == kRequestsMost) return too_many();
+    if (row->is_fatal) return invalid(at_line(row->line, row->wrong));
     if (!row->wrong.empty()) {
-      items.push_back({invalid(row->wrong), {}, row->line});
+      out.items.push_back({invalid(row->wrong), {}, row->line});
       continue;
     }
     auto request = read_kv_request(KvVerb::Put, path + uri_encoded(row->key) + "?" + query, {});
-    items.push_back({std::move(request), std::move(row->values.front()), row->line});
+    if (request) request->siblings.assign(row->values.begin() + 1, row->values.end());
+    out.items.push_back({std::move(request), std::move(row->values.front()), row->line});
   }
-  return items;
+  out.warnings = rows.take_warnings();
+  return out;
 }
 
-Result<std::vector<BatchItem>> read_list(const std::string& path, const std::string& query,
-                                         std::string_view body) {
-  const auto json = parse(body, kValuesMost);
-  if (!json) return json.error();
-  const bool sound = json->is_object() && json->size() == 1 && json->contains("requests") &&
+bool begins_as_request_list(std::string_view body) {
+  body = trimmed(body);
+  return body.starts_with('{') && trimmed(body.substr(1)).starts_with("\"requests\"");
+}
+
+Result<BatchBody> read_list(const std::string& path, const std::string& query,
+                            std::string_view body) {
+  const auto json = parse_json(body, kValuesMost);
+  if (!json && json.error().code == ErrorCode::TooLarge) return json.error();
+  const bool sound = json && json->is_object() && json->size() == 1 && json->contains("requests") &&
                      json->at("requests").is_array();
-  if (!sound) return invalid("the body must be JSON: {\"requests\":[...]}");
+  if (!sound) {
+    return invalid(
+        "the body must be JSON: {\"requests\":[...]}; " +
+        (!json && begins_as_request_list(body)
+             ? json.error().message
+             : "JSON Lines and CSV need their Content-Type, or format=jsonl or format=csv"));
+  }
   const Json& requests = json->at("requests");
   if (requests.size() > kRequestsMost) return too_many();
-  std::vector<BatchItem> items;
+  BatchBody out;
   for (const Json& item : requests) {
     Bytes value;
     auto request = read_item(path, query, item, value);
-    items.push_back({std::move(request), std::move(value)});
+    out.items.push_back({std::move(request), std::move(value)});
   }
-  return items;
+  return out;
+}
+
+// A list of requests is known by its beginning, whatever type its sender claims.
+std::string format_of_body(std::string_view content_type, std::string_view body) {
+  if (begins_as_request_list(body)) return "json";
+  const std::string type = lower_case(trimmed(content_type.substr(0, content_type.find(';'))));
+  if (type.ends_with("csv")) return "csv";
+  if (type == "text/tab-separated-values") return "tsv";
+  const bool has_lines =
+      type.ends_with("ndjson") || type.ends_with("jsonl") || type.ends_with("jsonlines");
+  return has_lines ? "jsonl" : "json";
+}
+
+Result<ImportOptions> take_import_options(std::string& query, const BatchSource& source) {
+  const std::array given = {take_parameter(query, "columns"), take_parameter(query, "separator"),
+                            take_parameter(query, "quoting")};
+  for (const auto& one : given) {
+    if (!one) return one.error();
+  }
+  ImportOptions options;
+  options.before_name = "";
+  options.after_name = source.is_redis ? " " : "=";
+  options.may_have_lost_line_ends = !source.is_redis;
+  options.max_blank_rows = kBlankRowsMost;
+  options.max_line_values = kLineValuesMost;
+  if (const Status read = options.read(*given[0], *given[1], *given[2]); !read) return read.error();
+  return options;
+}
+
+Result<BatchBody> read_text(const std::string& path, const std::string& query,
+                            std::string_view text, const std::string& format_name,
+                            ImportOptions options) {
+  if (format_name == "json") {
+    auto list = read_list(path, query, text);
+    if (!list || options.columns.empty() || options.columns == read_columns("key,value"))
+      return list;
+    return invalid("the format json has no columns");
+  }
+  const auto format = row_format_of(format_name);
+  if (!format) return invalid("format must be json, jsonl, csv or tsv");
+  if (trimmed(text).empty()) return BatchBody{};
+  const bool is_json = format == RowFormat::JsonLines;
+  if (is_json && options.columns.empty()) return read_lines(path, query, text, options);
+  if (format == RowFormat::Tsv && options.separator == 0) options.separator = '\t';
+  const std::string_view start = text.substr(0, kStartBytes);
+  if (is_json && options.places()) return invalid("only the format csv has columns with numbers");
+  const auto rows = is_json ? read_json_rows(start, options) : read_csv_rows(start, options);
+  return rows ? read_puts(path, query, text, **rows) : rows.error();
+}
+
+void warn_of_repeated_keys(BatchBody& batch) {
+  RepeatedKeys repeated;
+  for (const BatchItem& item : batch.items) {
+    if (item.line == 0 || !item.request || item.request->verb != KvVerb::Put) continue;
+    std::vector<Bytes> values = item.request->siblings;
+    values.push_back(item.value);
+    if (const std::size_t earlier = repeated.add(item.line, item.request->key, values)) {
+      batch.warnings.push_back(at_line(item.line, repeated_key_text(earlier)));
+    }
+  }
 }
 
 }  // namespace
@@ -187,21 +245,22 @@ std::optional<std::string_view> batch_keyspace(std::string_view target) {
   return keyspace;
 }
 
-Result<std::vector<BatchItem>> read_batch(std::string_view target, std::string_view body) {
+Result<BatchBody> read_batch(std::string_view target, std::string_view body,
+                             const BatchSource& source) {
   const std::string path = std::string(kKeysPath) + std::string(*batch_keyspace(target)) + "/";
   std::string query(query_of(target));
-  const auto format = take_parameter(query, "format"), columns = take_parameter(query, "columns");
-  if (!format || !columns) return format ? columns.error() : format.error();
+  auto format = take_parameter(query, "format");
+  const auto options = take_import_options(query, source);
+  if (!format || !options) return format ? options.error() : format.error();
   if (query.size() > kQueryBytesMost) return invalid("the parameters are too long");
-  if (body.starts_with("\xff\xfe") || body.starts_with("\xfe\xff")) {
-    return invalid("this is UTF-16: save it as UTF-8, or give it to parley import");
-  }
-  if (body.starts_with(kByteOrderMark)) body.remove_prefix(kByteOrderMark.size());
-  if (*format == "csv") return read_table(path, query, *columns, body);
-  if (!columns->empty()) return invalid("only the format csv has columns");
-  if (*format == "jsonl") return read_lines(path, query, body);
-  if (format->empty() || *format == "json") return read_list(path, query, body);
-  return invalid("format must be json, jsonl or csv");
+  const auto text = decode_text(body, kBatchBytesMost);
+  if (!text) return text.error();
+  if (format->empty()) format = format_of_body(source.content_type, *text);
+  auto batch = read_text(path, query, *text, *format, *options);
+  if (!batch) return batch;
+  warn_of_repeated_keys(*batch);
+  batch->unpacked_bytes = text->size() - std::min(text->size(), body.size());
+  return batch;
 }
 
 void BatchReply::add(const HttpReply& answer, bool was_read, std::size_t line) {
@@ -219,6 +278,9 @@ void BatchReply::add(const HttpReply& answer, bool was_read, std::size_t line) {
   text_ += "}";
 }
 
-HttpReply BatchReply::take() { return {200, kJsonType, std::move(text_) + "]}\n"}; }
+HttpReply BatchReply::take(const std::vector<std::string>& warnings) {
+  text_ += warnings.empty() ? "]" : "],\"warnings\":" + json_text(Json(warnings));
+  return {200, kJsonType, std::move(text_) + "}\n"};
+}
 
 }  // namespace parley::api

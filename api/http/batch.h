@@ -9,11 +9,13 @@
 #include "api/http/http_reply.h"
 #include "api/http/kv_request.h"
 #include "api/json/result_json.h"
+#include "api/rows/formats.h"
 
 namespace parley::api {
 
 inline constexpr std::size_t kRequestsMost = 1000;
-inline constexpr std::size_t kBatchBytesMost = 8 << 20;  // of the request, and of the answers
+inline constexpr std::size_t kBatchBytesMost =
+    kMaxImportBytes;  // of the request, and of the answers
 
 // "default" of "/v1/default?level=one"; nullopt: the target is none of a batch.
 std::optional<std::string_view> batch_keyspace(std::string_view target);
@@ -23,15 +25,25 @@ struct BatchItem {
   Bytes value;
   std::size_t line = 0;  // where it begins in JSON Lines or CSV, from 1 on
 };
+struct BatchBody {
+  std::vector<BatchItem> items;
+  std::vector<std::string> warnings = {};  // each names its line
+  std::size_t unpacked_bytes = 0;          // by how much the text is larger than what was sent
+};
+struct BatchSource {
+  std::string content_type = {};  // tells the format, unless a parameter does
+  bool is_redis = false;
+};
 // `target`: its parameters hold for all items. InvalidArgument: nothing of it is to be done.
-Result<std::vector<BatchItem>> read_batch(std::string_view target, std::string_view body);
+Result<BatchBody> read_batch(std::string_view target, std::string_view body,
+                             const BatchSource& source = {});
 
 class BatchReply {
  public:
   // Past the bound of bytes what was read is left out, and to ask for it again is told instead.
   void add(const HttpReply& answer, bool was_read, std::size_t line = 0);
   bool is_full() const { return text_.size() >= kBatchBytesMost; }
-  HttpReply take();
+  HttpReply take(const std::vector<std::string>& warnings = {});
 
  private:
   std::string text_ = "{\"answers\":[";

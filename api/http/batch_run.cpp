@@ -18,6 +18,7 @@ constexpr std::size_t kBatchAtOnce = 128;  // items of a batch
 struct Batch {
   BatchTerms terms;
   std::vector<BatchItem> items;
+  std::vector<std::string> warnings;
   Instant end{};  // nothing of it begins later
   std::size_t begun = 0;
   BatchReply reply = {};
@@ -74,7 +75,7 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
     if (reads.back() && room) rooms.push_back(*room);
     answers.add(room ? run_item(batch->terms, item) : refusal_reply(room.error()));
   }
-  if (answers.empty()) return batch->reply.take();
+  if (answers.empty()) return batch->reply.take(batch->warnings);
   return kj::joinPromises(answers.releaseAsArray())
       .then([batch = std::move(batch), first, reads = std::move(reads),
              rooms = std::move(rooms)](kj::Array<HttpReply>&& all) mutable {
@@ -91,10 +92,11 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
 
 }  // namespace
 
-kj::Promise<HttpReply> run_batch(BatchTerms terms, std::vector<BatchItem> items) {
+kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body) {
   const kv::Access& access = terms.work.access();
   const Instant end = access.loop().now() + access.options().timeout_most();
-  return run_some(std::make_shared<Batch>(Batch{std::move(terms), std::move(items), end}));
+  return run_some(std::make_shared<Batch>(
+      Batch{std::move(terms), std::move(body.items), std::move(body.warnings), end}));
 }
 
 }  // namespace parley::api

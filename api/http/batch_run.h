@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <functional>
-#include <vector>
 
 #include "api/http/batch.h"
 #include "api/http/kv_work.h"
@@ -23,6 +22,6 @@ struct BatchTerms {
 };
 
 // Requests on the same key follow each other. None begins later than `serve.timeout_most` from now.
-kj::Promise<HttpReply> run_batch(BatchTerms terms, std::vector<BatchItem> items);
+kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body);
 
 }  // namespace parley::api

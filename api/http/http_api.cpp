@@ -113,7 +113,8 @@ class Site final : public HttpSite {
                                         const kj::HttpHeaders& headers) const;
   Result<Task> task_of(const kv::CallerPtr& caller, kj::HttpMethod method, std::string_view target,
                        const kj::HttpHeaders& headers);
-  Result<Task> batch_task(const kv::CallerPtr& caller, std::string_view target);
+  Result<Task> batch_task(const kv::CallerPtr& caller, std::string_view target,
+                          const kj::HttpHeaders& headers);
   Result<Task> list_task(const kv::CallerPtr& caller, std::string_view target);
   Result<Task> status_task(std::string_view target);
   Result<Task> task_of(const kv::CallerPtr& caller, KvRequest request);
@@ -175,7 +176,7 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
     if (known) known = check_header({name.begin(), name.size()}, verb);
   });
   if (!known) return known.error();
-  if (!verb) return batch_task(caller, target);
+  if (!verb) return batch_task(caller, target, headers);
   if (target.substr(0, target.find('?')) == kStatusPath) return status_task(target);
   if (batch_keyspace(target)) return list_task(caller, target);
   auto request = read_kv_request(
@@ -185,7 +186,8 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
   return task_of(caller, std::move(*request));
 }
 
-Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view target) {
+Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view target,
+                              const kj::HttpHeaders& headers) {
   const auto name = uri_decoded(*batch_keyspace(target));
   if (!name) return name.error();
   // Each item gets a plan of its own. This one refuses early what would keep all of them out.
@@ -195,11 +197,14 @@ Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view targ
   task.writes = true;
   task.body_most = kBatchBytesMost;
   task.too_large = "a batch has at most " + std::to_string(kBatchBytesMost) + " bytes";
-  task.run = [this, caller,
+  const BatchSource source{header(headers, kj::HttpHeaderId::CONTENT_TYPE).value_or("")};
+  task.run = [this, caller, source,
               target = std::string(target)](const Bytes& body) -> kj::Promise<HttpReply> {
-    auto items = read_batch(target, body);
-    if (!items) return refusal_reply(items.error(), true);
-    return run_batch({work_, caller, terms_.value_bytes_most()}, std::move(*items));
+    auto batch = read_batch(target, body, source);
+    auto room = batch ? access_.extend(caller, 0, batch->unpacked_bytes) : batch.error();
+    if (!room) return refusal_reply(room.error(), true);
+    return run_batch({work_, caller, terms_.value_bytes_most()}, std::move(*batch))
+        .attach(std::move(*room));
   };
   return task;
 }

@@ -7,8 +7,8 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
-#include "api/rows/rows.h"
 #include "base/text.h"
+#include "ring/ring.h"
 
 namespace parley::api {
 namespace {
@@ -34,13 +34,9 @@ Status read_wants(const std::string& name, const std::string& text, ScanWants& o
   return Done{};
 }
 
-Status read_format(const std::string& text, ListFormat& out) {
-  if (text != "json" && text != "jsonl" && text != "csv") {
-    return invalid("format must be json, jsonl or csv");
-  }
-  out = text == "csv"     ? ListFormat::Csv
-        : text == "jsonl" ? ListFormat::JsonLines
-                          : ListFormat::Object;
+Status read_format(const std::string& text, std::optional<RowFormat>& out) {
+  out = row_format_of(text);
+  if (!out && text != "json") return invalid("format must be json, jsonl, csv or tsv");
   return Done{};
 }
 
@@ -54,6 +50,7 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   if (name == "match") scan.filter.pattern = text;
   if (name == "values" || name == "count") return read_wants(name, text, scan.wants);
   if (name == "format") return read_format(text, out.format);
+  if (name == "spreadsheet") return read_switch(name, text, out.spreadsheet);
   if (name == "skip_siblings") return read_switch(name, text, out.skips_siblings);
   return Done{};
 }
@@ -74,14 +71,16 @@ Result<ListRequest> read_list_request(std::string_view target) {
   out.scan.rows_most = 0;
   const Status read = read_parameters(query_of(target),
                                       {"level", "timeout", "from", "limit", "prefix", "match",
-                                       "values", "count", "format", "skip_siblings"},
+                                       "values", "count", "format", "skip_siblings", "spreadsheet"},
                                       [&out](const std::string& name, const std::string& text) {
                                         return read_parameter(name, text, out);
                                       });
   if (!read) return read.error();
-  const bool is_csv = out.format == ListFormat::Csv;
-  if (is_csv && out.scan.wants != ScanWants::Values) return invalid("the format csv needs values");
-  if (out.skips_siblings && !is_csv) return invalid("only the format csv skips siblings");
+  const bool is_csv = out.format == RowFormat::Csv || out.format == RowFormat::Tsv;
+  if (is_csv && out.scan.wants != ScanWants::Values)
+    return invalid("the formats csv and tsv need values");
+  if (out.skips_siblings && !is_csv) return invalid("only csv and tsv skip siblings");
+  if (out.spreadsheet && !is_csv) return invalid("spreadsheet needs the format csv or tsv");
   out.scan.rows_most = kv::rows_wanted(out.scan.wants, out.scan.rows_most);
   return out;
 }
@@ -89,24 +88,36 @@ Result<ListRequest> read_list_request(std::string_view target) {
 ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
     : page_(std::move(page)),
       has_rows_(request.scan.wants != ScanWants::Count),
-      format_(has_rows_ ? request.format : ListFormat::Object),
+      is_object_(!has_rows_ || !request.format),
+      writer_({request.format.value_or(RowFormat::JsonLines), request.spreadsheet}),
       skips_siblings_(request.skips_siblings) {
-  switch (format_) {
-    case ListFormat::Object: reply_.body = has_rows_ ? "{\"keys\":[" : "{"; break;
-    case ListFormat::JsonLines: reply_.type = "application/x-ndjson"; break;
-    case ListFormat::Csv:
-      reply_.type = "text/csv; charset=utf-8";
-      reply_.body = kCsvHead;  // so each page can be imported by itself
+  if (is_object_) {
+    reply_.body = has_rows_ ? "{\"keys\":[" : "{";
+    return;
   }
+  reply_.body = writer_.header();  // so each page can be imported by itself
+  reply_.type = request.format == RowFormat::Csv   ? "text/csv; charset=utf-8"
+                : request.format == RowFormat::Tsv ? "text/tab-separated-values; charset=utf-8"
+                                                   : "application/x-ndjson";
+}
+
+// A page ends early rather than become too large for an import. It can end only between tokens.
+bool ListAnswer::ends_before(const std::string& line) {
+  if (at_ == 0 || reply_.body.size() + line.size() <= kMaxImportBytes) return false;
+  const auto token = ring::token_of(page_.rows[at_].key);
+  if (token == ring::token_of(page_.rows[at_ - 1].key)) return false;
+  page_.next = token;
+  page_.rows.resize(at_);
+  return true;
 }
 
 void ListAnswer::write_row(const replication::ScannedKey& row) {
-  if (format_ == ListFormat::Object) {
-    reply_.body += (at_ > 0 ? "," : "") + json_text(row_json(row_of(row)));
-  } else if (format_ == ListFormat::JsonLines) {
-    reply_.body += json_line(row_of(row));
-  } else if (row.values.size() == 1) {
-    reply_.body += csv_line(row.key, row.values.front().value);
+  const client::ScannedKey plain = row_of(row);
+  if (is_object_) {
+    reply_.body += (at_ > 0 ? "," : "") + json_text(row_json(plain));
+  } else if (writer_.holds(plain)) {
+    const std::string line = writer_.line(plain);
+    if (!ends_before(line)) reply_.body += line;
   } else if (skipped_++ == 0) {
     first_skipped_ = row.key;
   }
@@ -115,11 +126,11 @@ void ListAnswer::write_row(const replication::ScannedKey& row) {
 bool ListAnswer::write_part() {
   for (std::size_t work = 0; at_ < page_.rows.size() && work < kPartBytes; ++at_) {
     const replication::ScannedKey& row = page_.rows[at_];
-    write_row(row);
     work += kRowBytes + row.key.size();
     for (const auto& value : row.values) work += value.value.size();
+    write_row(row);
   }
-  return at_ == page_.rows.size();
+  return at_ >= page_.rows.size();
 }
 
 HttpReply ListAnswer::take() {
@@ -130,8 +141,10 @@ HttpReply ListAnswer::take() {
                           "such keys out by the option skip_siblings");
   }
   if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
+  const std::string warning = writer_.warning("the parameter spreadsheet");
+  if (!warning.empty()) reply_.headers.emplace_back(kWarningHeader, warning);
   const std::string next = page_.next == 0 ? "" : std::to_string(page_.next);
-  if (format_ == ListFormat::Object) {
+  if (is_object_) {
     if (has_rows_) reply_.body += "],";
     Json end = {{"count", page_.count}, {"next", next.empty() ? Json(nullptr) : Json(next)}};
     end["level"] = level_json(page_.level ? to_text(*page_.level) : "");

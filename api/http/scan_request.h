@@ -8,6 +8,7 @@
 
 #include "api/http/http_reply.h"
 #include "api/kv/request.h"
+#include "api/rows/row_writer.h"
 #include "base/result.h"
 #include "base/units.h"
 #include "replication/scan/scan.h"
@@ -16,15 +17,14 @@ namespace parley::api {
 
 inline constexpr const char* kNextHeader = "Parley-Next";
 inline constexpr const char* kSkippedHeader = "Parley-Skipped";
-
-// The last two are as `parley export` writes them.
-enum class ListFormat : std::uint8_t { Object, JsonLines, Csv };
+inline constexpr const char* kWarningHeader = "Parley-Warning";
 
 struct ListRequest {
   std::string keyspace;
   kv::Options options;
-  replication::ScanRequest scan;  // without keyspace, level and deadline
-  ListFormat format = ListFormat::Object;
+  replication::ScanRequest scan;    // without keyspace, level and deadline
+  std::optional<RowFormat> format;  // as `parley export` writes it; nullopt: one JSON object
+  bool spreadsheet = false;
   bool skips_siblings = false;  // else a CSV page is refused if one of its keys has several values
 };
 
@@ -44,10 +44,12 @@ class ListAnswer {
   static constexpr std::size_t kPartBytes = 128_KiB, kRowBytes = 100;
 
   void write_row(const replication::ScannedKey& row);
+  bool ends_before(const std::string& line);
 
-  const replication::ScanReply page_;
+  replication::ScanReply page_;
   const bool has_rows_;
-  const ListFormat format_;
+  const bool is_object_;
+  RowWriter writer_;
   const bool skips_siblings_;
   std::size_t at_ = 0;  // the next row
   std::size_t skipped_ = 0;

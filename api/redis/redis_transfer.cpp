@@ -13,24 +13,24 @@ namespace {
 
 constexpr std::size_t kOptionBytesMost = 1_KiB;
 
-// The target of the HTTP request. The options of the command overrule the `given` parameters.
-Result<std::string> target_of(const std::string& keyspace, const std::vector<Bytes>& words,
-                              Parameters given, const std::vector<std::string>& known) {
+// The parameters of the HTTP request. The options of the command overrule the `given` ones.
+Result<Parameters> transfer_parameters(const std::vector<Bytes>& words, Parameters given,
+                                       const std::vector<std::string>& known) {
   for (std::size_t i = 2; i < words.size(); ++i) {
     const std::string name = lower_case(words[i].substr(0, 64));
     if (std::find(known.begin(), known.end(), name) == known.end()) {
       return invalid("there is no option " + name);
     }
-    const bool is_switch = name == "replace" || name == "skip_siblings";
+    const bool is_switch =
+        name == "replace" || name == "skip_siblings" || name == "spreadsheet" || name == "strict";
     if (!is_switch && i + 1 == words.size()) return invalid(name + " needs a value");
     const Bytes value = is_switch ? Bytes() : words[++i];
     if (value.size() > kOptionBytesMost) return invalid(name + " is too long");
     if (name == "match" && value.empty()) return invalid("match needs a pattern");
     given[name == "count" ? "limit" : name] = name == "format" ? lower_case(value) : value;
   }
-  if (given["format"] != "jsonl" && given["format"] != "csv")
-    return invalid("format must be jsonl or csv");
-  return http_target(keyspace, given);
+  if (!row_format_of(given["format"])) return invalid("format must be jsonl, csv or tsv");
+  return given;
 }
 
 std::string header_in(const HttpReply& reply, std::string_view name) {
@@ -63,9 +63,10 @@ void list_page(RedisSession& session, RedisCall&& call, const std::string& wante
   Parameters usual = {
       {"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}, {"level", "quorum"}};
   std::vector<std::string> known = {"match", "level", "timeout"};
-  if (!counts) known.insert(known.end(), {"count", "format", "skip_siblings"});
-  const auto target = target_of(session.terms.keyspace, call.words, std::move(usual), known);
-  auto list = target ? read_list_request(*target) : target.error();
+  if (!counts) known.insert(known.end(), {"count", "format", "skip_siblings", "spreadsheet"});
+  const auto given = transfer_parameters(call.words, std::move(usual), known);
+  auto list =
+      given ? read_list_request(http_target(session.terms.keyspace, *given)) : given.error();
   if (!list) return session.refuse(call, "ERR syntax error: " + list.error().message);
   const auto room = session.access.admit(session.caller, 0, kv::scan_bytes_of(list->scan.wants));
   if (!room) return session.refuse(call, error_line(room.error(), ""));
@@ -97,14 +98,21 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
   }
   Parameters usual = session.terms.parameters(true);
   usual["format"] = "jsonl";
-  const auto target = target_of(session.terms.keyspace, call.words, std::move(usual),
-                                {"format", "columns", "replace", "level", "timeout", "durability"});
-  if (!target)
-    return session.refuse(call, "ERR syntax error written=no: " + target.error().message);
-  auto items = read_batch(*target, call.words[1]);
-  if (!items) return session.refuse(call, error_line(items.error(), "no"));
+  auto given = transfer_parameters(call.words, std::move(usual),
+                                   {"format", "columns", "separator", "quoting", "strict",
+                                    "replace", "level", "timeout", "durability"});
+  if (!given) return session.refuse(call, "ERR syntax error written=no: " + given.error().message);
+  const bool is_strict = given->erase("strict") > 0;
+  auto batch =
+      read_batch(http_target(session.terms.keyspace, *given), call.words[1], {.is_redis = true});
+  // The answer is a number, which has no room for a warning.
+  if (batch && is_strict && !batch->warnings.empty())
+    batch = invalid("STRICT refuses this warning: " + batch->warnings.front());
+  const auto room =
+      batch ? session.access.extend(session.caller, 0, batch->unpacked_bytes) : batch.error();
+  if (!room) return session.refuse(call, error_line(room.error(), "no"));
   const auto all = std::make_shared<Imported>();
-  for (BatchItem& item : *items) {
+  for (BatchItem& item : batch->items) {
     all->rows.emplace_back(
         item.line, item.request ? item.request->key.substr(0, RedisSession::kKeyKeptMost) : "");
     if (item.request && item.request->verb != KvVerb::Put)
@@ -116,9 +124,9 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
   terms.wrote = std::bind_front(&RedisSession::note, &session, call.number);
   terms.answered = std::bind_front(&Imported::add, all);
   session.keep(
-      run_batch(std::move(terms), std::move(*items))
-          .then([&session, out = session.answer(), call = std::move(call),
-                 all](HttpReply&&) mutable {
+      run_batch(std::move(terms), std::move(*batch))
+          .then([&session, out = session.answer(), call = std::move(call), all,
+                 room = *room](HttpReply&&) mutable {
             if (all->first.empty())
               return call.done(out.number(static_cast<std::int64_t>(all->ok)).take());
             session.keep_receipt(call.number, all->first_key, kv::refused_write({}, std::nullopt),
@@ -132,7 +140,7 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
 
 std::vector<RedisRow> transfer_commands() {
   return {
-      {{"PARLEY.EXPORT", 2, 13, 0, RedisKind::Lists},
+      {{"PARLEY.EXPORT", 2, 14, 0, RedisKind::Lists},
        parley_export_command,
        "parley",
        "Gives keys and values as JSON Lines or CSV, a page at a time."},
@@ -140,7 +148,7 @@ std::vector<RedisRow> transfer_commands() {
        parley_count_command,
        "parley",
        "Counts keys exactly, a page at a time."},
-      {{"PARLEY.IMPORT", 2, 13, 0, RedisKind::Imports},
+      {{"PARLEY.IMPORT", 2, 18, 0, RedisKind::Imports},
        parley_import_command,
        "parley",
        "Writes the rows of JSON Lines or CSV."},

@@ -13,13 +13,39 @@ bool CsvRecord::is_blank() const {
                      [](const std::string& field) { return trimmed(field).empty(); });
 }
 
+std::size_t CsvRecord::used_width() const {
+  std::size_t width = fields.size();
+  while (width > 0 && trimmed(fields[width - 1]).empty()) --width;
+  return width;
+}
+
+// Programs that write tabs and escapes leave quotes as they are.
+CsvReader::CsvReader(const CsvDialect& dialect)
+    : dialect_(dialect),
+      has_quotes_(dialect.quoting != Quoting::None &&
+                  (dialect.quoting != Quoting::Backslash || dialect.separator != '\t')) {}
+
+void CsvReader::keep(char c) {
+  if (bytes_ <= kRecordBytesMost) field_ += c;
+}
+
+void CsvReader::refuse_quotes(const char* why) {
+  record_.wrong = why;
+  record_.has_stray_quote = true;
+  if (saw_backslash_quote_ && dialect_.quoting != Quoting::Backslash)
+    record_.has_escaped_quote = true;
+}
+
 void CsvReader::end_field() {
   if (record_.fields.size() == kFieldsMost) {
     if (record_.wrong.empty()) record_.wrong = "the row has too many columns";
   } else if (bytes_ <= kRecordBytesMost) {
+    if (is_null_ && field_.size() == 1) record_.nulls.push_back(record_.fields.size());
+    record_.quoted.push_back(is_quoted_);
     record_.fields.push_back(std::move(field_));
   }
   field_.clear();
+  is_quoted_ = is_null_ = in_escape_ = saw_backslash_quote_ = false;
   state_ = State::Begin;
 }
 
@@ -42,33 +68,51 @@ bool CsvReader::take(char c) {
     record_.wrong = "the row is too long; does a quoted field not end?";
     field_.clear();
   }
-  if (state_ == State::Quoted) {
-    if (c == '"') {
-      state_ = State::AfterQuote;
-    } else if (record_.wrong.empty()) {
-      field_ += c;
-      record_.quotes = true;
-    }
-    return false;
-  }
-  if (ends_line) return true;
-  if (c == separator_) {
-    end_field();
-  } else if (c == '"' && state_ == State::Begin) {
-    state_ = State::Quoted;
-  } else if (c == '"' && state_ == State::AfterQuote) {
-    field_ += c;  // two of them stand for one
-    state_ = State::Quoted;
-  } else if (c == ' ' && state_ == State::Begin && spaced_) {
-  } else if (state_ == State::AfterQuote) {
-    if (c == ' ') return false;
-    record_.wrong = "there is text behind a field's closing quote";
-    state_ = State::Plain;
+  if (std::exchange(in_escape_, false)) {
+    take_escaped(c);
+  } else if (c == '\\' && dialect_.quoting == Quoting::Backslash && state_ != State::AfterQuote) {
+    in_escape_ = true;
+  } else if (state_ != State::Quoted) {
+    if (ends_line) return true;
+    take_unquoted(c);
+  } else if (c == '"') {
+    if (field_.ends_with('\\')) saw_backslash_quote_ = true;
+    state_ = State::AfterQuote;
   } else {
-    state_ = State::Plain;
-    if (bytes_ <= kRecordBytesMost) field_ += c;
+    keep(c);
+    record_.quotes = true;
   }
   return false;
+}
+
+// The escapes that MySQL and PostgreSQL write. Any other character stands for itself.
+void CsvReader::take_escaped(char c) {
+  constexpr std::string_view kLetters = "0bfnrtvZ", kMeant("\0\b\f\n\r\t\v\x1a", kLetters.size());
+  const auto known = kLetters.find(c);
+  keep(known == kLetters.npos ? c : kMeant[known]);
+  is_null_ = c == 'N';
+  if (state_ == State::Begin) state_ = State::Plain;
+}
+
+void CsvReader::take_unquoted(char c) {
+  if (c == dialect_.separator) return end_field();
+  if (c == '"' && has_quotes_ && state_ != State::Plain) {
+    if (state_ == State::AfterQuote) keep(c);  // two of them stand for one
+    is_quoted_ = true;
+    state_ = State::Quoted;
+    return;
+  }
+  if (c == ' ' &&
+      (state_ == State::AfterQuote || (state_ == State::Begin && dialect_.skips_spaces)))
+    return;
+  if (std::exchange(state_, State::Plain) == State::AfterQuote) {
+    return refuse_quotes("there is text behind a field's closing quote");
+  }
+  keep(c);
+  if (dialect_.skips_marks && bytes_ == kByteOrderMark.size() && field_ == kByteOrderMark) {
+    field_.clear();
+    state_ = State::Begin;
+  }
 }
 
 std::optional<CsvRecord> CsvReader::next() {
@@ -82,9 +126,11 @@ std::optional<CsvRecord> CsvReader::next() {
   at_ = 0;
   if (!ended_ || !begun_) return std::nullopt;
   if (state_ == State::Quoted) {
-    record_.wrong = "a quoted field begins in this row and does not end";
+    refuse_quotes("a quoted field begins in this row and does not end");
     field_.clear();
   }
+  if (in_escape_) record_.wrong = "the file ends inside an escape";
+  record_.has_line_end = false;
   return finish();
 }
 

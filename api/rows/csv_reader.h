@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "api/rows/formats.h"
 #include "base/bytes.h"
 #include "base/units.h"
 
@@ -15,17 +16,31 @@ namespace parley::api {
 struct CsvRecord {
   std::size_t line = 0;  // where it begins, from 1 on
   std::vector<std::string> fields;
-  std::string wrong;    // why it cannot be read; empty: it can
-  bool quotes = false;  // there is something between quotes, be it spaces
+  std::vector<bool> quoted;        // for each field
+  std::vector<std::size_t> nulls;  // the fields that are \N, with Quoting::Backslash
+  std::string wrong;               // why it cannot be read; empty: it can
+  bool quotes = false;             // there is something between quotes, be it spaces
+  bool has_line_end = true;
+  bool has_stray_quote = false;    // that is why it is wrong
+  bool has_escaped_quote = false;  // and perhaps \" was meant as a quote
 
   bool is_blank() const;
+  std::size_t used_width() const;  // without blank fields at the end
+  ByteView cell(std::size_t place) const {
+    return place < fields.size() ? fields[place] : ByteView();
+  }
+};
+
+struct CsvDialect {
+  char separator = ',';
+  Quoting quoting = Quoting::Standard;
+  bool skips_spaces = false;  // in front of a field
+  bool skips_marks = false;   // a byte order mark in front of a record, as in joined files
 };
 
 class CsvReader {
  public:
-  // `spaced`: a space behind each separator belongs to no field.
-  explicit CsvReader(char separator, bool spaced = false)
-      : separator_(separator), spaced_(spaced) {}
+  explicit CsvReader(const CsvDialect& dialect);
 
   void add(ByteView text) { in_.append(text); }
   void end() { ended_ = true; }  // no more text comes
@@ -38,11 +53,15 @@ class CsvReader {
   enum class State { Begin, Plain, Quoted, AfterQuote };
 
   bool take(char c);  // true: the record is whole
+  void take_escaped(char c);
+  void take_unquoted(char c);
+  void keep(char c);
+  void refuse_quotes(const char* why);
   void end_field();
   CsvRecord finish();
 
-  const char separator_;
-  const bool spaced_;
+  const CsvDialect dialect_;
+  const bool has_quotes_;
   Bytes in_;
   std::size_t at_ = 0;
   std::size_t line_ = 1;
@@ -51,6 +70,8 @@ class CsvReader {
   bool begun_ = false;  // something of the record was read
   CsvRecord record_;
   std::string field_;
+  bool is_quoted_ = false, is_null_ = false;  // the field
+  bool in_escape_ = false, saw_backslash_quote_ = false;
   std::size_t bytes_ = 0;  // of the record
 };
 

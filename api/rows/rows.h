@@ -3,14 +3,14 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "api/schema/requests.h"
+#include "api/rows/formats.h"
 #include "base/bytes.h"
 #include "base/result.h"
 
@@ -21,6 +21,7 @@ struct Row {
   Bytes key;
   std::vector<Bytes> values;  // different ones, at least one; several were written concurrently
   std::string wrong;          // why it cannot be written; empty: it can
+  bool is_fatal = false;      // it is wrong, and the rows behind it must not be read
 };
 
 class RowReader {
@@ -30,34 +31,26 @@ class RowReader {
   virtual void end() = 0;  // no more text comes
   // nullopt: more text has to come first, or there is no more.
   virtual std::optional<Row> next() = 0;
+  // What was read in a way that may not be meant, since the last call. Each names its line.
+  virtual std::vector<std::string> take_warnings() { return {}; }
 };
 
-// The two names or numbers of "sku,unit price"; none of an empty text. nullopt: they are not two,
-// or far too long.
-std::optional<std::vector<std::string>> read_columns(std::string_view text);
-
-// `start`: the beginning of the file, which add() is given once more; all of it if it is shorter
-// than kStartBytes. `columns`: which ones of a CSV file have the keys and the values, as names or,
-// where no line names them, as numbers; empty: key and value, or key_base64 and value_base64.
-// InvalidArgument: the file is neither, and why.
+// `start`: the beginning of the text, which add() is given once more; all of it if it is shorter
+// than kStartBytes. InvalidArgument: why it is unclear how the file is to be read.
 inline constexpr std::size_t kStartBytes = 65536;
-Result<std::unique_ptr<RowReader>> read_rows(ByteView start,
-                                             const std::vector<std::string>& columns);
+Result<std::unique_ptr<RowReader>> read_rows(ByteView start, const ImportOptions& options);
 // The same for what can only be CSV.
-struct CsvTerms {
-  std::vector<std::string> columns;
-  std::string advice;                      // for the user, if the columns are not found
-  std::size_t blank_rows_most = SIZE_MAX;  // further ones are wrong, with kTooManyBlankRows
-};
-inline constexpr const char* kTooManyBlankRows = "there are too many blank rows";
-Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start, const CsvTerms& terms);
+Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start, const ImportOptions& options);
 
-// What read_rows() reads. `values` has one at least.
-std::string json_line(const client::ScannedKey& row);
-// Excel needs it in front of a file to know that this is UTF-8.
-inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-inline constexpr const char* kCsvHead = "key,value,key_base64,value_base64\r\n";
-// Of one value.
-std::string csv_line(ByteView key, ByteView value);
+inline constexpr const char* kNulByte =
+    "there is a NUL byte: the file is damaged, or it is UTF-16 and has to be saved as UTF-8";
+
+inline Row wrong_row(std::size_t line, std::string why) { return {line, {}, {}, std::move(why)}; }
+
+inline std::string at_line(std::size_t line, const std::string& text) {
+  return "line " + std::to_string(line) + ": " + text;
+}
+
+inline ByteView first_line_of(ByteView text) { return text.substr(0, text.find_first_of("\r\n")); }
 
 }  // namespace parley::api

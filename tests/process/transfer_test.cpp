@@ -203,7 +203,7 @@ TEST_CASE("transfer: each line that is refused is named with its reason", "[tran
   INFO(run.err);
   CHECK(run.exit_code == 2);
   for (const char* line :
-       {"line 2: there is no field 'val'", "line 3: it is no JSON, from column",
+       {"line 2: the field 'val' is not known", "line 3: it is no JSON, from column",
         "line 4: a value is wanted", "line 5: value must be a string", "line 6: there is no key",
         "line 7: not written: ", "2 written", "6 refused"}) {
     INFO(line);
@@ -214,7 +214,7 @@ TEST_CASE("transfer: each line that is refused is named with its reason", "[tran
   const auto csv = to.run({"import", to.file("f.csv")});
   INFO(csv.err);
   CHECK(csv.exit_code == 2);
-  CHECK(says(csv, "line 3: the row has 1 columns, and the value is in number 2"));
+  CHECK(says(csv, "line 3: the row has 1 cell, and the header has 2"));
   CHECK(says(csv, "line 4: there is no key"));
   CHECK(says(csv, "line 5: a quoted field begins in this row and does not end"));
   to.save("latin.csv", "key,value\nm,M\xfcller\n");

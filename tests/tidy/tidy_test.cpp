@@ -207,6 +207,7 @@ TEST_CASE("tree: third-party names stay in their room") {
       {std::regex(R"(#include <catch2)"), std::regex(R"(^$)")},
       {std::regex(R"(#include <openssl)"), std::regex(R"(^base/)")},
       {std::regex(R"(#include <xxhash)"), std::regex(R"(^base/)")},
+      {std::regex(R"(#include <zlib)"), std::regex(R"(^api/rows/gzip\.cpp$)")},
       {std::regex(R"(#include <nghttp2)"), std::regex(R"(^tools/bench/load/etcd_wire\.cpp$)")},
       {std::regex(R"(#include <liburing)"), std::regex(R"(^tools/daemon/uring_calls\.cpp$)")},
       {std::regex(R"(#include <histedit)"), std::regex(R"(^tools/cli/shell/line_editor\.cpp$)")},

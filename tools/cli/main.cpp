@@ -10,6 +10,7 @@
 #include "tools/cli/line/completion.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
+#include "tools/cli/transfer/whole_file.h"
 #include "tools/cli/verbs/scan_options.h"
 #include "tools/cli/verbs/verbs.h"
 #include "tools/cli/verbs/verbs_conflicts.h"
@@ -98,7 +99,10 @@ int run(const CommandLine& line) {
 }  // namespace parley::cli
 
 int main(int argc, char** argv) {
-  std::signal(SIGINT, [](int) { _exit(parley::cli::kInterrupted); });
+  std::signal(SIGINT, [](int) {
+    parley::cli::remove_unfinished_file();
+    _exit(parley::cli::kInterrupted);
+  });
   std::signal(SIGPIPE, SIG_IGN);  // output that nobody reads is told by the exit code
   parley::cli::hold_closed_streams();
   parley::cli::CommandLine line;

@@ -1,5 +1,8 @@
 // Export and import through the HTTP API and the Redis port, in virtual time.
+#include "api/http/batch.h"
+#include "api/http/scan_request.h"
 #include "tests/unit/api/doors.h"
+#include "tests/unit/api/rows_text.h"
 
 namespace parley::api {
 namespace {
@@ -121,6 +124,12 @@ TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "
            {"k,v\n", "jsonl", "1,2", "only the format csv has columns"},
            {"k,v\n", "xml", "", "format must be"},
            {"\xff\xfek", "csv", "", "this is UTF-16"},
+           {gzipped(Bytes(8_MiB + 1, ' ')), "csv", "", "more than 8388608 bytes"},
+           {gzipped("key,value\nk,v\n").substr(0, 30), "csv", "", "cut short"},
+           {"key,value\nk,v\nvalue,key\n", "csv", "", "line 3: this is a second header"},
+           {"k;1,5\n", "csv", "1,2", "say separator"},
+           {R"({"key":"k","value":"v"})", "csv", "1,2", "this is JSON"},
+           {"{\n \"key\": \"k\"\n}", "jsonl", "", "jq -c ."},
            {many, "csv", "", "at most 1000"},
            {"key,value" + std::string(20'000, '\n') + "k,v", "csv", "", "too many blank rows"},
            {"k,v\n", "csv", std::string(600, 'x') + ",2", "columns wants two"}}) {
@@ -207,6 +216,68 @@ TEST_CASE("doors: CSV leaves out a key with siblings only when it is told to", "
        {"x", "0 FORMAT json", "0 COUNT", "0 COUNT x", "0 VALUES", "0 SKIP_SIBLINGS"}) {
     CHECK(starts(doors.redis(std::string("PARLEY.EXPORT ") + words), "-ERR "));
   }
+}
+
+TEST_CASE("doors: the type of a body tells its format, unless a parameter does", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  const auto value_after = [&](const std::string& type, const Bytes& body,
+                               const std::string& query = "") {
+    doors.http("POST /v1/default" + query, body, "Content-Type: " + type + "\r\n");
+    return body_of(doors.http("GET /v1/default/k"));
+  };
+  CHECK(value_after("Text/CSV; charset=utf-8", "key,value\nk,1") == "1");
+  CHECK(value_after("application/x-ndjson", R"({"key":"k","value":"2"})") == "2");
+  CHECK(value_after("text/tab-separated-values", "k\t3,5\n", "?columns=1,2") == "3,5");
+  CHECK(value_after("application/json", "key,value\nk,4", "?format=csv") == "4");
+  CHECK(value_after("text/csv", R"({"requests":[{"key":"k","value":"5"}]})") == "5");
+  CHECK(value_after("text/csv\r\nContent-Encoding: gzip", gzipped("key,value\nk,6")) == "6");
+  CHECK(has(doors.http("POST /v1/default", "key,value\nk,7"), "format=csv"));
+}
+
+TEST_CASE("doors: a body that has lost its line ends writes nothing (curl -d)", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  for (const auto& [format, body] : std::vector<std::pair<std::string, Bytes>>{
+           {"csv", "key,value,key_base64,value_base64k,1,,b,2,,"},
+           {"csv", "key,valuek,1b,2"},
+           {"csv", "key,value,notek,1,x"},
+           {"csv&columns=1,2", "k,1b,2"},
+           {"jsonl", R"({"key":"k","value":"1"}{"key":"b","value":"2"})"}}) {
+    INFO(body);
+    CHECK(has(doors.http("POST /v1/default?format=" + format, body), "--data-binary"));
+  }
+  CHECK(has(doors.load(std::string(kSiblings) + '\0' + kSiblings).dump(), "NUL byte"));
+  CHECK(values_in(cluster).empty());
+}
+
+TEST_CASE("doors: HTTP answers with warnings, and STRICT refuses them for Redis", "[api][doors]") {
+  Cluster cluster;
+  Doors doors(cluster, 0);
+  const std::string csv = "key,value\nk,1\nk,=2\n",
+                    why = "line 3: the key has another value in line 2";
+  CHECK(has(doors.redis(resp({"PARLEY.IMPORT", csv, "FORMAT", "csv", "STRICT"})), why));
+  CHECK(values_in(cluster).empty());
+  CHECK(Json::parse(body_of(doors.http("POST /v1/default?format=csv", csv))).at("warnings").at(0) ==
+        why);
+  CHECK(has(doors.http("GET /v1/default?values&format=csv"), "Parley-Warning: a spreadsheet"));
+  CHECK(has(doors.http("GET /v1/default?values&format=csv&spreadsheet"), "k,'=2,,"));
+  CHECK(has(doors.redis("PARLEY.EXPORT 0 FORMAT tsv SPREADSHEET"), "k\t'=2\t\t"));
+}
+
+TEST_CASE("doors: a page of an export ends before it is too large for an import", "[api][doors]") {
+  const Bytes zeros(800'000, '\0');  // six bytes each in JSON
+  replication::ScanReply page;
+  page.rows = {
+      {"a", {{zeros, "1"}, {zeros + "x", "2"}}}, {"b", {{zeros, "1"}}}, {"c", {{zeros, "1"}}}};
+  ListAnswer answer(page, *read_list_request("/v1/default?values&format=jsonl"));
+  while (!answer.write_part()) {
+  }
+  const HttpReply reply = answer.take();
+  CHECK(reply.headers.at(0).second == std::to_string(ring::token_of("c")));
+  const auto batch = read_batch("/v1/default?format=jsonl", reply.body);
+  REQUIRE((batch.ok() && batch->items.size() == 2));
+  CHECK((batch->items[0].request->siblings.at(0) == zeros + "x"));
 }
 
 }  // namespace

@@ -25,8 +25,9 @@ class Doors {
     redis_ = std::move(*redis);
   }
 
-  std::string http(const std::string& line, const std::string& body = "") {
-    return ask(7404, line + " HTTP/1.1\r\nHost: localhost\r\n" + fake::with_text(body));
+  std::string http(const std::string& line, const std::string& body = "",
+                   const std::string& headers = "") {
+    return ask(7404, line + " HTTP/1.1\r\nHost: localhost\r\n" + headers + fake::with_text(body));
   }
   std::string redis(const std::string& lines) { return ask(7403, lines + "\r\n"); }
   // The answer to one line of an import.

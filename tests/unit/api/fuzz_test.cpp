@@ -112,7 +112,7 @@ TEST_CASE("fuzz: what is read of a batch can be carried out", "[api][http_api][f
     const bool lines = body.find("requests") == body.npos;
     const auto batch = read_batch(lines ? "/v1/default?format=jsonl" : "/v1/default", body);
     if (!batch) continue;
-    for (const BatchItem& item : *batch) {
+    for (const BatchItem& item : batch->items) {
       if (item.request && item.request->key.empty()) FAIL(to_hex(body));
     }
   }
@@ -121,14 +121,14 @@ TEST_CASE("fuzz: what is read of a batch can be carried out", "[api][http_api][f
 TEST_CASE("fuzz: what is read of CSV can be written", "[api][http_api][fuzz]") {
   Almost bodies({"key,value\na,1\r\n\"b,\"\"\n\",2\n", "Title\n\nvalue; key\n1; a\n",
                  "key,value,key_base64,value_base64\n,,/w==,AA==\n"},
-                ",;\t|\"\r\n =/%");
+                ",;\t|\"\r\n =/%\\'-");
   for (std::uint64_t left = runs(); left > 0; --left) {
     const std::string& body = bodies.next();
     const bool numbered = bodies.pick(4) == 0;
     const auto batch = read_batch(
         numbered ? "/v1/default?format=csv&columns=2,1" : "/v1/default?format=csv", body);
     if (!batch) continue;
-    for (const BatchItem& item : *batch) {
+    for (const BatchItem& item : batch->items) {
       if (item.request && (item.request->key.empty() || item.line == 0)) FAIL(to_hex(body));
     }
   }

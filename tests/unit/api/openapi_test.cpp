@@ -80,12 +80,12 @@ TEST_CASE("openapi: it has the fields of a request in a batch", "[api][http_api]
     request[name] = schema.at("type") == "boolean" ? Json(true) : Json("?");
     const auto read = read_batch("/v1/default", Json{{"requests", {request}}}.dump());
     REQUIRE(read.ok());
-    const auto& item = read->front().request;
-    CHECK((item.ok() || item.error().message.find("there is no field") == std::string::npos));
+    const auto& item = read->items.front().request;
+    CHECK((item.ok() || item.error().message.find("is not known") == std::string::npos));
   }
   const auto other = read_batch("/v1/default", R"({"requests":[{"key":"k","lvl":"one"}]})");
   REQUIRE(other.ok());
-  CHECK(other->front().request.error().message == "there is no field 'lvl'");
+  CHECK(other->items.front().request.error().message == "the field 'lvl' is not known");
 }
 
 TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {

@@ -2,14 +2,17 @@
 #include "api/rows/rows.h"
 #include "api/rows/csv_reader.h"
 
+#include "api/rows/repeated_keys.h"
+#include "api/rows/row_writer.h"
 #include "tests/catch.h"
+#include "tests/unit/api/rows_text.h"
 
 namespace parley::api {
 namespace {
 
 // Records as "1:a|b", with what is wrong behind an exclamation mark. In pieces of so many bytes.
 std::string records_of(const std::string& text, std::size_t piece = 1) {
-  CsvReader reader(',');
+  CsvReader reader(CsvDialect{});
   std::string out;
   const auto take = [&] {
     while (const auto record = reader.next()) {
@@ -54,26 +57,6 @@ TEST_CASE("csv: records are what programs meant when they wrote them", "[api][ro
   }
 }
 
-// "1 key=value,value", or "1 !why".
-std::string rows_of(const std::string& text, const std::vector<std::string>& columns = {}) {
-  const auto reader = read_rows(ByteView(text).substr(0, kStartBytes), columns);
-  if (!reader) return reader.error().message;
-  std::string out;
-  (*reader)->add(text);
-  (*reader)->end();
-  while (const auto row = (*reader)->next()) {
-    out += (out.empty() ? "" : "; ") + std::to_string(row->line) + " ";
-    if (!row->wrong.empty()) {
-      out += "!" + row->wrong;
-      continue;
-    }
-    out += row->key + "=";
-    for (std::size_t i = 0; i < row->values.size(); ++i)
-      out += (i == 0 ? "" : ",") + row->values[i];
-  }
-  return out;
-}
-
 TEST_CASE("rows: a file says itself what it is", "[api][rows]") {
   CHECK(rows_of("").empty());
   CHECK(rows_of("{\"key\":\"a\",\"value\":\"1\"}\n\n{\"key_base64\":\"Yg==\",\"value\":\"\"}") ==
@@ -88,26 +71,27 @@ TEST_CASE("rows: a file says itself what it is", "[api][rows]") {
   CHECK(rows_of("key, value\na, 1\nb, \"2, 3\"\n") == "2 a=1; 3 b=2, 3");
   CHECK(rows_of("key,value\na, 1\n") == "2 a= 1");
   CHECK(rows_of("key,value\n\" \",\n , \n\"\",\"\"\n") == "2  =");
-  CHECK(rows_of("sku\tprice\nx\t5\n", {"sku", "price"}) == "2 x=5");
-  CHECK(rows_of("x|5\ny|6", {"1", "2"}) == "1 x=5; 2 y=6");
+  CHECK(rows_of("sku\tprice\nx\t5\n", "sku,price") == "2 x=5");
+  CHECK(rows_of("x|5\ny|6", "1,2") == "1 x=5; 2 y=6");
   CHECK(rows_of("id,name\n1,x\n").find("no line names the columns 'key' and 'value'") < 50);
   CHECK(rows_of("[{\"key\":\"a\"}]").find("this is one JSON list") == 0);
-  CHECK(rows_of("{\"key\":\"a\",\"ttl\":5}") == "1 !there is no field 'ttl'");
+  CHECK(rows_of("{\"key\":\"a\",\"ttl\":5}").starts_with("1 !the field 'ttl' is not known"));
 }
 
 TEST_CASE("rows: what is written is read again, whatever bytes it has", "[api][rows]") {
+  RowWriter lines({RowFormat::JsonLines}), table({RowFormat::Csv});
   Bytes every;
   for (int c = 0; c < 256; ++c) every += static_cast<char>(c);
   for (const Bytes& bytes : {every, Bytes("plain"), Bytes(" a "), Bytes("a\r\n\"b\",;\t"),
                              Bytes("\0", 1), Bytes("=1+1"), Bytes("\xef\xbb\xbf")}) {
     INFO(to_hex(bytes));
     const client::ScannedKey row{bytes, {{bytes, ""}}};
-    const std::string json = rows_of(json_line(row)),
-                      csv = rows_of(kCsvHead + csv_line(bytes, bytes));
+    const std::string json = rows_of(lines.line(row)),
+                      csv = rows_of(table.header() + table.line(row));
     CHECK(json == "1 " + bytes + "=" + bytes);
     CHECK(csv == "2 " + bytes + "=" + bytes);
   }
-  CHECK(json_line({"k", {{"a", ""}, {"b", ""}}}) ==
+  CHECK(lines.line({"k", {{"a", ""}, {"b", ""}}}) ==
         "{\"key\":\"k\",\"values\":[{\"value\":\"a\"},{\"value\":\"b\"}]}\n");
 }
 
@@ -120,6 +104,48 @@ TEST_CASE("rows: two columns are named with a comma between them (names with spa
 TEST_CASE("csv: a row of too many columns is wrong, and the next one is read", "[api][rows]") {
   CHECK(rows_of("key,value\na,1" + std::string(20'000, ',') + "\nb,2\n") ==
         "2 !the row has too many columns; 3 b=2");
+}
+
+TEST_CASE("rows: cells that a spreadsheet would change are counted, or marked as text",
+          "[api][rows]") {
+  for (const std::string cell :
+       {"=1+1", "+A1", "-2+3", "@SUM(A1)", "007", "1e5", "1.50", "1/2", "1234567890123456"}) {
+    INFO(cell);
+    RowWriter exact({RowFormat::Csv}), marked({RowFormat::Csv, true});
+    CHECK(exact.line({cell, {{cell, ""}}}) == cell + "," + cell + ",,\r\n");
+    CHECK(exact.warning("it").starts_with("a spreadsheet would take 2 of"));
+    CHECK(marked.line({"k", {{cell, ""}}}) == "k,'" + cell + ",,\r\n");
+    CHECK(marked.warning("it").empty());
+  }
+  RowWriter writer({RowFormat::Csv});
+  for (const char* cell : {"", "a=1", "0", "-12.5", "0.5", "7 days"})
+    writer.line({"k", {{cell, ""}}});
+  CHECK(writer.warning("it").empty());
+}
+
+TEST_CASE("rows: the line of the largest value fits into an import (all of it needs escapes)",
+          "[api][rows]") {
+  const Bytes value(4_MiB, '"');
+  RowWriter writer({GENERATE(RowFormat::JsonLines, RowFormat::Csv)});
+  const std::string file = writer.header() + writer.line({"k", {{value, ""}}});
+  CHECK(file.size() <= kMaxImportBytes);
+  CHECK(rows_of(file).ends_with(" k=" + value));
+}
+
+TEST_CASE("repeated keys: the line with another value is found among the latest keys",
+          "[api][rows]") {
+  RepeatedKeys keys;
+  CHECK(keys.add(1, "old", {"1"}) == 0);
+  CHECK(keys.add(2, "a", {"1"}) == 0);
+  CHECK(keys.add(3, "a", {"1"}) == 0);
+  const auto fill = [&keys](const std::string& prefix) {
+    for (std::size_t i = 0; i < RepeatedKeys::kRemembered; ++i)
+      keys.add(4, prefix + std::to_string(i), {});
+  };
+  fill("x");
+  CHECK(keys.add(5, "a", {"2"}) == 2);
+  fill("y");
+  CHECK(keys.add(6, "old", {"2"}) == 0);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "api/rows/formats.h"
 #include "base/bytes.h"
 #include "base/units.h"
 #include "tools/cli/local/local_words.h"
@@ -56,8 +57,8 @@ struct ScanWords {
   std::uint64_t from = 0;   // token
   std::string file;         // "-": standard input or output
   std::string data_dir;     // read instead of a cluster
-  bool csv = false;
-  std::vector<std::string> columns;  // of keys and of values; empty: as the file names them
+  api::ExportOptions export_options;
+  api::ImportOptions import_options;
 };
 
 struct ShellWords {

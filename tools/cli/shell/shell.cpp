@@ -9,6 +9,7 @@
 #include "tools/cli/shell/line_editor.h"
 #include "tools/cli/shell/shell_history.h"
 #include "tools/cli/shell/shell_session.h"
+#include "tools/cli/transfer/whole_file.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -72,7 +73,10 @@ int run_script(ShellSession& session) {
 // While a line is carried out: an answer is under way, and what it will be is worth knowing.
 volatile std::sig_atomic_t interrupts = 0;  // of this line
 void on_interrupt(int) {
-  if (interrupts != 0) _exit(kInterrupted);
+  if (interrupts != 0) {
+    remove_unfinished_file();
+    _exit(kInterrupted);
+  }
   interrupts = 1;
   constexpr std::string_view kText =
       "\nparley: an answer is awaited until its deadline; Ctrl-C again leaves the shell\n";

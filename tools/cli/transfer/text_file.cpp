@@ -1,6 +1,5 @@
 #include "tools/cli/transfer/text_file.h"
 
-#include <iconv.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,7 +19,10 @@ Result<std::unique_ptr<TextFile>> TextFile::open(const std::string& name) {
   if (file == nullptr) {
     return Error{ErrorCode::InvalidArgument, "cannot read " + name + ": " + std::strerror(errno)};
   }
-  return std::unique_ptr<TextFile>(new TextFile(name, file));
+  std::unique_ptr<TextFile> opened(new TextFile(name, file));
+  if (const Status sound = opened->check_gzip(); !sound)
+    return invalid(name + ": " + sound.error().message);
+  return opened;
 }
 
 TextFile::TextFile(std::string name, std::FILE* file) : name_(std::move(name)), file_(file) {
@@ -31,7 +33,6 @@ TextFile::TextFile(std::string name, std::FILE* file) : name_(std::move(name)), 
 }
 
 TextFile::~TextFile() {
-  if (converter_ != nullptr) iconv_close(converter_);
   if (file_ != stdin) std::fclose(file_);
 }
 
@@ -51,73 +52,40 @@ double TextFile::share() const {
   return size_ == 0 ? -1 : static_cast<double>(read_) / static_cast<double>(size_);
 }
 
-Result<Bytes> TextFile::converted(Bytes bytes, bool is_last) {
-  bytes.insert(0, std::exchange(kept_, {}));
-  Bytes out(bytes.size() * 2 + 16, '\0');  // two bytes become three at most
-  char *from = bytes.data(), *to = out.data();
-  std::size_t left = bytes.size(), room = out.size();
-  const bool sound = iconv(converter_, &from, &left, &to, &room) != static_cast<std::size_t>(-1);
-  if (!sound && (errno != EINVAL || is_last)) {
-    return Error{ErrorCode::InvalidArgument, name_ + " is no sound UTF-16: save it as UTF-8"};
+// The checksum of gzip comes last, when damaged rows would have been written already. So a file is
+// unpacked once beforehand. A pipe does not allow that.
+Status TextFile::check_gzip() {
+  if (size_ == 0) return Done{};
+  api::GzipReader gzip;
+  Bytes piece(kPieceBytes, '\0');
+  const off_t first = ftello(file_);
+  for (off_t at = first;;) {
+    const ssize_t got = pread(fileno(file_), piece.data(), piece.size(), at);
+    if (got < 0) return invalid(std::strerror(errno));
+    if (at == first && !api::is_gzip(piece)) return Done{};
+    at += got;
+    gzip.add({piece.data(), static_cast<std::size_t>(got)});
+    if (got == 0) gzip.end();
+    auto text = gzip.next();
+    while (text && !text->empty()) text = gzip.next();
+    if (!text) return text.error();
+    if (got == 0) return Done{};
   }
-  kept_.assign(from, left);
-  out.resize(out.size() - room);
-  return out;
 }
 
 Result<Bytes> TextFile::read(std::size_t least) {
   Bytes out;
-  while (!ended_ && out.size() < least) {
+  while (out.size() < least) {
+    const auto text = decoder_.next();
+    if (!text) return invalid(name_ + ": " + text.error().message);
+    out += *text;
+    if (!text->empty()) continue;
+    if (ended_) break;
     auto piece = read_some();
     if (!piece) return piece;
-    if (!std::exchange(begun_, true)) {
-      const bool is_wide = piece->starts_with("\xff\xfe") || piece->starts_with("\xfe\xff");
-      if (is_wide) converter_ = iconv_open("UTF-8", "UTF-16");
-      if (piece->starts_with("\xef\xbb\xbf")) piece->erase(0, 3);
-    }
-    if (converter_ != nullptr) piece = converted(std::move(*piece), ended_);
-    if (!piece) return piece;
-    out += *piece;
+    decoder_.add(*piece, ended_);
   }
   return out;
-}
-
-WholeFile::WholeFile(std::string name) : name_(std::move(name)), part_(name_ + ".part") {}
-
-WholeFile::~WholeFile() {
-  if (file_ == nullptr || file_ == stdout) return;
-  std::fclose(file_);
-  std::remove(part_.c_str());
-}
-
-Error WholeFile::failure() const {
-  return {ErrorCode::Internal, "cannot write " + name_ + ": " + std::strerror(errno)};
-}
-
-Status WholeFile::open() {
-  struct stat about {};
-  if (name_ != "-" && stat(name_.c_str(), &about) == 0 && !S_ISREG(about.st_mode)) {
-    return Error{ErrorCode::InvalidArgument, name_ + " is no ordinary file; - prints"};
-  }
-  file_ = name_ == "-" ? stdout : std::fopen(part_.c_str(), "wb");
-  if (file_ == nullptr) return failure();
-  return Done{};
-}
-
-Status WholeFile::write(ByteView bytes) {
-  if (std::fwrite(bytes.data(), 1, bytes.size(), file_) != bytes.size()) return failure();
-  return Done{};
-}
-
-Status WholeFile::keep() {
-  if (std::fflush(file_) != 0) return failure();
-  if (file_ == stdout) return Done{};
-  if (fsync(fileno(file_)) != 0) return failure();
-  const bool closed = std::fclose(std::exchange(file_, nullptr)) == 0;
-  if (closed && std::rename(part_.c_str(), name_.c_str()) == 0) return Done{};
-  const Error why = failure();
-  std::remove(part_.c_str());
-  return why;
 }
 
 }  // namespace parley::cli

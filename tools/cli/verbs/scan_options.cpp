@@ -4,8 +4,8 @@
 
 #include <charconv>
 
-#include "api/rows/rows.h"
 #include "base/text.h"
+#include "tools/cli/transfer/file_name.h"
 
 namespace parley::cli {
 namespace {
@@ -32,8 +32,19 @@ CLI::Option* declare_data_dir(CLI::App& verb, const char* doc, CommandLine& line
       ->type_name("DIRECTORY");
 }
 
-bool ends_with(const std::string& name, const char* ending) {
-  return lower_case(name).ends_with(ending);
+std::optional<std::string> understand_export(const TypedScan& typed, ScanWords& scan) {
+  const std::string form = lower_case(trimmed(typed.form));
+  const auto format = form.empty() ? format_by_name(scan.file) : api::row_format_of(form);
+  if (!format && form.empty()) {
+    return "an export cannot be what the name " + scan.file +
+           " says: end it with .jsonl, .csv or .tsv, and add .gz to compress it";
+  }
+  if (!format) return "--form must be jsonl, csv or tsv, not '" + typed.form + "'";
+  scan.export_options.format = *format;
+  if (scan.export_options.spreadsheet && format == api::RowFormat::JsonLines) {
+    return "--spreadsheet needs CSV or TSV: end the name with .csv, or say --form csv";
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -45,16 +56,26 @@ void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, Com
       ->type_name("TOKEN");
   CLI::App* count = app.add_subcommand("count", "Count keys");
   CLI::App* out = app.add_subcommand("export", "Write keys and values to a file");
-  out->add_option("FILE", line.scan.file, "JSON Lines, or CSV if it ends with .csv; - prints them")
+  out->add_option("FILE", line.scan.file,
+                  "Its ending chooses the format: .jsonl, .csv, .tsv, also with .gz; - prints")
       ->required()
       ->type_name("FILE");
   CLI::App* in = app.add_subcommand("import", "Write what a file holds, JSON Lines or CSV");
   in->add_option("FILE", line.scan.file, "- is standard input")->required()->type_name("FILE");
   in->add_option("--columns", typed.columns,
-                 "Of a CSV file: which ones have keys and values, by name or number [key,value]")
+                 "The columns or JSON fields with the keys and the values [key,value]")
       ->type_name("KEY,VALUE");
+  in->add_option("--separator", typed.separator,
+                 "What separates cells: comma, semicolon, tab, pipe or a character [auto]")
+      ->type_name("SEPARATOR");
+  in->add_option("--quoting", typed.quoting,
+                 "How cells hold separators: standard, backslash or none [auto]")
+      ->type_name("STYLE");
   in->add_flag("--replace", line.replace, "Also keys that have another value");
-  out->add_option("--form", typed.form, "What is written [by the name]")->type_name("jsonl|csv");
+  out->add_option("--form", typed.form, "What is written [by the name]")
+      ->type_name("jsonl|csv|tsv");
+  out->add_flag("--spreadsheet", line.scan.export_options.spreadsheet,
+                "Mark cells such as =1+1 and 007 so that a spreadsheet keeps them text");
   for (CLI::App* verb : {scan, count, out}) declare_filter(*verb, line);
   for (CLI::App* verb : {scan, count, out, in}) declare_shared(*verb, level, line);
   declare_data_dir(*out, "Read this directory of a stopped node, and ask no cluster", line);
@@ -78,16 +99,9 @@ std::optional<std::string> understand_scan(const TypedScan& typed, CommandLine& 
   if (!from.empty() && (failure != std::errc{} || end != from.data() + from.size())) {
     return "--from is not what a scan has printed: '" + typed.from + "'";
   }
-  const std::string form = lower_case(trimmed(typed.form));
-  if (!form.empty() && form != "jsonl" && form != "csv") {
-    return "--form must be jsonl or csv, not '" + typed.form + "'";
-  }
-  line.scan.csv = form.empty() ? ends_with(line.scan.file, ".csv") : form == "csv";
-  const auto columns = api::read_columns(typed.columns);
-  if (!columns) {
-    return "--columns wants two, as in --columns sku,price, not '" + typed.columns + "'";
-  }
-  line.scan.columns = *columns;
+  if (line.verb == "export") return understand_export(typed, line.scan);
+  const Status read = line.scan.import_options.read(typed.columns, typed.separator, typed.quoting);
+  if (!read) return read.error().message;
   if (line.verb == "import" && line.scan.file == "-" && line.input_taken) {
     return "a file of - is standard input, which holds the shell's lines";
   }

@@ -14,7 +14,7 @@ namespace parley::cli {
 
 // As typed, before any of it is understood.
 struct TypedScan {
-  std::string from, columns, form;
+  std::string from, columns, separator, quoting, form;
   std::optional<long long> limit;
 };
 

@@ -1,12 +1,14 @@
 // `parley import`.
 #include <cstdio>
-#include <set>
+#include <map>
 #include <utility>
 #include <vector>
 
+#include "api/rows/repeated_keys.h"
 #include "base/final_error.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
+#include "tools/cli/transfer/file_name.h"
 #include "tools/cli/transfer/import_plan.h"
 #include "tools/cli/transfer/patience.h"
 #include "tools/cli/transfer/text_file.h"
@@ -40,11 +42,14 @@ class Import {
       return true;
     }
     // Of a key that is there twice the later row has to see what the earlier one has written.
-    if ((!keys_.insert(row.key).second || rows_.size() >= kRowsMost || bytes_ >= kBytesMost) &&
+    if ((earlier_lines_.contains(row.key) || rows_.size() >= kRowsMost || bytes_ >= kBytesMost) &&
         !flush()) {
       return false;
     }
-    keys_.insert(row.key);
+    const std::size_t earlier = repeated_.add(row.line, row.key, row.values);
+    earlier_lines_[row.key] = earlier;
+    if (earlier > 0 && terms_.replaces)
+      warn(api::at_line(row.line, api::repeated_key_text(earlier)));
     bytes_ += row.key.size();
     for (const Bytes& value : row.values) bytes_ += value.size();
     rows_.push_back(std::move(row));
@@ -62,13 +67,20 @@ class Import {
       if (rows_.empty()) break;
       if (!patience_.try_again(why->code)) return give_up(*why);
     }
-    keys_.clear();
+    earlier_lines_.clear();
     bytes_ = 0;
     return true;
   }
 
+  void warn(const std::string& text) {
+    progress_.clear();
+    std::fprintf(stderr, "parley: warning: %s\n", text.c_str());
+    if (warnings_.size() < kToldMost) warnings_.push_back(text);
+  }
+
   // The file cannot be read to its end.
   ExitCode stop(const Error& error) {
+    flush();
     progress_.clear();
     std::fprintf(stderr, "parley: %s\n", error.message.c_str());
     lines_.push_back({{"code", to_text(error.code)}, {"message", error.message}});
@@ -79,11 +91,13 @@ class Import {
   ExitCode end(bool went_through) {
     progress_.clear();
     if (line_.output == OutputForm::Json) {
-      print_json({{"written", tally_.written},
-                  {"unchanged", tally_.unchanged},
-                  {"kept", tally_.kept},
-                  {"refused", tally_.refused},
-                  {"lines", std::move(lines_)}});
+      Json json({{"written", tally_.written},
+                 {"unchanged", tally_.unchanged},
+                 {"kept", tally_.kept},
+                 {"refused", tally_.refused},
+                 {"lines", std::move(lines_)}});
+      if (!warnings_.empty()) json["warnings"] = warnings_;
+      print_json(json);
     } else {
       std::fprintf(stderr, "%llu written, %llu were there already",
                    static_cast<unsigned long long>(tally_.written),
@@ -104,6 +118,10 @@ class Import {
   }
 
  private:
+  std::string why_kept(const Row& row) const {
+    const std::size_t earlier = earlier_lines_.at(row.key);
+    return earlier == 0 ? "the key has another value" : api::repeated_key_text(earlier);
+  }
   void tell(const Row& row, const char* code, const std::string& why) {
     progress_.clear();
     std::fprintf(stderr, "parley: line %zu: %s\n", row.line, why.c_str());
@@ -165,7 +183,7 @@ class Import {
       case ImportStep::What::Nothing: ++tally_.unchanged; break;
       case ImportStep::What::Keep:
         ++tally_.kept;
-        tell(row, "conflict", "not written: the key has another value");
+        tell(row, "conflict", "not written: " + why_kept(row));
         note(kConflict);
         break;
       case ImportStep::What::Refuse:
@@ -216,22 +234,35 @@ class Import {
   Patience patience_;
   ProgressLine progress_;
   std::vector<Row> rows_;
-  std::set<Bytes> keys_;  // of the rows
+  // For the key of each of these rows: the line that gave it another value, or 0.
+  std::map<Bytes, std::size_t> earlier_lines_;
+  api::RepeatedKeys repeated_;
+  std::vector<std::string> warnings_;
   std::size_t bytes_ = 0;
   Tally tally_;
   Json lines_ = Json::array();
   ExitCode code_ = kOk;
 };
 
+Result<std::unique_ptr<api::RowReader>> reader_of(const ScanWords& scan, ByteView start) {
+  api::ImportOptions options = scan.import_options;
+  const bool has_tabs = api::first_line_of(start).find('\t') != start.npos;
+  if (options.separator == 0 && has_tabs && format_by_name(scan.file) == api::RowFormat::Tsv) {
+    options.separator = '\t';
+  }
+  auto rows = api::read_rows(start, options);
+  if (!rows) return invalid(scan.file + ": " + rows.error().message);
+  return rows;
+}
+
 }  // namespace
 
 ExitCode import_keys(client::Client& client, const CommandLine& given) {
   auto file = TextFile::open(given.scan.file);
-  if (!file) return fail(given, file.error());
-  auto text = (*file)->read(api::kStartBytes);
-  if (!text) return fail(given, text.error());
-  const auto rows = api::read_rows(*text, given.scan.columns);
-  if (!rows) return fail(given, {rows.error().code, given.scan.file + ": " + rows.error().message});
+  auto text = file ? (*file)->read(api::kStartBytes) : file.error();
+  const auto rows = text ? reader_of(given.scan, *text) : text.error();
+  if (!rows)
+    return fail(given, {rows.error().code, "nothing was written: " + rows.error().message});
   CommandLine line = given;
   const auto keyspace = client.keyspace(line.keyspace);
   if (!keyspace) {
@@ -240,15 +271,14 @@ ExitCode import_keys(client::Client& client, const CommandLine& given) {
   if (line.level.empty()) line.level = keyspace->write_level;
   Import run(client, line, {line.replace, keyspace->conflict_rule == "lww"});
   while (true) {
-    if (!text) {
-      run.flush();
-      return run.stop(text.error());
-    }
+    if (!text) return run.stop(text.error());
     if (text->empty()) (*rows)->end();
     (*rows)->add(*text);
     while (auto row = (*rows)->next()) {
+      if (row->is_fatal) return run.stop(invalid(api::at_line(row->line, row->wrong)));
       if (!run.add(std::move(*row), (*file)->share())) return run.end(false);
     }
+    for (const std::string& warning : (*rows)->take_warnings()) run.warn(warning);
     if (text->empty()) break;
     text = (*file)->read();
   }

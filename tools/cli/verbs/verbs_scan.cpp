@@ -6,13 +6,15 @@
 #include <utility>
 
 #include "api/json/row_json.h"
-#include "api/rows/rows.h"
+#include "api/rows/gzip.h"
+#include "api/rows/row_writer.h"
 #include "base/text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
 #include "tools/cli/transfer/directory_walk.h"
+#include "tools/cli/transfer/file_name.h"
 #include "tools/cli/transfer/key_walk.h"
-#include "tools/cli/transfer/text_file.h"
+#include "tools/cli/transfer/whole_file.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -96,33 +98,38 @@ namespace {
 class Export {
  public:
   Export(const CommandLine& line, ProgressLine& progress)
-      : line_(line), progress_(progress), file_(line.scan.file) {}
+      : line_(line), progress_(progress), file_(line.scan.file), writer_(line.scan.export_options) {
+    if (is_gzip_name(line.scan.file)) gzip_ = std::make_unique<api::GzipWriter>();
+  }
 
   Status begin() {
     Status opened = file_.open();
-    if (!opened || !line_.scan.csv) return opened;
-    return file_.write(std::string(line_.scan.file == "-" ? "" : api::kByteOrderMark) +
-                       api::kCsvHead);
+    if (!opened || !writer_.is_table()) return opened;
+    return write(std::string(line_.scan.file == "-" ? "" : api::kByteOrderMark) + writer_.header());
   }
   bool take(const ScanPage& page) {
     if (!written_) return false;
     for (const client::ScannedKey& row : page.rows) {
-      if (line_.scan.csv && row.values.size() > 1) {
+      if (!writer_.holds(row)) {
         leave_out(row);
         continue;
       }
-      written_ = file_.write(line_.scan.csv ? api::csv_line(row.key, row.values.front().value)
-                                            : api::json_line(row));
+      written_ = write(writer_.line(row));
       if (!written_) return false;
       ++keys_;
     }
     return true;
   }
-  Status end() { return written_ ? file_.keep() : written_; }
+  Status end() {
+    if (written_ && gzip_) written_ = file_.write(gzip_->end());
+    return written_ ? file_.keep() : written_;
+  }
+  std::string warning() const { return writer_.warning("--spreadsheet"); }
   std::uint64_t keys() const { return keys_; }
   std::uint64_t left_out() const { return left_out_; }
 
  private:
+  Status write(ByteView text) { return gzip_ ? file_.write(gzip_->add(text)) : file_.write(text); }
   void leave_out(const client::ScannedKey& row) {
     ++left_out_;
     progress_.clear();
@@ -133,15 +140,20 @@ class Export {
   const CommandLine& line_;
   ProgressLine& progress_;
   WholeFile file_;
+  api::RowWriter writer_;
+  std::unique_ptr<api::GzipWriter> gzip_;
   Status written_ = Done{};
   std::uint64_t keys_ = 0, left_out_ = 0;
 };
 
 ExitCode end_export(const CommandLine& line, Export& out, const Json& more = Json::object()) {
   if (const Status ended = out.end(); !ended) return fail(line, ended.error());
+  const std::string warning = out.warning();
+  if (!warning.empty()) std::fprintf(stderr, "parley: warning: %s\n", warning.c_str());
   if (line.scan.file != "-" && line.output == OutputForm::Json) {
     Json json = {{"exported", out.keys()}, {"left_out", out.left_out()}, {"file", line.scan.file}};
     json.update(more);
+    if (!warning.empty()) json["warnings"] = Json::array({warning});
     print_json(json);
   } else {
     std::fprintf(stderr, "%llu keys exported\n", static_cast<unsigned long long>(out.keys()));
@@ -183,7 +195,7 @@ ExitCode export_keys(client::Client& client, const CommandLine& given) {
 ExitCode export_directory(const CommandLine& line) {
   const bool prints = line.scan.file == "-";
   std::error_code none;
-  const auto folder = std::filesystem::absolute(line.scan.file, none).parent_path();
+  const auto folder = link_target(line.scan.file).parent_path();
   if (!prints && std::filesystem::equivalent(folder, line.scan.data_dir, none)) {
     return fail(line, invalid(line.scan.file + " is in the data directory: name a file elsewhere"));
   }

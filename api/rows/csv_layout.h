@@ -1,0 +1,50 @@
+// What the beginning of a CSV file shows: the separator, titles, the header and the columns. Where
+// two readings are likely, none is chosen. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/rows/csv_reader.h"
+#include "api/rows/rows.h"
+
+namespace parley::api {
+
+// Where a key or a value is in a record: as text, as base64, or as one of both.
+struct CsvField {
+  static constexpr std::size_t kNowhere = SIZE_MAX;
+  std::size_t text = kNowhere, base64 = kNowhere;
+
+  bool is_found() const { return text != kNowhere || base64 != kNowhere; }
+  bool operator==(const CsvField&) const = default;
+};
+
+struct CsvColumns {
+  CsvField key, value;
+  std::vector<std::string> names;  // empty: there is no header
+  std::size_t width = 0;           // cells of the header, or of the first row; 0: not known yet
+  std::size_t used_width = 0;      // without empty cells at the end
+  bool is_export = false;          // Parley wrote the header, so no cell is in doubt
+  bool has_text_marks = false;
+};
+
+// nullopt: the record is no header with the wanted columns.
+std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptions& options);
+
+struct CsvLayout {
+  CsvDialect dialect;
+  CsvColumns columns;
+  std::size_t usual_width = 0;   // of most rows
+  std::size_t padded_width = 0;  // so many columns are filled up with spaces
+  std::size_t first_line = 1;    // of the rows
+  std::vector<CsvRecord> titles;
+  std::vector<std::string> warnings;
+};
+
+inline constexpr const char* kMayBeNoRow = "this is read as a row, but may be a title or a header";
+
+// `start`: as for read_rows(). InvalidArgument: what is unclear, and what would settle it.
+Result<CsvLayout> find_layout(ByteView start, const ImportOptions& options);
+
+}  // namespace parley::api

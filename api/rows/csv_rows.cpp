@@ -1,0 +1,180 @@
+// The rows of a CSV file whose layout is known.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "api/json/row_json.h"
+#include "api/rows/csv_layout.h"
+#include "api/rows/json_rows.h"
+#include "base/text.h"
+
+namespace parley::api {
+namespace {
+
+// "(2 rows)", with which psql and sqlcmd end.
+bool is_row_count(const CsvRecord& record) {
+  const std::string_view text = record.cell(0);
+  if (record.fields.size() != 1 || !text.starts_with('(')) return false;
+  const auto rest = text.substr(std::min(text.find_first_not_of("0123456789", 1), text.size()));
+  return rest == " row)" || rest == " rows)" || rest == " rows affected)";
+}
+
+class CsvRows final : public RowReader {
+ public:
+  CsvRows(CsvLayout layout, ImportOptions options)
+      : layout_(std::move(layout)), options_(std::move(options)), reader_(layout_.dialect) {}
+
+  void add(ByteView text) override { reader_.add(text); }
+  void end() override { reader_.end(); }
+  std::vector<std::string> take_warnings() override { return std::exchange(layout_.warnings, {}); }
+  std::optional<Row> next() override {
+    while (auto record = reader_.next()) {
+      if (record->line < layout_.first_line) continue;
+      auto skipped = skips(*record);
+      if (skipped && !*skipped) return row_of(*record);
+      if (++skipped_ > options_.max_blank_rows) {
+        skipped = invalid("there are too many blank rows: take them out");
+      }
+      if (!skipped) return Row{record->line, {}, {}, skipped.error().message, true};
+    }
+    return std::nullopt;
+  }
+
+ private:
+  void warn_once(const CsvRecord& record, const std::string& text) {
+    if (warned_.insert(text).second) layout_.warnings.push_back(at_line(record.line, text));
+  }
+
+  // Files that were joined repeat their titles and headers. An error: the columns change.
+  Result<bool> skips(const CsvRecord& record) {
+    if (record.is_blank() || is_row_count(record)) return true;
+    if (!record.wrong.empty()) return false;
+    CsvColumns& columns = layout_.columns;
+    const auto header = read_header(record, options_);
+    if (header && header->is_export) {
+      columns = *header;
+      return true;
+    }
+    if (header && columns.names.empty()) warn_once(record, kMayBeNoRow);
+    if (columns.is_export || columns.names.empty()) return false;
+    if (header && (header->key != columns.key || header->value != columns.value)) {
+      return invalid("this is a second header with other columns: import each part by itself");
+    }
+    const bool repeats =
+        (header && header->names == columns.names) ||
+        std::any_of(layout_.titles.begin(), layout_.titles.end(),
+                    [&](const CsvRecord& title) { return title.fields == record.fields; });
+    if (repeats) warn_once(record, "lines that repeat the header or a title are skipped");
+    return repeats;
+  }
+
+  // Empty cells at the end do not count, unless they may come from a cell that was split.
+  Status check_width(const CsvRecord& record) {
+    CsvColumns& columns = layout_.columns;
+    const std::size_t cells = record.fields.size();
+    if (columns.width == 0 && cells >= columns.used_width) columns.width = cells;
+    const bool only_empty_differ =
+        cells >= columns.used_width && record.used_width() <= columns.used_width;
+    if (cells == columns.width ||
+        (only_empty_differ &&
+         (columns.used_width == 2 || cells < columns.width || cells == layout_.usual_width))) {
+      return Done{};
+    }
+    const std::size_t width = std::max(columns.width, columns.used_width);
+    const char* advice = cells > width         ? ": put a cell that holds the separator in quotes"
+                         : record.has_line_end ? ""
+                                               : ": the file may be cut short";
+    return invalid("the row has " + std::to_string(cells) + (cells == 1 ? " cell" : " cells") +
+                   (columns.names.empty() ? ", and other rows have " : ", and the header has ") +
+                   std::to_string(width) + advice);
+  }
+
+  // An export that is cut in its last column still has all its cells.
+  bool may_be_cut(const CsvRecord& record) const {
+    const CsvField& value = layout_.columns.value;
+    return layout_.columns.is_export && !record.has_line_end && !record.quoted.back() &&
+           record.cell(value.text).empty() && !record.cell(value.base64).ends_with('=');
+  }
+
+  std::string_view text_at(const CsvRecord& record, std::size_t place) const {
+    std::string_view text = record.cell(place);
+    if (!text.empty() && place < layout_.padded_width && !record.quoted[place])
+      text = trimmed(text);
+    if (layout_.columns.has_text_marks && text.starts_with(kTextMark)) text.remove_prefix(1);
+    return text;
+  }
+
+  Result<Bytes> bytes_of(const CsvRecord& record, CsvField field, const std::string& what) {
+    const std::string_view text = text_at(record, field.text),
+                           coded = text_at(record, field.base64);
+    if (!coded.empty()) {
+      auto bytes = from_base64(std::string(coded));
+      if (!text.empty() && bytes != text) {
+        return invalid("both " + what + " and " + what + "_base64 are filled: empty one of them");
+      }
+      if (!bytes) return invalid(what + "_base64 is no base64");
+      return std::move(*bytes);
+    }
+    if (std::find(record.nulls.begin(), record.nulls.end(), field.text) != record.nulls.end()) {
+      return invalid("the " + what + " is \\N, which stands for NULL");
+    }
+    if (!is_utf8(text)) return invalid("the " + what + " is no UTF-8: save the file as UTF-8");
+    if (text.empty() || record.quoted[field.text]) return Bytes(text);
+    const bool is_key = what == "key";
+    if (text.find('\0') != text.npos && options_.quoting != Quoting::Backslash) {
+      if (is_key || (text.back() == 0 && !record.has_line_end)) return invalid(kNulByte);
+      warn_once(record, "NUL bytes are kept as a part of the value");
+    }
+    const bool has_spaces = !layout_.columns.has_text_marks && trimmed(text) != text &&
+                            options_.quoting != Quoting::Backslash;
+    if (has_spaces && (is_key || layout_.columns.names.empty())) {
+      warn_once(record, "spaces around a " + what + " are kept as a part of it");
+    }
+    return Bytes(text);
+  }
+
+  Row row_of(const CsvRecord& record) {
+    const std::size_t line = record.line;
+    if (record.has_escaped_quote) {
+      return wrong_row(line, record.wrong + "; backslash escapes need " +
+                                 options_.spell("quoting", "backslash"));
+    }
+    if (record.has_stray_quote && layout_.dialect.separator != ',') {
+      return wrong_row(
+          line, record.wrong + "; " + options_.spell("quoting", "none") + " keeps all quotes");
+    }
+    if (!record.wrong.empty()) return wrong_row(line, record.wrong);
+    if (const Status fits = check_width(record); !fits) {
+      return wrong_row(line, record.cell(0).starts_with('\0') ? kNulByte : fits.error().message);
+    }
+    if (may_be_cut(record)) {
+      return wrong_row(line,
+                       "the export may be cut short in this row: if it is whole, add a line end");
+    }
+    auto key = bytes_of(record, layout_.columns.key, "key");
+    if (!key) return wrong_row(line, key.error().message);
+    if (key->empty()) return wrong_row(line, "there is no key");
+    auto value = bytes_of(record, layout_.columns.value, "value");
+    if (!value) return wrong_row(line, value.error().message);
+    return {line, std::move(*key), {std::move(*value)}, {}};
+  }
+
+  CsvLayout layout_;
+  const ImportOptions options_;
+  CsvReader reader_;
+  std::size_t skipped_ = 0;
+  std::set<std::string> warned_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<RowReader>> read_csv_rows(ByteView start, const ImportOptions& options) {
+  auto layout = find_layout(start, options);
+  if ((!layout || layout->columns.names.empty()) && begins_as_json(start)) {
+    return invalid("this is JSON, not CSV: say " + options.spell("format", "jsonl"));
+  }
+  if (!layout) return layout.error();
+  return std::unique_ptr<RowReader>(std::make_unique<CsvRows>(std::move(*layout), options));
+}
+
+}  // namespace parley::api

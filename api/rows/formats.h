@@ -1,0 +1,73 @@
+// The formats of exports and imports: their fields, and the options that choose among them. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "base/units.h"
+
+namespace parley::api {
+
+inline constexpr std::array<std::string_view, 5> kJsonFields = {"key", "key_base64", "value",
+                                                                "value_base64", "values"};
+inline constexpr std::array<std::string_view, 4> kCsvColumns = {"key", "value", "key_base64",
+                                                                "value_base64"};
+
+// Excel needs it in front of a file to know that this is UTF-8.
+inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+// A spreadsheet takes a cell that begins with it for text.
+inline constexpr char kTextMark = '\'';
+// Of one import through a port, and so of one page of an export.
+inline constexpr std::size_t kMaxImportBytes = 8_MiB;
+
+enum class RowFormat : std::uint8_t { JsonLines, Csv, Tsv };
+// Of "jsonl", "csv" or "tsv".
+std::optional<RowFormat> row_format_of(std::string_view name);
+
+struct ExportOptions {
+  RowFormat format = RowFormat::JsonLines;
+  bool spreadsheet = false;  // cells that a spreadsheet might change get kTextMark
+};
+
+// How a cell holds separators and line ends. Auto is Standard, unless the file speaks against it.
+enum class Quoting : std::uint8_t { Auto, Standard, Backslash, None };
+
+struct ImportOptions {
+  std::vector<std::string> columns = {};  // of keys and of values; empty: as in an export
+  char separator = 0;                     // 0: the file shows it
+  Quoting quoting = Quoting::Auto;
+  // What stands around the name of an option in a message: "--columns 1,2" or "columns=1,2".
+  std::string_view before_name = "--", after_name = " ";
+  bool may_have_lost_line_ends = false;   // as by `curl -d`
+  std::size_t max_blank_rows = SIZE_MAX;  // with repeated headers
+  std::size_t max_line_values = 10'000;   // in a line of JSON
+
+  // As typed; an empty text is the default. InvalidArgument: which of them is wrong.
+  Status read(std::string_view columns_text, std::string_view separator_text,
+              std::string_view quoting_text);
+  std::string spell(std::string_view name, std::string_view value) const;
+  // Where the keys and the values are, from 0 on, if the columns are given by number.
+  std::optional<std::array<std::size_t, 2>> places() const;
+};
+
+// The two names or numbers of "sku,unit price"; none of an empty text. nullopt: they are not two,
+// or far too long.
+std::optional<std::vector<std::string>> read_columns(std::string_view text);
+
+// "value" of "value" and "value_base64", and the same for keys. Empty for any other name.
+std::string_view export_field_of(std::string_view name);
+
+struct NamedSeparator {
+  char separator;
+  std::string_view name;
+};
+// Those that are found without an option.
+inline constexpr std::array<NamedSeparator, 4> kSeparators = {
+    {{',', "comma"}, {';', "semicolon"}, {'\t', "tab"}, {'|', "pipe"}}};
+
+}  // namespace parley::api

@@ -1,0 +1,219 @@
+#include "api/rows/json_rows.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "api/json/row_json.h"
+#include "base/text.h"
+
+namespace parley::api {
+namespace {
+
+constexpr std::size_t kMaxLineBytes = 32_MiB;
+constexpr int kMaxDepth = 100;
+
+std::string shown_field(std::string_view name) { return "'" + key_text(name.substr(0, 64)) + "'"; }
+
+std::string why_no_json(std::string_view text, std::size_t column) {
+  if (!is_utf8(text)) return "it is no UTF-8: save it as UTF-8";
+  if (column > text.size())
+    return "the JSON is cut short, or goes on in the next line (jq -c . joins it)";
+  if (column > 1 && text[column - 1] == '{' && Json::accept(text.substr(0, column - 1))) {
+    return "there are no line ends between the objects: jq -c . adds them; curl -d removes them, "
+           "so use --data-binary";
+  }
+  return "it is no JSON, from column " + std::to_string(column) + " on";
+}
+
+// Watches the parser, which keeps nothing once a bound is passed.
+struct ParseWatch {
+  bool see(int depth, Json::parse_event_t event, const Json& parsed) {
+    is_too_large = is_too_large || events_left-- == 0 || depth > kMaxDepth;
+    if (is_too_large) return false;
+    if (event == Json::parse_event_t::object_start) fields.emplace_back();
+    if (event == Json::parse_event_t::object_end) fields.pop_back();
+    if (event != Json::parse_event_t::key) return true;
+    const auto& name = parsed.get_ref<const std::string&>();
+    if (is_row_field(name) && !fields.back().insert(name).second) repeated = name;
+    return true;
+  }
+
+  std::size_t events_left = 0;  // two of each list and object, and of each field
+  bool is_too_large = false;
+  std::vector<std::set<std::string>> fields = {};  // of the objects that are open
+  std::string repeated = {};
+};
+
+void add_value(Row& row, Bytes value) {
+  const auto same = std::find(row.values.begin(), row.values.end(), value);
+  if (same == row.values.end()) row.values.push_back(std::move(value));
+}
+
+Status take_values(const Json& json, Row& row) {
+  const auto several = json.find("values");
+  auto one = take_bytes(json, "value");
+  if (!one) return one.error();
+  if (one->has_value() == (several != json.end())) return invalid("a value is wanted, or values");
+  if (*one) {
+    add_value(row, std::move(**one));
+    return Done{};
+  }
+  if (!several->is_array() || several->empty()) return invalid("values must be a list");
+  for (const Json& item : *several) {
+    if (!item.is_object()) return invalid("each of the values must be an object with a value");
+    auto value = take_bytes(item, "value");
+    if (!value) return value.error();
+    if (!*value) return invalid("each of the values must be an object with a value");
+    add_value(row, std::move(**value));
+  }
+  return Done{};
+}
+
+// Of a field that the option names.
+Result<Bytes> picked_bytes(const Json& json, const std::string& name) {
+  const std::string own(export_field_of(name));
+  auto bytes = take_bytes(json, own.empty() ? name : own);
+  if (!bytes) return bytes.error();
+  std::optional<Bytes>& found = *bytes;
+  if (found) return std::move(*found);
+  return invalid(own == "key" ? "there is no key" : "the line has no field " + shown_field(name));
+}
+
+Row json_row(const Json& json, std::size_t line, const ImportOptions& options) {
+  if (!json.is_object()) return wrong_row(line, "an object with a key and a value is wanted");
+  const bool picks = !options.columns.empty();
+  for (const auto& [name, value] : json.items()) {
+    if (picks || is_row_field(name)) continue;
+    return wrong_row(line, unknown_field_text(name) + ": " + options.spell("columns", "NAME,NAME") +
+                               " picks two fields and ignores the others");
+  }
+  auto key = picked_bytes(json, picks ? options.columns[0] : "key");
+  if (!key) return wrong_row(line, key.error().message);
+  if (key->empty()) return wrong_row(line, "there is no key");
+  Row row{line, std::move(*key), {}, {}};
+  if (picks && export_field_of(options.columns[1]) != "value") {
+    auto value = picked_bytes(json, options.columns[1]);
+    if (!value) return wrong_row(line, value.error().message);
+    add_value(row, std::move(*value));
+  } else if (const Status taken = take_values(json, row); !taken) {
+    return wrong_row(line, taken.error().message);
+  }
+  return row;
+}
+
+class JsonRows final : public RowReader {
+ public:
+  explicit JsonRows(ImportOptions options) : options_(std::move(options)) {}
+
+  void add(ByteView text) override { in_.append(text); }
+  void end() override { ended_ = true; }
+  std::optional<Row> next() override {
+    while (true) {
+      const std::size_t end = in_.find('\n', looked_to_);
+      if (end == in_.npos && !ended_) {
+        in_.erase(0, std::exchange(at_, 0));
+        looked_to_ = in_.size();
+        if (looked_to_ <= kMaxLineBytes) return std::nullopt;
+        in_.clear();  // what follows of this line is no JSON either
+        looked_to_ = 0;
+        return wrong_row(line_, "the line is too long");
+      }
+      if (at_ >= in_.size()) return std::nullopt;
+      const std::size_t length = std::min(end, in_.size()) - at_;
+      const std::string_view text = trimmed(std::string_view(in_).substr(at_, length));
+      at_ = looked_to_ = std::min(end, in_.size() - 1) + 1;
+      const std::size_t line = line_++;
+      if (!text.empty()) return read(text, line);
+    }
+  }
+
+ private:
+  Row read(std::string_view text, std::size_t line) const {
+    const auto json = parse_json(text, options_.max_line_values);
+    return json ? json_row(*json, line, options_) : wrong_row(line, json.error().message);
+  }
+
+  const ImportOptions options_;
+  Bytes in_;
+  std::size_t at_ = 0, looked_to_ = 0;  // where the line begins, and what has no line end
+  std::size_t line_ = 1;
+  bool ended_ = false;
+};
+
+// Whether the first line opens an object that the second one continues.
+bool is_indented(std::string_view text) {
+  const std::string_view first = text.substr(0, text.find('\n')), line = trimmed(first);
+  return line.starts_with('{') && (line.ends_with('{') || line.ends_with(',')) &&
+         trimmed(text.substr(first.size())).starts_with('"');
+}
+
+bool is_list(std::string_view text) {
+  if (!text.starts_with('[')) return false;
+  const std::string_view item = trimmed(text.substr(1));
+  return (item.find_first_of("{[") == 0 && trimmed(item.substr(1)).starts_with('"')) ||
+         Json::accept(text);
+}
+
+}  // namespace
+
+Result<Json> parse_json(std::string_view text, std::size_t max_values) {
+  // The parser takes a NUL for the end. C programs leave one there, and nothing is lost by it.
+  if (const auto nul = text.find('\0'); nul != text.npos && (nul == 0 || nul + 1 < text.size())) {
+    return invalid(kNulByte);
+  }
+  ParseWatch watch{2 * max_values};
+  const Error too_large{ErrorCode::TooLarge, "it has too many values"};
+  try {
+    Json json =
+        Json::parse(text, [&watch](int depth, Json::parse_event_t event, const Json& parsed) {
+          return watch.see(depth, event, parsed);
+        });
+    if (watch.is_too_large) return too_large;
+    if (!watch.repeated.empty())
+      return invalid("the field " + shown_field(watch.repeated) + " is there twice");
+    return json;
+  } catch (const Json::parse_error& error) {
+    return watch.is_too_large ? too_large : invalid(why_no_json(text, error.byte));
+  } catch (const Json::exception&) {
+    return invalid("a number in it is too large");
+  }
+}
+
+bool begins_as_json(ByteView start) {
+  const std::string_view text = trimmed(start), line = first_line_of(text);
+  if (text.find_first_of("{[") != 0) return false;
+  const bool is_cut = line.size() == text.size() && start.size() >= kStartBytes;
+  return is_list(text) || is_indented(text) || Json::accept(line) ||
+         (is_cut && line.starts_with("{\""));
+}
+
+Status check_json_lines(ByteView start) {
+  const std::string_view text = trimmed(start);
+  if (is_list(text)) {
+    return invalid("this is one JSON list, and an object on each line is wanted: jq -c '.[]'");
+  }
+  if (is_indented(text)) {
+    return invalid("this is indented JSON, and an object on each line is wanted: jq -c .");
+  }
+  return Done{};
+}
+
+bool is_row_field(std::string_view name) {
+  return std::find(kJsonFields.begin(), kJsonFields.end(), name) != kJsonFields.end();
+}
+
+std::string unknown_field_text(std::string_view name) {
+  return "the field " + shown_field(name) + " is not known";
+}
+
+Result<std::unique_ptr<RowReader>> read_json_rows(ByteView start, const ImportOptions& options) {
+  if (const Status lines = check_json_lines(start); !lines) return lines.error();
+  if (options.places() && !trimmed(start).empty()) {
+    return invalid("this is JSON, whose fields have no numbers: say " +
+                   options.spell("columns", "NAME,NAME"));
+  }
+  return std::unique_ptr<RowReader>(std::make_unique<JsonRows>(options));
+}
+
+}  // namespace parley::api

@@ -1,0 +1,125 @@
+#include "api/rows/row_writer.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include "api/json/row_json.h"
+#include "base/text.h"
+
+namespace parley::api {
+namespace {
+
+// Leaves room for the header and the longest key.
+constexpr std::size_t kMaxCellBytes = kMaxImportBytes - 256_KiB;
+
+// A field that any program reads back as it was.
+std::string csv_field(ByteView text) {
+  if (text.find_first_of("\",;\t\r\n") == text.npos && trimmed(text).size() == text.size()) {
+    return std::string(text);
+  }
+  std::string out = "\"";
+  for (const char c : text) out.append(c == '"' ? 2 : 1, c);
+  return out + "\"";
+}
+
+// Programs that edit tables lose other characters.
+bool fits_a_cell(ByteView bytes) {
+  const auto quotes = static_cast<std::size_t>(std::count(bytes.begin(), bytes.end(), '"'));
+  return bytes.size() + quotes <= kMaxCellBytes && is_utf8(bytes) &&
+         std::none_of(bytes.begin(), bytes.end(), [](char c) {
+           const auto code = static_cast<unsigned char>(c);
+           return code < ' ' && c != '\t' && c != '\n' && c != '\r';
+         });
+}
+
+// Such as -12.5, which a spreadsheet saves as it was; not 007, 1.50 or 16 digits.
+bool is_stable_number(std::string_view text) {
+  if (text.starts_with('-')) text.remove_prefix(1);
+  if (text.empty() || text.size() > 15 || text.find_first_not_of("0123456789.") != text.npos) {
+    return false;
+  }
+  const auto point = text.find('.');
+  if (text.size() > 1 && text[0] == '0' && point != 1) return false;
+  return point == text.npos ||
+         (point > 0 && point == text.rfind('.') && text.back() != '0' && text.back() != '.');
+}
+
+// A formula, or a number, date or time that a spreadsheet writes in its own way.
+bool is_at_risk(std::string_view cell) {
+  cell = trimmed(cell);
+  if (cell.empty() || is_stable_number(cell)) return false;
+  return std::string_view("=+-@").find(cell[0]) != cell.npos ||
+         (std::isdigit(static_cast<unsigned char>(cell[0])) != 0 &&
+          cell.find_first_not_of("0123456789.,:/+-eE% ") == cell.npos);
+}
+
+// What spreadsheets convert depends on their language, so only ordinary words go without a mark.
+bool needs_text_mark(std::string_view cell) {
+  constexpr std::array<std::string_view, 14> kConverted = {"jan", "feb", "mar", "apr", "may",
+                                                           "jun", "jul", "aug", "sep", "oct",
+                                                           "nov", "dec", "tru", "fal"};
+  if (cell.empty()) return false;
+  const std::string start = lower_case(cell.substr(0, 3));
+  return start[0] < 'a' || start[0] > 'z' ||
+         std::find(kConverted.begin(), kConverted.end(), start) != kConverted.end();
+}
+
+void encode_value(Json& object) {
+  if (!object.contains("value")) return;
+  std::string coded = to_base64(object["value"].get_ref<const std::string&>());
+  object.erase("value");
+  object["value_base64"] = std::move(coded);
+}
+
+std::string json_line(const client::ScannedKey& row) {
+  Json json = row_json(row);
+  std::string line = json_text(json) + "\n";
+  if (line.size() <= kMaxImportBytes) return line;
+  encode_value(json);
+  if (json.contains("values")) {
+    for (Json& one : json["values"]) encode_value(one);
+  }
+  return json_text(json) + "\n";
+}
+
+}  // namespace
+
+std::string RowWriter::header() const {
+  std::string out;
+  if (!is_table()) return out;
+  for (const std::string_view name : kCsvColumns) {
+    if (!out.empty()) out += separator();
+    if (options_.spreadsheet) out += kTextMark;  // tells an import to take the marks off
+    out += name;
+  }
+  return out + "\r\n";
+}
+
+std::string RowWriter::table_line(ByteView key, ByteView value) {
+  const bool plain_key = fits_a_cell(key), plain_value = fits_a_cell(value);
+  std::array<std::string, kCsvColumns.size()> cells = {
+      Bytes(plain_key ? key : ""), Bytes(plain_value ? value : ""), plain_key ? "" : to_base64(key),
+      plain_value ? "" : to_base64(value)};
+  std::string out;
+  for (std::string& cell : cells) {
+    if (options_.spreadsheet && needs_text_mark(cell)) cell.insert(cell.begin(), kTextMark);
+    if (is_at_risk(cell)) ++cells_at_risk_;
+    out += csv_field(cell);
+    out += separator();
+  }
+  out.pop_back();
+  return out + "\r\n";
+}
+
+std::string RowWriter::line(const client::ScannedKey& row) {
+  return is_table() ? table_line(row.key, row.values.front().value) : json_line(row);
+}
+
+std::string RowWriter::warning(std::string_view option) const {
+  if (cells_at_risk_ == 0) return "";
+  return "a spreadsheet would take " + std::to_string(cells_at_risk_) +
+         " of the cells for formulas or numbers, and run or change them: " + std::string(option) +
+         " keeps them text";
+}
+
+}  // namespace parley::api

@@ -1,0 +1,33 @@
+// RowWriter: keys and values become the lines of an export, which read_rows() reads. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "api/rows/formats.h"
+#include "api/schema/requests.h"
+
+namespace parley::api {
+
+class RowWriter {
+ public:
+  explicit RowWriter(ExportOptions options) : options_(options) {}
+
+  bool is_table() const { return options_.format != RowFormat::JsonLines; }
+  bool holds(const client::ScannedKey& row) const { return !is_table() || row.values.size() == 1; }
+  // The line that names the columns; empty for JSON Lines.
+  std::string header() const;
+  // Of a row that it holds. Values whose escapes would make it too long for a port become base64.
+  std::string line(const client::ScannedKey& row);
+  // Empty, unless a spreadsheet would change cells of the lines so far. `option` prevents that.
+  std::string warning(std::string_view option) const;
+
+ private:
+  char separator() const { return options_.format == RowFormat::Tsv ? '\t' : ','; }
+  std::string table_line(ByteView key, ByteView value);
+
+  const ExportOptions options_;
+  std::uint64_t cells_at_risk_ = 0;
+};
+
+}  // namespace parley::api

@@ -1,0 +1,37 @@
+// What an import makes of a file, as a text that tests compare.
+#pragma once
+
+#include "api/rows/rows.h"
+#include "api/rows/text_decoder.h"
+
+namespace parley::api {
+
+inline Bytes gzipped(ByteView text) {
+  GzipWriter writer;
+  const Bytes start = writer.add(text);
+  return start + writer.end();
+}
+
+// "1 key=value,value; 2 !why; ?warning", or why nothing is read.
+inline std::string rows_of(ByteView file, std::string_view columns = "",
+                           std::string_view separator = "", std::string_view quoting = "") {
+  ImportOptions options;
+  const Status read = options.read(columns, separator, quoting);
+  const auto text = read ? decode_text(file, kMaxImportBytes) : read.error();
+  const auto reader = text ? read_rows(text->substr(0, kStartBytes), options) : text.error();
+  if (!reader) return reader.error().message;
+  std::string out;
+  (*reader)->add(*text);
+  (*reader)->end();
+  while (const auto row = (*reader)->next()) {
+    out += (out.empty() ? "" : "; ") + std::to_string(row->line) + " ";
+    out += row->wrong.empty() ? row->key + "=" : "!" + row->wrong;
+    for (std::size_t i = 0; i < row->values.size(); ++i)
+      out += (i == 0 ? "" : ",") + row->values[i];
+    if (row->is_fatal) break;
+  }
+  for (const std::string& warning : (*reader)->take_warnings()) out += "; ?" + warning;
+  return out;
+}
+
+}  // namespace parley::api
