@@ -20,10 +20,16 @@ struct RedisRow {
 
 std::vector<RedisRow> connection_commands();
 std::vector<RedisRow> data_commands();
+std::vector<RedisRow> info_commands();
 std::vector<RedisRow> receipt_commands();
 std::vector<RedisRow> scan_commands();
 std::vector<RedisRow> transfer_commands();
 std::vector<RedisRow> wait_commands();
+
+// Counts the keys of the cluster. Past `max_counted`, or once time runs out, it estimates the rest.
+// `then` answers the call, unless that is refused before it begins.
+void count_keys(RedisSession& session, RedisCall&& call, std::size_t max_counted,
+                const std::function<void(const RedisCall&, const Result<std::int64_t>&)>& then);
 
 // nullptr: it is not served, and run_command() says why. In any case of letters.
 const RedisWord* word_of(const Bytes& name);

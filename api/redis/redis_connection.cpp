@@ -148,17 +148,6 @@ void config_command(RedisSession& session, RedisCall&& call) {
   call.done(session.answer().map(0).take());  // none of Redis's settings is there
 }
 
-void info_command(RedisSession& session, RedisCall&& call) {
-  const auto view = session.access.view();
-  std::string text = "# Parley\r\nparley_version:" PARLEY_VERSION "\r\nloading:";
-  text += view ? "0\r\n" : "1\r\n";
-  if (view) {
-    text += "node:" + to_text((*view)->self) +
-            "\r\nmembers:" + std::to_string((*view)->members.size()) + "\r\n";
-  }
-  call.done(session.answer().bytes(text).take());
-}
-
 void time_command(RedisSession& session, RedisCall&& call) {
   const std::int64_t millis = session.access.loop().wall().millis;
   RespAnswer out = session.answer();
@@ -212,10 +201,6 @@ std::vector<RedisRow> connection_commands() {
        "connection",
        "Names or describes this connection."},
       {{"CONFIG", 2, kAnyNumber}, config_command, "server", "Lists nothing: see parley info."},
-      {{"INFO", 1, kAnyNumber},
-       info_command,
-       "server",
-       "Tells the version, and whether the node serves."},
       {{"TIME", 1, 1}, time_command, "server", "Tells the time of this node."},
       {{"READONLY", 1, 1, 0, RedisKind::Steers},
        read_only_command,

@@ -19,13 +19,12 @@ CallLimits limits_of(std::size_t connections_most) {
 
 class OpenRedisPort final : public RedisPort {
  public:
-  OpenRedisPort(KvWorld world, ClusterAdmin& admin, std::size_t connections_most,
+  OpenRedisPort(KvWorld world, ClusterAdmin& admin, std::size_t connections_most, const Logger& log,
                 MetricRegistry& metrics)
       : access_(std::move(world), limits_of(connections_most)),
         work_(access_, admin),
-        connections_most_(connections_most),
-        commands_(metrics, "redis_commands_total", "Commands begun on the Redis port."),
-        errors_(metrics, "redis_errors_total", "Commands on the Redis port answered by an error."),
+        facts_{metrics, 0, connections_most, access_.loop().now()},
+        meters_(metrics, log),
         displaced_(metrics, "redis_connections_displaced_total",
                    "Redis connections closed for a new one, with no command under way."),
         refused_(metrics, "redis_connections_refused_total",
@@ -37,6 +36,7 @@ class OpenRedisPort final : public RedisPort {
     auto listener = network.listen(
         at, [this](std::unique_ptr<runtime::Connection> c) { accept(std::move(c)); });
     if (!listener) return listener.error();
+    facts_.port = at.port;
     listener_ = std::move(*listener);
     return Done{};
   }
@@ -45,14 +45,14 @@ class OpenRedisPort final : public RedisPort {
 
  private:
   void accept(std::unique_ptr<runtime::Connection> connection) {
-    if (visits_.size() >= connections_most_ && !make_room(connection->remote().address)) {
+    if (visits_.size() >= facts_.max_connections && !make_room(connection->remote().address)) {
       refused_.add();
       return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }
-    const std::uint64_t number = ++begun_;
-    visits_[number] = std::make_unique<RedisVisit>(std::move(connection), work_, number,
-                                                   RedisMeters{commands_, errors_},
-                                                   [this, number] { visits_.erase(number); });
+    const std::uint64_t number = ++facts_.accepted;
+    visits_[number] =
+        std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_, facts_,
+                                     [this, number] { visits_.erase(number); });
   }
 
   bool make_room(const std::string& host) {
@@ -70,10 +70,10 @@ class OpenRedisPort final : public RedisPort {
 
   kv::Access access_;
   KvWork work_;
-  const std::size_t connections_most_;
-  Counter commands_, errors_, displaced_, refused_;
+  RedisPortFacts facts_;
+  RedisMeters meters_;
+  Counter displaced_, refused_;
   Gauge open_;
-  std::uint64_t begun_ = 0;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;
   std::unique_ptr<runtime::Listener> listener_;  // dies first: no connection comes after
 };
@@ -85,7 +85,8 @@ Result<std::unique_ptr<RedisPort>> open_redis_port(const Endpoint& at, KvWorld w
                                                    std::size_t connections_most,
                                                    runtime::Network& network, const Logger& log,
                                                    MetricRegistry& metrics) {
-  auto port = std::make_unique<OpenRedisPort>(std::move(world), admin, connections_most, metrics);
+  auto port =
+      std::make_unique<OpenRedisPort>(std::move(world), admin, connections_most, log, metrics);
   const Status listening = port->listen(network, at);
   if (!listening) return listening.error();
   log.info("redis.served", {{"at", at}});

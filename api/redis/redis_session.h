@@ -17,6 +17,7 @@
 #include <kj/async.h>
 
 #include "api/http/kv_work.h"
+#include "api/redis/redis_meters.h"
 #include "api/redis/resp.h"
 #include "api/redis/written_copies.h"
 #include "base/lifetime.h"
@@ -51,9 +52,9 @@ struct RedisCall {
 struct RedisSession {
   static constexpr std::size_t kKeyKeptMost = 4_KiB;  // for a receipt
 
-  // `a_work` outlives it.
-  RedisSession(KvWork& a_work, std::uint64_t a_number)
-      : access(a_work.access()), work(a_work), number(a_number) {}
+  // The references outlive it.
+  RedisSession(KvWork& a_work, const RedisPortFacts& a_port, std::uint64_t a_number)
+      : access(a_work.access()), work(a_work), port(a_port), number(a_number) {}
   ~RedisSession() { caller->has_left = true; }
 
   RespAnswer answer() const { return RespAnswer(terms.protocol); }
@@ -71,6 +72,7 @@ struct RedisSession {
 
   kv::Access& access;
   KvWork& work;  // for the PARLEY commands, which have the options and answers of the HTTP API
+  const RedisPortFacts& port;
   const kv::CallerPtr caller = std::make_shared<kv::Caller>();
   const std::uint64_t number;
   RedisTerms terms;

@@ -26,7 +26,8 @@ bool is_http(const std::vector<Bytes>& words) {
 }  // namespace
 
 RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
-                       std::uint64_t number, const RedisMeters& meters, std::function<void()> ended)
+                       std::uint64_t number, RedisMeters& meters, const RedisPortFacts& port,
+                       std::function<void()> ended)
     : access_(work.access()),
       meters_(meters),
       ended_(std::move(ended)),
@@ -36,7 +37,7 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
       timer_(access_.loop()),
       partial_timer_(access_.loop()),
       transaction_timer_(access_.loop()),
-      session_(work, number) {
+      session_(work, port, number) {
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },
                          [this](const Error&) { end(); });
 }
@@ -122,6 +123,7 @@ bool RedisVisit::read_next() {
   if (!read || strange) {
     const auto slot = std::make_shared<Slot>();
     slot->answer = strange ? Bytes() : RespAnswer(2).error("ERR " + read.error().message).take();
+    if (!strange) meters_.note_error(kUnknownCommand, *slot->answer, host_, access_.loop().now());
     slots_.push_back(slot);
     has_asked_ = true;
     closing_ = true;
@@ -168,7 +170,8 @@ void RedisVisit::begin() {
   next_.reset();
   partial_.reset();  // it is counted as a command from now on
   partial_bytes_ = 0;
-  meters_.commands.add();
+  meters_.note_command();
+  slot->command = next_word_ != nullptr ? next_word_->name : unserved_name(command.words.front());
   const bool steers = next_word_ != nullptr && next_word_->kind == RedisKind::Steers;
   if (!command.refusal && !steers) {
     std::size_t bytes = 0;
@@ -195,11 +198,13 @@ void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   for (const Bytes& key : slot->keys) keys_.erase(keys_.find(key));
   slot->keys.clear();
   slot->ticket.reset();
-  if (answer.starts_with('-')) meters_.errors.add();
   if (answer.size() > kSmallAnswer) {  // what was read: to say no changes nothing
     const auto room = access_.extend(session_.caller, 0, answer.size());
     if (!room) answer = RespAnswer(2).error(error_line(room.error(), "")).take();
     if (room) slot->ticket = *room;
+  }
+  if (answer.starts_with('-')) {
+    meters_.note_error(slot->command, answer, host_, access_.loop().now());
   }
   slot->answer = std::move(answer);
   go_on();

@@ -10,21 +10,15 @@
 
 #include "api/redis/redis_commands.h"
 #include "api/redis/resp.h"
-#include "base/metric.h"
 #include "runtime/network.h"
 
 namespace parley::api {
-
-struct RedisMeters {
-  Counter& commands;
-  Counter& errors;
-};
 
 class RedisVisit {
  public:
   // `ended` comes at most once, in a later turn.
   RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
-             const RedisMeters& meters, std::function<void()> ended);
+             RedisMeters& meters, const RedisPortFacts& port, std::function<void()> ended);
 
   bool busy() const { return !slots_.empty(); }
   Instant quiet_since() const { return quiet_since_; }
@@ -34,6 +28,7 @@ class RedisVisit {
  private:
   // A command that has begun, or ended before those in front of it.
   struct Slot {
+    std::string_view command;  // from a table
     std::vector<Bytes> keys;
     kv::TicketPtr ticket;  // of the command, and then of its answer
     std::optional<Bytes> answer;
@@ -56,7 +51,7 @@ class RedisVisit {
   void end();
 
   kv::Access& access_;
-  const RedisMeters meters_;
+  RedisMeters& meters_;
   const std::function<void()> ended_;
   const std::string host_;
   std::unique_ptr<runtime::Connection> connection_;

@@ -72,7 +72,7 @@ constexpr std::array<Refused, 14> kRefused = {{
     {"MIGRATE", kNoRedis, Writes::Yes},
 }};
 
-const Refused* refused_by(std::string_view name) {
+const std::map<std::string_view, const Refused*>& refused_commands() {
   static const auto kByName = [] {
     std::map<std::string_view, const Refused*> out;
     for (const Refused& refused : kRefused) {
@@ -85,8 +85,7 @@ const Refused* refused_by(std::string_view name) {
     }
     return out;
   }();
-  const auto found = kByName.find(name);
-  return found == kByName.end() ? nullptr : found->second;
+  return kByName;
 }
 
 }  // namespace
@@ -114,10 +113,20 @@ std::vector<ByteView> keys_of(const RedisWord& word, const std::vector<Bytes>& w
 
 NotServed not_served(const std::string& name) {
   if (name == "CLUSTER") return {"ERR This instance has cluster support disabled"};
-  const Refused* refused = refused_by(name);
-  if (refused == nullptr) return {"ERR unknown command '" + name.substr(0, 64) + "'"};
+  const auto found = refused_commands().find(name);
+  if (found == refused_commands().end()) {
+    return {"ERR unknown command '" + name.substr(0, 64) + "'"};
+  }
+  const Refused* refused = found->second;
   return {"NOTSUPPORTED " + name + ": " + std::string(refused->why), refused->writes != Writes::No,
           refused->writes == Writes::KeyFirst};
+}
+
+std::string_view unserved_name(const Bytes& typed) {
+  const std::string name = capitals(typed.substr(0, 64));
+  if (name == "CLUSTER") return "CLUSTER";
+  const auto found = refused_commands().find(name);
+  return found == refused_commands().end() ? kUnknownCommand : found->first;
 }
 
 std::string wrong_arguments(const std::string& command) {

@@ -49,6 +49,9 @@ struct NotServed {
 };
 // `name` in capitals.
 NotServed not_served(const std::string& name);
+inline constexpr std::string_view kUnknownCommand = "unknown";
+// The name of such a command if Redis has it, else kUnknownCommand. It stays valid for ever.
+std::string_view unserved_name(const Bytes& typed);
 // The error line for too few or too many words.
 std::string wrong_arguments(const std::string& command);
 // The error line for a word that follows SET's value.

@@ -1,0 +1,30 @@
+#include "api/redis/redis_meters.h"
+
+#include "base/text.h"
+
+namespace parley::api {
+
+RedisMeters::RedisMeters(MetricRegistry& metrics, const Logger& log)
+    : log_(log),
+      commands_(metrics, "redis_commands_total", "Commands begun on the Redis port."),
+      errors_(metrics, "redis_errors_total", "Commands on the Redis port answered by an error."),
+      command_errors_(metrics, "redis_command_errors_total",
+                      "Errors on the Redis port, by command and the first word of the error.",
+                      {"command", "reason"}) {}
+
+void RedisMeters::note_error(std::string_view command, ByteView answer, const std::string& from,
+                             Instant now) {
+  constexpr Duration kLogPause = 10min;
+  constexpr std::size_t kMaxLoggedBytes = 200;
+  const ByteView line = trimmed(answer.substr(1, kMaxLoggedBytes));
+  const std::vector<std::string> labels = {std::string(command),
+                                           std::string(line.substr(0, line.find_first_of(" :")))};
+  errors_.add();
+  command_errors_.with(labels).add();
+  if (const auto times = pauses_.try_emplace(labels, kLogPause).first->second.count(now)) {
+    log_.warn("redis.command_error",
+              {{"command", command}, {"answer", line}, {"from", from}, {"times", *times}});
+  }
+}
+
+}  // namespace parley::api
