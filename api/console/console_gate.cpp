@@ -1,12 +1,12 @@
 #include "api/console/console_gate.h"
 
-#include "api/http/page_guard.h"
 #include "base/hash.h"
+#include "base/text.h"
 
 namespace parley::api {
 namespace {
 
-constexpr std::string_view kBearer = "Bearer ";
+constexpr std::string_view kBearer = "bearer ";
 
 bool is_json(std::string_view content_type) {
   constexpr std::string_view kJson = "application/json";
@@ -16,20 +16,26 @@ bool is_json(std::string_view content_type) {
 
 }  // namespace
 
-std::optional<GateRefusal> refuse_to_show(const BrowserRequest& request) {
-  if (is_safe_host(request.host)) return std::nullopt;
-  return GateRefusal{403, "the console is served at a numeric address or localhost only"};
+std::optional<GateRefusal> refuse_to_show(const BrowserRequest& request,
+                                          const AllowedHosts& allowed) {
+  if (is_safe_host(request.host) || is_allowed_host(request.host, allowed)) return std::nullopt;
+  return GateRefusal{403, "the console is served at a numeric address or localhost only" +
+                              how_to_allow(request.host)};
 }
 
-std::optional<GateRefusal> refuse_to_obey(const BrowserRequest& request, std::string_view token) {
-  if (auto refused = refuse_to_show(request)) return refused;
+std::optional<GateRefusal> refuse_to_obey(const BrowserRequest& request, std::string_view token,
+                                          const AllowedHosts& allowed) {
+  if (auto refused = refuse_to_show(request, allowed)) return refused;
   if (token.empty()) return GateRefusal{403, "this node was not started with --allow-faults"};
-  if (request.origin != "http://" + request.host) {
+  const bool by_tls_proxy =
+      request.origin == "https://" + request.host && is_allowed_host(request.host, allowed);
+  if (request.origin != "http://" + request.host && !by_tls_proxy) {
     return GateRefusal{403, "an order must come from this console's own page"};
   }
-  if (!is_json(request.content_type)) return GateRefusal{415, "an order is application/json"};
+  if (!is_json(lower_case(request.content_type)))
+    return GateRefusal{415, "an order is application/json"};
   const std::string_view said = request.authorization;
-  const bool bearer = said.substr(0, kBearer.size()) == kBearer;
+  const bool bearer = lower_case(said.substr(0, kBearer.size())) == kBearer;
   if (!bearer || !equal_constant_time(said.substr(kBearer.size()), token)) {
     return GateRefusal{401,
                        "an order needs the token of this node: see console-token in its data "

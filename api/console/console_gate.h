@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "api/http/page_guard.h"
+
 namespace parley::api {
 
 struct BrowserRequest {
@@ -22,8 +24,10 @@ struct GateRefusal {
 };
 
 // For everything of the console.
-std::optional<GateRefusal> refuse_to_show(const BrowserRequest& request);
+std::optional<GateRefusal> refuse_to_show(const BrowserRequest& request,
+                                          const AllowedHosts& allowed = {});
 // For an order, besides. `token` empty: this node allows no faults.
-std::optional<GateRefusal> refuse_to_obey(const BrowserRequest& request, std::string_view token);
+std::optional<GateRefusal> refuse_to_obey(const BrowserRequest& request, std::string_view token,
+                                          const AllowedHosts& allowed = {});
 
 }  // namespace parley::api

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "api/console/console_page.h"
+#include "api/http/request_body.h"
 #include "base/hash.h"
 
 namespace parley::api {
@@ -99,7 +100,8 @@ const std::string& page_policy() {
 
 HttpReply page(const std::string& if_none_match) {
   HttpReply reply{200, kHtml, "", {}};
-  if (if_none_match == page_tag())
+  // It may be a list, and a proxy that compresses the page puts W/ before the tag.
+  if (if_none_match == "*" || if_none_match.find(page_tag()) != if_none_match.npos)
     reply.status = 304;
   else
     reply.body = console_page();
@@ -118,10 +120,12 @@ void secure(HttpReply& reply) {
 
 }  // namespace
 
-ConsoleRoutes::ConsoleRoutes(Console& console, std::string token, kj::Timer& timer,
-                             Duration body_timeout, kj::HttpHeaderTable::Builder& headers)
+ConsoleRoutes::ConsoleRoutes(Console& console, std::string token, AllowedHosts allowed_hosts,
+                             kj::Timer& timer, Duration body_timeout,
+                             kj::HttpHeaderTable::Builder& headers)
     : console_(console),
       token_(std::move(token)),
+      allowed_hosts_(std::move(allowed_hosts)),
       timer_(timer),
       body_timeout_(body_timeout),
       origin_(headers.add("Origin")),
@@ -152,8 +156,8 @@ kj::Promise<HttpReply> ConsoleRoutes::answer(kj::HttpMethod method, kj::StringPt
   const bool reads = method == kj::HttpMethod::GET || method == kj::HttpMethod::HEAD;
   kj::Promise<HttpReply> reply = nullptr;
   if (path == "/api/v1/fault") {
-    reply = method == kj::HttpMethod::POST ? order(request, body) : only("POST");
-  } else if (const auto refused = refuse_to_show(request)) {
+    reply = method == kj::HttpMethod::POST ? order(request, headers, body) : only("POST");
+  } else if (const auto refused = refuse_to_show(request, allowed_hosts_)) {
     reply = refusal(refused->status, refused->text);
   } else if (!reads) {
     reply = only("GET, HEAD");
@@ -187,9 +191,17 @@ kj::Promise<HttpReply> ConsoleRoutes::key(std::string_view query) {
 }
 
 kj::Promise<HttpReply> ConsoleRoutes::order(const BrowserRequest& request,
+                                            const kj::HttpHeaders& headers,
                                             kj::AsyncInputStream& body) {
-  if (const auto refused = refuse_to_obey(request, token_)) {
-    return refusal(refused->status, refused->text);
+  if (const auto refused = refuse_to_obey(request, token_, allowed_hosts_)) {
+    HttpReply reply = refusal(refused->status, refused->text);
+    if (reply.status == 401) reply.headers.emplace_back("WWW-Authenticate", "Bearer");
+    return reply;
+  }
+  if (content_coding(headers) != ContentCoding::None) {
+    HttpReply reply = refusal(415, "an order takes no Content-Encoding");
+    reply.headers.emplace_back("Accept-Encoding", "identity");
+    return reply;
   }
   const std::uint64_t length = body.tryGetLength().orDefault(kOrderBytesMost + 1);
   if (length > kOrderBytesMost) return refusal(413, "an order is short, and says how long it is");

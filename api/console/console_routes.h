@@ -22,8 +22,8 @@ namespace parley::api {
 class ConsoleRoutes {
  public:
   // Before `headers` is built. `token` empty: no orders are taken.
-  ConsoleRoutes(Console& console, std::string token, kj::Timer& timer, Duration body_timeout,
-                kj::HttpHeaderTable::Builder& headers);
+  ConsoleRoutes(Console& console, std::string token, AllowedHosts allowed_hosts, kj::Timer& timer,
+                Duration body_timeout, kj::HttpHeaderTable::Builder& headers);
 
   static bool takes(std::string_view path);
   kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,
@@ -32,12 +32,14 @@ class ConsoleRoutes {
  private:
   kj::Promise<HttpReply> get(std::string_view path, std::string_view query,
                              const std::string& if_none_match);
-  kj::Promise<HttpReply> order(const BrowserRequest& request, kj::AsyncInputStream& body);
+  kj::Promise<HttpReply> order(const BrowserRequest& request, const kj::HttpHeaders& headers,
+                               kj::AsyncInputStream& body);
   kj::Promise<HttpReply> key(std::string_view query);
   std::string header(const kj::HttpHeaders& headers, kj::HttpHeaderId id) const;
 
   Console& console_;
   const std::string token_;
+  const AllowedHosts allowed_hosts_;
   kj::Timer& timer_;
   const Duration body_timeout_;
   const kj::HttpHeaderId origin_, authorization_, if_none_match_;

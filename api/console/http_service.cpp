@@ -21,8 +21,8 @@ class Routes final : public HttpSite {
   Routes(HttpPages pages, kj::Timer& timer, const HttpLimits& limits) : pages_(std::move(pages)) {
     kj::HttpHeaderTable::Builder headers;
     if (pages_.console != nullptr) {
-      console_.emplace(*pages_.console, pages_.console_token, timer, limits.request_timeout,
-                       headers);
+      console_.emplace(*pages_.console, pages_.console_token, pages_.allowed_hosts, timer,
+                       limits.request_timeout, headers);
     }
     table_ = headers.build();
   }
@@ -48,7 +48,6 @@ class Routes final : public HttpSite {
 
   HttpReply refusal(HttpTrouble trouble) const override {
     switch (trouble) {
-      case HttpTrouble::NoHttp: return text(400, "this is not HTTP\n");
       case HttpTrouble::NoPlace:
         return text(503, "too many requests are under way here; try again\n");
       case HttpTrouble::Failed: return text(500, "failed\n");
@@ -57,6 +56,10 @@ class Routes final : public HttpSite {
     HttpReply reply = text(405, "only GET and HEAD\n");
     reply.headers.emplace_back("Allow", "GET, HEAD");
     return reply;
+  }
+
+  HttpReply malformed(unsigned status, const std::string& why) const override {
+    return text(status, why + "\n");
   }
 
  private:

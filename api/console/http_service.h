@@ -14,6 +14,7 @@
 #include <string>
 
 #include "api/http/http_port.h"
+#include "api/http/page_guard.h"
 #include "base/ids.h"
 #include "base/log.h"
 #include "base/metric.h"
@@ -34,8 +35,9 @@ struct HttpPages {
   std::function<std::string()> metrics;
   // Why this node should get no clients now; nullopt when it should.
   std::function<std::optional<std::string>()> not_ready;
-  Console* console = nullptr;      // null: there is none; outlives the service
-  std::string console_token = {};  // empty: the console takes no orders
+  Console* console = nullptr;       // null: there is none; outlives the service
+  std::string console_token = {};   // empty: the console takes no orders
+  AllowedHosts allowed_hosts = {};  // for the console
 };
 
 // Destroying it stops listening and ends every connection.

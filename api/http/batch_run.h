@@ -21,7 +21,7 @@ struct BatchTerms {
   std::function<void(const HttpReply&)> answered = {};
 };
 
-// Requests on the same key follow each other. None begins later than `serve.timeout_most` from now.
+// Requests on the same key follow each other. None begins later than `serve.max_timeout` from now.
 kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body);
 
 }  // namespace parley::api

@@ -100,6 +100,11 @@ class Site final : public HttpSite {
                                 const kj::HttpHeaders& headers,
                                 kj::AsyncInputStream& body) override;
   HttpReply refusal(HttpTrouble trouble) const override;
+  HttpReply malformed(unsigned status, const std::string& why) const override {
+    HttpReply reply = refusal_reply(invalid(why), true);
+    reply.status = status;
+    return reply;
+  }
 
  private:
   static std::optional<std::string> header(const kj::HttpHeaders& headers, kj::HttpHeaderId id) {
@@ -136,8 +141,6 @@ class Site final : public HttpSite {
 
 HttpReply Site::refusal(HttpTrouble trouble) const {
   switch (trouble) {
-    case HttpTrouble::NoHttp:
-      return refusal_reply({ErrorCode::InvalidArgument, "this is not HTTP"}, true);
     case HttpTrouble::NoPlace:
       return refusal_reply({ErrorCode::Overloaded, kNoPlaceReason, 1000}, true);
     case HttpTrouble::Failed: {
@@ -155,7 +158,10 @@ std::optional<HttpReply> Site::answer_early(kj::HttpMethod method, kj::StringPtr
   const PageSigns signs{header(headers, kj::HttpHeaderId::HOST).value_or(""),
                         header(headers, origin_).value_or(""),
                         header(headers, fetch_site_).value_or("")};
-  if (const auto why = refuse_pages(signs, names_)) {
+  if (signs.host.empty() || signs.host.find(',') != signs.host.npos) {
+    return malformed(400, "a request must have one Host header");
+  }
+  if (const auto why = refuse_pages(signs, names_, terms_.allowed_hosts)) {
     return refusal_reply({ErrorCode::Refused, *why}, may_write(method));
   }
   const bool is_here = is_loopback_address(asked_from) || asked_from == at_.address;
@@ -165,6 +171,14 @@ std::optional<HttpReply> Site::answer_early(kj::HttpMethod method, kj::StringPtr
   }
   const std::string taken = methods_of(url.cStr());
   if (taken.find(kj::str(method).cStr()) == taken.npos) return wrong_method(taken);
+  const bool takes_body = method == kj::HttpMethod::PUT || method == kj::HttpMethod::POST;
+  if (takes_body && content_coding(headers) == ContentCoding::Unsupported) {
+    HttpReply reply = malformed(
+        415,
+        "Content-Encoding can only be gzip; without that header the bytes are taken as they are");
+    reply.headers.emplace_back("Accept-Encoding", "gzip");
+    return reply;
+  }
   return std::nullopt;
 }
 
@@ -261,20 +275,18 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
     }
   }
   const auto keep = [this, request](std::size_t bytes) { return make_room(*request, bytes); };
-  return take_body(body, keep, timer_, access_.options().message_most())
+  return take_body(headers, body, keep, timer_, access_.options().message_most())
       .then([this, request](RequestBody&& taken) -> kj::Promise<HttpReply> {
-        const bool whole = taken.end == RequestBody::End::Whole;
         if (!request->early) request->early = judge(*request, taken);
         const bool is_told = request->early || request->task.writes;
         kj::Promise<HttpReply> reply = request->early
                                            ? kj::Promise<HttpReply>(std::move(*request->early))
                                            : request->task.run(std::move(taken.bytes));
-        return reply.then([this, whole, is_told, request](HttpReply&& ready) {
+        return reply.then([this, is_told, request](HttpReply&& ready) {
           // Counted until the client has it. What was begun before the node stops is still told.
           const auto room = access_.extend(request->caller, 1, ready.body.size());
           if (!room && !is_told) ready = refusal_reply(room.error());
           ready.held = room ? *room : request->place;
-          ready.took_body = whole;
           // Else the client's next request would be cut off.
           ready.is_last = access_.gate().is_closed();
           ready.headers.emplace_back("X-Content-Type-Options", "nosniff");
@@ -302,7 +314,8 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
   if (body.end != RequestBody::End::Whole) {
     const bool late = body.end == RequestBody::End::Late;
     HttpReply reply = refusal_reply(
-        {ErrorCode::InvalidArgument, late ? "the body did not end in time" : "the body is broken"},
+        {ErrorCode::InvalidArgument,
+         late ? "the body did not end in time" : "the body is broken: its chunks are malformed"},
         task.writes);
     if (late) reply.status = 408;
     return reply;

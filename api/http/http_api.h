@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "api/http/http_port.h"
+#include "api/http/page_guard.h"
 #include "api/kv/access.h"
 #include "api/server/cluster_admin.h"
 #include "base/log.h"
@@ -26,6 +27,7 @@ struct HttpApiTerms {
   // The port was given up, and those that are connected are served on. Empty: it is not, since
   // somebody asked for it.
   std::function<void()> given_up = {};
+  AllowedHosts allowed_hosts = {};
 };
 
 class HttpApi {

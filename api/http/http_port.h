@@ -1,6 +1,6 @@
 // HttpPort: a port that speaks HTTP, with its own limits on connections, and a site behind it.
-// After a request whose body was not read whole the connection closes, whatever was answered; what
-// is no HTTP is refused and closed, and a head past 128 KiB is closed unanswered.
+// After a request whose body was not read whole the connection closes, whatever was answered. So it
+// does after a malformed request.
 #pragma once
 
 #include <kj/async.h>
@@ -36,7 +36,7 @@ struct HttpLimits {
 };
 
 // What the port answers by itself.
-enum class HttpTrouble : std::uint8_t { NoHttp, UnknownMethod, Failed, NoPlace };
+enum class HttpTrouble : std::uint8_t { UnknownMethod, Failed, NoPlace };
 
 class HttpSite {
  public:
@@ -48,6 +48,8 @@ class HttpSite {
                                         const kj::HttpHeaders& headers,
                                         kj::AsyncInputStream& body) = 0;
   virtual HttpReply refusal(HttpTrouble trouble) const = 0;
+  // For a request that breaks the rules of HTTP. Nothing of it is carried out.
+  virtual HttpReply malformed(unsigned status, const std::string& why) const = 0;
 };
 
 // Metrics are called `metric`_requests_total and so on; `name` is what their help says.

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/units.h"
+
 namespace parley::api {
 
 inline constexpr const char* kPlainText = "text/plain; charset=utf-8";
@@ -16,12 +18,13 @@ struct HttpReply {
   const char* type = kPlainText;
   std::string body;
   std::vector<std::pair<const char*, std::string>> headers = {};  // besides Content-Type
-  bool took_body = false;           // the request's body was read to its end
-  bool is_last = false;             // the connection ends after it
+  bool is_last = false;                                           // the connection ends after it
   std::shared_ptr<void> held = {};  // let go once the client has the answer
 };
 
 // "Not Found".
 const char* status_text(unsigned status);
+// All that is sent before the body.
+std::string reply_head(const HttpReply& reply, WallTime now);
 
 }  // namespace parley::api

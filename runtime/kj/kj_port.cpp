@@ -132,6 +132,8 @@ KjPort::~KjPort() {
 
 kj::Timer& KjPort::timer() { return state_->timer; }
 
+const Clock& KjPort::clock() const { return state_->loop; }
+
 Loop& KjPort::loop_of_this_thread() {
   PARLEY_CHECK(State::of_this_thread != nullptr);
   return State::of_this_thread->loop;

@@ -28,6 +28,7 @@ class KjPort {
   KjPort& operator=(const KjPort&) = delete;
 
   kj::Timer& timer();
+  const Clock& clock() const;
 
  private:
   friend Loop& loop_of_kj_port();

@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "api/console/console.h"
+#include "api/console/console_gate.h"
 #include "api/console/console_page.h"
 #include "base/bytes.h"
 #include "base/hash.h"
@@ -275,6 +276,24 @@ TEST_CASE("console http: mutated orders never harm it, nor pass", "[api][console
   CHECK(served.console.orders.empty());
   CHECK(served.http.service->connections() == 0);
   CHECK(body_of(served.get("/healthz")) == "ok\n");
+}
+
+TEST_CASE("console http: it works through a proxy", "[api][console]") {
+  Served served;
+  const std::string tag = between(served.get("/console"), "ETag: ", "\r\n");
+  CHECK(starts(served.get("/console", "If-None-Match: \"a\", W/" + tag + "\r\n"), "HTTP/1.1 304 "));
+  CHECK(starts(served.post(kCut, Served::honest() + "Expect: 100-continue\r\n"),
+               "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 "));
+  CHECK(
+      starts(served.post(kCut, Served::honest() + "Content-Encoding: gzip\r\n"), "HTTP/1.1 415 "));
+  CHECK(has(served.post(kCut, Served::honest() + "Authorization: x\r\n"),
+            "WWW-Authenticate: Bearer"));
+  BrowserRequest request{"db.example", "https://db.example", "Application/JSON",
+                         std::string("bearer ") + kToken};
+  CHECK(refuse_to_obey(request, kToken));
+  CHECK_FALSE(refuse_to_obey(request, kToken, {"db.example"}));
+  request.origin = "https://other.example";
+  CHECK(refuse_to_obey(request, kToken, {"db.example", "other.example"}));
 }
 
 }  // namespace

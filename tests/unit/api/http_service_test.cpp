@@ -162,7 +162,7 @@ TEST_CASE("http: what is no HTTP gets 400 and is closed", "[api][http]") {
   big->connection->send("GET / HTTP/1.1\r\nBig: " + std::string(300'000, 'b') + "\r\n\r\n");
   http.world.run_for(1s);
   CHECK(big->closed);
-  CHECK(big->received.empty());
+  CHECK(starts(big->received, "HTTP/1.1 431 "));
   CHECK(body_of(http.get("/healthz")) == "ok\n");
 }
 

@@ -1,0 +1,59 @@
+// HttpConnection: reads the requests of one client, one after the other, and sends the site's
+// answers. A driver; loop thread only.
+#pragma once
+
+#include <kj/async-io.h>
+#include <kj/timer.h>
+
+#include <span>
+
+#include "api/http/body_framing.h"
+#include "api/http/http_port.h"
+#include "api/http/request_head.h"
+#include "api/server/connection_room.h"
+#include "runtime/loop.h"
+
+namespace parley::api {
+
+// To the site it is the stream of the current request's body.
+class HttpConnection final : private kj::AsyncInputStream {
+ public:
+  struct World {
+    HttpSite& site;
+    const HttpLimits& limits;
+    kj::Timer& timer;
+    const runtime::Clock& clock;
+    MetricFamily<Counter>& requests;  // by status
+  };
+  HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream, std::string host);
+
+  // Ends when the connection is to be closed. Destroy the promise before the connection.
+  kj::Promise<void> serve();
+  Guest as_guest(std::uint64_t id, Instant now) const;
+
+ private:
+  kj::Promise<std::size_t> tryRead(void* buffer, std::size_t min, std::size_t max) override;
+  kj::Maybe<std::uint64_t> tryGetLength() override;
+
+  kj::Promise<void> receive(std::size_t max_bytes);
+  kj::Promise<void> within(Duration timeout, kj::Promise<void> step);
+  kj::Promise<void> await_request();
+  kj::Promise<void> read_head(std::size_t searched);
+  kj::Promise<std::size_t> read_body(std::span<char> out, std::size_t min, std::size_t got);
+  kj::Promise<void> serve_requests();
+  kj::Promise<HttpReply> ask_site();
+  kj::Promise<void> send(HttpReply reply);
+
+  const World world_;
+  kj::Own<kj::AsyncIoStream> stream_;
+  const std::string host_;
+  Bytes in_;  // received, and not yet taken
+  kj::HttpHeaders headers_;
+  RequestHead head_;
+  BodyFraming body_{0};
+  Instant quiet_since_;    // or since when less than a piece of a body has come
+  std::size_t piece_ = 0;  // what has come of that piece
+  bool has_asked_ = false, has_request_ = false, awaits_body_ = false;
+};
+
+}  // namespace parley::api
