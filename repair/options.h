@@ -7,47 +7,58 @@ namespace parley::repair {
 
 struct RepairOptions : OptionGroup {
   RepairOptions() : OptionGroup("repair") {}
-  DurationOption sync_interval{*this,
-                               "sync_interval",
-                               2s,
-                               {10ms, 3600s},
-                               "Pause between two anti-entropy comparisons that this node begins "
-                               "(each with the co-owner compared longest ago)."};
+  DurationOption sync_interval{
+      *this,
+      "sync_interval",
+      2s,
+      {10ms, 3600s},
+      "A node pauses this long between two anti-entropy comparisons. Each is with the replica "
+      "that was compared longest ago."};
   DurationOption call_timeout{
-      *this, "call_timeout", 5s, {100ms, 60s}, "Deadline of one repair call."};
-  CountOption batch_bytes{*this,
-                          "batch_bytes",
-                          64_KiB,
-                          {1_KiB, 4_MiB},
-                          "Bytes of version sets in one repair message (at least one set)."};
+      *this, "call_timeout", 5s, {100ms, 60s}, "A repair call fails after this time."};
+  CountOption batch_bytes{
+      *this,
+      "batch_bytes",
+      64_KiB,
+      {1_KiB, 4_MiB},
+      "A repair message carries up to this many bytes of records, but at least one record."};
   CountOption copies_least{
       *this,
-      "copies_least",
+      "min_copy_rate",
       1000,
       {100, 10'000'000},
-      "Least number of copies a second that this node gives its peers while it serves clients; "
-      "fewer if values are large. Without clients there is no limit."};
-  CountOption list_keys{*this, "list_keys", 1024, {16, 65536}, "Keys in one listing message."};
-  CountOption background_most{*this,
-                              "background_most",
-                              1024,
-                              {1, 65536},
-                              "Background read repairs waiting; past it they are left to "
-                              "anti-entropy."};
-  DurationOption hint_retry{*this,
-                            "hint_retry",
-                            1s,
-                            {10ms, 600s},
-                            "Pause before hints for a target that is up are tried again."};
+      "While a node serves clients, it may send its peers at least this many copies a second, "
+      "or fewer if values are large. Without clients there is no limit."};
+  CountOption list_keys{*this,
+                        "list_keys",
+                        1024,
+                        {16, 65536},
+                        "A message that lists keys for repair has at most this many."};
+  CountOption background_most{
+      *this,
+      "max_background_repairs",
+      1024,
+      {1, 65536},
+      "This many read repairs may wait in the background. Further ones are left to "
+      "anti-entropy."};
+  DurationOption hint_retry{
+      *this,
+      "hint_retry",
+      1s,
+      {10ms, 600s},
+      "A node waits this long before it tries again to deliver hints to a node that is up."};
   CountOption hints_least{
       *this,
-      "hints_least",
+      "min_hint_rate",
       4000,
       {100, 10'000'000},
-      "While this node serves clients, its pauses between batches of hints allow at least this "
-      "many a second; fewer if values are large. Without clients there are no pauses."};
-  CountOption hint_batches_in_flight{
-      *this, "hint_batches_in_flight", 2, {1, 64}, "Hint batches under way to one target."};
+      "While a node serves clients, it may deliver at least this many hints a second, or "
+      "fewer if values are large. Without clients there is no limit."};
+  CountOption hint_batches_in_flight{*this,
+                                     "hint_batches_in_flight",
+                                     2,
+                                     {1, 64},
+                                     "This many batches of hints may be on their way to one node."};
 };
 
 }  // namespace parley::repair

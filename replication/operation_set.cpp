@@ -42,7 +42,7 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
   if (is_full()) return refuse(std::move(asker), level, "too many requests are under way");
   if (std::is_same_v<Reply, WriteReply> &&
       bytes_ + parts_.set_bytes >= parts_.world.options.write_bytes_most()) {
-    return refuse(std::move(asker), level, "unfinished writes fill replication.write_bytes_most");
+    return refuse(std::move(asker), level, "unfinished writes fill replication.max_write_bytes");
   }
   bytes_ += asker.bytes;
   ++unanswered_;

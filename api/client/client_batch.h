@@ -24,7 +24,7 @@ std::vector<std::vector<std::size_t>> cut_batch(const std::vector<BatchItem>& it
                                                 std::size_t items_most, std::size_t bytes_most);
 
 // How much of all batches of one client may be under way. Even if every node but one is gone, it
-// all fits the calls that a node takes from one connection (serve.calls_most, 1024 as delivered)
+// all fits the calls that a node takes from one connection (serve.max_calls, 1024 as delivered)
 // and leaves room for single calls.
 class BatchPace {
  public:

@@ -8,65 +8,73 @@ namespace parley::api {
 // What clients of one node may take.
 struct ServeOptions : OptionGroup {
   ServeOptions() : OptionGroup("serve") {}
-  CountOption connections_most{*this,
-                               "connections_most",
-                               1024,
-                               {1, 65536},
-                               "Most client connections at once; ulimit -n limits them too. A "
-                               "further one closes the connection that has been idle longest."};
-  CountOption api_connections_most{*this,
-                                   "api_connections_most",
-                                   256,
-                                   {1, 65536},
-                                   "Connections of the HTTP API at once, and as many of the Redis "
-                                   "port; for one more the longest "
-                                   "idle is closed."};
-  CountOption calls_most{*this,
-                         "calls_most",
-                         1024,
-                         {1, 65536},
-                         "Calls under way on one client connection; past it: overloaded."};
+  CountOption connections_most{
+      *this,
+      "max_connections",
+      1024,
+      {1, 65536},
+      "The client port takes at most this many connections, or fewer if `ulimit -n` is low. A "
+      "further one closes the connection that has been idle longest."};
+  CountOption api_connections_most{
+      *this,
+      "max_api_connections",
+      4096,
+      {1, 65536},
+      "The HTTP API and the Redis port each take at most this many connections, or fewer if "
+      "`ulimit -n` is low. A further one closes the connection that has been idle longest."};
+  CountOption calls_most{
+      *this,
+      "max_calls",
+      1024,
+      {1, 65536},
+      "One client connection may have this many calls in progress. Further calls are refused "
+      "as overloaded."};
   DurationOption first_message_most{
       *this,
-      "first_message_most",
+      "first_message_timeout",
       10s,
       {100ms, 10min},
-      "A new client connection without a whole message after this long is closed."};
-  DurationOption message_most{*this,
-                              "message_most",
-                              30s,
-                              {100ms, 1h},
-                              "A client's message that is not whole this long after its first "
-                              "byte closes the connection."};
-  DurationOption unread_most{*this,
-                             "unread_most",
-                             30s,
-                             {100ms, 1h},
-                             "A client that takes next to none of its waiting answers for this "
-                             "long, or has not caught up after four times as long, is "
-                             "disconnected."};
+      "A new client connection is closed if it sends no complete message within this time."};
+  DurationOption message_most{
+      *this,
+      "message_timeout",
+      30s,
+      {100ms, 1h},
+      "A connection is closed if a message is not complete this long after its first byte."};
+  DurationOption unread_most{
+      *this,
+      "send_timeout",
+      30s,
+      {100ms, 1h},
+      "A client is disconnected if it reads almost none of its waiting answers for this long, "
+      "or has not caught up after four times as long."};
   // At least what one reply may bring.
   CountOption unread_bytes_most{
       *this,
-      "unread_bytes_most",
+      "max_unread_bytes",
       256_MiB,
       {8_MiB, 1024_MiB},
       "A client's reads are refused as overloaded once it leaves this many bytes of answers "
       "unread, or all clients together twice as many."};
-  DurationOption timeout_most{
-      *this, "timeout_most", 60s, {100ms, 3600s}, "Longest deadline that a client may ask for."};
-  DurationOption drain{*this,
-                       "drain",
-                       3s,
-                       {0s, 60s},
-                       "How long a node that was told to stop waits for calls under way, and for "
-                       "their copies and hints."};
-  CountOption io_uring{*this,
-                       "io_uring",
-                       1,
-                       {0, 1},
-                       "1: sockets that are ready together share a system call, if io_uring is "
-                       "available. 0: the node does not ask for io_uring."};
+  DurationOption timeout_most{*this,
+                              "max_timeout",
+                              60s,
+                              {100ms, 3600s},
+                              "This is the longest timeout that a client may ask for."};
+  DurationOption drain{
+      *this,
+      "drain",
+      3s,
+      {0s, 60s},
+      "A node that is told to stop waits this long for calls in progress, and for their "
+      "copies and hints."};
+  CountOption io_uring{
+      *this,
+      "io_uring",
+      1,
+      {0, 1},
+      "With 1, sockets that are ready together share a system call if io_uring is available. "
+      "With 0, the node does not use io_uring."};
 };
 
 }  // namespace parley::api

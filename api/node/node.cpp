@@ -347,11 +347,11 @@ Status WiredNode::build_face() {
   console_ = std::make_unique<ConsoleService>(*admin_, kv_world(), kj_, network_);
   HttpLimits limits;
   limits.connections_most = room().monitors;
-  auto http =
-      make_http_service(kj_, network_, {config_.listen, config_.http_port},
-                        {[this] { return metrics_.render(); }, [this] { return not_ready(); },
-                         console_.get(), faults_ ? config_.console_token : ""},
-                        limits, metrics_, log_);
+  auto http = make_http_service(
+      kj_, network_, {config_.listen, config_.http_port},
+      {[this] { return metrics_.render(); }, [this] { return not_ready(); }, console_.get(),
+       faults_ ? config_.console_token : "", config_.allowed_hosts},
+      limits, metrics_, log_);
   if (!http.ok()) return http.error();
   http_ = std::move(*http);
   doors_ = std::make_unique<AppDoors>(AppDoors::World{
@@ -395,7 +395,7 @@ std::optional<Error> WiredNode::clock_trouble() const {
   return Error{ErrorCode::ClockSkew,
                "this node's clock is " + std::to_string(to_millis(std::chrono::abs(*off))) +
                    " ms " + (*off > Duration{0} ? "ahead of" : "behind") +
-                   " the members' (membership.clock_off_most): it stamps no writes"};
+                   " the members' (membership.max_clock_offset): it stamps no writes"};
 }
 
 std::optional<std::string> WiredNode::not_ready() const {
@@ -431,11 +431,7 @@ client::NodeInfo WiredNode::info() const {
   for (const auto& [target, totals] : replication_->hints().totals()) info.hints += totals.hints;
   info.dc = config_.dc;
   info.ready = not_ready().value_or("ready");
-  for (const OptionGroup* group : config_.groups()) {
-    for (const OptionBase* option : group->options()) {
-      info.options.emplace_back(group->name() + "." + option->name(), option->text());
-    }
-  }
+  info.options = config_.option_values();
   info.work = work_rows(metrics_);
   return info;
 }

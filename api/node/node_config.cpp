@@ -1,7 +1,6 @@
 #include "api/node/node_config.h"
 
-#include <algorithm>
-
+#include "api/node/option_names.h"
 #include "base/address.h"
 #include "base/text.h"
 #include "membership/topology/replacement.h"
@@ -16,22 +15,49 @@ std::vector<const OptionGroup*> NodeConfig::groups() const {
   return {&serve, &rpc, &membership, &replication, &repair, &storage};
 }
 
-Status NodeConfig::set_option(std::string_view dotted_name, std::string_view value) {
-  std::string wanted = lower_case(dotted_name);
-  std::replace(wanted.begin(), wanted.end(), '-', '_');
-  std::vector<std::string> known;
-  for (OptionGroup* group : groups()) {
-    for (OptionBase* option : group->options()) {
-      known.push_back(group->name() + "." + option->name());
-      if (known.back() != wanted) continue;
-      const Status set = option->set_text(value);
-      if (!set.ok()) return invalid(group->name() + "." + set.error().message);
-      return Done{};
+std::vector<std::pair<std::string, std::string>> NodeConfig::option_values() const {
+  std::vector<std::pair<std::string, std::string>> values, aliases;
+  for (const OptionGroup* group : groups()) {
+    for (const OptionBase* option : group->options()) {
+      const std::string name = group->name() + "." + option->name();
+      const std::string first = first_option_name(name);
+      values.emplace_back(name, option->text());
+      if (first != name) aliases.emplace_back(first, option->text());
     }
   }
-  const std::string meant = nearest(wanted, known);
+  values.insert(values.end(), aliases.begin(), aliases.end());
+  return values;
+}
+
+Status NodeConfig::set_option(std::string_view dotted_name, std::string_view value) {
+  const std::string wanted = current_option_name(dotted_name);
+  for (OptionGroup* group : groups()) {
+    for (OptionBase* option : group->options()) {
+      if (group->name() + "." + option->name() != wanted) continue;
+      const Status set = option->set_text(value);
+      if (set.ok()) return Done{};
+      // The message begins with the option's name. People look for the one that they typed.
+      return invalid(std::string(dotted_name) + set.error().message.substr(option->name().size()));
+    }
+  }
+  std::vector<std::string> known;
+  for (const auto& [name, text] : option_values()) known.push_back(name);
+  const std::string meant = current_option_name(nearest(wanted, known));
   return invalid("there is no option '" + std::string(dotted_name) + "'" +
                  (meant.empty() ? "" : "; is " + meant + " meant?"));
+}
+
+Status NodeConfig::allow_hosts(std::string_view list) {
+  for (const std::string& host : split_list(list)) {
+    if (is_safe_host(host)) continue;
+    const std::string name = host_name(host);
+    if (name.empty()) {
+      return invalid("'" + host + "' is not a host name such as db.example.com; " +
+                     "write each name in full, without http:// or *");
+    }
+    allowed_hosts.push_back(name);
+  }
+  return Done{};
 }
 
 Status NodeConfig::check() const {
@@ -87,7 +113,7 @@ Status NodeConfig::check() const {
     return invalid("membership.probe_timeout must be below membership.probe_interval");
   }
   if (replication.set_bytes_most() < replication.value_bytes_most()) {
-    return invalid("replication.set_bytes_most must not be below replication.value_bytes_most");
+    return invalid("replication.max_set_bytes must not be below replication.max_value_bytes");
   }
   return Done{};
 }

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "api/http/page_guard.h"
 #include "api/kv/serve_options.h"
 #include "base/ids.h"
 #include "base/option.h"
@@ -35,6 +37,7 @@ struct NodeConfig {
   bool api_port_asked = false;
   std::uint16_t redis_port = 0;  // the same for programs that speak to Redis; 0: not served
   std::vector<Endpoint> seeds;   // peer ports; names too
+  AllowedHosts allowed_hosts;
   bool found = false;
   // While the data directory is empty: the member that is lost, and whose place this node takes.
   std::string replace;
@@ -60,9 +63,14 @@ struct NodeConfig {
 
   std::vector<OptionGroup*> groups();
   std::vector<const OptionGroup*> groups() const;
+  // Every option with its value, and then those that were renamed once more under their first
+  // names.
+  std::vector<std::pair<std::string, std::string>> option_values() const;
   // "membership.probe_interval" = "200ms". InvalidArgument, unchanged, when there is no such option
   // or the text is no value for it.
   Status set_option(std::string_view dotted_name, std::string_view value);
+  // Adds "a.example.com, b" to `allowed_hosts`. InvalidArgument: one of them is no host name.
+  Status allow_hosts(std::string_view list);
   // Where other nodes and, but for the port, clients are told to find this one.
   Endpoint reached_at() const { return advertise.value_or(Endpoint{listen, peer_port}); }
   // One clear line about the first thing that cannot work.

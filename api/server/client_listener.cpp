@@ -62,7 +62,7 @@ Bytes farewell(const std::string& reason) {
 // What would let a node with this room take more clients.
 std::string advice(const ConnectionRoom& room, const ServeOptions& options) {
   if (room.clients >= options.connections_most()) {
-    return "raise serve.connections_most";
+    return "raise serve.max_connections";
   }
   return "let it open more files: ulimit -n " + std::to_string(room.files_wanted);
 }

@@ -25,7 +25,7 @@ class ClientListener {
  public:
   // How many there may be now, which changes with the cluster.
   using Room = std::function<ConnectionRoom()>;
-  // References outlive it. Without a `room` serve.connections_most alone counts. Error
+  // References outlive it. Without a `room` serve.max_connections alone counts. Error
   // InvalidArgument when `at` cannot be bound.
   static Result<std::unique_ptr<ClientListener>> open(const Endpoint& at, KvWorld world,
                                                       ClusterAdmin& admin,

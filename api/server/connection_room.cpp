@@ -25,7 +25,8 @@ ConnectionRoom room_for_connections(std::size_t files_most, std::size_t peers,
   if (files_most > 0 && files_most < room.files_wanted) {
     const std::size_t left = files_most > kept ? files_most - kept : 0;
     room.monitors = std::clamp(left / 4, kMonitorsLeast, kMonitorsMost);
-    room.api = std::min(api_most, std::max(left / 8, kApiLeast));
+    const std::size_t spare = left - std::min(left, room.monitors + clients_most + operators);
+    room.api = std::min(api_most, std::max({spare, left / 8, kApiLeast}));
     const std::size_t others = room.monitors + room.api;
     const std::size_t fit = left > others ? left - others : 0;
     const std::size_t both = std::min(clients_most + operators, std::max(fit, kClientsLeast));

@@ -16,7 +16,7 @@ namespace {
 using asio::ip::tcp;
 
 constexpr int kAcceptsPerTurn = 64;
-constexpr int kBacklog = 1024;
+constexpr int kBacklog = 4096;
 // No more descriptors: pause instead of spinning.
 constexpr Duration kAcceptBackOff = 100ms;
 

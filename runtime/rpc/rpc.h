@@ -30,38 +30,41 @@ struct RpcOptions : OptionGroup {
   RpcOptions() : OptionGroup("rpc") {}
   DurationOption silence_max{
       *this,
-      "silence_max",
+      "silence_timeout",
       3s,
       {500ms, 60s},
-      "A peer connection without a byte for this long, or for the peer's own if longer, "
-      "is dropped."};
+      "A connection to a peer is closed if nothing arrives for this long. If the peer has a "
+      "longer timeout, that one applies."};
   DurationOption dial_timeout{*this,
                               "dial_timeout",
                               1s,
                               {50ms, 30s},
-                              "How long one attempt to connect to a peer may take."};
-  DurationOption redial_most{*this,
-                             "redial_most",
-                             2s,
-                             {50ms, 60s},
-                             "Longest pause between two attempts to connect to a peer."};
-  CountOption frame_bytes_most{*this,
-                               "frame_bytes_most",
-                               32_MiB,
-                               {64_KiB, 64_MiB},
-                               "Larger frames are refused unread and the connection dropped."};
-  CountOption unsent_bytes_most{*this,
-                                "unsent_bytes_most",
-                                64_MiB,
-                                {1_MiB, 1024_MiB},
-                                "Past this many unsent bytes to one peer, new calls fail."};
+                              "An attempt to connect to a peer fails after this time."};
+  DurationOption redial_most{
+      *this,
+      "max_redial_delay",
+      2s,
+      {50ms, 60s},
+      "The pause between two attempts to connect to a peer grows up to this time."};
+  CountOption frame_bytes_most{
+      *this,
+      "max_frame_bytes",
+      32_MiB,
+      {64_KiB, 64_MiB},
+      "A larger frame is refused without being read, and its connection is closed."};
+  CountOption unsent_bytes_most{
+      *this,
+      "max_unsent_bytes",
+      64_MiB,
+      {1_MiB, 1024_MiB},
+      "New calls to a peer fail while more than this many bytes wait to be sent to it."};
   CountOption calls_most{
       *this,
-      "calls_most",
+      "max_calls",
       16384,
       {16, 1048576},
-      "Outstanding calls to one peer on each of the two connections to it; past it new "
-      "calls are overloaded."};
+      "Each of the two connections to a peer may have this many calls in progress. Further "
+      "calls are refused as overloaded."};
 };
 
 // Who this node is towards peers. The cluster is nil until the node has founded or joined one.

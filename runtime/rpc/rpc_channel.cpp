@@ -60,7 +60,7 @@ Status RpcChannel::admit(const Call& call) const {
   const RpcOptions& options = context_->options;
   if (call.body.size() > options.frame_bytes_most()) {
     return Error{ErrorCode::TooLarge, "a request of " + std::to_string(call.body.size()) +
-                                          " bytes is over rpc.frame_bytes_most"};
+                                          " bytes is over rpc.max_frame_bytes"};
   }
   if (admitted_ >= options.calls_most()) {
     return Error{ErrorCode::Overloaded, "too many calls to " + to_text(to_) + " are outstanding",

@@ -13,7 +13,7 @@ constexpr ByteView kHelloMagic = "PARLEY-P";
 constexpr std::size_t kNameMost = 256;
 constexpr std::size_t kAddressMost = 64;
 constexpr std::size_t kErrorTextMost = 4096;
-constexpr Duration kSilenceMost = 60s;  // of rpc.silence_max
+constexpr Duration kSilenceMost = 60s;  // of rpc.silence_timeout
 
 }  // namespace
 

@@ -8,7 +8,7 @@ namespace parley::runtime {
 namespace {
 
 // Requests of one connection being served at once.
-// Copies of all that the peer coordinates (`replication.in_flight_most`), and the rest of what it
+// Copies of all that the peer coordinates (`replication.max_in_flight`), and the rest of what it
 // asks.
 constexpr std::size_t kServedMost = 12288;
 constexpr std::size_t kConnectionsMost = 4096;
@@ -39,7 +39,7 @@ class Ticket {
     const auto link = link_.lock();
     if (!link || !link->is_open()) return;
     if (outcome && outcome->size() > context_->options.frame_bytes_most()) {
-      return send(*link, Error{ErrorCode::TooLarge, "the answer is over rpc.frame_bytes_most"});
+      return send(*link, Error{ErrorCode::TooLarge, "the answer is over rpc.max_frame_bytes"});
     }
     send(*link, outcome);
     if (link->unsent_bytes() <= context_->options.unsent_bytes_most()) return;

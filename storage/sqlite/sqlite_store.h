@@ -19,54 +19,64 @@ struct StoreOptions : OptionGroup {
   StoreOptions() : OptionGroup("storage") {}
   // Copies that other nodes coordinate wait there too. To turn one away when this node's own
   // clients are still served would leave a write half done.
-  CountOption write_queue_most{*this,
-                               "write_queue_most",
-                               32768,
-                               {16, 1048576},
-                               "Updates that may wait for the writer; past it: overloaded."};
-  CountOption read_queue_most{*this,
-                              "read_queue_most",
-                              8192,
-                              {16, 1048576},
-                              "Reads that may wait for the reader; past it: overloaded."};
-  CountOption queued_bytes_most{*this,
-                                "queued_bytes_most",
-                                128_MiB,
-                                {1_MiB, 4096_MiB},
-                                "Bytes that may wait for the writer; past it: overloaded."};
-  CountOption group_most{*this, "group_most", 1024, {1, 65536}, "Updates in one commit."};
-  DurationOption gather{*this,
-                        "gather",
-                        8ms,
-                        {0ms, 100ms},
-                        "While more than one writer is active, how long a commit may wait for "
-                        "company. It waits over 2 ms only while the processors are busy. A lone "
-                        "writer never waits."};
+  CountOption write_queue_most{
+      *this,
+      "max_queued_writes",
+      32768,
+      {16, 1048576},
+      "This many writes may wait for the disk. Further ones are refused as overloaded."};
+  CountOption read_queue_most{
+      *this,
+      "max_queued_reads",
+      8192,
+      {16, 1048576},
+      "This many reads may wait for the disk. Further ones are refused as overloaded."};
+  CountOption queued_bytes_most{
+      *this,
+      "max_queued_bytes",
+      128_MiB,
+      {1_MiB, 4096_MiB},
+      "Writes that wait for the disk may hold this many bytes. Further ones are refused as "
+      "overloaded."};
+  CountOption group_most{*this,
+                         "max_commit_writes",
+                         1024,
+                         {1, 65536},
+                         "One group commit holds at most this many writes."};
+  DurationOption gather{
+      *this,
+      "commit_delay",
+      8ms,
+      {0ms, 100ms},
+      "While several writers are active, a commit may wait this long for further writes. It "
+      "waits over 2 ms only while the processors are busy. A single writer never waits."};
   CountOption checkpoint_pages{*this,
                                "checkpoint_pages",
                                400,
                                {100, 1000000},
-                               "Pages in the write-ahead log that start a checkpoint."};
-  CountOption memory_bytes{*this,
-                           "memory_bytes",
-                           128_MiB,
-                           {0, 1024ULL * 1024_MiB},
-                           "Memory for records that were read or written lately, and up to two "
-                           "fifths of it for digests of the others. When writes that are only in "
-                           "the journal fill most of it, some go into the table."};
+                               "A checkpoint starts when the write-ahead log has this many pages."};
+  CountOption memory_bytes{
+      *this,
+      "memory_bytes",
+      128_MiB,
+      {0, 1024ULL * 1024_MiB},
+      "This much memory holds recently used records, and up to two fifths of it hold digests "
+      "of the others. When writes that are only in the journal fill most of it, some are "
+      "flushed to the table."};
   DurationOption survey_wait{
       *this,
-      "survey_wait",
+      "startup_scan_wait",
       2s,
       {0s, 86400s},
-      "How long a start may spend reading keys before the node serves. The remaining keys are read "
-      "in the background, and anti-entropy waits for them."};
+      "A starting node reads its keys for at most this long before it serves. The remaining "
+      "keys are read in the background, and anti-entropy waits for them."};
   CountOption free_bytes_least{
       *this,
-      "free_bytes_least",
+      "min_free_bytes",
       64_MiB,
       {0, 1024ULL * 1024_MiB},
-      "Disk that writes leave free, beyond what the flush still needs. Deletes may use it."};
+      "Writes leave this much disk space free, beyond what the flush still needs. Deletes may "
+      "use it."};
 };
 
 // Reads what a store must know before it can be opened for good, and opens it: creates the

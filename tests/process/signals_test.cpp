@@ -213,6 +213,7 @@ TEST_CASE("signals: every option that the documentation calls live is taken", "[
     INFO(option);
     CHECK(options.at(option) == greatest.at(option));
   }
+  CHECK(node.count("option=replication.key_bytes_most from=8 ") == 1);  // as the file had it
   CHECK(node.count("daemon.needs_restart") == 0);
   CHECK(node.cluster->cli(0, {"put", "a long key", "value"}).exit_code == 0);
 }

@@ -11,6 +11,7 @@
 
 #include "base/option.h"
 #include "base/text.h"
+#include "tools/daemon/toml_advice.h"
 
 namespace parley::daemon {
 namespace {
@@ -45,22 +46,34 @@ const char* complaint(const toml::node& node, Setting::Kind kind) {
   }
 }
 
-// The parser's words, and where it is plain what people did, that too.
-std::string what_is_wrong(const std::string& text, const toml::parse_error& error) {
-  std::ostringstream out;
-  out << error.description();
-  const auto number = error.source().begin.line;
-  if (number > 0) out << " (line " << number << ")";
-  if (error.description().find("utf-8") != std::string_view::npos) out << ": save it as UTF-8";
+std::string place_in(const std::string& path, const toml::source_region& where) {
+  return where.begin.line == 0 ? path : path + " (line " + std::to_string(where.begin.line) + ")";
+}
+
+std::string line_at(const std::string& text, const toml::source_region& where) {
   std::istringstream lines(text);
   std::string line;
-  for (std::uint32_t i = 0; i < number; ++i) std::getline(lines, line);
-  for (const auto* curly : {"\u201c", "\u201d", "\u201e", "\u2018", "\u2019"}) {
-    if (line.find(curly) == std::string::npos) continue;
-    out << ": it has curly quotes; write \" instead";
-    break;
+  for (std::uint32_t i = 0; i < where.begin.line; ++i) std::getline(lines, line);
+  return line;
+}
+
+std::string what_is_wrong(const std::string& text, const toml::parse_error& error) {
+  const std::string advice = toml_advice(line_at(text, error.source()), error.description());
+  return advice.empty() ? std::string(error.description()) : advice;
+}
+
+std::string normal_key(std::string_view typed) {
+  std::string key = lower_case(typed);
+  std::replace(key.begin(), key.end(), '-', '_');
+  return key;
+}
+
+const Setting* setting_of(const std::string& key) {
+  for (const Setting& setting : all_settings()) {
+    if (setting.kind == Setting::Kind::Options) continue;  // the tables are for them
+    if (setting.key() == (key == "seeds" ? "seed" : key)) return &setting;
   }
-  return out.str();
+  return nullptr;
 }
 
 // Read once, as a pipe can be; toml::parse_file() takes none.
@@ -71,94 +84,145 @@ Result<std::string> text_of(const std::string& path) {
   if (!file.is_open() || file.bad()) return invalid(path + ": " + std::strerror(errno));
   text.resize(static_cast<std::size_t>(file.gcount()));
   if (text.size() > kBytesMost) return invalid(path + " is too large for a configuration file");
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);  // the byte order mark
   return text;
 }
 
 class Reader {
  public:
-  Reader(std::string path, const std::vector<std::string>& groups)
-      : path_(std::move(path)), groups_(groups) {}
+  Reader(std::string path, const std::string& text, const std::vector<std::string>& groups,
+         const std::vector<std::string>& options)
+      : path_(std::move(path)), text_(text), groups_(groups), options_(options) {}
 
   Status read(const std::string& said, const toml::node& node) {
-    std::string key = lower_case(said);
-    std::replace(key.begin(), key.end(), '-', '_');
-    if (key == "seeds" || key == "seed") return read_seeds(node);
-    if (key.find('.') != std::string::npos && node.is_value()) {
-      told_.options.push_back({key, {toml_text(node), path_}});
-      return Done{};
+    const std::string key = normal_key(said);
+    if (const Setting* setting = setting_of(key)) return read_setting(*setting, node);
+    if (key.find('.') != std::string::npos && node.is_value()) return read_option(key, node);
+    if (const auto* table = node.as_table()) return read_table(key, *table);
+    if (is_group(key)) return at(node, "write this table as [" + key + "]");
+    if (const std::string tables = tables_of(key); !tables.empty()) {
+      return at(node, said + " belongs in the table " + tables);
     }
     std::vector<std::string> known = groups_;
     for (const Setting& setting : all_settings()) {
-      if (setting.kind == Setting::Kind::Options) continue;  // the tables are for them
-      known.push_back(setting.key());
-      if (setting.key() != key) continue;
-      if (const char* wrong = complaint(node, setting.kind)) return invalid(key + " " + wrong);
-      told_.words[setting.name] = word(node, key);
-      return Done{};
+      if (setting.kind != Setting::Kind::Options) known.push_back(setting.key());
     }
-    if (const auto* table = node.as_table()) return read_table(key, *table);
-    const std::string meant = nearest(key, known);
-    return invalid("unknown key '" + said + "'" +
-                   (meant.empty() ? "" : "; is " + meant + " meant?"));
+    const std::string meant = nearest(key.starts_with("parleyd_") ? key.substr(8) : key, known);
+    return at(node,
+              "unknown key '" + said + "'" + (meant.empty() ? "" : "; is " + meant + " meant?"));
   }
 
   const Told& told() const { return told_; }
 
  private:
-  Word word(const toml::node& node, const std::string& key) const {
-    return {toml_text(node), path_ + ": " + key};
+  Error at(const toml::node& node, const std::string& why) const {
+    return invalid(place_in(path_, node.source()) + ": " + why);
   }
 
-  Status read_seeds(const toml::node& node) {
-    const auto read_seed = [this](const toml::node& seed) -> Status {
-      if (const char* wrong = complaint(seed, Setting::Kind::Text)) {
-        return invalid(std::string("a seed ") + wrong);
-      }
-      told_.seeds.push_back(word(seed, "seeds"));
-      return Done{};
-    };
-    const auto* seeds = node.as_array();
-    if (seeds == nullptr) return read_seed(node);
-    for (const auto& seed : *seeds) {
-      if (Status read = read_seed(seed); !read) return read;
+  Word word(const toml::node& node, const std::string& key) const {
+    return {toml_text(node), place_in(path_, node.source()) + ": " + key};
+  }
+
+  bool is_group(const std::string& key) const {
+    return std::find(groups_.begin(), groups_.end(), key) != groups_.end();
+  }
+
+  bool is_option(const std::string& name) const {
+    return std::find(options_.begin(), options_.end(), name) != options_.end();
+  }
+
+  // Those that have such an option: "[serve] or [rpc]".
+  std::string tables_of(const std::string& key) const {
+    std::string tables;
+    for (const std::string& group : groups_) {
+      if (is_option(group + "." + key)) tables += (tables.empty() ? "[" : " or [") + group + "]";
+    }
+    return tables;
+  }
+
+  Status read_setting(const Setting& setting, const toml::node& node) {
+    const bool is_list =
+        setting.kind == Setting::Kind::Seeds || setting.kind == Setting::Kind::List;
+    if (!is_list || !node.is_array()) return read_value(setting, node);
+    for (const auto& item : *node.as_array()) {
+      if (Status read = read_value(setting, item); !read) return read;
     }
     return Done{};
   }
 
+  Status read_value(const Setting& setting, const toml::node& node) {
+    const bool is_seed = setting.kind == Setting::Kind::Seeds;
+    if (const char* wrong = complaint(node, setting.kind)) {
+      return at(node, (is_seed ? "a seed" : setting.key()) + " " + wrong);
+    }
+    if (is_seed) {
+      told_.seeds.push_back(word(node, "seeds"));
+    } else if (setting.kind == Setting::Kind::List && told_.words.contains(setting.name)) {
+      told_.words[setting.name].text += "," + toml_text(node);
+    } else {
+      told_.words[setting.name] = word(node, setting.key());
+    }
+    return Done{};
+  }
+
+  Status read_option(const std::string& option, const toml::node& value) {
+    if (!value.is_value()) return at(value, option + " must be one value");
+    // 2.000 is two for TOML, and two thousand for many people.
+    if (value.is_floating_point()) {
+      const std::string line = line_at(text_, value.source());
+      if (trimmed(line.substr(0, line.find('#'))).ends_with(".000")) {
+        return at(value, option + " must be written without a point");
+      }
+    }
+    told_.options.push_back({option, {toml_text(value), place_in(path_, value.source())}});
+    return Done{};
+  }
+
   // A table named after an option group.
-  Status read_table(const std::string& key, const toml::table& table) {
-    if (std::find(groups_.begin(), groups_.end(), key) == groups_.end()) {
-      return invalid("unknown table [" + key + "]");
+  Status read_table(const std::string& group, const toml::table& table) {
+    if (!is_group(group)) {
+      const std::string meant = nearest(group, groups_);
+      return at(table, "unknown table [" + group + "]; " +
+                           (meant.empty() ? "settings stand above the first table"
+                                          : "is [" + meant + "] meant?"));
     }
     for (const auto& [name, value] : table) {
-      const std::string option = key + "." + std::string(name.str());
-      if (!value.is_value()) return invalid(option + " must be one value");
-      told_.options.push_back({option, {toml_text(value), path_}});
+      const std::string key = normal_key(name.str()), option = group + "." + key;
+      if (setting_of(key) != nullptr || is_group(key)) {
+        return at(value, key + " belongs above the first table, not in [" + group + "]");
+      }
+      if (const std::string tables = tables_of(key); !tables.empty() && !is_option(option)) {
+        return at(value, key + " belongs in the table " + tables + ", not in [" + group + "]");
+      }
+      if (Status read = read_option(option, value); !read) return read;
     }
     return Done{};
   }
 
   const std::string path_;
+  const std::string& text_;
   const std::vector<std::string>& groups_;
+  const std::vector<std::string>& options_;
   Told told_;
 };
 
 }  // namespace
 
-Result<Told> read_config_file(const std::string& path, const std::vector<std::string>& groups) {
+Result<Told> read_config_file(const std::string& path, const std::vector<std::string>& groups,
+                              const std::vector<std::string>& options) {
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) return invalid(path + " is a directory");
   const auto text = text_of(path);
   if (!text) return text.error();
-  Reader reader(path, groups);
+  Reader reader(path, *text, groups, options);
   try {
     const toml::table table = toml::parse(*text, path);
     for (const auto& [key, value] : table) {
       const Status read = reader.read(std::string(key.str()), value);
-      if (!read.ok()) return invalid(path + ": " + read.error().message);
+      if (!read.ok()) return read.error();
     }
   } catch (const toml::parse_error& e) {
-    return invalid(path + ": " + what_is_wrong(*text, e));
+    return invalid(place_in(path, e.source()) + ": " + what_is_wrong(*text, e));
   }
   return reader.told();
 }

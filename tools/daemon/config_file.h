@@ -10,7 +10,9 @@
 
 namespace parley::daemon {
 
-// `groups`: the names of the option groups. The error names the file and what is wrong in it.
-Result<Told> read_config_file(const std::string& path, const std::vector<std::string>& groups);
+// `groups`: the names of the option groups; `options`: those of their options, for advice.
+// The error names the file and what is wrong in it.
+Result<Told> read_config_file(const std::string& path, const std::vector<std::string>& groups,
+                              const std::vector<std::string>& options = {});
 
 }  // namespace parley::daemon

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <map>
 
+#include "api/node/option_names.h"
 #include "base/address.h"
 #include "base/text.h"
 #include "tools/daemon/config_file.h"
@@ -80,6 +81,10 @@ Status apply_addresses(const Told& told, api::NodeConfig& node) {
     if (!place) return wrong(*word, place.error());
     node.advertise = std::move(*place);
   }
+  if (const Word* word = told.find("allowed-hosts")) {
+    const Status allowed = node.allow_hosts(word->text);
+    if (!allowed) return wrong(*word, allowed.error());
+  }
   for (const Word& word : told.seeds) {
     const auto seeds = parse_places(word.text, node.peer_port);
     if (!seeds) return wrong(word, seeds.error());
@@ -132,11 +137,15 @@ Status apply_words(const Told& told, DaemonConfig& config) {
 
 // The table of docs/options.md.
 void print_options(const api::NodeConfig& node) {
-  std::printf("| option | default | bounds | what it does |\n|---|---|---|---|\n");
+  std::printf(
+      "| option | default | bounds | what it does | former name |\n|---|---|---|---|---|\n");
   for (const OptionGroup* group : node.groups()) {
     for (const OptionBase* option : group->options()) {
-      std::printf("| `%s.%s` | %s | %s | %s |\n", group->name().c_str(), option->name().c_str(),
-                  option->text().c_str(), option->bounds_text().c_str(), option->doc().c_str());
+      const std::string name = group->name() + "." + option->name();
+      const std::string first = api::first_option_name(name);
+      const std::string former = first == name ? "" : "`" + first + "` ";
+      std::printf("| `%s` | %s | %s | %s | %s|\n", name.c_str(), option->text().c_str(),
+                  option->bounds_text().c_str(), option->doc().c_str(), former.c_str());
     }
   }
 }
@@ -151,30 +160,36 @@ struct Flags {
 };
 
 void declare(CLI::App& app, Flags& flags) {
-  app.add_option("--config", flags.config_file, "TOML file");
+  app.set_help_flag("-h,--help", "Print this help and exit.");
+  app.add_option("--config", flags.config_file, "Read settings from this TOML file.")
+      ->type_name("FILE");
   for (const Setting& setting : all_settings()) {
     const std::string flag = "--" + setting.name;
     switch (setting.kind) {
       case Setting::Kind::Text:
       case Setting::Kind::Number:
-        app.add_option(flag, flags.texts[setting.name], setting.doc);
+        app.add_option(flag, flags.texts[setting.name], setting.doc)
+            ->type_name(setting.placeholder);
         break;
       case Setting::Kind::Switch:
         app.add_flag(flag, flags.switches[setting.name], setting.doc);
         break;
       default:
-        app.add_option(flag, flags.lists[setting.name], setting.doc)->allow_extra_args(false);
+        app.add_option(flag, flags.lists[setting.name], setting.doc)
+            ->type_name(setting.placeholder)
+            ->allow_extra_args(false);
     }
   }
-  app.add_flag("--check-config", flags.check_only, "Check everything said and exit");
-  app.add_flag("--print-options", flags.print_options, "Print every tuning option and exit");
-  app.set_version_flag("--version", std::string("parleyd ") + PARLEY_VERSION);
+  app.add_flag("--check-config", flags.check_only,
+               "Check flags, variables and the file, and exit.");
+  app.add_flag("--print-options", flags.print_options, "Print all tuning options and exit.");
+  app.set_version_flag("--version", std::string("parleyd ") + PARLEY_VERSION)
+      ->description("Print the version and exit.");
   app.footer(
-      "What a flag says, a variable or a line of the file may say too: --data-dir DIR\n"
-      "is PARLEYD_DATA_DIR=DIR or data_dir = \"DIR\"; --set membership.probe_interval=2s\n"
-      "is PARLEYD_MEMBERSHIP__PROBE_INTERVAL=2s or, in the table [membership],\n"
-      "probe_interval = \"2s\".\n"
-      "Flags win over variables, and these over the file.");
+      "Defaults are in brackets. A setting can also be an environment variable or a\n"
+      "line of the file: --data-dir DIR is PARLEYD_DATA_DIR=DIR or data_dir = \"DIR\".\n"
+      "Likewise, --set serve.drain=5s is PARLEYD_SERVE__DRAIN=5s, or drain = \"5s\" in\n"
+      "the table [serve]. Flags override variables, and variables override the file.");
 }
 
 Result<Told> told_by(const CLI::App& app, const Flags& flags) {
@@ -189,6 +204,9 @@ Result<Told> told_by(const CLI::App& app, const Flags& flags) {
     if (option->count() == 0) continue;
     if (setting.kind == Setting::Kind::Switch) {
       told.words[setting.name] = {flags.switches.at(setting.name) ? "true" : "false", flag};
+    } else if (setting.kind == Setting::Kind::List) {
+      Word& word = told.words[setting.name] = {"", flag};
+      for (const std::string& value : flags.lists.at(setting.name)) word.text += value + ",";
     } else if (setting.kind == Setting::Kind::Seeds) {
       for (const std::string& value : flags.lists.at(setting.name)) {
         told.seeds.push_back({value, flag});
@@ -204,16 +222,26 @@ Result<Told> told_by(const CLI::App& app, const Flags& flags) {
   return told;
 }
 
+// Neither variables nor the keys of a file have an order that could say which name wins.
+Status check_one_name_each(const Told& told) {
+  for (const OptionWord& former : told.options) {
+    const std::string current = api::current_option_name(former.name);
+    if (current == former.name || current == api::first_option_name(current)) continue;
+    for (const OptionWord& other : told.options) {
+      if (other.name != current || other.value.text == former.value.text) continue;
+      return wrong(former.value, invalid(former.name + " is the same option as " + current +
+                                         " in " + other.value.source + "; keep one"));
+    }
+  }
+  return Done{};
+}
+
 // Flags, then variables, then the file that either of them names.
 Result<Told> gather(const CLI::App& app, const Flags& flags,
                     const std::vector<std::string>& variables, const api::NodeConfig& node) {
   std::vector<std::string> groups, options;
-  for (const OptionGroup* group : node.groups()) {
-    groups.push_back(group->name());
-    for (const OptionBase* option : group->options()) {
-      options.push_back(group->name() + "." + option->name());
-    }
-  }
+  for (const OptionGroup* group : node.groups()) groups.push_back(group->name());
+  for (const auto& [name, value] : node.option_values()) options.push_back(name);
   auto told = told_by(app, flags);
   if (!told) return told;
   const auto environment = read_environment(variables, options);
@@ -221,6 +249,7 @@ Result<Told> gather(const CLI::App& app, const Flags& flags,
   for (const std::string& warning : environment->warnings) {
     std::fprintf(stderr, "parleyd: %s\n", warning.c_str());
   }
+  if (const Status once = check_one_name_each(environment->told); !once) return once.error();
   told->add_beneath(environment->told);
   if (app.get_option("--config")->count() > 0 && flags.config_file.empty()) {
     return invalid("--config must not be empty");
@@ -230,8 +259,9 @@ Result<Told> gather(const CLI::App& app, const Flags& flags,
   if (said.empty()) return told;
   const auto path = home_path(said);
   if (!path) return invalid("--config: " + path.error().message);
-  const auto file = read_config_file(*path, groups);
+  const auto file = read_config_file(*path, groups, options);
   if (!file) return file.error();
+  if (const Status once = check_one_name_each(*file); !once) return once.error();
   told->add_beneath(*file);
   return told;
 }
@@ -251,6 +281,7 @@ Status apply(const Told& told, DaemonConfig& config) {
   for (const OptionWord& option : told.options) {
     const Status set = node.set_option(option.name, option.value.text);
     if (!set) return wrong(option.value, set.error());
+    config.typed_options.insert(option.name);
   }
   return node.check();
 }

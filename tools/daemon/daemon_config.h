@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ struct DaemonConfig {
   api::NodeConfig node;
   LogLevel log_level = LogLevel::Info;
   bool check_only = false;
+  std::set<std::string> typed_options;  // the names by which tuning options were set
   // As they were said; in `node` the start settles both.
   std::optional<Endpoint> advertise;
   std::string console_token;

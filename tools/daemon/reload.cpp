@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/node/option_names.h"
 #include "base/server_output.h"
 
 namespace parley::daemon {
@@ -14,29 +15,29 @@ namespace {
 
 // Read from the NodeConfig whenever they count, and by one floor only. The others went into
 // something that was built at the start, or were told to other nodes (docs/options.md).
-constexpr std::array<std::string_view, 26> kLive = {"serve.connections_most",
-                                                    "serve.first_message_most",
-                                                    "serve.message_most",
-                                                    "serve.unread_most",
-                                                    "serve.timeout_most",
+constexpr std::array<std::string_view, 26> kLive = {"serve.max_connections",
+                                                    "serve.first_message_timeout",
+                                                    "serve.message_timeout",
+                                                    "serve.send_timeout",
+                                                    "serve.max_timeout",
                                                     "serve.drain",
                                                     "rpc.dial_timeout",
-                                                    "rpc.unsent_bytes_most",
-                                                    "rpc.calls_most",
+                                                    "rpc.max_unsent_bytes",
+                                                    "rpc.max_calls",
                                                     "membership.sync_interval",
-                                                    "membership.clock_off_most",
-                                                    "replication.key_bytes_most",
-                                                    "replication.replica_patience",
+                                                    "membership.max_clock_offset",
+                                                    "replication.max_key_bytes",
+                                                    "replication.replica_timeout",
                                                     "replication.read_hedge",
-                                                    "replication.pass_hedge",
-                                                    "replication.hint_bytes_most",
-                                                    "replication.hint_age_most",
-                                                    "replication.in_flight_most",
-                                                    "replication.write_bytes_most",
+                                                    "replication.forward_hedge",
+                                                    "replication.max_hint_bytes",
+                                                    "replication.max_hint_age",
+                                                    "replication.max_in_flight",
+                                                    "replication.max_write_bytes",
                                                     "repair.call_timeout",
                                                     "repair.batch_bytes",
                                                     "repair.list_keys",
-                                                    "repair.background_most",
+                                                    "repair.max_background_repairs",
                                                     "repair.hint_retry",
                                                     "repair.hint_batches_in_flight",
                                                     "log-level"};
@@ -53,6 +54,8 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
   const api::NodeConfig& node = config.node;
   std::string seeds;
   for (const Endpoint& seed : node.seeds) seeds += (seeds.empty() ? "" : ",") + to_text(seed);
+  std::string hosts;
+  for (const std::string& host : node.allowed_hosts) hosts += (hosts.empty() ? "" : ",") + host;
   std::vector<ShownSetting> out = {
       {"log-level", text_of(config.log_level)},
       {"data-dir", node.data_dir},
@@ -63,6 +66,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"http-port", std::to_string(node.http_port)},
       {"api-port", std::to_string(node.api_port)},
       {"redis-port", std::to_string(node.redis_port)},
+      {"allowed-hosts", hosts},
       {"seeds", seeds},
       {"found", node.found ? "true" : "false"},
       {"replace", node.replace},
@@ -95,18 +99,24 @@ void take_changes(DaemonConfig& running, const DaemonConfig& read, const Logger&
     if (from == to) continue;
     const bool live = std::find(kLive.begin(), kLive.end(), name) != kLive.end();
     if (live && name.find('.') != std::string::npos) (void)running.node.set_option(name, to);
+    // A search of the log for the name in the operator's file finds the line.
+    const std::string first = api::first_option_name(name);
+    const bool by_first =
+        running.typed_options.contains(first) || read.typed_options.contains(first);
+    const std::string& typed = by_first ? first : name;
     if (live) {
-      log.info("daemon.option_changed", {{"option", name}, {"from", from}, {"to", to}});
+      log.info("daemon.option_changed", {{"option", typed}, {"from", from}, {"to", to}});
       ++changed;
     } else if (name == "console-token") {  // a secret
       log.warn("daemon.needs_restart", {{"option", name}});
       ++waiting;
     } else {
-      log.warn("daemon.needs_restart", {{"option", name}, {"from", from}, {"to", to}});
+      log.warn("daemon.needs_restart", {{"option", typed}, {"from", from}, {"to", to}});
       ++waiting;
     }
   }
   log.info("daemon.reloaded", {{"changed", changed}, {"need_restart", waiting}});
+  running.typed_options = read.typed_options;
   running.log_level = read.log_level;
   set_log_level(running.log_level);
 }

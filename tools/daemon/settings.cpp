@@ -23,40 +23,60 @@ std::string Setting::key() const {
 const std::vector<Setting>& all_settings() {
   using Kind = Setting::Kind;
   static const std::vector<Setting> settings = {
-      {"data-dir", Kind::Text, "Where this node keeps everything [parley-data]"},
+      {"data-dir", Kind::Text, "Keep all data of this node here. [parley-data]", "DIR"},
       {"listen", Kind::Text,
-       "Address to listen on; 0.0.0.0 or :: means every address of this machine [127.0.0.1]"},
+       "Listen on this address. 0.0.0.0 or :: means every address of this machine. [127.0.0.1]",
+       "ADDRESS"},
       {"advertise", Kind::Text,
-       "ADDRESS[:PORT] of the peer port as others reach it, if that is not where this node "
-       "listens; "
-       "a name is resolved at the start"},
-      {"client-port", Kind::Number, "Clients: Cap'n Proto RPC [7400]"},
-      {"peer-port", Kind::Number, "Other nodes: TCP and UDP [7401]"},
-      {"http-port", Kind::Number, "/console, /metrics, /healthz, /readyz [7402]"},
+       "Tell other nodes to reach the peer port here, if that is not where this node listens. "
+       "A name is resolved at the start.",
+       "HOST[:PORT]"},
+      {"client-port", Kind::Number,
+       "Serve `parley` and the client library (Cap'n Proto RPC) on this port. [7400]", "PORT"},
+      {"peer-port", Kind::Number, "Talk to other nodes on this port, over TCP and UDP. [7401]",
+       "PORT"},
+      {"http-port", Kind::Number,
+       "Serve /console, /metrics, /healthz and /readyz on this port. [7402]", "PORT"},
       {"api-port", Kind::Number,
-       "Keys and values over HTTP; 0: none [7404, or none where that is taken]"},
-      {"redis-port", Kind::Number, "Keys and values for programs that speak to Redis [none]"},
-      {"seed", Kind::Seeds, "HOST[:PORT] of a node's peer port; several with commas; repeatable"},
-      {"found", Kind::Switch, "Found the cluster even though there are seeds"},
+       "Serve keys and values over HTTP on this port. 0 turns it off. [7404, if that is free]",
+       "PORT"},
+      {"redis-port", Kind::Number, "Serve the Redis protocol on this port. [off]", "PORT"},
+      {"allowed-hosts", Kind::List,
+       "Let the HTTP API and the console accept these names in the Host header, as a proxy may "
+       "send them. Use commas or repeat the flag.",
+       "NAME"},
+      {"seed", Kind::Seeds,
+       "Find the cluster through the peer ports of these nodes. Use commas or repeat the flag.",
+       "HOST[:PORT]"},
+      {"found", Kind::Switch, "Create a new cluster even though there are seeds."},
       {"replace", Kind::Text,
-       "Address or node id of a member that is lost: while --data-dir is empty, this node takes "
-       "its "
-       "place"},
-      {"cluster", Kind::Text, "Name of the cluster [parley]"},
+       "Take the place of the lost member with this address or node id. This applies only "
+       "while --data-dir is empty.",
+       "NODE"},
+      {"cluster", Kind::Text, "Create or join the cluster of this name. [parley]", "NAME"},
       {"conflict-rule", Kind::Text,
-       "Conflict rule, if this node founds the cluster: siblings, or lww (the last writer wins; "
-       "concurrent "
-       "writes are lost) [siblings]"},
-      {"rack", Kind::Text, "Rack of this node [default]"},
-      {"dc", Kind::Text, "Data centre of this node [default]"},
-      {"vnodes", Kind::Number, "Virtual nodes of this node, 1..1024 [64]"},
-      {"set", Kind::Options, "GROUP.NAME=VALUE of a tuning option; repeatable"},
-      {"log-level", Kind::Text, "debug, info, warn or error [info]"},
-      {"allow-faults", Kind::Switch, "Let `parley fault` break this node"},
+       "Choose what a new cluster does with concurrent writes: siblings keeps them all; with "
+       "lww the last writer wins and the others are lost. [siblings]",
+       "RULE"},
+      {"rack", Kind::Text, "Put this node into this rack. [default]", "NAME"},
+      {"dc", Kind::Text, "Put this node into this data centre. [default]", "NAME"},
+      {"vnodes", Kind::Number,
+       "Give this node N virtual nodes, from 1 to 1024. Its share of the data grows with them. "
+       "[64]",
+       "N"},
+      {"set", Kind::Options,
+       "Set a tuning option, such as serve.max_connections=2000. Use commas or repeat the "
+       "flag.",
+       "GROUP.NAME=VALUE"},
+      {"log-level", Kind::Text, "Log from this level up: debug, info, warn or error. [info]",
+       "LEVEL"},
+      {"allow-faults", Kind::Switch, "Let `parley fault` inject faults into this node."},
       {"console-token", Kind::Text,
-       "Secret of at least 16 bytes that the console must send to inject faults; needs "
-       "--allow-faults [made anew at each start, in DATA-DIR/console-token]"},
-      {"insecure", Kind::Switch, "Allow an address that is not loopback"}};
+       "Let the console inject faults with this secret of at least 16 characters. It needs "
+       "--allow-faults. [a new one at each start, in DIR/console-token]",
+       "SECRET"},
+      {"insecure", Kind::Switch,
+       "Allow an address that is not loopback. Whoever reaches it can read and write all data."}};
   return settings;
 }
 

@@ -10,10 +10,11 @@
 namespace parley::daemon {
 
 struct Setting {
-  enum class Kind { Text, Number, Switch, Seeds, Options };
+  enum class Kind { Text, Number, Switch, List, Seeds, Options };
   std::string name;  // as the flag has it: "data-dir"
   Kind kind;
   std::string doc;
+  std::string placeholder = {};  // for its value in the help: "DIR"
 
   std::string variable() const;  // PARLEYD_DATA_DIR
   std::string key() const;       // data_dir

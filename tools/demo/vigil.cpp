@@ -5,9 +5,8 @@
 namespace parley::demo {
 
 std::vector<std::string> Vigil::flags() {
-  return {
-      "--set", "membership.probe_interval=500ms", "--set", "membership.probe_timeout=250ms",
-      "--set", "membership.suspicion_factor=2",   "--set", "membership.suspicion_factor_most=2"};
+  return {"--set", "membership.probe_interval=500ms", "--set", "membership.probe_timeout=250ms",
+          "--set", "membership.suspicion_factor=2",   "--set", "membership.max_suspicion_factor=2"};
 }
 
 Vigil::Vigil(Scene& scene) : scene_(scene) {

@@ -26,11 +26,12 @@ roff() {
     { sub(/^ +/, ""); print }'
 }
 
-# One row of the table of tuning options: | `name` | default | bounds | what it does |
+# One row of the table of tuning options: | `name` | default | bounds | what it does | `former name` |
 options() {
   "$program" --print-options | awk -F ' *[|] *' '
     NR > 2 { gsub(/`/, ""); gsub(/-/, "\\-")
-             print ".TP\n\\fB" $2 "\\fR [" $3 "; " $4 "]\n" $5 }'
+             print ".TP\n\\fB" $2 "\\fR [" $3 "; " $4 "]\n" $5
+             if ($6 != "") print "Its former name " $6 " works too." }'
 }
 
 # Every verb, also those below another, as the completion script has them: /hints/drop

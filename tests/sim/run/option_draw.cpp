@@ -4,6 +4,7 @@
 #include <cmath>
 #include <map>
 
+#include "api/node/option_names.h"
 #include "base/check.h"
 
 namespace parley::sim {
@@ -18,11 +19,11 @@ struct Range {
 const std::map<std::string, Range> kRanges = {
     // Where the code takes other ways at the ends.
     {"storage.checkpoint_pages", {"100", "4000"}},
-    {"storage.group_most", {"1", "1024"}},
+    {"storage.max_commit_writes", {"1", "1024"}},
     {"storage.memory_bytes", {"0", "65536"}},
     {"replication.epoch_lease", {"16", "4096"}},
-    {"replication.replica_patience", {"20ms", "1s"}},
-    {"replication.pass_hedge", {"20ms", "600ms"}},
+    {"replication.replica_timeout", {"20ms", "1s"}},
+    {"replication.forward_hedge", {"20ms", "600ms"}},
     {"replication.read_hedge", {"1ms", "100ms"}},
     {"repair.batch_bytes", {"1024", "65536"}},
     {"repair.list_keys", {"16", "1024"}},
@@ -32,21 +33,21 @@ const std::map<std::string, Range> kRanges = {
     {"membership.probe_interval", {"400ms", "1500ms"}},
     {"repair.sync_interval", {"500ms", "10s"}},
     // A run waits for whoever waits for so long (copies.cpp).
-    {"membership.copy_patience", {"1s", "60s"}},
+    {"membership.takeover_timeout", {"1s", "60s"}},
     // What clocks drift apart in a run must stay below.
-    {"membership.clock_off_most", {"4s", "10s"}},
+    {"membership.max_clock_offset", {"4s", "10s"}},
 };
 
 // Hints that age at once: then anti-entropy alone repairs.
-constexpr const char* kHintAge = "replication.hint_age_most";
+constexpr const char* kHintAge = "replication.max_hint_age";
 
 // What is past them is overloaded, which no core may be.
-constexpr std::pair<const char*, const char*> kTight[] = {{"storage.write_queue_most", "16"},
-                                                          {"storage.read_queue_most", "16"},
-                                                          {"rpc.calls_most", "16"},
-                                                          {"replication.in_flight_most", "2"},
-                                                          {"replication.hint_bytes_most", "65536"},
-                                                          {"repair.background_most", "1"}};
+constexpr std::pair<const char*, const char*> kTight[] = {{"storage.max_queued_writes", "16"},
+                                                          {"storage.max_queued_reads", "16"},
+                                                          {"rpc.max_calls", "16"},
+                                                          {"replication.max_in_flight", "2"},
+                                                          {"replication.max_hint_bytes", "65536"},
+                                                          {"repair.max_background_repairs", "1"}};
 
 double number(Duration value) { return static_cast<double>(value.count()); }
 double number(std::uint64_t value) { return static_cast<double>(value); }
@@ -97,20 +98,24 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
   for (OptionGroup* group : config.groups()) {
     for (OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();
-      Random random = draw("option " + name);
+      // A seed draws the same values after an option is renamed.
+      const std::string label = api::first_option_name(name);
+      Random random = draw("option " + label);
       const auto luck = random.below(4);
       if (luck >= 2 || name == kHintAge) continue;
-      const double chance = position(luck == 0 ? random : draw(name + " of " + address));
+      const double chance = position(luck == 0 ? random : draw(label + " of " + address));
       const std::string usual = option->text();
       turn(*option, name, chance);
       // Two options may not go together.
       if (!config.check().ok()) PARLEY_CHECK(option->set_text(usual).ok());
     }
   }
-  if (draw(kHintAge).below(3) == 0) PARLEY_CHECK(config.set_option(kHintAge, "1s").ok());
+  if (draw(api::first_option_name(kHintAge)).below(3) == 0)
+    PARLEY_CHECK(config.set_option(kHintAge, "1s").ok());
   if (mode != Mode::Safety || draw("tight").below(8) != 0) return;
   for (const auto& [name, least] : kTight) {
-    if (draw(name).below(2) == 0) PARLEY_CHECK(config.set_option(name, least).ok());
+    if (draw(api::first_option_name(name)).below(2) == 0)
+      PARLEY_CHECK(config.set_option(name, least).ok());
   }
 }
 
@@ -119,7 +124,8 @@ void restore_size_limits(api::NodeConfig& config) {
   for (const OptionGroup* group : usual.groups()) {
     for (const OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();
-      if (name.ends_with("_bytes_most")) PARLEY_CHECK(config.set_option(name, option->text()).ok());
+      if (option->name().starts_with("max_") && name.ends_with("_bytes"))
+        PARLEY_CHECK(config.set_option(name, option->text()).ok());
     }
   }
 }

@@ -49,7 +49,7 @@ TEST_CASE("option draw: some seed turns each option, some turns it for one node 
   for (const auto& [name, text] : usual) {
     INFO(name);
     CHECK(turned.contains(name));
-    CHECK((alone.contains(name) || name == "replication.hint_age_most"));
+    CHECK((alone.contains(name) || name == "replication.max_hint_age"));
   }
 }
 
@@ -59,7 +59,7 @@ TEST_CASE("option draw: the same seed draws the same, another one others", "[opt
 }
 
 TEST_CASE("option draw: only safety runs have queues that fill", "[option_draw]") {
-  const std::string queue = "replication.in_flight_most";
+  const std::string queue = "replication.max_in_flight";
   std::size_t tight = 0;
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     tight += drawn(seed, "127.0.0.1").at(queue) == "2" ? 1 : 0;

@@ -310,7 +310,7 @@ TEST_CASE("client port: the client that is quiet longest gives way, and comes ba
   const auto refused = second->get("k");
   REQUIRE(refused.error);
   CHECK(refused.error->message.find("as many clients as it may (1)") != std::string::npos);
-  CHECK(refused.error->message.find("raise serve.connections_most") != std::string::npos);
+  CHECK(refused.error->message.find("raise serve.max_connections") != std::string::npos);
   CHECK(soon([&] { return second->get("k").found; }));
   CHECK(node.metric("client_connections_displaced_total") == 1);
   CHECK(node.metric("client_connections_refused_total") > 0);

@@ -1,5 +1,6 @@
 #include "api/server/connection_room.h"
 
+#include "api/kv/serve_options.h"
 #include "base/log_pause.h"
 #include "tests/catch.h"
 
@@ -75,6 +76,17 @@ TEST_CASE("log pause: the first time, then once in a pause with how often", "[ap
   for (int i = 1; i < 60; ++i) CHECK(pause.count(start + i * 1s) == std::nullopt);
   CHECK(pause.count(start + 60s) == 60);
   CHECK(pause.count(start + 600s) == 1);
+}
+
+TEST_CASE("connection room: the HTTP API takes thousands where descriptors allow", "[api][room]") {
+  const ServeOptions usual;
+  for (const std::size_t files : {1024U, 1500U, 4096U, 65536U}) {
+    const ConnectionRoom room =
+        room_for_connections(files, 2, usual.connections_most(), usual.api_connections_most());
+    CHECK(room.api + room.clients + room.operators + room.monitors + 50 <= files);
+    if (files >= 1500) CHECK(room.clients == 1024);
+    if (files >= 4096) CHECK(room.api > 2900);
+  }
 }
 
 }  // namespace

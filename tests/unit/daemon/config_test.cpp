@@ -5,7 +5,10 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <map>
 
+#include "api/node/option_names.h"
+#include "base/text.h"
 #include "tests/catch.h"
 #include "tools/daemon/config_file.h"
 #include "tools/daemon/daemon_config.h"
@@ -312,4 +315,116 @@ TEST_CASE("configuration: ~ is a home, unless a directory is called so") {
   CHECK(*home_path(" data ") == " data ");  // likewise
   CHECK(*home_path(" other ") == "other");
   std::filesystem::current_path(before);
+}
+
+TEST_CASE("configuration: a mistake in the file is named with its line and its remedy") {
+  Files files;
+  for (const auto& [text, says] : std::vector<std::pair<std::string, std::string>>{
+           {"listen = 127.0.0.1", "the value needs quotes: listen = \"...\""},
+           {"data_dir = /var/lib/parley  # it's here\r", "the value needs quotes"},
+           {"cluster = test", "the value needs quotes"},
+           {"serve.drain = 5s", "the value needs quotes"},
+           {"found = True", "write true or false"},
+           {"vnodes = 1,000", "write a number without commas"},
+           {"serve.max_calls = 2.000", "serve.max_calls must be written without a point"},
+           {"seeds = [10.0.0.1, db2]", "write a list"},
+           {"seeds = \"a\", \"b\"", "write a list"},
+           {"rack =", "rack has no value"},
+           {"rack = \"a", "a quote is not closed"},
+           {"rack = \"a\";", "remove the ';'"},
+           {"rack = 'a' vnodes = 1", "write one key = value"},
+           {"rack = 'a'\rvnodes = 1", "save it with the line ends"},
+           {std::string("r\0a\0", 4), "save it as UTF-8"},
+           {"rack\u00a0= 'a'", "it has an invisible character"},
+           {R"(data_dir = "C:\data")", "a value with a backslash"},
+           {"; a note", "a comment begins with #"},
+           {"vnodes = 1 // a note", "a comment begins with #"},
+           {"rack: a", "this file must be TOML"},
+           {"--rack=a", "this file must be TOML"},
+           {"export PARLEYD_RACK=a", "this file must be TOML"},
+           {"dc = 'b'", "this key or table is given twice"},
+           {"[serve", "write the name of a table"},
+           {"[[serve]]", "write this table as [serve]"},
+           {"[server]", "unknown table [server]; is [serve] meant?"},
+           {"drain = '1s'", "drain belongs in the table [serve]"},
+           {"rpc.drain = '1s'", "drain belongs in the table [serve], not in [rpc]"},
+           {"rpc.listen = '::1'", "listen belongs above the first table"}}) {
+    const auto read = read_config_file(files.config("dc = 'a'\n" + text + "\n")[1],
+                                       {"serve", "rpc"}, {"serve.drain"});
+    const std::string message = read ? "" : read.error().message;
+    INFO(text << "\n" << message);
+    CHECK(message.find("(line 2): " + says) != std::string::npos);
+  }
+}
+
+TEST_CASE("configuration: allowed hosts are a list of names") {
+  Files files;
+  const Words hosts = {"a_b", "db.example.com"};
+  CHECK(read({"--allowed-hosts", "a_b,10.0.0.1", "--allowed-hosts", "DB.example.com:80"})
+            ->config.node.allowed_hosts == hosts);
+  CHECK(read({}, {"PARLEYD_ALLOWED_HOSTS=a_b db.example.com"})->config.node.allowed_hosts == hosts);
+  CHECK(
+      read(files.config("allowed_hosts = ['a_b', 'db.example.com']"))->config.node.allowed_hosts ==
+      hosts);
+  for (const char* wrong : {"*", ".example.com", "http://db"}) {
+    CHECK(read({"--allowed-hosts", wrong})->ended == 2);
+  }
+}
+
+TEST_CASE("configuration: every released option name is taken in every way, and reported") {
+  const Words released = split_list(
+      "serve.connections_most serve.api_connections_most serve.calls_most "
+      "serve.first_message_most serve.message_most serve.unread_most serve.unread_bytes_most "
+      "serve.timeout_most serve.drain serve.io_uring rpc.silence_max rpc.dial_timeout "
+      "rpc.redial_most rpc.frame_bytes_most rpc.unsent_bytes_most rpc.calls_most "
+      "membership.probe_interval membership.probe_timeout membership.indirect_probes "
+      "membership.suspicion_factor membership.suspicion_factor_most membership.health_most "
+      "membership.dead_probe_interval membership.sync_interval membership.join_retry "
+      "membership.join_lease membership.copy_patience membership.clock_off_most "
+      "replication.key_bytes_most replication.value_bytes_most replication.siblings_most "
+      "replication.set_bytes_most replication.epoch_lease replication.replica_patience "
+      "replication.read_hedge replication.pass_hedge replication.hint_bytes_most "
+      "replication.hint_age_most replication.in_flight_most replication.write_bytes_most "
+      "replication.latency_half_life repair.sync_interval repair.call_timeout "
+      "repair.batch_bytes repair.copies_least repair.list_keys repair.background_most "
+      "repair.hint_retry repair.hints_least repair.hint_batches_in_flight "
+      "storage.write_queue_most storage.read_queue_most storage.queued_bytes_most "
+      "storage.group_most storage.gather storage.checkpoint_pages storage.memory_bytes "
+      "storage.survey_wait storage.free_bytes_least");
+  const api::NodeConfig usual;
+  std::map<std::string, std::string> other_values;
+  for (const OptionGroup* group : usual.groups()) {
+    for (const OptionBase* option : group->options()) {
+      const Words bounds = split_list(option->bounds_text());
+      other_values[group->name() + "." + option->name()] =
+          bounds.back() == option->text() ? bounds.front() : bounds.back();
+    }
+  }
+  // Their bounds would contradict another option.
+  other_values.at("membership.probe_timeout") = "10ms";
+  other_values.at("replication.max_set_bytes") = "2000000";
+  Files files;
+  for (const std::string& name : released) {
+    INFO(name);
+    const std::string current = api::current_option_name(name), value = other_values.at(current);
+    Setting variable{name, Setting::Kind::Options, ""};
+    variable.name.replace(name.find('.'), 1, "__");
+    for (const auto& outcome :
+         {read({"--set", name + "=" + value}), read({}, {variable.variable() + "=" + value}),
+          read(files.config(name + " = '" + value + "'"))}) {
+      REQUIRE(outcome->ended == -1);
+      const auto values = outcome->config.node.option_values();
+      const std::map<std::string, std::string> reported(values.begin(), values.end());
+      CHECK(reported.at(name) == value);
+      CHECK(reported.at(current) == value);
+    }
+  }
+}
+
+TEST_CASE("configuration: two names of one option may not contradict each other in one place") {
+  Files files;
+  CHECK(read(files.config("[serve]\ncalls_most = 1\nmax_calls = 2"))->ended == 2);
+  CHECK(read({}, {"PARLEYD_SERVE__CALLS_MOST=1", "PARLEYD_SERVE__MAX_CALLS=2"})->ended == 2);
+  const auto layered = read(files.config("serve.max_calls = 2"), {"PARLEYD_SERVE__CALLS_MOST=1"});
+  CHECK(layered->config.node.serve.calls_most() == 1);
 }

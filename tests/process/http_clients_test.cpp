@@ -1,0 +1,54 @@
+// What proxies, monitors and scripts rely on, at a node that is configured as an operator does it.
+#include "tests/process/harness.h"
+#include "tests/process/sockets.h"
+
+using namespace parley;
+using namespace parley::process_test;
+
+namespace {
+
+bool holds(const std::string& text, const std::string& part) {
+  return text.find(part) != text.npos;
+}
+
+TEST_CASE("http clients: allowed hosts are served on both ports, and no others", "[http_api]") {
+  LocalCluster cluster({.nodes = 1, .flags = {"--allowed-hosts", "my_upstream,db.example.com"}});
+  REQUIRE(cluster.start());
+  const auto ask = [&](int port, const std::string& host) {
+    const std::string path = port == 7404 ? "/v1/status" : "/api/v1/ring";
+    const Exchange asked = send_tcp(cluster.address(0), port,
+                                    "GET " + path + " HTTP/1.0\r\nHost: " + host + "\r\n\r\n", 20s);
+    CHECK(asked.closed_by_peer);
+    return asked.answer;
+  };
+  for (const int port : {7402, 7404}) {
+    CHECK(ask(port, "my_upstream").starts_with("HTTP/1.1 200 "));
+    CHECK(ask(port, "DB.example.com.:8080").starts_with("HTTP/1.1 200 "));
+    const std::string other = ask(port, "x.db.example.com");
+    CHECK(other.starts_with("HTTP/1.1 403 "));
+    CHECK(holds(other, "--allowed-hosts x.db.example.com"));
+  }
+  CHECK(ask(7404, "db.example.com\r\nOrigin: http://db.example.com").starts_with("HTTP/1.1 403 "));
+}
+
+TEST_CASE("redis clients: the log names each refused command once", "[http_api]") {
+  LocalCluster cluster({.nodes = 1, .flags = {"--redis-port", "7403"}});
+  REQUIRE(cluster.start());
+  send_tcp(cluster.address(0), 7403, "SETEX k 1 v\r\nSETEX k 1 v\r\nINCR k\r\nQUIT\r\n", 20s);
+  REQUIRE(eventually(20s, [&] { return holds(cluster.log(0), "command=INCR"); }));
+  const std::string log = cluster.log(0), line = "redis.command_error command=SETEX";
+  CHECK(holds(log, line + " answer=\"NOTSUPPORTED SETEX: values do not expire here\""));
+  CHECK(log.find(line) == log.rfind(line));
+}
+
+TEST_CASE("option names: the JSON of parley info has the current and the former", "[http_api]") {
+  LocalCluster cluster({.nodes = 1, .flags = {"--set", "serve.calls_most=77,rpc.max_calls=88"}});
+  REQUIRE(cluster.start());
+  const Json options = cli_json(cluster, 0, {"info"}).json.at("options");
+  CHECK(options.at("serve.calls_most") == "77");
+  CHECK(options.at("serve.max_calls") == "77");
+  CHECK(options.at("rpc.calls_most") == "88");
+  CHECK(options.at("rpc.max_calls") == "88");
+}
+
+}  // namespace
