@@ -48,6 +48,8 @@ TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {
   REQUIRE(result.exit_code == 0);
   CHECK(result.out.find(" with 600 keys / ") != std::string::npos);
   CHECK(result.out.find(" with 20 keys, median") != std::string::npos);
+  CHECK(result.out.find("| × 20 keys |") != std::string::npos);
+  CHECK(result.out.find("\n| 100 B | get one | 2x1 | ") != std::string::npos);
 }
 
 TEST_CASE("load: Redis and etcd get the same mixes (large values, one replica down)", "[load]") {

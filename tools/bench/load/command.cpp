@@ -285,7 +285,15 @@ std::optional<Error> measure(const Asked& asked, const Plan& plan,
   return std::nullopt;
 }
 
-int run(Asked& asked, bool is_first) {
+// What the summary calls the other side; empty: there is none.
+std::string peer_of(const Asked& asked) {
+  if (asked.against == "redis") return "Redis";
+  if (asked.against == "etcd") return "etcd";
+  if (!asked.against.empty()) return "the other build";
+  return asked.against_keys > 0 ? fmt::format("{} keys", asked.against_keys) : "";
+}
+
+int run(Asked& asked, bool is_first, std::vector<SummaryRow>& summary) {
   const auto plan = understand(asked);
   if (!plan) return fail(plan.error());
   auto servers = make_sides(asked, *plan);
@@ -310,6 +318,7 @@ int run(Asked& asked, bool is_first) {
   }
   const auto failure = measure(asked, *plan, sides, report);
   report.print();
+  for (SummaryRow& row : report.summary()) summary.push_back(std::move(row));
   if (failure) return fail(*failure);
   return report.any_wrong() ? kWrong : 0;
 }
@@ -340,10 +349,14 @@ int run_load(int argc, char** argv) {
     return kUsage;
   }
   bool is_first = true;
+  int code = 0;
+  std::vector<SummaryRow> summary;
   for (Asked& scenario : scenarios_of(asked, app)) {
-    if (const int code = run(scenario, std::exchange(is_first, false)); code != 0) return code;
+    code = run(scenario, std::exchange(is_first, false), summary);
+    if (code != 0) break;
   }
-  return 0;
+  if (!asked.json) fmt::print("{}", markdown_summary(summary, peer_of(asked)));
+  return code;
 }
 
 }  // namespace parley::bench

@@ -126,20 +126,43 @@ void Report::print_side(std::size_t side) const {
 }
 
 // Of each round by itself, as the machine changes between them.
+std::optional<Row> Report::ratios_of(const Cell& ours, const Cell& theirs) const {
+  std::vector<Row> ratios(std::min(rounds_of(ours), rounds_of(theirs)));
+  if (ratios.empty()) return std::nullopt;
+  for (std::size_t i = 0; i < ratios.size(); ++i) {
+    for (std::size_t column = 0; column < Row::kColumns; ++column) {
+      ratios[i].values[column] =
+          loads_.at(ours).rounds[i].values[column] / loads_.at(theirs).rounds[i].values[column];
+    }
+  }
+  return median_of(ratios);
+}
+
+std::vector<SummaryRow> Report::summary() const {
+  std::vector<SummaryRow> out;
+  for (const Cell& cell : order_) {
+    if (cell.side != 0) continue;
+    const Loads& loads = loads_.at(cell);
+    SummaryRow row{population_, cell.work,     cell.shape, median_of(loads.rounds),
+                   {},          loads.trouble, {}};
+    for (const auto& [ours, theirs] : pairs_) {
+      if (ours != cell || !loads_.contains(theirs)) continue;
+      row.ratios = ratios_of(ours, theirs);
+      row.peer_trouble = loads_.at(theirs).trouble;
+    }
+    out.push_back(std::move(row));
+  }
+  return out;
+}
+
 void Report::print_ratios() const {
   fmt::print("{} / {}, median of the rounds' ratios\n", sides_[0], sides_[1]);
   fmt::print("{:<{}}{:<{}}{:<{}}  server us  p50 ms  p99 ms  requests/s  disk B/put\n", "",
              kWorkWidth, "", kWorkWidth, "", kShapeWidth);
   for (const auto& [ours, theirs] : pairs_) {
-    const auto ratio = [&, &a = loads_, &ours = ours, &theirs = theirs](Row::Column column) {
-      if (!a.contains(ours) || !a.contains(theirs)) return std::string("-");
-      const auto& first = a.at(ours).rounds;
-      const auto& second = a.at(theirs).rounds;
-      std::vector<double> ratios;
-      for (std::size_t i = 0; i < std::min(first.size(), second.size()); ++i) {
-        ratios.push_back(first[i].values[column] / second[i].values[column]);
-      }
-      return number(median(std::move(ratios)), 2);
+    const auto ratios = ratios_of(ours, theirs);
+    const auto ratio = [&ratios](Row::Column column) {
+      return ratios ? number(ratios->values[column], 2) : "-";
     };
     fmt::print("{:<{}}{:<{}}{:<{}}  {:>9}  {:>6}  {:>6}  {:>10}  {:>10}\n", ours.work, kWorkWidth,
                theirs.work, kWorkWidth, ours.shape, kShapeWidth, ratio(Row::ServerCpu),

@@ -3,11 +3,13 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "tools/bench/load/side.h"
+#include "tools/bench/load/summary.h"
 
 namespace parley::bench {
 
@@ -32,6 +34,8 @@ class Report {
   std::size_t rounds_of(const Cell& cell) const;
   bool any_wrong() const;
   void print() const;
+  // One row for each load of the first side.
+  std::vector<SummaryRow> summary() const;
 
  private:
   struct Loads {
@@ -39,6 +43,7 @@ class Report {
     Trouble trouble;
   };
   static Row median_of(const std::vector<Row>& rounds);
+  std::optional<Row> ratios_of(const Cell& ours, const Cell& theirs) const;
   void print_side(std::size_t side) const;
   void print_ratios() const;
 
