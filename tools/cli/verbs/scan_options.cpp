@@ -11,17 +11,20 @@ namespace parley::cli {
 namespace {
 
 void declare_filter(CLI::App& verb, CommandLine& line) {
-  verb.add_option("--prefix", line.scan.prefix, "Only keys that begin so")->type_name("TEXT");
+  verb.add_option("--prefix", line.scan.prefix, "Take only keys that begin with this text")
+      ->type_name("TEXT");
   verb.add_option("--match", line.scan.pattern,
-                  "Only keys that match: * is anything, ? one byte, [a-c] one of these")
+                  "Take only keys that match: * is any text, ? one byte, and [a-c] one of these")
       ->type_name("PATTERN");
 }
 
 void declare_shared(CLI::App& verb, std::string& level, CommandLine& line) {
-  verb.add_option("-c,--consistency", level,
-                  "all, quorum, one, any or a number [the keyspace's default]")
+  verb.add_option(
+          "-c,--consistency", level,
+          "Wait for this many replicas: all, quorum, one, any or a number [the keyspace's default]")
       ->type_name("LEVEL");
-  verb.add_option("-k,--keyspace", line.keyspace, "Keyspace [default]")->type_name("KEYSPACE");
+  verb.add_option("-k,--keyspace", line.keyspace, "Use this keyspace [default]")
+      ->type_name("KEYSPACE");
 }
 
 CLI::Option* declare_data_dir(CLI::App& verb, const char* doc, CommandLine& line) {
@@ -51,8 +54,8 @@ std::optional<std::string> understand_export(const TypedScan& typed, ScanWords& 
 
 void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, CommandLine& line) {
   CLI::App* scan = app.add_subcommand("scan", "List keys, in the order of their tokens");
-  scan->add_option("--limit", typed.limit, "So many at most [all]")->type_name("N");
-  scan->add_option("--from", typed.from, "Go on there, as an earlier scan said")
+  scan->add_option("--limit", typed.limit, "Set the maximum number of keys [all]")->type_name("N");
+  scan->add_option("--from", typed.from, "Continue at the token that an earlier scan printed")
       ->type_name("TOKEN");
   CLI::App* count = app.add_subcommand("count", "Count keys");
   CLI::App* out = app.add_subcommand("export", "Write keys and values to a file");
