@@ -101,6 +101,13 @@ TEST_CASE("load: it says when hot keys cannot take their share of the writes", "
   CHECK((result.out.find("% of the writes went to another key") != std::string::npos) == is_hot);
 }
 
+TEST_CASE("load: the program's help leads to it", "[load]") {
+  const auto help = local::run({kBench, GENERATE("--help", "-h")});
+  CHECK(help.exit_code == 0);
+  CHECK(help.out.find("parley-bench load") != std::string::npos);
+  CHECK(help.out.find("--benchmark_filter") != std::string::npos);
+}
+
 TEST_CASE("load: what it cannot do it says in one line", "[load]") {
   const std::vector<std::vector<std::string>> asked = {{"take"},
                                                        {"get:most"},

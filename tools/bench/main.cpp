@@ -2,6 +2,7 @@
 // `--cluster [SECONDS [NAME]]` loads five nodes by the client library.
 #include <benchmark/benchmark.h>
 
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 
@@ -15,6 +16,14 @@
 
 namespace parley::bench {
 namespace {
+
+constexpr const char* kHelp = R"(parley-bench: measure Parley on this machine
+
+  parley-bench load [OPTIONS]              Put load on nodes; see load --help
+  parley-bench --cluster [SECONDS [NAME]]  Load five nodes by the client library
+  parley-bench [OPTIONS]                   Run the micro-benchmarks
+
+The micro-benchmarks take the options of Google Benchmark:)";
 
 std::vector<ring::RingRecord> records_of(std::size_t nodes) {
   Random random(1);
@@ -122,6 +131,11 @@ int main(int argc, char** argv) {
   if (argc >= 2 && std::strcmp(argv[1], "--cluster") == 0) {
     return parley::bench::run_cluster_bench(argc >= 3 ? std::atof(argv[2]) : 3.0,
                                             argc >= 4 ? argv[3] : "");
+  }
+  if (argc == 2 && (std::strcmp(argv[1], "--help") == 0 || std::strcmp(argv[1], "-h") == 0)) {
+    std::puts(parley::bench::kHelp);
+    static char help[] = "--help";  // Google Benchmark adds its own options, and exits
+    argv[1] = help;
   }
   benchmark::Initialize(&argc, argv);
   if (benchmark::ReportUnrecognizedArguments(argc, argv)) return 2;

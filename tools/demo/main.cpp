@@ -11,29 +11,32 @@
 
 #include "tools/demo/demos.h"
 #include "tools/demo/supervisor.h"
+#include "tools/help/help_format.h"
 #include "tools/local/process.h"
 
 namespace parley::demo {
 
 const std::vector<Demo>& demos() {
   static const std::vector<Demo> kAll = {
-      {"levels", "every level as replicas die one by one, hints, and repair", play_levels},
-      {"partition", "two nodes cut off from three: who serves what, siblings, healing",
+      {"levels", "replicas die one by one, and each level shows what it survives", play_levels},
+      {"partition", "two nodes are cut off from three, and both sides keep writing",
        play_partition},
       {"oneway", "one direction of one link is lost, and nobody is taken for dead", play_oneway},
-      {"flapping", "links that break, lose, delay and work again: quorum goes on", play_flapping},
-      {"hints", "a node was away: what was kept for it is handed over", play_hints},
-      {"lost-hints", "a node was away and all hints are lost: anti-entropy alone", play_lost_hints},
-      {"shopping-cart", "both sides of a cut add to it: siblings or the last writer",
+      {"flapping", "links keep failing and recovering, and quorum goes on", play_flapping},
+      {"hints", "a node returns, and hints bring it the writes that it missed", play_hints},
+      {"lost-hints", "all hints are lost, and anti-entropy alone repairs a node", play_lost_hints},
+      {"shopping-cart", "both sides of a cut fill a cart, with siblings and with lww",
        play_shopping_cart},
       {"any", "a write is accepted with every replica dead, and handed over", play_any},
-      {"slow-node", "a slow disk: quorum does not wait for it, all does", play_slow_node},
-      {"clock-skew", "clocks two hours apart: no write is lost or revived", play_clock_skew},
+      {"slow-node", "one disk is slow: all waits for it, and quorum does not", play_slow_node},
+      {"clock-skew", "clocks are two hours apart, and no write is lost or revived",
+       play_clock_skew},
       {"rolling-restart", "every node is restarted under load: no quorum request fails",
        play_rolling_restart},
       {"grow", "three nodes become six under load, and no quorum request fails", play_grow},
       {"replace", "a disk is lost under load, and an empty one takes its place", play_replace},
-      {"power-cut", "all nodes are killed under load: what was acked is there", play_power_cut},
+      {"power-cut", "all nodes are killed under load, and acknowledged writes stay",
+       play_power_cut},
   };
   return kAll;
 }
@@ -91,12 +94,14 @@ int run(const Asked& asked) {
 // NOLINTNEXTLINE(bugprone-exception-escape): whoever starts a demo sees what it throws
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // it cleans up whoever stops reading
-  CLI::App app("Real nodes on loopback, broken in front of you. Every claim is checked.",
+  CLI::App app("Run a demo that breaks and heals real nodes, and checks every claim",
                "parley demo");
+  app.formatter(parley::help::help_format());
   parley::demo::Asked asked;
-  app.add_option("NAME", asked.name, "Which demo, or list [list]");
-  app.add_flag("--slow", asked.slow, "Time to read after each step");
-  app.add_option("--record", asked.record, "An asciicast of it: FILE, for asciinema play")
+  app.add_option("NAME", asked.name, "The demo to run, or list to show them all [list]")
+      ->type_name("");
+  app.add_flag("--slow", asked.slow, "Pause after each step, to leave time for reading");
+  app.add_option("--record", asked.record, "Record the demo in this file, for asciinema play")
       ->type_name("FILE");
   try {
     app.parse(argc, argv);

@@ -18,6 +18,7 @@
 
 #include "tools/bench/load/report.h"
 #include "tools/bench/load/side.h"
+#include "tools/help/help_format.h"
 #include "tools/local/node_command.h"
 #include "tools/local/process.h"
 
@@ -44,50 +45,56 @@ struct Asked {
 
 void add_flags(CLI::App& app, Asked& asked) {
   app.add_option("WORK", asked.works,
-                 "put, get, mix, ycsb-a or ycsb-b, each with or without :LEVEL [put get get:one]");
+                 "The loads to run: put, get, mix, ycsb-a or ycsb-b, each with an optional :LEVEL "
+                 "[put get get:one]");
   app.add_option("--shape", asked.shapes,
-                 "CONNECTIONSxREQUESTS in flight on each, with commas [64x1,64x16,1x1]")
+                 "Run these shapes; 64x16 means 64 connections with 16 requests in flight on each "
+                 "[64x1,64x16,1x1]")
       ->delimiter(',')
       ->allow_extra_args(false);
-  app.add_option("--rate", asked.rate, "Requests a second, whatever the answers do (open loop)")
+  app.add_option("--rate", asked.rate, "Send this many requests a second (open loop)")
       ->check(CLI::Range(0.1, 1e7));
-  app.add_option("--rounds", asked.rounds, "The table shows their medians [3]")
+  app.add_option("--rounds", asked.rounds, "Run this many rounds, and show the medians [3]")
       ->check(CLI::Range(1, 1000));
-  app.add_option("--seconds", asked.seconds, "How long each load lasts [5]")
+  app.add_option("--seconds", asked.seconds, "Run each load for this many seconds [5]")
       ->check(CLI::Range(0.1, 86400.0));
   app.add_option("--keys", asked.population.keys,
-                 "How many are written before [100000, up to 400 MiB]")
+                 "Write this many keys first [100000, or a maximum of 400 MiB]")
       ->check(CLI::Range(1, 100'000'000));
-  app.add_option("--key-size", asked.population.sizes.key, "Bytes [16]")
+  app.add_option("--key-size", asked.population.sizes.key, "Use keys of this many bytes [16]")
       ->check(CLI::Range(kKeySizeLeast, std::size_t{4096}));
   app.add_option("--value-size", asked.population.sizes.value,
-                 "Bytes, or such as 1kB and 1MiB [100]")
+                 "Use values of this size, such as 100, 1kB or 1MiB [100]")
       ->transform(CLI::AsSizeValue(true).description(""))
       ->check(CLI::Range(kValueSizeLeast, std::size_t{1} << 20));
   app.add_option("--drawn", asked.population.drawn,
-                 "Keys are drawn uniform, zipf[:THETA], or hot:KEYS [uniform]");
-  app.add_option("--reads", asked.reads_percent, "Percent of them in a mix [50]")
+                 "Draw keys from this distribution: uniform, zipf[:THETA] or hot:KEYS [uniform]");
+  app.add_option("--reads", asked.reads_percent, "Set the percentage of reads in mix [50]")
       ->check(CLI::Range(0, 100));
-  app.add_option("--writes", asked.writes, "replace what is there, fresh keys, or blind [replace]")
+  app.add_option(
+         "--writes", asked.writes,
+         "Overwrite values (replace), write new keys (fresh), or add siblings (blind) [replace]")
       ->check(CLI::IsMember({"replace", "fresh", "blind"}));
-  app.add_option("--durability", asked.durability, "fsync or memory [fsync]")
+  app.add_option("--durability", asked.durability, "Write with this durability [fsync]")
       ->check(CLI::IsMember({"fsync", "memory"}));
-  app.add_option("--nodes", asked.nodes, "How many are started [3]")
+  app.add_option("--nodes", asked.nodes, "Start this many nodes [3]")
       ->check(CLI::Range(std::size_t{1}, local::kNodesMost));
-  app.add_option("--parleyd", asked.parleyd, "The program to start [the one beside this one]");
-  app.add_option("--connect", asked.connect, "Load nodes that run already: ADDRESS:PORT")
+  app.add_option("--parleyd", asked.parleyd, "Start this parleyd [the one beside parley-bench]");
+  app.add_option("--connect", asked.connect, "Use the running cluster at this ADDRESS:PORT")
       ->delimiter(',')
       ->allow_extra_args(false);
-  app.add_option("--against", asked.against, "Compare with redis, etcd, or another parleyd: PATH");
+  app.add_option("--against", asked.against,
+                 "Compare with redis, etcd, or the parleyd at this path");
   app.add_option("--against-keys", asked.against_keys,
                  "Compare with nodes that have this many keys")
       ->check(CLI::Range(1, 100'000'000));
-  app.add_option("--settle", asked.population.settle,
-                 "Seconds to wait for the flush after writes [11, or 0 below 4 MiB of values]")
+  app.add_option(
+         "--settle", asked.population.settle,
+         "Wait this many seconds for the flush after writes [11, or 0 below 4 MiB of values]")
       ->check(CLI::Range(0, 60));
   app.add_flag("--one-down", asked.population.one_down, "Kill a replica before the loads")
       ->excludes("--connect");
-  app.add_flag("--json", asked.json, "One JSON object for each load instead of tables");
+  app.add_flag("--json", asked.json, "Print one JSON object for each load, and no tables");
 }
 
 // Large values come with fewer keys and fewer requests in flight, unless these are given.
@@ -330,10 +337,11 @@ int run_load(int argc, char** argv) {
     std::signal(signal, [](int) { stopped_by_hand = true; });
   }
   CLI::App app(
-      "Puts load on three nodes that it starts on this machine, and checks the answers.\n"
-      "Unless a load is named, it runs values of 100 B to 1 MiB, YCSB, and one replica down.\n"
+      "Start three nodes on this machine, put load on them, and check the answers.\n"
+      "The default loads cover values of 100 B to 1 MiB, YCSB, and one replica down.\n"
       "Flags for every parleyd follow after --.",
       "parley-bench load");
+  app.formatter(help::help_format());
   Asked asked;
   add_flags(app, asked);
   char** const end = argv + argc;

@@ -56,19 +56,21 @@ int usage_error(const Typed& typed, std::string message) {
 }
 
 void declare_globals(CLI::App& app, Typed& typed, CommandLine& line) {
-  app.add_option("-o,--output", typed.output, "Form of what is printed [table]")
+  app.add_option("-o,--output", typed.output, "Print in this format [table]")
       ->take_last()
       ->type_name("table|json|raw");
   app.add_option("-e,--endpoints", typed.endpoints,
-                 "Nodes to ask, with commas; port 7400 [127.0.0.1, or PARLEY_ENDPOINTS]")
+                 "Connect to these nodes, separated by commas; the default port is 7400 "
+                 "[PARLEY_ENDPOINTS, or 127.0.0.1]")
       ->take_last()
       ->type_name("HOST[:PORT]");
   app.add_option("--timeout", typed.timeout,
-                 "Deadline of the whole command, such as 500ms [2s; more where it waits]")
+                 "Set the timeout, such as 500ms [2s; longer for verbs that wait]")
       ->take_last()
       ->type_name("TIME");
-  app.add_flag("-y,--yes", line.yes, "Do not ask before a destructive verb");
-  app.add_flag("-v,--verbose", line.verbose, "Each write's receipt, on no terminal too");
+  app.add_flag("-y,--yes", line.yes, "Confirm a verb that deletes data or changes the cluster");
+  app.add_flag("-v,--verbose", line.verbose,
+               "Print the receipt of each write, even without a terminal");
   app.set_version_flag("--version", std::string("parley ") + PARLEY_VERSION);
 }
 
@@ -76,71 +78,83 @@ CLI::App* declare_keyed(CLI::App& app, const char* name, const char* doc, Typed&
                         CommandLine& line, bool required = true) {
   CLI::App* verb = app.add_subcommand(name, doc);
   verb->add_option("KEY", typed.key, "The key")->required(required)->type_name("");
-  verb->add_flag("--hex", typed.hex, "KEY is hexadecimal");
-  verb->add_option("-k,--keyspace", line.keyspace, "Keyspace [default]")->type_name("KEYSPACE");
+  verb->add_flag("--hex", typed.hex, "Read KEY as hexadecimal");
+  verb->add_option("-k,--keyspace", line.keyspace, "Use this keyspace [default]")
+      ->type_name("KEYSPACE");
   return verb;
 }
 
 void declare_data_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
   CLI::App* put = declare_keyed(app, "put", "Write a value", typed, line);
   put->add_option("VALUE", typed.value,
-                  "The value; - reads standard input, and -- goes before one like -x")
+                  "The value, or - to read it from standard input; put -- before a value that "
+                  "begins with a dash")
       ->required()
       ->type_name("");
   CLI::App* del = declare_keyed(app, "del", "Delete a key", typed, line);
-  CLI::App* get = declare_keyed(app, "get", "Read a key: every live sibling", typed, line);
+  CLI::App* get =
+      declare_keyed(app, "get", "Read a key's value, or all its concurrent values", typed, line);
   for (CLI::App* verb : {put, del, get}) {
     verb->add_option("-c,--consistency", typed.level,
-                     "all, quorum, one, any or a number [the keyspace's default]")
+                     "Wait for this many replicas: all, quorum, one, any or a number [the "
+                     "keyspace's default]")
         ->type_name("LEVEL");
-    verb->add_flag("--trace", line.trace, "Say who was asked what, and when each answered");
+    verb->add_flag("--trace", line.trace, "Show which replicas were asked, and when each answered");
   }
   for (CLI::App* verb : {put, del}) {
     verb->add_option("--context", typed.context,
-                     "Replace what this read's context saw (of siblings: just that)")
+                     "Replace the values of the read that printed this context")
         ->type_name("TOKEN");
-    verb->add_option("--durability", typed.durability, "What an ack means [fsync]")
+    verb->add_option("--durability", typed.durability,
+                     "Acknowledge the write once it is on disk, or once it is in memory [fsync]")
         ->type_name("fsync|memory");
-    verb->add_flag("--replace", line.replace, "Replace all siblings that are there");
-    verb->add_flag("--blind", line.blind, "Do not read first: add a sibling");
+    verb->add_flag("--replace", line.replace,
+                   "Replace all concurrent values (siblings) of the key");
+    verb->add_flag("--blind", line.blind, "Write without reading first, which may add a sibling");
   }
   CLI::App* conflicts = declare_keyed(
-      app, "conflicts", "Keys with several live values; resolve one", typed, line, false);
-  conflicts->add_option("-c,--consistency", typed.level, "Level of the read and the write")
+      app, "conflicts", "List keys with concurrent values, or resolve one", typed, line, false);
+  conflicts->add_option("-c,--consistency", typed.level, "Read and write at this consistency level")
       ->type_name("LEVEL");
-  conflicts->add_option("--context", typed.context, "--merge replaces exactly what this one saw")
+  conflicts
+      ->add_option("--context", typed.context,
+                   "Let --merge replace only the values of the read that printed this context")
       ->type_name("TOKEN");
-  conflicts->add_flag("--trace", line.trace, "Say who was asked what, and when each answered");
+  conflicts->add_flag("--trace", line.trace,
+                      "Show which replicas were asked, and when each answered");
   declare_conflicts(*conflicts, typed.conflicts);
-  declare_keyed(app, "inspect", "Each replica's own state of a key", typed, line);
-  declare_keyed(app, "endpoints", "The key's replicas, in preference order", typed, line);
+  declare_keyed(app, "inspect", "Show what each replica holds for a key", typed, line);
+  declare_keyed(app, "endpoints", "List a key's replicas in preference order", typed, line);
 }
 
 void declare_cluster_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
-  app.add_subcommand("status", "Nodes, as the node asked sees them");
-  app.add_subcommand("ring", "Virtual nodes and who holds them");
-  app.add_subcommand("info", "The node asked: identity, options, counts");
-  app.add_subcommand("gossip", "What the failure detector of the node asked knows");
-  CLI::App* hints = app.add_subcommand("hints", "Hints kept, by holder and target");
-  CLI::App* drop = hints->add_subcommand("drop", "Drop hints (anti-entropy still repairs)");
-  drop->add_option("--target", line.target, "Only hints for this address or node id")
+  app.add_subcommand("status", "Show the state of all nodes, as one node sees it");
+  app.add_subcommand("ring", "List the virtual nodes and their owners");
+  app.add_subcommand("info", "Show a node's identity, options and counters");
+  app.add_subcommand("gossip", "Show the state of a node's failure detector");
+  CLI::App* hints =
+      app.add_subcommand("hints", "Count the writes that are kept for absent replicas");
+  CLI::App* drop =
+      hints->add_subcommand("drop", "Drop hints, and leave the repair to anti-entropy");
+  drop->add_option("--target", line.target, "Drop only the hints for this address or node id")
       ->type_name("ADDRESS");
-  CLI::App* repair = app.add_subcommand("repair", "One anti-entropy round on every node, now");
-  repair->add_flag("--wait", line.wait, "Wait until it has ended");
-  repair->add_subcommand("status", "What each pair of replicas last found");
+  CLI::App* repair = app.add_subcommand("repair", "Start a round of anti-entropy on every node");
+  repair->add_flag("--wait", line.wait, "Wait until the round has ended");
+  repair->add_subcommand("status", "Show the last comparison of each pair of replicas");
   declare_change_verbs(app, line.change);
   CLI::App* consistency =
-      app.add_subcommand("consistency", "A keyspace's default levels; what each level gives now");
-  consistency->add_option("-k,--keyspace", line.keyspace, "Keyspace [default]")
+      app.add_subcommand("consistency", "Show, set, explain or measure consistency levels");
+  consistency->add_option("-k,--keyspace", line.keyspace, "Use this keyspace [default]")
       ->type_name("KEYSPACE");
   consistency->add_subcommand("show", "Show the default levels");
-  CLI::App* explain = consistency->add_subcommand(
-      "explain", "A key's replicas, and what each level would answer at this moment, and why");
+  CLI::App* explain =
+      consistency->add_subcommand("explain", "Explain what each level would answer for a key now");
   explain->add_option("KEY", typed.key, "The key")->required()->type_name("");
-  explain->add_flag("--hex", typed.hex, "KEY is hexadecimal");
+  explain->add_flag("--hex", typed.hex, "Read KEY as hexadecimal");
   CLI::App* set = consistency->add_subcommand("set", "Change the default levels, for every client");
-  set->add_option("--read", line.read_level, "Default level of reads")->type_name("LEVEL");
-  set->add_option("--write", line.write_level, "Default level of writes")->type_name("LEVEL");
+  set->add_option("--read", line.read_level, "Set the default level of reads")->type_name("LEVEL");
+  set->add_option("--write", line.write_level, "Set the default level of writes")
+      ->type_name("LEVEL");
   declare_tuning_verbs(*consistency, typed.tuning, line);
   for (CLI::App* group : {hints, repair, consistency}) {
     for (CLI::App* sub : group->get_subcommands({})) sub->fallthrough();
@@ -260,18 +274,19 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   declare_scan_verbs(app, typed.scan, typed.level, line);
   declare_cluster_verbs(app, typed, line);
   declare_fault_verbs(app, typed.fault, line);
-  CLI::App* demo = app.add_subcommand("demo", "Break real nodes in front of you");
-  demo->add_option("NAME", line.demo, "Which demo, or list [list]")->type_name("");
-  demo->add_flag("--slow", line.demo_slow, "Time to read after each step");
-  demo->add_option("--record", line.demo_record, "An asciicast of it: FILE, for asciinema play")
+  CLI::App* demo = app.add_subcommand("demo", "Run a demo that breaks and heals real nodes");
+  demo->add_option("NAME", line.demo, "The demo to run, or list to show them all [list]")
+      ->type_name("");
+  demo->add_flag("--slow", line.demo_slow, "Pause after each step, to leave time for reading");
+  demo->add_option("--record", line.demo_record, "Record the demo in this file, for asciinema play")
       ->type_name("FILE");
   declare_local_verbs(app, line.local);
   declare_shell(app, typed.level, line);
-  app.add_subcommand("help", "What a verb takes")
-      ->add_option("VERB", typed.help, "Which verb")
+  app.add_subcommand("help", "Show the arguments and options of a verb")
+      ->add_option("VERB", typed.help, "The verb to describe")
       ->type_name("");
-  app.add_subcommand("completion", "A script for your shell, so that Tab completes parley's words")
-      ->add_option("SHELL", line.completion, "For which shell")
+  app.add_subcommand("completion", "Print a Tab completion script for bash or zsh")
+      ->add_option("SHELL", line.completion, "The shell that will run the script")
       ->required()
       ->type_name("bash|zsh");
   app.require_subcommand(0, 1);
@@ -279,14 +294,15 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   group_verbs(app);
   app.footer(
       "Examples:\n"
-      "  parley put greeting hello            at the keyspace's default level\n"
-      "  parley get greeting -c one           fast; perhaps not the newest\n"
-      "  parley put greeting hi -c any        if need be, as a hint\n"
-      "  parley inspect greeting              what each replica holds\n"
-      "  parley shell                         a prompt, with history and Tab\n"
-      "  parley VERB --help                   what a verb takes\n"
+      "  parley put greeting hello            Write at the keyspace's default level\n"
+      "  parley get greeting -c one           Read one replica, which may be stale\n"
+      "  parley put greeting hi -c any        Write even if all replicas are down\n"
+      "  parley inspect greeting              Show what each replica holds\n"
+      "  parley shell                         Open a prompt\n"
+      "  parley VERB --help                   Show the options of a verb\n"
       "\n"
-      "Data goes to standard output, everything else to standard error. Ends with:\n"
+      "Data goes to standard output, and everything else to standard error.\n"
+      "Defaults are shown in brackets. These are the exit codes:\n"
       "0 ok, 1 not found or replicas differ, 2 usage, 3 cannot connect, 4 unavailable\n"
       "(nothing was written), 5 may have been written, 6 conflict, 7 overloaded,\n"
       "8 refused, 9 internal, 130 interrupted.");

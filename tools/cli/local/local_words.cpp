@@ -14,12 +14,14 @@ constexpr int kLinesMost = 1'000'000;
 
 void declare_up(CLI::App& cluster, LocalWords& words) {
   CLI::App* up = cluster.add_subcommand(
-      "up", "Start it, or what is dead of it; wait until all nodes see each other");
-  up->add_option("--nodes", words.nodes, "How many, when it is made [5]")->type_name("N");
-  up->add_option("--racks", words.racks, "Racks r1, r2, ... in turn, when it is made [3]")
+      "up", "Start the nodes that are not running, and wait until all see each other");
+  up->add_option("--nodes", words.nodes, "Give a new cluster this many nodes [5]")->type_name("N");
+  up->add_option("--racks", words.racks,
+                 "Spread a new cluster over this many racks, named r1, r2 and so on [3]")
       ->type_name("N");
   up->add_flag("--allow-faults", words.allow_faults, "Let `parley fault` break the nodes");
-  up->add_option("FLAGS", words.flags, "After --: flags for every parleyd")->type_name("");
+  up->add_option("FLAGS", words.flags, "The flags for every parleyd, which follow --")
+      ->type_name("");
 }
 
 // The nodes run in a folder of their own, whoever starts them again, and from where. What cannot be
@@ -43,36 +45,39 @@ void make_absolute(std::vector<std::string>& flags) {
 }  // namespace
 
 void declare_local_verbs(CLI::App& app, LocalWords& words) {
-  CLI::App* cluster =
-      app.add_subcommand("cluster",
-                         "A cluster of your own on this machine: real parleyd processes that\n"
-                         "outlive the command, their data in one directory");
+  CLI::App* cluster = app.add_subcommand("cluster", "Run a test cluster on this machine");
   declare_up(*cluster, words);
-  CLI::App* down = cluster->add_subcommand("down", "Stop every node; the data stays");
-  down->add_flag("--wipe", words.wipe, "Then remove the data too (wants --yes)");
-  CLI::App* status = cluster->add_subcommand("status", "Every node: process, readiness, UN or DN");
-  CLI::App* env = cluster->add_subcommand("env", "Print the line that makes parley talk to it");
-  CLI::App* kill = cluster->add_subcommand("kill", "SIGKILL: a crash");
-  CLI::App* restart = cluster->add_subcommand("restart", "Stop cleanly, start, wait until ready");
-  CLI::App* pause = cluster->add_subcommand("pause", "SIGSTOP: it hangs until it is resumed");
-  CLI::App* resume = cluster->add_subcommand("resume", "SIGCONT");
-  CLI::App* logs = cluster->add_subcommand("logs", "What a node logged last");
-  logs->add_flag("-f,--follow", words.follow, "Go on with what it logs from now on");
-  logs->add_option("--lines", words.lines, "How many lines, to begin with [50]")->type_name("N");
+  CLI::App* down = cluster->add_subcommand("down", "Stop all nodes, and keep their data");
+  down->add_flag("--wipe", words.wipe, "Remove the data too; this needs --yes");
+  CLI::App* status = cluster->add_subcommand("status", "Show whether each node runs and is ready");
+  CLI::App* env =
+      cluster->add_subcommand("env", "Print the shell command that points parley to this cluster");
+  CLI::App* kill = cluster->add_subcommand("kill", "Kill nodes with SIGKILL, as in a crash");
+  CLI::App* restart =
+      cluster->add_subcommand("restart", "Restart nodes cleanly, and wait until they are ready");
+  CLI::App* pause =
+      cluster->add_subcommand("pause", "Freeze nodes with SIGSTOP until they are resumed");
+  CLI::App* resume = cluster->add_subcommand("resume", "Resume paused nodes with SIGCONT");
+  CLI::App* logs = cluster->add_subcommand("logs", "Print the end of a node's log");
+  logs->add_flag("-f,--follow", words.follow, "Keep printing new lines as they are logged");
+  logs->add_option("--lines", words.lines, "Begin with the last N lines [50]")->type_name("N");
   for (CLI::App* verb : {kill, restart, pause, resume, logs}) {
-    verb->add_option("NODE", words.names, "n1, n2, ... or 1, 2, ... or an address; several")
+    verb->add_option("NODE", words.names, "One or more nodes, by name (n1), number (1) or address")
         ->required()
         ->type_name("");
   }
   for (CLI::App* verb : {cluster, cluster->get_subcommand("up"), down, status, env, kill, restart,
                          pause, resume, logs}) {
     verb->add_option("--dir", words.said_directory,
-                     "Directory of the cluster [parley-cluster, or PARLEY_CLUSTER_DIR]")
+                     "Keep the cluster's data and logs in this directory [PARLEY_CLUSTER_DIR, or "
+                     "parley-cluster]")
         ->take_last()
         ->type_name("DIRECTORY");
     verb->fallthrough();
   }
-  cluster->footer("up and restart wait 60s, down 20s, unless --timeout says otherwise.");
+  cluster->footer(
+      "The nodes are real parleyd processes that keep running after the command ends.\n"
+      "The default timeout is 60s for up and restart, and 20s for down.");
 }
 
 bool is_local_verb(const std::string& verb) {

@@ -45,32 +45,27 @@ const std::vector<ShellSession::Command>& ShellSession::commands() {
   static const std::vector<Command> kCommands = {
       {"CONSISTENCY",
        "[READ|WRITE] [LEVEL|DEFAULT]",
-       "levels of the lines that follow",
+       "show or set the levels",
        &ShellSession::consistency,
        {"READ", "WRITE", "DEFAULT"},
        "LEVEL"},
       {"CONTEXT",
        "[KEY | CLEAR]",
-       "the context kept for a key; forget all",
+       "show kept contexts, or forget all",
        &ShellSession::context,
        {"CLEAR"},
        ""},
-      {"KEYSPACE",
-       "[NAME]",
-       "keyspace of the lines that follow",
-       &ShellSession::use,
-       {},
-       "KEYSPACE"},
-      {"USE", "NAME", "the same", &ShellSession::use, {}, "KEYSPACE"},
+      {"KEYSPACE", "[NAME]", "show or set the keyspace", &ShellSession::use, {}, "KEYSPACE"},
+      {"USE", "NAME", "set the keyspace", &ShellSession::use, {}, "KEYSPACE"},
       {"TRACING",
        "[ON|OFF]",
-       "each replica's answer with its times",
+       "show when each replica answers",
        &ShellSession::tracing,
        {"ON", "OFF"},
        ""},
       {"SERIAL", "", "", &ShellSession::serial, {}, ""},
-      {"HELP", "[VERB]", "this list; what a verb takes", &ShellSession::help, {}, ""},
-      {"EXIT", "", "end; so do QUIT and Ctrl-D", &ShellSession::exit, {}, ""},
+      {"HELP", "[VERB]", "show this list, or a verb's options", &ShellSession::help, {}, ""},
+      {"EXIT", "", "leave, as QUIT and Ctrl-D do", &ShellSession::exit, {}, ""},
       {"QUIT", "", "", &ShellSession::exit, {}, ""}};
   return kCommands;
 }
@@ -365,7 +360,7 @@ int ShellSession::help(const Words& words) {
     text += " " + name;
     column += name.size() + 1;
   }
-  text += " explain\n'help get' or 'get --help' says what a verb takes.\n\nOf this shell:\n";
+  text += " explain\n'help get' or 'get --help' shows a verb's options.\n\nShell commands:\n";
   std::string table = table_text(rows);
   for (std::size_t at = 0; at < table.size();) {
     const std::size_t end = table.find('\n', at);

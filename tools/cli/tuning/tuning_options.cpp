@@ -76,24 +76,29 @@ bool is_tuning_verb(const std::string& verb) {
 void declare_tuning_verbs(CLI::App& consistency, TypedTuning& typed, CommandLine& line) {
   TuningWords& words = line.tuning;
   CLI::App* measure = consistency.add_subcommand(
-      "measure", "Write and read keys of its own, and say how fast and how stale each level was");
-  measure->add_option("--duration", typed.duration, "How long [10s]");
-  measure->add_option("--rate", words.rate, "Writes a second, each with one read [200]");
-  measure->add_option("--keys", words.keys, "So many keys, deleted in the end [512]");
-  measure->add_option("--read", typed.read, "Levels of reads [one,quorum,all]");
-  measure->add_option("--write", typed.write, "Levels of writes [one,quorum,all]");
+      "measure", "Measure the latency and staleness of each level with test keys");
+  measure->add_option("--duration", typed.duration, "Measure for this long [10s]");
+  measure->add_option("--rate", words.rate,
+                      "Send this many writes a second, each followed by a read [200]");
+  measure->add_option("--keys", words.keys,
+                      "Use this many test keys, and delete them at the end [512]");
+  measure->add_option("--read", typed.read, "Read at these levels [one,quorum,all]");
+  measure->add_option("--write", typed.write, "Write at these levels [one,quorum,all]");
   CLI::App* predict = consistency.add_subcommand(
-      "predict", "How likely reads see a write some time after it, from what the nodes measured");
+      "predict", "Predict how soon reads see a write, from the latencies that the nodes measure");
   for (CLI::App* verb : {measure, predict}) {
-    verb->add_option("--at", typed.at, "Times from a write's ack to a read, such as 0ms,10ms");
+    verb->add_option("--at", typed.at,
+                     "Read this long after a write is acknowledged, such as 0ms,10ms");
   }
   CLI::App* advise = consistency.add_subcommand(
-      "advise", "The cheapest replication factor and levels that meet a need");
+      "advise", "Recommend the cheapest levels that meet a limit on staleness");
   advise
-      ->add_option("--staleness", typed.staleness,
-                   "By when which share of reads sees a write, such as 10ms@99.9%")
+      ->add_option(
+          "--staleness", typed.staleness,
+          "Require that, after this time, this share of reads sees a write, such as 10ms@99.9%")
       ->required();
-  advise->add_option("--survive", words.survive, "So many replicas of a key may be down [0]");
+  advise->add_option("--survive", words.survive,
+                     "Allow for this many replicas of a key being down [0]");
 }
 
 std::optional<std::string> understand_tuning(const TypedTuning& typed, CommandLine& line) {

@@ -14,25 +14,34 @@ std::string check_rack(const std::string& text) {
   return is_name(text) ? "" : "a rack is named by 1 to 64 letters, digits, '-', '_' or '.'";
 }
 
-constexpr const char* kNodeDoc = "Its address or node id";
+constexpr const char* kNodeDoc = "The node's address or id";
 
 // The same words show a plan under `topology plan`, and begin it elsewhere.
 std::vector<CLI::App*> declare_changes(CLI::App& app, ChangeWords& words) {
-  CLI::App* leave = app.add_subcommand("decommission", "A node leaves the cluster for good");
-  CLI::App* remove = app.add_subcommand("remove", "The same of nodes that are lost");
-  CLI::App* recover = app.add_subcommand("recover", "The same where a majority is lost");
-  CLI::App* weight = app.add_subcommand("weight", "A node gets more of the keys, or fewer");
-  CLI::App* rack = app.add_subcommand("rack", "A node is in another rack now");
+  CLI::App* leave = app.add_subcommand("decommission", "Take a running node out of the cluster");
+  CLI::App* remove = app.add_subcommand("remove", "Take lost nodes out of the cluster");
+  CLI::App* recover =
+      app.add_subcommand("recover", "Go on after half or more of the nodes are lost");
+  CLI::App* weight =
+      app.add_subcommand("weight", "Give a node a larger or smaller share of the keys");
+  CLI::App* rack = app.add_subcommand("rack", "Move a node to another rack");
   for (CLI::App* verb : {leave, weight, rack}) {
     verb->add_option("NODE", words.node, kNodeDoc)->required()->type_name("");
   }
   for (CLI::App* verb : {remove, recover}) {
-    verb->add_option("NODE", words.lost, "Their addresses or node ids")->required()->type_name("");
+    verb->add_option("NODE", words.lost, "The addresses or ids of the lost nodes")
+        ->required()
+        ->type_name("");
   }
-  weight->add_option("VNODES", words.vnodes, "How many virtual nodes it is to have; 64 is usual")
+  weight
+      ->add_option("VNODES", words.vnodes,
+                   "The new number of virtual nodes; nodes have 64 by default")
       ->required()
       ->type_name("N");
-  rack->add_option("RACK", words.rack, "Which one")->required()->type_name("")->check(check_rack);
+  rack->add_option("RACK", words.rack, "The name of the new rack")
+      ->required()
+      ->type_name("")
+      ->check(check_rack);
   return {leave, remove, recover, weight, rack};
 }
 
@@ -40,28 +49,36 @@ std::vector<CLI::App*> declare_changes(CLI::App& app, ChangeWords& words) {
 
 void declare_change_verbs(CLI::App& app, ChangeWords& words) {
   for (CLI::App* verb : declare_changes(app, words)) {
-    verb->description(verb->get_description() + "; without --yes: what that means");
-    verb->add_flag("--no-wait", words.no_wait, "With --yes: only begin");
-    verb->add_option("--ring", words.ring, "With --yes: only if the ring is still that of the plan")
+    verb->footer("Without --yes, the change is only shown as a plan, and does not start.");
+    verb->add_flag("--no-wait", words.no_wait,
+                   "Start the change and return at once; this needs --yes");
+    verb->add_option(
+            "--ring", words.ring,
+            "Start only if the ring is still the one that the plan named; this needs --yes")
         ->type_name("RING");
     const bool stays = verb->get_name() != "weight" && verb->get_name() != "rack";
-    if (stays) verb->add_flag("--abort", words.aborts, "It stays after all");
+    if (stays)
+      verb->add_flag("--abort", words.aborts, "Cancel the change, so that the node stays a member");
   }
-  CLI::App* topology =
-      app.add_subcommand("topology", "How the cluster changes: nodes that come, go or shift");
+  CLI::App* topology = app.add_subcommand("topology", "Plan, watch or cancel changes of the ring");
   topology->require_subcommand(1);
-  topology->add_subcommand("status",
-                           "What changes at the moment, how far it is, and how long still");
-  CLI::App* plan = topology->add_subcommand("plan", "What a change would mean; begins nothing");
+  topology->add_subcommand("status", "Show the current change, its progress and the time left");
+  CLI::App* plan =
+      topology->add_subcommand("plan", "Show what a change would do, without starting it");
   plan->require_subcommand(1);
   std::vector<CLI::App*> plans = declare_changes(*plan, words);
-  CLI::App* join = plan->add_subcommand("join", "A new node");
-  join->add_option("--rack", words.rack, "Where it would be")->type_name("RACK")->check(check_rack);
-  join->add_option("--vnodes", words.vnodes, "Its virtual nodes [64]")->type_name("N");
+  CLI::App* join = plan->add_subcommand("join", "Add a new node");
+  join->add_option("--rack", words.rack, "Plan for a node in this rack")
+      ->type_name("RACK")
+      ->check(check_rack);
+  join->add_option("--vnodes", words.vnodes, "Plan for this many virtual nodes [64]")
+      ->type_name("N");
   plans.push_back(join);
-  topology->add_subcommand("abort", "Take back the change that is under way");
-  topology->add_subcommand("history", "Who joined, left or shifted, and when");
-  for (CLI::App* verb : plans) verb->fallthrough();
+  topology->add_subcommand("abort", "Cancel the change that is under way");
+  topology->add_subcommand("history", "List the nodes that joined, left or moved, and when");
+  for (CLI::App* verb : plans) {
+    verb->fallthrough()->footer("This only shows the plan, and changes nothing.");
+  }
   for (CLI::App* verb : topology->get_subcommands({})) verb->fallthrough();
 }
 

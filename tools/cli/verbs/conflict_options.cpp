@@ -42,22 +42,24 @@ Result<Bytes> read_merged(const std::string& file, bool input_taken) {
 }  // namespace
 
 void declare_conflicts(CLI::App& verb, TypedConflicts& typed) {
-  verb.add_option("--take", typed.take, "Resolve KEY: the Nth of its values, as get prints them")
+  verb.add_option("--take", typed.take,
+                  "Resolve KEY by keeping its Nth value, in the order that get prints")
       ->type_name("N");
-  verb.add_option("--merge", typed.merge, "Resolve KEY: what this file holds; - is standard input")
+  verb.add_option("--merge", typed.merge,
+                  "Resolve KEY by writing the contents of this file; - is standard input")
       ->type_name("FILE");
-  verb.add_option("--limit", typed.limit, "Without KEY: list so many keys at most [100]")
+  verb.add_option("--limit", typed.limit, "Set the maximum number of keys to list [100]")
       ->type_name("N");
-  verb.add_option("--after-hex", typed.after_hex, "Without KEY: go on behind this key")
+  verb.add_option("--after-hex", typed.after_hex, "Continue the list after this key")
       ->type_name("HEX");
   verb.footer(
       "Examples:\n"
-      "  parley conflicts                     keys with more than one live value\n"
-      "  parley conflicts cart                its values, numbered, and their context\n"
+      "  parley conflicts                     List the keys with more than one value\n"
+      "  parley conflicts cart                Show numbered values and their context\n"
       "  parley conflicts cart --take 2\n"
       "  parley conflicts cart --merge merged.json --context TOKEN\n"
-      "A value that comes in between stays beside the one written. For --merge this\n"
-      "holds from the read whose context is given, else from the one it makes itself.");
+      "\nA value that someone else writes after the read stays beside the result.\n"
+      "That read is the one that --context names, or else the one this verb makes.");
 }
 
 std::optional<std::string> understand_conflicts(const TypedConflicts& typed, CommandLine& line) {
