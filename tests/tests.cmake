@@ -6,7 +6,7 @@ foreach(floor base runtime ring storage membership replication repair api)
   endif()
 endforeach()
 
-parley_test_program(test_tidy tests/tidy/tidy_test.cpp)
+parley_test_program(test_tidy tests/tidy/tidy_test.cpp tests/tidy/links_test.cpp)
 add_test(NAME tidy COMMAND test_tidy)
 
 parley_test_program(test_runner tests/runner/samples.cpp)
