@@ -1,9 +1,9 @@
 // Adds an item to a cart that others may change at the same time, and prints the cart.
 // usage: node cart.mjs http://127.0.0.1:7404/v1/default/KEY ITEM
 const [url, item] = process.argv.slice(2);
-const patience = () => AbortSignal.timeout(10_000); // a node may fall silent
+const timeout = () => AbortSignal.timeout(10_000); // a node may fall silent
 
-const read = await fetch(`${url}?format=json`, { signal: patience() });
+const read = await fetch(`${url}?format=json`, { signal: timeout() });
 const seen = await read.json();
 if (!seen.values) throw new Error(seen.error.message);
 
@@ -14,7 +14,7 @@ const cart = [...new Set([...carts.flat(), item])].sort();
 // Replaces all that was read, and nothing else.
 const written = await fetch(url, {
   method: "PUT",
-  signal: patience(),
+  signal: timeout(),
   headers: { "Parley-Context": read.headers.get("Parley-Context") },
   body: JSON.stringify(cart),
 });
