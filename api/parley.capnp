@@ -720,7 +720,7 @@ struct KeyspaceInfo {
 # How long things took, where older measurements count less. The time that a peer needs for its disk
 # is not part of the way to it and back. No clocks are compared: a node knows the sum of both ways,
 # and how much longer than usual each one was. It assumes that the shortest ways out and back take
-# the same time. See docs/staleness.md.
+# the same time. See docs/use/staleness.md.
 struct NodeLatencies {
   node @0 :Text;
   address @1 :Text;

@@ -41,7 +41,8 @@ struct Stand {
   auto operator<=>(const Stand&) const = default;
 };
 
-// Written by its node alone, unless that one is lost; the higher version wins (docs/protocol.md).
+// Written by its node alone, unless that one is lost; the higher version wins
+// (docs/internals/protocol.md).
 struct RingRecord {
   NodeId node;
   std::uint64_t version = 0;

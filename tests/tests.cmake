@@ -183,7 +183,7 @@ function(parley_sim_tests)
   math(EXPR seeds "${seeds} / 3")
   add_test(NAME sim.seeds.move COMMAND parley-sim --faults move,kill,stop,pause,cut --seeds ${seeds}
                                              --twice --jobs 2 --shrink 30)
-  # From 10001 on seeds draw copies too (docs/simulation.md).
+  # From 10001 on seeds draw copies too (docs/develop/simulation.md).
   add_test(NAME sim.seeds.copies COMMAND parley-sim --first 10001 --seeds ${seeds} --twice --jobs 2
                                               --shrink 30)
   set_tests_properties(sim.seeds.move sim.seeds.copies PROPERTIES TIMEOUT 600 PROCESSORS 2)

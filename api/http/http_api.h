@@ -1,6 +1,6 @@
 // HttpApi: keys and values over HTTP, for programs in any language, by the same Coordinator as the
-// client port. docs/http-api.md tells what is served. A driver; loop thread only, with a KjPort on
-// it.
+// client port. docs/use/http-api.md tells what is served. A driver; loop thread only, with a KjPort
+// on it.
 #pragma once
 
 #include <cstddef>

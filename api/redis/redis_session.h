@@ -1,5 +1,5 @@
 // RedisSession: what the commands of one Redis client share (redis_commands.h). Loop thread only.
-// docs/redis.md tells what is served.
+// docs/use/redis.md tells what is served.
 //
 // What keeps it truthful: an option that is not known is refused before anything is written; +OK
 // means that the level was met; of several values none is chosen silently; and whatever stands

@@ -1,4 +1,5 @@
-// The frames of a peer connection (docs/protocol.md, section 1). A value: bytes in, frames out.
+// The frames of a peer connection (docs/internals/protocol.md, section 1). A value: bytes in,
+// frames out.
 #pragma once
 
 #include <cstdint>

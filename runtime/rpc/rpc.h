@@ -1,4 +1,4 @@
-// Request and response between nodes over framed streams (docs/protocol.md).
+// Request and response between nodes over framed streams (docs/internals/protocol.md).
 //
 // Per peer endpoint one foreground and one bulk connection, dialled on demand from this node's own
 // listen address, kept alive by heartbeats, dropped after 3 s of silence, redialled with back-off.

@@ -1,5 +1,5 @@
 // The database file: its tables, how a connection to it is set up, and what is checked before it
-// is trusted (docs/storage.md).
+// is trusted (docs/internals/storage.md).
 #pragma once
 
 #include <optional>

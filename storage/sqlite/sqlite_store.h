@@ -1,6 +1,6 @@
 // The SQLite engine behind Store: one database in WAL mode with synchronous=FULL, one thread that
 // writes (natural group commit), one that reads, and one for checkpoints. What changes is appended
-// to a journal first, and sorted into the table later (docs/storage.md).
+// to a journal first, and sorted into the table later (docs/internals/storage.md).
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// The programs in examples/ do what docs/examples.md says of them.
+// The programs in examples/ do what docs/use/examples.md says of them.
 #include <sstream>
 
 #include "tests/paths.h"

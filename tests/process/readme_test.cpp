@@ -22,7 +22,7 @@ std::string source_file(const std::string& path) {
 
 // The text of the first ```cpp block.
 std::string example() {
-  const std::string page = source_file("docs/client.md");
+  const std::string page = source_file("docs/use/client.md");
   const auto begin = page.find("```cpp\n");
   REQUIRE(begin != std::string::npos);
   const auto start = begin + 7;
@@ -127,8 +127,9 @@ TEST_CASE("readme: shows the two commands first", "[readme]") {
 
 TEST_CASE("readme: what stands below a command line is what it prints", "[readme]") {
   const std::string page =
-      GENERATE("README.md", "docs/local-cluster.md", "docs/cli.md", "docs/shell.md",
-               "docs/staleness.md", "docs/faults.md", "docs/demos.md", "docs/http-api.md");
+      GENERATE("README.md", "docs/start/local-cluster.md", "docs/use/cli.md", "docs/use/shell.md",
+               "docs/use/staleness.md", "docs/start/faults.md", "docs/start/demos.md",
+               "docs/use/http-api.md");
   INFO(page);
   const OwnCluster cluster;  // for what it leaves behind
   const auto steps = steps_of(page);
@@ -158,8 +159,9 @@ TEST_CASE("readme: ./dev knows the commands that are shown", "[readme]") {
   REQUIRE(help.find("usage: ./dev COMMAND") != std::string::npos);
   const std::regex command("\\./dev ([a-z]+)");
   std::size_t count = 0;
-  for (const char* path : {"README.md", "docs/tour.md", "docs/development.md", "docs/demos.md",
-                           "docs/performance.md", "docs/simulation.md"}) {
+  for (const char* path :
+       {"README.md", "docs/start/tour.md", "docs/develop/development.md", "docs/start/demos.md",
+        "docs/evaluate/performance.md", "docs/develop/simulation.md"}) {
     const std::string page = source_file(path);
     for (std::sregex_iterator at(page.begin(), page.end(), command), end; at != end; ++at) {
       INFO(path << ": " << at->str());
@@ -194,7 +196,7 @@ TEST_CASE("readme: the C++ example compiles and runs", "[readme]") {
 
 TEST_CASE("readme: the cluster to try things on does what is printed", "[readme]") {
   const OwnCluster cluster;  // for what it leaves behind
-  const auto commands = commands_under("parley cluster", "docs/local-cluster.md");
+  const auto commands = commands_under("parley cluster", "docs/start/local-cluster.md");
   REQUIRE(commands.size() > 10);
   std::string script = "set -e\ncd '" + cluster.scratch() + "'\nPATH='" + local::program_folder() +
                        "':$PATH\nunset PARLEY_CLUSTER_DIR PARLEY_ENDPOINTS\n";
@@ -246,8 +248,8 @@ TEST_CASE("readme: another project may add the folder and link parley_client", "
   CHECK(local::run({into + "/part"}).exit_code == 0);
 }
 
-TEST_CASE("readme: docs/options.md lists what parleyd declares", "[readme]") {
+TEST_CASE("readme: docs/operate/options.md lists what parleyd declares", "[readme]") {
   const RunResult printed = local::run({local::program_folder() + "/parleyd", "--print-options"});
   REQUIRE(printed.exit_code == 0);
-  CHECK(source_file("docs/options.md").find(printed.out) != std::string::npos);
+  CHECK(source_file("docs/operate/options.md").find(printed.out) != std::string::npos);
 }

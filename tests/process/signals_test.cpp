@@ -67,9 +67,9 @@ std::map<std::string, std::string> greatest_values() {
   return out;
 }
 
-// Those that docs/options.md names as taken by SIGHUP.
+// Those that docs/operate/options.md names as taken by SIGHUP.
 std::vector<std::string> live_options() {
-  const std::string page = local::read_file(source_dir() + "/docs/options.md");
+  const std::string page = local::read_file(source_dir() + "/docs/operate/options.md");
   const auto begin = page.find("take effect at once"), end = page.find("The options that limit");
   REQUIRE(begin < end);
   std::vector<std::string> out;

@@ -1,5 +1,5 @@
-// docs/tour.md: its commands, run one after the other on a terminal, print what is printed there,
-// but for ids, times, and the order of a key's replicas.
+// docs/start/tour.md: its commands, run one after the other on a terminal, print what is printed
+// there, but for ids, times, and the order of a key's replicas.
 #include <algorithm>
 #include <regex>
 #include <sstream>
@@ -20,7 +20,7 @@ struct Step {
 };
 
 std::vector<Step> steps_of_tour() {
-  std::istringstream in(local::read_file(source_dir() + "/docs/tour.md"));
+  std::istringstream in(local::read_file(source_dir() + "/docs/start/tour.md"));
   std::vector<Step> steps;
   bool console = false;
   for (std::string line; std::getline(in, line);) {

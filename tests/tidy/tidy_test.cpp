@@ -338,7 +338,8 @@ TEST_CASE("tree: each example stands on a page as it is") {
     return std::string(std::istreambuf_iterator<char>(in), {});
   };
   std::string pages;
-  for (const auto& page : fs::directory_iterator(kRoot / "docs/examples")) pages += text_of(page);
+  for (const auto& page : fs::directory_iterator(kRoot / "docs/use/examples"))
+    pages += text_of(page);
   for (const auto& example : fs::directory_iterator(kRoot / "examples")) {
     INFO(example.path());
     CHECK(pages.find(text_of(example)) != std::string::npos);
@@ -393,8 +394,8 @@ std::set<std::string> listed_mutants() {
 
 }  // namespace
 
-TEST_CASE("tree: docs/troubleshooting.md tells what each warning means") {
-  const std::string text = text_in("docs/troubleshooting.md");
+TEST_CASE("tree: docs/operate/troubleshooting.md tells what each warning means") {
+  const std::string text = text_in("docs/operate/troubleshooting.md");
   const auto events = alarming_events();
   CHECK(events.size() > 25);
   for (const std::string& event : events) {

@@ -135,7 +135,7 @@ Status apply_words(const Told& told, DaemonConfig& config) {
   return Done{};
 }
 
-// The table of docs/options.md.
+// The table of docs/operate/options.md.
 void print_options(const api::NodeConfig& node) {
   std::printf(
       "| option | default | bounds | what it does | former name |\n|---|---|---|---|---|\n");

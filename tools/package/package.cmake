@@ -1,5 +1,5 @@
 # What `cmake --install` puts where, and the Debian packages that `cpack` makes of it
-# (docs/install.md).
+# (docs/operate/install.md).
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(PARLEY_STAGE_DIR ${PROJECT_BINARY_DIR}/package)

@@ -1,5 +1,5 @@
 // Large clusters: what the production membership does there, and what it costs. The figures of a
-// thousand members go into docs/performance.md.
+// thousand members go into docs/evaluate/performance.md.
 //
 // A cluster grows by joins that every member consents to, so a thousand of them is a cubic amount
 // of work in one thread: the large cluster is one that starts again, all at once, from what its

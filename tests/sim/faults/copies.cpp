@@ -210,7 +210,7 @@ std::optional<DiskImage> Copies::take(const SimProcess& node) {
     for (const auto& other : copies_) end(*other);
     excused_ = over_ = true;
     scene_.standing.is_replaced(node);
-    // It may start where nobody reaches it who knows that it is old (docs/limits.md).
+    // It may start where nobody reaches it who knows that it is old (docs/evaluate/limits.md).
     scene_.history.went_back(node.name(), scene_.world.now());
     return copy->process->disk().durable_image();
   }
@@ -234,7 +234,8 @@ bool Copies::look_for_its_place(const SimProcess& node) {
   for (const auto& copy : copies_) {
     if (!in_reach(*copy)) continue;
     // It may have served beside copies of the other nodes, and doubt nothing since
-    // (docs/limits.md). Where the others know that it is old, it rebuilds itself all the same.
+    // (docs/evaluate/limits.md). Where the others know that it is old, it rebuilds itself all the
+    // same.
     const bool doubts =
         !copy->had_company || scene_.standing.has_gone_on(node.name(), copy->backup);
     if (!may || copy->of != &node || !doubts) {

@@ -12,7 +12,7 @@
 namespace parley::sim {
 namespace {
 
-// A call ends at its deadline (docs/client.md); what ends it may be a turn behind.
+// A call ends at its deadline (docs/use/client.md); what ends it may be a turn behind.
 constexpr Duration kDeadlineSlack = 5ms;
 
 std::string seconds(Instant at) {
@@ -106,7 +106,7 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   if (!first_ok) write.level = level;
 }
 
-// docs/versions.md: who makes no stamps.
+// docs/internals/versions.md: who makes no stamps.
 void History::judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result) {
   if (!result.error || result.error->code != ErrorCode::ClockSkew) return;
   if (last_writer_wins && (!clocks_were_wrong || clocks_were_wrong())) return;
@@ -222,8 +222,8 @@ std::vector<KeyModel::SeenValue> History::take_values(ReadRecord& read) {
   return out;
 }
 
-// docs/versions.md: what merges leave is the same in any order, so it goes by the context alone,
-// whoever answered.
+// docs/internals/versions.md: what merges leave is the same in any order, so it goes by the context
+// alone, whoever answered.
 void History::judge_latest(const ReadRecord& read) {
   const Stamps::Write* latest = stamps.latest(read.key, read.context);
   const auto& values = read.result.values;
@@ -238,7 +238,7 @@ void History::judge_latest(const ReadRecord& read) {
            (latest == nullptr ? std::string("none") : to_text(*latest)));
 }
 
-// docs/versions.md: a dot names one write for ever.
+// docs/internals/versions.md: a dot names one write for ever.
 void History::name(const std::string& key, const replication::Dot& dot, WriteNumber write) {
   const auto [at, fresh] = names_.emplace(dot, write);
   if (fresh || at->second == write) return;

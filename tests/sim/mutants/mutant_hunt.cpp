@@ -70,7 +70,8 @@ std::map<std::string, Row> read_rows(const std::string& path) {
 
 void write_rows(const std::string& path, const std::map<std::string, Row>& rows) {
   std::ofstream out(path);
-  out << "# What finds each planted bug (docs/simulation.md). The test sim.mutants replays it.\n"
+  out << "# What finds each planted bug (docs/develop/simulation.md). The test sim.mutants replays "
+         "it.\n"
          "# A hint, from `./dev sim --mutants --record`: bug, seed, checker, seeds tried, "
          "options.\n"
          "# A scripted case: bug, source of the case, name of the case.\n";

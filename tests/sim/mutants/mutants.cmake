@@ -1,4 +1,4 @@
-# Planted bugs (docs/simulation.md). `./dev test` only plants them; this target compiles them.
+# Planted bugs (docs/develop/simulation.md). `./dev test` only plants them; this target compiles them.
 add_custom_target(planted_programs)
 
 function(parley_link_planted program)

@@ -29,7 +29,7 @@ Addresses lost_nodes(const Scene& scene) {
   return out;
 }
 
-// docs/repair.md: a hint that rotted is left in place. Few runs have any.
+// docs/internals/repair.md: a hint that rotted is left in place. Few runs have any.
 std::uint64_t useless_hints(const Scene& scene) {
   if (!scene.nemesis->has(Fault::Damage)) return 0;
   double sum = 0;
@@ -123,9 +123,9 @@ std::string wrong_views(Scene& scene) {
 }  // namespace
 
 // A node that has rebuilt itself says so in its record, and two members exchange records once each
-// membership.sync_interval at most (docs/membership.md), which is drawn up to 2 s: until then a
-// read at `all` is refused, rightly, since who does not know that the third one serves must not
-// ask it. What must be there at last is one view, of nodes that all serve; then no refusal is
+// membership.sync_interval at most (docs/internals/membership.md), which is drawn up to 2 s: until
+// then a read at `all` is refused, rightly, since who does not know that the third one serves must
+// not ask it. What must be there at last is one view, of nodes that all serve; then no refusal is
 // excused.
 bool agree_on_views(Scene& scene) {
   const Instant limit = scene.world.now() + kMembersMost;
@@ -203,7 +203,7 @@ bool second_round_is_quiet(Scene& scene, const SimProcess& node) {
   Rounds rounds = two_rounds(scene, node);
   if (rounds.done() && *rounds.second != 0 && scene.ledger.last_mint() >= begun) {
     // What a client sent over a link that was cut may arrive after the healing, whatever its age
-    // (docs/limits.md): a retry is minted once more between the two.
+    // (docs/evaluate/limits.md): a retry is minted once more between the two.
     scene.pass(kLateMost);
     rounds = two_rounds(scene, node);
   }

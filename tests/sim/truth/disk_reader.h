@@ -1,5 +1,6 @@
 // The record and the hints of keys in one database, as a start would find them. It goes by
-// docs/storage.md, and shares no decoding of rows or entries with the store that is judged.
+// docs/internals/storage.md, and shares no decoding of rows or entries with the store that is
+// judged.
 #pragma once
 
 #include <map>

@@ -58,8 +58,8 @@ void Ledger::judge_stamps(const Held& held) {
                       (latest == nullptr ? std::string("none") : to_text(*latest)));
 }
 
-// docs/versions.md: later than all that its minter held and that its client had seen. (A hint may
-// be minted by one node and kept by another one.)
+// docs/internals/versions.md: later than all that its minter held and that its client had seen. (A
+// hint may be minted by one node and kept by another one.)
 void Ledger::judge_first_stamp(const Held& held, const replication::Sibling& minted) {
   const auto number = history_.write_with(minted.op);
   const auto* seen =
@@ -93,7 +93,7 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
   if (!number) return;
   const WriteRecord& write = history_.write(*number);
   judge_time(change, minted, write, now);
-  // docs/versions.md: whose clock is off stamps nothing.
+  // docs/internals/versions.md: whose clock is off stamps nothing.
   if (history_.last_writer_wins && clock_off_for &&
       clock_off_for(change.node) > kClockKnownOffMost) {
     history_.fail("clock", change.key,
@@ -102,7 +102,7 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
                       " ms that its clock is off");
   }
   if (write.memory) return;
-  // docs/versions.md: an owner that holds a write when its retry comes mints nothing.
+  // docs/internals/versions.md: an owner that holds a write when its retry comes mints nothing.
   const auto& held = change.before.siblings();
   const bool again = std::any_of(held.begin(), held.end(), [&](const auto& one) {
     return one.op == minted.op && one.dot.actor.storage == change.own;
@@ -130,8 +130,8 @@ void Ledger::judge_hint(const std::string& holder, const storage::HintKey& key,
   history_.fail("forgets", key.record.key, holder + " keeps a hint that has seen less");
 }
 
-// docs/options.md, replication.hint_bytes_most: for each target. Those that are being written when
-// the last room is given away are not counted yet.
+// docs/operate/options.md, replication.hint_bytes_most: for each target. Those that are being
+// written when the last room is given away are not counted yet.
 void Ledger::hint_begun(const std::string& holder, const storage::HintKey& key, std::uint64_t kept,
                         std::uint64_t most) {
   if (kept <= most) return;
@@ -190,9 +190,9 @@ std::size_t Ledger::holders(const std::string& key, const replication::Dot& dot)
   return count;
 }
 
-// docs/repair.md: a delivered hint is erased only if its stored version is the one that was acked.
-// Where somebody joined and the target owns the key no more, all who do have had it instead: as
-// many others as a key has replicas, while a target that is one of them leaves fewer.
+// docs/internals/repair.md: a delivered hint is erased only if its stored version is the one that
+// was acked. Where somebody joined and the target owns the key no more, all who do have had it
+// instead: as many others as a key has replicas, while a target that is one of them leaves fewer.
 void Ledger::hint_erased(const std::string& holder, const storage::HintKey& key) {
   const auto hint = hints_.extract({holder, key});
   if (on_hint_gone) on_hint_gone(holder, hint_name(address_of(key.target), key.record.key));

@@ -8,7 +8,7 @@
 namespace parley::sim {
 namespace {
 
-// A start may serve for a moment before it hears of another life (docs/membership.md).
+// A start may serve for a moment before it hears of another life (docs/internals/membership.md).
 constexpr Duration kSettled = 3s;
 // Until the others have heard how much it has stored.
 constexpr Duration kTold = 3s;

@@ -42,7 +42,8 @@ std::string thought_alive(const std::vector<client::GossipRow>& rows, const Addr
 bool is_clock_sound(WallTime own, const std::vector<WallTime>& core, std::size_t nodes);
 
 // How long a suspicion lasts at most in these few nodes: that of who suspects alone, since the
-// others have convicted already and say so no more (docs/options.md, suspicion_factor_most).
+// others have convicted already and say so no more (docs/operate/options.md,
+// suspicion_factor_most).
 Duration lonely_suspicion(const membership::MembershipOptions& options);
 inline constexpr Duration kConvictSlack = 10s;  // until it begins
 

@@ -106,7 +106,8 @@ class Stress {
     const std::uint64_t number = ++key.submitted;
     const auto asked = ask();
     const bool fsync = durability == Durability::Fsync;
-    // Changes of other records may pass one that has to wait for the reader (docs/storage.md).
+    // Changes of other records may pass one that has to wait for the reader
+    // (docs/internals/storage.md).
     const bool ordered = fsync && store.known(record_key(name)) != nullptr;
     store.update(
         record_key(name),
