@@ -136,7 +136,7 @@ enum ErrorCode {
   unsupported @18;       # the node's version does not know what was asked: upgrade the node
   notFound @19;          # + there is no such keyspace, node or other thing that was named
   staleCopy @20;         # the node's data directory is an old copy
-  clockSkew @21;         # the node's clock is too far off to stamp a write (last writer wins)
+  clockSkew @21;         # the node cannot rely on its clock (last writer wins, or expiry)
 }
 
 struct Failure {
@@ -175,6 +175,26 @@ interface KeyValue {
   # meanwhile may be listed or not. Nodes remember nothing of a scan, so each page may be asked of
   # another node, and at any time later.
   scan @6 (scan :Scan, options :ReadOptions) -> (page :ScanPage, failure :Failure);
+
+  # As put and putMany. Use these for writes with an expiry: a node older than version 0.3 answers
+  # them `unimplemented`, whereas it would take a put and keep the value for ever. While such a node
+  # is a member, the others answer `unsupported`.
+  putExpiring @7 (write :Write, options :WriteOptions) -> (result :WriteResult);
+  putManyExpiring @8 (writes :List(Write), options :WriteOptions)
+      -> (results :List(WriteResult), failure :Failure);
+  # Reads the key at the level of the write (`any` is `one`), and gives all its values this expiry.
+  # They keep their versions, so contexts stay valid. A time in the past deletes them. If there is no
+  # value, the outcome is ok, `result.found` is false, and nothing is written.
+  expire @9 (key :Data, expiry :Expiry, options :WriteOptions) -> (result :WriteResult);
+}
+
+# From when on a value counts as deleted, by the clocks of the nodes.
+struct Expiry {
+  union {
+    never @0 :Void;
+    afterMs @1 :Int64;   # from 1 ms to 3650 days
+    atMs @2 :Int64;      # since 1970: from 1 to the end of the year 9999
+  }
 }
 
 struct Scan {
@@ -219,6 +239,7 @@ struct Write {
   # node makes an id up, and a retry may then leave a second value. Another value under an id that
   # was used lately for this key is refused as `invalidArgument`.
   opId @4 :Data;
+  expiry @5 :Expiry;     # see putExpiring. The expiry of a value that is replaced ends with it
 }
 
 struct WriteOptions {
@@ -265,6 +286,7 @@ struct WriteResult {
   replicas @6 :List(ReplicaReceipt);  # in preference order; empty if the write was refused at once
   hintHolders @7 :List(Text);  # addresses of nodes that keep this write for an absent replica
   trace @8 :List(TraceRow);    # if asked for: in the order in which it was sent, 128 rows at most
+  found @9 :Bool;              # of expire: the key had a value
 }
 
 struct ReplicaReceipt {
@@ -289,7 +311,7 @@ struct ReadResult {
   failure @1 :Failure;
   found @2 :Bool;              # There is at least one value.
   values @3 :List(Value);      # More than one are siblings, written without knowing of each other.
-                               # Deletes are left out.
+                               # Deletes and expired values are left out.
   context @4 :Data;            # Covers all that was read, deletes too: send it with your next write
                                # of the key. Empty if the replicas that answered never had the key.
   level @5 :Level;             # `level` and `required` are as in WriteResult
@@ -304,6 +326,8 @@ struct ReadResult {
   struct Value {
     value @0 :Data;
     version @1 :Text;
+    expiresMs @2 :Int64;       # since 1970; 0: never
+    ttlMs @3 :Int64;           # what is left until then, by the clocks of the nodes
   }
 }
 
@@ -633,6 +657,7 @@ struct InspectResult {
     damaged @7 :Bool;
     hintsPending @8 :UInt64;   # hints that nodes that are up keep for this replica and key
     notReady @9 :Bool;         # It answers, but serves nothing now: it starts, or rebuilds itself.
+    expiresMs @10 :Int64;      # the earliest expiry time of its values, perhaps past; 0: none
   }
 }
 

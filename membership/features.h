@@ -12,6 +12,7 @@ enum class Feature : std::uint8_t {
   // All that came with these bits. Nodes leave, shift and spread replicas over racks, and they keep
   // items that they do not know (base/items.h).
   Changes = 0,
+  Expiry = 1,  // values expire (replication/version/expiry.h)
 };
 
 using Features = std::uint16_t;
@@ -21,6 +22,6 @@ constexpr bool has_feature(Features features, Feature feature) {
 }
 
 // Of this version of Parley.
-inline constexpr Features kFeatures = 1;
+inline constexpr Features kFeatures = 0b11;
 
 }  // namespace parley::membership

@@ -35,4 +35,24 @@ std::optional<Duration> PeerClocks::off(Instant now, WallTime own, std::size_t m
   return std::chrono::milliseconds(std::abs(low) <= std::abs(high) ? low : high);
 }
 
+ClusterTime PeerClocks::cluster_time(Instant now, WallTime own, std::size_t members,
+                                     Duration max_skew) const {
+  const auto has_majority = [&](WallTime time) {
+    const auto agrees = [&](const Sample& sample) {
+      return std::abs(sample.at_zero.millis - at_zero(time, now)) <= to_millis(max_skew);
+    };
+    const auto others = static_cast<std::size_t>(std::ranges::count_if(samples_, agrees));
+    const std::size_t votes = others + (agrees({{}, {at_zero(own, now)}}) ? 1 : 0);
+    return votes > std::min(members, kSamplesMost + 1) / 2;
+  };
+  if (has_majority(own)) return {own, ClusterTime::Source::OwnClock};
+  const WallTime median{own.millis - to_millis(off(now, own, members).value_or(Duration{0}))};
+  if (has_majority(median)) return {median, ClusterTime::Source::OtherClocks};
+  return {own, ClusterTime::Source::Unconfirmed};
+}
+
+bool PeerClocks::has_heard(const NodeId& node) const {
+  return std::ranges::find(samples_, node, &Sample::node) != samples_.end();
+}
+
 }  // namespace parley::membership

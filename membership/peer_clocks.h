@@ -11,6 +11,17 @@
 
 namespace parley::membership {
 
+// The time on which the clocks of a majority of the members agree.
+struct ClusterTime {
+  enum class Source : std::uint8_t {
+    OwnClock,     // which is one of that majority
+    OtherClocks,  // the own one is wrong
+    Unconfirmed,  // no such majority is known, and this is what the own clock shows
+  };
+  WallTime now;
+  Source source = Source::OwnClock;
+};
+
 class PeerClocks {
  public:
   static constexpr Duration kRoundTripMost = 500ms;
@@ -32,6 +43,9 @@ class PeerClocks {
   // that was found wrong is not right again because the others have fallen silent. nullopt: these
   // are no majority of so many `members`, ours among them, or there is no other one.
   std::optional<Duration> off(Instant now, WallTime own, std::size_t members) const;
+  // Stricter than off(): more than half of all `members` must agree, within `max_skew`.
+  ClusterTime cluster_time(Instant now, WallTime own, std::size_t members, Duration max_skew) const;
+  bool has_heard(const NodeId& node) const;
   std::size_t heard_count() const { return samples_.size(); }
 
  private:

@@ -1,5 +1,8 @@
 #include "replication/coordination.h"
 
+#include "replication/expiry/clock_rule.h"
+#include "replication/version/expiry.h"
+
 namespace parley::replication {
 
 const char* to_text(Outcome outcome) {
@@ -42,7 +45,11 @@ void Coordination::hint_dropped(const NodeId& target, const storage::RecordKey& 
   if (observer != nullptr) observer->hint_dropped(target, key);
 }
 
-std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan) {
+std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
+                                   const WriteRequest& request) {
+  if (request.uses_expiry()) {
+    if (auto trouble = expiry_trouble(world.cluster_time(), plan)) return trouble;
+  }
   const bool stamps = plan.conflict_rule == membership::ConflictRule::LastWriterWins;
   return stamps && world.clock_trouble ? world.clock_trouble() : std::nullopt;
 }
@@ -53,6 +60,9 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   MintRequest mint{plan.key, request.value, write.seen.vector, request.op, durability};
   if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
     mint.last_writer = LastWriter{world.loop.wall(), write.seen.stamp};
+  }
+  if (request.value && !request.expiry.is_never()) {
+    mint.expires = expiry_time(request.expiry, world.loop.wall());
   }
   mint.given_up = [&clock = world.loop, deadline = request.deadline] {
     return clock.now() >= deadline;

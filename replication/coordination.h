@@ -94,8 +94,9 @@ void reply_and_end(std::function<void(Reply)>& told, std::type_identity_t<Reply>
 }
 
 Error not_ready();
-// ClockSkew, where the last writer wins and this node's clock is too far off.
-std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan);
+// ClockSkew, if the write needs this node's clock for a stamp or an expiry, and that will not do.
+std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
+                                   const WriteRequest& request);
 MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
                          const AdmittedWrite& write, storage::Durability durability);
 std::vector<ReplicaReceipt> blank_receipt(const ReplicaPlan& plan, ReplicaState state);

@@ -84,6 +84,18 @@ struct ReplicationOptions : OptionGroup {
       {1s, 3600s},
       "A latency that was measured this long ago has half the weight in `parley consistency "
       "predict`."};
+  DurationOption expiry_grace{
+      *this,
+      "expiry_grace",
+      60s,
+      {1s, 86400s},
+      "An expired value is hidden at once, and its bytes are dropped this much later."};
+  CountOption max_sweep_rate{
+      *this,
+      "max_sweep_rate",
+      20'000,
+      {100, 10'000'000},
+      "The maximum number of records a second that the search for expired values looks at."};
 };
 
 }  // namespace parley::replication

@@ -82,6 +82,7 @@ struct InspectCopyReply {
   context @3 :Data;   # text
   digest @4 :UInt64;
   tombstone @5 :Bool;
+  expiresMs @6 :Int64;  # the earliest expiry time of its values; 0: none
 }
 
 struct ListCopiesRequest {
@@ -106,6 +107,7 @@ struct ListCopiesReply {
     digest @1 :UInt64;    # 0: damaged
     state @2 :UInt8;      # 0 not told, or the key has to be read; 1 has a value; 2 deleted
     set @3 :Data;
+    expiresMs @4 :Int64;  # with state 1: when the last of its values expires; 0: never
   }
 }
 
@@ -119,6 +121,10 @@ struct CoordinatePutRequest {
   durability @6 :Durability;
   op @7 :Data;            # 16 bytes, never nil
   trace @8 :Bool;         # the reply shall say who was asked when
+  # These are 0 unless the verb is CoordinateExpiry.
+  touch @9 :UInt8;        # 1 only sets the expiry of the values that are there, 2 also returns the value
+  expiryKind @10 :UInt8;  # 0 never, 1 after so many ms, 2 at this time
+  expiryMs @11 :Int64;
 }
 
 struct CoordinatePutReply {
@@ -133,7 +139,13 @@ struct CoordinatePutReply {
   replicas @8 :List(Replica);
   hintHolders @9 :List(Data);
   trace @10 :List(TraceRow);
+  touched @11 :Touched;
 
+  struct Touched {
+    values @0 :UInt32;
+    hadExpiry @1 :Bool;
+    value @2 :Data;
+  }
   struct Replica {
     node @0 :Data;
     address @1 :Data;

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "replication/expiry/sweeper.h"
 #include "replication/hints/store_hint_minter.h"
 #include "replication/operation_set.h"
 #include "replication/replica/replica_service.h"
@@ -27,12 +28,14 @@ class StoreReplication final : public Replication {
         storage_(identity.id),
         epochs_(std::make_shared<EpochLease>(world_.store, mark, world_.options.epoch_lease(),
                                              kCountersOfLife + random_.below(kEpochJump))),
+        sweeper_(world_),
         replica_(make_replica(
             world_.options, world_.store, identity.id, epochs_,
             [this](const storage::RecordKey& key) {
               if (parts_.observer != nullptr) parts_.observer->record_damaged(key);
             },
-            world_.log, world_.metrics)),
+            world_.log, world_.metrics,
+            [this](Token token, WallTime expires) { sweeper_.stored(token, expires); })),
         hints_(world_),
         minter_(world_, hints_, identity.id, epochs_),
         latencies_(world_.options.latency_half_life()),
@@ -88,6 +91,7 @@ class StoreReplication final : public Replication {
   Random random_;
   const StorageId storage_;
   const std::shared_ptr<EpochLease> epochs_;
+  Sweeper sweeper_;
   std::unique_ptr<Replica> replica_;
   StoreHintLog hints_;
   StoreHintMinter minter_;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/expiry.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"
@@ -43,10 +44,20 @@ struct TraceRow {
   bool operator==(const TraceRow&) const = default;
 };
 
+// A touch writes no value: it gives its expiry to the values that a read at its level finds.
+enum class Touch : std::uint8_t { No = 0, Yes = 1, AndGet = 2 };
+
+// What the read of a touch found. Without a value nothing is written, and that is ok.
+struct Touched {
+  std::uint32_t values = 0;
+  bool had_expiry = false;
+  Bytes value = {};  // for Touch::AndGet, which changes nothing if there are several
+};
+
 struct WriteRequest {
   KeyspaceId keyspace;
   Bytes key;
-  std::optional<Bytes> value;  // nullopt: delete
+  std::optional<Bytes> value;  // nullopt: a delete, or a touch
   Level level;
   std::optional<Bytes> context;  // token as a read gave it (see context_token.h)
   storage::Durability durability = storage::Durability::Fsync;
@@ -54,6 +65,11 @@ struct WriteRequest {
   Instant deadline;
   bool trace = false;
   bool others_left = false;  // who asks will ask another node if this one refuses
+  Touch touch = Touch::No;
+  Expiry expiry = {};
+
+  bool is_delete() const { return !value && touch == Touch::No; }
+  bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }
 };
 
 struct WriteReply {
@@ -66,6 +82,7 @@ struct WriteReply {
   std::vector<ReplicaReceipt> replicas;   // in preference order; empty if refused before planning
   std::vector<std::string> hint_holders;  // addresses
   std::vector<TraceRow> trace;            // if asked for: what had happened when this left
+  std::optional<Touched> touched = {};
 };
 
 struct ReadRequest {
@@ -81,12 +98,14 @@ struct ReadRequest {
 struct ReadValue {
   Bytes value;
   std::string version;
+  WallTime expires = {};    // 0: never
+  std::int64_t ttl_ms = 0;  // what is left until then
 };
 
 struct ReadReply {
   Outcome outcome = Outcome::NotWritten;  // Ok, or NotWritten with Unavailable and the like
   std::optional<Error> error;
-  bool found = false;             // at least one value that is no tombstone
+  bool found = false;             // at least one value that is neither deleted nor expired
   std::vector<ReadValue> values;  // live siblings, tombstones left out, by dot
   Bytes context;                  // token; covers tombstones too; empty when nothing was ever seen
   std::optional<Level> level;     // as in WriteReply
@@ -109,6 +128,7 @@ struct InspectRow {
   std::uint64_t digest = 0;
   bool tombstone = false;           // every live sibling is a delete
   std::uint64_t hints_pending = 0;  // hints for this replica and key, summed over live nodes
+  WallTime expires = {};  // the earliest time of its values, which may have passed; 0: none
 };
 
 struct InspectReply {

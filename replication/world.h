@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "base/result.h"
+#include "membership/peer_clocks.h"
 #include "membership/view.h"
 #include "replication/options.h"
 #include "runtime/loop.h"
@@ -31,6 +32,10 @@ struct ReplicationWorld {
   std::function<std::optional<Error>()> clock_trouble = nullptr;
   // False at the end of a leave: a hint that is kept now would go with this node.
   std::function<bool()> keeps_hints = [] { return true; };
+  // By which values expire.
+  std::function<membership::ClusterTime()> cluster_time = [&clock = loop] {
+    return membership::ClusterTime{clock.wall()};
+  };
 };
 
 }  // namespace parley::replication

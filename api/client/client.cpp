@@ -23,7 +23,8 @@ T refused(const Error& error, const std::string& level) {
 
 }  // namespace
 
-void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult> done) {
+void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult> done,
+                           decltype(&write_call) make_call) {
   Status sound = check_level_text(options.level);
   if (sound.ok()) sound = check_size(write_bytes(item));
   if (!sound) {
@@ -33,10 +34,10 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
     return answer_later(std::move(done), refused<WriteResult>(too_many(), options.level));
   }
   const Duration most = timeout(options.timeout);
-  on_thread([item = std::move(item), options = std::move(options), most,
+  on_thread([make_call, item = std::move(item), options = std::move(options), most,
              done = leaving(1, std::move(done))](ClientCore& core) mutable {
     if (options.op.is_nil()) options.op = core.mint_op();
-    core.run(write_call(std::move(item), std::move(options), most, std::move(done)));
+    core.run(make_call(std::move(item), std::move(options), most, std::move(done)));
   });
 }
 
@@ -153,6 +154,11 @@ void Client::del_async(Bytes key, WriteOptions options, Then<WriteResult> done) 
                  std::move(done));
 }
 
+void Client::expire_async(Bytes key, Expiry expiry, WriteOptions options, Then<WriteResult> done) {
+  options.expiry = expiry;
+  thread_->write({std::move(key), {}, {}}, std::move(options), std::move(done), expire_call);
+}
+
 void Client::get_async(Bytes key, ReadOptions options, Then<ReadResult> done) {
   thread_->read(std::move(key), std::move(options), std::move(done));
 }
@@ -166,6 +172,12 @@ WriteResult Client::put(Bytes key, Bytes value, WriteOptions options) {
 WriteResult Client::del(Bytes key, WriteOptions options) {
   Answer<WriteResult> answer;
   del_async(std::move(key), std::move(options), answer.slot());
+  return answer.wait();
+}
+
+WriteResult Client::expire(Bytes key, Expiry expiry, WriteOptions options) {
+  Answer<WriteResult> answer;
+  expire_async(std::move(key), expiry, std::move(options), answer.slot());
   return answer.wait();
 }
 

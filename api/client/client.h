@@ -37,7 +37,8 @@ struct PutItem {
   Bytes key;
   std::optional<Bytes> value;  // nullopt: delete
   std::optional<Bytes> context;
-  OpId op = {};  // as in WriteOptions; of batches only
+  OpId op = {};                       // as in WriteOptions; of batches only
+  std::optional<Expiry> expiry = {};  // nullopt: that of the WriteOptions
 };
 
 class Client {
@@ -51,6 +52,9 @@ class Client {
   WriteResult put(Bytes key, Bytes value, WriteOptions options = {});
   WriteResult del(Bytes key, WriteOptions options = {});
   ReadResult get(Bytes key, ReadOptions options = {});
+  // Gives the values of the key another expiry, and leaves their versions as they are. If there is
+  // no value, the outcome is Ok, `found` is false, and nothing is written.
+  WriteResult expire(Bytes key, Expiry expiry, WriteOptions options = {});
   // Of any size. One result per item, in order; items are independent of each other. Grouped by
   // replica; a bounded part is under way at a time, the whole within the deadline: what could not
   // be sent by then is NotWritten (Expired). Items turned away as overloaded are sent again.
@@ -63,6 +67,8 @@ class Client {
   void put_async(Bytes key, Bytes value, WriteOptions options,
                  std::function<void(WriteResult)> done);
   void del_async(Bytes key, WriteOptions options, std::function<void(WriteResult)> done);
+  void expire_async(Bytes key, Expiry expiry, WriteOptions options,
+                    std::function<void(WriteResult)> done);
   void get_async(Bytes key, ReadOptions options, std::function<void(ReadResult)> done);
 
   // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if

@@ -37,13 +37,26 @@ capnp::MessageSize room_for(std::size_t items, std::size_t bytes) {
 
 Slot home_slot(ByteView key) { return slot_of(ring::token_of(key)); }
 
+Expiry expiry_of(const PutItem& item, const WriteOptions& options) {
+  return item.value ? item.expiry.value_or(options.expiry) : Expiry::never();
+}
+
+void write_item(const PutItem& item, const WriteOptions& options, const OpId& op,
+                api::schema::Write::Builder out) {
+  write_write(item.key, item.value, item.context, op, out);
+  const Expiry expiry = expiry_of(item, options);
+  if (!expiry.is_never()) write_expiry(expiry, out.initExpiry());
+}
+
 class WriteCall final : public ClientCall {
  public:
-  WriteCall(PutItem item, WriteOptions options, Duration timeout, Then<WriteResult> done)
+  WriteCall(PutItem item, WriteOptions options, Duration timeout, Then<WriteResult> done,
+            bool only_expiry = false)
       : ClientCall({.purpose = Purpose::Write,
                     .slot = home_slot(item.key),
                     .timeout = timeout,
                     .is_timed = options.level != "all" && !options.memory_durability}),
+        only_expiry_(only_expiry),
         item_(std::move(item)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -51,8 +64,19 @@ class WriteCall final : public ClientCall {
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     const auto room = room_for(1, write_bytes(item_));
-    if (item_.value) return send_as(to.key_value().putRequest(room), attempt, timeout_ms);
-    return send_as(to.key_value().deleteRequest(room), attempt, timeout_ms);
+    if (only_expiry_) {
+      auto request = to.key_value().expireRequest(room);
+      request.setKey(data_of(item_.key));
+      write_expiry(options_.expiry, request.initExpiry());
+      return send_as(std::move(request), attempt, timeout_ms);
+    }
+    const auto send_write = [&](auto request) {
+      write_item(item_, options_, options_.op, request.initWrite());
+      return send_as(std::move(request), attempt, timeout_ms);
+    };
+    if (!item_.value) return send_write(to.key_value().deleteRequest(room));
+    if (expiry_of(item_, options_).is_never()) return send_write(to.key_value().putRequest(room));
+    return send_write(to.key_value().putExpiringRequest(room));
   }
   void finish(const CallPlan::Ending& ending) override {
     done_(settled(results_, ending, options_.level));
@@ -61,7 +85,6 @@ class WriteCall final : public ClientCall {
  private:
   template <typename Request>
   kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
-    write_write(item_.key, item_.value, item_.context, options_.op, request.initWrite());
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
     options.setOthersLeft(others_left());
@@ -73,6 +96,7 @@ class WriteCall final : public ClientCall {
     });
   }
 
+  const bool only_expiry_;
   const PutItem item_;
   const WriteOptions options_;
   const Then<WriteResult> done_;
@@ -219,18 +243,28 @@ class WriteManyCall final : public ManyCall<WriteResult> {
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     std::size_t bytes = 0;
-    for (const PutItem& item : items_) bytes += write_bytes(item);
-    auto request = to.key_value().putManyRequest(room_for(items_.size(), bytes));
+    bool expires = false;
+    for (const PutItem& item : items_) {
+      bytes += write_bytes(item);
+      expires = expires || !expiry_of(item, options_).is_never();
+    }
+    const auto room = room_for(items_.size(), bytes);
+    if (expires) return send_as(to.key_value().putManyExpiringRequest(room), attempt, timeout_ms);
+    return send_as(to.key_value().putManyRequest(room), attempt, timeout_ms);
+  }
+
+ private:
+  template <typename Request>
+  kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
     auto writes = request.initWrites(static_cast<unsigned>(items_.size()));
     for (unsigned i = 0; i < items_.size(); ++i) {
-      write_write(items_[i].key, items_[i].value, items_[i].context, ops_[i], writes[i]);
+      write_item(items_[i], options_, ops_[i], writes[i]);
     }
     write_options(options_, timeout_ms, request.initOptions());
     return request.send().then(
         [this, attempt](auto&& response) { return keep(attempt, response); });
   }
 
- private:
   const std::vector<PutItem> items_;
   const std::vector<OpId> ops_;
   const WriteOptions options_;
@@ -274,6 +308,12 @@ Status check_size(std::size_t bytes) {
 std::unique_ptr<ClientCall> write_call(PutItem item, WriteOptions options, Duration timeout,
                                        Then<WriteResult> done) {
   return std::make_unique<WriteCall>(std::move(item), std::move(options), timeout, std::move(done));
+}
+
+std::unique_ptr<ClientCall> expire_call(PutItem item, WriteOptions options, Duration timeout,
+                                        Then<WriteResult> done) {
+  return std::make_unique<WriteCall>(std::move(item), std::move(options), timeout, std::move(done),
+                                     true);
 }
 
 std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration timeout,

@@ -27,6 +27,9 @@ inline std::size_t write_bytes(const PutItem& item) {
 
 std::unique_ptr<ClientCall> write_call(PutItem item, WriteOptions options, Duration timeout,
                                        Then<WriteResult> done);
+// Gives the item's key the expiry of the options.
+std::unique_ptr<ClientCall> expire_call(PutItem item, WriteOptions options, Duration timeout,
+                                        Then<WriteResult> done);
 std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration timeout,
                                       Then<ReadResult> done);
 std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, Then<ScanPage> done);

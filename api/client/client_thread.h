@@ -78,7 +78,8 @@ class Client::Thread {
     };
   }
 
-  void write(PutItem item, WriteOptions options, Then<WriteResult> done);
+  void write(PutItem item, WriteOptions options, Then<WriteResult> done,
+             decltype(&write_call) make_call = write_call);
   void read(Bytes key, ReadOptions options, Then<ReadResult> done);
   void scan(ScanOptions options, Then<ScanPage> done);
   void write_many(std::vector<PutItem> items, WriteOptions options,

@@ -15,9 +15,9 @@
 namespace parley::api {
 namespace {
 
-// JSON values in a whole batch, where an item without siblings has up to eleven, and in one line,
-// where each of up to 1,024 siblings has two.
-constexpr std::size_t kValuesMost = 13 * kRequestsMost, kLineValuesMost = 2100;
+// JSON values in a whole batch, where an item without siblings has up to twelve, and in one line,
+// where each of up to 1,024 siblings has three.
+constexpr std::size_t kValuesMost = 14 * kRequestsMost, kLineValuesMost = 3100;
 constexpr std::size_t kQueryBytesMost = 1_KiB;  // it is read again for each item
 constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
 
@@ -49,17 +49,19 @@ Result<KvVerb> verb_of(const Json& item) {
   if (method == "GET") return KvVerb::Get;
   if (method == "PUT") return KvVerb::Put;
   if (method == "DELETE") return KvVerb::Delete;
-  return invalid("method must be GET, PUT or DELETE");
+  if (method == "PATCH") return KvVerb::Patch;
+  return invalid("method must be GET, PUT, DELETE or PATCH");
 }
 
 // No value, one, or the several that an export lists for a key with siblings.
-Result<std::vector<Bytes>> read_values(const Json& item) {
-  std::vector<Bytes> values;
+Result<Row> read_values(const Json& item) {
+  Row row;
+  std::vector<Bytes>& values = row.values;
   auto single = take_bytes(item, "value");
   if (!single) return single.error();
   if (*single) values.push_back(std::move(**single));
   const auto list = item.find("values");
-  if (list == item.end()) return values;
+  if (list == item.end()) return row;
   if (!values.empty()) return invalid("value and values exclude each other");
   if (item.contains("op_id"))
     return invalid("an op-id names one write: it does not go with values");
@@ -68,10 +70,23 @@ Result<std::vector<Bytes>> read_values(const Json& item) {
   for (const Json& entry : *list) {
     auto value = take_bytes(entry, "value");
     if (!value) return value.error();
-    if (!*value || entry.size() != 1) return wrong;
+    const auto expiry = take_expiry(entry);
+    if (!expiry) return expiry.error();
+    if (!*value || entry.size() != 1 + entry.count("ttl") + entry.count("expires_at")) return wrong;
     values.push_back(std::move(**value));
+    row.expiries.push_back(*expiry);
   }
-  return values;
+  return row;
+}
+
+// Returns the first value. Those without an expiry of their own get that of the request.
+Bytes move_values(Row& row, KvRequest& request) {
+  const Expiry common = request.expiry.value_or(Expiry::never());
+  request.expiry = row.expiry_of(0).value_or(common);
+  for (std::size_t i = 1; i < row.values.size(); ++i) {
+    request.siblings.push_back({std::move(row.values[i]), row.expiry_of(i).value_or(common)});
+  }
+  return std::move(row.values.front());
 }
 
 Result<KvRequest> read_item(const std::string& path, std::string query, const Json& item,
@@ -84,17 +99,19 @@ Result<KvRequest> read_item(const std::string& path, std::string query, const Js
   if (!*key) return invalid("there is no key");
   auto given = read_values(item);
   if (!given) return given.error();
-  if (given->empty() == (*verb == KvVerb::Put)) return invalid("PUT takes a value, and only PUT");
-  if (!given->empty()) {
-    value = std::move(given->front());
-    given->erase(given->begin());
-  }
+  if (given->values.empty() == (*verb == KvVerb::Put))
+    return invalid("PUT takes a value, and only PUT");
+  const auto expiry = take_expiry(item);
+  if (!expiry) return expiry.error();
+  if (*expiry && *verb != KvVerb::Put && *verb != KvVerb::Patch)
+    return invalid("only PUT and PATCH take an expiry");
   KvHeaders headers;
   if (const Status read = read_fields(item, query, headers); !read) return read.error();
   auto request = read_kv_request(*verb, path + uri_encoded(**key) + "?" + query, headers);
   if (!request) return request;
   request->json = true;
-  request->siblings = std::move(*given);
+  if (*expiry) request->expiry = *expiry;
+  if (*verb == KvVerb::Put) value = move_values(*given, *request);
   return request;
 }
 
@@ -139,8 +156,8 @@ Result<BatchBody> read_puts(const std::string& path, const std::string& query,
       continue;
     }
     auto request = read_kv_request(KvVerb::Put, path + uri_encoded(row->key) + "?" + query, {});
-    if (request) request->siblings.assign(row->values.begin() + 1, row->values.end());
-    out.items.push_back({std::move(request), std::move(row->values.front()), row->line});
+    Bytes value = request ? move_values(*row, *request) : Bytes();
+    out.items.push_back({std::move(request), std::move(value), row->line});
   }
   out.warnings = rows.take_warnings();
   return out;
@@ -227,8 +244,8 @@ void warn_of_repeated_keys(BatchBody& batch) {
   RepeatedKeys repeated;
   for (const BatchItem& item : batch.items) {
     if (item.line == 0 || !item.request || item.request->verb != KvVerb::Put) continue;
-    std::vector<Bytes> values = item.request->siblings;
-    values.push_back(item.value);
+    std::vector<Bytes> values = {item.value};
+    for (const auto& one : item.request->siblings) values.push_back(one.value);
     if (const std::size_t earlier = repeated.add(item.line, item.request->key, values)) {
       batch.warnings.push_back(at_line(item.line, repeated_key_text(earlier)));
     }

@@ -35,7 +35,7 @@ kj::Promise<HttpReply> run_item(const BatchTerms& terms, BatchItem& item) {
   if (!item.request) return refusal_reply(item.request.error(), true);
   const bool writes = item.request->verb != KvVerb::Get;
   std::size_t largest = item.value.size();
-  for (const Bytes& value : item.request->siblings) largest = std::max(largest, value.size());
+  for (const auto& one : item.request->siblings) largest = std::max(largest, one.value.size());
   auto job = terms.work.plan(terms.caller, std::move(*item.request));
   if (!job) return refusal_reply(job.error(), writes);
   if (largest > terms.value_bytes_most) {

@@ -29,6 +29,7 @@ std::optional<KvVerb> verb_of(kj::HttpMethod method) {
     case kj::HttpMethod::HEAD: return KvVerb::Get;
     case kj::HttpMethod::PUT: return KvVerb::Put;
     case kj::HttpMethod::DELETE: return KvVerb::Delete;
+    case kj::HttpMethod::PATCH: return KvVerb::Patch;
     default: return std::nullopt;
   }
 }
@@ -36,7 +37,7 @@ std::optional<KvVerb> verb_of(kj::HttpMethod method) {
 // What a path takes, as the header Allow says it.
 std::string methods_of(std::string_view target) {
   if (target.substr(0, target.find('?')) == kStatusPath) return "GET, HEAD";
-  return batch_keyspace(target) ? "GET, HEAD, POST" : "GET, HEAD, PUT, DELETE";
+  return batch_keyspace(target) ? "GET, HEAD, POST" : "GET, HEAD, PUT, DELETE, PATCH";
 }
 
 HttpReply wrong_method(const std::string& taken) {
@@ -150,7 +151,7 @@ HttpReply Site::refusal(HttpTrouble trouble) const {
     }
     case HttpTrouble::UnknownMethod: break;
   }
-  return wrong_method("GET, HEAD, POST, PUT, DELETE");
+  return wrong_method("GET, HEAD, POST, PUT, DELETE, PATCH");
 }
 
 std::optional<HttpReply> Site::answer_early(kj::HttpMethod method, kj::StringPtr url,

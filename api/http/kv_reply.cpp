@@ -89,7 +89,8 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
   out.outcome = ok ? client::Outcome::Ok : client::Outcome::NotWritten;
   out.error = reply.error;
   out.found = reply.found;
-  for (const auto& value : reply.values) out.values.push_back({value.value, value.version});
+  for (const auto& value : reply.values)
+    out.values.push_back({value.value, value.version, value.expires, value.ttl_ms});
   out.context = reply.context;
   out.level = text_of(reply.level);
   out.required = static_cast<std::uint32_t>(reply.required);
@@ -103,10 +104,11 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
 
 HttpReply write_reply(const replication::WriteReply& reply) {
   const client::WriteResult result = result_of(reply);
-  const Json receipt = put_json(result);
+  Json receipt = put_json(result);
   HttpReply out;
   if (result.outcome == client::Outcome::Ok) {
-    out = {200, kJsonType, json_text(receipt) + "\n"};
+    if (reply.touched) receipt["found"] = reply.touched->values > 0;
+    out = {receipt.value("found", true) ? 200U : 404U, kJsonType, json_text(receipt) + "\n"};
   } else {
     const Error error = result.error.value_or(Error{ErrorCode::Internal, "failed"});
     const bool unknown = result.outcome == client::Outcome::Unknown;
@@ -136,7 +138,12 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json) {
     out = {status, kJsonType, json_text(get_json(result)) + "\n"};
   }
   if (result.values.size() == 1) {
-    out.headers.emplace_back("Parley-Version", result.values.front().version);
+    const client::Value& value = result.values.front();
+    out.headers.emplace_back("Parley-Version", value.version);
+    if (value.expires.millis != 0) {
+      out.headers.emplace_back("Parley-Expires-At", rfc3339_text(value.expires));
+      out.headers.emplace_back("Parley-TTL-Ms", std::to_string(value.ttl_ms));
+    }
   }
   if (result.from_hint) out.headers.emplace_back("Parley-From-Hint", "true");
   tell_context(result.context, result.level, out);

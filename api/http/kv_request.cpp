@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "api/http/query.h"
+#include "api/json/row_json.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -33,6 +34,7 @@ Status read_path(std::string_view path, KvRequest& out) {
 Status read_parameter(const std::string& name, const std::string& text, KvRequest& out) {
   if (name == "level") return read_level(text, out.options.level);
   if (name == "timeout") return read_timeout(text, out.options.timeout);
+  if (name == "ttl" || name == "expires_at") return read_expiry_field(name, text, out.expiry);
   if (name == "format") {
     if (text != "json" && text != "raw") return invalid("format must be json or raw");
     out.json = text == "json";
@@ -57,7 +59,9 @@ Status read_query(std::string_view query, KvRequest& out) {
   if (out.verb == KvVerb::Get) {
     known.insert(known.end(), {"format", "inspect", "endpoints"});
   } else {
-    known.insert(known.end(), {"blind", "replace", "durability"});
+    if (out.verb != KvVerb::Patch) known.insert(known.end(), {"blind", "replace"});
+    known.emplace_back("durability");
+    if (out.verb != KvVerb::Delete) known.insert(known.end(), {"ttl", "expires_at"});
   }
   return read_parameters(query, known, [&out](const std::string& name, const std::string& text) {
     return read_parameter(name, text, out);
@@ -66,6 +70,10 @@ Status read_query(std::string_view query, KvRequest& out) {
 
 Status read_headers(const KvHeaders& headers, KvRequest& out) {
   if (out.verb == KvVerb::Get) return Done{};
+  if (out.verb == KvVerb::Patch && (headers.context || headers.op_id)) {
+    return invalid(
+        "PATCH changes the expiry of all values that it finds, and takes no context or op-id");
+  }
   if (headers.context) {
     const std::string_view text = trimmed(*headers.context);
     const auto context = text == kNoContext ? Bytes() : from_base64url(text);

@@ -19,7 +19,8 @@ inline constexpr std::string_view kKeysPath = "/v1/";
 // For a context without a byte, as a header without one cannot be told from none.
 inline constexpr const char* kNoContext = "none";
 
-enum class KvVerb : std::uint8_t { Get, Put, Delete };
+// A Patch changes only the expiry.
+enum class KvVerb : std::uint8_t { Get, Put, Delete, Patch };
 // What a Get is to answer: the value, what each replica has, or which nodes are the replicas.
 enum class KvAsks : std::uint8_t { Value, Inspection, Endpoints };
 
@@ -40,10 +41,13 @@ struct KvRequest {
   OpId op;  // nil: none was given
   bool blind = false, replace = false;
   // Of a Put in a batch: further values, which are to stand beside its first one.
-  std::vector<Bytes> siblings;
+  std::vector<kv::FurtherValue> siblings;
+  std::optional<Expiry> expiry;
 
   // Whether it replaces what a read before it finds.
-  bool reads_first() const { return verb != KvVerb::Get && !context && !blind; }
+  bool reads_first() const {
+    return verb != KvVerb::Get && verb != KvVerb::Patch && !context && !blind;
+  }
 };
 
 // A header that would have to be ignored, although its sender relies on it, is refused. `verb`:

@@ -15,6 +15,9 @@ HttpReply json_reply(const Json& json) { return {200, kJsonType, json_text(json)
 }  // namespace
 
 Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
+  if (request.verb == KvVerb::Patch && !request.expiry) {
+    return invalid("PATCH changes the expiry, and needs ttl=30m, ttl=never or expires_at=TIME");
+  }
   const auto operation = request.verb != KvVerb::Get     ? kv::Operation::Write
                          : request.asks == KvAsks::Value ? kv::Operation::Read
                                                          : kv::Operation::Inspect;
@@ -39,6 +42,8 @@ kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
   KvRequest& request = job.request;
   kv::Update update{{std::move(request.key), {}, request.context.value_or(""), request.op}};
   if (request.verb == KvVerb::Put) update.write.value = std::move(value);
+  if (request.verb == KvVerb::Patch) update.write.touch = replication::Touch::Yes;
+  update.write.expiry = request.expiry.value_or(Expiry::never());
   if (request.reads_first()) {
     update.replaces = request.replace ? kv::Replaces::AllValues : kv::Replaces::OneValue;
   }

@@ -51,13 +51,15 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   if (name == "values" || name == "count") return read_wants(name, text, scan.wants);
   if (name == "format") return read_format(text, out.format);
   if (name == "spreadsheet") return read_switch(name, text, out.spreadsheet);
+  if (name == "with_expiry") return read_switch(name, text, out.with_expiry);
   if (name == "skip_siblings") return read_switch(name, text, out.skips_siblings);
   return Done{};
 }
 
 client::ScannedKey row_of(const replication::ScannedKey& row) {
   client::ScannedKey out{row.key, {}};
-  for (const auto& value : row.values) out.values.push_back({value.value, value.version});
+  for (const auto& value : row.values)
+    out.values.push_back({value.value, value.version, value.expires});
   return out;
 }
 
@@ -69,12 +71,13 @@ Result<ListRequest> read_list_request(std::string_view target) {
   if (!keyspace) return keyspace.error();
   out.keyspace = *keyspace;
   out.scan.rows_most = 0;
-  const Status read = read_parameters(query_of(target),
-                                      {"level", "timeout", "from", "limit", "prefix", "match",
-                                       "values", "count", "format", "skip_siblings", "spreadsheet"},
-                                      [&out](const std::string& name, const std::string& text) {
-                                        return read_parameter(name, text, out);
-                                      });
+  const Status read =
+      read_parameters(query_of(target),
+                      {"level", "timeout", "from", "limit", "prefix", "match", "values", "count",
+                       "format", "skip_siblings", "spreadsheet", "with_expiry"},
+                      [&out](const std::string& name, const std::string& text) {
+                        return read_parameter(name, text, out);
+                      });
   if (!read) return read.error();
   const bool is_csv = out.format == RowFormat::Csv || out.format == RowFormat::Tsv;
   if (is_csv && out.scan.wants != ScanWants::Values)
@@ -89,7 +92,8 @@ ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
     : page_(std::move(page)),
       has_rows_(request.scan.wants != ScanWants::Count),
       is_object_(!has_rows_ || !request.format),
-      writer_({request.format.value_or(RowFormat::JsonLines), request.spreadsheet}),
+      writer_({request.format.value_or(RowFormat::JsonLines), request.spreadsheet,
+               request.with_expiry}),
       skips_siblings_(request.skips_siblings) {
   if (is_object_) {
     reply_.body = has_rows_ ? "{\"keys\":[" : "{";
@@ -118,6 +122,8 @@ void ListAnswer::write_row(const replication::ScannedKey& row) {
   } else if (writer_.holds(plain)) {
     const std::string line = writer_.line(plain);
     if (!ends_before(line)) reply_.body += line;
+  } else if (row.values.size() == 1) {
+    expiring_ = row.key;
   } else if (skipped_++ == 0) {
     first_skipped_ = row.key;
   }
@@ -139,6 +145,11 @@ HttpReply ListAnswer::take() {
     return conflict_reply("the key " + key_text(first_skipped_) +
                           " has several values, and CSV holds one: use the format jsonl, or leave "
                           "such keys out by the option skip_siblings");
+  }
+  if (!expiring_.empty()) {
+    return conflict_reply(
+        "the key " + key_text(expiring_) +
+        " expires: use the format jsonl, or add a column for that by the option with_expiry");
   }
   if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
   const std::string warning = writer_.warning("the parameter spreadsheet");

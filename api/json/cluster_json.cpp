@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "api/json/row_json.h"
+
 namespace parley::api {
 
 Json status_json(const client::ClusterStatus& status) {
@@ -46,6 +48,7 @@ Json inspect_json(const client::InspectResult& result) {
                     {"node", row.node},
                     {"damaged", row.damaged},
                     {"not_ready", row.not_ready}});
+    put_expiry(rows.back(), {row.expires_ms});
   }
   return {{"replicas", std::move(rows)}, {"diverged", result.diverged}};
 }

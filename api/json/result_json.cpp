@@ -42,6 +42,8 @@ Json get_json(const client::ReadResult& result) {
     Json row;
     put_bytes(row, "value", value.value);
     row["version"] = value.version;
+    put_expiry(row, value.expires);
+    if (value.expires.millis != 0) row["ttl_ms"] = value.ttl_ms;
     values.push_back(std::move(row));
   }
   return {{"found", result.found},

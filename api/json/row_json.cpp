@@ -36,15 +36,43 @@ Result<std::optional<Bytes>> take_bytes(const Json& object, const std::string& n
   return std::optional<Bytes>(std::move(*bytes));
 }
 
+void put_expiry(Json& object, WallTime expires) {
+  if (expires.millis != 0) object["expires_at"] = rfc3339_text(expires);
+}
+
+Result<std::optional<Expiry>> take_expiry(const Json& object) {
+  std::optional<Expiry> out;
+  for (const char* name : {"ttl", "expires_at"}) {
+    const auto field = object.find(name);
+    if (field == object.end() || field->is_null()) continue;
+    const std::string text = field->is_string() ? field->get<std::string>() : json_text(*field);
+    if (const Status read = read_expiry_field(name, text, out); !read) return read.error();
+  }
+  return out;
+}
+
+Status read_expiry_field(const std::string& name, std::string_view text,
+                         std::optional<Expiry>& out) {
+  if (out) return invalid("give only one ttl or expires_at");
+  const auto expiry = name == "ttl" ? parse_ttl(text) : parse_expiry_time(text);
+  if (!expiry) return invalid(name + ": " + expiry.error().message);
+  out = *expiry;
+  return Done{};
+}
+
 Json row_json(const client::ScannedKey& row) {
+  const auto put_value = [](Json& object, const client::Value& value) {
+    put_bytes(object, "value", value.value);
+    put_expiry(object, value.expires);
+  };
   Json json;
   put_bytes(json, "key", row.key);
-  if (row.values.size() == 1) put_bytes(json, "value", row.values.front().value);
+  if (row.values.size() == 1) put_value(json, row.values.front());
   if (row.values.size() <= 1) return json;
   Json values = Json::array();
   for (const client::Value& value : row.values) {
     Json one;
-    put_bytes(one, "value", value.value);
+    put_value(one, value);
     values.push_back(std::move(one));
   }
   json["values"] = std::move(values);

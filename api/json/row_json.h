@@ -17,6 +17,14 @@ Result<std::optional<Bytes>> take_bytes(const Json& object, const std::string& n
 // With either alphabet, padded or not.
 std::optional<Bytes> from_base64(std::string text);
 
+// Under expires_at, unless the time is 0, which means never.
+void put_expiry(Json& object, WallTime expires);
+// What is under ttl or expires_at; nullopt: neither is there, or they are null.
+Result<std::optional<Expiry>> take_expiry(const Json& object);
+// The text of either, wherever it stood. InvalidArgument also if `out` is set already.
+Status read_expiry_field(const std::string& name, std::string_view text,
+                         std::optional<Expiry>& out);
+
 // {"key":..,"value":..}, with several values {"key":..,"values":[{"value":..},..]}, and without any
 // (a scan that was for keys only) {"key":..}.
 Json row_json(const client::ScannedKey& row);

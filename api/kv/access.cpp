@@ -112,7 +112,9 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
        .op = write.op,
        .deadline = plan.deadline,
        .trace = plan.options.trace,
-       .others_left = plan.options.others_left},
+       .others_left = plan.options.others_left,
+       .touch = write.touch,
+       .expiry = write.expiry},
       std::move(done));
 }
 
@@ -159,7 +161,8 @@ void Access::write_next(const std::shared_ptr<Updating>& it) {
     const std::size_t written = it->result.earlier.size();
     if (reply.outcome == Outcome::Ok && written < it->update.siblings.size()) {
       it->result.earlier.push_back(std::move(reply));
-      it->update.write.value = std::move(it->update.siblings[written]);
+      it->update.write.value = std::move(it->update.siblings[written].value);
+      it->update.write.expiry = it->update.siblings[written].expiry;
       return write_next(it);
     }
     if (reply.outcome != Outcome::Ok && written > 0) {

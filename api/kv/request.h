@@ -57,6 +57,15 @@ struct Write {
   std::optional<Bytes> value = {};  // nullopt: a delete
   Bytes context = {};               // empty: it replaces nothing
   OpId op = {};                     // nil: the client named none
+  Expiry expiry = {};
+  replication::Touch touch = replication::Touch::No;  // with a touch there is no value or context
+};
+
+// A value that is to stand beside the first one of a write.
+struct FurtherValue {
+  Bytes value;
+  Expiry expiry = {};
+  bool operator==(const FurtherValue&) const = default;
 };
 
 // By name, "" being "default"; points into the view. NotFound with a clear line.

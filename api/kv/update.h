@@ -21,8 +21,8 @@ enum class Replaces : std::uint8_t {
 struct Update {
   Write write;
   Replaces replaces = Replaces::Context;
-  bool counts_deleted = false;       // of a delete: the answer tells whether there was a value
-  std::vector<Bytes> siblings = {};  // further values, which are to stand beside the first one
+  bool counts_deleted = false;  // of a delete: the answer tells whether there was a value
+  std::vector<FurtherValue> siblings = {};
 };
 
 struct Updated {

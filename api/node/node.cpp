@@ -298,7 +298,8 @@ Status WiredNode::build_floors() {
        [this] { return gossiper_->accepts_writes() && !stopping_; },
        [this](const NodeId& node) { gossiper_->suspect_evidence(node); },
        log_.on_floor("replication"), metrics_, [this] { return clock_trouble(); },
-       [this] { return !change_ || change_->keeps_hints(); }},
+       [this] { return !change_ || change_->keeps_hints(); },
+       [this] { return gossiper_->cluster_time(); }},
       random_.fork("replication"));
   if (!replication.ok()) return replication.error();
   replication_ = std::move(*replication);

@@ -76,8 +76,8 @@ const std::map<std::string, RedisRow>& rows() {
         {"COMMAND",
          {{"COMMAND", 1, kAnyNumber}, command_command, "server", "Describes the commands."}}};
     for (const auto& table :
-         {connection_commands(), data_commands(), info_commands(), receipt_commands(),
-          scan_commands(), transfer_commands(), wait_commands()}) {
+         {connection_commands(), data_commands(), expiry_commands(), info_commands(),
+          receipt_commands(), scan_commands(), transfer_commands(), wait_commands()}) {
       for (const RedisRow& row : table) PARLEY_CHECK(out.emplace(row.word.name, row).second);
     }
     return out;

@@ -20,12 +20,14 @@ struct RedisRow {
 
 std::vector<RedisRow> connection_commands();
 std::vector<RedisRow> data_commands();
+std::vector<RedisRow> expiry_commands();
 std::vector<RedisRow> info_commands();
 std::vector<RedisRow> receipt_commands();
 std::vector<RedisRow> scan_commands();
 std::vector<RedisRow> transfer_commands();
 std::vector<RedisRow> wait_commands();
 
+void get_command(RedisSession& session, RedisCall&& call);
 // Counts the keys of the cluster. Past `max_counted`, or once time runs out, it estimates the rest.
 // `then` answers the call, unless that is refused before it begins.
 void count_keys(RedisSession& session, RedisCall&& call, std::size_t max_counted,

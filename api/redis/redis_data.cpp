@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "api/redis/redis_commands.h"
+#include "api/redis/redis_times.h"
+#include "api/schema/last_to_expire.h"
 
 namespace parley::api {
 namespace {
@@ -10,13 +12,6 @@ namespace {
 using replication::Outcome;
 using replication::ReadReply;
 using replication::WriteReply;
-
-// Plain commands choose none of several values. `written`: empty for a read.
-std::string conflict_line(std::size_t values, std::string_view written) {
-  return "CONFLICT siblings=" + std::to_string(values) +
-         (written.empty() ? "" : " written=" + std::string(written)) +
-         ": read them with PARLEY.GET, and write with their context by PARLEY.SET";
-}
 
 // Keys of one command.
 constexpr std::size_t kReadsAtOnce = 16, kWritesAtOnce = 64;
@@ -26,6 +21,8 @@ struct Seen {
   std::size_t values = 0, bytes = 0;
   Bytes value;  // if there is one, and it is needed
   kv::TicketPtr room;
+  WallTime expires = {};  // of the value that stays longest; 0: never
+  std::int64_t ttl_ms = 0;
 };
 // What a command needs of each key. For the last two it may have only one value.
 enum class Needs : std::uint8_t { Presence, Length, Value };
@@ -47,7 +44,12 @@ Status take_read(RedisSession& session, Needs needs, ReadReply&& reply, Seen& se
     return reply.error.value_or(Error{ErrorCode::Unavailable, "failed"});
   }
   seen.values = reply.values.size();
-  if (seen.values > 0) seen.bytes = reply.values.front().value.size();
+  if (seen.values > 0) {
+    const auto& last = last_to_expire(reply.values);
+    seen.bytes = last.value.size();
+    seen.expires = last.expires;
+    seen.ttl_ms = last.ttl_ms;
+  }
   if (needs != Needs::Value || seen.values != 1) return Done{};
   const auto room = session.access.extend(session.caller, 0, seen.bytes);
   if (!room) return room.error();
@@ -103,10 +105,6 @@ void say_values(std::vector<Seen>& all, RespAnswer& out) {
   }
 }
 
-void get_command(RedisSession& session, RedisCall&& call) {
-  read_each(session, std::move(call), Needs::Value, say_values);
-}
-
 void mget_command(RedisSession& session, RedisCall&& call) {
   read_each(session, std::move(call), Needs::Value,
             [](auto& all, auto& out) { say_values(all, out.array(all.size())); });
@@ -128,15 +126,15 @@ void type_command(RedisSession& session, RedisCall&& call) {
             [](auto& all, auto& out) { out.text(all[0].values > 0 ? "string" : "none"); });
 }
 
-constexpr const char* kNoTime =
-    "Answers -1 if the key has a value and -2 if not, as nothing expires.";
-void time_to_live_command(RedisSession& session, RedisCall&& call) {
-  read_each(session, std::move(call), Needs::Presence,
-            [](auto& all, auto& out) { out.number(all[0].values > 0 ? -1 : -2); });
-}
+enum class Since : std::uint8_t { Now, Epoch };
 
-void persist_command(RedisSession& session, RedisCall&& call) {
-  call.done(session.answer().number(0).take());
+template <Since Origin, std::int64_t UnitMillis>
+void time_to_live_command(RedisSession& session, RedisCall&& call) {
+  read_each(session, std::move(call), Needs::Presence, [](auto& all, auto& out) {
+    const Seen& seen = all[0];
+    const std::int64_t millis = Origin == Since::Now ? seen.ttl_ms : seen.expires.millis;
+    out.number(seen.values == 0 ? -2 : millis == 0 ? -1 : (millis + UnitMillis / 2) / UnitMillis);
+  });
 }
 
 // Keeps the receipt, and returns the error line; empty: it is ok.
@@ -160,6 +158,7 @@ struct KeyWrites {
   RedisCall call;
   kv::Plan plan;
   std::map<Bytes, std::optional<Bytes>> waiting;  // no value: a delete
+  Expiry expiry;
   std::size_t keys = waiting.size(), ok = 0, not_written = 0, unknown = 0;
   std::int64_t deleted = 0;
   std::string first = {};  // error line
@@ -188,13 +187,14 @@ void write_more(RedisSession& session, const std::shared_ptr<KeyWrites>& all) {
     all->call.done(all->answer(session.answer(), deletes));
   };
   kv::Write write{std::move(next.key()), std::move(next.mapped())};
+  write.expiry = all->expiry;
   session.access.update(session.caller, all->plan,
                         {std::move(write), kv::Replaces::OneValue, deletes},
                         session.alive.guard(std::move(then)));
 }
 
 // Not all at once, as Redis does it: each key is a write of its own.
-void write_each(RedisSession& session, RedisCall&& call, bool has_values) {
+void write_each(RedisSession& session, RedisCall&& call, bool has_values, Expiry expiry = {}) {
   const auto plan = session.plan(call, kv::Operation::Write);
   if (!plan) return;
   // Of a key that is named twice the last value counts.
@@ -204,15 +204,23 @@ void write_each(RedisSession& session, RedisCall&& call, bool has_values) {
     if (has_values) value = std::move(call.words[++i]);
   }
   const auto all =
-      std::make_shared<KeyWrites>(KeyWrites{std::move(call), *plan, std::move(wanted)});
+      std::make_shared<KeyWrites>(KeyWrites{std::move(call), *plan, std::move(wanted), expiry});
   for (std::size_t i = 0; i < std::min(all->keys, kWritesAtOnce); ++i) write_more(session, all);
 }
 
 void set_command(RedisSession& session, RedisCall&& call) {
-  if (call.words.size() > 3) {
-    return session.refuse(call, why_not_set(capitals(call.words[3].substr(0, 16))));
-  }
-  write_each(session, std::move(call), true);
+  if (call.words.size() == 3) return write_each(session, std::move(call), true);
+  const auto expiry = expiry_of_options(call.words, 3, session.access.loop().wall());
+  if (!expiry) return session.refuse(call, expiry.error().message);
+  call.words.resize(3);
+  write_each(session, std::move(call), true, *expiry);
+}
+
+void setex_command(RedisSession& session, RedisCall&& call) {
+  const auto expiry = expiry_of_setex(call.words, session.access.loop().wall());
+  if (!expiry) return session.refuse(call, expiry.error().message);
+  call.words.erase(call.words.begin() + 2);
+  write_each(session, std::move(call), true, *expiry);
 }
 
 void mset_command(RedisSession& session, RedisCall&& call) {
@@ -225,6 +233,10 @@ void del_command(RedisSession& session, RedisCall&& call) {
 }
 
 }  // namespace
+
+void get_command(RedisSession& session, RedisCall&& call) {
+  read_each(session, std::move(call), Needs::Value, say_values);
+}
 
 std::vector<RedisRow> data_commands() {
   return {
@@ -239,15 +251,34 @@ std::vector<RedisRow> data_commands() {
        "Counts the keys that have a value."},
       {{"STRLEN", 2, 2, 1}, string_length_command, "string", "Tells the length of a value."},
       {{"TYPE", 2, 2, 1}, type_command, "generic", "Answers string or none."},
-      {{"TTL", 2, 2, 1}, time_to_live_command, "generic", kNoTime},
-      {{"PTTL", 2, 2, 1}, time_to_live_command, "generic", kNoTime},
-      {{"EXPIRETIME", 2, 2, 1}, time_to_live_command, "generic", kNoTime},
-      {{"PEXPIRETIME", 2, 2, 1}, time_to_live_command, "generic", kNoTime},
-      {{"PERSIST", 2, 2, 1}, persist_command, "generic", "Answers 0, as nothing expires."},
+      {{"TTL", 2, 2, 1},
+       time_to_live_command<Since::Now, 1000>,
+       "generic",
+       "Tells in how many seconds a key expires."},
+      {{"PTTL", 2, 2, 1},
+       time_to_live_command<Since::Now, 1>,
+       "generic",
+       "Tells in how many milliseconds a key expires."},
+      {{"EXPIRETIME", 2, 2, 1},
+       time_to_live_command<Since::Epoch, 1000>,
+       "generic",
+       "Tells when a key expires, in seconds since 1970."},
+      {{"PEXPIRETIME", 2, 2, 1},
+       time_to_live_command<Since::Epoch, 1>,
+       "generic",
+       "Tells when a key expires, in milliseconds since 1970."},
+      {{"SETEX", 4, 4, kAnyNumber, RedisKind::Writes},
+       setex_command,
+       "string",
+       "Writes a value with a TTL in seconds."},
+      {{"PSETEX", 4, 4, kAnyNumber, RedisKind::Writes},
+       setex_command,
+       "string",
+       "Writes a value with a TTL in milliseconds."},
       {{"SET", 3, kAnyNumber, kAnyNumber, RedisKind::Writes},
        set_command,
        "string",
-       "Writes a value, and takes no options."},
+       "Writes a value, which may expire."},
       {{"MSET", 3, kAnyNumber, 2, RedisKind::Writes},
        mset_command,
        "string",

@@ -56,7 +56,8 @@ void carry_out(RedisSession& session, RedisCall&& call, KvVerb verb, KvAsks asks
     if (name == "opid") name = "op_id";
     const bool is_switch = name == "blind" || name == "replace";
     const bool is_header = name == "context" || name == "op_id";
-    if (!is_switch && !is_header && name != "level" && name != "timeout" && name != "durability") {
+    if (!is_switch && !is_header && name != "level" && name != "timeout" && name != "durability" &&
+        name != "ttl" && name != "expires_at") {
       return session.refuse(call, syntax + "there is no option " + name);
     }
     if (!is_switch && i + 1 == call.words.size()) {
@@ -109,7 +110,7 @@ std::vector<RedisRow> receipt_commands() {
        parley_get_command,
        "parley",
        "Reads all values of a key, and their context."},
-      {{"PARLEY.SET", 3, 16, kAnyNumber, RedisKind::Writes},
+      {{"PARLEY.SET", 3, 18, kAnyNumber, RedisKind::Writes},
        parley_set_command,
        "parley",
        "Writes a value, and answers with the receipt."},

@@ -44,6 +44,12 @@ std::string error_line(const HttpReply& reply, bool writes) {
   return line + ": " + error.value("message", "failed");
 }
 
+std::string conflict_line(std::size_t values, std::string_view written) {
+  return "CONFLICT siblings=" + std::to_string(values) +
+         (written.empty() ? "" : " written=" + std::string(written)) +
+         ": read them with PARLEY.GET, and write with their context by PARLEY.SET";
+}
+
 std::string partial_line(std::size_t ok, std::size_t not_written, std::size_t unknown,
                          const std::string& first) {
   return "PARTIAL ok=" + std::to_string(ok) + " not_written=" + std::to_string(not_written) +

@@ -100,6 +100,8 @@ std::string error_line(const Error& error, std::string_view written);
 std::string error_line(const replication::WriteReply& reply);
 // Of an answer of the HTTP API that has an error; empty if it has none.
 std::string error_line(const HttpReply& reply, bool writes);
+// Plain commands choose none of several values. `written`: empty for a read.
+std::string conflict_line(std::size_t values, std::string_view written);
 // Of several writes, of which not all are ok. `first`: the error line of the first such one.
 std::string partial_line(std::size_t ok, std::size_t not_written, std::size_t unknown,
                          const std::string& first);

@@ -21,8 +21,8 @@ Result<Parameters> transfer_parameters(const std::vector<Bytes>& words, Paramete
     if (std::find(known.begin(), known.end(), name) == known.end()) {
       return invalid("there is no option " + name);
     }
-    const bool is_switch =
-        name == "replace" || name == "skip_siblings" || name == "spreadsheet" || name == "strict";
+    const bool is_switch = name == "replace" || name == "skip_siblings" || name == "spreadsheet" ||
+                           name == "strict" || name == "with_expiry";
     if (!is_switch && i + 1 == words.size()) return invalid(name + " needs a value");
     const Bytes value = is_switch ? Bytes() : words[++i];
     if (value.size() > kOptionBytesMost) return invalid(name + " is too long");
@@ -63,7 +63,8 @@ void list_page(RedisSession& session, RedisCall&& call, const std::string& wante
   Parameters usual = {
       {"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}, {"level", "quorum"}};
   std::vector<std::string> known = {"match", "level", "timeout"};
-  if (!counts) known.insert(known.end(), {"count", "format", "skip_siblings", "spreadsheet"});
+  if (!counts)
+    known.insert(known.end(), {"count", "format", "skip_siblings", "spreadsheet", "with_expiry"});
   const auto given = transfer_parameters(call.words, std::move(usual), known);
   auto list =
       given ? read_list_request(http_target(session.terms.keyspace, *given)) : given.error();
@@ -100,7 +101,7 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
   usual["format"] = "jsonl";
   auto given = transfer_parameters(call.words, std::move(usual),
                                    {"format", "columns", "separator", "quoting", "strict",
-                                    "replace", "level", "timeout", "durability"});
+                                    "replace", "level", "timeout", "durability", "ttl"});
   if (!given) return session.refuse(call, "ERR syntax error written=no: " + given.error().message);
   const bool is_strict = given->erase("strict") > 0;
   auto batch =
@@ -140,7 +141,7 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
 
 std::vector<RedisRow> transfer_commands() {
   return {
-      {{"PARLEY.EXPORT", 2, 14, 0, RedisKind::Lists},
+      {{"PARLEY.EXPORT", 2, 15, 0, RedisKind::Lists},
        parley_export_command,
        "parley",
        "Gives keys and values as JSON Lines or CSV, a page at a time."},
@@ -148,7 +149,7 @@ std::vector<RedisRow> transfer_commands() {
        parley_count_command,
        "parley",
        "Counts keys exactly, a page at a time."},
-      {{"PARLEY.IMPORT", 2, 18, 0, RedisKind::Imports},
+      {{"PARLEY.IMPORT", 2, 20, 0, RedisKind::Imports},
        parley_import_command,
        "parley",
        "Writes the rows of JSON Lines or CSV."},

@@ -198,7 +198,7 @@ void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   for (const Bytes& key : slot->keys) keys_.erase(keys_.find(key));
   slot->keys.clear();
   slot->ticket.reset();
-  if (answer.size() > kSmallAnswer) {  // what was read: to say no changes nothing
+  if (answer.size() > kSmallAnswer) {  // what was read; the error claims nothing about a write
     const auto room = access_.extend(session_.caller, 0, answer.size());
     if (!room) answer = RespAnswer(2).error(error_line(room.error(), "")).take();
     if (room) slot->ticket = *room;

@@ -40,7 +40,7 @@ class RedisVisit {
   void go_on();
   bool read_next();
   std::size_t expected_bytes() const;
-  bool next_reads() const { return next_word_ != nullptr && next_word_->kind == RedisKind::Reads; }
+  bool next_reads() const { return next_word_ != nullptr && next_word_->reads(); }
   bool may_begin() const;
   void begin();
   void answered(const std::shared_ptr<Slot>& slot, Bytes answer);

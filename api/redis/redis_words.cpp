@@ -12,7 +12,6 @@ namespace {
 
 constexpr std::string_view kOneDecides =
     "needs one copy that decides, and here each replica takes writes";
-constexpr std::string_view kNoExpiry = "values do not expire here";
 constexpr std::string_view kWhole = "a value is read as a whole here";
 constexpr std::string_view kNotAll =
     "keys can be listed and counted here, and nothing else is done to all of them";
@@ -33,11 +32,10 @@ struct Refused {
 };
 
 // All commands of Redis 7.0 that are not served.
-constexpr std::array<Refused, 14> kRefused = {{
+constexpr std::array<Refused, 13> kRefused = {{
     {"APPEND BITFIELD DECR DECRBY GETDEL GETSET INCR INCRBY INCRBYFLOAT MOVE MSETNX "
      "RENAME RENAMENX SETBIT SETNX SETRANGE",
      kOneDecides, Writes::KeyFirst},
-    {"EXPIRE EXPIREAT GETEX PEXPIRE PEXPIREAT PSETEX SETEX", kNoExpiry, Writes::KeyFirst},
     {"BITCOUNT BITFIELD_RO BITPOS GETBIT GETRANGE LCS SUBSTR", kWhole, Writes::No},
     {"COPY", kOneDecides, Writes::Yes},
     {"RANDOMKEY", kNotAll, Writes::No},
@@ -133,14 +131,8 @@ std::string wrong_arguments(const std::string& command) {
   return "ERR wrong number of arguments for '" + lower_case(command) + "' command";
 }
 
-std::string why_not_set(const std::string& option) {
-  if (option == "NX" || option == "XX" || option == "GET") {
-    return "NOTSUPPORTED SET " + option + " written=no: it " + std::string(kOneDecides);
-  }
-  if (option == "KEEPTTL" || option.find("EX") != option.npos || option.find("PX") != option.npos) {
-    return "NOTSUPPORTED SET " + option + " written=no: " + std::string(kNoExpiry);
-  }
-  return "ERR syntax error written=no: SET takes a key and a value";
+std::string conditional_option(const std::string& command, const std::string& option) {
+  return "NOTSUPPORTED " + command + " " + option + " written=no: it " + std::string(kOneDecides);
 }
 
 }  // namespace parley::api

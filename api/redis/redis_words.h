@@ -15,9 +15,10 @@ namespace parley::api {
 
 enum class RedisKind : std::uint8_t {
   Plain,
-  Waits,    // for all earlier commands of its connection
-  Reads,    // its answer is as large as the values that it finds
-  Writes,   // there is a receipt of it
+  Waits,   // for all earlier commands of its connection
+  Reads,   // its answer is as large as the values that it finds
+  Writes,  // there is a receipt of it
+  ReadsAndWrites,
   Lists,    // it reads keys that its words do not name
   Imports,  // it writes such keys, and there is a receipt of it
   Steers,   // what becomes of other commands depends on it: there is always room for it
@@ -31,7 +32,11 @@ struct RedisWord {
 
   // No other command of its connection is under way beside it.
   bool runs_alone() const { return kind == RedisKind::Lists || kind == RedisKind::Imports; }
-  bool writes() const { return kind == RedisKind::Writes || kind == RedisKind::Imports; }
+  bool reads() const { return kind == RedisKind::Reads || kind == RedisKind::ReadsAndWrites; }
+  bool writes() const {
+    return kind == RedisKind::ReadsAndWrites || kind == RedisKind::Writes ||
+           kind == RedisKind::Imports;
+  }
 };
 
 // Whoever writes a key twice in one pipeline means the second write to be the later one.
@@ -54,7 +59,7 @@ inline constexpr std::string_view kUnknownCommand = "unknown";
 std::string_view unserved_name(const Bytes& typed);
 // The error line for too few or too many words.
 std::string wrong_arguments(const std::string& command);
-// The error line for a word that follows SET's value.
-std::string why_not_set(const std::string& option);
+// The error line for an option that depends on what the key holds, such as NX.
+std::string conditional_option(const std::string& command, const std::string& option);
 
 }  // namespace parley::api

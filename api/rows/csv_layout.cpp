@@ -172,6 +172,15 @@ Status lay_out_header(const Sample& sample, std::size_t at, CsvLayout& layout) {
                                                        key_text(names[place]) + "', and number " +
                                                        std::to_string(place + 1) + " is read"));
   }
+  const auto is_expiry = [](const std::string& name) {
+    return name == "ttl" || name == kExpiryColumn;
+  };
+  if (!columns.has_expiry && std::ranges::any_of(columns.names, is_expiry)) {
+    layout.warnings.push_back(
+        at_line(header.line,
+                "expiry is read only from the columns "
+                "key,value,key_base64,value_base64,expires_at, so it is ignored here"));
+  }
   return check_titles(titles, header, rows, layout);
 }
 
@@ -404,8 +413,10 @@ std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptio
   if (!out.key.is_found() || !out.value.is_found()) return std::nullopt;
   out.width = record.fields.size();
   out.used_width = record.used_width();
-  out.is_export =
-      std::equal(out.names.begin(), out.names.end(), kCsvColumns.begin(), kCsvColumns.end());
+  const bool ends_with_expiry = out.names.back() == kExpiryColumn;
+  out.is_export = std::equal(out.names.begin(), out.names.end() - (ends_with_expiry ? 1 : 0),
+                             kCsvColumns.begin(), kCsvColumns.end());
+  out.has_expiry = out.is_export && ends_with_expiry;
   return out;
 }
 

@@ -27,6 +27,7 @@ struct CsvColumns {
   std::size_t used_width = 0;      // without empty cells at the end
   bool is_export = false;          // Parley wrote the header, so no cell is in doubt
   bool has_text_marks = false;
+  bool has_expiry = false;  // an export whose last column is kExpiryColumn
 };
 
 // nullopt: the record is no header with the wanted columns.

@@ -91,6 +91,8 @@ class CsvRows final : public RowReader {
 
   // An export that is cut in its last column still has all its cells.
   bool may_be_cut(const CsvRecord& record) const {
+    if (layout_.columns.has_expiry)
+      return !record.has_line_end && !record.fields.back().ends_with('Z');
     const CsvField& value = layout_.columns.value;
     return layout_.columns.is_export && !record.has_line_end && !record.quoted.back() &&
            record.cell(value.text).empty() && !record.cell(value.base64).ends_with('=');
@@ -156,7 +158,13 @@ class CsvRows final : public RowReader {
     if (key->empty()) return wrong_row(line, "there is no key");
     auto value = bytes_of(record, layout_.columns.value, "value");
     if (!value) return wrong_row(line, value.error().message);
-    return {line, std::move(*key), {std::move(*value)}, {}};
+    Row row{line, std::move(*key), {std::move(*value)}, {}};
+    const std::string_view time =
+        layout_.columns.has_expiry ? text_at(record, kCsvColumns.size()) : "";
+    if (trimmed(time).empty()) return row;
+    const Status read =
+        read_expiry_field(std::string(kExpiryColumn), time, row.expiries.emplace_back());
+    return read ? row : wrong_row(line, read.error().message);
   }
 
   CsvLayout layout_;

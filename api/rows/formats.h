@@ -13,10 +13,11 @@
 
 namespace parley::api {
 
-inline constexpr std::array<std::string_view, 5> kJsonFields = {"key", "key_base64", "value",
-                                                                "value_base64", "values"};
+inline constexpr std::array<std::string_view, 7> kJsonFields = {
+    "key", "key_base64", "value", "value_base64", "values", "ttl", "expires_at"};
 inline constexpr std::array<std::string_view, 4> kCsvColumns = {"key", "value", "key_base64",
                                                                 "value_base64"};
+inline constexpr std::string_view kExpiryColumn = "expires_at";  // may follow them
 
 // Excel needs it in front of a file to know that this is UTF-8.
 inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
@@ -32,6 +33,7 @@ std::optional<RowFormat> row_format_of(std::string_view name);
 struct ExportOptions {
   RowFormat format = RowFormat::JsonLines;
   bool spreadsheet = false;  // cells that a spreadsheet might change get kTextMark
+  bool with_expiry = false;  // a table has kExpiryColumn
 };
 
 // How a cell holds separators and line ends. Auto is Standard, unless the file speaks against it.

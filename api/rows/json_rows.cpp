@@ -45,9 +45,12 @@ struct ParseWatch {
   std::string repeated = {};
 };
 
-void add_value(Row& row, Bytes value) {
-  const auto same = std::find(row.values.begin(), row.values.end(), value);
-  if (same == row.values.end()) row.values.push_back(std::move(value));
+void add_value(Row& row, Bytes value, const std::optional<Expiry>& expiry = {}) {
+  for (std::size_t i = 0; i < row.values.size(); ++i) {
+    if (row.values[i] == value && row.expiries[i] == expiry) return;
+  }
+  row.values.push_back(std::move(value));
+  row.expiries.push_back(expiry);
 }
 
 Status take_values(const Json& json, Row& row) {
@@ -55,8 +58,10 @@ Status take_values(const Json& json, Row& row) {
   auto one = take_bytes(json, "value");
   if (!one) return one.error();
   if (one->has_value() == (several != json.end())) return invalid("a value is wanted, or values");
+  const auto common = take_expiry(json);
+  if (!common) return common.error();
   if (*one) {
-    add_value(row, std::move(**one));
+    add_value(row, std::move(**one), *common);
     return Done{};
   }
   if (!several->is_array() || several->empty()) return invalid("values must be a list");
@@ -65,7 +70,9 @@ Status take_values(const Json& json, Row& row) {
     auto value = take_bytes(item, "value");
     if (!value) return value.error();
     if (!*value) return invalid("each of the values must be an object with a value");
-    add_value(row, std::move(**value));
+    const auto own = take_expiry(item);
+    if (!own) return own.error();
+    add_value(row, std::move(**value), *own ? *own : *common);
   }
   return Done{};
 }

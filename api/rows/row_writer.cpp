@@ -84,6 +84,11 @@ std::string json_line(const client::ScannedKey& row) {
 
 }  // namespace
 
+bool RowWriter::holds(const client::ScannedKey& row) const {
+  return !is_table() || (row.values.size() == 1 &&
+                         (options_.with_expiry || row.values.front().expires.millis == 0));
+}
+
 std::string RowWriter::header() const {
   std::string out;
   if (!is_table()) return out;
@@ -92,10 +97,11 @@ std::string RowWriter::header() const {
     if (options_.spreadsheet) out += kTextMark;  // tells an import to take the marks off
     out += name;
   }
+  if (options_.with_expiry) out += separator() + std::string(kExpiryColumn);
   return out + "\r\n";
 }
 
-std::string RowWriter::table_line(ByteView key, ByteView value) {
+std::string RowWriter::table_line(ByteView key, ByteView value, WallTime expires) {
   const bool plain_key = fits_a_cell(key), plain_value = fits_a_cell(value);
   std::array<std::string, kCsvColumns.size()> cells = {
       Bytes(plain_key ? key : ""), Bytes(plain_value ? value : ""), plain_key ? "" : to_base64(key),
@@ -107,12 +113,15 @@ std::string RowWriter::table_line(ByteView key, ByteView value) {
     out += csv_field(cell);
     out += separator();
   }
-  out.pop_back();
+  if (!options_.with_expiry) out.pop_back();
+  if (expires.millis != 0)
+    out += std::string(options_.spreadsheet ? 1 : 0, kTextMark) + rfc3339_text(expires);
   return out + "\r\n";
 }
 
 std::string RowWriter::line(const client::ScannedKey& row) {
-  return is_table() ? table_line(row.key, row.values.front().value) : json_line(row);
+  if (!is_table()) return json_line(row);
+  return table_line(row.key, row.values.front().value, row.values.front().expires);
 }
 
 std::string RowWriter::warning(std::string_view option) const {

@@ -14,7 +14,8 @@ class RowWriter {
   explicit RowWriter(ExportOptions options) : options_(options) {}
 
   bool is_table() const { return options_.format != RowFormat::JsonLines; }
-  bool holds(const client::ScannedKey& row) const { return !is_table() || row.values.size() == 1; }
+  // A table has no room for several values, nor for an expiry unless it has that column.
+  bool holds(const client::ScannedKey& row) const;
   // The line that names the columns; empty for JSON Lines.
   std::string header() const;
   // Of a row that it holds. Values whose escapes would make it too long for a port become base64.
@@ -24,7 +25,7 @@ class RowWriter {
 
  private:
   char separator() const { return options_.format == RowFormat::Tsv ? '\t' : ','; }
-  std::string table_line(ByteView key, ByteView value);
+  std::string table_line(ByteView key, ByteView value, WallTime expires);
 
   const ExportOptions options_;
   std::uint64_t cells_at_risk_ = 0;

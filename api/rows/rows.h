@@ -12,6 +12,7 @@
 
 #include "api/rows/formats.h"
 #include "base/bytes.h"
+#include "base/expiry.h"
 #include "base/result.h"
 
 namespace parley::api {
@@ -22,6 +23,11 @@ struct Row {
   std::vector<Bytes> values;  // different ones, at least one; several were written concurrently
   std::string wrong;          // why it cannot be written; empty: it can
   bool is_fatal = false;      // it is wrong, and the rows behind it must not be read
+  std::vector<std::optional<Expiry>> expiries = {};  // of the values, as far as the file tells them
+
+  std::optional<Expiry> expiry_of(std::size_t value) const {
+    return value < expiries.size() ? expiries[value] : std::nullopt;
+  }
 };
 
 class RowReader {

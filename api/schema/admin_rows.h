@@ -62,7 +62,8 @@ struct InspectRow {
   std::string address, node, version, context, digest;
   bool tombstone = false, reachable = false, damaged = false;
   std::uint64_t hints_pending = 0;
-  bool not_ready = false;  // it answers, and serves nothing now
+  bool not_ready = false;       // it answers, and serves nothing now
+  std::int64_t expires_ms = 0;  // the earliest expiry time of its values, perhaps past; 0: none
 };
 // What a replica has of a key, or why it did not say.
 enum class CopyState : std::uint8_t { NoAnswer, NotReady, Damaged, Nothing, Deleted, Present };

@@ -130,6 +130,24 @@ void write_write(ByteView key, const std::optional<Bytes>& value,
   if (!op.is_nil()) out.setOpId(data_of(op.view()));
 }
 
+void write_expiry(const Expiry& expiry, schema::Expiry::Builder out) {
+  if (expiry.kind == Expiry::Kind::After) out.setAfterMs(expiry.millis);
+  if (expiry.kind == Expiry::Kind::At) out.setAtMs(expiry.millis);
+}
+
+Result<Expiry> read_expiry(schema::Expiry::Reader in) {
+  switch (in.which()) {
+    case schema::Expiry::NEVER: return Expiry::never();
+    case schema::Expiry::AFTER_MS: return Expiry{Expiry::Kind::After, in.getAfterMs()};
+    case schema::Expiry::AT_MS: return Expiry::at({in.getAtMs()});
+  }
+  return Error{ErrorCode::Unsupported, "this node does not know that kind of expiry: upgrade it"};
+}
+
+Value read_value(schema::ReadResult::Value::Reader in) {
+  return {bytes_of(in.getValue()), text_of(in.getVersion()), {in.getExpiresMs()}, in.getTtlMs()};
+}
+
 void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
                    schema::WriteOptions::Builder out) {
   out.setKeyspace(text_for(options.keyspace));
@@ -165,6 +183,7 @@ WriteResult read_result(schema::WriteResult::Reader in) {
   WriteResult out;
   read_verdict(out, from_schema(in.getOutcome()), in.getFailure());
   out.version = text_of(in.getVersion());
+  out.found = in.getFound();
   out.context = bytes_of(in.getContext());
   out.level = read_level(in.getLevel());
   out.required = in.getRequired();
@@ -182,7 +201,7 @@ ReadResult read_result(schema::ReadResult::Reader in) {
   read_verdict(out, from_schema(in.getOutcome()), in.getFailure());
   out.found = in.getFound();
   for (const auto value : in.getValues()) {
-    out.values.push_back({bytes_of(value.getValue()), text_of(value.getVersion())});
+    out.values.push_back(read_value(value));
   }
   out.context = bytes_of(in.getContext());
   out.level = read_level(in.getLevel());

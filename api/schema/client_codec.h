@@ -72,6 +72,9 @@ std::string read_level(schema::Level::Reader in);
 // Requests; levels were checked. A nil op leaves opId out.
 void write_write(ByteView key, const std::optional<Bytes>& value,
                  const std::optional<Bytes>& context, const OpId& op, schema::Write::Builder out);
+void write_expiry(const Expiry& expiry, schema::Expiry::Builder out);
+Result<Expiry> read_expiry(schema::Expiry::Reader in);
+Value read_value(schema::ReadResult::Value::Reader in);
 void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
                    schema::WriteOptions::Builder out);
 void write_options(const ReadOptions& options, std::uint32_t timeout_ms,

@@ -81,6 +81,7 @@ void write_struct(const InspectRow& in, schema::InspectResult::Row::Builder out)
   out.setContext(text_for(in.context));
   out.setDigest(text_for(in.digest));
   out.setTombstone(in.tombstone);
+  out.setExpiresMs(in.expires_ms);
   out.setReachable(in.reachable);
   out.setDamaged(in.damaged);
   out.setNotReady(in.not_ready);
@@ -95,6 +96,7 @@ InspectRow read_struct(schema::InspectResult::Row::Reader in) {
   out.context = text_of(in.getContext());
   out.digest = text_of(in.getDigest());
   out.tombstone = in.getTombstone();
+  out.expires_ms = in.getExpiresMs();
   out.reachable = in.getReachable();
   out.damaged = in.getDamaged();
   out.not_ready = in.getNotReady();

@@ -29,7 +29,7 @@ ScanPage read_page(schema::ScanPage::Reader in) {
     ScannedKey& key = out.rows.emplace_back();
     key.key = bytes_of(row.getKey());
     for (const auto value : row.getValues()) {
-      key.values.push_back({bytes_of(value.getValue()), text_of(value.getVersion())});
+      key.values.push_back(read_value(value));
     }
   }
   out.count = in.getCount();

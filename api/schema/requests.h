@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/expiry.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"
@@ -25,6 +26,7 @@ struct WriteOptions {
   std::string keyspace = "default";
   std::optional<Duration> timeout;
   bool trace = false;  // say in the result who was asked what, and when each answered
+  Expiry expiry = {};  // of a put, such as Expiry::after(30min)
 };
 struct ReadOptions {
   std::string level;
@@ -62,11 +64,14 @@ struct WriteResult {
   std::vector<ReplicaReceipt> replicas;
   std::vector<std::string> hint_holders;
   std::vector<TraceRow> trace;
+  bool found = false;  // of expire(): the key had a value
 };
 
 struct Value {
   Bytes value;
   std::string version;
+  WallTime expires = {};    // 0: never
+  std::int64_t ttl_ms = 0;  // what was left until then, by the cluster's clock
 };
 
 struct ReadResult {

@@ -9,10 +9,11 @@ namespace {
 
 using capnp::rpc::Message;
 
-constexpr std::uint16_t kPut = 0, kDelete = 1, kGet = 2, kKeyValue = 0;
+constexpr std::uint16_t kPut = 0, kDelete = 1, kGet = 2, kPutExpiring = 7, kKeyValue = 0;
 
 std::optional<CallSorter::Way> way_of(std::uint16_t method) {
   switch (method) {
+    case kPutExpiring:  // it has the same parameters and results
     case kPut: return CallSorter::Way::Put;
     case kDelete: return CallSorter::Way::Delete;
     case kGet: return CallSorter::Way::Get;

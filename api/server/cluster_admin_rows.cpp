@@ -139,6 +139,7 @@ Result<client::InspectResult> inspect_result(const replication::InspectReply& re
     one.context = row.context;
     if (row.digest != 0) one.digest = digest_text(row.digest);
     one.tombstone = row.tombstone;
+    one.expires_ms = row.expires.millis;
     one.reachable = row.reachable;
     one.damaged = row.damaged;
     one.not_ready = row.not_ready;

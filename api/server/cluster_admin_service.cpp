@@ -379,7 +379,8 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
   const auto own = std::make_shared<Result<ConflictPart>>(ConflictPart{});
   const auto both = std::make_shared<std::optional<PeerAnswers<ConflictPart>>>();
   const auto left = std::make_shared<int>(2);
-  const auto finish = [view = *view, question, own, both, left, done = std::move(done)] {
+  const auto finish = [view = *view, now = world_.gossiper.cluster_time().now, question, own, both,
+                       left, done = std::move(done)] {
     if (--*left > 0) return;
     if (!*own) return done(own->error());
     std::vector<ConflictPart> parts = {std::move(**own)};
@@ -387,7 +388,7 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
     for (auto& [node, part] : **both) {
       if (part) parts.push_back(std::move(*part));
     }
-    page = conflict_page(parts, question);
+    page = conflict_page(parts, question, now);
     page.no_answer = silent_of(*view, **both);
     done(std::move(page));
   };

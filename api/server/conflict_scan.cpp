@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "replication/version/expiry.h"
 #include "replication/version/version.h"
 #include "ring/ring.h"
 
@@ -26,11 +27,9 @@ using Place = std::pair<Token, Bytes>;
 Place place_of(const Bytes& key) { return {ring::token_of(key), key}; }
 
 // The versions of the values that a read would give.
-std::vector<std::string> live_values(const VersionSet& set) {
+std::vector<std::string> live_values(const VersionSet& set, WallTime now) {
   std::vector<std::string> out;
-  for (const auto& sibling : set.visible()) {
-    if (!sibling.tombstone) out.push_back(to_text(sibling.dot));
-  }
+  for (const auto& sibling : live_siblings(set, now)) out.push_back(to_text(sibling.dot));
   return out;
 }
 
@@ -54,7 +53,8 @@ bool take(Scan& scan, const storage::ListedRecord& record) {
   if (!scan.owned.contains(slot_of(record.key.token))) return true;
   if (record.found.condition != storage::Condition::Sound) return true;
   const auto set = VersionSet::decode(record.found.value);
-  if (!set || live_values(*set).size() < 2) return true;
+  // Expired values are left out only after the merge.
+  if (!set || live_values(*set, {}).size() < 2) return true;
   FoundConflict row{record.key.key, set->without_values().encode()};
   scan.bytes += row.key.size() + row.set.size();
   scan.part.rows.push_back(std::move(row));
@@ -114,7 +114,7 @@ void scan_conflicts(storage::Store& store, runtime::Loop& loop, const Lifetime& 
 }
 
 client::ConflictPage conflict_page(const std::vector<ConflictPart>& parts,
-                                   const ConflictQuestion& question) {
+                                   const ConflictQuestion& question, WallTime now) {
   std::optional<Place> horizon;  // nullopt: all have looked at everything
   std::map<Place, VersionSet> merged;
   for (const ConflictPart& part : parts) {
@@ -134,7 +134,7 @@ client::ConflictPage conflict_page(const std::vector<ConflictPart>& parts,
       horizon = place_of(page.rows.back().key);  // cut: go on after the last row
       break;
     }
-    auto versions = live_values(set);
+    auto versions = live_values(set, now);
     if (versions.size() > 1) page.rows.push_back({place.second, std::move(versions)});
   }
   if (horizon) page.next = horizon->second;

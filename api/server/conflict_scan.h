@@ -29,6 +29,6 @@ void scan_conflicts(storage::Store& store, runtime::Loop& loop, const Lifetime& 
 // Pure. What several parts say of a key is merged; what lies behind the place up to which all of
 // them have looked waits for the next page. Without `no_answer`.
 client::ConflictPage conflict_page(const std::vector<ConflictPart>& parts,
-                                   const ConflictQuestion& question);
+                                   const ConflictQuestion& question, WallTime now = {});
 
 }  // namespace parley::api

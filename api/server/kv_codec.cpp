@@ -89,6 +89,11 @@ Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out) {
     if (!op) return Error{ErrorCode::InvalidArgument, "an op-id has 16 bytes", 0};
     out.op = *op;
   }
+  if (in.hasExpiry()) {
+    const auto expiry = client::read_expiry(in.getExpiry());
+    if (!expiry) return expiry.error();
+    out.expiry = *expiry;
+  }
   return Done{};
 }
 
@@ -96,6 +101,7 @@ void write_result(const replication::WriteReply& reply, schema::WriteResult::Bui
   out.setOutcome(to_schema(reply.outcome));
   if (reply.error) client::write_failure(*reply.error, out.initFailure());
   out.setVersion(text_for(reply.version));
+  out.setFound(reply.touched && reply.touched->values > 0);
   out.setContext(data_of(reply.context));
   if (reply.level) write_level(*reply.level, out.initLevel());
   out.setRequired(count(reply.required));
@@ -115,15 +121,22 @@ void write_result(const replication::WriteReply& reply, schema::WriteResult::Bui
   if (!reply.trace.empty()) write_trace(reply.trace, out.initTrace(count(reply.trace.size())));
 }
 
+void write_values(const std::vector<replication::ReadValue>& values,
+                  capnp::List<schema::ReadResult::Value>::Builder out) {
+  for (unsigned i = 0; i < values.size(); ++i) {
+    auto one = out[i];
+    one.setValue(data_of(values[i].value));
+    one.setVersion(text_for(values[i].version));
+    one.setExpiresMs(values[i].expires.millis);
+    one.setTtlMs(values[i].ttl_ms);
+  }
+}
+
 void write_result(const replication::ReadReply& reply, schema::ReadResult::Builder out) {
   out.setOutcome(to_schema(reply.outcome));
   if (reply.error) client::write_failure(*reply.error, out.initFailure());
   out.setFound(reply.found);
-  auto values = out.initValues(count(reply.values.size()));
-  for (unsigned i = 0; i < reply.values.size(); ++i) {
-    values[i].setValue(data_of(reply.values[i].value));
-    values[i].setVersion(text_for(reply.values[i].version));
-  }
+  write_values(reply.values, out.initValues(count(reply.values.size())));
   out.setContext(data_of(reply.context));
   if (reply.level) write_level(*reply.level, out.initLevel());
   out.setRequired(count(reply.required));

@@ -18,6 +18,8 @@ void write_level(const replication::Level& level, schema::Level::Builder out);
 Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out);
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out);
+void write_values(const std::vector<replication::ReadValue>& values,
+                  capnp::List<schema::ReadResult::Value>::Builder out);
 void write_result(const replication::ReadReply& reply, schema::ReadResult::Builder out);
 
 // What a reply takes in a message, about.

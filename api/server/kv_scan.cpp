@@ -35,11 +35,7 @@ void write_page(const ScanReply& reply, schema::ScanPage::Builder out) {
     const replication::ScannedKey& row = reply.rows[i];
     rows[i].setKey(client::data_of(row.key));
     if (row.values.empty()) continue;
-    auto values = rows[i].initValues(static_cast<unsigned>(row.values.size()));
-    for (unsigned j = 0; j < row.values.size(); ++j) {
-      values[j].setValue(client::data_of(row.values[j].value));
-      values[j].setVersion(client::text_for(row.values[j].version));
-    }
+    write_values(row.values, rows[i].initValues(static_cast<unsigned>(row.values.size())));
   }
   out.setCount(reply.count);
   out.setNext(reply.next);
@@ -79,7 +75,7 @@ kj::Promise<void> KvService::scan(ScanContext context) {
     const Status room =
         reply.error ? Status(*reply.error) : state->access.admit_answer(*caller, bytes);
     if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
-    write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 40))).initPage());
+    write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 48))).initPage());
   });
 }
 

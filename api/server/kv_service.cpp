@@ -65,10 +65,13 @@ template <typename Context>
 kj::Promise<void> KvService::write(Context context, bool is_delete) {
   calls_.state()->require_open();
   const auto params = context.getParams();
-  auto reply = later<WriteReply>([&](auto done) {
-    calls_.start(calls_.read_write(params.getWrite(), is_delete, params.getOptions()),
-                 std::move(done));
-  });
+  return start_write(context, calls_.read_write(params.getWrite(), is_delete, params.getOptions()));
+}
+
+template <typename Context>
+kj::Promise<void> KvService::start_write(Context context, KvCalls::Write call) {
+  auto reply =
+      later<WriteReply>([&](auto done) { calls_.start(std::move(call), std::move(done)); });
   return reply.then([context](WriteReply&& done) mutable {
     write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
   });
@@ -76,6 +79,22 @@ kj::Promise<void> KvService::write(Context context, bool is_delete) {
 
 kj::Promise<void> KvService::put(PutContext context) { return write(context, false); }
 kj::Promise<void> KvService::delete_(DeleteContext context) { return write(context, true); }
+kj::Promise<void> KvService::putExpiring(PutExpiringContext context) {
+  return write(context, false);
+}
+
+kj::Promise<void> KvService::expire(ExpireContext context) {
+  calls_.state()->require_open();
+  const auto params = context.getParams();
+  KvCalls::Write call{calls_.plan(params.getOptions()),
+                      {.key = client::bytes_of(params.getKey()), .touch = replication::Touch::Yes}};
+  if (const auto expiry = client::read_expiry(params.getExpiry())) {
+    call.argument.expiry = *expiry;
+  } else {
+    call.plan = expiry.error();
+  }
+  return start_write(context, std::move(call));
+}
 
 kj::Promise<void> KvService::get(GetContext context) {
   calls_.state()->require_open();
@@ -88,7 +107,8 @@ kj::Promise<void> KvService::get(GetContext context) {
   });
 }
 
-kj::Promise<void> KvService::putMany(PutManyContext context) {
+template <typename Context>
+kj::Promise<void> KvService::write_many(Context context) {
   calls_.state()->require_open();
   const auto params = context.getParams();
   const auto writes = params.getWrites();
@@ -120,6 +140,11 @@ kj::Promise<void> KvService::putMany(PutManyContext context) {
         context.getResults(room_for(room)).initResults(static_cast<unsigned>(replies.size()));
     for (unsigned i = 0; i < replies.size(); ++i) write_result(replies[i], results[i]);
   });
+}
+
+kj::Promise<void> KvService::putMany(PutManyContext context) { return write_many(context); }
+kj::Promise<void> KvService::putManyExpiring(PutManyExpiringContext context) {
+  return write_many(context);
 }
 
 kj::Promise<void> KvService::getMany(GetManyContext context) {

@@ -22,11 +22,18 @@ class KvService final : public Cancellable<schema::KeyValue> {
   kj::Promise<void> getMany(GetManyContext context) override;
   kj::Promise<void> topology(TopologyContext context) override;
   kj::Promise<void> scan(ScanContext context) override;  // kv_scan.cpp
+  kj::Promise<void> putExpiring(PutExpiringContext context) override;
+  kj::Promise<void> putManyExpiring(PutManyExpiringContext context) override;
+  kj::Promise<void> expire(ExpireContext context) override;
 
  private:
   // The whole call: put and delete differ in nothing else.
   template <typename Context>
   kj::Promise<void> write(Context context, bool is_delete);
+  template <typename Context>
+  kj::Promise<void> start_write(Context context, KvCalls::Write call);
+  template <typename Context>
+  kj::Promise<void> write_many(Context context);
   template <typename Context>
   static kj::Promise<void> refuse(Context& context, const Error& error) {
     client::write_failure(error, context.getResults().initFailure());

@@ -278,18 +278,6 @@ void GossiperDriver::received(const Endpoint& from, ByteView bytes) {
   if (accepted) held_with_by(datagram->sender, asked);
 }
 
-void GossiperDriver::log_clock() {
-  const std::optional<Duration> off = clock_off();
-  if (!off) return;
-  const bool is_off = std::chrono::abs(*off) > options_.clock_off_most();
-  if (std::exchange(clock_is_off_, is_off) == is_off) return;
-  if (is_off) {
-    log_.warn("membership.clock_off", {{"ahead_ms", to_millis(*off)}});
-  } else {
-    log_.info("membership.clock_agrees", {{"ahead_ms", to_millis(*off)}});
-  }
-}
-
 bool GossiperDriver::send(const SwimOutbox::Send& send) {
   Datagram datagram = send.datagram;
   datagram.wall = loop_.wall();

@@ -12,6 +12,7 @@
 #include "base/metric.h"
 #include "base/random.h"
 #include "membership/options.h"
+#include "membership/peer_clocks.h"
 #include "membership/records/held_keyspace.h"
 #include "membership/seeds.h"
 #include "membership/topology/waiting_joiners.h"
@@ -149,6 +150,8 @@ class Gossiper {
   // How far this node's wall clock is ahead of the median of the members' clocks, its own among
   // them; nullopt until a majority of the members has answered in this life.
   virtual std::optional<Duration> clock_off() const = 0;
+  // While it is unconfirmed, asking for it has the members probed whose clocks were not heard yet.
+  virtual ClusterTime cluster_time() = 0;
   // A reason to probe this member out of turn (a call to it failed, its connection broke).
   virtual void suspect_evidence(const NodeId& node) = 0;
   // Changes a keyspace here and on a majority of the ring's members, durably, and answers with the

@@ -59,6 +59,7 @@ class GossiperDriver final : public Gossiper {
   std::optional<Duration> clock_off() const override {
     return clocks_.off(loop_.now(), loop_.wall(), records_.member_count());
   }
+  ClusterTime cluster_time() override;  // gossiper_clocks.cpp
   void suspect_evidence(const NodeId& node) override;
   void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                        std::function<void(Result<KeyspaceRecord>)> done) override;
@@ -166,6 +167,7 @@ class GossiperDriver final : public Gossiper {
   void serve_keyspace(const runtime::RpcRequest& request, const runtime::Responder& respond);
   Error holds_data() const;
   Error spreads() const;
+  std::optional<Error> lacks_expiry(const JoinAsk& ask) const;
   Result<JoinAskReply> place_for(const JoinAsk& ask, const std::string& from) const;
   Error other_cluster(const std::string& theirs) const;
 
@@ -270,6 +272,7 @@ class GossiperDriver final : public Gossiper {
   Records records_;
   Swim swim_;
   RecordExchange exchange_;
+  Instant next_clock_probes_{};
   PeerClocks clocks_;
   bool clock_is_off_ = false;  // as last logged
   std::optional<Join> join_;

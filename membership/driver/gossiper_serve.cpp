@@ -52,6 +52,7 @@ void GossiperDriver::serve_join_ask(const runtime::RpcRequest& request,
   if (!member_ && (!join_ || !join_->is_looking())) {
     return respond(Error{ErrorCode::NotReady, "this node is about to be in a cluster", 100});
   }
+  if (const auto refusal = lacks_expiry(*ask)) return respond(*refusal);
   if (member_) waiting_joiners_.heard(loop_.now(), *ask);
   const NodeRecord* known = records_.find(ask->node);
   const bool has_place = known != nullptr && known->ring.has_place();
@@ -180,6 +181,17 @@ Error GossiperDriver::holds_data() const {
   return {ErrorCode::Refused, "cluster '" + start_.cluster_name +
                                   "' holds data, and a node of an earlier version cannot join one: "
                                   "start a newer version"};
+}
+
+// Once all members know expiry, any value may have one. The first release names no address, and is
+// refused by holds_data().
+std::optional<Error> GossiperDriver::lacks_expiry(const JoinAsk& ask) const {
+  if (has_feature(ask.features, Feature::Expiry) || ask.at.empty() || !view_) return std::nullopt;
+  const bool holds = start_.has_records && start_.has_records();
+  if (!holds || !view_->lacking(Feature::Expiry).empty()) return std::nullopt;
+  return Error{ErrorCode::Refused, "values of cluster '" + start_.cluster_name +
+                                       "' may expire, which the version at " + ask.at +
+                                       " does not know: start a newer version"};
 }
 
 Error GossiperDriver::spreads() const {

@@ -70,6 +70,7 @@ void InspectOperation::on_row(std::size_t owner, const Result<InspectCopyReply>&
   row.context = copy->context;
   row.digest = copy->digest;
   row.tombstone = copy->tombstone;
+  row.expires = copy->expires;
 }
 
 void InspectOperation::one_ended() {

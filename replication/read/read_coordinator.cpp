@@ -232,7 +232,9 @@ void ReadOperation::on_deadline() {
 }
 
 void ReadOperation::answer(const VersionSet& set, bool from_hint) {
-  auto told = read_reply(*view_, request_, set);
+  const membership::ClusterTime time = time_to_read(parts_.world, set);
+  if (!from_hint && !is_usable(time, plan_)) return wait_for_clocks();
+  auto told = read_reply(*view_, request_, set, time.now);
   if (!told) return refuse(told.error());
   ReadReply& reply = *told;
   if (reply.values.size() > 1) parts_.metrics.sibling_reads.add();
@@ -248,6 +250,12 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
     }
   }
   finish(std::move(reply));
+}
+
+void ReadOperation::wait_for_clocks() {
+  if (!clock_wait_.pauses_again(parts_.world.loop.now(), request_.deadline))
+    return refuse(unconfirmed_clock());
+  ring_timer_.after(ClockWait::kPause, [this] { advance(); });
 }
 
 void ReadOperation::refuse(Error error) {

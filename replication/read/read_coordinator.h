@@ -9,6 +9,7 @@
 
 #include "base/lifetime.h"
 #include "replication/coordination.h"
+#include "replication/expiry/clock_rule.h"
 #include "replication/hints/hint_search.h"
 #include "replication/read/full_owners.h"
 #include "replication/read/read_merge.h"
@@ -21,6 +22,8 @@ class ReadOperation {
   ReadOperation(Coordination& parts, ReadRequest&& request, bool is_late,
                 std::function<void(ReadReply&&)> reply, std::function<void()> ended);
   void start();
+  // What the replicas hold together, once they have given the reply its values.
+  const VersionSet& merged() const { return merge_->merged(); }
 
  private:
   void plan_and_ask();
@@ -40,6 +43,7 @@ class ReadOperation {
   void answer_from_hints();
   void on_deadline();
   void answer(const VersionSet& set, bool from_hint);
+  void wait_for_clocks();
   void refuse(Error error);
   void finish(ReadReply&& reply);
 
@@ -54,6 +58,7 @@ class ReadOperation {
   std::optional<ReadMerge> merge_;
   RequestTrace trace_;
   std::vector<std::size_t> repairing_;  // not answered yet, nor late
+  ClockWait clock_wait_;
   FullOwners full_owners_;
   std::map<std::size_t, ErrorCode> failures_;  // of the present plan
   Instant asked_at_{};                         // when the present plan began to ask

@@ -3,26 +3,43 @@
 #include <vector>
 
 #include "replication/version/context_token.h"
+#include "replication/version/expiry.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
 
+std::vector<ReadValue> read_values(const VersionSet& set, WallTime now) {
+  std::vector<ReadValue> values;
+  const auto add = [&](const Sibling& one) {
+    const WallTime expires = expiry_item(one).expires;
+    values.push_back({one.value, to_text(one.dot), expires,
+                      expires == kNoExpiry ? 0 : expires.millis - now.millis});
+  };
+  if (set.siblings().size() != 1) {
+    for (const Sibling& one : live_siblings(set, now)) add(one);
+  } else if (is_live(set.siblings().front(), now)) {
+    add(set.siblings().front());
+  }
+  return values;
+}
+
+membership::ClusterTime time_to_read(const ReplicationWorld& world, const VersionSet& set) {
+  return first_expiry(set) == kNoExpiry ? membership::ClusterTime{} : world.cluster_time();
+}
+
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,
-                             const VersionSet& set) {
+                             const VersionSet& set, WallTime now) {
   ReadReply reply;
   reply.outcome = Outcome::Ok;
-  const std::vector<Sibling> several =
-      set.siblings().size() > 1 ? set.visible() : std::vector<Sibling>();
-  for (const Sibling& sibling : several.empty() ? set.siblings() : several) {
+  for (const Sibling& sibling : set.siblings()) {
     if (!sibling.is_understood()) {
       return Error{ErrorCode::Unsupported,
                    "the value was written by a later version of Parley than this node runs: "
                    "upgrade " +
                        view.find(view.self)->record.address};
     }
-    if (sibling.tombstone) continue;
-    reply.values.push_back({sibling.value, to_text(sibling.dot)});
   }
+  reply.values = read_values(set, now);
   reply.found = !reply.values.empty();
   if (!set.empty()) {
     reply.context = seal_context(view.cluster_key, request.keyspace, request.key,

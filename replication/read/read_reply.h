@@ -5,11 +5,16 @@
 #include "membership/view.h"
 #include "replication/requests.h"
 #include "replication/version/version.h"
+#include "replication/world.h"
 
 namespace parley::replication {
 
-// Values, and the context for the next write. NotReady: a later version of Parley wrote the set.
+// The values that are live at this time.
+std::vector<ReadValue> read_values(const VersionSet& set, WallTime now);
+// These, and the context for the next write. Unsupported: a later version of Parley wrote the set.
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,
-                             const VersionSet& set);
+                             const VersionSet& set, WallTime now);
+// Asks no clock for a set in which nothing expires.
+membership::ClusterTime time_to_read(const ReplicationWorld& world, const VersionSet& set);
 
 }  // namespace parley::replication

@@ -7,6 +7,7 @@
 #include "base/prefetch.h"
 #include "replication/version/deleted.h"
 #include "replication/version/epoch_lease.h"
+#include "replication/version/expiry.h"
 #include "replication/version/mint.h"
 #include "storage/holding_decide.h"
 
@@ -81,12 +82,13 @@ class StoreReplica final : public Replica {
   StoreReplica(const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
                std::shared_ptr<EpochLease> epochs,
                std::function<void(const storage::RecordKey&)> met_damage, Logger log,
-               MetricRegistry& metrics)
+               MetricRegistry& metrics, StoredExpiry stored_expiry)
       : store_(store),
         storage_id_(storage_id),
         epochs_(std::move(epochs)),
         limits_{options.siblings_most(), options.set_bytes_most()},
         met_damage_(std::move(met_damage)),
+        stored_expiry_(std::move(stored_expiry)),
         log_(log),
         damaged_replaced_(metrics, "replica_damaged_replaced_total",
                           "Damaged records replaced: mended from other owners, or given up and "
@@ -216,6 +218,8 @@ class StoreReplica final : public Replica {
       return mint.stored(mint.decision.error());
     }
     if (mint.replaced) note_replaced(request.key);
+    if (request.expires != kNoExpiry && stored_expiry_)
+      stored_expiry_(request.key.token, request.expires);
     mint.tell();
     mint.stored(Done{});
   }
@@ -268,6 +272,13 @@ class StoreReplica final : public Replica {
     if (!set) return done(set.error());
     if (set->empty()) {
       return done(Error{ErrorCode::InvalidArgument, "an empty version set to merge", 0});
+    }
+    if (const WallTime expires = first_expiry(*set); expires != kNoExpiry && stored_expiry_) {
+      done = [this, token = key.token, expires,
+              then = std::move(done)](const Result<storage::Updated>& updated) {
+        if (updated && updated->changed) stored_expiry_(token, expires);
+        then(updated);
+      };
     }
     // The store has to see what a delete frees, so that record is read.
     if (is_deleted(*set)) {
@@ -341,6 +352,7 @@ class StoreReplica final : public Replica {
   const std::shared_ptr<EpochLease> epochs_;
   const MintLimits limits_;
   const std::function<void(const storage::RecordKey&)> met_damage_;
+  const StoredExpiry stored_expiry_;
   std::set<storage::RecordKey> written_off_;
   std::shared_ptr<MergeBatch> merges_ = std::make_shared<MergeBatch>();  // that begin now
   std::uint64_t undone_before_ = 0;  // Store::undone() when a commit had room last
@@ -357,9 +369,11 @@ class StoreReplica final : public Replica {
 std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage::Store& store,
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
-                                      Logger log, MetricRegistry& metrics) {
+                                      Logger log, MetricRegistry& metrics,
+                                      StoredExpiry stored_expiry) {
   return std::make_unique<StoreReplica>(options, store, storage_id, std::move(epochs),
-                                        std::move(met_damage), log, metrics);
+                                        std::move(met_damage), log, metrics,
+                                        std::move(stored_expiry));
 }
 
 }  // namespace parley::replication

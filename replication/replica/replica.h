@@ -53,6 +53,7 @@ struct MintRequest {
   // Is the request's time over? Asked when the write is decided: a process that was
   // stopped meanwhile must not write what was given up long ago. Empty: never.
   std::function<bool()> given_up = nullptr;
+  WallTime expires = {};  // 0: never
 };
 
 class Replica {
@@ -112,6 +113,9 @@ class Replica {
   virtual void after_merges(std::function<void()> done) = 0;
 };
 
+// Told after a record has taken a value that expires at this time.
+using StoredExpiry = std::function<void(Token, WallTime)>;
+
 class EpochLease;
 // All but `options` and `epochs` are borrowed for the Replica's life. Updates that wait in the
 // store when it ends hold the lease that they draw from. Mints answer NotReady until the
@@ -120,6 +124,7 @@ class EpochLease;
 std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage::Store& store,
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
-                                      Logger log, MetricRegistry& metrics);
+                                      Logger log, MetricRegistry& metrics,
+                                      StoredExpiry stored_expiry = nullptr);
 
 }  // namespace parley::replication

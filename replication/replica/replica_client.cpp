@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/prefetch.h"
+#include "replication/version/expiry.h"
 
 namespace parley::replication {
 namespace {
@@ -169,12 +170,15 @@ void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan&
 void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan,
                                    const WriteRequest& request, Instant deadline,
                                    std::function<void(Result<WriteReply>)> done) {
-  CoordinatePutRequest message{copy_of(plan),      request.value, request.level, request.context,
-                               request.durability, request.op,    request.trace};
+  CoordinatePutRequest message{copy_of(plan),   request.value,      request.level,
+                               request.context, request.durability, request.op,
+                               request.trace,   request.touch,      request.expiry};
+  const auto verb =
+      request.uses_expiry() ? runtime::Verb::CoordinateExpiry : runtime::Verb::CoordinatePut;
   // A write that needs all owners is as slow as the slowest, whoever mints it.
   const bool tells =
       request.durability == storage::Durability::Fsync && plan.required < plan.up_count();
-  call(to.node, to.peer, runtime::Verb::CoordinatePut, encode_coordinate_put_request(message), plan,
+  call(to.node, to.peer, verb, encode_coordinate_put_request(message), plan,
        deadline - world_.loop.now(), decode_coordinate_put_reply,
        [this, done = std::move(done), node = to.node, sent = world_.loop.now(), tells,
         owns = plan.self.has_value()](Result<WriteReply> reply) {
@@ -199,6 +203,7 @@ Result<InspectCopyReply> describe_copy(const Result<LocalCopy>& copy) {
   const VersionSet& set = copy->set;
   reply.holds_record = !set.empty();
   reply.digest = copy->digest;
+  reply.expires = first_expiry(set);
   const auto join = [](std::string& text, const std::string& more) {
     if (!text.empty()) text += ",";
     text += more;

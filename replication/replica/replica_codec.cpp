@@ -192,6 +192,7 @@ Bytes encode_inspect_copy_reply(const InspectCopyReply& message) {
     out.setContext(data_of(message.context));
     out.setDigest(message.digest);
     out.setTombstone(message.tombstone);
+    out.setExpiresMs(message.expires.millis);
   });
 }
 
@@ -200,8 +201,9 @@ Result<InspectCopyReply> decode_inspect_copy_reply(ByteView bytes) {
   return decode_flat<InspectCopyReply, Root>(
       bytes, [](Root::Reader in) -> std::optional<InspectCopyReply> {
         return InspectCopyReply{
-            in.getHoldsRecord(),       in.getDamaged(), bytes_of(in.getVersion()),
-            bytes_of(in.getContext()), in.getDigest(),  in.getTombstone()};
+            in.getHoldsRecord(),        in.getDamaged(), bytes_of(in.getVersion()),
+            bytes_of(in.getContext()),  in.getDigest(),  in.getTombstone(),
+            WallTime{in.getExpiresMs()}};
       });
 }
 

@@ -76,6 +76,7 @@ struct InspectCopyReply {
   std::string version, context;
   std::uint64_t digest = 0;
   bool tombstone = false;
+  WallTime expires = {};
 };
 
 // A client's write on its way to a replica. The deadline travels in the frame.
@@ -87,6 +88,8 @@ struct CoordinatePutRequest {
   storage::Durability durability = storage::Durability::Fsync;
   OpId op;
   bool trace = false;
+  Touch touch = Touch::No;
+  Expiry expiry = {};
 };
 
 Bytes encode_store_copy_request(const StoreCopyRequest& message);

@@ -72,6 +72,7 @@ Bytes encode_copy_part(const CopyPart& part) {
       rows[i].setDigest(part.rows[i].digest);
       rows[i].setState(static_cast<std::uint8_t>(part.rows[i].state));
       rows[i].setSet(data_of(part.rows[i].set));
+      rows[i].setExpiresMs(part.rows[i].expires.millis);
     }
     out.setThrough(part.through);
   });
@@ -87,7 +88,7 @@ Result<CopyPart> decode_copy_part(ByteView bytes) {
     for (const auto row : in.getRows()) {
       if (row.getKey().size() == 0 || row.getState() > 2) return std::nullopt;
       part.rows.push_back({bytes_of(row.getKey()), row.getDigest(), RowState{row.getState()},
-                           bytes_of(row.getSet())});
+                           bytes_of(row.getSet()), WallTime{row.getExpiresMs()}});
     }
     return part;
   });

@@ -82,12 +82,17 @@ std::optional<WriteReply> take_reply(PutReply::Reader in) {
     reply.replicas.push_back(std::move(*receipt));
   }
   for (const auto holder : in.getHintHolders()) reply.hint_holders.push_back(bytes_of(holder));
+  if (in.hasTouched()) {
+    const auto touched = in.getTouched();
+    reply.touched = {touched.getValues(), touched.getHadExpiry(), bytes_of(touched.getValue())};
+  }
   if (!take_trace(in, reply.trace)) return std::nullopt;
   return reply;
 }
 
 std::size_t reply_bytes(const WriteReply& message) {
   std::size_t content = message.version.size() + message.context.size() + 64;
+  if (message.touched) content += 32 + message.touched->value.size();
   if (message.error) content += message.error->message.size();
   for (const auto& replica : message.replicas) {
     content += 128 + replica.address.size() + replica.hint_holder.size();
@@ -115,6 +120,9 @@ Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
     out.setDurability(to_wire(message.durability));
     out.setOp(data_of(message.op.view()));
     out.setTrace(message.trace);
+    out.setTouch(static_cast<std::uint8_t>(message.touch));
+    out.setExpiryKind(static_cast<std::uint8_t>(message.expiry.kind));
+    out.setExpiryMs(message.expiry.millis);
   });
 }
 
@@ -135,6 +143,9 @@ Result<CoordinatePutRequest> decode_coordinate_put_request(ByteView bytes) {
         message.durability = *durability;
         message.op = *op;
         message.trace = in.getTrace();
+        message.touch = Touch{in.getTouch()};
+        message.expiry = {Expiry::Kind{in.getExpiryKind()}, in.getExpiryMs()};
+        if (message.touch > Touch::AndGet) return std::nullopt;
         return message;
       });
 }
@@ -164,6 +175,12 @@ Bytes encode_coordinate_put_reply(const WriteReply& message) {
     auto holders = out.initHintHolders(static_cast<unsigned>(message.hint_holders.size()));
     for (unsigned i = 0; i < holders.size(); ++i) {
       holders.set(i, data_of(message.hint_holders[i]));
+    }
+    if (message.touched) {
+      auto touched = out.initTouched();
+      touched.setValues(message.touched->values);
+      touched.setHadExpiry(message.touched->had_expiry);
+      touched.setValue(data_of(message.touched->value));
     }
     if (message.trace.empty()) return;
     auto trace = out.initTrace(static_cast<unsigned>(message.trace.size()));

@@ -20,7 +20,9 @@ ReplicaService::ReplicaService(const ReplicationWorld& world, Replica& replica, 
   serve(Verb::StoreCopy, true, decode_store_copy_request, &ReplicaService::store_copy);
   serve(Verb::ReadCopy, true, decode_read_copy_request, &ReplicaService::read_copy);
   serve(Verb::InspectCopy, true, decode_inspect_copy_request, &ReplicaService::inspect_copy);
-  serve(Verb::CoordinatePut, true, decode_coordinate_put_request, &ReplicaService::coordinate_put);
+  for (const Verb verb : {Verb::CoordinatePut, Verb::CoordinateExpiry}) {
+    serve(verb, true, decode_coordinate_put_request, &ReplicaService::coordinate_put);
+  }
   serve(Verb::StoreHint, false, decode_store_hint_request, &ReplicaService::store_hint);
   serve(Verb::FindHints, false, decode_find_hints_request, &ReplicaService::find_hints);
 }
@@ -160,6 +162,8 @@ void ReplicaService::coordinate_put(const runtime::RpcRequest& rpc, CoordinatePu
                      request.op,
                      rpc.deadline - margin,
                      request.trace};
+  write.touch = request.touch;
+  write.expiry = request.expiry;
   coordinate_(
       std::move(write), alive_.guard([respond = std::move(respond)](const WriteReply& reply) {
         const bool untouched =

@@ -3,21 +3,19 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/version/version.h"
+#include "replication/version/deleted.h"
+#include "replication/version/expiry.h"
 
 namespace parley::replication {
 namespace {
 
-RowState state_of(const storage::Found& found) {
-  if (found.condition != storage::Condition::Sound) return RowState::Unsure;
+// Leaves the row unsure if the record cannot be read.
+void describe_row(const storage::Found& found, CopyRow& row) {
+  if (found.condition != storage::Condition::Sound) return;
   const auto set = VersionSet::decode(found.value);
-  if (!set) return RowState::Unsure;
-  bool live = false;
-  for (const Sibling& sibling : set->siblings()) {
-    if (!sibling.is_understood()) return RowState::Unsure;
-    live = live || !sibling.tombstone;
-  }
-  return live ? RowState::Live : RowState::Deleted;
+  if (!set || !std::ranges::all_of(set->siblings(), &Sibling::is_understood)) return;
+  row.state = is_deleted(*set) ? RowState::Deleted : RowState::Live;
+  row.expires = last_expiry(*set);
 }
 
 }  // namespace
@@ -66,7 +64,7 @@ bool PartBuilder::take(const storage::ListedRecord& record) {
 void PartBuilder::add(const storage::ListedRecord& record) {
   constexpr std::size_t kRowBytes = 64;  // in a message, besides the bytes
   CopyRow row{record.key.key, record.found.digest, RowState::Unsure, {}};
-  if (question_.detail != CopyDetail::Digest) row.state = state_of(record.found);
+  if (question_.detail != CopyDetail::Digest) describe_row(record.found, row);
   if (question_.lone && row.state == RowState::Deleted) return;
   if (question_.detail == CopyDetail::Whole && row.state == RowState::Live) {
     row.set = record.found.value;

@@ -45,7 +45,8 @@ struct CopyRow {
   Bytes key;
   std::uint64_t digest = 0;  // 0: damaged
   RowState state = RowState::Unsure;
-  Bytes set = {};  // CopyDetail::Whole, and Live only
+  Bytes set = {};         // CopyDetail::Whole, and Live only
+  WallTime expires = {};  // Live only: when the last of its values does, perhaps in the past
   bool operator==(const CopyRow&) const = default;
 };
 

@@ -108,7 +108,8 @@ MergedPart merge_parts(std::vector<CopyPart> parts) {
     if (!agree) {
       out.keys.push_back({first.token, first.row->key, {}, true});
     } else if (first.row->state == RowState::Live) {
-      out.keys.push_back({first.token, first.row->key, std::move(first.row->set), false});
+      out.keys.push_back(
+          {first.token, first.row->key, std::move(first.row->set), false, first.row->expires});
     }
     at = end;
   }

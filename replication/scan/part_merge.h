@@ -51,8 +51,9 @@ class SpanAnswers {
 struct MergedKey {
   Token token = 0;
   Bytes key;
-  Bytes set;            // as one owner told it
-  bool unsure = false;  // the owners differ, or one cannot say: the key has to be read
+  Bytes set;              // as one owner told it
+  bool unsure = false;    // the owners differ, or one cannot say: the key has to be read
+  WallTime expires = {};  // as in CopyRow
   bool operator==(const MergedKey&) const = default;
 };
 struct MergedPart {

@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "base/text.h"
+#include "replication/expiry/clock_rule.h"
+#include "replication/read/read_reply.h"
+#include "replication/version/expiry.h"
 
 namespace parley::replication {
 namespace {
@@ -151,7 +154,10 @@ void ScanOperation::merge() {
   through_ = std::min(merged.through, last_token_of(span_.last));
   found_.clear();
   found_.reserve(merged.keys.size());
-  for (MergedKey& key : merged.keys) found_.push_back({std::move(key)});
+  for (MergedKey& key : merged.keys) {
+    found_.push_back({std::move(key)});
+    if (!found_.back().merged.unsure) open(found_.back());
+  }
   looked_at_ = read_bytes_ = 0;
   unread_.reset();
   why_unread_.reset();
@@ -193,22 +199,23 @@ void ScanOperation::on_read(std::size_t i, ReadReply reply) {
   read_more();
 }
 
-// The values of keys on which the owners agree.
-void ScanOperation::open_sets() {
-  for (Found& found : found_) {
-    if (found.merged.unsure) continue;
-    const auto set = VersionSet::decode(std::exchange(found.merged.set, {}));
-    if (!set) continue;  // its owner has decoded it, too
-    for (Sibling& sibling : set->visible()) {
-      if (!sibling.tombstone) {
-        found.values.push_back({std::move(sibling.value), to_text(sibling.dot)});
-      }
-    }
+// Of a key on which the owners agree. Without a usable time it is left to a read, which waits.
+void ScanOperation::open(Found& found) const {
+  MergedKey& key = found.merged;
+  membership::ClusterTime time;
+  if (request_.wants == ScanWants::Values) {
+    const auto set = VersionSet::decode(std::exchange(key.set, {}));
+    if (!set) return;  // its owner has decoded it, too
+    time = time_to_read(parts_.world, *set);
+    found.values = read_values(*set, time.now);
+  } else if (key.expires != kNoExpiry) {
+    time = parts_.world.cluster_time();
   }
+  found.is_there = !has_passed(key.expires, time.now);
+  key.unsure = !is_usable(time, span_.plan);
 }
 
 void ScanOperation::take_found() {
-  if (request_.wants == ScanWants::Values) open_sets();
   for (Found& found : found_) {
     if (unread_ && found.merged.token >= *unread_) break;
     if (!found.is_there) continue;

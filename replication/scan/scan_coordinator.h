@@ -44,7 +44,7 @@ class ScanOperation {
   void read_more();
   void on_read(std::size_t i, ReadReply reply);
   void take_found();
-  void open_sets();
+  void open(Found& found) const;
   std::string shortfall(const std::string& when) const;
   // What was found up to here is an answer too; without any the error is.
   void stop(Error error);

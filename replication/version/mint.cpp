@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replication/version/context_token.h"
+#include "replication/version/expiry.h"
 #include "replication/version/sent_write.h"
 
 namespace parley::replication {
@@ -110,6 +111,9 @@ Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest&
     if (sibling.op != request.op) continue;
     // What a later version of Parley keeps in place of the value cannot be compared.
     if (sent_write(sibling) == sent || !sibling.is_understood()) return &sibling;
+    if (sibling.tombstone && request.value && expiry_item(sibling).expires != kNoExpiry) {
+      return &sibling;  // nor can a value that has expired
+    }
     is_reused = true;
   }
   if (!is_reused) return nullptr;
@@ -186,6 +190,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   MintDecision decision{*dot, std::move(local.set), false};
   decision.adds_only_dot = decision.set.context().covers(request.seen);
   Sibling sibling{*dot, !request.value, request.op, request.value.value_or(Bytes{})};
+  if (request.expires != kNoExpiry) set_expiry_item(sibling, {0, request.expires});
   if (request.last_writer) {
     const auto& [wall, seen] = *request.last_writer;
     sibling.stamp = next_stamp(wall, std::max(seen, decision.set.stamp()));

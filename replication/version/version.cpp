@@ -12,6 +12,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "base/items.h"
+#include "replication/version/expiry.h"
 #include "replication/version/sent_write.h"
 
 namespace parley::replication {
@@ -93,9 +94,14 @@ Status read_sibling(ByteReader& in, const VersionVector& context, Sibling& sibli
   return Done{};
 }
 
-// One dot is one write, so equal dots have equal contents. Bytes that break this (damage that a
-// checksum missed) must still merge the same way everywhere, or replicas would differ for ever.
+// One dot is one write, so equal dots differ only by touches and expiry (expiry.h). Damage that a
+// checksum missed must still merge the same way everywhere, or replicas would differ for ever.
 const Sibling& same_dot_winner(const Sibling& a, const Sibling& b) {
+  const auto touch = [](const Sibling& s) {
+    const ExpiryItem item = expiry_item(s);
+    return std::tuple(item.touched, item.expires == kNoExpiry, item.expires);
+  };
+  if (touch(a) != touch(b)) return touch(a) < touch(b) ? b : a;
   const auto rank = [](const Sibling& s) { return std::tie(s.tombstone, s.op, s.value, s.items); };
   return rank(a) < rank(b) ? b : a;
 }
@@ -114,7 +120,11 @@ const Sibling& last_writer(const Sibling& a, const Sibling& b) {
 
 }  // namespace
 
-bool Sibling::is_understood() const { return items.empty() || first_tag(items) >= kTagIgnored; }
+bool Sibling::is_understood() const {
+  if (items.empty()) return true;
+  const ByteView unknown = items_after_expiry(*this);
+  return unknown.empty() || first_tag(unknown) >= kTagIgnored;
+}
 
 Stamp next_stamp(WallTime wall, Stamp seen) {
   constexpr std::int64_t kMillisMost = static_cast<std::int64_t>(kStampMost >> 17);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -69,9 +70,9 @@ struct Sibling {
   OpId op;                 // nil: none given
   Bytes value;
   Stamp stamp = 0;
-  // What later versions of Parley know of it besides (base/items.h).
+  // Its expiry (expiry.h), and what later versions of Parley know of it (base/items.h).
   Bytes items = {};
-  // False: an item with a tag below 128, which changes what the value means. Readers are told so.
+  // False: an unknown item with a tag below 128 changes what the value means. Readers are told so.
   bool is_understood() const;
   bool operator==(const Sibling&) const = default;
 };
@@ -82,7 +83,10 @@ class VersionSet {
   const VersionVector& context() const { return context_; }
   // Sorted by dot. All that is live, retries of one op-id included.
   const std::vector<Sibling>& siblings() const { return siblings_; }
-  // What a reader gets: of a write that several nodes have minted only the one with the least dot.
+  // For expiry.h. Dots and stamps must stay as they are.
+  std::span<Sibling> siblings_to_edit() { return siblings_; }
+  // Before expiry is applied: of a write that several nodes have minted only the one with the least
+  // dot.
   std::vector<Sibling> visible() const;
   bool empty() const { return context_.empty(); }
   // Of the one sibling that is live where the last writer wins; else 0.

@@ -18,7 +18,8 @@ HintWrite::HintWrite(Coordination& parts, AdmittedWrite& write, const ReplicaPla
       receipt_(blank_receipt(plan, ReplicaState::Failed)) {}
 
 void HintWrite::start() {
-  if (auto trouble = stamp_trouble(parts_.world, plan_)) return fall_short(*trouble, false);
+  if (auto trouble = stamp_trouble(parts_.world, plan_, write_.request))
+    return fall_short(*trouble, false);
   const PlannedOwner& first = plan_.owners.front();
   const std::size_t row = trace_hint(plan_.self_node, plan_.self_address, first);
   parts_.hint_minter.mint(first.node,

@@ -26,7 +26,8 @@ void OwnerWrite::start() {
   deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
   quorum_.asked(*plan_.self);
   parts_.replica.expect(plan_.key.token);
-  if (auto trouble = stamp_trouble(parts_.world, plan_)) return on_stored(std::move(*trouble));
+  if (auto trouble = stamp_trouble(parts_.world, plan_, write_.request))
+    return on_stored(std::move(*trouble));
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "mint");
   auto then = alive_.guard([this, row](const Status& stored) {
     write_.trace.answered(row, stored);
@@ -45,6 +46,23 @@ void OwnerWrite::start() {
         if (stored && on_disk) parts.slow_owners.wrote(SlowOwners::kHere, now - asked, now);
         then(stored);
       });
+}
+
+void OwnerWrite::start_touch(const VersionSet& set) {
+  deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
+  minted_.emplace().set = set.encode();
+  here_.holds(minted_->set.size());
+  const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "write");
+  parts_.replica.merge(plan_.key, minted_->set, write_.request.durability,
+                       alive_.guard([this, row](const Result<storage::Updated>& merged) {
+                         write_.trace.answered(row, merged);
+                         on_stored(merged ? Status(Done{}) : Status(merged.error()));
+                       }),
+                       [this_ring = plan_.ring_digest, &world = parts_.world] {
+                         const auto view = world.view();
+                         return view != nullptr && view->ring->digest() == this_ring;
+                       });
+  fan_out();
 }
 
 void OwnerWrite::on_minted(Minted&& minted) {
@@ -72,7 +90,7 @@ void OwnerWrite::decline() {
 
 void OwnerWrite::fan_out() {
   OutgoingCopy copy(plan_, minted_->set, write_.request.durability, minted_->onto);
-  copy.set_urgent(!write_.request.value);
+  copy.set_urgent(write_.request.is_delete());
   for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
     if (owner.self) {
@@ -154,7 +172,7 @@ void OwnerWrite::ask_again() {
   plan_ = std::move(*plan);
   if (same) {
     OutgoingCopy copy(plan_, minted_->set, write_.request.durability);
-    copy.set_urgent(!write_.request.value);
+    copy.set_urgent(write_.request.is_delete());
     for (const std::size_t owner : refused) send(owner, copy);
     return;
   }
@@ -290,7 +308,7 @@ void OwnerWrite::answer(Outcome outcome) {
   reply.level = write_.request.level;
   reply.required = plan_.required;
   // No disk may have it, and none ever will.
-  if (minted_ && quorum_.is_somewhere()) {
+  if (context_ && quorum_.is_somewhere()) {
     reply.version = to_text(minted_->dot);
     reply.context = seal_context(write_.view->cluster_key, write_.request.keyspace,
                                  write_.request.key, *context_);

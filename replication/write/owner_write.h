@@ -26,6 +26,8 @@ class OwnerWrite {
   OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan, const Lifetime& alive,
              Events events);
   void start();
+  // Instead of start(): mints nothing, and gives all owners this set, whose values were touched.
+  void start_touch(const VersionSet& set);
 
  private:
   void on_minted(Minted&& minted);

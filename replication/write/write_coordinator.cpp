@@ -2,6 +2,7 @@
 
 #include "base/final_error.h"
 #include "replication/version/context_token.h"
+#include "replication/version/write_context.h"
 
 namespace parley::replication {
 
@@ -21,6 +22,10 @@ void WriteOperation::start() {
   if (view == nullptr) return refuse(not_ready());
   if (auto error = inadmissible(*view)) return refuse(std::move(*error));
   write_.view = view;
+  // A touch needs the value, so no hint can stand in for a replica.
+  if (write_.request.touch != Touch::No && write_.request.level.kind == Level::Kind::Any) {
+    write_.request.level.kind = Level::Kind::One;
+  }
   if (write_.request.op.is_nil()) write_.request.op = parts_.random.id<OpId>();
   choose_way();
 }
@@ -45,7 +50,17 @@ std::optional<Error> WriteOperation::inadmissible(const membership::View& view) 
   if (parts_.world.accepts_writes && !parts_.world.accepts_writes()) {
     return Error{ErrorCode::NotReady, "this node takes no writes now", 1000};
   }
-  return std::nullopt;
+  return write_.request.uses_expiry() ? inadmissible_expiry(view) : std::nullopt;
+}
+
+std::optional<Error> WriteOperation::inadmissible_expiry(const membership::View& view) const {
+  if (write_.request.is_delete()) return invalid("a delete takes no expiry");
+  if (const Status valid = check_expiry(write_.request.expiry); !valid) return valid.error();
+  const auto older = view.lacking(membership::Feature::Expiry);
+  if (older.empty()) return std::nullopt;
+  return Error{ErrorCode::Unsupported,
+               "the node at " + to_text(older.front()->record.peer()) +
+                   " runs a version in which values cannot expire: upgrade or remove it first"};
 }
 
 void WriteOperation::refuse(Error error, bool with_receipt) {
@@ -90,11 +105,61 @@ bool WriteOperation::lags_here() const {
 void WriteOperation::mint_here() {
   deadline_timer_.cancel();
   hedge_timer_.cancel();
+  if (write_.request.uses_expiry() && waits_for_clocks()) return;
+  if (write_.request.touch != Touch::No && !touch_) return read_for_touch();
   owner_write_.emplace(
       parts_, write_, plan_, alive_,
       OwnerWrite::Events{[this](WriteReply&& reply) { finish(std::move(reply)); },
                          [this](Error error) { on_declined(std::move(error)); }, ended_});
+  if (touch_ && touch_->step == TouchDecision::Step::Store) {
+    return owner_write_->start_touch(std::exchange(touch_->set, {}));
+  }
   owner_write_->start();
+}
+
+bool WriteOperation::waits_for_clocks() {
+  if (is_usable(parts_.world.cluster_time(), plan_)) return false;
+  if (!clock_wait_.pauses_again(parts_.world.loop.now(), write_.request.deadline)) return false;
+  ring_timer_.after(ClockWait::kPause, [this] { choose_way(); });
+  return true;
+}
+
+void WriteOperation::read_for_touch() {
+  const WriteRequest& request = write_.request;
+  if (auto trouble = stamp_trouble(parts_.world, plan_, request)) return on_declined(*trouble);
+  const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "read");
+  touch_read_ = std::make_unique<ReadOperation>(
+      parts_, ReadRequest{request.keyspace, request.key, request.level, request.deadline}, false,
+      [this, row](ReadReply&& read) {
+        write_.trace.answered(row, read.error ? Status(*read.error) : Status(Done{}));
+        on_touch_read(std::move(read));
+      },
+      [] {});
+  touch_read_->start();
+}
+
+void WriteOperation::on_touch_read(ReadReply&& read) {
+  const WriteRequest& request = write_.request;
+  if (read.error) {
+    read.error->message.insert(0, "not written, as the read before it failed: ");
+    return refuse(std::move(*read.error), true);
+  }
+  if (parts_.world.loop.now() >= request.deadline) {
+    return refuse({ErrorCode::Expired, "not written: the read before it left no time"}, true);
+  }
+  // The clock may have jumped during the read.
+  if (auto trouble = stamp_trouble(parts_.world, plan_, request)) return on_declined(*trouble);
+  touch_ = std::make_unique<TouchDecision>(
+      decide_touch(touch_read_->merged(), request.touch, request.expiry, parts_.world.loop.wall()));
+  if (touch_->step == TouchDecision::Step::Nothing) {
+    WriteReply reply;
+    reply.outcome = Outcome::Ok;
+    reply.level = request.level;
+    reply.required = read.required;
+    return finish(std::move(reply));
+  }
+  write_.seen = {context_of_read(touch_->set), touch_->set.stamp()};
+  choose_way();  // the ring may have changed
 }
 
 void WriteOperation::pass_around() {
@@ -117,9 +182,10 @@ void WriteOperation::pass_to_next() {
   PARLEY_CHECK(owner.has_value());
   const PlannedOwner& to = plan_.owners[*owner];
   const std::size_t row = write_.trace.sent(to.node, to.peer.address, "pass on");
-  parts_.peers.coordinate_put(
-      to, plan_, write_.request, write_.request.deadline,
-      alive_.guard([this, row](Result<WriteReply> answer) { on_passed(row, std::move(answer)); }));
+  parts_.peers.coordinate_put(to, plan_, write_.request, write_.request.deadline,
+                              alive_.guard([this, row](Result<WriteReply>&& answer) {
+                                on_passed(row, std::move(answer));
+                              }));
   hedge_timer_.after(parts_.world.options.pass_hedge(), [this] {
     if (ledger_.can_hedge()) return pass_to_next();
     // All owners are silent: at `any` the hints begin, and whichever is durable first answers.
@@ -127,7 +193,7 @@ void WriteOperation::pass_to_next() {
   });
 }
 
-void WriteOperation::on_passed(std::size_t row, Result<WriteReply> answer) {
+void WriteOperation::on_passed(std::size_t row, Result<WriteReply>&& answer) {
   if (finished_) return;
   write_.trace.answered(row, answer);
   if (answer) write_.trace.include(row, answer->trace);
@@ -177,7 +243,8 @@ void WriteOperation::write_hints() {
   const bool keeps = parts_.world.keeps_hints();
   // No hint comes of a node that leaves, or of a clock that is off: those who were asked may still
   // say yes.
-  if (ledger_.outstanding() > 0 && (!keeps || stamp_trouble(parts_.world, plan_))) return;
+  if (ledger_.outstanding() > 0 && (!keeps || stamp_trouble(parts_.world, plan_, write_.request)))
+    return;
   if (!keeps) {
     return refuse({ErrorCode::Unavailable, "no owner is up, and this node leaves the cluster"},
                   true);
@@ -216,6 +283,7 @@ void WriteOperation::finish(WriteReply&& reply) {
              reply.error->code == ErrorCode::Unreachable) {
     reply.error->code = ErrorCode::Unavailable;
   }
+  if (touch_ && !reply.touched) reply.touched = std::move(touch_->found);
   reply.trace = write_.trace.rows();
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by

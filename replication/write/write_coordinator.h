@@ -1,5 +1,5 @@
 // WriteOperation: one client write from its admission to its outcome: as an owner, passed on to an
-// owner, or kept as hints at level `any`.
+// owner, or kept as hints at level `any`. For a touch, the owner reads the key first.
 #pragma once
 
 #include <memory>
@@ -7,6 +7,9 @@
 
 #include "base/lifetime.h"
 #include "replication/coordination.h"
+#include "replication/expiry/clock_rule.h"
+#include "replication/expiry/touch.h"
+#include "replication/read/read_coordinator.h"
 #include "replication/write/hint_write.h"
 #include "replication/write/owner_write.h"
 #include "replication/write/pass_ledger.h"
@@ -25,14 +28,18 @@ class WriteOperation {
 
  private:
   std::optional<Error> inadmissible(const membership::View& view);
+  std::optional<Error> inadmissible_expiry(const membership::View& view) const;
   void refuse(Error error, bool with_receipt = false);
   void choose_way();
   void on_declined(Error error);
   bool lags_here() const;
   void mint_here();
+  bool waits_for_clocks();
+  void read_for_touch();
+  void on_touch_read(ReadReply&& read);
   void pass_around();
   void pass_to_next();
-  void on_passed(std::size_t row, Result<WriteReply> answer);
+  void on_passed(std::size_t row, Result<WriteReply>&& answer);
   void after_pass();
   void write_hints();
   void on_deadline();
@@ -50,6 +57,9 @@ class WriteOperation {
   std::optional<Error> own_trouble_;  // why this owner could not mint
   bool is_lagging_ = false;           // it could, but passes the write to a quicker owner
   bool has_lagged_ = false;
+  ClockWait clock_wait_;
+  std::unique_ptr<ReadOperation> touch_read_;
+  std::unique_ptr<TouchDecision> touch_;  // once that read has ended
   std::optional<OwnerWrite> owner_write_;
   std::unique_ptr<HintWrite> hint_write_;
   runtime::Timer deadline_timer_, hedge_timer_, ring_timer_;

@@ -18,6 +18,7 @@ const char* to_text(Verb verb) {
     case Verb::StoreHint: return "store_hint";
     case Verb::FindHints: return "find_hints";
     case Verb::InspectCopy: return "inspect_copy";
+    case Verb::CoordinateExpiry: return "coordinate_expiry";
     case Verb::ListCopies: return "list_copies";
     case Verb::SyncCompare: return "sync_compare";
     case Verb::SyncList: return "sync_list";

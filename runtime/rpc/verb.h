@@ -19,13 +19,14 @@ enum class Verb : std::uint16_t {
   TcpProbe = 20,     // a probe when datagrams may be what is broken
   KeyspaceSet = 21,  // store a newer keyspace record durably
   // replication
-  CoordinatePut = 32,  // pass a client's write to a replica, once
-  StoreCopy = 33,      // merge a whole version set into a replica
-  ReadCopy = 34,       // a replica's version set, or only its digest
-  StoreHint = 35,      // keep a version set for an absent target
-  FindHints = 36,      // version sets held as hints for a key
-  InspectCopy = 37,    // a replica's state of one key for `inspect`
-  ListCopies = 40,     // a replica's records of a stretch of tokens, or their digests
+  CoordinatePut = 32,     // pass a client's write to a replica, once
+  StoreCopy = 33,         // merge a whole version set into a replica
+  ReadCopy = 34,          // a replica's version set, or only its digest
+  StoreHint = 35,         // keep a version set for an absent target
+  FindHints = 36,         // version sets held as hints for a key
+  InspectCopy = 37,       // a replica's state of one key for `inspect`
+  ListCopies = 40,        // a replica's records of a stretch of tokens, or their digests
+  CoordinateExpiry = 41,  // as CoordinatePut, of a write that older nodes would carry out wrongly
   // repair
   SyncCompare = 48,   // digests of the slots that two nodes share, level by level
   SyncList = 49,      // (key, digest) of one slot, paged

@@ -17,6 +17,18 @@ int format_of(const std::string& data_dir) {
   return static_cast<unsigned char>(local::read_file(data_dir + "/parley.db").at(63));
 }
 
+// The nodes after this one, up to the third, still run the release.
+void check_expiry_is_refused(LocalCluster& cluster, std::size_t upgraded) {
+  const auto put = cluster.cli(upgraded, {"put", "session", "x", "--ttl", "1h"});
+  INFO(put.err);
+  CHECK(put.exit_code != 0);
+  CHECK((says(put.err, cluster.address(2)) || says(put.err, cluster.address(upgraded + 1))));
+  const auto old = cluster.cli(2, {"put", "session", "x", "--ttl", "1h"});
+  INFO(old.err);
+  CHECK(old.exit_code == put.exit_code);
+  CHECK(cluster.cli(2, {"get", "session"}).exit_code == 1);
+}
+
 }  // namespace
 
 TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
@@ -49,6 +61,7 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
     REQUIRE(cluster.wait_ready(i));
     REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
     if (i == 2) break;
+    check_expiry_is_refused(cluster, i);
     if (released_format > 1) {  // the cluster grows while it has both versions
       members.push_back(members.size());
       cluster.launch(members.back());
@@ -83,6 +96,8 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(load.failed() == 0);
   REQUIRE(eventually(10s, [&] { return cluster.consists_of(members); }));
   CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
+
+  CHECK(cluster.cli(3, {"put", "session", "x", "--ttl", "1h"}).exit_code == 0);
 
   // Whoever has not upgraded yet works with the new nodes.
   const std::string node = cluster.client_endpoint(3);

@@ -42,6 +42,8 @@ int run(const CommandLine& line) {
   static const Verbs kVerbs = {{"put", put_or_del},
                                {"del", put_or_del},
                                {"get", get},
+                               {"ttl", time_to_live},
+                               {"expire", expire},
                                {"conflicts", conflicts},
                                {"scan", scan},
                                {"count", count},

@@ -35,7 +35,9 @@ void Coordinator::write(replication::WriteRequest request,
     reply.replicas = {{node_id(1), "127.0.0.1", replication::ReplicaState::Durable, ""},
                       {node_id(2), "127.0.0.2", replication::ReplicaState::Hinted, "127.0.0.3"}};
     reply.hint_holders = {"127.0.0.3"};
-    if (request.value)
+    if (request.touch != replication::Touch::No)
+      reply.touched = {values.contains(request.key) ? 1U : 0U};
+    else if (request.value)
       values[request.key] = *request.value;
     else
       values.erase(request.key);

@@ -32,6 +32,7 @@ class FixedGossiper : public membership::Gossiper {
   std::optional<Endpoint> earlier_place() const override { return std::nullopt; }
   bool may_run_twice() const override { return false; }
   bool views_agree() const override { return true; }
+  membership::ClusterTime cluster_time() override { return {}; }
   std::optional<Duration> clock_off() const override { return std::nullopt; }
   void suspect_evidence(const NodeId&) override {}
   void change_keyspace(const KeyspaceId& id, const membership::KeyspaceChange& change, Duration,

@@ -109,8 +109,8 @@ TEST_CASE("http api: each path takes methods of its own", "[api][http_api]") {
       {"POST /v1/status?timeout=1s", "GET, HEAD"},
       {"PUT /v1/default", "GET, HEAD, POST"},
       {"DELETE /v1/default?level=one", "GET, HEAD, POST"},
-      {"POST /v1/default/k", "GET, HEAD, PUT, DELETE"},
-      {"PATCH /v1/default/k", "GET, HEAD, PUT, DELETE"},
+      {"POST /v1/default/k", "GET, HEAD, PUT, DELETE, PATCH"},
+      {"TRACE /v1/default/k", "GET, HEAD, PUT, DELETE, PATCH"},
   };
   for (const auto& [line, taken] : wrong) {
     INFO(line);

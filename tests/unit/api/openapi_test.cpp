@@ -60,8 +60,9 @@ TEST_CASE("openapi: it has the parameters that the server takes", "[api][http_ap
   }
   CHECK(listing == parameters_in(read_list_request("/v1/default?no-such")));
   const Json key = all.at("paths").at("/v1/{keyspace}/{key}");
-  for (const auto& [method, verb] : {std::pair("get", KvVerb::Get), std::pair("put", KvVerb::Put),
-                                     std::pair("delete", KvVerb::Delete)}) {
+  for (const auto& [method, verb] :
+       {std::pair("get", KvVerb::Get), std::pair("put", KvVerb::Put),
+        std::pair("delete", KvVerb::Delete), std::pair("patch", KvVerb::Patch)}) {
     INFO(method);
     std::set<std::string> told;
     for (const Json& one : key.at(method).at("parameters")) {
@@ -144,7 +145,7 @@ std::string check_answer(const Json& all, const Json& operation, const std::stri
 std::set<std::string> statuses_of(const Json& all, const Json& operation, const std::string& method,
                                   const std::string& target) {
   const bool puts = method == "PUT", posts = method == "POST";
-  const std::string line = method + " " + target;
+  const std::string line = method + " " + target + (method == "PATCH" ? "?ttl=1h&" : "");
   const std::string sound = puts    ? fake::with_length(3)
                             : posts ? fake::with_text(R"({"requests":[{"key":"k"}]})")
                                     : "\r\n";
@@ -160,9 +161,10 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   ask(http, "", "Origin: http://page.example\r\n" + sound);
   ask(http, "", fake::with_length(posts ? kBatchBytesMost + 1 : 1001));
   ask(http, "", "Content-Length: 9\r\n\r\nslow");
+  ask(http, "", "Content-Encoding: br\r\n" + sound);
   http.coordinator.values = {{"k", "v"}};
   ask(http, "", sound);
-  if (target.ends_with("/k") && method != "PUT" && method != "DELETE") {
+  if (target.ends_with("/k") && (method == "GET" || method == "HEAD")) {
     for (const char* query : {"?format=json", "?inspect", "?endpoints"}) ask(http, query, sound);
   }
   if (target.ends_with("/default") && !posts) {
@@ -209,7 +211,7 @@ TEST_CASE("openapi: it has the methods and the answers of each path", "[api][htt
       CHECK(statuses_of(all, operation, capitals, target) == told);
     }
     fake::ApiWorld http;
-    const std::string wrong = http.ask("PATCH " + target);
+    const std::string wrong = http.ask("TRACE " + target);
     const std::string taken = wrong.substr(wrong.find("Allow: ") + 7);
     CHECK(methods == split(taken.substr(0, taken.find("\r\n"))));
   }

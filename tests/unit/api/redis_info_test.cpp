@@ -51,12 +51,12 @@ TEST_CASE("redis info: it counts a sample of the keys, and answers without them 
 TEST_CASE("redis errors: a metric names command and reason, and no word of a client",
           "[api][redis]") {
   RedisWorld redis;
-  redis.ask("setex k 1 v\r\nSETEX k 1 v\r\nSET k v EX 1\r\nGET k\r\nfoo\r\nbar\r\n*1\r\n$x\r\n");
+  redis.ask("setnx k v\r\nSETNX k v\r\nSET k v NX\r\nGET k\r\nfoo\r\nbar\r\n*1\r\n$x\r\n");
   redis.view.reset();
   redis.ask("GET k\r\n");
   const std::string metrics = redis.registry.render();
   INFO(metrics);
-  CHECK(has(metrics, R"({command="SETEX",reason="NOTSUPPORTED"} 2)"));
+  CHECK(has(metrics, R"({command="SETNX",reason="NOTSUPPORTED"} 2)"));
   CHECK(has(metrics, R"({command="SET",reason="NOTSUPPORTED"} 1)"));
   CHECK(has(metrics, R"({command="unknown",reason="ERR"} 3)"));
   CHECK(has(metrics, R"({command="GET",reason="NOTREADY"} 1)"));

@@ -51,10 +51,10 @@ TEST_CASE("redis: who has just come is not closed for the next one", "[api][redi
 TEST_CASE("redis: what is refused writes nothing", "[api][redis]") {
   RedisWorld redis;
   for (const char* line :
-       {"SET k v NX", "SET k v EX 5", "SET k v what", "SET k", "MSET a 1 b", "INCR k",
-        "SETEX k 5 v", "EXPIRE k 5", "LPUSH k v", "EVAL x 0", "FLUSHALL", "AUTH x", "nonsense k v",
-        "PARLEY.SET k v LVL one", "PARLEY.SET k v LEVEL", "PARLEY.SET k v CONTEXT ?",
-        "PARLEY.GET k METHOD DELETE", "PARLEY.DEL k VALUE v"}) {
+       {"SET k v NX", "SET k v EX 5 NX", "SET k v what", "SET k", "MSET a 1 b", "INCR k",
+        "SETEX k 0 v", "EXPIRE k 5 GT", "LPUSH k v", "EVAL x 0", "FLUSHALL", "AUTH x",
+        "nonsense k v", "PARLEY.SET k v LVL one", "PARLEY.SET k v LEVEL",
+        "PARLEY.SET k v CONTEXT ?", "PARLEY.GET k METHOD DELETE", "PARLEY.DEL k VALUE v"}) {
     INFO(line);
     const std::string answer = redis.ask(std::string(line) + "\r\n");
     CHECK(starts(answer, "-"));

@@ -70,7 +70,7 @@ TEST_CASE("redis: the receipt is that of a write which went no further than the 
   std::vector<Bytes> pairs{"MSET"};
   for (int i = 0; i < 9000; ++i) pairs.insert(pairs.end(), {"b" + std::to_string(i), "1"});
   CHECK(told(resp(pairs)) == "b0 not_written TOOLARGE wri");
-  for (const char* line : {"INCR b", "SETNX b 1", "EXPIRE b 5", "LPUSH b 1"}) {
+  for (const char* line : {"INCR b", "SETNX b 1", "EXPIRE b 5 NX", "LPUSH b 1"}) {
     CHECK(told(std::string(line) + "\r\n") == "b not_written NOTSUPPORTED");
   }
   for (const char* line : {"FLUSHALL", "EVAL x 0", "LMPOP 1 b LEFT"}) {  // it names no key there

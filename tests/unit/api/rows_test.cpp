@@ -75,7 +75,7 @@ TEST_CASE("rows: a file says itself what it is", "[api][rows]") {
   CHECK(rows_of("x|5\ny|6", "1,2") == "1 x=5; 2 y=6");
   CHECK(rows_of("id,name\n1,x\n").find("no line names the columns 'key' and 'value'") < 50);
   CHECK(rows_of("[{\"key\":\"a\"}]").find("this is one JSON list") == 0);
-  CHECK(rows_of("{\"key\":\"a\",\"ttl\":5}").starts_with("1 !the field 'ttl' is not known"));
+  CHECK(rows_of("{\"key\":\"a\",\"age\":5}").starts_with("1 !the field 'age' is not known"));
 }
 
 TEST_CASE("rows: what is written is read again, whatever bytes it has", "[api][rows]") {

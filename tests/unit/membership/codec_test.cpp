@@ -39,7 +39,7 @@ NodeRecord some_spread_record() {
 // A later version says more of itself.
 NodeRecord some_record_with_items() {
   NodeRecord out = some_record();
-  out.version |= std::uint64_t{kFeatures} << NodeRecord::kFeaturesAt;
+  out.version |= std::uint64_t{1} << NodeRecord::kFeaturesAt;
   out.items = Bytes("\x01\x02\0ab\x80\0\0", 8);
   return out;
 }
@@ -132,7 +132,7 @@ std::function<bool(ByteView)> same(T value, Decode decode) {
 }
 
 std::vector<Form> forms() {
-  const JoinAsk ask{some<NodeId>(1), "c", true, "127.0.0.5:7401", "db-3", kFeatures, "its turn"};
+  const JoinAsk ask{some<NodeId>(1), "c", true, "127.0.0.5:7401", "db-3", 1, "its turn"};
   const JoinGrant grant{some<NodeId>(1), some<ClusterId>(2), 9, true};
   const JoinGrantReply grant_reply{GrantVerdict::Wait, some<NodeId>(4)};
   const JoinDone done{some<NodeId>(1), some<ClusterId>(2), {some_record()}};

@@ -193,6 +193,36 @@ struct Clocks {
   std::vector<Lines> lines;
 };
 
+TEST_CASE("cluster time: needs more than half of all members to agree", "[membership]") {
+  using Source = ClusterTime::Source;
+  Own own;
+  const auto among = [&own](std::size_t members) {
+    return own.clocks.cluster_time(own.now, own.wall(), members, 5s);
+  };
+  CHECK(among(1).source == Source::OwnClock);
+  CHECK(among(2).source == Source::Unconfirmed);
+  own.hear(0, 1h);
+  CHECK(among(3).source == Source::Unconfirmed);
+  own.hear(1, 1h);
+  CHECK(among(3).source == Source::OtherClocks);
+  CHECK(among(3).now.millis == kNoon + to_millis(1h));
+  own.hear(2, 4s);
+  CHECK(among(4).source == Source::Unconfirmed);
+  own.hear(3, -4s);
+  CHECK(among(5).source == Source::OwnClock);
+  CHECK(among(6).source == Source::Unconfirmed);
+}
+
+TEST_CASE("cluster time: is confirmed soon after it is first asked for", "[membership][cluster]") {
+  TestCluster cluster(9);
+  cluster.boot_all(9);
+  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
+  const auto is_confirmed = [&cluster] {
+    return cluster[8].gossiper->cluster_time().source == ClusterTime::Source::OwnClock;
+  };
+  CHECK(cluster.world.run_until(is_confirmed, 100ms));
+}
+
 TEST_CASE("clock: a skewed one of five knows, and the others know that they are right",
           "[membership][cluster]") {
   for (const Duration skew : {Duration(7s), Duration(-2h)}) {

@@ -122,6 +122,26 @@ TEST_CASE("join: a member is known at its address, however it spells that",
   CHECK(decode_join_ask_reply(*answer)->cluster_key == view.cluster_key);
 }
 
+TEST_CASE("join: a node without expiry is refused by name (data, and all members know expiry)",
+          "[membership][cluster]") {
+  TestCluster cluster(1);
+  REQUIRE(cluster[0].boot({}).ok());
+  REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
+  JoinAsk ask{{}, "test", false, "127.0.0.99:7401"};
+  ask.node.octets[0] = 99;
+  const auto answer_to = [&](Features features) {
+    ask.features = features;
+    return call_from("127.0.0.99", cluster, runtime::Verb::JoinAsk, encode_join_ask(ask));
+  };
+  CHECK(answer_to(1).ok());
+  cluster[0].holds_data = true;
+  CHECK(answer_to(kFeatures).ok());
+  const auto older = answer_to(1);
+  REQUIRE_FALSE(older.ok());
+  CHECK(older.error().code == ErrorCode::Refused);
+  CHECK(older.error().message.find("127.0.0.99:7401") != std::string::npos);
+}
+
 // It could not read the members' records.
 TEST_CASE("join: a node of the first release is turned away where racks count",
           "[membership][cluster]") {

@@ -69,6 +69,7 @@ Cluster::Cluster() {
     membership::Member member;
     member.record.node.octets[0] = static_cast<std::uint8_t>(i + 1);
     member.record.address = address(i);
+    member.record.version = membership::NodeRecord::kFirstVersion;
     member.record.peer_port = 7401;
     ring::RingRecord record{member.record.node, 1, ring::RingStatus::Normal, "default", {}};
     record.slots = ring::allocate_slots(*ring::Ring::build(records), record.node, 32);
@@ -93,6 +94,14 @@ std::optional<Error> Cluster::clock_trouble(const ClusterNode& node) {
   return Error{ErrorCode::ClockSkew, "the test says that the clock is off"};
 }
 
+membership::ClusterTime Cluster::cluster_time(const ClusterNode& node) const {
+  membership::PeerClocks clocks;
+  for (std::size_t i = 0; i < nodes.size() && node.has_heard_clocks; ++i) {
+    if (&nodes[i] != &node) clocks.heard(id(i), nodes[i].host->loop().wall(), world.now(), {});
+  }
+  return clocks.cluster_time(world.now(), node.host->loop().wall(), nodes.size(), 5s);
+}
+
 void Cluster::let_the_last_writer_win() {
   base.keyspaces[0].conflict_rule = membership::ConflictRule::LastWriterWins;
   publish();
@@ -115,7 +124,8 @@ void Cluster::start(std::size_t i) {
       {options, node.host->loop(), *node.rpc, node.store->get(), [&node] { return node.view; },
        [&node] { return node.takes_writes; },
        [&node](const NodeId& peer) { node.silent.insert(peer); }, Logger{}, *node.metrics,
-       [&node] { return clock_trouble(node); }, [&node] { return node.keeps_hints; }},
+       [&node] { return clock_trouble(node); }, [&node] { return node.keeps_hints; },
+       [this, &node] { return cluster_time(node); }},
       Random(std::uint64_t{100 + i}));
   REQUIRE(made.ok());
   node.replication = std::move(*made);

@@ -56,7 +56,7 @@ struct ClusterNode {
   std::unique_ptr<Replication> replication;
   membership::ViewPtr view;
   bool takes_writes = true, keeps_hints = true;
-  bool clock_is_off = false;
+  bool clock_is_off = false, has_heard_clocks = true;
   std::uint64_t free_bytes = 1ULL << 40;  // of its disk; looked at every 100 ms
   std::set<NodeId> silent;                // whose calls failed without an answer
 };
@@ -74,6 +74,7 @@ struct Cluster {
   ~Cluster();
 
   static std::optional<Error> clock_trouble(const ClusterNode& node);
+  membership::ClusterTime cluster_time(const ClusterNode& node) const;
   void let_the_last_writer_win();
   static std::string address(std::size_t i) { return "127.0.0." + std::to_string(i + 1); }
   KeyspaceId keyspace() const { return base.keyspaces[0].id; }

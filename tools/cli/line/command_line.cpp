@@ -22,6 +22,7 @@
 #include "tools/cli/tuning/tuning_options.h"
 #include "tools/cli/verbs/change_options.h"
 #include "tools/cli/verbs/conflict_options.h"
+#include "tools/cli/verbs/expiry_options.h"
 #include "tools/cli/verbs/fault_options.h"
 #include "tools/cli/verbs/scan_options.h"
 #include "tools/help/help_format.h"
@@ -39,6 +40,7 @@ struct Typed {
   TypedTuning tuning;
   TypedConflicts conflicts;
   TypedScan scan;
+  TypedExpiry expiry;
   std::vector<std::string> help;
 };
 
@@ -94,7 +96,9 @@ void declare_data_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
   CLI::App* del = declare_keyed(app, "del", "Delete a key", typed, line);
   CLI::App* get =
       declare_keyed(app, "get", "Read a key's value, or all its concurrent values", typed, line);
-  for (CLI::App* verb : {put, del, get}) {
+  CLI::App* ttl = declare_keyed(app, "ttl", "Show when a key expires", typed, line);
+  CLI::App* expire = declare_keyed(app, "expire", "Change when a key expires", typed, line);
+  for (CLI::App* verb : {put, del, get, ttl, expire}) {
     verb->add_option("-c,--consistency", typed.level,
                      "Wait for this many replicas: all, quorum, one, any or a number [the "
                      "keyspace's default]")
@@ -208,6 +212,11 @@ int understand_level(const Typed& typed, const char* option, const std::string& 
   return -1;
 }
 
+bool needs_key(const std::string& verb) {
+  return verb == "put" || verb == "get" || verb == "del" || verb == "ttl" || verb == "expire" ||
+         verb == "inspect" || verb == "endpoints" || verb == "consistency explain";
+}
+
 int understand_keyed(const Typed& typed, CommandLine& line) {
   line.key = typed.key;
   if (typed.hex) {
@@ -272,6 +281,7 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   declare_globals(app, typed, line);
   declare_data_verbs(app, typed, line);
   declare_scan_verbs(app, typed.scan, typed.level, line);
+  declare_expiry(app, typed.expiry);
   declare_cluster_verbs(app, typed, line);
   declare_fault_verbs(app, typed.fault, line);
   CLI::App* demo = app.add_subcommand("demo", "Run a demo that breaks and heals real nodes");
@@ -354,10 +364,8 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
   }
   done = understand_endpoints(typed, line);
   if (done >= 0) return done;
-  const bool keyed = line.verb == "put" || line.verb == "get" || line.verb == "del" ||
-                     line.verb == "inspect" || line.verb == "endpoints" ||
-                     line.verb == "consistency explain";
-  if (keyed) return understand_keyed(typed, line);
+  if (const auto wrong = understand_expiry(typed.expiry, line)) return usage_error(typed, *wrong);
+  if (needs_key(line.verb)) return understand_keyed(typed, line);
   if (line.verb == "conflicts") {
     done = typed.key.empty() ? -1 : understand_keyed(typed, line);
     if (done >= 0) return done;

@@ -7,6 +7,7 @@
 
 #include "api/rows/formats.h"
 #include "base/bytes.h"
+#include "base/expiry.h"
 #include "base/units.h"
 #include "tools/cli/local/local_words.h"
 
@@ -80,6 +81,7 @@ struct CommandLine {
   std::string keyspace = "default";
   std::string level;  // empty: the keyspace's default
   std::optional<Bytes> context;
+  std::optional<Expiry> expiry;
   bool memory_durability = false;
   bool replace = false, blind = false;
   bool trace = false;

@@ -14,6 +14,9 @@ using Words = std::vector<std::string>;
 const std::map<std::string_view, std::string_view> kVerbs = {
     {"set", "put"},
     {"mset", "put"},
+    {"setex", "put KEY VALUE --ttl TIME"},
+    {"persist", "expire KEY never"},
+    {"touch", "expire"},
     {"setnx", "put"},
     {"getset", "put"},
     {"append", "put"},
@@ -78,9 +81,6 @@ const std::map<std::string_view, std::string_view> kVerbs = {
     {"repl", "shell"}};
 
 const std::map<std::string_view, std::string_view> kNothing = {
-    {"expire", "keys have no time to live; `del` deletes one"},
-    {"ttl", "keys have no time to live; `del` deletes one"},
-    {"setex", "keys have no time to live; `put` writes one that stays"},
     {"incr", "there are no counters; `put` with the --context of a `get` replaces what that saw"},
     {"decr", "there are no counters; `put` with the --context of a `get` replaces what that saw"},
     {"flushall", "nothing deletes all keys; `del` deletes one"},
@@ -159,7 +159,8 @@ std::string option_hint(const Words& known, const std::string& option) {
       {"--json", "-o json"},        {"-j", "-o json"},
       {"--raw", "-o raw"},          {"--level", "-c LEVEL"},
       {"-cl", "-c LEVEL"},          {"--format", "-o FORM"},
-      {"--force", "--yes"}};
+      {"--force", "--yes"},         {"--ex", "--ttl TIME"},
+      {"--expire", "--ttl TIME"}};
   if (const auto found = kHabits.find(option); found != kHabits.end()) {
     return did_you_mean(std::string(found->second));
   }

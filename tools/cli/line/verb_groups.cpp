@@ -12,6 +12,8 @@ void group_verbs(CLI::App& app) {
       {"put", "Data"},
       {"get", "Data"},
       {"del", "Data"},
+      {"ttl", "Data"},
+      {"expire", "Data"},
       {"shell", "Data"},
       {"scan", "All keys"},
       {"count", "All keys"},

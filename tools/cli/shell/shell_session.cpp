@@ -181,8 +181,9 @@ int ShellSession::run_verb(Words words) {
   if (verb == nullptr) return refuse("'" + line.verb + "' is not for a shell");
   const auto client = client_for(line);
   if (!client) return fail(line, client.error());
-  if (is_scan_verb(line.verb) && line.level.empty()) {
-    line.level = line.verb == "import" ? write_level_ : read_level_;
+  if ((is_scan_verb(line.verb) || line.verb == "ttl" || line.verb == "expire") &&
+      line.level.empty()) {
+    line.level = line.verb == "import" || line.verb == "expire" ? write_level_ : read_level_;
   }
   const bool data = line.verb == "get" || line.verb == "put" || line.verb == "del" ||
                     (line.verb == "conflicts" && !line.key.empty());

@@ -1,11 +1,14 @@
 #include "tools/cli/transfer/directory_walk.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "base/glob.h"
+#include "replication/version/expiry.h"
 #include "replication/version/summary.h"
 #include "ring/ring.h"
+#include "tools/cli/transfer/machine_time.h"
 
 namespace parley::cli {
 
@@ -29,9 +32,11 @@ Result<storage::FileReport> walk_directory(const CommandLine& line,
   };
   const auto give = [&](const Bytes& key, const VersionSet& set) {
     client::ScannedKey row{key, {}};
-    for (replication::Sibling& sibling : set.visible()) {
-      if (!sibling.is_understood()) return unreadable(key);
-      if (!sibling.tombstone) row.values.push_back({std::move(sibling.value), {}});
+    if (!std::ranges::all_of(set.siblings(), &replication::Sibling::is_understood))
+      return unreadable(key);
+    for (replication::Sibling& sibling : live_siblings(set, machine_time())) {
+      const WallTime expires = expiry_item(sibling).expires;
+      row.values.push_back({std::move(sibling.value), {}, expires});
     }
     if (!row.values.empty()) take(std::move(row));
   };

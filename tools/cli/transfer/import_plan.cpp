@@ -9,12 +9,21 @@ namespace parley::cli {
 namespace {
 
 // The same write of a later run has the same id: if both arrive, they leave one value.
-OpId op_of(const Row& row, const Bytes& value, const Bytes& context) {
+OpId op_of(const Row& row, const Bytes& value, const Expiry& expiry, const Bytes& context) {
   ByteWriter all;
   all.sized(row.key);
   all.sized(value);
   all.sized(context);
+  if (!expiry.is_never()) all.number(static_cast<std::uint64_t>(expiry.millis));
   return *OpId::from_bytes(mac128("parley import", all.bytes()));
+}
+
+// A TTL gives another time in each run, so any expiry matches it.
+bool is_stored_as(const client::PutItem& item, const client::Value& stored) {
+  const Expiry wanted = item.expiry.value_or(Expiry::never()),
+               has = Expiry::as_read(stored.expires);
+  return item.value == stored.value &&
+         (wanted.kind == Expiry::Kind::After ? !has.is_never() : wanted == has);
 }
 
 }  // namespace
@@ -22,21 +31,22 @@ OpId op_of(const Row& row, const Bytes& value, const Bytes& context) {
 ImportStep plan_import(const Row& row, const client::ReadResult& there, const ImportTerms& terms) {
   using What = ImportStep::What;
   if (terms.one_value && row.values.size() > 1) return {What::Refuse};
-  const auto is_there = [&there](const Bytes& value) {
-    return std::any_of(there.values.begin(), there.values.end(),
-                       [&value](const client::Value& one) { return one.value == value; });
-  };
-  const bool has_others =
-      std::any_of(there.values.begin(), there.values.end(), [&row](const client::Value& one) {
-        return std::find(row.values.begin(), row.values.end(), one.value) == row.values.end();
-      });
+  std::vector<client::PutItem> items;
+  for (std::size_t i = 0; i < row.values.size(); ++i) {
+    const Expiry expiry = row.expiry_of(i).value_or(terms.expiry);
+    items.push_back(
+        {row.key, row.values[i], {}, op_of(row, row.values[i], expiry, there.context), expiry});
+  }
+  const bool has_others = std::ranges::any_of(there.values, [&](const client::Value& one) {
+    return std::ranges::none_of(items, [&](const auto& item) { return is_stored_as(item, one); });
+  });
   if (has_others && !terms.replaces) return {What::Keep};
   ImportStep step{What::Write};
   // Beside values that stay a new one replaces nothing.
   const bool adds = there.found && !has_others;
-  for (const Bytes& value : row.values) {
-    if (adds && is_there(value)) continue;
-    client::PutItem item{row.key, value, {}, op_of(row, value, there.context)};
+  for (client::PutItem& item : items) {
+    const auto is_it = [&](const client::Value& one) { return is_stored_as(item, one); };
+    if (adds && std::ranges::any_of(there.values, is_it)) continue;
     if (!adds && !there.context.empty()) item.context = there.context;
     step.writes.push_back(std::move(item));
   }

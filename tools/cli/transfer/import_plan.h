@@ -15,13 +15,14 @@ using api::Row;
 struct ImportTerms {
   bool replaces = false;   // what is there gives way
   bool one_value = false;  // the last writer wins: a key has no siblings
+  Expiry expiry = {};      // of values for which the row has none
 };
 
 struct ImportStep {
   enum class What {
     Nothing,  // all of it is there
     Write,
-    Keep,    // another value is there, and stays
+    Keep,    // another value or expiry is there, and stays
     Refuse,  // the cluster cannot hold it
   };
   What what = What::Nothing;

@@ -74,9 +74,11 @@ void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, Com
   in->add_option("--quoting", typed.quoting,
                  "How cells hold separators: standard, backslash or none [auto]")
       ->type_name("STYLE");
-  in->add_flag("--replace", line.replace, "Also keys that have another value");
-  out->add_option("--form", typed.form, "What is written [by the name]")
+  in->add_flag("--replace", line.replace, "Also write keys that have another value");
+  out->add_option("--form", typed.form, "Write this format [by the file name]")
       ->type_name("jsonl|csv|tsv");
+  out->add_flag("--with-expiry", line.scan.export_options.with_expiry,
+                "Add the column expires_at to CSV, which otherwise leaves expiring keys out");
   out->add_flag("--spreadsheet", line.scan.export_options.spreadsheet,
                 "Mark cells such as =1+1 and 007 so that a spreadsheet keeps them text");
   for (CLI::App* verb : {scan, count, out}) declare_filter(*verb, line);

@@ -18,6 +18,8 @@ const Verbs::mapped_type* find_verb(const Verbs& verbs, const std::string& name)
 
 ExitCode put_or_del(client::Client& client, const CommandLine& line);
 ExitCode get(client::Client& client, const CommandLine& line);
+ExitCode time_to_live(client::Client& client, const CommandLine& line);
+ExitCode expire(client::Client& client, const CommandLine& line);
 ExitCode scan(client::Client& client, const CommandLine& line);
 ExitCode count(client::Client& client, const CommandLine& line);
 ExitCode export_keys(client::Client& client, const CommandLine& line);

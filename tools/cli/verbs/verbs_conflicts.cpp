@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "api/json/row_json.h"
+#include "api/schema/last_to_expire.h"
 #include "base/text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/verbs.h"
@@ -135,11 +136,13 @@ ExitCode resolve_conflict(client::Client& client, CommandLine line, client::Writ
     }
     const client::Value& taken = read.values[number - 1];
     line.value = taken.value;
+    if (!line.expiry) line.expiry = Expiry::as_read(taken.expires);
     if (line.output == OutputForm::Table) {
       std::fprintf(stderr, "taken: %zu of %zu, version %s\n", number, read.values.size(),
                    taken.version.c_str());
     }
   }
+  if (!line.expiry) line.expiry = Expiry::as_read(api::last_to_expire(read.values).expires);
   if (!line.context) line.context = read.context;
   line.verb = "put";
   const auto left = line.timeout - std::chrono::duration_cast<Duration>(Clock::now() - begun);
@@ -147,6 +150,9 @@ ExitCode resolve_conflict(client::Client& client, CommandLine line, client::Writ
 }
 
 ExitCode conflicts(client::Client& client, const CommandLine& line) {
+  if (line.expiry && !line.conflicts.take && !line.conflicts.merges) {
+    return refuse(line, kUsage, "usage", "--ttl needs --take or --merge");
+  }
   if (line.key.empty()) return list_conflicts(client, line);
   if (!line.conflicts.take && !line.conflicts.merges) {
     return show_conflict(line, read_key(client, line));

@@ -6,6 +6,8 @@
 #include <cstdio>
 #include <iterator>
 
+#include "api/json/row_json.h"
+#include "api/schema/last_to_expire.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/print/trace_output.h"
@@ -21,6 +23,17 @@ client::ReadOptions read_options(const CommandLine& line) {
   options.keyspace = line.keyspace;
   options.trace = line.trace;
   options.timeout = line.timeout;
+  return options;
+}
+
+client::WriteOptions write_options(const CommandLine& line) {
+  client::WriteOptions options;
+  options.level = line.level;
+  options.keyspace = line.keyspace;
+  options.context = line.context;
+  options.memory_durability = line.memory_durability;
+  options.trace = line.trace;
+  options.expiry = line.expiry.value_or(Expiry::never());
   return options;
 }
 
@@ -69,6 +82,7 @@ void print_traces(const CommandLine& line, const std::vector<client::TraceRow>& 
 
 Json write_json(const client::WriteResult& result, const std::vector<client::TraceRow>& read) {
   Json json = put_json(result);
+  if (result.found) json["found"] = true;
   if (!read.empty()) json["read_trace"] = trace_json(read);
   if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
   return json;
@@ -217,12 +231,7 @@ std::optional<ExitCode> settle_write_level(const Result<client::KeyspaceInfo>& k
 
 ExitCode write_key(client::Client& client, const CommandLine& line, client::WriteResult& written,
                    std::optional<Duration> left) {
-  client::WriteOptions options;
-  options.level = line.level;
-  options.keyspace = line.keyspace;
-  options.context = line.context;
-  options.memory_durability = line.memory_durability;
-  options.trace = line.trace;
+  client::WriteOptions options = write_options(line);
   options.timeout = left;
   if (left && *left < kWriteTimeLeast && *left < line.timeout / 2) {
     return print_write(line, refused_write(line, {ErrorCode::Unavailable,
@@ -239,7 +248,31 @@ ExitCode put_or_del(client::Client& client, const CommandLine& line) {
   return write_key(client, line, written);
 }
 
+ExitCode expire(client::Client& client, const CommandLine& line) {
+  const client::WriteOptions options = write_options(line);
+  const client::WriteResult result = client.expire(line.key, options.expiry, options);
+  if (result.error || result.found) return print_write(line, result);
+  print_traces(line, {}, result.trace);
+  Json json = write_json(result, {});
+  json["found"] = false;
+  if (line.output == OutputForm::Json) print_json(json);
+  std::fprintf(stderr, "parley: not found, so nothing was written\n");
+  return kNegative;
+}
+
 namespace {
+
+// "1d2h30s", which --ttl takes. From a second on it is rounded to seconds.
+std::string ttl_text(std::int64_t millis) {
+  if (millis < 1000) return std::to_string(millis) + "ms";
+  std::int64_t seconds = (millis + 500) / 1000;
+  std::string text;
+  for (const auto& [unit, length] : {std::pair('d', 86400), {'h', 3600}, {'m', 60}, {'s', 1}}) {
+    if (seconds >= length) text += std::to_string(seconds / length) + unit;
+    seconds %= length;
+  }
+  return text;
+}
 
 // One value by itself is its bytes and no more. Several are parted by line ends, and so is a value
 // from other lines: of a terminal, a log, a shell, or where a table was asked for.
@@ -260,6 +293,28 @@ client::ReadResult read_key(client::Client& client, const CommandLine& line) {
 
 ExitCode get(client::Client& client, const CommandLine& line) {
   return print_read(line, read_key(client, line));
+}
+
+ExitCode time_to_live(client::Client& client, const CommandLine& line) {
+  const client::ReadResult result = read_key(client, line);
+  if (result.error || !result.found) return print_read(line, result);
+  print_traces(line, {}, result.trace);
+  const client::Value& value = api::last_to_expire(result.values);
+  const bool expires = value.expires.millis != 0;
+  if (line.output == OutputForm::Json) {
+    Json json = {{"found", true},
+                 {"ttl_ms", expires ? Json(value.ttl_ms) : Json()},
+                 {"expires_at", nullptr}};
+    api::put_expiry(json, value.expires);
+    if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
+    print_json(json);
+    return kOk;
+  }
+  if (expires && line.output == OutputForm::Table) {
+    std::fprintf(stderr, "expires at %s\n", rfc3339_text(value.expires).c_str());
+  }
+  print_line(expires ? ttl_text(value.ttl_ms) : "never");
+  return kOk;
 }
 
 ExitCode print_read(const CommandLine& line, const client::ReadResult& result) {
@@ -333,9 +388,13 @@ ExitCode inspect(client::Client& client, const CommandLine& line) {
   } else {
     std::vector<std::vector<std::string>> rows = {
         {"REPLICA", "STATE", "DIGEST", "TOMB", "HINTS", "VERSION", "CONTEXT"}};
+    const bool expires = std::ranges::any_of(result->replicas, &client::InspectRow::expires_ms);
+    if (expires) rows.back().emplace_back("EXPIRES");
     for (const auto& row : result->replicas) {
       rows.push_back({row.address, state_column(row), row.digest, row.tombstone ? "yes" : "no",
                       std::to_string(row.hints_pending), row.version, row.context});
+      if (expires)
+        rows.back().push_back(row.expires_ms == 0 ? "-" : rfc3339_text({row.expires_ms}));
     }
     print_table(rows);
     std::fprintf(stderr, "%s\n", summary_of(*result));

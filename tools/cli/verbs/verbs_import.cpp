@@ -10,6 +10,7 @@
 #include "tools/cli/print/progress_line.h"
 #include "tools/cli/transfer/file_name.h"
 #include "tools/cli/transfer/import_plan.h"
+#include "tools/cli/transfer/machine_time.h"
 #include "tools/cli/transfer/patience.h"
 #include "tools/cli/transfer/text_file.h"
 #include "tools/cli/verbs/verbs.h"
@@ -50,6 +51,7 @@ class Import {
     earlier_lines_[row.key] = earlier;
     if (earlier > 0 && terms_.replaces)
       warn(api::at_line(row.line, api::repeated_key_text(earlier)));
+    warn_if_expired(row);
     bytes_ += row.key.size();
     for (const Bytes& value : row.values) bytes_ += value.size();
     rows_.push_back(std::move(row));
@@ -118,7 +120,19 @@ class Import {
   }
 
  private:
-  std::string why_kept(const Row& row) const {
+  void warn_if_expired(const Row& row) {
+    for (const auto& expiry : row.expiries) {
+      if (has_expired_rows_ || !expiry || expiry->kind != Expiry::Kind::At) continue;
+      has_expired_rows_ = expiry->millis <= machine_time().millis;
+      if (has_expired_rows_)
+        warn(api::at_line(row.line,
+                          "this value has expired, as later ones may have: they count as written, "
+                          "but no read finds them"));
+    }
+  }
+  std::string why_kept(const Row& row, const client::ReadResult& there) const {
+    if (there.values.size() == 1 && row.values == std::vector{there.values[0].value})
+      return "the value has another expiry";
     const std::size_t earlier = earlier_lines_.at(row.key);
     return earlier == 0 ? "the key has another value" : api::repeated_key_text(earlier);
   }
@@ -183,7 +197,7 @@ class Import {
       case ImportStep::What::Nothing: ++tally_.unchanged; break;
       case ImportStep::What::Keep:
         ++tally_.kept;
-        tell(row, "conflict", "not written: " + why_kept(row));
+        tell(row, "conflict", "not written: " + why_kept(row, there));
         note(kConflict);
         break;
       case ImportStep::What::Refuse:
@@ -239,6 +253,7 @@ class Import {
   api::RepeatedKeys repeated_;
   std::vector<std::string> warnings_;
   std::size_t bytes_ = 0;
+  bool has_expired_rows_ = false;
   Tally tally_;
   Json lines_ = Json::array();
   ExitCode code_ = kOk;
@@ -269,7 +284,9 @@ ExitCode import_keys(client::Client& client, const CommandLine& given) {
     return fail_read(line, keyspace.error(), keyspace.error().code != ErrorCode::Unreachable);
   }
   if (line.level.empty()) line.level = keyspace->write_level;
-  Import run(client, line, {line.replace, keyspace->conflict_rule == "lww"});
+  Import run(
+      client, line,
+      {line.replace, keyspace->conflict_rule == "lww", line.expiry.value_or(Expiry::never())});
   while (true) {
     if (!text) return run.stop(text.error());
     if (text->empty()) (*rows)->end();

@@ -133,8 +133,11 @@ class Export {
   void leave_out(const client::ScannedKey& row) {
     ++left_out_;
     progress_.clear();
-    std::fprintf(stderr, "parley: left out: %s has %zu values, and CSV holds one\n",
-                 key_text(row.key).c_str(), row.values.size());
+    const std::string why =
+        row.values.size() == 1
+            ? "expires, and CSV holds that only --with-expiry"
+            : "has " + std::to_string(row.values.size()) + " values, and CSV holds one";
+    std::fprintf(stderr, "parley: left out: %s %s\n", key_text(row.key).c_str(), why.c_str());
   }
 
   const CommandLine& line_;

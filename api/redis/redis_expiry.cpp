@@ -1,0 +1,88 @@
+// Commands that change the expiry of a key, and leave its value as it is.
+#include <utility>
+
+#include "api/redis/redis_commands.h"
+#include "api/redis/redis_times.h"
+
+namespace parley::api {
+namespace {
+
+using replication::Outcome;
+using replication::Touch;
+using replication::WriteReply;
+
+// What a command answers of the key that it found.
+enum class Tells : std::uint8_t { Found, HadExpiry, Value };
+
+void answer_touch(RedisSession& session, const RedisCall& call, Tells tells,
+                  const WriteReply& reply, RespAnswer out) {
+  // Nothing expires while an older node is a member, and PERSIST works there.
+  if (tells == Tells::HadExpiry && reply.error && reply.error->code == ErrorCode::Unsupported) {
+    return call.done(out.number(0).take());
+  }
+  const bool is_ok = reply.outcome == Outcome::Ok;
+  const replication::Touched found = reply.touched.value_or(replication::Touched{});
+  if (is_ok && tells == Tells::Value && found.values > 1) {
+    return session.refuse(call, conflict_line(found.values, "no"));
+  }
+  if (is_ok && found.values == 0) {
+    session.keep_receipt(call.number, call.words[1], reply, "");
+    return call.done((tells == Tells::Value ? out.nothing() : out.number(0)).take());
+  }
+  session.note(call.number, call.words[1], reply);
+  if (!is_ok) return call.done(out.error(error_line(reply)).take());
+  if (tells == Tells::Value) return call.done(out.bytes(found.value).take());
+  call.done(out.number(tells == Tells::Found || found.had_expiry ? 1 : 0).take());
+}
+
+void touch_key(RedisSession& session, RedisCall&& call, const Result<Expiry>& expiry, Tells tells) {
+  if (!expiry) return session.refuse(call, expiry.error().message);
+  const auto plan = session.plan(call, kv::Operation::Write);
+  if (!plan) return;
+  kv::Write write{.key = call.words[1],
+                  .expiry = *expiry,
+                  .touch = tells == Tells::Value ? Touch::AndGet : Touch::Yes};
+  auto then = [&session, call = std::move(call), tells, out = session.answer()](
+                  const WriteReply& reply) { answer_touch(session, call, tells, reply, out); };
+  session.access.write(*plan, std::move(write), session.alive.guard(std::move(then)));
+}
+
+void expire_command(RedisSession& session, RedisCall&& call) {
+  const auto expiry = expiry_of_expire(call.words, session.access.loop().wall());
+  touch_key(session, std::move(call), expiry, Tells::Found);
+}
+
+void persist_command(RedisSession& session, RedisCall&& call) {
+  touch_key(session, std::move(call), Expiry::never(), Tells::HadExpiry);
+}
+
+void getex_command(RedisSession& session, RedisCall&& call) {
+  if (call.words.size() == 2) return get_command(session, std::move(call));
+  const auto expiry = expiry_of_options(call.words, 2, session.access.loop().wall());
+  touch_key(session, std::move(call), expiry, Tells::Value);
+}
+
+RedisRow expire_row(std::string_view name, const char* summary) {
+  return {{name, 3, kAnyNumber, kAnyNumber, RedisKind::Writes}, expire_command, "generic", summary};
+}
+
+}  // namespace
+
+std::vector<RedisRow> expiry_commands() {
+  return {
+      expire_row("EXPIRE", "Sets the TTL of a key, in seconds."),
+      expire_row("PEXPIRE", "Sets the TTL of a key, in milliseconds."),
+      expire_row("EXPIREAT", "Sets when a key expires, in seconds since 1970."),
+      expire_row("PEXPIREAT", "Sets when a key expires, in milliseconds since 1970."),
+      {{"PERSIST", 2, 2, 1, RedisKind::Writes},
+       persist_command,
+       "generic",
+       "Removes the expiry of a key."},
+      {{"GETEX", 2, kAnyNumber, kAnyNumber, RedisKind::ReadsAndWrites},
+       getex_command,
+       "string",
+       "Reads the value of a key, and sets its expiry."},
+  };
+}
+
+}  // namespace parley::api

@@ -1,0 +1,89 @@
+#include "base/expiry.h"
+
+#include <array>
+#include <ctime>
+#include <optional>
+
+#include "base/option.h"
+#include "base/text.h"
+
+namespace parley {
+namespace {
+
+Error ttl_out_of_range() {
+  return invalid("a TTL must be from 1ms to " + std::to_string(kMaxTtl.count()) +
+                 "d; to remove a value now, delete it");
+}
+
+// Takes a fraction of a second, such as ".25", off the front.
+std::int64_t take_fraction_in_millis(const char*& text) {
+  if (*text != '.') return 0;
+  std::int64_t millis = 0, unit = 100;
+  for (++text; *text >= '0' && *text <= '9'; ++text, unit /= 10) millis += (*text - '0') * unit;
+  return millis;
+}
+
+std::optional<WallTime> parse_rfc3339(std::string text) {
+  constexpr std::size_t kDateLength = 10;
+  if (text.size() <= kDateLength || text[4] != '-') return std::nullopt;
+  if (text[kDateLength] == 'T' || text[kDateLength] == 't') text[kDateLength] = ' ';
+  if (text.back() == 'z') text.back() = 'Z';
+  std::tm time{}, zone{};
+  const char* rest = strptime(text.c_str(), "%Y-%m-%d %H:%M:%S", &time);
+  if (rest == nullptr) return std::nullopt;
+  const std::int64_t millis = take_fraction_in_millis(rest);
+  if (strptime(rest, "%z", &zone) != text.c_str() + text.size()) return std::nullopt;
+  const int day = time.tm_mday;
+  const std::int64_t seconds = timegm(&time) - zone.tm_gmtoff;
+  if (time.tm_mday != day) return std::nullopt;  // such as February 30
+  return WallTime{seconds * 1000 + millis};
+}
+
+Result<Expiry> checked_expiry(const Expiry& expiry) {
+  if (const Status valid = check_expiry(expiry); !valid) return valid.error();
+  return expiry;
+}
+
+}  // namespace
+
+Status check_expiry(const Expiry& expiry) {
+  switch (expiry.kind) {
+    case Expiry::Kind::Never: return Done{};
+    case Expiry::Kind::After:
+      if (expiry.millis > 0 && expiry.millis <= to_millis(kMaxTtl)) return Done{};
+      return ttl_out_of_range();
+    case Expiry::Kind::At:
+      if (expiry.millis > 0 && expiry.millis <= kMaxExpiryTime.millis) return Done{};
+      return invalid("an expiry time must be after the start of 1970 and before the year 10000");
+  }
+  return invalid("this version of Parley does not know that kind of expiry");
+}
+
+Result<Expiry> parse_ttl(std::string_view text) {
+  const std::string word = lower_case(trimmed(text));
+  if (word == "never" || word == "none") return Expiry::never();
+  if (word.starts_with('-')) return ttl_out_of_range();
+  const auto ttl = parse_duration(text.substr(0, 64));
+  if (!ttl)
+    return invalid(ttl.error().message + " (a TTL is from 1ms to " +
+                   std::to_string(kMaxTtl.count()) + "d, or never)");
+  return checked_expiry(Expiry::after(std::chrono::milliseconds(to_millis(*ttl))));
+}
+
+Result<Expiry> parse_expiry_time(std::string_view text) {
+  const auto time = parse_rfc3339(std::string(trimmed(text)));
+  if (time) return checked_expiry(Expiry::at(*time));
+  return invalid("an expiry time needs a date, a time and a zone, as in 2030-01-31T12:00:00Z");
+}
+
+std::string rfc3339_text(WallTime time) {
+  const std::time_t seconds = time.millis / 1000;
+  std::tm parts{};
+  gmtime_r(&seconds, &parts);
+  std::array<char, 40> text{};
+  const std::size_t length = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S.", &parts);
+  return std::string(text.data(), length) + std::to_string(1000 + time.millis % 1000).substr(1) +
+         "Z";
+}
+
+}  // namespace parley

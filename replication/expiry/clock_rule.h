@@ -1,0 +1,49 @@
+// Which time a request may use for expiry. Pure.
+//
+// A request at a majority level relies only on a time that most members' clocks confirm, and waits
+// a moment for it after a start. Lower levels fall back on the own clock, so they stay available.
+// A node that knows its clock to be wrong reads by the time of the others, and forwards writes.
+#pragma once
+
+#include <optional>
+
+#include "membership/peer_clocks.h"
+#include "replication/replica_plan.h"
+
+namespace parley::replication {
+
+inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& plan) {
+  return time.source != membership::ClusterTime::Source::Unconfirmed ||
+         plan.required < plan.majority;
+}
+
+inline Error unconfirmed_clock() {
+  return {ErrorCode::ClockSkew,
+          "expiry at this level needs the clocks of most members to agree, and this node has not "
+          "heard enough that do: check that they are up and on time, or use the level one"};
+}
+
+// Why this node may not set an expiry time.
+inline std::optional<Error> expiry_trouble(const membership::ClusterTime& time,
+                                           const ReplicaPlan& plan) {
+  if (!is_usable(time, plan)) return unconfirmed_clock();
+  if (time.source != membership::ClusterTime::Source::OtherClocks) return std::nullopt;
+  return Error{ErrorCode::ClockSkew,
+               "this node's clock differs from those of most members, so it sets no expiry: "
+               "correct the clock"};
+}
+
+// The pauses of one request that has no usable time.
+class ClockWait {
+ public:
+  static constexpr Duration kPause = 20ms;
+  bool pauses_again(Instant now, Instant deadline) {
+    return now + 2 * kPause < deadline && pauses_++ < kMaxPauses;
+  }
+
+ private:
+  static constexpr int kMaxPauses = 15;
+  int pauses_ = 0;
+};
+
+}  // namespace parley::replication

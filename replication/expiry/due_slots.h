@@ -1,0 +1,47 @@
+// DueSlots: for each slot, a time before which none of its values expires. That spares the table an
+// index by time, and takes 256 KiB however many keys there are. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/units.h"
+
+namespace parley::replication {
+
+class DueSlots {
+ public:
+  struct Range {
+    Slot first = 0, last = 0;
+    bool operator==(const Range&) const = default;
+  };
+  static constexpr Range kAll{0, kSlotCount - 1};
+
+  void lower(Range slots, WallTime expires) {
+    const auto second = static_cast<std::uint32_t>(
+        std::clamp<std::int64_t>((expires.millis + 999) / 1000, 0, kNone));
+    for (std::size_t i = slots.first; i <= slots.last; ++i) due_[i] = std::min(due_[i], second);
+  }
+
+  // The next neighbouring slots that are due at `time`, which are then due no more. Whoever takes
+  // them lowers them again by what is left there. nullopt ends a round through all slots.
+  std::optional<Range> take(WallTime time) {
+    const auto is_due = [&] { return due_[next_] <= time.millis / 1000; };
+    while (next_ < kSlotCount && !is_due()) ++next_;
+    const std::size_t first = next_;
+    while (next_ < kSlotCount && is_due()) due_[next_++] = kNone;
+    if (first < kSlotCount) return Range{static_cast<Slot>(first), static_cast<Slot>(next_ - 1)};
+    next_ = 0;
+    return std::nullopt;
+  }
+
+ private:
+  static constexpr std::uint32_t kNone = UINT32_MAX;
+  std::vector<std::uint32_t> due_ = std::vector<std::uint32_t>(kSlotCount, kNone);  // Unix time
+  std::size_t next_ = 0;
+};
+
+}  // namespace parley::replication

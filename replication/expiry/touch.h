@@ -1,0 +1,35 @@
+// What a touch makes of the version set that was read for it. Pure.
+#pragma once
+
+#include "replication/requests.h"
+#include "replication/version/expiry.h"
+
+namespace parley::replication {
+
+struct TouchDecision {
+  enum class Step : std::uint8_t {
+    Nothing,
+    Store,   // the set goes to all owners
+    Delete,  // the time has passed. A delete has a dot of its own, so no other touch undoes it
+  };
+  Step step = Step::Nothing;
+  Touched found;
+  VersionSet set;
+};
+
+inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& expiry,
+                                  WallTime now) {
+  TouchDecision out;
+  std::vector<Sibling> live = live_siblings(read, now);
+  out.found.values = static_cast<std::uint32_t>(live.size());
+  for (const Sibling& one : live) out.found.had_expiry |= expiry_item(one).expires != kNoExpiry;
+  if (live.empty() || (touch == Touch::AndGet && live.size() > 1)) return out;
+  if (touch == Touch::AndGet) out.found.value = std::move(live.front().value);
+  const WallTime expires = expiry_time(expiry, now);
+  out.step = has_passed(expires, now) ? TouchDecision::Step::Delete : TouchDecision::Step::Store;
+  touch_values(read, expires, now);
+  out.set = std::move(read);
+  return out;
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,103 @@
+#include "replication/version/expiry.h"
+
+#include <algorithm>
+#include <map>
+
+#include "base/codec.h"
+#include "replication/version/sent_write.h"
+
+namespace parley::replication {
+namespace {
+
+constexpr ByteView kExpiryHeader{"\x01\x10\x00", 3};  // the tag, and the length of 16 bytes
+constexpr std::size_t kExpiryItemBytes = kExpiryHeader.size() + 16;
+
+}  // namespace
+
+ExpiryItem expiry_item(const Sibling& sibling) {
+  if (!sibling.items.starts_with(kExpiryHeader)) return {};
+  ByteReader in(ByteView(sibling.items).substr(kExpiryHeader.size()));
+  return {in.number<Stamp>(), {static_cast<std::int64_t>(in.number<std::uint64_t>())}};
+}
+
+ByteView items_after_expiry(const Sibling& sibling) {
+  const ByteView items = sibling.items;
+  return items.starts_with(kExpiryHeader) ? items.substr(kExpiryItemBytes) : items;
+}
+
+void set_expiry_item(Sibling& sibling, const ExpiryItem& item) {
+  ByteWriter out(kExpiryItemBytes);
+  out.raw(kExpiryHeader);
+  out.number(item.touched);
+  out.number(static_cast<std::uint64_t>(item.expires.millis));
+  out.raw(items_after_expiry(sibling));
+  sibling.items = out.take();
+}
+
+WallTime expiry_time(const Expiry& expiry, WallTime now) {
+  if (expiry.is_never()) return kNoExpiry;
+  const WallTime time{expiry.millis + (expiry.kind == Expiry::Kind::After ? now.millis : 0)};
+  return time <= now ? WallTime{1} : time;
+}
+
+bool is_live(const Sibling& sibling, WallTime now) {
+  return !sibling.tombstone && !has_passed(expiry_item(sibling).expires, now);
+}
+
+WallTime first_expiry(const VersionSet& set) {
+  WallTime first = kNoExpiry;
+  for (const Sibling& sibling : set.siblings()) {
+    if (sibling.items.empty() || sibling.tombstone) continue;
+    const WallTime expires = expiry_item(sibling).expires;
+    if (first == kNoExpiry || has_passed(expires, first)) first = expires;
+  }
+  return first;
+}
+
+WallTime last_expiry(const VersionSet& set) {
+  WallTime last = kNoExpiry;
+  for (const Sibling& sibling : set.siblings()) {
+    if (sibling.tombstone) continue;
+    const WallTime expires = expiry_item(sibling).expires;
+    if (expires == kNoExpiry) return kNoExpiry;
+    last = std::max(last, expires);
+  }
+  return last;
+}
+
+std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now) {
+  std::vector<Sibling> out;
+  std::map<SentWrite, std::size_t> places;
+  for (const Sibling& sibling : set.siblings()) {
+    if (!is_live(sibling, now)) continue;
+    const auto [place, is_first] = places.emplace(sent_write(sibling), out.size());
+    if (is_first || sibling.op.is_nil()) {
+      out.push_back(sibling);
+      continue;
+    }
+    Sibling& shown = out[place->second];
+    const WallTime expires = expiry_item(shown).expires;
+    if (expires != kNoExpiry && is_live(sibling, expires)) shown.items = sibling.items;
+  }
+  return out;
+}
+
+void touch_values(VersionSet& set, WallTime expires, WallTime now) {
+  for (Sibling& sibling : set.siblings_to_edit()) {
+    if (!is_live(sibling, now)) continue;
+    set_expiry_item(sibling, {next_stamp(now, expiry_item(sibling).touched), expires});
+  }
+}
+
+std::size_t drop_expired_values(VersionSet& set, WallTime time) {
+  std::size_t dropped = 0;
+  for (Sibling& sibling : set.siblings_to_edit()) {
+    if (sibling.tombstone || is_live(sibling, time)) continue;
+    sibling.tombstone = true;
+    sibling.value.clear();
+    ++dropped;
+  }
+  return dropped;
+}
+
+}  // namespace parley::replication

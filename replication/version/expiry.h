@@ -1,0 +1,48 @@
+// Expiry: a sibling may carry the time from which on its value counts as deleted. Pure.
+//
+// Readers merge first and hide afterwards, so an expired value goes on replacing what it replaced.
+// A *touch* gives a value another time and keeps its dot and stamp, so whatever replaces the value
+// also replaces the touched one. Later, each replica turns an expired value into a tombstone of the
+// same dot. Of two siblings with one dot the later touch wins, and only then the tombstone: a
+// replica that has missed a touch cannot destroy the value for the others.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "base/expiry.h"
+#include "replication/version/version.h"
+
+namespace parley::replication {
+
+inline constexpr WallTime kNoExpiry{};
+
+// Item 1 of a sibling. A sibling without it has these defaults.
+struct ExpiryItem {
+  Stamp touched = 0;
+  WallTime expires = kNoExpiry;
+};
+ExpiryItem expiry_item(const Sibling& sibling);
+void set_expiry_item(Sibling& sibling, const ExpiryItem& item);
+ByteView items_after_expiry(const Sibling& sibling);
+
+// A time that has passed becomes the earliest there is, so that slower clocks agree at once.
+WallTime expiry_time(const Expiry& expiry, WallTime now);
+
+inline bool has_passed(WallTime expires, WallTime now) {
+  return expires != kNoExpiry && expires <= now;
+}
+bool is_live(const Sibling& sibling, WallTime now);
+// The earliest expiry time of its values, past or future.
+WallTime first_expiry(const VersionSet& set);
+// From then on it has no value.
+WallTime last_expiry(const VersionSet& set);
+// What a reader gets. A write that was minted twice shows once, with the later of its times.
+std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now);
+
+// Gives every live value this expiry time.
+void touch_values(VersionSet& set, WallTime expires, WallTime now);
+// Turns the values that had expired at `time` into tombstones, and counts them.
+std::size_t drop_expired_values(VersionSet& set, WallTime time);
+
+}  // namespace parley::replication
