@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 
 #include "base/text.h"
 
@@ -47,21 +48,52 @@ HeadCheck read_request_line(std::string_view line, RequestHead& head) {
   return HeadError{505, "this port speaks HTTP/1.1 and HTTP/1.0"};
 }
 
-// KJ parses them. It would accept blanks before a colon, and keep those behind a value.
-HeadCheck read_header_lines(std::string_view text, kj::HttpHeaders& headers) {
-  const auto malformed = [] { return HeadError{400, "a header is not of the form Name: value"}; };
-  std::string lines;
+// One line for each name, by that name in lower case. nullopt: a line is malformed.
+// KJ would accept blanks before a colon, and keep those behind a value. For a repeated header it
+// would keep a copy of all earlier values each time, so that one head could take a gigabyte.
+std::optional<std::map<std::string, std::string>> joined_header_lines(std::string_view text) {
+  std::map<std::string, std::string> lines;
+  std::string* last = nullptr;
   while (!text.empty()) {
     const std::string_view line = take_head_line(text);
-    const auto blank = line.find_first_of(kHttpBlanks);  // at 0 it continues the line before
-    if ((blank > 0 && blank < line.find(':')) || line.find('\r') != line.npos) return malformed();
-    if (!line.empty()) lines.append(line).append("\r\n");
+    if (line.empty()) continue;
+    if (line.find('\r') != line.npos) return std::nullopt;
+    const auto blank = line.find_first_of(kHttpBlanks), colon = line.find(':');
+    if (blank == 0 && last != nullptr) {  // it continues the line before
+      last->append(line);
+      continue;
+    }
+    if (colon == line.npos || blank < colon) return std::nullopt;
+    last = &lines[lower_case(line.substr(0, colon))];
+    if (last->size() > colon + 1) {
+      last->append(", ").append(trimmed(line.substr(colon + 1)));
+    } else {
+      *last = line;
+    }
   }
-  lines += "\r\n";
-  auto owned = kj::heapArray<char>(lines.data(), lines.size());
+  return lines;
+}
+
+HeadCheck read_header_lines(std::string_view text, const RequestHead& head,
+                            kj::HttpHeaders& headers) {
+  const auto malformed = [] { return HeadError{400, "a header is not of the form Name: value"}; };
+  const auto lines = joined_header_lines(text);
+  if (!lines) return malformed();
+  std::string all;
+  for (const auto& [name, line] : *lines) all.append(line).append("\r\n");
+  all += "\r\n";
+  auto owned = kj::heapArray<char>(all.data(), all.size());
   const bool parsed = headers.tryParse(owned);
   headers.takeOwnership(kj::mv(owned));
-  return parsed ? HeadCheck{} : malformed();
+  if (!parsed) return malformed();
+  // KJ drops these two if they are empty, and the body would be taken for an empty one.
+  const bool takes_body = head.method == kj::HttpMethod::PUT || head.method == kj::HttpMethod::POST;
+  if (takes_body && (lines->contains("content-length") || lines->contains("transfer-encoding")) &&
+      headers.get(kj::HttpHeaderId::CONTENT_LENGTH) == nullptr &&
+      headers.get(kj::HttpHeaderId::TRANSFER_ENCODING) == nullptr) {
+    return HeadError{400, "Content-Length or Transfer-Encoding is empty"};
+  }
+  return std::nullopt;
 }
 
 // The host of an absolute target takes the place of Host, which HTTP/1.0 need not send at all.
@@ -118,7 +150,7 @@ RequestHead read_request_head(std::string_view text, kj::HttpHeaders& headers) {
   RequestHead head;
   if (text.find('\0') != text.npos) head.error.emplace();
   if (!head.error) head.error = read_request_line(take_head_line(text), head);
-  if (!head.error) head.error = read_header_lines(text, headers);
+  if (!head.error) head.error = read_header_lines(text, head, headers);
   if (head.error) return head;
   settle_host(head, headers);
   head.keeps_alive = !header_has(headers, "Connection", "close") &&

@@ -1,6 +1,7 @@
 // The rules of RFC 9110 and RFC 9112 that clients rely on.
 #include <array>
 
+#include "api/http/request_head.h"
 #include "api/rows/gzip.h"
 #include "tests/unit/api/api_world.h"
 
@@ -72,6 +73,9 @@ TEMPLATE_TEST_CASE("http rules: a malformed request is refused with its cause, a
            {kPut + "A: b\rContent-Length: 1\r\n", "400", "Name: value"},
            {kPut + "A: b" + '\0' + "\r\n", "400", "not HTTP"},
            {kPut + "Content-Length: +1\r\n", "400", "one number"},
+           {kPut + "Content-Length: 1\r\ncontent-length: 2\r\n", "400", "one number"},
+           {kPut + "Content-Length: \r\n", "400", "is empty"},
+           {kPut + "Transfer-Encoding:\r\n", "400", "is empty"},
            {kPut + "Transfer-Encoding: gzip\r\n", "400", "chunked"},
            {kPut + "Transfer-Encoding: gzip, chunked\r\n", "501", "chunked"},
            {kPut + "A: " + std::string(128_KiB, 'a') + "\r\n", "431", "at most"},
@@ -82,6 +86,15 @@ TEMPLATE_TEST_CASE("http rules: a malformed request is refused with its cause, a
     CHECK(has(fake::body_of(visitor->received), cause));
     CHECK(visitor->closed);
   }
+}
+
+TEST_CASE("http rules: repeated headers are joined before KJ can copy them", "[api][http_rules]") {
+  const kj::HttpHeaderTable table;
+  kj::HttpHeaders headers(table);
+  const auto head =
+      read_request_head("GET / HTTP/1.1\nA:\nA: 1\nB: x\na: 2\n 3\nContent-Length:\n\n", headers);
+  CHECK_FALSE(head.error.has_value());
+  CHECK(std::string(headers.toString().cStr()) == "A: 1, 2 3\r\nB: x\r\n\r\n");
 }
 
 TEST_CASE("http rules: Date has the form of the RFC's example", "[api][http_rules]") {
