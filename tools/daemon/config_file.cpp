@@ -58,7 +58,12 @@ std::string line_at(const std::string& text, const toml::source_region& where) {
 }
 
 std::string what_is_wrong(const std::string& text, const toml::parse_error& error) {
-  const std::string advice = toml_advice(line_at(text, error.source()), error.description());
+  std::size_t before = 0;
+  for (std::uint32_t i = 1; i < error.source().begin.line; ++i) {
+    before = std::min(text.find('\n', before), text.size()) + 1;
+  }
+  const std::string advice = toml_advice(line_at(text, error.source()), error.description(),
+                                         ends_in_list(std::string_view(text).substr(0, before)));
   return advice.empty() ? std::string(error.description()) : advice;
 }
 

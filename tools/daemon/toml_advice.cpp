@@ -29,13 +29,20 @@ std::string skeleton_of(std::string_view line) {
 
 constexpr const char* kListAdvice = R"(write a list with quotes, commas and brackets: ["a", "b"])";
 
+// As in [::1]:7401, where the parser sees the start of a list.
+bool is_bracketed_ipv6(std::string_view value) {
+  const std::string_view inside = value.substr(0, value.find(']'));
+  return value.starts_with('[') && !has_any(inside, {"[[", "\"", ",", " "}) &&
+         std::count(inside.begin(), inside.end(), ':') > 1;
+}
+
 std::string value_advice(const std::string& key, std::string_view value) {
   if (value.empty()) return key + " has no value; give it one, or remove the line";
-  if (value.starts_with('[')) return kListAdvice;
+  if (value.starts_with('[') && !is_bracketed_ipv6(value)) return kListAdvice;
   if (value.ends_with(',') || value.ends_with(';')) {
     return std::string("remove the '") + value.back() + "' at the end of the line";
   }
-  if (has_any(value, {"="})) return "write one key = value on each line";
+  if (has_any(value, {"="}) && !value.ends_with('=')) return "write one key = value on each line";
   if (std::count(value.begin(), value.end(), '"') > 2) return kListAdvice;
   if (has_any(value, {"\""})) return "the quotes must enclose the whole value";
   for (const char* word : {"true", "false", "yes", "no", "on", "off"}) {
@@ -49,7 +56,18 @@ std::string value_advice(const std::string& key, std::string_view value) {
 
 }  // namespace
 
-std::string toml_advice(std::string_view line, std::string_view parser_says) {
+bool ends_in_list(std::string_view text) {
+  std::ptrdiff_t open = 0;
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    const std::string bare = skeleton_of(line);
+    open += std::count(bare.begin(), bare.end(), '[') - std::count(bare.begin(), bare.end(), ']');
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+  }
+  return open > 0;
+}
+
+std::string toml_advice(std::string_view line, std::string_view parser_says, bool in_list) {
   if (has_any(parser_says, {"utf-8"}) || line.find('\0') != line.npos) return "save it as UTF-8";
   if (has_any(trimmed(line), {"\r"})) return "save it with the line ends of Unix or Windows";
   if (has_any(parser_says, {"redefine"})) return "this key or table is given twice; keep one";
@@ -67,7 +85,7 @@ std::string toml_advice(std::string_view line, std::string_view parser_says) {
     return "a comment begins with #";
   }
   if (std::count(bare.begin(), bare.end(), '"') % 2 != 0) return "a quote is not closed";
-  if (has_any(parser_says, {"array"})) return kListAdvice;
+  if (in_list) return kListAdvice;
   if (bare.empty()) return "";
   if (bare.starts_with('[')) return "write the name of a table on a line of its own: [storage]";
   const auto equals = bare.find('=');

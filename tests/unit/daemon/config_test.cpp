@@ -324,6 +324,8 @@ TEST_CASE("configuration: a mistake in the file is named with its line and its r
            {"data_dir = /var/lib/parley  # it's here\r", "the value needs quotes"},
            {"cluster = test", "the value needs quotes"},
            {"serve.drain = 5s", "the value needs quotes"},
+           {"advertise = [fd00::1]:7401", "the value needs quotes"},
+           {"console_token = YWJjZA==", "the value needs quotes"},
            {"found = True", "write true or false"},
            {"vnodes = 1,000", "write a number without commas"},
            {"serve.max_calls = 2.000", "serve.max_calls must be written without a point"},
@@ -354,6 +356,17 @@ TEST_CASE("configuration: a mistake in the file is named with its line and its r
     const std::string message = read ? "" : read.error().message;
     INFO(text << "\n" << message);
     CHECK(message.find("(line 2): " + says) != std::string::npos);
+  }
+}
+
+TEST_CASE("configuration: missing quotes are named (in a list of several lines)") {
+  Files files;
+  for (const auto& [text, says] : std::vector<std::pair<std::string, std::string>>{
+           {"seeds = [ # ]\n  'a',\n  10.0.0.1,\n]\n", "write a list with quotes"},
+           {"seeds = [\n  '[']\nlisten = 10.0.0.1\n", "the value needs quotes"}}) {
+    const auto read = read_config_file(files.config(text)[1], {});
+    REQUIRE_FALSE(read.ok());
+    CHECK(read.error().message.find("(line 3): " + says) != std::string::npos);
   }
 }
 
