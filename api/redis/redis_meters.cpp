@@ -1,5 +1,6 @@
 #include "api/redis/redis_meters.h"
 
+#include "api/redis/redis_words.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -15,13 +16,18 @@ RedisMeters::RedisMeters(MetricRegistry& metrics, const Logger& log)
 void RedisMeters::note_error(std::string_view command, ByteView answer, const std::string& from,
                              Instant now) {
   constexpr Duration kLogPause = 10min;
-  constexpr std::size_t kMaxLoggedBytes = 200;
+  constexpr std::size_t kMaxLoggedBytes = 200, kMaxOwnPauses = 256;
   const ByteView line = trimmed(answer.substr(1, kMaxLoggedBytes));
   const std::vector<std::string> labels = {std::string(command),
                                            std::string(line.substr(0, line.find_first_of(" :")))};
   errors_.add();
   command_errors_.with(labels).add();
-  if (const auto times = pauses_.try_emplace(labels, kLogPause).first->second.count(now)) {
+  // Unknown commands share their labels, but one must not hide the others from the log.
+  const std::vector<std::string> own = {std::string(line)};
+  const bool by_answer =
+      command == kUnknownCommand && (pauses_.size() < kMaxOwnPauses || pauses_.contains(own));
+  const auto& key = by_answer ? own : labels;
+  if (const auto times = pauses_.try_emplace(key, kLogPause).first->second.count(now)) {
     log_.warn("redis.command_error",
               {{"command", command}, {"answer", line}, {"from", from}, {"times", *times}});
   }

@@ -27,7 +27,7 @@ class RedisMeters {
   const Logger log_;
   Counter commands_, errors_;
   MetricFamily<Counter> command_errors_;
-  std::map<std::vector<std::string>, LogPause> pauses_;  // by command and reason
+  std::map<std::vector<std::string>, LogPause> pauses_;  // by command and reason, or by answer
 };
 
 // What INFO tells of the port and its process.

@@ -34,11 +34,13 @@ TEST_CASE("http clients: allowed hosts are served on both ports, and no others",
 TEST_CASE("redis clients: the log names each refused command once", "[http_api]") {
   LocalCluster cluster({.nodes = 1, .flags = {"--redis-port", "7403"}});
   REQUIRE(cluster.start());
-  send_tcp(cluster.address(0), 7403, "SETNX k v\r\nSETNX k v\r\nINCR k\r\nQUIT\r\n", 20s);
+  send_tcp(cluster.address(0), 7403,
+           "SETNX k v\r\nSETNX k v\r\nJSON.GET k\r\nFT.INFO i\r\nINCR k\r\nQUIT\r\n", 20s);
   REQUIRE(eventually(20s, [&] { return holds(cluster.log(0), "command=INCR"); }));
   const std::string log = cluster.log(0), line = "redis.command_error command=SETNX";
   CHECK(holds(log, line + " answer=\"NOTSUPPORTED SETNX: needs one copy that decides"));
   CHECK(log.find(line) == log.rfind(line));
+  CHECK((holds(log, "JSON.GET") && holds(log, "FT.INFO")));
 }
 
 TEST_CASE("option names: the JSON of parley info has the current and the former", "[http_api]") {
