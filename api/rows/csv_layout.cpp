@@ -87,6 +87,15 @@ std::string_view bare_name(std::string_view cell) {
   return is_quoted ? cell.substr(1, cell.size() - 2) : cell;
 }
 
+// Also finds "value_base64" where it was retyped as "value base64".
+std::size_t place_of_words(const std::vector<std::string>& names, std::string_view wanted) {
+  const auto is_same = [](char a, char b) { return (a == ' ' ? '_' : a) == b; };
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (std::ranges::equal(names[i], wanted, is_same)) return i;
+  }
+  return CsvField::kNowhere;
+}
+
 CsvField field_named(const std::vector<std::string>& names, const std::string& name) {
   const auto place_of = [&names](const std::string& wanted) {
     const auto found = std::find(names.begin(), names.end(), wanted);
@@ -95,7 +104,7 @@ CsvField field_named(const std::vector<std::string>& names, const std::string& n
   };
   const std::string own(export_field_of(name));
   return own.empty() ? CsvField{place_of(name)}
-                     : CsvField{place_of(own), place_of(own + "_base64")};
+                     : CsvField{place_of(own), place_of_words(names, own + "_base64")};
 }
 
 CsvField field_at(const std::vector<std::string>& names, std::size_t place) {
@@ -149,6 +158,15 @@ bool is_underline(const CsvRecord& record) {
   return dashed > 1 && !record.quotes;
 }
 
+// Some short rows may be cut or shifted. If all are equally short, the last columns are not in use.
+std::size_t short_width_of(Records rows, const CsvColumns& columns) {
+  constexpr std::size_t kMinRows = 3;  // two may be the halves of one
+  if (rows.size() < kMinRows || std::max(columns.key.text, columns.value.text) > 1) return 0;
+  const std::size_t width = rows[0].fields.size();
+  const bool is_short = width > 1 && width < columns.used_width;
+  return is_short && count_of_width(rows, width) == rows.size() ? width : 0;
+}
+
 Status lay_out_header(const Sample& sample, std::size_t at, CsvLayout& layout) {
   const CsvRecord& header = sample.records[at];
   const Records titles = Records(sample.records).first(at);
@@ -156,6 +174,7 @@ Status lay_out_header(const Sample& sample, std::size_t at, CsvLayout& layout) {
   const CsvColumns& columns = layout.columns;
   layout.first_line = header.line + 1;
   layout.titles.assign(titles.begin(), titles.end());
+  layout.short_width = short_width_of(rows, columns);
   find_padding(header, layout);
   if (!rows.empty() && !columns.is_export && is_underline(rows[0])) {
     layout.first_line = rows[0].line + 1;
@@ -175,7 +194,7 @@ Status lay_out_header(const Sample& sample, std::size_t at, CsvLayout& layout) {
   const auto is_expiry = [](const std::string& name) {
     return name == "ttl" || name == kExpiryColumn;
   };
-  if (!columns.has_expiry && std::ranges::any_of(columns.names, is_expiry)) {
+  if (columns.expiry == CsvField::kNowhere && std::ranges::any_of(columns.names, is_expiry)) {
     layout.warnings.push_back(
         at_line(header.line,
                 "expiry is read only from the columns "
@@ -331,37 +350,28 @@ Status lay_out_numbered(Records rows, std::array<std::size_t, 2> places, CsvLayo
 
 // --- Files of both kinds ---
 
-// False for C:\dir, since a program that escapes would have doubled the backslash.
-bool has_only_escapes(std::string_view cell) {
-  for (auto at = cell.find('\\'); at != cell.npos; at = cell.find('\\', at + 2)) {
-    if (at + 1 < cell.size() && ByteView("\\\"0Nnrt").find(cell[at + 1]) == cell.npos) return false;
-  }
-  return true;
+std::string escapes_advice(const ImportOptions& options) {
+  return options.spell("quoting", "backslash") + " reads them so, and " +
+         options.spell("quoting", "standard") + " keeps them";
 }
 
 // MySQL, PostgreSQL's COPY and jq's @tsv escape with backslashes.
 Status check_escapes(Records records, const ImportOptions& options, CsvLayout& layout) {
   if (options.quoting != Quoting::Auto || layout.columns.is_export) return Done{};
-  const std::string advice = ": " + options.spell("quoting", "backslash") + " reads them so, and " +
-                             options.spell("quoting", "standard") + " keeps them";
-  std::size_t possible = 0, likely = 0;  // the first lines with such signs
+  std::size_t likely = 0;  // the first line with such a sign
   for (const CsvRecord& record : records) {
     if (record.line < layout.first_line) continue;
     if (record.has_escaped_quote && likely == 0) likely = record.line;
     for (const std::size_t place : {layout.columns.key.text, layout.columns.value.text}) {
       const std::string_view cell = record.cell(place);
       if (cell.find('\\') == cell.npos || !record.wrong.empty()) continue;
-      const bool has_doubled_quotes = record.quoted[place] && cell.find('"') != cell.npos;
-      if (likely == 0 && (has_doubled_quotes || !has_only_escapes(cell))) return Done{};
-      if (possible == 0) possible = record.line;
+      if (likely == 0 && !may_be_escaped(record, place)) return Done{};
       if (likely == 0 && cell == "\\N" && !record.quoted[place]) likely = record.line;
     }
   }
-  if (likely > 0) return invalid(at_line(likely, "backslashes seem to be escapes" + advice));
-  if (possible > 0) {
-    layout.warnings.push_back(
-        at_line(possible, "backslashes are kept, but may be escapes" + advice));
-  }
+  if (likely > 0)
+    return invalid(at_line(likely, "backslashes seem to be escapes: " + escapes_advice(options)));
+  layout.may_have_escapes = true;
   return Done{};
 }
 
@@ -392,6 +402,19 @@ bool has_lost_line_ends(ByteView start, const FoundHeader& header, const ImportO
 
 }  // namespace
 
+// False for C:\dir, since a program that escapes would have doubled the backslash.
+bool may_be_escaped(const CsvRecord& record, std::size_t place) {
+  const std::string_view cell = record.cell(place);
+  for (auto at = cell.find('\\'); at != cell.npos; at = cell.find('\\', at + 2)) {
+    if (at + 1 < cell.size() && ByteView("\\\"0Nnrt").find(cell[at + 1]) == cell.npos) return false;
+  }
+  return cell.find('"') == cell.npos || !record.quoted[place];  // it would not double quotes
+}
+
+std::string escapes_warning(const ImportOptions& options) {
+  return "backslashes are kept, but may be escapes: " + escapes_advice(options);
+}
+
 std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptions& options) {
   constexpr std::size_t kMaxNameBytes = 512;
   CsvColumns out;
@@ -416,7 +439,9 @@ std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptio
   const bool ends_with_expiry = out.names.back() == kExpiryColumn;
   out.is_export = std::equal(out.names.begin(), out.names.end() - (ends_with_expiry ? 1 : 0),
                              kCsvColumns.begin(), kCsvColumns.end());
-  out.has_expiry = out.is_export && ends_with_expiry;
+  if (out.key.base64 != CsvField::kNowhere && out.value.base64 != CsvField::kNowhere) {
+    out.expiry = place_of_words(out.names, kExpiryColumn);
+  }
   return out;
 }
 

@@ -27,7 +27,7 @@ struct CsvColumns {
   std::size_t used_width = 0;      // without empty cells at the end
   bool is_export = false;          // Parley wrote the header, so no cell is in doubt
   bool has_text_marks = false;
-  bool has_expiry = false;  // an export whose last column is kExpiryColumn
+  std::size_t expiry = CsvField::kNowhere;  // counts only beside the base64 columns of an export
 };
 
 // nullopt: the record is no header with the wanted columns.
@@ -36,14 +36,20 @@ std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptio
 struct CsvLayout {
   CsvDialect dialect;
   CsvColumns columns;
-  std::size_t usual_width = 0;   // of most rows
-  std::size_t padded_width = 0;  // so many columns are filled up with spaces
-  std::size_t first_line = 1;    // of the rows
+  std::size_t usual_width = 0;    // of most rows
+  std::size_t padded_width = 0;   // so many columns are filled up with spaces
+  std::size_t first_line = 1;     // of the rows
+  std::size_t short_width = 0;    // of all rows, if they leave out the last columns
+  bool may_have_escapes = false;  // the next backslash will tell
   std::vector<CsvRecord> titles;
   std::vector<std::string> warnings;
 };
 
 inline constexpr const char* kMayBeNoRow = "this is read as a row, but may be a title or a header";
+
+// Whether a program that escapes with backslashes can have written the cell.
+bool may_be_escaped(const CsvRecord& record, std::size_t place);
+std::string escapes_warning(const ImportOptions& options);
 
 // `start`: as for read_rows(). InvalidArgument: what is unclear, and what would settle it.
 Result<CsvLayout> find_layout(ByteView start, const ImportOptions& options);

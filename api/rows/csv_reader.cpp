@@ -106,7 +106,12 @@ void CsvReader::take_unquoted(char c) {
       (state_ == State::AfterQuote || (state_ == State::Begin && dialect_.skips_spaces)))
     return;
   if (std::exchange(state_, State::Plain) == State::AfterQuote) {
-    return refuse_quotes("there is text behind a field's closing quote");
+    refuse_quotes("there is text behind a field's closing quote");
+    if (line_ > record_.line) {
+      record_.wrong +=
+          " in line " + std::to_string(line_) + ", and all lines up to there are left out";
+    }
+    return;
   }
   keep(c);
   if (dialect_.skips_marks && bytes_ == kByteOrderMark.size() && field_ == kByteOrderMark) {

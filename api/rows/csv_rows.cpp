@@ -53,11 +53,13 @@ class CsvRows final : public RowReader {
     const auto header = read_header(record, options_);
     if (header && header->is_export) {
       columns = *header;
+      layout_.short_width = 0;
       return true;
     }
     if (header && columns.names.empty()) warn_once(record, kMayBeNoRow);
     if (columns.is_export || columns.names.empty()) return false;
-    if (header && (header->key != columns.key || header->value != columns.value)) {
+    if (header && (header->key != columns.key || header->value != columns.value ||
+                   header->expiry != columns.expiry)) {
       return invalid("this is a second header with other columns: import each part by itself");
     }
     const bool repeats =
@@ -80,9 +82,14 @@ class CsvRows final : public RowReader {
          (columns.used_width == 2 || cells < columns.width || cells == layout_.usual_width))) {
       return Done{};
     }
+    if (cells == layout_.short_width) {
+      warn_once(record,
+                "the rows have fewer cells than the header, so its last columns count as empty");
+      return Done{};
+    }
     const std::size_t width = std::max(columns.width, columns.used_width);
     const char* advice = cells > width         ? ": put a cell that holds the separator in quotes"
-                         : record.has_line_end ? ""
+                         : record.has_line_end ? ": empty cells need their separators too"
                                                : ": the file may be cut short";
     return invalid("the row has " + std::to_string(cells) + (cells == 1 ? " cell" : " cells") +
                    (columns.names.empty() ? ", and other rows have " : ", and the header has ") +
@@ -91,11 +98,11 @@ class CsvRows final : public RowReader {
 
   // An export that is cut in its last column still has all its cells.
   bool may_be_cut(const CsvRecord& record) const {
-    if (layout_.columns.has_expiry)
-      return !record.has_line_end && !record.fields.back().ends_with('Z');
-    const CsvField& value = layout_.columns.value;
-    return layout_.columns.is_export && !record.has_line_end && !record.quoted.back() &&
-           record.cell(value.text).empty() && !record.cell(value.base64).ends_with('=');
+    const CsvColumns& columns = layout_.columns;
+    if (!columns.is_export || record.has_line_end || record.quoted.back()) return false;
+    if (columns.expiry != CsvField::kNowhere) return record.cell(columns.expiry).empty();
+    return record.cell(columns.value.text).empty() &&
+           !record.cell(columns.value.base64).ends_with('=');
   }
 
   std::string_view text_at(const CsvRecord& record, std::size_t place) const {
@@ -104,6 +111,30 @@ class CsvRows final : public RowReader {
       text = trimmed(text);
     if (layout_.columns.has_text_marks && text.starts_with(kTextMark)) text.remove_prefix(1);
     return text;
+  }
+
+  // Programs that write tabs or pipes often quote nothing. Then a cell in quotes has no need of
+  // them, or has swallowed the rows up to the next quote.
+  bool may_own_its_quotes(const CsvRecord& record, std::size_t place) const {
+    const char separator = layout_.dialect.separator;
+    if ((separator != '\t' && separator != '|') || !record.quoted[place]) return false;
+    if (record.quoted[0]) return false;  // as from a program that quotes all text
+    const std::string_view text = record.cell(place);
+    return text.find_first_of("\",;|\t\r\n") == text.npos ||
+           text.find(separator, text.find('\n')) != text.npos;
+  }
+
+  void warn_of_quoting(const CsvRecord& record, std::size_t place) {
+    const std::string_view text = record.cell(place);
+    if (options_.quoting != Quoting::Auto || layout_.columns.is_export || text.empty()) return;
+    if (layout_.may_have_escapes && text.find('\\') != text.npos) {
+      layout_.may_have_escapes = false;
+      if (may_be_escaped(record, place)) warn_once(record, escapes_warning(options_));
+    }
+    if (may_own_its_quotes(record, place)) {
+      warn_once(record, "quotes around a cell are taken off, but may belong to it: " +
+                            options_.spell("quoting", "none") + " keeps them");
+    }
   }
 
   Result<Bytes> bytes_of(const CsvRecord& record, CsvField field, const std::string& what) {
@@ -121,6 +152,7 @@ class CsvRows final : public RowReader {
       return invalid("the " + what + " is \\N, which stands for NULL");
     }
     if (!is_utf8(text)) return invalid("the " + what + " is no UTF-8: save the file as UTF-8");
+    warn_of_quoting(record, field.text);
     if (text.empty() || record.quoted[field.text]) return Bytes(text);
     const bool is_key = what == "key";
     if (text.find('\0') != text.npos && options_.quoting != Quoting::Backslash) {
@@ -159,8 +191,7 @@ class CsvRows final : public RowReader {
     auto value = bytes_of(record, layout_.columns.value, "value");
     if (!value) return wrong_row(line, value.error().message);
     Row row{line, std::move(*key), {std::move(*value)}, {}};
-    const std::string_view time =
-        layout_.columns.has_expiry ? text_at(record, kCsvColumns.size()) : "";
+    const std::string_view time = text_at(record, layout_.columns.expiry);
     if (trimmed(time).empty()) return row;
     const Status read =
         read_expiry_field(std::string(kExpiryColumn), time, row.expiries.emplace_back());

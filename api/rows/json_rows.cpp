@@ -53,6 +53,13 @@ void add_value(Row& row, Bytes value, const std::optional<Expiry>& expiry = {}) 
   row.expiries.push_back(expiry);
 }
 
+// In the objects of other programs, ttl and expires_at may mean anything.
+bool has_own_fields(const ImportOptions& options) {
+  const auto& names = options.columns;
+  return names.empty() ||
+         (export_field_of(names[0]) == "key" && export_field_of(names[1]) == "value");
+}
+
 Status take_values(const Json& json, Row& row) {
   const auto several = json.find("values");
   auto one = take_bytes(json, "value");
@@ -99,7 +106,7 @@ Row json_row(const Json& json, std::size_t line, const ImportOptions& options) {
   if (!key) return wrong_row(line, key.error().message);
   if (key->empty()) return wrong_row(line, "there is no key");
   Row row{line, std::move(*key), {}, {}};
-  if (picks && export_field_of(options.columns[1]) != "value") {
+  if (!has_own_fields(options)) {
     auto value = picked_bytes(json, options.columns[1]);
     if (!value) return wrong_row(line, value.error().message);
     add_value(row, std::move(*value));
@@ -115,6 +122,7 @@ class JsonRows final : public RowReader {
 
   void add(ByteView text) override { in_.append(text); }
   void end() override { ended_ = true; }
+  std::vector<std::string> take_warnings() override { return std::exchange(warnings_, {}); }
   std::optional<Row> next() override {
     while (true) {
       const std::size_t end = in_.find('\n', looked_to_);
@@ -136,8 +144,14 @@ class JsonRows final : public RowReader {
   }
 
  private:
-  Row read(std::string_view text, std::size_t line) const {
+  Row read(std::string_view text, std::size_t line) {
     const auto json = parse_json(text, options_.max_line_values);
+    if (json && !has_own_fields(options_) &&
+        (json->contains("ttl") || json->contains("expires_at")) &&
+        !std::exchange(has_warned_, true)) {
+      warnings_.push_back(at_line(
+          line, "expiry is read only with the fields key and value, so it is ignored here"));
+    }
     return json ? json_row(*json, line, options_) : wrong_row(line, json.error().message);
   }
 
@@ -145,7 +159,8 @@ class JsonRows final : public RowReader {
   Bytes in_;
   std::size_t at_ = 0, looked_to_ = 0;  // where the line begins, and what has no line end
   std::size_t line_ = 1;
-  bool ended_ = false;
+  bool ended_ = false, has_warned_ = false;
+  std::vector<std::string> warnings_;
 };
 
 // Whether the first line opens an object that the second one continues.

@@ -12,7 +12,7 @@ inline Bytes gzipped(ByteView text) {
   return start + writer.end();
 }
 
-// "1 key=value,value; 2 !why; ?warning", or why nothing is read.
+// "1 key=value,value@expiry; 2 !why; ?warning", or why nothing is read.
 inline std::string rows_of(ByteView file, std::string_view columns = "",
                            std::string_view separator = "", std::string_view quoting = "") {
   ImportOptions options;
@@ -28,6 +28,7 @@ inline std::string rows_of(ByteView file, std::string_view columns = "",
     out += row->wrong.empty() ? row->key + "=" : "!" + row->wrong;
     for (std::size_t i = 0; i < row->values.size(); ++i)
       out += (i == 0 ? "" : ",") + row->values[i];
+    if (const auto expiry = row->expiry_of(0)) out += "@" + std::to_string(expiry->millis);
     if (row->is_fatal) break;
   }
   for (const std::string& warning : (*reader)->take_warnings()) out += "; ?" + warning;

@@ -108,6 +108,44 @@ TEST_CASE("import: backslashes are escapes only when it is told so", "[api][rows
          {"a|\"x\" y\n", "1 a=\"x\" y", "1,2", "", "none"}});
 }
 
+TEST_CASE("import: the last columns may be left out (all rows do so)", "[api][rows]") {
+  check({{"key,value,note\na,1\nb,2\nc,3", "2 a=1; 3 b=2; 4 c=3; ?line 2: *fewer cells*"},
+         {exported("a,1\nb,2\nc,3\n"), "2 a=1; 3 b=2; 4 c=3; ?line 2*"},
+         {"key,value,note\na,first\nsecond,x\nb,2,y\n", "2 !*separators too; 3 !*; 4 b=2"},
+         {"key,name,value,note\na,1,x\nb,2,x\nc,3,x\n", "2 !*; 3 !*; 4 !*"}});
+}
+
+TEST_CASE("import: quotes and backslashes in doubt are named (anywhere in the file)",
+          "[api][rows]") {
+  Bytes start = "key\tvalue\n";
+  for (int i = 0; i < 200; ++i) start += "k\tv\n";
+  check({{start + "a\tx\\ny\n", "*; ?line 202: backslashes*"},
+         {start + "a\tC:\\dir\nb\tC:\\new\n", "*; 203 b=C:\\new"},
+         {start + "a\t\"x\"\n", "*; 202 a=x; ?line 202: *--quoting none*"},
+         {"key|value\na|\"open\nb|5\"\n", "*; ?line 2: *--quoting none*"},
+         {"key|value\na|\"x|y\"\n\"b\"|\"2\"\n", "2 a=x|y; 3 b=2"},
+         {"key|value\na|\"x\"\n", "2 a=x", "", "", "standard"},
+         {"key,value\na,\"x\nb,2\nc,\"3\"\n", "2 !*in line 4*left out"}});
+}
+
+TEST_CASE("import: an export keeps its expiry (columns added, moved or retyped)", "[api][rows]") {
+  const Bytes names = "key,value,key_base64,value_base64", time = "1970-01-01T01:00:05+01:00";
+  check({{names + ",expires_at,note\na,1,,," + time + ",x\n", "2 a=1@5000"},
+         {names + ",expires_at,\na,1,,," + time + ",\n", "2 a=1@5000"},
+         {"expires_at," + names + "\n" + time + ",a,1,,\n", "2 a=1@5000"},
+         {"Key,Value,Key Base64,Value Base64,Expires At\na,,,eA==," + time, "2 a=x@5000"},
+         {names + ",expires_at\na,1,,," + time, "2 a=1@5000"},
+         {names + ",expires_at\na,1,,,1970-01-01T01:00:05", "2 !expires_at*"},
+         {names + ",expires_at\na,1,,,", "2 !*cut short*"}});
+}
+
+TEST_CASE("import: fields of other programs make no value expire", "[api][rows]") {
+  check({{R"({"id":"a","value":"1","ttl":"5s"})", "1 a=1; ?line 1: expiry*", "id,value"},
+         {R"({"id":"a","value":"1","ttl":300})", "1 a=1; ?line 1: expiry*", "id,value"},
+         {R"({"key":"a","value":"1","ttl":"5s"})", "1 a=1@5000", "key,value"},
+         {"key,value,expires_at\na,1,May\n", "2 a=1; ?line 1: expiry*"}});
+}
+
 TEST_CASE("import: encodings and archives are read or named", "[api][rows]") {
   check({{wide("a,1\nb,2", 0, 1), "1 a=1; 2 b=2", "1,2"},
          {wide("a,1\n", 1, 0), "1 a=1", "1,2"},
