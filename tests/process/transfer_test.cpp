@@ -262,3 +262,12 @@ TEST_CASE("transfer: where the last writer wins a key has one value", "[transfer
   CHECK(says(run, "line 1: not written: keys have one value in this cluster"));
   CHECK(to.value("a") == "1");
 }
+
+TEST_CASE("transfer: an import says what it has left out (a second header ends it)", "[transfer]") {
+  Transfer to;
+  to.save("f.csv", "key,value\na ,1\nvalue,key\n2,b\n");
+  const auto run = to.run({"import", to.file("f.csv")});
+  CHECK(run.exit_code == 2);
+  CHECK(says(run, "line 2: spaces"));
+  CHECK(says(run, "the rest of the file is not written"));
+}

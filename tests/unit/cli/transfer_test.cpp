@@ -46,6 +46,20 @@ TEST_CASE("import: adds what is missing, and replaces only when it is told to", 
   CHECK(plan({"1", "2"}, {}, {false, true}) == "refuse");
 }
 
+TEST_CASE("import: a TTL replaces the expiry of an equal value only when it is told to", "[cli]") {
+  client::ReadResult there;
+  there.found = true;
+  there.context = "seen";
+  there.values.push_back({"1", "v", WallTime{5000}});
+  const Row row{1, "k", {"1"}, ""};
+  const Expiry ttl = Expiry::after(std::chrono::hours(1));
+  CHECK(plan_import(row, there, {false, false, ttl}).writes.empty());
+  const ImportStep step = plan_import(row, there, {true, false, ttl});
+  REQUIRE(step.writes.size() == 1);
+  CHECK(step.writes[0].expiry == ttl);
+  CHECK(step.writes[0].context == "seen");
+}
+
 TEST_CASE("import: the same write has the same id in every run", "[cli]") {
   client::ReadResult there;
   const auto op = [&](const Bytes& key, const Bytes& value) {

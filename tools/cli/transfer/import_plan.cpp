@@ -18,12 +18,13 @@ OpId op_of(const Row& row, const Bytes& value, const Expiry& expiry, const Bytes
   return *OpId::from_bytes(mac128("parley import", all.bytes()));
 }
 
-// A TTL gives another time in each run, so any expiry matches it.
-bool is_stored_as(const client::PutItem& item, const client::Value& stored) {
+// A TTL gives another time in each run, so any expiry matches it, unless it is to be replaced.
+bool is_stored_as(const client::PutItem& item, const client::Value& stored,
+                  const ImportTerms& terms) {
   const Expiry wanted = item.expiry.value_or(Expiry::never()),
                has = Expiry::as_read(stored.expires);
   return item.value == stored.value &&
-         (wanted.kind == Expiry::Kind::After ? !has.is_never() : wanted == has);
+         (wanted.kind == Expiry::Kind::After ? !has.is_never() && !terms.replaces : wanted == has);
 }
 
 }  // namespace
@@ -38,14 +39,15 @@ ImportStep plan_import(const Row& row, const client::ReadResult& there, const Im
         {row.key, row.values[i], {}, op_of(row, row.values[i], expiry, there.context), expiry});
   }
   const bool has_others = std::ranges::any_of(there.values, [&](const client::Value& one) {
-    return std::ranges::none_of(items, [&](const auto& item) { return is_stored_as(item, one); });
+    return std::ranges::none_of(items,
+                                [&](const auto& item) { return is_stored_as(item, one, terms); });
   });
   if (has_others && !terms.replaces) return {What::Keep};
   ImportStep step{What::Write};
   // Beside values that stay a new one replaces nothing.
   const bool adds = there.found && !has_others;
   for (client::PutItem& item : items) {
-    const auto is_it = [&](const client::Value& one) { return is_stored_as(item, one); };
+    const auto is_it = [&](const client::Value& one) { return is_stored_as(item, one, terms); };
     if (adds && std::ranges::any_of(there.values, is_it)) continue;
     if (!adds && !there.context.empty()) item.context = there.context;
     step.writes.push_back(std::move(item));

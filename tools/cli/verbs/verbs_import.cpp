@@ -87,10 +87,10 @@ class Import {
     std::fprintf(stderr, "parley: %s\n", error.message.c_str());
     lines_.push_back({{"code", to_text(error.code)}, {"message", error.message}});
     note(exit_code_of(error.code));
-    return end(false);
+    return end(false, "the rest of the file is not written");
   }
 
-  ExitCode end(bool went_through) {
+  ExitCode end(bool went_through, const char* advice = "run it again to go on") {
     progress_.clear();
     if (line_.output == OutputForm::Json) {
       Json json({{"written", tally_.written},
@@ -114,7 +114,7 @@ class Import {
       std::fputs("\n", stderr);
     }
     if (!went_through) {
-      std::fputs("parley: the import has ended early: run it again to go on\n", stderr);
+      std::fprintf(stderr, "parley: the import has ended early: %s\n", advice);
     }
     return code_;
   }
@@ -292,6 +292,7 @@ ExitCode import_keys(client::Client& client, const CommandLine& given) {
     if (text->empty()) (*rows)->end();
     (*rows)->add(*text);
     while (auto row = (*rows)->next()) {
+      for (const std::string& warning : (*rows)->take_warnings()) run.warn(warning);
       if (row->is_fatal) return run.stop(invalid(api::at_line(row->line, row->wrong)));
       if (!run.add(std::move(*row), (*file)->share())) return run.end(false);
     }
