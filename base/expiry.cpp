@@ -73,7 +73,8 @@ Result<Expiry> parse_ttl(std::string_view text) {
 Result<Expiry> parse_expiry_time(std::string_view text) {
   const auto time = parse_rfc3339(std::string(trimmed(text)));
   if (time) return checked_expiry(Expiry::at(*time));
-  return invalid("an expiry time needs a date, a time and a zone, as in 2030-01-31T12:00:00Z");
+  return invalid(
+      "an expiry time needs a date that exists, a time and a zone, as in 2030-01-31T12:00:00Z");
 }
 
 std::string rfc3339_text(WallTime time) {

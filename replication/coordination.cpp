@@ -48,7 +48,7 @@ void Coordination::hint_dropped(const NodeId& target, const storage::RecordKey& 
 std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
                                    const WriteRequest& request) {
   if (request.uses_expiry()) {
-    if (auto trouble = expiry_trouble(world.cluster_time(), plan)) return trouble;
+    if (auto trouble = expiry_trouble(world.cluster_time(), plan, request)) return trouble;
   }
   const bool stamps = plan.conflict_rule == membership::ConflictRule::LastWriterWins;
   return stamps && world.clock_trouble ? world.clock_trouble() : std::nullopt;

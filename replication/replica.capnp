@@ -145,6 +145,7 @@ struct CoordinatePutReply {
     values @0 :UInt32;
     hadExpiry @1 :Bool;
     value @2 :Data;
+    bytes @3 :UInt32;
   }
   struct Replica {
     node @0 :Data;

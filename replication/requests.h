@@ -51,7 +51,8 @@ enum class Touch : std::uint8_t { No = 0, Yes = 1, AndGet = 2 };
 struct Touched {
   std::uint32_t values = 0;
   bool had_expiry = false;
-  Bytes value = {};  // for Touch::AndGet, which changes nothing if there are several
+  Bytes value = {};         // for Touch::AndGet, which changes nothing if there are several
+  std::uint32_t bytes = 0;  // of all values, which travel with it
 };
 
 struct WriteRequest {
@@ -114,6 +115,7 @@ struct ReadReply {
   std::size_t repaired = 0;  // replicas made equal before this answer
   bool from_hint = false;
   std::vector<TraceRow> trace;  // as in WriteReply
+  bool has_expired = false;     // nothing was found, but a value that has expired
 };
 
 struct InspectRow {

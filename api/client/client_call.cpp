@@ -107,6 +107,7 @@ void CallPlan::broke(std::size_t attempt, Error error) {
   attempts_[attempt].phase = Phase::Broken;
   attempts_[attempt].verdict = Verdict{Outcome::Unknown, std::move(error)};
   ask_ = true;
+  if (purpose_ == Purpose::Write && !hedging_) settled_ = true;
   // The connection that broke may be tried anew even though every endpoint was asked once.
   exhausted_ = false;
 }

@@ -4,7 +4,8 @@
 // The rule (three outcomes, per call): a read may fail over freely. A write may be sent to another
 // node when nothing of it was sent, when the node asked said not_written, or, under the same op-id,
 // when the node is silent or its connection broke; but once an attempt may have been sent and is
-// not known to be refused, only `ok` and `unknown` remain.
+// not known to be refused, only `ok` and `unknown` remain. A write without hedging is one that no
+// op-id makes harmless to repeat, so it is sent again only after a refusal.
 #pragma once
 
 #include <cstdint>

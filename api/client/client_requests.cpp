@@ -55,6 +55,7 @@ class WriteCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Write,
                     .slot = home_slot(item.key),
                     .timeout = timeout,
+                    .hedging = !only_expiry,
                     .is_timed = options.level != "all" && !options.memory_durability}),
         only_expiry_(only_expiry),
         item_(std::move(item)),

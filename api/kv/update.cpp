@@ -26,7 +26,7 @@ std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
     if (!goes_on_blind) return ended(End::ReadFailed, std::move(error));
   } else if (seen.values.size() > 1 && update.replaces == Replaces::OneValue) {
     return ended(End::Conflict, {});
-  } else if (update.counts_deleted && !seen.found && plan.keeps_siblings) {
+  } else if (update.counts_deleted && !seen.found && !seen.has_expired && plan.keeps_siblings) {
     // Under the other rule the delete is sent, since it wins over a write that is still on its way.
     Updated out = ended(End::NothingToDelete, {});
     out.reply.outcome = replication::Outcome::Ok;

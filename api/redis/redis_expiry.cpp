@@ -22,17 +22,20 @@ void answer_touch(RedisSession& session, const RedisCall& call, Tells tells,
   }
   const bool is_ok = reply.outcome == Outcome::Ok;
   const replication::Touched found = reply.touched.value_or(replication::Touched{});
+  session.touched_bytes = found.bytes;
   if (is_ok && tells == Tells::Value && found.values > 1) {
     return session.refuse(call, conflict_line(found.values, "no"));
   }
-  if (is_ok && found.values == 0) {
+  if (is_ok && reply.replicas.empty()) {  // nothing had to be written
     session.keep_receipt(call.number, call.words[1], reply, "");
-    return call.done((tells == Tells::Value ? out.nothing() : out.number(0)).take());
+  } else {
+    session.note(call.number, call.words[1], reply);
   }
-  session.note(call.number, call.words[1], reply);
   if (!is_ok) return call.done(out.error(error_line(reply)).take());
-  if (tells == Tells::Value) return call.done(out.bytes(found.value).take());
-  call.done(out.number(tells == Tells::Found || found.had_expiry ? 1 : 0).take());
+  const bool is_there = found.values > 0;
+  if (tells == Tells::Value)
+    return call.done((is_there ? out.bytes(found.value) : out.nothing()).take());
+  call.done(out.number((tells == Tells::Found ? is_there : found.had_expiry) ? 1 : 0).take());
 }
 
 void touch_key(RedisSession& session, RedisCall&& call, const Result<Expiry>& expiry, Tells tells) {
@@ -63,7 +66,10 @@ void getex_command(RedisSession& session, RedisCall&& call) {
 }
 
 RedisRow expire_row(std::string_view name, const char* summary) {
-  return {{name, 3, kAnyNumber, kAnyNumber, RedisKind::Writes}, expire_command, "generic", summary};
+  return {{name, 3, kAnyNumber, kAnyNumber, RedisKind::ReadsAndWrites},
+          expire_command,
+          "generic",
+          summary};
 }
 
 }  // namespace
@@ -74,7 +80,7 @@ std::vector<RedisRow> expiry_commands() {
       expire_row("PEXPIRE", "Sets the TTL of a key, in milliseconds."),
       expire_row("EXPIREAT", "Sets when a key expires, in seconds since 1970."),
       expire_row("PEXPIREAT", "Sets when a key expires, in milliseconds since 1970."),
-      {{"PERSIST", 2, 2, 1, RedisKind::Writes},
+      {{"PERSIST", 2, 2, 1, RedisKind::ReadsAndWrites},
        persist_command,
        "generic",
        "Removes the expiry of a key."},

@@ -76,6 +76,7 @@ struct RedisSession {
   const kv::CallerPtr caller = std::make_shared<kv::Caller>();
   const std::uint64_t number;
   RedisTerms terms;
+  std::size_t touched_bytes = 0;  // moved by the command that is being answered, for the pace
   bool has_quit = false;
   std::optional<Instant> refused_since;  // a refused MULTI waits for its end
 

@@ -194,7 +194,9 @@ void RedisVisit::begin() {
 void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   --under_way_;
   bytes_under_way_ -= slot->bytes;
-  if (slot->reads) value_bytes_ = std::max(answer.size(), value_bytes_ / 2);
+  if (slot->reads)
+    value_bytes_ =
+        std::max({answer.size(), value_bytes_ / 2, std::exchange(session_.touched_bytes, 0)});
   for (const Bytes& key : slot->keys) keys_.erase(keys_.find(key));
   slot->keys.clear();
   slot->ticket.reset();

@@ -9,6 +9,7 @@
 
 #include "membership/peer_clocks.h"
 #include "replication/replica_plan.h"
+#include "replication/requests.h"
 
 namespace parley::replication {
 
@@ -17,16 +18,24 @@ inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& pl
          plan.required < plan.majority;
 }
 
+// A touch by a wrong clock would destroy what others have written, at any level.
+inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& plan,
+                      const WriteRequest& request) {
+  if (request.touch == Touch::No || request.expiry.is_never()) return is_usable(time, plan);
+  return time.source != membership::ClusterTime::Source::Unconfirmed;
+}
+
 inline Error unconfirmed_clock() {
   return {ErrorCode::ClockSkew,
-          "expiry at this level needs the clocks of most members to agree, and this node has not "
-          "heard enough that do: check that they are up and on time, or use the level one"};
+          "expiry needs the clocks of most members to agree, and this node has not "
+          "heard enough that do: check that they are up and on time; puts and gets at the level "
+          "one go on"};
 }
 
 // Why this node may not set an expiry time.
 inline std::optional<Error> expiry_trouble(const membership::ClusterTime& time,
-                                           const ReplicaPlan& plan) {
-  if (!is_usable(time, plan)) return unconfirmed_clock();
+                                           const ReplicaPlan& plan, const WriteRequest& request) {
+  if (!is_usable(time, plan, request)) return unconfirmed_clock();
   if (time.source != membership::ClusterTime::Source::OtherClocks) return std::nullopt;
   return Error{ErrorCode::ClockSkew,
                "this node's clock differs from those of most members, so it sets no expiry: "

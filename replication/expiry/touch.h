@@ -23,9 +23,11 @@ inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& ex
   std::vector<Sibling> live = live_siblings(read, now);
   out.found.values = static_cast<std::uint32_t>(live.size());
   for (const Sibling& one : live) out.found.had_expiry |= expiry_item(one).expires != kNoExpiry;
-  if (live.empty() || (touch == Touch::AndGet && live.size() > 1)) return out;
-  if (touch == Touch::AndGet) out.found.value = std::move(live.front().value);
+  out.found.bytes = static_cast<std::uint32_t>(read.value_bytes());
   const WallTime expires = expiry_time(expiry, now);
+  if (live.empty() && !(has_passed(expires, now) && has_expiry(read))) return out;
+  if (touch == Touch::AndGet && live.size() > 1) return out;
+  if (touch == Touch::AndGet && !live.empty()) out.found.value = std::move(live.front().value);
   out.step = has_passed(expires, now) ? TouchDecision::Step::Delete : TouchDecision::Step::Store;
   touch_values(read, expires, now);
   out.set = std::move(read);

@@ -41,6 +41,7 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
   }
   reply.values = read_values(set, now);
   reply.found = !reply.values.empty();
+  reply.has_expired = !reply.found && has_expiry(set);
   if (!set.empty()) {
     reply.context = seal_context(view.cluster_key, request.keyspace, request.key,
                                  {context_of_read(set), set.stamp()});

@@ -84,7 +84,8 @@ std::optional<WriteReply> take_reply(PutReply::Reader in) {
   for (const auto holder : in.getHintHolders()) reply.hint_holders.push_back(bytes_of(holder));
   if (in.hasTouched()) {
     const auto touched = in.getTouched();
-    reply.touched = {touched.getValues(), touched.getHadExpiry(), bytes_of(touched.getValue())};
+    reply.touched = {touched.getValues(), touched.getHadExpiry(), bytes_of(touched.getValue()),
+                     touched.getBytes()};
   }
   if (!take_trace(in, reply.trace)) return std::nullopt;
   return reply;
@@ -179,6 +180,7 @@ Bytes encode_coordinate_put_reply(const WriteReply& message) {
     if (message.touched) {
       auto touched = out.initTouched();
       touched.setValues(message.touched->values);
+      touched.setBytes(message.touched->bytes);
       touched.setHadExpiry(message.touched->had_expiry);
       touched.setValue(data_of(message.touched->value));
     }

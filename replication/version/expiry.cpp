@@ -44,6 +44,11 @@ bool is_live(const Sibling& sibling, WallTime now) {
   return !sibling.tombstone && !has_passed(expiry_item(sibling).expires, now);
 }
 
+bool has_expiry(const VersionSet& set) {
+  return std::ranges::any_of(
+      set.siblings(), [](const Sibling& one) { return expiry_item(one).expires != kNoExpiry; });
+}
+
 WallTime first_expiry(const VersionSet& set) {
   WallTime first = kNoExpiry;
   for (const Sibling& sibling : set.siblings()) {

@@ -33,6 +33,8 @@ inline bool has_passed(WallTime expires, WallTime now) {
   return expires != kNoExpiry && expires <= now;
 }
 bool is_live(const Sibling& sibling, WallTime now);
+// Whether a value has or had an expiry time. Hidden here, it may be live by another clock.
+bool has_expiry(const VersionSet& set);
 // The earliest expiry time of its values, past or future.
 WallTime first_expiry(const VersionSet& set);
 // From then on it has no value.

@@ -118,7 +118,7 @@ void WriteOperation::mint_here() {
 }
 
 bool WriteOperation::waits_for_clocks() {
-  if (is_usable(parts_.world.cluster_time(), plan_)) return false;
+  if (is_usable(parts_.world.cluster_time(), plan_, write_.request)) return false;
   if (!clock_wait_.pauses_again(parts_.world.loop.now(), write_.request.deadline)) return false;
   ring_timer_.after(ClockWait::kPause, [this] { choose_way(); });
   return true;
@@ -145,13 +145,15 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
     return refuse(std::move(*read.error), true);
   }
   if (parts_.world.loop.now() >= request.deadline) {
-    return refuse({ErrorCode::Expired, "not written: the read before it left no time"}, true);
+    return refuse({ErrorCode::Unavailable, "not written: the read before it left no time"}, true);
   }
   // The clock may have jumped during the read.
   if (auto trouble = stamp_trouble(parts_.world, plan_, request)) return on_declined(*trouble);
   touch_ = std::make_unique<TouchDecision>(
       decide_touch(touch_read_->merged(), request.touch, request.expiry, parts_.world.loop.wall()));
-  if (touch_->step == TouchDecision::Step::Nothing) {
+  const bool stays_as_it_is =
+      request.expiry.is_never() && !touch_->found.had_expiry && plan_.required >= plan_.majority;
+  if (touch_->step == TouchDecision::Step::Nothing || stays_as_it_is) {
     WriteReply reply;
     reply.outcome = Outcome::Ok;
     reply.level = request.level;
@@ -186,6 +188,8 @@ void WriteOperation::pass_to_next() {
                               alive_.guard([this, row](Result<WriteReply>&& answer) {
                                 on_passed(row, std::move(answer));
                               }));
+  // A touch that comes late changes a later value, so only one owner may have it.
+  if (write_.request.touch != Touch::No) return;
   hedge_timer_.after(parts_.world.options.pass_hedge(), [this] {
     if (ledger_.can_hedge()) return pass_to_next();
     // All owners are silent: at `any` the hints begin, and whichever is durable first answers.
@@ -201,6 +205,9 @@ void WriteOperation::on_passed(std::size_t row, Result<WriteReply>&& answer) {
     ledger_.answered(*answer);
   } else {
     ledger_.failed(answer.error());
+  }
+  if (write_.request.touch != Touch::No && ledger_.maybe_sent()) {
+    return answer ? finish(std::move(*answer)) : refuse(answer.error(), true);
   }
   after_pass();
 }

@@ -39,6 +39,14 @@ struct Driven {
   ErrorCode code() { return plan.ending().error->code; }
 };
 
+TEST_CASE("call: a write without hedging is not repeated (its connection broke)", "[api][call]") {
+  CallPlan plan(Purpose::Write, kStart, 2s, false);
+  plan.sent(plan.begin(kA, kStart));
+  plan.broke(0, {ErrorCode::NoAnswer, "broke"});
+  REQUIRE(plan.step(kStart).what == CallPlan::What::End);
+  CHECK(plan.ending().outcome == Outcome::Unknown);
+}
+
 TEST_CASE("call: ok ends it with that attempt", "[api][call]") {
   for (const Purpose purpose : {Purpose::Read, Purpose::Write, Purpose::Admin}) {
     Driven call(purpose);

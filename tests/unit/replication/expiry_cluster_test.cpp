@@ -157,6 +157,34 @@ TEST_CASE("expiry: an unconfirmed clock serves no majority, and sweeps nothing",
   CHECK(c.get(at, "k", "quorum").values.at(0).ttl_ms < to_millis(1h));
 }
 
+TEST_CASE("expiry: a touch at one takes no time from an unconfirmed clock", "[expiry]") {
+  Expiring c;
+  REQUIRE_FALSE(c.set(c.other, "v", Expiry::never(), "all").error);
+  c.nodes[c.own[0]].has_heard_clocks = false;
+  c.skew(c.own[0], -24h);
+  REQUIRE_FALSE(c.write(c.own[0], c.touching(Expiry::after(1h), "one")).error);
+  c.world.run_for(5s);
+  CHECK(c.value(c.other, "all") == "v");
+}
+
+TEST_CASE("expiry: a touch is forwarded to one owner only (that owner is silent)", "[expiry]") {
+  Expiring c;
+  REQUIRE_FALSE(c.set(c.own[0], "v", Expiry::never(), "all").error);
+  for (const std::size_t owner : c.own)
+    c.nodes[owner].rpc->refuse(runtime::Verb::CoordinateExpiry, std::nullopt);
+  CHECK(c.write(c.other, c.touching(Expiry::after(1h))).outcome == Outcome::Unknown);
+  CHECK(c.nodes[c.other].rpc->calls[runtime::Verb::CoordinateExpiry] == 1);
+}
+
+TEST_CASE("expiry: a time in the past deletes a value that only a fast clock hides", "[expiry]") {
+  Expiring c(GENERATE(false, true));
+  REQUIRE_FALSE(c.set(c.own[0], "v", Expiry::after(2s), "all").error);
+  c.skew(c.own[1], 3s);
+  CHECK(c.get(c.own[1], "k", "quorum").has_expired);
+  REQUIRE_FALSE(c.write(c.own[1], c.touching(Expiry::at({1}))).error);
+  CHECK(c.value(c.own[0]) == "-");
+}
+
 TEST_CASE("expiry: nothing is written (a bad time, or an older member that is down)", "[expiry]") {
   Expiring c;
   for (const Expiry bad : {Expiry::after(0s), Expiry::after(-1s), Expiry::at({0}),

@@ -256,7 +256,7 @@ ExitCode expire(client::Client& client, const CommandLine& line) {
   Json json = write_json(result, {});
   json["found"] = false;
   if (line.output == OutputForm::Json) print_json(json);
-  std::fprintf(stderr, "parley: not found, so nothing was written\n");
+  std::fprintf(stderr, "parley: not found\n");
   return kNegative;
 }
 
