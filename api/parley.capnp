@@ -428,6 +428,10 @@ interface Admin {
   # The rings that there were, oldest first, as far as the nodes that are up remember them.
   ringHistory @19 (timeoutMs :UInt32)
       -> (rows :List(RingEvent), failure :Failure, noAnswer :List(Text));
+  # Has the tombstones up to `targetMs` erased, as far as they are older than purge.after; 0 means
+  # all that are. It answers at once. To wait, call it again with the `targetMs` of the answer, at
+  # any node, until `erasedToMs` has reached that. `unsupported` names a member that is too old.
+  purge @20 (targetMs :Int64, timeoutMs :UInt32) -> (status :PurgeStatus, failure :Failure);
 }
 
 struct RingOrder {
@@ -589,6 +593,15 @@ struct FaultRow {
   leftMs @3 :Int64;            # until it heals by itself; -1: it does not
 }
 
+struct PurgeStatus {
+  erasedToMs @0 :Int64;      # since 1970: all nodes that answered have erased tombstones up to here
+  targetMs @1 :Int64;        # of Admin.purge
+  running @2 :Bool;
+  heldUpBy @3 :Text;         # the address of a member that a purge waits for, or empty
+  reason @4 :Text;
+  oldDisks @5 :List(Text);   # Members that kept a disk from before a purge: deleted keys may return.
+}
+
 struct ClusterStatus {
   nodes @0 :List(Row);
   ringDigest @1 :Text;         # 16 hexadecimal digits
@@ -598,6 +611,7 @@ struct ClusterStatus {
   noAnswer @5 :List(Text);     # see Admin
   spreadsOverRacks @6 :Bool;   # Replicas of a key are in different racks, as far as there are some.
   waiting @7 :List(Waiting);   # Nodes that are to join, and have to wait.
+  purge @8 :PurgeStatus;
 
   struct Row {
     address @0 :Text;

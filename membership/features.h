@@ -12,7 +12,7 @@ enum class Feature : std::uint8_t {
   // All that came with these bits. Nodes leave, shift and spread replicas over racks, and they keep
   // items that they do not know (base/items.h).
   Changes = 0,
-  Expiry = 1,  // values expire (replication/version/expiry.h)
+  Expiry = 1,  // values expire, and tombstones are purged
 };
 
 using Features = std::uint16_t;

@@ -207,6 +207,7 @@ void AntiEntropy::begin_with(const NodeId& peer, const membership::View& view) {
   const SyncOrder order = eager ? kOrders.at(runs_begun_ % kTogetherMost) : SyncOrder{};
   SyncPeer with{peer, member->record.peer(), record->id, digest, eager, order};
   with.is_needed = needed_slots(view, record->replication_factor);
+  if (owe_deletes_.contains(peer)) with.purge_mark = purge_mark_;
   Run& run = runs_[peer];
   run.number = ++runs_begun_;
   run.stages = stages_;
@@ -224,6 +225,8 @@ void AntiEntropy::on_ended(const NodeId& peer, const SyncOutcome& outcome) {
   keys_total_.with({"pushed"}).add(outcome.pushed);
   if (outcome.took_all && run.stages == stages_) schedule_.took_all(peer, outcome.damaged_there);
   if (outcome.took_needed && run.stages == stages_) took_needed_.insert(peer);
+  if (outcome.took_deletes && outcome.damaged_there == 0 && run.number >= first_run_of_purge_)
+    owe_deletes_.erase(peer);
   if (outcome.error) {
     rounds_total_.with({"failed"}).add();
     schedule_.failed(peer, now);
@@ -349,6 +352,23 @@ void AntiEntropy::when_compared_anew(std::function<void()> done) {
   schedule_.take_anew(world_.loop.now());
   when_compared(std::move(done));
   schedule_next();
+}
+
+void AntiEntropy::take_deletes(WallTime mark) {
+  purge_mark_ = mark;
+  first_run_of_purge_ = runs_begun_ + 1;
+  for (const auto& [node, peer] : schedule_.peers()) owe_deletes_.insert(node);
+}
+
+std::optional<NodeId> AntiEntropy::owes_deletes() {
+  std::erase_if(owe_deletes_,
+                [this](const NodeId& node) { return !schedule_.peers().contains(node); });
+  if (owe_deletes_.empty()) return std::nullopt;
+  for (const NodeId& node : owe_deletes_) {
+    if (!runs_.contains(node)) schedule_.want(node, world_.loop.now());
+  }
+  schedule_next();
+  return *owe_deletes_.begin();
 }
 
 void AntiEntropy::tell_compared() {

@@ -37,6 +37,10 @@ class AntiEntropy {
   bool has_all() const;
   void when_compared(std::function<void()> done);
   void when_compared_anew(std::function<void()> done);
+  // For a purge: takes the deletes up to `mark` from every co-owner, in comparisons that begin now.
+  void take_deletes(WallTime mark);
+  // One of whom they are still to be taken.
+  std::optional<NodeId> owes_deletes();
 
  private:
   // A run_round() that has not ended.
@@ -85,6 +89,9 @@ class AntiEntropy {
   std::uint64_t runs_begun_ = 0;
   std::uint64_t stages_ = 0;      // how many there were
   std::set<NodeId> took_needed_;  // as in SyncOutcome, in this stage
+  WallTime purge_mark_{};
+  std::set<NodeId> owe_deletes_;
+  std::uint64_t first_run_of_purge_ = 0;
   std::map<NodeId, Run> runs_;
   std::list<Round> rounds_;
   std::function<void()> compared_;

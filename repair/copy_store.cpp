@@ -66,7 +66,7 @@ void CopySender::send(const NodeId& node, runtime::Verb verb, storage::KeyspaceN
   if (record == nullptr || member == nullptr) return fail("the node or keyspace is not known");
   if (node == view->self) {
     // Posted: the copies may all be refused at once, and `done` must not come inside this call.
-    auto own = [this, view, keyspace, copies = std::move(copies),
+    auto own = [this, view, keyspace, work = world_.rpc.fence().token(), copies = std::move(copies),
                 done = std::move(done)]() mutable {
       merge_copies(world_, alive_, *view, keyspace, std::move(copies),
                    [done](StoreReply reply) { done(std::move(reply)); });
@@ -80,7 +80,8 @@ void CopySender::send(const NodeId& node, runtime::Verb verb, storage::KeyspaceN
   const std::uint64_t id = ++calls_made_;
   calls_[id] = world_.rpc.call(
       member->record.peer(), verb, std::move(body), options,
-      alive_.guard([this, id, count, done = std::move(done)](Result<Bytes> answer) {
+      alive_.guard([this, id, count, work = world_.rpc.fence().token(),
+                    done = std::move(done)](Result<Bytes> answer) {
         const auto handle = calls_.extract(id);
         if (!answer) return done(answer.error());
         auto reply = decode_store_reply(*answer);

@@ -91,6 +91,7 @@ void DamageMender::begin(EntryAt at) {
   if (!plan) return try_later(at);
   if (!plan->self) return end(at);  // its owners are others now, and none of them asks for it
   at->second.asking = std::make_unique<Asking>(plan->owners.size());
+  at->second.asking->work = world_.rpc.fence().token();
   DamageMending& mending = at->second.asking->mending;
   for (const replication::PlannedOwner& owner : plan->owners) {
     if (!owner.self && !owner.up) mending.silent();

@@ -27,6 +27,7 @@ class DamageMender {
   struct Asking {
     explicit Asking(std::size_t owners) : mending(owners) {}
     DamageMending mending;
+    runtime::WorkToken work;
     std::vector<runtime::CallHandle> calls;
   };
   struct Entry {

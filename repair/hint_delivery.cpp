@@ -54,7 +54,7 @@ void HintDelivery::look() {
     if (totals.hints == 0 || streams_.contains(target)) continue;
     if (!has_left && !view->is_up(target)) continue;
     if (streams_.size() >= kStreamsMost) break;
-    streams_[target] = {};
+    streams_[target].work = world_.rpc.fence().token();
     if (auto resume = resumes_after_.extract(target)) streams_[target].after = resume.mapped();
     streams_[target].wraps = streams_[target].after.has_value();
     fresh.push_back(target);

@@ -36,6 +36,7 @@ class HintDelivery {
     bool listing = false;
     bool ended = false;  // nothing more to list, or stopped until the next look
     std::size_t in_flight = 0;
+    runtime::WorkToken work;
   };
 
   void look();

@@ -61,4 +61,14 @@ struct RepairOptions : OptionGroup {
                                      "This many batches of hints may be on their way to one node."};
 };
 
+struct PurgeOptions : OptionGroup {
+  PurgeOptions() : OptionGroup("purge") {}
+  DurationOption after{*this,
+                       "after",
+                       600s,
+                       {1s, 87600 * 3600s},
+                       "A tombstone is kept at least this long. Give all nodes the same value; the "
+                       "longest one applies."};
+};
+
 }  // namespace parley::repair

@@ -52,11 +52,13 @@ void ReadRepair::add(const storage::RecordKey& key, const Bytes& merged_set,
   }
   bytes_ += merged_set.size();
   const auto turn = turns_.insert(turns_.end(), key);
-  queue_.emplace(key, Entry{merged_set, {stale.begin(), stale.end()}, turn});
+  queue_.emplace(key,
+                 Entry{merged_set, {stale.begin(), stale.end()}, turn, world_.rpc.fence().token()});
   wake();
 }
 
 void ReadRepair::wake() {
+  if (in_flight_ == 0) sent_work_.clear();
   if (queue_.empty() || in_flight_ > 0 || timer_.pending()) return;
   timer_.after(kGather, [this] { send_some(); });
 }
@@ -78,6 +80,7 @@ void ReadRepair::send_some() {
       batches[node].bytes += at->first.key.size() + entry.set.size();
     }
     bytes_ -= entry.set.size();
+    sent_work_.insert(entry.work);
     turns_.pop_front();
     queue_.erase(at);
   }

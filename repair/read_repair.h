@@ -29,6 +29,7 @@ class ReadRepair {
     Bytes set;
     std::set<NodeId> stale;
     std::list<storage::RecordKey>::iterator turn;
+    runtime::WorkToken work;
   };
   struct Batch {
     std::vector<KeyedSet> copies;
@@ -47,6 +48,7 @@ class ReadRepair {
   std::list<storage::RecordKey> turns_;  // oldest first
   std::size_t bytes_ = 0;                // of the queued sets
   std::size_t in_flight_ = 0;
+  std::set<runtime::WorkToken> sent_work_;  // of the entries in flight
   runtime::Timer timer_;
 
   Counter repaired_;

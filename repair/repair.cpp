@@ -60,6 +60,10 @@ class RepairFloor final : public Repair {
     anti_entropy_.when_compared_anew(std::move(done));
   }
 
+  void take_deletes(WallTime mark) override { anti_entropy_.take_deletes(mark); }
+  std::optional<NodeId> owes_deletes() override { return anti_entropy_.owes_deletes(); }
+  bool hurry_cleanup() override { return surplus_.hurry(); }
+
   void record_changed(storage::KeyspaceNumber keyspace, Token token, ByteView key,
                       std::uint64_t digest_before, std::uint64_t digest_after) override {
     index_.change(keyspace, token, key, digest_before, digest_after);

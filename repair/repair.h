@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/random.h"
@@ -34,6 +35,11 @@ class Repair : public storage::RecordObserver,
   virtual void when_compared(std::function<void()> done) = 0;
   // The same, and only comparisons count that begin after this.
   virtual void when_compared_anew(std::function<void()> done) = 0;
+
+  // For a purge, as AntiEntropy and Surplus::hurry() describe them.
+  virtual void take_deletes(WallTime mark) = 0;
+  virtual std::optional<NodeId> owes_deletes() = 0;
+  virtual bool hurry_cleanup() = 0;
 };
 
 std::unique_ptr<Repair> make_repair(RepairWorld world, Random random);

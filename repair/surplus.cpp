@@ -54,8 +54,15 @@ void Surplus::view_changed() {
   timer_.after(kSettle, [this] { look(); });
 }
 
-std::optional<Slot> Surplus::next_slot() const {
-  for (std::size_t slot = at_; slot < kSlotCount; ++slot) {
+bool Surplus::hurry() {
+  if (!index_.is_complete()) return true;
+  if (!next_slot(0)) return false;
+  if (page_ == nullptr) look();
+  return true;
+}
+
+std::optional<Slot> Surplus::next_slot(std::size_t from) const {
+  for (std::size_t slot = from; slot < kSlotCount; ++slot) {
     const auto sums =
         index_.group_sums(storage::kDefaultKeyspace, group_of(static_cast<Slot>(slot)));
     if (sums.empty()) {
@@ -69,8 +76,9 @@ std::optional<Slot> Surplus::next_slot() const {
 }
 
 void Surplus::look() {
+  timer_.cancel();
   const auto view = world_.view();
-  const auto slot = next_slot();
+  const auto slot = next_slot(at_);
   const storage::Room room = world_.store.room();
   is_hurried_ = is_hurried_ || room.free_bytes <= room.disk_bytes / 10;
   if (view == nullptr || !is_quiet(*view) || !slot) {
@@ -88,6 +96,7 @@ void Surplus::list(Slot slot, Bytes after) {
   begun_ = world_.loop.now();
   page_ = std::make_unique<Page>();
   page_->slot = slot;
+  page_->work = world_.rpc.fence().token();
   page_->from = after;
   ListOrder order{
       storage::kDefaultKeyspace, {slot}, std::move(after), kKeysMost, world_.options.batch_bytes()};

@@ -26,6 +26,8 @@ class Surplus {
 
   void start();
   void view_changed();
+  // Whether this node may have records that it does not own. If so, the next pass begins now.
+  bool hurry();
 
  private:
   // The records under way. Whoever answers after its end finds nobody.
@@ -39,13 +41,14 @@ class Surplus {
     std::map<Bytes, std::uint64_t> there;  // what that one has listed
     Bytes after;                           // and how far
     std::vector<std::size_t> lacks;        // what it is still to be given, by key
+    runtime::WorkToken work;
     Lifetime alive;
   };
 
   // May records be erased now?
   bool is_quiet(const membership::View& view) const;
   void look();
-  std::optional<Slot> next_slot() const;
+  std::optional<Slot> next_slot(std::size_t from) const;
   void list(Slot slot, Bytes after);
   void begin_owner();
   void ask_owner();

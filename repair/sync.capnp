@@ -76,3 +76,28 @@ struct StoreReply {
     damaged @4;   # the record there is damaged and is being mended: try this key again, later
   }
 }
+
+# See repair/purge/purge_messages.h.
+struct PurgeOrder {
+  id @0 :UInt64;
+  step @1 :UInt8;
+  horizonMs @2 :Int64;
+  ring @3 :UInt64;
+}
+
+struct PurgeReport {
+  stage @0 :UInt64;
+  fence @1 :UInt64;
+  markMs @2 :Int64;
+  horizonMs @3 :Int64;
+  lastId @4 :UInt64;
+  ring @5 :UInt64;
+  maxHorizonMs @6 :Int64;
+  oldestTombstoneMs @7 :Int64;
+  erasedToMs @8 :Int64;
+  serves @9 :Bool;
+  drives @10 :Bool;
+  shortOfRoom @11 :Bool;
+  keptOldDisk @12 :Bool;
+  waitsFor @13 :Data;
+}

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "repair/purge/purge_messages.h"
 #include "repair/sync.capnp.h"
 
 namespace parley::repair {
@@ -291,6 +292,63 @@ Result<StoreReply> decode_store_reply(ByteView bytes) {
       reply.outcomes.push_back(static_cast<StoreOutcome>(number));
     }
     return reply;
+  });
+}
+
+Bytes encode_purge_order(const PurgeOrder& order) {
+  return build<wire::PurgeOrder>(0, [&](auto out) {
+    out.setId(order.id);
+    out.setStep(static_cast<std::uint8_t>(order.step));
+    out.setHorizonMs(order.horizon.millis);
+    out.setRing(order.ring);
+  });
+}
+
+Result<PurgeOrder> decode_purge_order(ByteView bytes) {
+  return parse<PurgeOrder, wire::PurgeOrder>(bytes, [](auto in) -> Result<PurgeOrder> {
+    const PurgeOrder order{in.getId(), PurgeStep{in.getStep()}, {in.getHorizonMs()}, in.getRing()};
+    if (order.step > PurgeStep::Erase) return malformed("its step");
+    return order;
+  });
+}
+
+Bytes encode_purge_report(const PurgeReport& report) {
+  return build<wire::PurgeReport>(field_bytes(report.waits_for), [&](auto out) {
+    out.setStage(report.numbers.stage);
+    out.setFence(report.numbers.fence);
+    out.setMarkMs(report.numbers.mark.millis);
+    out.setHorizonMs(report.numbers.horizon.millis);
+    out.setLastId(report.last_id);
+    out.setRing(report.ring);
+    out.setMaxHorizonMs(report.max_horizon.millis);
+    out.setOldestTombstoneMs(report.oldest_tombstone.millis);
+    out.setErasedToMs(report.erased_to.millis);
+    out.setServes(report.serves);
+    out.setDrives(report.drives);
+    out.setShortOfRoom(report.is_short_of_room);
+    out.setKeptOldDisk(report.has_kept_old_disk);
+    out.setWaitsFor(as_data(report.waits_for));
+  });
+}
+
+Result<PurgeReport> decode_purge_report(ByteView bytes) {
+  return parse<PurgeReport, wire::PurgeReport>(bytes, [](auto in) -> Result<PurgeReport> {
+    PurgeReport report;
+    report.numbers.stage = in.getStage();
+    report.numbers.fence = in.getFence();
+    report.numbers.mark.millis = in.getMarkMs();
+    report.numbers.horizon.millis = in.getHorizonMs();
+    report.last_id = in.getLastId();
+    report.ring = in.getRing();
+    report.max_horizon.millis = in.getMaxHorizonMs();
+    report.oldest_tombstone.millis = in.getOldestTombstoneMs();
+    report.erased_to.millis = in.getErasedToMs();
+    report.serves = in.getServes();
+    report.drives = in.getDrives();
+    report.is_short_of_room = in.getShortOfRoom();
+    report.has_kept_old_disk = in.getKeptOldDisk();
+    report.waits_for = bytes_of(in.getWaitsFor());
+    return report;
   });
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "repair/local_copies.h"
+#include "replication/version/purgeable.h"
 #include "ring/ring.h"
 
 namespace parley::repair {
@@ -62,6 +63,7 @@ void SyncRun::step() {
       outcome_.damaged_there += damaged_there_.size();
       outcome_.took_needed = !merge_failed_;
       outcome_.took_all = !merge_failed_ && !left_out_;
+      outcome_.took_deletes = !missed_delete_ && !left_out_;
       return finish(trouble_);
     case SyncSession::Step::List: break;
   }
@@ -143,6 +145,8 @@ void SyncRun::settle(std::vector<KeyDifference> differences) {
     if (difference.damaged_there) damaged_there_.insert(difference.key);
     const bool push_only = difference.want == KeyDifference::Want::Push;
     if (!push_only && is_full && leaves_out(difference.key)) continue;
+    if (peer_.purge_mark.millis > 0 && difference.want == KeyDifference::Want::Pull)
+      absent_here_.insert(difference.key);
     (push_only ? to_push_ : to_fetch_).push_back(std::move(difference.key));
   }
   go_on();
@@ -194,27 +198,39 @@ void SyncRun::on_fetched(Result<FetchReply> reply) {
   go_on();
 }
 
+// A full disk may go without a set that has no old tombstone, or that has nothing to replace here.
+bool SyncRun::is_needed_for_purge(const Bytes& key, const Bytes& set) {
+  if (peer_.purge_mark.millis == 0 || absent_here_.erase(key) > 0) return false;
+  const auto decoded = replication::VersionSet::decode(set);
+  return !decoded || has_new_tombstone(*decoded, {}, {}, peer_.purge_mark);
+}
+
 void SyncRun::merge(const Bytes& key, Bytes set) {
   const std::size_t bytes = set.size();
   ++merging_;
   merging_bytes_ += bytes;
   const std::uint64_t theirs = storage::record_digest(key, set);
-  world_.replica.merge({shared_->keyspace(), ring::token_of(key), key}, std::move(set),
-                       storage::Durability::Fsync,
-                       alive_.guard([this, key, theirs, bytes](Result<storage::Updated> merged) {
-                         // A damaged record takes no copy: it was told, and mends itself.
-                         if (!merged && merged.error().code != ErrorCode::Damaged) {
-                           const bool is_full = merged.error().code == ErrorCode::DiskFull;
-                           if (!is_full || !leaves_out(key)) merge_failed_ = true;
-                           note(merged.error());
-                         }
-                         if (merged) ++outcome_.pulled;
-                         // This node knew something that the peer did not.
-                         if (merged && merged->digest != theirs) to_push_.push_back(key);
-                         --merging_;
-                         merging_bytes_ -= bytes;
-                         go_on();
-                       }));
+  const bool is_needed = is_needed_for_purge(key, set);
+  auto done = alive_.guard([this, key, theirs, bytes, is_needed](Result<storage::Updated> merged) {
+    if (!merged && (is_needed || merged.error().code != ErrorCode::DiskFull)) missed_delete_ = true;
+    // A damaged record takes no copy: it was told, and mends itself.
+    if (!merged && merged.error().code != ErrorCode::Damaged) {
+      const bool is_full = merged.error().code == ErrorCode::DiskFull;
+      if (!is_full || !leaves_out(key)) merge_failed_ = true;
+      note(merged.error());
+    }
+    if (merged) ++outcome_.pulled;
+    // This node knew something that the peer did not.
+    if (merged && merged->digest != theirs) to_push_.push_back(key);
+    --merging_;
+    merging_bytes_ -= bytes;
+    go_on();
+  });
+  const storage::RecordKey record{shared_->keyspace(), ring::token_of(key), key};
+  constexpr auto kFsync = storage::Durability::Fsync;
+  if (is_needed)
+    return world_.replica.merge_urgent(record, std::move(set), kFsync, std::move(done), nullptr);
+  world_.replica.merge(record, std::move(set), kFsync, std::move(done));
 }
 
 void SyncRun::push() {

@@ -25,6 +25,7 @@ struct SyncPeer {
   SyncOrder order = {};
   // The slots that a change of the ring needs this node to copy. Empty: all.
   std::function<bool(Slot)> is_needed = nullptr;
+  WallTime purge_mark = {};  // of the purge that waits for this comparison; 0: none
 };
 
 struct SyncOutcome {
@@ -32,7 +33,8 @@ struct SyncOutcome {
   std::uint64_t pulled = 0;
   std::uint64_t pushed = 0;
   bool took_all = false;  // all that the peer could give and this node lacked is durable here now
-  bool took_needed = false;  // the same, but for unneeded slots that the disk had no room for
+  bool took_needed = false;   // the same, but for unneeded slots that the disk had no room for
+  bool took_deletes = false;  // as took_all, but for what a purge does not need of a full disk
   std::uint64_t damaged_there = 0;  // keys met whose copies are damaged at the peer
   std::optional<Error> error;       // it ended early; what was moved stays moved
 };
@@ -57,6 +59,7 @@ class SyncRun {
   void go_on();
   void fetch();
   void on_fetched(Result<FetchReply> reply);
+  bool is_needed_for_purge(const Bytes& key, const Bytes& set);
   void merge(const Bytes& key, Bytes set);
   void push();
   void send(std::vector<FetchedCopy> copies);
@@ -80,14 +83,16 @@ class SyncRun {
   bool asking_mine_ = false, asking_theirs_ = false;  // for a listing, or for digests
   std::vector<Bytes> to_fetch_, to_push_;
   std::set<Bytes> damaged_there_;  // keys, each once
+  std::set<Bytes> absent_here_;    // those of to_fetch_ that have no record here, during a purge
   std::size_t asked_ = 0;          // keys of to_fetch_ or to_push_ in the batch under way
   bool moving_ = false;            // that batch, or handing it to the store
   // Merges without an answer yet, and the bytes of their sets.
   std::size_t merging_ = 0, merging_bytes_ = 0;
   std::optional<Error> trouble_;  // the first that did not end the run
-  bool merge_failed_ = false, left_out_ = false;
+  bool merge_failed_ = false, left_out_ = false, missed_delete_ = false;
   SyncOutcome outcome_;
   runtime::CallHandle call_, list_call_;
+  const runtime::WorkToken work_ = world_.rpc.fence().token();
   Lifetime alive_;
 };
 

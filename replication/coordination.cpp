@@ -2,6 +2,7 @@
 
 #include "replication/expiry/clock_rule.h"
 #include "replication/version/expiry.h"
+#include "replication/version/purgeable.h"
 
 namespace parley::replication {
 
@@ -58,9 +59,15 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
                          const AdmittedWrite& write, storage::Durability durability) {
   const WriteRequest& request = write.request;
   MintRequest mint{plan.key, request.value, write.seen.vector, request.op, durability};
+  const WallTime mark = world.rpc.fence().numbers().mark;
   if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
-    mint.last_writer = LastWriter{world.loop.wall(), write.seen.stamp};
+    mint.last_writer = LastWriter{after_mark(world.loop.wall(), mark), write.seen.stamp};
+  } else if (request.value
+                 ? !request.expiry.is_never()
+                 : mark.millis > 0 || write.view->lacking(membership::Feature::Expiry).empty()) {
+    mint.written = next_stamp(after_mark(world.cluster_time().now, mark), 0);
   }
+  mint.work = world.rpc.fence().token();
   if (request.value && !request.expiry.is_never()) {
     mint.expires = expiry_time(request.expiry, world.loop.wall());
   }

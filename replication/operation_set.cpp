@@ -51,6 +51,7 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
   auto& pool = std::get<Shelf<Kind, Reply>>(shelves_).running;
   const std::uint32_t place = pool.add(std::move(asker));
   Running<Kind, Reply>& running = pool[place];
+  running.work = parts_.world.rpc.fence().token();
   const auto on_reply = [this, &running](Reply&& reply) {
     prefetch_parts(running.asker.done);
     if (!starting_) return answer(std::move(running.asker), std::move(reply));

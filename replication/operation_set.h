@@ -58,6 +58,7 @@ class OperationSet final : public Coordinator {
     Asker<Reply> asker;  // until the reply
     const std::size_t bytes;
     std::optional<Kind> operation;
+    runtime::WorkToken work;
     bool has_ended = false;
   };
   template <typename Kind, typename Reply>

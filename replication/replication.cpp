@@ -34,8 +34,7 @@ class StoreReplication final : public Replication {
             [this](const storage::RecordKey& key) {
               if (parts_.observer != nullptr) parts_.observer->record_damaged(key);
             },
-            world_.log, world_.metrics,
-            [this](Token token, WallTime expires) { sweeper_.stored(token, expires); })),
+            world_.log, world_.metrics, &sweeper_)),
         hints_(world_),
         minter_(world_, hints_, identity.id, epochs_),
         latencies_(world_.options.latency_half_life()),
@@ -48,10 +47,14 @@ class StoreReplication final : public Replication {
                  [this](WriteRequest request, std::function<void(WriteReply)> done) {
                    coordinator_.coordinate_here(std::move(request), std::move(done));
                  }),
-        retry_timer_(world_.loop) {}
+        retry_timer_(world_.loop) {
+    // A new hint copies the other hints of its key.
+    minter_.on_mint = [this] { sweeper_.note_unsettled(); };
+  }
 
   Replica& replica() override { return *replica_; }
   HintLog& hints() override { return hints_; }
+  Sweeper& sweeper() override { return sweeper_; }
   Coordinator& coordinator() override { return coordinator_; }
   NodeLatencies latencies() const override { return latencies_.latencies(); }
   std::uint64_t served() const override { return latencies_.served_count(); }

@@ -23,6 +23,7 @@ class Replication {
   virtual ~Replication() = default;
   virtual Replica& replica() = 0;
   virtual HintLog& hints() = 0;
+  virtual Sweeper& sweeper() = 0;
   virtual Coordinator& coordinator() = 0;
   // As measured up to now.
   virtual NodeLatencies latencies() const = 0;

@@ -104,6 +104,9 @@ class Client {
   // What changes at the moment.
   Result<RingChange> ring_change();
   Result<Gathered<RingEvent>> ring_history();
+  // Has the tombstones that are older than purge.after erased, and answers at once. To wait, call
+  // it again with the `target_ms` of the answer, until `erased_to_ms` has reached that.
+  Result<PurgeStatus> purge(std::int64_t target_ms = 0);
   // Concerns only the node that answers. Error Refused: it does not allow faults.
   Result<std::vector<FaultRow>> faults();
   // Its id; 0 for a pause. InvalidArgument, Overloaded, Refused: nothing changed.

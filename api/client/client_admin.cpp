@@ -184,6 +184,16 @@ Result<RingPlan> Client::change_ring(RingOrder order) {
   return thread_->admin<RingPlan>(std::move(question), std::nullopt, true, Purpose::Change);
 }
 
+Result<PurgeStatus> Client::purge(std::int64_t target_ms) {
+  return thread_->admin<PurgeStatus>([target_ms](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.purgeRequest();
+    request.setTargetMs(target_ms);
+    request.setTimeoutMs(timeout_ms);
+    return ask<PurgeStatus>(std::move(request),
+                            [](auto& in) { return read_struct(in.getStatus()); });
+  });
+}
+
 Result<RingChange> Client::ring_change() {
   return thread_->admin<RingChange>([](AdminClient admin, std::uint32_t timeout_ms) {
     auto request = admin.ringChangeRequest();

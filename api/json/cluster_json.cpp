@@ -24,7 +24,18 @@ Json status_json(const client::ClusterStatus& status) {
   return {{"nodes", std::move(nodes)},         {"ring_digest", status.ring_digest},
           {"views_agree", status.views_agree}, {"cluster", status.cluster_name},
           {"cluster_id", status.cluster_id},   {"spreads_over_racks", status.spreads_over_racks},
-          {"no_answer", status.no_answer},     {"waiting", waiting_json(status.waiting)}};
+          {"no_answer", status.no_answer},     {"waiting", waiting_json(status.waiting)},
+          {"purge", purge_json(status.purge)}};
+}
+
+Json purge_json(const client::PurgeStatus& status) {
+  const bool is_held_up = !status.held_up_by.empty();
+  return {
+      {"erased_to", status.erased_to_ms > 0 ? Json(rfc3339_text({status.erased_to_ms})) : Json()},
+      {"running", status.running},
+      {"held_up_by", is_held_up ? Json(status.held_up_by) : Json()},
+      {"reason", is_held_up ? Json(status.reason) : Json()},
+      {"old_disks", status.old_disks}};
 }
 
 Json waiting_json(const std::vector<client::WaitingRow>& waiting) {

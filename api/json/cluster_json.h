@@ -9,6 +9,7 @@
 namespace parley::api {
 
 Json status_json(const client::ClusterStatus& status);
+Json purge_json(const client::PurgeStatus& status);
 Json waiting_json(const std::vector<client::WaitingRow>& waiting);
 Json inspect_json(const client::InspectResult& result);
 Json endpoints_json(const std::vector<client::ReplicaAddress>& replicas);

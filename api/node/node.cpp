@@ -13,6 +13,7 @@
 #include "api/node/ring_history.h"
 #include "api/node/ring_removal.h"
 #include "api/node/seed_book.h"
+#include "api/node/self_description.h"
 #include "api/node/store_state_keeper.h"
 #include "api/server/change_plan.h"
 #include "api/server/client_listener.h"
@@ -21,6 +22,7 @@
 #include "api/server/fault_desk.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
+#include "repair/purge/purge.h"
 #include "repair/repair.h"
 #include "replication/replication.h"
 #include "runtime/rpc/rpc.h"
@@ -86,6 +88,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
  private:
   Status build();
   Status build_floors();
+  Status build_purge();
   Status build_face();
   KvWorld kv_world() const;
   void fail(const Error& error);
@@ -96,11 +99,11 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void begin_entry();
   void begin_serving();
   void count();
-  membership::NodeRecord self_record() const;
   membership::ViewPtr view() const { return gossiper_ ? gossiper_->view() : nullptr; }
   // What clients and coordinators go by: nullptr while this node's copies must count for nothing.
   membership::ViewPtr serving_view() const {
-    return identity_.rebuilding || failed_ || gossiper_->may_run_twice() ? nullptr : view();
+    const bool is_old = identity_.rebuilding || (purge_ && purge_->has_old_disk());
+    return is_old || failed_ || gossiper_->may_run_twice() ? nullptr : view();
   }
   bool misses_members() const;
   ConnectionRoom room() const;
@@ -139,6 +142,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<membership::Gossiper> gossiper_;
   std::unique_ptr<replication::Replication> replication_;
   std::unique_ptr<repair::Repair> repair_;
+  std::unique_ptr<repair::Purge> purge_;
   std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
   std::unique_ptr<EarlierPlace> earlier_;  // null: no other process can have this disk
   std::unique_ptr<Takers> takers_;
@@ -153,20 +157,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   runtime::Timer drain_timer_;
   Lifetime lifetime_;
 };
-
-membership::NodeRecord WiredNode::self_record() const {
-  membership::NodeRecord self;
-  self.node = identity_.node;
-  self.generation = identity_.generation;
-  self.address = config_.reached_at().address;
-  self.client_port = config_.client_port;
-  self.peer_port = config_.reached_at().port;
-  self.http_port = config_.http_port;
-  self.rack = config_.rack;
-  self.dc = config_.dc;
-  self.serves = !identity_.rebuilding;
-  return self;
-}
 
 void WiredNode::fail(const Error& error) {
   stopping_ = failed_ = true;
@@ -270,7 +260,7 @@ Status WiredNode::build_floors() {
   if (!rpc.ok()) return rpc.error();
   rpc_ = std::move(*rpc);
   membership::GossiperStart start;
-  start.self = self_record();
+  start.self = own_record(config_, identity_);
   start.state = keeper_.stored();
   start.cluster_name = config_.cluster;
   start.seeds_now = [this] { return seeds_.now(); };
@@ -282,7 +272,9 @@ Status WiredNode::build_floors() {
   start.conflict_rule = config_.conflict_rule;
   start.ended_well = identity_.ended_well;
   start.settled = identity_.settled;
-  start.has_records = [this] { return store_->holds_data(); };
+  start.has_records = [this] {
+    return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;
+  };
   start.in_doubt = lifetime_.guard([this](Generation later) { doubt(later); });
   start.writes_under_way = [this] {
     return replication_ && replication_->coordinator().writes_in_flight() > 0;
@@ -323,6 +315,28 @@ Status WiredNode::build_floors() {
   change_ = std::make_unique<OwnChange>(OwnChangeWorld{
       loop_, *rpc_, *gossiper_, *takers_, replication_->hints(), log_,
       [this] { return replication_->coordinator().writes_here() > 0; }, leave_for_good});
+  return build_purge();
+}
+
+Status WiredNode::build_purge() {
+  const auto stored = repair::PurgeState::of(*store_);
+  if (!stored) return stored.error();
+  repair::PurgeWorld world{
+      config_.purge,
+      loop_,
+      *rpc_,
+      *store_,
+      *replication_,
+      *repair_,
+      [this] { return view(); },
+      [this] { return serving_view() != nullptr; },
+      [this](auto done) {
+        if (!failed_) rebuild_mark_.begin(identity_.generation, std::move(done));
+      },
+      [this](const Error& why) { refused({.error = why, .begins_again = true}); },
+      log_.on_floor("repair"),
+      metrics_};
+  purge_ = std::make_unique<repair::Purge>(std::move(world), *stored);
   return Done{};
 }
 
@@ -340,7 +354,8 @@ Status WiredNode::build_face() {
        [this](const std::vector<NodeId>& lost, RingWord word, auto done) {
          removal_->heed(lost, word, std::move(done));
        },
-       [this] { return takers_->taken(0); }, [this] { return history_->events(); }}});
+       [this] { return takers_->taken(0); }, [this] { return history_->events(); }},
+      purge_.get()});
   auto clients = ClientListener::open({config_.listen, config_.client_port}, kv_world(), *admin_,
                                       network_, log_, metrics_, [this] { return room(); });
   if (!clients.ok()) return clients.error();
@@ -404,35 +419,19 @@ std::optional<std::string> WiredNode::not_ready() const {
   if (!gossiper_) return "this node is starting";
   const std::string awaited = gossiper_->waiting_for();
   if (!view()) return awaited.empty() ? "this node is starting" : "it waits for " + awaited;
+  if (purge_->has_old_disk()) return purge_->old_disk_state();
   if (identity_.rebuilding) return entry_ ? entry_->state() : "this node is starting";
   if (gossiper_->may_run_twice()) return earlier_ ? earlier_->state() : "this node is starting";
   return std::nullopt;
 }
 
 client::NodeInfo WiredNode::info() const {
-  client::NodeInfo info;
-  info.node = to_text(identity_.node);
-  info.address = config_.reached_at().address;
-  info.version = PARLEY_VERSION;
-  info.cluster_name = config_.cluster;
-  info.rack = config_.rack;
-  if (const auto current = view()) {
-    info.cluster_id = to_text(current->cluster);
-    // Not always what was asked for (GossiperDriver::keep_rack).
-    if (const auto* self = current->find(identity_.node)) info.rack = self->record.rack;
-  }
+  client::NodeInfo info = own_info(config_, identity_, view());
   info.storage_id = to_text(replication_->replica().storage_id());
-  info.data_dir = config_.data_dir;
-  info.client_port = config_.client_port;
-  info.peer_port = config_.peer_port;
-  info.http_port = config_.http_port;
-  info.generation = identity_.generation;
   info.uptime_ms = static_cast<std::uint64_t>(to_millis(loop_.now() - begun_));
   info.load_bytes = store_->bytes_on_disk();
   for (const auto& [target, totals] : replication_->hints().totals()) info.hints += totals.hints;
-  info.dc = config_.dc;
   info.ready = not_ready().value_or("ready");
-  info.options = config_.option_values();
   info.work = work_rows(metrics_);
   return info;
 }
@@ -442,6 +441,7 @@ void WiredNode::view_changed(const membership::ViewPtr& view) {
   history_->view_changed();
   change_->view_changed();
   removal_->view_changed();
+  purge_->view_changed();
   if (announced_ || stopping_ || !serving_view()) return;
   announced_ = true;
   doors_->open_usual(*view);

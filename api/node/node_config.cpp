@@ -8,11 +8,11 @@
 namespace parley::api {
 
 std::vector<OptionGroup*> NodeConfig::groups() {
-  return {&serve, &rpc, &membership, &replication, &repair, &storage};
+  return {&serve, &rpc, &membership, &replication, &repair, &purge, &storage};
 }
 
 std::vector<const OptionGroup*> NodeConfig::groups() const {
-  return {&serve, &rpc, &membership, &replication, &repair, &storage};
+  return {&serve, &rpc, &membership, &replication, &repair, &purge, &storage};
 }
 
 std::vector<std::pair<std::string, std::string>> NodeConfig::option_values() const {

@@ -55,6 +55,7 @@ struct NodeConfig {
   membership::MembershipOptions membership;
   replication::ReplicationOptions replication;
   repair::RepairOptions repair;
+  repair::PurgeOptions purge;
   storage::StoreOptions storage;
 
   NodeConfig() = default;

@@ -1,12 +1,14 @@
 #include "api/node/node_store.h"
 
 #include "api/node/node_identity.h"
+#include "repair/purge/purge_state.h"
 #include "replication/version/summary.h"
 #include "ring/ring.h"
 
 namespace parley::api {
+namespace {
 
-Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config, StoreStart start,
+Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config, StoreStart start,
                                                         runtime::Loop& loop, const Logger& log,
                                                         MetricRegistry& metrics) {
   start.settings.summarize = replication::summary_of;
@@ -46,6 +48,31 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
                                {"old_file", report->set_aside}});
   if (start.salvaged) start.salvaged(*report);
   return open();
+}
+
+}  // namespace
+
+Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config, StoreStart start,
+                                                        runtime::Loop& loop, const Logger& log,
+                                                        MetricRegistry& metrics) {
+  const MetricRegistry before = metrics;
+  auto store = open_or_salvage(config, start, loop, log, metrics);
+  if (!store) return store;
+  auto purge = repair::PurgeState::of(**store);
+  if (!purge || !purge->sets_aside) return store;
+  store->reset();
+  metrics = before;
+  purge->sets_aside = false;
+  const auto report =
+      storage::empty_directory({config.data_dir, start.settings, ring::token_of, start.progress},
+                               [&](storage::NamedValues& named) {
+                                 named[repair::PurgeState::kName] = purge->encode();
+                                 mark_forgetful(named);
+                               });
+  if (!report) return report.error();
+  log.warn("purge.old_disk_set_aside", {{"folder", report->set_aside}});
+  start.damage.reset();
+  return open_or_salvage(config, start, loop, log, metrics);
 }
 
 }  // namespace parley::api

@@ -30,6 +30,16 @@ struct WaitingRow {
   std::string waits_for;  // as its own log says it
   bool operator==(const WaitingRow&) const = default;
 };
+// Times are milliseconds since 1970.
+struct PurgeStatus {
+  std::int64_t erased_to_ms = 0;  // all nodes that answered have erased the tombstones up to here
+  std::int64_t target_ms = 0;     // of Client::purge(): where it is to get
+  bool running = false;
+  // If a purge is needed: the member that it waits for, and why, as in "it is down".
+  std::string held_up_by = {}, reason = {};
+  // Members that went on with a disk from before a purge lately, so deleted keys may return.
+  std::vector<std::string> old_disks = {};
+};
 struct ClusterStatus {
   std::vector<StatusRow> nodes;
   std::string ring_digest;
@@ -40,6 +50,7 @@ struct ClusterStatus {
   std::vector<std::string> no_answer;
   bool spreads_over_racks = false;  // replicas of a key, as far as there are racks
   std::vector<WaitingRow> waiting;  // as far as the nodes that answered know
+  PurgeStatus purge = {};
 };
 // What the nodes said that are up and answered in time, and the addresses of those that did not.
 template <typename Row>

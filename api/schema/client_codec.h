@@ -99,6 +99,8 @@ RingRow read_struct(schema::RingInfo::Row::Reader in);
 void write_struct(const InspectRow& in, schema::InspectResult::Row::Builder out);
 InspectRow read_struct(schema::InspectResult::Row::Reader in);
 
+void write_struct(const PurgeStatus& in, schema::PurgeStatus::Builder out);
+PurgeStatus read_struct(schema::PurgeStatus::Reader in);
 void write_struct(const ClusterStatus& in, schema::ClusterStatus::Builder out);
 void write_struct(const RingInfo& in, schema::RingInfo::Builder out);
 void write_struct(const ReplicaAddress& in, schema::ReplicaAddress::Builder out);

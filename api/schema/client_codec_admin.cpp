@@ -104,9 +104,24 @@ InspectRow read_struct(schema::InspectResult::Row::Reader in) {
   return out;
 }
 
+void write_struct(const PurgeStatus& in, schema::PurgeStatus::Builder out) {
+  out.setErasedToMs(in.erased_to_ms);
+  out.setTargetMs(in.target_ms);
+  out.setRunning(in.running);
+  out.setHeldUpBy(text_for(in.held_up_by));
+  out.setReason(text_for(in.reason));
+  write_texts(in.old_disks, out.initOldDisks(static_cast<unsigned>(in.old_disks.size())));
+}
+
+PurgeStatus read_struct(schema::PurgeStatus::Reader in) {
+  return {in.getErasedToMs(),        in.getTargetMs(),        in.getRunning(),
+          text_of(in.getHeldUpBy()), text_of(in.getReason()), read_texts(in.getOldDisks())};
+}
+
 void write_struct(const ClusterStatus& in, schema::ClusterStatus::Builder out) {
   write_rows(in.nodes, out.initNodes(static_cast<unsigned>(in.nodes.size())));
   out.setRingDigest(text_for(in.ring_digest));
+  write_struct(in.purge, out.initPurge());
   out.setViewsAgree(in.views_agree);
   out.setClusterName(text_for(in.cluster_name));
   out.setClusterId(text_for(in.cluster_id));
@@ -119,6 +134,7 @@ ClusterStatus read_struct(schema::ClusterStatus::Reader in) {
   ClusterStatus out;
   out.nodes = read_rows<StatusRow>(in.getNodes());
   out.ring_digest = text_of(in.getRingDigest());
+  out.purge = read_struct(in.getPurge());
   out.views_agree = in.getViewsAgree();
   out.cluster_name = text_of(in.getClusterName());
   out.cluster_id = text_of(in.getClusterId());

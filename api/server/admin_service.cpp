@@ -228,6 +228,15 @@ kj::Promise<void> AdminService::ringChange(RingChangeContext context) {
       });
 }
 
+kj::Promise<void> AdminService::purge(PurgeContext context) {
+  return answer_later<client::PurgeStatus>(
+      context,
+      [this](auto in, auto done) {
+        admin_.purge({in.getTargetMs()}, timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initStatus()); });
+}
+
 kj::Promise<void> AdminService::ringHistory(RingHistoryContext context) {
   return answer_later<client::Gathered<client::RingEvent>>(
       context,

@@ -32,6 +32,7 @@ class AdminService final : public Cancellable<schema::Admin> {
   kj::Promise<void> latencies(LatenciesContext context) override;
   kj::Promise<void> changeRing(ChangeRingContext context) override;
   kj::Promise<void> ringChange(RingChangeContext context) override;
+  kj::Promise<void> purge(PurgeContext context) override;
   kj::Promise<void> ringHistory(RingHistoryContext context) override;
 
  private:

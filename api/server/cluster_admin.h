@@ -54,6 +54,7 @@ class ClusterAdmin {
   // What changes at the moment, and the rings that there were. See change_report.h.
   virtual void ring_change(Duration timeout, Done<client::RingChange> done) = 0;
   virtual void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) = 0;
+  virtual void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) = 0;
   // What this node has measured.
   virtual Result<client::NodeLatencies> latencies() = 0;
 };

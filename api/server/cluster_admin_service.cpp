@@ -7,7 +7,9 @@
 #include "api/server/change_report.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/conflict_scan.h"
+#include "api/server/purge_status.h"
 #include "base/check.h"
+#include "repair/purge/purge.h"
 #include "replication/replica_plan.h"
 
 namespace parley::api {
@@ -216,15 +218,17 @@ void ClusterAdminService::status(Duration timeout, Done<client::ClusterStatus> d
     std::vector<std::string> silent;
     std::vector<client::WaitingRow> waiting;
     std::optional<PeerAnswers<std::vector<PeerHintTotal>>> hints;
+    std::optional<client::PurgeStatus> purge;
   };
   const auto both = std::make_shared<Both>();
   const auto finish = [this, view = *view, both, done = std::move(done)] {
-    if (!both->loads || !both->hints) return;
+    if (!both->loads || !both->hints || (world_.purge != nullptr && !both->purge)) return;
     client::ClusterStatus out = status_of(*view, *both->hints);
     const auto silent = silent_of(*view, *both->hints);
     std::set_union(silent.begin(), silent.end(), both->silent.begin(), both->silent.end(),
                    std::back_inserter(out.no_answer));
     out.waiting = both->waiting;
+    if (both->purge) out.purge = *both->purge;
     done(std::move(out));
   };
   rounds_.ask<PeerLoad>(**view, Verb::PeerLoad, {}, patience, decode_load_reply,
@@ -243,6 +247,28 @@ void ClusterAdminService::status(Duration timeout, Done<client::ClusterStatus> d
         both->hints = std::move(answers);
         finish();
       });
+  if (world_.purge == nullptr) return;
+  world_.purge->survey(*view, patience, lifetime_.guard([this, both, finish](const auto& survey) {
+    both->purge = purge_status(survey, world_.purge->is_asked_for());
+    finish();
+  }));
+}
+
+void ClusterAdminService::purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) {
+  const auto view = ready_view();
+  if (!view) return fail_later(std::move(done), view.error());
+  auto then = [this, target, done = std::move(done)](const repair::PurgeSurvey& survey) {
+    client::PurgeStatus out = purge_status(survey, true);
+    if (survey.holdup && survey.holdup->needs_upgrade) {
+      return done(Error{ErrorCode::Unsupported,
+                        "nothing is purged because of " + out.held_up_by + ": " + out.reason});
+    }
+    out.target_ms =
+        std::min(target.millis > 0 ? target : survey.max_horizon, survey.max_horizon).millis;
+    if (survey.horizon.millis < out.target_ms) world_.purge->ask_for({out.target_ms});
+    done(std::move(out));
+  };
+  world_.purge->survey(*view, short_question(timeout), lifetime_.guard(std::move(then)));
 }
 
 Result<client::RingInfo> ClusterAdminService::ring() {

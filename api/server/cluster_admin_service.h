@@ -21,6 +21,10 @@
 #include "runtime/rpc/rpc.h"
 #include "storage/store.h"
 
+namespace parley::repair {
+class Purge;
+}
+
 namespace parley::api {
 
 struct ClusterAdminWorld {
@@ -34,6 +38,7 @@ struct ClusterAdminWorld {
   std::function<client::NodeInfo()> self;
   FaultDesk* faults;  // null: not allowed
   RingWorld ring = {};
+  repair::Purge* purge = nullptr;  // null: the status leaves it out
 };
 
 class ClusterAdminService final : public ClusterAdmin {
@@ -66,6 +71,7 @@ class ClusterAdminService final : public ClusterAdmin {
                    Done<client::RingPlan> done) override;
   void ring_change(Duration timeout, Done<client::RingChange> done) override;
   void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) override;
+  void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) override;
 
  private:
   void serve_peers();

@@ -1,5 +1,5 @@
-// DueSlots: for each slot, a time before which none of its values expires. That spares the table an
-// index by time, and takes 256 KiB however many keys there are. Pure.
+// DueSlots: for each slot, a time before which nothing is to be done there. That spares the table
+// an index by time, and takes 256 KiB however many keys there are. Pure.
 #pragma once
 
 #include <algorithm>
@@ -24,6 +24,11 @@ class DueSlots {
     const auto second = static_cast<std::uint32_t>(
         std::clamp<std::int64_t>((expires.millis + 999) / 1000, 0, kNone));
     for (std::size_t i = slots.first; i <= slots.last; ++i) due_[i] = std::min(due_[i], second);
+  }
+
+  std::optional<WallTime> earliest() const {
+    const std::uint32_t second = std::ranges::min(due_);
+    return second == kNone ? std::nullopt : std::optional(WallTime{std::int64_t{second} * 1000});
   }
 
   // The next neighbouring slots that are due at `time`, which are then due no more. Whoever takes

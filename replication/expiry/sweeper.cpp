@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "replication/version/expiry.h"
+#include "replication/version/deleted.h"
 #include "storage/holding_decide.h"
 
 namespace parley::replication {
@@ -18,29 +18,50 @@ constexpr std::size_t kMaxSweepUpdates = 256, kLargeRecordWeight = 16;
 
 Sweeper::Sweeper(const ReplicationWorld& world)
     : world_(world),
+      unseen_since_(world.store.holds_data() ? world.loop.wall() : kNeverPurged),
       is_marked_(world.store.named(kSweepMark).has_value()),
       expired_(world.metrics, "expired_values_total",
                "Expired values whose bytes this node has dropped."),
+      purged_(world.metrics, "purged_records_total", "Tombstones that this node has erased."),
       timer_(world.loop) {
-  if (is_marked_) start();
+  if (is_marked_) stored(0, {.expires = WallTime{1}});
 }
 
-// Also the first value has everything swept, since a crash may have lost an earlier mark.
 void Sweeper::start() {
-  due_.emplace().lower(DueSlots::kAll, {});
-  world_.store.when_surveyed(alive_.guard([this] { step_after(kSweepIdlePause); }));
-  mark_store();
+  if (std::exchange(is_started_, true)) return;
+  world_.store.when_surveyed(alive_.guard([this] { step_after(kSweepBusyPause); }));
+}
+
+void Sweeper::horizon_changed() {
+  start();
+  if (timer_.pending()) step_after(kSweepBusyPause);
+}
+
+DueSlots& Sweeper::tombstones() { return tombstones_ ? *tombstones_ : tombstones_.emplace(); }
+
+WallTime Sweeper::oldest_tombstone() const {
+  const auto known = tombstones_ ? tombstones_->earliest() : std::nullopt;
+  return std::min(unseen_since_, known.value_or(kNeverPurged));
 }
 
 void Sweeper::mark_store() {
-  if (std::exchange(is_marked_, true)) return;
+  if (!expiring_ || std::exchange(is_marked_, true)) return;
   world_.store.put_named(kSweepMark, "1",
                          alive_.guard([this](const Status& kept) { is_marked_ = kept.ok(); }));
 }
 
-void Sweeper::stored(Token token, WallTime expires) {
-  if (!due_) start();
-  if (expires != kNoExpiry) due_->lower({slot_of(token), slot_of(token)}, expires);
+void Sweeper::stored(Token token, const SweepTimes& times) {
+  const DueSlots::Range slot{slot_of(token), slot_of(token)};
+  if (times.purge != kNeverPurged) {
+    tombstones().lower(slot, {times.purge.millis / 1000 * 1000});
+    has_missed_ = has_missed_ || times.purge <= purge_numbers().horizon;
+  }
+  if (times.expires == kNoExpiry) return;
+  if (expiring_) return expiring_->lower(slot, times.expires);
+  // Also the first value has everything swept, since a crash may have lost an earlier mark.
+  expiring_.emplace().lower(DueSlots::kAll, {});
+  mark_store();
+  start();
 }
 
 // What had expired by then may be dropped.
@@ -59,13 +80,31 @@ void Sweeper::step_after(Duration pause) {
 void Sweeper::step() {
   mark_store();
   if (updates_in_flight_ > kMaxSweepUpdates / 2) return step_after(kSweepBusyPause);
-  const auto time = cutoff();
-  if (!time) return step_after(kSweepIdlePause);
   if (last_slot_) return list();
-  const auto slots = due_->take(*time);
-  if (!slots) return step_after(kSweepIdlePause);
-  last_slot_ = slots->last;
-  after_ = {storage::kDefaultKeyspace, Token{slots->first} << 48, {}};
+  const WallTime horizon = purge_numbers().horizon;
+  if (!round_ && (std::exchange(has_missed_, false) || erased_to_ < horizon)) round_ = horizon;
+  if (round_) return step_of_purge(*round_);
+  const auto time = expiring_ ? cutoff() : std::nullopt;
+  const auto slots = expiring_ && time ? expiring_->take(*time) : std::nullopt;
+  slots ? begin_range(*slots) : step_after(kSweepIdlePause);
+}
+
+void Sweeper::step_of_purge(WallTime horizon) {
+  if (std::exchange(unseen_since_, kNeverPurged) != kNeverPurged)
+    tombstones().lower(DueSlots::kAll, {});
+  if (!is_round_listed_) {
+    if (const auto slots = tombstones().take(horizon)) return begin_range(*slots);
+  }
+  is_round_listed_ = updates_in_flight_ > 0;
+  if (is_round_listed_) return step_after(kSweepBusyPause);
+  round_.reset();
+  if (!has_missed_) erased_to_ = horizon;
+  step_after(has_missed_ ? kSweepIdlePause : kSweepBusyPause);
+}
+
+void Sweeper::begin_range(DueSlots::Range slots) {
+  last_slot_ = slots.last;
+  after_ = {storage::kDefaultKeyspace, Token{slots.first} << 48, {}};
   page_records_ = kMinSweepPage;
   // A write of Durability::Memory is told to stored() before listings show it.
   world_.store.after_commits(alive_.guard([this] { list(); }));
@@ -81,11 +120,11 @@ void Sweeper::list() {
 }
 
 void Sweeper::on_listed(const Result<std::vector<storage::ListedRecord>>& records) {
-  const auto time = cutoff();
-  if (!records || !time) return step_after(kSweepIdlePause);
+  const WallTime time = cutoff().value_or(WallTime{});
+  if (!records) return step_after(kSweepIdlePause);
   if (records->empty()) last_slot_.reset();
   std::size_t visited = 0;
-  while (visited < records->size() && visit((*records)[visited], *time)) ++visited;
+  while (visited < records->size() && visit((*records)[visited], time)) ++visited;
   page_records_ = std::clamp(2 * visited, kMinSweepPage, kMaxSweepPage);
   const auto rate = static_cast<std::int64_t>(world_.options.max_sweep_rate());
   next_listing_ = std::max(next_listing_, world_.loop.now() - kMaxSweepBurst) +
@@ -101,11 +140,27 @@ bool Sweeper::visit(const storage::ListedRecord& record, WallTime time) {
   auto set = VersionSet::decode(record.found.value);
   if (!set) return true;  // it is damaged, and whatever mends it is told to stored()
   // The summary of a large record has no values.
-  const bool is_large = set->value_bytes() == 0 || record.found.value.size() > 4_KiB;
-  if (drop_expired_values(*set, time) > 0)
-    drop_values(record.key, time, is_large ? kLargeRecordWeight : 1);
-  stored(record.key.token, first_expiry(*set));
+  const bool is_large =
+      !is_deleted(*set) && (set->value_bytes() == 0 || record.found.value.size() > 4_KiB);
+  const std::size_t weight = is_large ? kLargeRecordWeight : 1;
+  if (const WallTime purge = purge_time(*set); purge <= purge_numbers().horizon) {
+    erase(record, purge, weight);
+    return true;
+  }
+  if (drop_expired_values(*set, time) > 0) drop_values(record.key, time, weight);
+  stored(record.key.token, sweep_times(*set));
   return true;
+}
+
+void Sweeper::erase(const storage::ListedRecord& record, WallTime purge, std::size_t weight) {
+  updates_in_flight_ += weight;
+  world_.store.update(record.key, storage::EraseIf{record.found.digest}, storage::Durability::Fsync,
+                      alive_.guard([this, token = record.key.token, purge,
+                                    weight](const Result<storage::Updated>& erased) {
+                        updates_in_flight_ -= weight;
+                        if (erased && erased->changed) return purged_.add();
+                        stored(token, {.purge = purge});
+                      }));
 }
 
 void Sweeper::drop_values(const storage::RecordKey& key, WallTime time, std::size_t weight) {
@@ -122,7 +177,8 @@ void Sweeper::drop_values(const storage::RecordKey& key, WallTime time, std::siz
                       alive_.guard([this, token = key.token, time, weight,
                                     dropped](const Result<storage::Updated>& updated) {
                         updates_in_flight_ -= weight;
-                        if (!updated) return stored(token, time);  // for the next round
+                        if (!updated)
+                          return stored(token, {.expires = time});  // for the next round
                         expired_.add(*dropped);
                       }));
 }

@@ -1,9 +1,11 @@
-// Sweeper: turns this node's expired values into tombstones, which frees their bytes. Readers do
-// not depend on it. Every replica does that by itself and gets the same record, so it works while
-// others are down. It pauses unless most members' clocks agree with the own one.
+// Sweeper: gives back the room of what is gone. Readers do not depend on it.
 //
-// After a start, all slots are due once. A store that never had an expiring value is not swept.
-// A driver around DueSlots.
+// It turns expired values into tombstones. Every replica does that by itself and gets the same
+// record, so it works while others are down. That pauses unless most members' clocks agree with the
+// own one. It also erases the records that a purge has released, in one round for each horizon.
+//
+// After a start, all slots are due once. A store that has had neither an expiring value nor a purge
+// is not swept. A driver around DueSlots.
 #pragma once
 
 #include <optional>
@@ -11,36 +13,67 @@
 
 #include "base/lifetime.h"
 #include "replication/expiry/due_slots.h"
+#include "replication/version/purgeable.h"
 #include "replication/world.h"
 
 namespace parley::replication {
 
+// When a record needs the sweeper.
+struct SweepTimes {
+  WallTime expires = kNoExpiry, purge = kNeverPurged;
+  bool operator==(const SweepTimes&) const = default;
+};
+inline SweepTimes sweep_times(const VersionSet& set) {
+  return {first_expiry(set), purge_time(set)};
+}
+
 class Sweeper {
  public:
   explicit Sweeper(const ReplicationWorld& world);
-  // After a record has taken a value with this expiry time.
-  void stored(Token token, WallTime expires);
+  // After a record has changed.
+  void stored(Token token, const SweepTimes& times);
+
+  const runtime::PurgeNumbers& purge_numbers() const { return world_.rpc.fence().numbers(); }
+  void horizon_changed();
+  // The horizon up to which all records are erased.
+  WallTime erased_to() const { return erased_to_; }
+  // About when the oldest record here became a tombstone. Records that were not looked at since the
+  // start count as tombstones of that time.
+  WallTime oldest_tombstone() const;
+  // Counts what shows that old tombstones, or what they replaced, may still be travelling.
+  void note_unsettled() { ++unsettled_; }
+  std::uint64_t unsettled() const { return unsettled_; }
 
  private:
   void start();
   void mark_store();
+  DueSlots& tombstones();
   std::optional<WallTime> cutoff() const;
   void step();
+  void step_of_purge(WallTime horizon);
+  void begin_range(DueSlots::Range slots);
   void list();
   void on_listed(const Result<std::vector<storage::ListedRecord>>& records);
   bool visit(const storage::ListedRecord& record, WallTime time);
   void drop_values(const storage::RecordKey& key, WallTime time, std::size_t weight);
+  void erase(const storage::ListedRecord& record, WallTime purge, std::size_t weight);
   void step_after(Duration pause);
 
   const ReplicationWorld& world_;
-  std::optional<DueSlots> due_;    // nullopt: nothing has ever expired here
+  std::optional<DueSlots> expiring_, tombstones_;  // made when they are first needed
+  WallTime unseen_since_;                          // kNeverPurged: all records were looked at
+  std::optional<WallTime> round_;                  // the horizon of the round of erasing
+  bool is_round_listed_ = false;                   // it waits only for the disk
+  WallTime erased_to_{};
+  bool has_missed_ = false;        // a record up to the horizon needs another round
   std::optional<Slot> last_slot_;  // of the range that is being listed
   storage::RecordKey after_;       // where that listing goes on
   std::size_t page_records_ = 0;
   std::size_t updates_in_flight_ = 0;  // a large record counts as several
-  bool is_marked_ = false;
+  bool is_marked_ = false, is_started_ = false;
+  std::uint64_t unsettled_ = 0;
   Instant next_listing_{};
-  Counter expired_;
+  Counter expired_, purged_;
   runtime::Timer timer_;
   Lifetime alive_;
 };

@@ -3,6 +3,7 @@
 
 #include "replication/requests.h"
 #include "replication/version/expiry.h"
+#include "replication/version/purgeable.h"
 
 namespace parley::replication {
 
@@ -17,9 +18,15 @@ struct TouchDecision {
   VersionSet set;
 };
 
-inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& expiry,
-                                  WallTime now) {
+inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& expiry, WallTime now,
+                                  WallTime mark = {}) {
   TouchDecision out;
+  // A purge may be erasing these, even if this node's clock has gone back.
+  for (Sibling& one : read.siblings_to_edit()) {
+    if (purge_time(one) > mark) continue;
+    one.tombstone = true;
+    one.value.clear();
+  }
   std::vector<Sibling> live = live_siblings(read, now);
   out.found.values = static_cast<std::uint32_t>(live.size());
   for (const Sibling& one : live) out.found.had_expiry |= expiry_item(one).expires != kNoExpiry;
@@ -29,7 +36,7 @@ inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& ex
   if (touch == Touch::AndGet && live.size() > 1) return out;
   if (touch == Touch::AndGet && !live.empty()) out.found.value = std::move(live.front().value);
   out.step = has_passed(expires, now) ? TouchDecision::Step::Delete : TouchDecision::Step::Store;
-  touch_values(read, expires, now);
+  touch_values(read, expires, now, mark);
   out.set = std::move(read);
   return out;
 }

@@ -50,6 +50,9 @@ void StoreHintLog::add(const NodeId& target, const storage::RecordKey& key, Byte
   auto set = VersionSet::decode(encoded_set);
   if (!set) return refuse(set.error());
   if (set->empty()) return refuse({ErrorCode::InvalidArgument, "an empty version set as a hint"});
+  done = [then = std::move(done), work = world_.rpc.fence().token()](const Status& kept) {
+    then(kept);
+  };
   const std::size_t bytes = encoded_set.size();
   if (!sole) {
     const Status room = room_for(target, bytes);

@@ -55,6 +55,7 @@ StoreHintMinter::StoreHintMinter(const ReplicationWorld& world, StoreHintLog& hi
 void StoreHintMinter::mint(const NodeId& target, MintRequest request,
                            std::function<void(Result<Minted>)> done) {
   const storage::RecordKey key = request.key;
+  on_mint();
   hints_.find(key,
               alive_.guard([this, target, request = std::move(request), done = std::move(done)](
                                const Result<std::vector<storage::HintRow>>& rows) mutable {

@@ -17,6 +17,8 @@ class StoreHintMinter final : public HintMinter {
             std::function<void(Result<Minted>)> done) override;
   Result<Minted> mint_unkept(const MintRequest& request) override;
 
+  std::function<void()> on_mint = [] {};
+
  private:
   void mint_in_room(const NodeId& target, MintRequest request, VersionSet known,
                     std::function<void(Result<Minted>)> done);

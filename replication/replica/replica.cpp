@@ -5,9 +5,9 @@
 
 #include "base/lifetime.h"
 #include "base/prefetch.h"
+#include "replication/expiry/sweeper.h"
 #include "replication/version/deleted.h"
 #include "replication/version/epoch_lease.h"
-#include "replication/version/expiry.h"
 #include "replication/version/mint.h"
 #include "storage/holding_decide.h"
 
@@ -30,6 +30,7 @@ struct Mint {
   bool replaced = false;     // a damaged record
   Result<MintDecision> decision{undecided()};
   Bytes set = {};
+  SweepTimes times = {};
 
   void tell() {
     if (!minted) return;
@@ -66,6 +67,8 @@ struct Merge {
   int raises_left = kFloorRaisesMost;
   Result<MergeDecision> decision{undecided()};
   bool replaced = false;  // a damaged record
+  SweepTimes times = {};
+  bool brings_tombstone = false;  // that a purge under way is about
 
   // Frees what only another attempt would need, before the wait for the disk. The next merge then
   // takes this memory while the processor's caches have it.
@@ -82,13 +85,13 @@ class StoreReplica final : public Replica {
   StoreReplica(const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
                std::shared_ptr<EpochLease> epochs,
                std::function<void(const storage::RecordKey&)> met_damage, Logger log,
-               MetricRegistry& metrics, StoredExpiry stored_expiry)
+               MetricRegistry& metrics, Sweeper* sweeper)
       : store_(store),
         storage_id_(storage_id),
         epochs_(std::move(epochs)),
         limits_{options.siblings_most(), options.set_bytes_most()},
         met_damage_(std::move(met_damage)),
-        stored_expiry_(std::move(stored_expiry)),
+        sweeper_(sweeper),
         log_(log),
         damaged_replaced_(metrics, "replica_damaged_replaced_total",
                           "Damaged records replaced: mended from other owners, or given up and "
@@ -187,6 +190,7 @@ class StoreReplica final : public Replica {
       std::optional<Bytes> out;
       if (!mint->decision) return out;
       mint->replaced = replaced;
+      mint->times = sweep_times(mint->decision->set);
       mint->set = mint->decision->set.encode();
       if (!mint->decision->again) out = mint->set;
       mint->request.value.reset();  // it is in the set
@@ -218,8 +222,7 @@ class StoreReplica final : public Replica {
       return mint.stored(mint.decision.error());
     }
     if (mint.replaced) note_replaced(request.key);
-    if (request.expires != kNoExpiry && stored_expiry_)
-      stored_expiry_(request.key.token, request.expires);
+    note_times(request.key.token, mint.times);
     mint.tell();
     mint.stored(Done{});
   }
@@ -258,6 +261,10 @@ class StoreReplica final : public Replica {
     if (met_damage_ && !written_off_.contains(key)) met_damage_(key);
   }
 
+  void note_times(Token token, const SweepTimes& times) {
+    if (sweeper_ != nullptr && times != SweepTimes{}) sweeper_->stored(token, times);
+  }
+
   void note_replaced(const storage::RecordKey& key) {
     written_off_.erase(key);
     damaged_replaced_.add();
@@ -273,21 +280,17 @@ class StoreReplica final : public Replica {
     if (set->empty()) {
       return done(Error{ErrorCode::InvalidArgument, "an empty version set to merge", 0});
     }
-    if (const WallTime expires = first_expiry(*set); expires != kNoExpiry && stored_expiry_) {
-      done = [this, token = key.token, expires,
-              then = std::move(done)](const Result<storage::Updated>& updated) {
-        if (updated && updated->changed) stored_expiry_(token, expires);
-        then(updated);
-      };
-    }
     // The store has to see what a delete frees, so that record is read.
     if (is_deleted(*set)) {
       purpose = storage::Purpose::Delete;
     } else if (onto != 0 && may_replace_unread(*set, storage_id_) && spares_read(key, onto)) {
       return store_.replace(
           key, onto, std::move(encoded_set), durability,
-          alive_.guard([batch = merges_, done = std::move(done)](
-                           const Result<storage::Updated>& updated) { done(updated); }));
+          alive_.guard([this, batch = merges_, token = key.token, times = sweep_times(*set),
+                        done = std::move(done)](const Result<storage::Updated>& updated) {
+            note_times(token, times);
+            done(updated);
+          }));
     }
     submit(std::make_shared<Merge>(Merge{key, std::move(encoded_set), std::move(*set), durability,
                                          damage, merges_, std::move(still_owned), std::move(done),
@@ -295,13 +298,18 @@ class StoreReplica final : public Replica {
   }
 
   void submit(const std::shared_ptr<Merge>& merge) {
-    auto decide = [own = storage_id_, epochs = epochs_, merge](const storage::Found& found) {
+    const auto purge = sweeper_ != nullptr ? sweeper_->purge_numbers() : runtime::PurgeNumbers{};
+    auto decide = [own = storage_id_, epochs = epochs_, merge, horizon = purge.horizon,
+                   mark = purge.mark](const storage::Found& found) {
       const LocalState local = local_state(found, merge->on_damage);
-      merge->decision = decide_merge(local, merge->set, own, epochs->bounds());
+      merge->decision = decide_merge_after_purge(local, merge->set, own, *epochs, horizon);
       std::optional<Bytes> out;
       if (!merge->decision || !merge->decision->changed) return out;
       merge->replaced = local.condition != storage::Condition::Sound &&
                         found.condition != storage::Condition::Missing;
+      const VersionSet& result = merge->decision->as_it_came ? merge->set : merge->decision->set;
+      merge->times = sweep_times(result);
+      merge->brings_tombstone = has_new_tombstone(result, local.set, horizon, mark);
       // The bytes that came are canonical, so this equals encoding them.
       out = merge->decision->as_it_came ? std::move(merge->bytes) : merge->decision->set.encode();
       merge->decision->set = {};  // the store has it now
@@ -326,6 +334,8 @@ class StoreReplica final : public Replica {
     if (merge->decision->forgotten) return raise(*merge->decision->forgotten, merge);
     if (merge->replaced) note_replaced(merge->key);
     if (merge->decision->discarded) discarded_.add();
+    note_times(merge->key.token, merge->times);
+    if (merge->brings_tombstone) sweeper_->note_unsettled();
     merge->done(updated);
   }
 
@@ -352,7 +362,7 @@ class StoreReplica final : public Replica {
   const std::shared_ptr<EpochLease> epochs_;
   const MintLimits limits_;
   const std::function<void(const storage::RecordKey&)> met_damage_;
-  const StoredExpiry stored_expiry_;
+  Sweeper* const sweeper_;  // null: nothing expires or is purged
   std::set<storage::RecordKey> written_off_;
   std::shared_ptr<MergeBatch> merges_ = std::make_shared<MergeBatch>();  // that begin now
   std::uint64_t undone_before_ = 0;  // Store::undone() when a commit had room last
@@ -369,11 +379,9 @@ class StoreReplica final : public Replica {
 std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage::Store& store,
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
-                                      Logger log, MetricRegistry& metrics,
-                                      StoredExpiry stored_expiry) {
+                                      Logger log, MetricRegistry& metrics, Sweeper* sweeper) {
   return std::make_unique<StoreReplica>(options, store, storage_id, std::move(epochs),
-                                        std::move(met_damage), log, metrics,
-                                        std::move(stored_expiry));
+                                        std::move(met_damage), log, metrics, sweeper);
 }
 
 }  // namespace parley::replication

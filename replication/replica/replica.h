@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "replication/options.h"
 #include "replication/version/version.h"
+#include "runtime/rpc/fence.h"
 #include "storage/store.h"
 
 namespace parley::replication {
@@ -54,6 +55,8 @@ struct MintRequest {
   // stopped meanwhile must not write what was given up long ago. Empty: never.
   std::function<bool()> given_up = nullptr;
   WallTime expires = {};  // 0: never
+  Stamp written = 0;      // of what may be purged, unless it has the stamp of a last writer
+  runtime::WorkToken work = {};
 };
 
 class Replica {
@@ -113,9 +116,7 @@ class Replica {
   virtual void after_merges(std::function<void()> done) = 0;
 };
 
-// Told after a record has taken a value that expires at this time.
-using StoredExpiry = std::function<void(Token, WallTime)>;
-
+class Sweeper;
 class EpochLease;
 // All but `options` and `epochs` are borrowed for the Replica's life. Updates that wait in the
 // store when it ends hold the lease that they draw from. Mints answer NotReady until the
@@ -125,6 +126,6 @@ std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
                                       Logger log, MetricRegistry& metrics,
-                                      StoredExpiry stored_expiry = nullptr);
+                                      Sweeper* sweeper = nullptr);
 
 }  // namespace parley::replication

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/codec.h"
+#include "replication/version/purgeable.h"
 #include "replication/version/sent_write.h"
 
 namespace parley::replication {
@@ -87,10 +88,11 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now) {
   return out;
 }
 
-void touch_values(VersionSet& set, WallTime expires, WallTime now) {
+void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark) {
   for (Sibling& sibling : set.siblings_to_edit()) {
     if (!is_live(sibling, now)) continue;
-    set_expiry_item(sibling, {next_stamp(now, expiry_item(sibling).touched), expires});
+    set_expiry_item(sibling,
+                    {next_stamp(after_mark(now, mark), expiry_item(sibling).touched), expires});
   }
 }
 

@@ -19,7 +19,7 @@ inline constexpr WallTime kNoExpiry{};
 
 // Item 1 of a sibling. A sibling without it has these defaults.
 struct ExpiryItem {
-  Stamp touched = 0;
+  Stamp touched = 0;  // or written. Deletes have the item for this
   WallTime expires = kNoExpiry;
 };
 ExpiryItem expiry_item(const Sibling& sibling);
@@ -43,7 +43,7 @@ WallTime last_expiry(const VersionSet& set);
 std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now);
 
 // Gives every live value this expiry time.
-void touch_values(VersionSet& set, WallTime expires, WallTime now);
+void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark = {});
 // Turns the values that had expired at `time` into tombstones, and counts them.
 std::size_t drop_expired_values(VersionSet& set, WallTime time);
 

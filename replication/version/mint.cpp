@@ -7,6 +7,7 @@
 
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
+#include "replication/version/purgeable.h"
 #include "replication/version/sent_write.h"
 
 namespace parley::replication {
@@ -190,7 +191,8 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   MintDecision decision{*dot, std::move(local.set), false};
   decision.adds_only_dot = decision.set.context().covers(request.seen);
   Sibling sibling{*dot, !request.value, request.op, request.value.value_or(Bytes{})};
-  if (request.expires != kNoExpiry) set_expiry_item(sibling, {0, request.expires});
+  if (request.expires != kNoExpiry || request.written != 0)
+    set_expiry_item(sibling, {request.written, request.expires});
   if (request.last_writer) {
     const auto& [wall, seen] = *request.last_writer;
     sibling.stamp = next_stamp(wall, std::max(seen, decision.set.stamp()));
@@ -233,6 +235,23 @@ Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& in
   decision.changed = merged != local.set;
   decision.set = std::move(merged);
   return decision;
+}
+
+Result<MergeDecision> decide_merge_after_purge(const LocalState& local, const VersionSet& incoming,
+                                               const StorageId& own, EpochSource& epochs,
+                                               WallTime horizon) {
+  const bool is_missing = local.condition == storage::Condition::Missing && !local.replaced;
+  if (is_missing && purge_time(incoming) <= horizon) return MergeDecision{};
+  auto decision = decide_merge(local, incoming, own, epochs.bounds());
+  if (horizon.millis == 0 || !decision || local.replaced) return decision;
+  const std::optional<std::uint64_t> forgotten = decision->forgotten;
+  if (!forgotten) return decision;
+  const auto fresh = epochs.draw();
+  if (!fresh || *fresh <= *forgotten) return decision;
+  MergeDecision merged{true, false, false, local.set, std::nullopt};
+  merged.discarded = merged.set.merge(incoming);
+  merged.set.add_unused_dot({{own, make_epoch(*fresh, false)}, 1});
+  return merged;
 }
 
 }  // namespace parley::replication

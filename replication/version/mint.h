@@ -104,5 +104,11 @@ struct MergeDecision {
 // Error: Damaged (the record is).
 Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& incoming,
                                    const StorageId& own, const EpochBounds& bounds);
+// The same where records up to `horizon` are erased on purpose. Such a record is not stored again.
+// Own dots of one come back with old contexts all the time, so they do not raise the floor: the key
+// gets a fresh epoch instead, and only the highest one is ever continued.
+Result<MergeDecision> decide_merge_after_purge(const LocalState& local, const VersionSet& incoming,
+                                               const StorageId& own, EpochSource& epochs,
+                                               WallTime horizon);
 
 }  // namespace parley::replication

@@ -85,6 +85,8 @@ class VersionSet {
   const std::vector<Sibling>& siblings() const { return siblings_; }
   // For expiry.h. Dots and stamps must stay as they are.
   std::span<Sibling> siblings_to_edit() { return siblings_; }
+  // Adds a dot that no write has to the context.
+  void add_unused_dot(const Dot& dot) { context_.add(dot); }
   // Before expiry is applied: of a write that several nodes have minted only the one with the least
   // dot.
   std::vector<Sibling> visible() const;

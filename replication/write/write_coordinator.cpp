@@ -149,8 +149,9 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
   }
   // The clock may have jumped during the read.
   if (auto trouble = stamp_trouble(parts_.world, plan_, request)) return on_declined(*trouble);
-  touch_ = std::make_unique<TouchDecision>(
-      decide_touch(touch_read_->merged(), request.touch, request.expiry, parts_.world.loop.wall()));
+  touch_ = std::make_unique<TouchDecision>(decide_touch(touch_read_->merged(), request.touch,
+                                                        request.expiry, parts_.world.loop.wall(),
+                                                        parts_.world.rpc.fence().numbers().mark));
   const bool stays_as_it_is =
       request.expiry.is_never() && !touch_->found.had_expiry && plan_.required >= plan_.majority;
   if (touch_->step == TouchDecision::Step::Nothing || stays_as_it_is) {

@@ -32,10 +32,14 @@ class FramedRpc final : public Rpc {
       : context_(context),
         timeouts_(std::make_shared<RpcTimeouts>(context->loop)),
         server_(std::make_shared<RpcServer>(context)),
-        sweep_(context->loop) {}
+        sweep_(context->loop) {
+    context_->fence = shared_fence();
+    fence().on_changed = [this] { repeat_hellos(); };
+  }
   ~FramedRpc() override {
     context_->on_peer_broken = nullptr;
     context_->admits = nullptr;
+    fence().on_changed = nullptr;
     context_->own_commits = [] { return 0; };
     context_->heard_commits = nullptr;
     sweep_.cancel();
@@ -77,8 +81,7 @@ class FramedRpc final : public Rpc {
 
   void set_identity(const RpcIdentity& identity) override {
     context_->identity = identity;
-    server_->on_identity_changed();
-    for (const auto& [key, channel] : channels_) channel->on_identity_changed();
+    repeat_hellos();
   }
 
   void peer_recovered(const Endpoint& peer) override {
@@ -94,6 +97,11 @@ class FramedRpc final : public Rpc {
   }
 
  private:
+  void repeat_hellos() {
+    server_->on_identity_changed();
+    for (const auto& [key, channel] : channels_) channel->on_identity_changed();
+  }
+
   void schedule_sweep() {
     sweep_.after(context_->options.silence_max() / kTendsPerSilence, [this] { sweep(); });
   }

@@ -20,6 +20,7 @@
 #include "base/result.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
+#include "runtime/rpc/fence.h"
 #include "runtime/rpc/verb.h"
 
 namespace parley::runtime {
@@ -156,6 +157,14 @@ class Rpc {
   // Called when an established connection to or from a peer breaks, with the node at its end: a
   // reason to probe it now. Set once.
   virtual void on_peer_broken(std::function<void(NodeId, const Endpoint&)> observer) = 0;
+
+  Fence& fence() { return *fence_; }
+
+ protected:
+  const std::shared_ptr<Fence>& shared_fence() const { return fence_; }
+
+ private:
+  std::shared_ptr<Fence> fence_ = std::make_shared<Fence>();
 };
 
 // Connections of others that have not said who they are, as peers do at once. Past so many the

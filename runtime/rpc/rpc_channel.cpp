@@ -184,6 +184,7 @@ void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
   const auto self = shared_from_this();
   const auto kind = frame.header.kind;
   context_->hear_commits(link, frame.header);
+  context_->hear_purge(link.peer());
   const auto found = calls_.find(frame.header.request_id);
   if (kind == FrameKind::Request) {
     link.break_off(Error{ErrorCode::Unsupported, "a request came on a connection we dialled"});
@@ -193,6 +194,9 @@ void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
   if (kind == FrameKind::OneWay || found == calls_.end() || !found->second.sent) return;
   prefetch_parts(found->second.done);
   if (kind == FrameKind::Error) return finish(found->first, decode_error(frame.body));
+  if (context_->is_fenced_off(found->second.verb, link.peer())) {
+    return finish(found->first, Error{ErrorCode::NoAnswer, "the answer is from before a purge"});
+  }
   finish(found->first, Bytes(frame.body));
 }
 

@@ -60,11 +60,19 @@ struct RpcContext {
     own.channel = channel;
     own.silence_max = options.silence_max();
     own.nonce = identity.nonce;
+    own.purge = fence->numbers();
     return own;
   }
 
   // Of the life at the other end, if that is a member.
   void hear_commits(RpcLink& link, const FrameHeader& header) const;
+  void hear_purge(const Hello& peer) const {
+    if (!fence->is_behind(peer.purge) || !fence->on_behind) return;
+    if (peer.cluster == identity.cluster && is_member(peer, false)) fence->on_behind(peer.purge);
+  }
+  bool is_fenced_off(Verb verb, const Hello& peer) const {
+    return !fence->lets_pass(peer.purge) && is_fenced(verb);
+  }
   bool is_member(const Hello& peer, bool asks) const {
     return !admits || admits(peer.life(), asks);
   }
@@ -80,6 +88,7 @@ struct RpcContext {
   std::uint64_t next_request_id = 1;
   std::size_t unnamed_most = kUnnamedMost;
   std::function<void(NodeId, const Endpoint&)> on_peer_broken;
+  std::shared_ptr<Fence> fence;
   Rpc::Admits admits;
   std::function<std::uint64_t()> own_commits = [] { return 0; };
   Rpc::HeardCommits heard_commits;

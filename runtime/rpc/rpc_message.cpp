@@ -17,6 +17,20 @@ constexpr Duration kSilenceMost = 60s;  // of rpc.silence_timeout
 
 }  // namespace
 
+void write_purge_numbers(ByteWriter& out, const PurgeNumbers& numbers) {
+  out.number(numbers.stage);
+  out.number(numbers.fence);
+  out.number(static_cast<std::uint64_t>(numbers.mark.millis));
+  out.number(static_cast<std::uint64_t>(numbers.horizon.millis));
+}
+
+PurgeNumbers read_purge_numbers(ByteReader& in) {
+  const auto time = [&in] {
+    return WallTime{static_cast<std::int64_t>(in.number<std::uint64_t>())};
+  };
+  return {in.number<std::uint64_t>(), in.number<std::uint64_t>(), time(), time()};
+}
+
 Bytes encode_hello(const Hello& hello) {
   ByteWriter out;
   out.raw(kHelloMagic);
@@ -30,6 +44,7 @@ Bytes encode_hello(const Hello& hello) {
   out.number(hello.listens_at.port);
   out.number(static_cast<std::uint32_t>(to_millis(hello.silence_max)));
   out.number(hello.nonce);
+  if (hello.purge != PurgeNumbers{}) write_purge_numbers(out, hello.purge);
   return out.take();
 }
 
@@ -56,6 +71,7 @@ Result<Hello> decode_hello(ByteView body) {
   hello.silence_max =
       std::min<Duration>(std::chrono::milliseconds(in.number<std::uint32_t>()), kSilenceMost);
   if (in.left() >= sizeof hello.nonce) hello.nonce = in.number<std::uint64_t>();
+  if (in.left() >= 4 * sizeof(std::uint64_t)) hello.purge = read_purge_numbers(in);
   const bool sane = in.ok() && node && cluster && channel <= 1 && !node->is_nil() &&
                     hello.cluster_name.size() <= kNameMost && address.size() <= kAddressMost &&
                     canonical;

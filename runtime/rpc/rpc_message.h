@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/codec.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "runtime/rpc/rpc.h"
@@ -22,6 +23,7 @@ struct Hello {
   Channel channel = Channel::Foreground;
   Duration silence_max{};   // its own, in whole milliseconds
   std::uint64_t nonce = 0;  // RpcIdentity::nonce; earlier versions tell none
+  PurgeNumbers purge = {};  // left out until the first purge
   PeerLife life() const { return {node, generation, nonce, listens_at}; }
   bool operator==(const Hello&) const = default;
 };
@@ -33,6 +35,9 @@ Bytes encode_hello(const Hello& hello);
 // Unsupported for another protocol or version, InvalidArgument for damage. Bytes after the known
 // fields are a later version's and ignored.
 Result<Hello> decode_hello(ByteView body);
+
+void write_purge_numbers(ByteWriter& out, const PurgeNumbers& numbers);
+PurgeNumbers read_purge_numbers(ByteReader& in);
 
 Bytes encode_error(const Error& error);
 // What cannot be read is an Internal error that says so.

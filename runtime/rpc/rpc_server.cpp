@@ -25,7 +25,8 @@ class Ticket {
       : context_(std::move(context)),
         link_(std::move(link)),
         outstanding_(std::move(outstanding)),
-        request_(request) {
+        request_(request),
+        work_(is_fenced(request.verb) ? context_->fence->token() : nullptr) {
     ++*outstanding_;
     ++context_->metrics.serving_now;
   }
@@ -70,6 +71,7 @@ class Ticket {
   const std::weak_ptr<RpcLink> link_;
   std::shared_ptr<std::size_t> outstanding_;  // null: answered
   const FrameHeader request_;
+  const WorkToken work_;
 };
 
 }  // namespace
@@ -129,6 +131,7 @@ void RpcServer::on_frame(RpcLink& link, const Frame& frame, Duration waited) {
   if (frame.header.kind == FrameKind::OneWay || found == links_.end()) return;
   const auto self = shared_from_this();
   context_->hear_commits(link, frame.header);
+  context_->hear_purge(link.peer());
   if (frame.header.kind != FrameKind::Request) {
     return link.break_off(Error{ErrorCode::Unsupported, "an answer came to no request"});
   }
@@ -170,6 +173,10 @@ Status RpcServer::admit(const Hello& caller, const FrameHeader& header, const Se
   }
   if (service->admission == Admission::Members && !context_->is_member(caller, true)) {
     return Error{ErrorCode::NotReady, "another process is the member whose id the caller has", 100};
+  }
+  if (context_->is_fenced_off(header.verb, caller)) {
+    return Error{ErrorCode::NotReady, "the request or one of the disks is from before a purge",
+                 100};
   }
   if (remaining <= Duration{0}) {
     context_->metrics.expired.add();

@@ -20,6 +20,7 @@ const char* to_text(Verb verb) {
     case Verb::InspectCopy: return "inspect_copy";
     case Verb::CoordinateExpiry: return "coordinate_expiry";
     case Verb::ListCopies: return "list_copies";
+    case Verb::Purge: return "purge";
     case Verb::SyncCompare: return "sync_compare";
     case Verb::SyncList: return "sync_list";
     case Verb::SyncFetch: return "sync_fetch";

@@ -33,6 +33,7 @@ enum class Verb : std::uint16_t {
   SyncFetch = 50,     // version sets of named keys
   SyncStore = 51,     // merge a batch of version sets
   DeliverHints = 52,  // merge a batch of hinted version sets
+  Purge = 53,         // a step of a purge, or a question about it
   // api/schema/peer_admin
   PeerHints = 64,         // hints kept there, by target
   PeerDropHints = 65,     // drop the hints kept there for a target, or all
@@ -44,6 +45,11 @@ enum class Verb : std::uint16_t {
   PeerConflicts = 72,     // keys of which it holds several live values, paged
   PeerRingHistory = 73,   // the rings that it has seen
 };
+
+// Whether the request or its answer speaks of a replica's records.
+constexpr bool is_fenced(Verb verb) {
+  return verb > Verb::CoordinatePut && verb < Verb::Purge && verb != Verb::CoordinateExpiry;
+}
 
 // A label for logs and metrics.
 const char* to_text(Verb verb);

@@ -79,7 +79,10 @@ void DataFiles::rename(const std::string& from, const std::string& to) const {
 }
 
 std::string DataFiles::current() const {
-  return exists(kSalvaged) ? kSalvaged : exists(kCompacted) ? kCompacted : kDatabase;
+  for (const char* name : {kSalvaged, kCompacted, kEmptied}) {
+    if (exists(name)) return name;
+  }
+  return kDatabase;
 }
 
 std::string DataFiles::aside() const {
@@ -89,16 +92,33 @@ std::string DataFiles::aside() const {
   }
 }
 
+std::string DataFiles::purged_folder() const {
+  for (int number = 1;; ++number) {
+    std::string name = "before-purge-" + std::to_string(number);
+    if (!exists(name + "/" + kDatabase)) return name;
+  }
+}
+
+void DataFiles::keep_old_as(const std::string& name) const {
+  const std::string old = kDatabase;
+  if (!exists(old)) return;
+  const auto slash = name.find('/');
+  const bool makes_folder = slash != name.npos && settings_.real_directory;
+  const std::string folder = path(name.substr(0, slash));
+  if (makes_folder && ::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST)
+    throw_errno(errno, name);
+  if (exists(old + "-wal")) rename(old + "-wal", name + "-wal");
+  rename(old, name);
+  if (makes_folder) sync_names(folder);
+}
+
 // The old log goes first, since SQLite would apply it to the new file.
 void DataFiles::finish_replacement() const {
   remove(kNew);
   const std::string ready = current(), old = kDatabase;
   if (ready == old) return;
-  if (ready == kSalvaged) {
-    const std::string kept = aside();
-    if (exists(old + "-wal")) rename(old + "-wal", kept + "-wal");
-    if (exists(old)) rename(old, kept);
-  }
+  if (ready == kSalvaged) keep_old_as(aside());
+  if (ready == kEmptied) keep_old_as(purged_folder() + "/" + old);
   for (const char* ending : {"-wal", "-shm", "-journal"}) remove(old + ending);
   rename(ready, old);
 }

@@ -57,15 +57,18 @@ Result<FileReport> with_reader(const ClosedDirectory& directory, const DataFiles
   return use(reader, std::move(named));
 }
 
-FileReport write_copy(const DataFiles& files, FileReader& reader, const NamedValues& named) {
+FileReport write_copy(const DataFiles& files, FileReader& reader, const NamedValues& named,
+                      bool with_records = true) {
   files.prepare(DataFiles::kNew);
   const Connection copy = create_without_log(files.path(DataFiles::kNew), files.settings().vfs);
   TableWriter table(copy, files.settings().summarize);
   WriterRows rows(copy);
   copy.exec("BEGIN");
-  FileReport report = reader.read([&table](const RecordKey& key, const Found& found) {
-    table.put(key, found.digest, found.value);
-  });
+  FileReport report;
+  if (with_records)
+    report = reader.read([&table](const RecordKey& key, const Found& found) {
+      table.put(key, found.digest, found.value);
+    });
   for (const auto& [name, value] : named) rows.put_named(name, value);
   if (reader.commits() > 0) rows.append_journal(reader.commits(), {});
   copy.exec("COMMIT");
@@ -167,6 +170,18 @@ Result<FileReport> salvage_directory(const ClosedDirectory& directory, std::uint
     return report;
   };
   return replace_database(directory, files, DataFiles::kSalvaged, write);
+}
+
+Result<FileReport> empty_directory(const ClosedDirectory& directory,
+                                   const std::function<void(NamedValues&)>& change) {
+  const DataFiles files(directory.settings, directory.path);
+  const auto write = [&](FileReader& reader, NamedValues named) {
+    change(named);
+    FileReport report = write_copy(files, reader, named, false);
+    report.set_aside = files.path(files.purged_folder());
+    return report;
+  };
+  return replace_database(directory, files, DataFiles::kEmptied, write);
 }
 
 }  // namespace parley::storage

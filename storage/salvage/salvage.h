@@ -29,7 +29,7 @@ struct FileReport {
   std::uint64_t damaged = 0;                  // records and hints of which only the key is left
   std::uint64_t bad_pages = 0, bad_rows = 0;  // nobody knows which keys these held
   std::uint64_t bytes_before = 0, bytes_after = 0;
-  std::string set_aside;  // the path of the old file, after a salvage
+  std::string set_aside;  // the path of the old file or its folder, if that is kept
 
   bool has_forgotten() const { return bad_pages + bad_rows > 0; }
 };
@@ -54,5 +54,10 @@ Result<FileReport> compact_directory(const ClosedDirectory& directory);
 // `reserve` bytes have to stay free. `mark` notes in the copy's named values that it has forgotten.
 Result<FileReport> salvage_directory(const ClosedDirectory& directory, std::uint64_t reserve,
                                      const std::function<void(NamedValues&)>& mark);
+
+// Replaces the database by one with only its named values, as `change` leaves them. The old one
+// goes into a folder, which read_directory() takes.
+Result<FileReport> empty_directory(const ClosedDirectory& directory,
+                                   const std::function<void(NamedValues&)>& change);
 
 }  // namespace parley::storage

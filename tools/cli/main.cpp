@@ -68,6 +68,7 @@ int run(const CommandLine& line) {
                                {"topology abort", topology_abort},
                                {"topology history", topology_history},
                                {"repair", repair},
+                               {"purge", purge},
                                {"repair status", repair_status},
                                {"consistency", consistency},
                                {"consistency explain", consistency_explain},

@@ -15,7 +15,7 @@ namespace {
 
 // Read from the NodeConfig whenever they count, and by one floor only. The others went into
 // something that was built at the start, or were told to other nodes (docs/operate/options.md).
-constexpr std::array<std::string_view, 26> kLive = {"serve.max_connections",
+constexpr std::array<std::string_view, 27> kLive = {"serve.max_connections",
                                                     "serve.first_message_timeout",
                                                     "serve.message_timeout",
                                                     "serve.send_timeout",
@@ -40,6 +40,7 @@ constexpr std::array<std::string_view, 26> kLive = {"serve.max_connections",
                                                     "repair.max_background_repairs",
                                                     "repair.hint_retry",
                                                     "repair.hint_batches_in_flight",
+                                                    "purge.after",
                                                     "log-level"};
 
 using ShownSetting = std::pair<std::string, std::string>;

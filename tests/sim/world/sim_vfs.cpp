@@ -328,7 +328,7 @@ SimVfs::SimVfs(std::uint64_t seed, std::function<WallTime()> wall)
 SimVfs::~SimVfs() { sqlite3_vfs_unregister(&table_->vfs); }
 
 std::pair<SimDisk*, std::string> SimVfs::find(const std::string& path) const {
-  const auto slash = path.rfind('/');
+  const auto slash = path.find('/', 1);
   if (slash == std::string::npos) return {nullptr, path};
   const auto found = disks_.find(path.substr(0, slash));
   if (found == disks_.end()) return {nullptr, path};

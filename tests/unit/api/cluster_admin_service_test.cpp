@@ -86,6 +86,7 @@ class FixedReplication final : public replication::Replication, public replicati
   FixedReplication(replication::Replica& replica, replication::HintLog& hints)
       : replica_(replica), hints_(hints) {}
   replication::Replica& replica() override { return replica_; }
+  replication::Sweeper& sweeper() override { PARLEY_UNREACHABLE(); }
   replication::HintLog& hints() override { return hints_; }
   replication::Coordinator& coordinator() override { return *this; }
   replication::NodeLatencies latencies() const override { return measured; }
@@ -117,6 +118,9 @@ class FixedReplication final : public replication::Replication, public replicati
 
 class CountedRepair final : public repair::Repair {
  public:
+  void take_deletes(WallTime) override {}
+  std::optional<NodeId> owes_deletes() override { return std::nullopt; }
+  bool hurry_cleanup() override { return false; }
   void start() override {}
   void run_round(Duration, std::function<void(Result<std::uint64_t>)> done) override {
     ++rounds;

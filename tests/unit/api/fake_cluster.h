@@ -99,6 +99,9 @@ class ClusterAdmin : public api::ClusterAdmin {
   void change_ring(const client::RingOrder& order, Duration, Done<client::RingPlan> done) override;
   void ring_change(Duration, Done<client::RingChange> done) override;
   void ring_history(Duration, Done<client::Gathered<client::RingEvent>> done) override;
+  void purge(WallTime target, Duration, Done<client::PurgeStatus> done) override {
+    later<client::PurgeStatus>(std::move(done), client::PurgeStatus{.target_ms = target.millis});
+  }
   std::vector<client::FaultSpec> injected;
 
  private:

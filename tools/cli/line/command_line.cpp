@@ -145,6 +145,8 @@ void declare_cluster_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
   CLI::App* repair = app.add_subcommand("repair", "Start a round of anti-entropy on every node");
   repair->add_flag("--wait", line.wait, "Wait until the round has ended");
   repair->add_subcommand("status", "Show the last comparison of each pair of replicas");
+  app.add_subcommand("purge", "Erase the tombstones that are older than purge.after now")
+      ->add_flag("--wait", line.wait, "Wait until all nodes have erased them");
   declare_change_verbs(app, line.change);
   CLI::App* consistency =
       app.add_subcommand("consistency", "Show, set, explain or measure consistency levels");

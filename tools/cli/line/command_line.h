@@ -86,7 +86,7 @@ struct CommandLine {
   bool replace = false, blind = false;
   bool trace = false;
   std::string target;                   // hints drop
-  bool wait = false;                    // repair
+  bool wait = false;                    // repair, purge
   std::string read_level, write_level;  // consistency set
   FaultWords fault;
   TuningWords tuning;

@@ -61,6 +61,7 @@ const std::map<std::string_view, std::string_view> kVerbs = {
     {"cluster-plan", "topology plan"},
     {"netstats", "repair status"},
     {"rebuild", "repair --wait"},
+    {"garbagecollect", "purge"},
     {"siblings", "conflicts"},
     {"keys", "scan"},
     {"ls", "scan"},

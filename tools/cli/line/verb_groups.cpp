@@ -30,6 +30,7 @@ void group_verbs(CLI::App& app) {
       {"gossip", "Cluster"},
       {"hints", "Cluster"},
       {"repair", "Cluster"},
+      {"purge", "Cluster"},
       {"decommission", "Cluster"},
       {"remove", "Cluster"},
       {"recover", "Cluster"},

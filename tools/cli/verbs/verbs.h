@@ -40,6 +40,9 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line);
 ExitCode topology_history(client::Client& client, const CommandLine& line);
 ExitCode repair(client::Client& client, const CommandLine& line);
 ExitCode repair_status(client::Client& client, const CommandLine& line);
+ExitCode purge(client::Client& client, const CommandLine& line);
+// Tells on standard error who holds a purge up, and where deleted keys may return.
+void warn_of_purge(const client::PurgeStatus& status);
 // Every verb under `fault`.
 ExitCode fault(client::Client& client, const CommandLine& line);
 ExitCode consistency(client::Client& client, const CommandLine& line);

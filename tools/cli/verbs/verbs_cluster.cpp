@@ -138,6 +138,7 @@ ExitCode status(client::Client& client, const CommandLine& line) {
     for (const auto& text : room_warnings(*result)) std::fprintf(stderr, "%s\n", text.c_str());
     name_progress(client, *result);
     name_waiting(result->waiting);
+    warn_of_purge(result->purge);
   }
   name_silent(line, result->no_answer);
   return kOk;

@@ -1,0 +1,42 @@
+#include "api/node/self_description.h"
+
+namespace parley::api {
+
+membership::NodeRecord own_record(const NodeConfig& config, const NodeIdentity& identity) {
+  membership::NodeRecord self;
+  self.node = identity.node;
+  self.generation = identity.generation;
+  self.address = config.reached_at().address;
+  self.client_port = config.client_port;
+  self.peer_port = config.reached_at().port;
+  self.http_port = config.http_port;
+  self.rack = config.rack;
+  self.dc = config.dc;
+  self.serves = !identity.rebuilding;
+  return self;
+}
+
+client::NodeInfo own_info(const NodeConfig& config, const NodeIdentity& identity,
+                          const membership::ViewPtr& view) {
+  client::NodeInfo info;
+  info.node = to_text(identity.node);
+  info.address = config.reached_at().address;
+  info.version = PARLEY_VERSION;
+  info.cluster_name = config.cluster;
+  info.rack = config.rack;
+  if (view != nullptr) {
+    info.cluster_id = to_text(view->cluster);
+    // Not always what was asked for (GossiperDriver::keep_rack).
+    if (const auto* self = view->find(identity.node)) info.rack = self->record.rack;
+  }
+  info.data_dir = config.data_dir;
+  info.client_port = config.client_port;
+  info.peer_port = config.peer_port;
+  info.http_port = config.http_port;
+  info.generation = identity.generation;
+  info.dc = config.dc;
+  info.options = config.option_values();
+  return info;
+}
+
+}  // namespace parley::api

@@ -1,0 +1,17 @@
+// What a node tells members and operators about itself, as far as its configuration and identity
+// decide that. Pure.
+#pragma once
+
+#include "api/node/node_config.h"
+#include "api/node/node_identity.h"
+#include "api/schema/admin_rows.h"
+#include "membership/view.h"
+
+namespace parley::api {
+
+membership::NodeRecord own_record(const NodeConfig& config, const NodeIdentity& identity);
+// `view` may be null.
+client::NodeInfo own_info(const NodeConfig& config, const NodeIdentity& identity,
+                          const membership::ViewPtr& view);
+
+}  // namespace parley::api

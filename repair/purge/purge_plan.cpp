@@ -1,0 +1,115 @@
+#include "repair/purge/purge_plan.h"
+
+#include <algorithm>
+
+#include "repair/ownership.h"
+
+namespace parley::repair {
+namespace {
+
+constexpr std::uint64_t kPurgeSteps = 8;
+
+// Empty: nothing is wrong with it.
+std::string trouble_of(const PurgeReport& report, std::uint64_t fence, std::uint64_t ring) {
+  if (report.numbers.stage < fence) return "its disk is from before an earlier purge";
+  if (!report.serves) return "it does not serve";
+  if (report.ring != ring) return "it knows another ring";
+  return "";
+}
+
+}  // namespace
+
+std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
+  if (const auto older = view.lacking(membership::Feature::Expiry); !older.empty()) {
+    return PurgeHoldup{older.front()->record.address,
+                       "it runs a version that cannot purge, so upgrade or remove it", true};
+  }
+  for (const membership::Member& member : view.members) {
+    if (!member.is_up())
+      return PurgeHoldup{member.record.address, "it is down, so start, replace or remove it"};
+  }
+  if (view.change != nullptr) {
+    const auto* member = view.find(view.change->node());
+    return PurgeHoldup{member != nullptr ? member->record.address : to_text(view.change->node()),
+                       "it joins, leaves or changes its share"};
+  }
+  for (const membership::Member& member : view.members) {
+    if (!member.serves()) return PurgeHoldup{member.record.address, "it rebuilds itself"};
+  }
+  return std::nullopt;
+}
+
+PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports) {
+  constexpr WallTime kLatest{INT64_MAX};
+  PurgeSurvey out{kLatest, kLatest, kLatest};
+  std::uint64_t fence = 0, last = 0;
+  WallTime oldest = kLatest;
+  for (const auto& [node, report] : reports) {
+    out.max_horizon = std::min(out.max_horizon, report.max_horizon);
+    out.horizon = std::min(out.horizon, report.numbers.horizon);
+    out.erased_to = std::min(out.erased_to, report.erased_to);
+    out.is_short_of_room = out.is_short_of_room || report.is_short_of_room;
+    out.is_running = out.is_running || report.drives;
+    oldest = std::min(oldest, report.oldest_tombstone);
+    fence = std::max(fence, report.numbers.fence);
+    last = std::max({last, report.numbers.stage, report.last_id});
+  }
+  out.has_old_tombstones = oldest <= out.max_horizon;
+  // By the clock, so that a cluster that was restored as a whole does not use an id again.
+  const auto time = static_cast<std::uint64_t>(std::max<std::int64_t>(out.max_horizon.millis, 0));
+  out.next_id = std::max(last / kPurgeSteps + 1, time) * kPurgeSteps;
+  out.holdup = purge_holdup(view);
+  for (const membership::Member& member : view.members) {
+    const std::string& address = member.record.address;
+    const auto found = reports.find(member.record.node);
+    const std::string trouble = found == reports.end()
+                                    ? "it does not answer"
+                                    : trouble_of(found->second, fence, view.ring->digest());
+    if (!out.holdup && !trouble.empty()) out.holdup = {address, trouble};
+    if (found == reports.end()) continue;
+    const PurgeReport& report = found->second;
+    if (report.has_kept_old_disk) out.kept_old_disks.push_back(address);
+    if (out.is_running && !report.waits_for.empty()) out.slowest = {address, report.waits_for};
+  }
+  return out;
+}
+
+bool PurgeSurvey::is_due(Duration after) const {
+  const Duration pause =
+      is_short_of_room ? std::min<Duration>(after, 60s) : 6 * std::min<Duration>(after, 600s);
+  return has_old_tombstones && max_horizon.millis - horizon.millis >= to_millis(pause);
+}
+
+bool has_finished(const PurgeReport& report, const PurgeOrder& order) {
+  if (order.step == PurgeStep::Begin) return true;
+  if (order.step == PurgeStep::Erase) return report.numbers.horizon >= order.horizon;
+  return report.numbers.stage >= order.stage();
+}
+
+OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& reports,
+                              std::uint64_t fence) {
+  using What = OldDiskVerdict::What;
+  const ring::Ring& ring = view.change != nullptr ? view.change->before() : *view.ring;
+  const auto factor = keyspace_record(view, storage::kDefaultKeyspace)->replication_factor;
+  const bool is_owner = std::ranges::count(ring.nodes(), view.self) > 0;
+  OldDiskVerdict verdict{What::Keep};  // unless another node shares its keys
+  std::optional<OldDiskVerdict> keep;
+  for (const NodeId& node : ring.nodes()) {
+    if (node == view.self || (is_owner && ring.common_slots(view.self, node, factor).empty()))
+      continue;
+    const auto* member = view.find(node);
+    const std::string address = member != nullptr ? member->record.address : to_text(node);
+    const auto found = reports.find(node);
+    const bool is_lost = member == nullptr || member->record.ring.is_removed();
+    if (!is_lost && (found == reports.end() || found->second.ring != view.ring->digest())) {
+      return {What::Wait, address};
+    }
+    if (is_lost || found->second.numbers.stage < fence || !found->second.serves)
+      keep = {What::Keep, address};
+    verdict = {What::SetAside};
+  }
+  // A node that only began to join has nothing of its own.
+  return is_owner ? keep.value_or(verdict) : OldDiskVerdict{What::SetAside};
+}
+
+}  // namespace parley::repair

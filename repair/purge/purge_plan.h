@@ -1,0 +1,63 @@
+// The decisions of a purge. Pure.
+//
+// A tombstone may go once nothing that it replaced is stored anywhere, or can still arrive. A purge
+// proves that for all tombstones up to a time, the horizon. Every member finishes each step durably
+// before any begins the next, and from then on takes no data that was sent before that step ended
+// (runtime/rpc/fence.h).
+//
+//   Drain    New writes get later times, and earlier work ends.
+//   Deliver  Hints, and records of former owners, go to the owners.
+//   Compare  Each owner takes from all others. Now every owner has every tombstone.
+//   The same three again, for what was copied from an owner before it had the tombstone.
+//   Erase    Each owner erases by itself.
+//
+// A restart or another ring ends a purge. So a member that was only away has missed nothing, and a
+// disk whose stage is below a fence must be an old copy.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "membership/view.h"
+#include "repair/purge/purge_messages.h"
+
+namespace parley::repair {
+
+struct PurgeHoldup {
+  std::string address;
+  std::string reason;  // "it is down"
+  bool needs_upgrade = false;
+};
+// What the view alone tells.
+std::optional<PurgeHoldup> purge_holdup(const membership::View& view);
+
+// What the members' reports say together.
+struct PurgeSurvey {
+  WallTime max_horizon = {};              // that a purge could have now
+  WallTime horizon = {}, erased_to = {};  // that all have reached
+  std::uint64_t next_id = 0;
+  bool has_old_tombstones = false, is_short_of_room = false, is_running = false;
+  std::optional<PurgeHoldup> holdup = {};   // no purge can begin
+  std::optional<PurgeHoldup> slowest = {};  // a member whose step takes long
+  std::vector<std::string> kept_old_disks = {};
+
+  // Each purge makes backups useless for a quick restore, so they are rare unless room is short.
+  bool is_due(Duration after) const;
+};
+// `reports` has at least the own one.
+PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports);
+
+bool has_finished(const PurgeReport& report, const PurgeOrder& order);
+
+// What becomes of this node's disk, which is from before a purge. It is set aside only if all that
+// share keys with it are whole, since it may have the last copy of a write otherwise.
+struct OldDiskVerdict {
+  enum class What : std::uint8_t { Wait, SetAside, Keep };
+  What what = What::SetAside;
+  std::string because_of = {};  // an address
+};
+OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& reports,
+                              std::uint64_t fence);
+
+}  // namespace parley::repair

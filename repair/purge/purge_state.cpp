@@ -1,0 +1,33 @@
+#include "repair/purge/purge_state.h"
+
+#include "runtime/rpc/rpc_message.h"
+
+namespace parley::repair {
+namespace {
+
+constexpr std::uint8_t kPurgeStateFormat = 1;
+
+}  // namespace
+
+Result<PurgeState> PurgeState::of(const storage::Store& store) {
+  const auto stored = store.named(kName);
+  if (!stored) return PurgeState{};
+  ByteReader in(*stored);
+  const auto format = in.number<std::uint8_t>();
+  const PurgeState state{runtime::read_purge_numbers(in),
+                         {static_cast<std::int64_t>(in.number<std::uint64_t>())},
+                         in.number<std::uint8_t>() != 0};
+  if (in.complete() && format == kPurgeStateFormat) return state;
+  return Error{ErrorCode::Damaged, "what this node has stored about purges is unreadable"};
+}
+
+Bytes PurgeState::encode() const {
+  ByteWriter out;
+  out.number(kPurgeStateFormat);
+  runtime::write_purge_numbers(out, numbers);
+  out.number(static_cast<std::uint64_t>(kept_old_disk.millis));
+  out.number(static_cast<std::uint8_t>(sets_aside));
+  return out.take();
+}
+
+}  // namespace parley::repair

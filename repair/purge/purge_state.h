@@ -1,0 +1,21 @@
+// What a node keeps on disk about purges, in one named value.
+#pragma once
+
+#include "runtime/rpc/fence.h"
+#include "storage/store.h"
+
+namespace parley::repair {
+
+struct PurgeState {
+  static constexpr const char* kName = "purge";
+  // Damaged: it cannot be read.
+  static Result<PurgeState> of(const storage::Store& store);
+  Bytes encode() const;
+
+  runtime::PurgeNumbers numbers = {};
+  WallTime kept_old_disk = {};  // when it went on with a disk from before a purge; 0: never
+  bool sets_aside = false;      // the next start does, and the numbers are for the empty file
+  bool operator==(const PurgeState&) const = default;
+};
+
+}  // namespace parley::repair

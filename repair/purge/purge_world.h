@@ -1,0 +1,27 @@
+// What a purge needs of the node.
+#pragma once
+
+#include <functional>
+
+#include "repair/repair.h"
+#include "replication/replication.h"
+
+namespace parley::repair {
+
+struct PurgeWorld {
+  const PurgeOptions& options;
+  runtime::Loop& loop;
+  runtime::Rpc& rpc;
+  storage::Store& store;
+  replication::Replication& replication;
+  Repair& repair;
+  std::function<membership::ViewPtr()> view;
+  std::function<bool()> serves;
+  // Notes durably that the next start rebuilds, and then calls its argument.
+  std::function<void(std::function<void()>)> mark_rebuild;
+  std::function<void(const Error&)> restart;
+  Logger log;
+  MetricRegistry& metrics;
+};
+
+}  // namespace parley::repair
