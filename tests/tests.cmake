@@ -197,6 +197,10 @@ function(parley_sim_tests)
            --shrink 30 --change-pause 1500 --pause 5000
            --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
   set_tests_properties(sim.seeds.changes_amid_moves PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # Values expire and tombstones are purged, in every second seed from 2000002 on.
+  add_test(NAME sim.seeds.purges COMMAND parley-sim --first 2000001 --seeds ${seeds} --twice --jobs 2
+                                              --shrink 30)
+  set_tests_properties(sim.seeds.purges PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # All disks fill up at once, also while the ring changes.
   add_test(NAME sim.seeds.full COMMAND parley-sim --first 100001 --seeds 20 --twice --jobs 2
            --shrink 30 --faults all-full,kill,power-cut,cut)

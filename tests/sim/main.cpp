@@ -42,7 +42,7 @@ struct Said {
 };
 
 struct Totals {
-  std::uint64_t seeds = 0, calls = 0, ok = 0, failures = 0;
+  std::uint64_t seeds = 0, calls = 0, ok = 0, failures = 0, purged = 0;
   RingChanges changes;
   double virtual_seconds = 0;
 };
@@ -135,7 +135,7 @@ void work(const Said& said, std::uint64_t first, RealClock::time_point end, int 
     const RingChanges& ring = report.changes;
     line << report.calls << " " << report.ok << " " << !report.violations.empty() << " "
          << to_seconds(report.virtual_time) << " " << ring.joined << " " << ring.left << " "
-         << ring.removed << " " << ring.moved << "\n";
+         << ring.removed << " " << ring.moved << " " << report.purged << "\n";
     const std::string text = line.str();
     if (::write(out, text.data(), text.size()) != static_cast<ssize_t>(text.size())) return;
   }
@@ -146,7 +146,7 @@ void show(const Totals& totals, RealClock::time_point begun, std::FILE* to, char
   std::fprintf(to,
                "%llu seeds, %.2f virtual cluster-hours, %.0f virtual seconds a second, %llu calls, "
                "%llu writes ok, %llu changes of the ring (%llu joined, %llu left, %llu removed, "
-               "%llu moved), %llu failures%c",
+               "%llu moved), %llu rows purged, %llu failures%c",
                static_cast<unsigned long long>(totals.seeds), totals.virtual_seconds / 3600,
                totals.virtual_seconds / wall, static_cast<unsigned long long>(totals.calls),
                static_cast<unsigned long long>(totals.ok),
@@ -155,6 +155,7 @@ void show(const Totals& totals, RealClock::time_point begun, std::FILE* to, char
                static_cast<unsigned long long>(totals.changes.left),
                static_cast<unsigned long long>(totals.changes.removed),
                static_cast<unsigned long long>(totals.changes.moved),
+               static_cast<unsigned long long>(totals.purged),
                static_cast<unsigned long long>(totals.failures), end);
   std::fflush(to);
 }
@@ -164,11 +165,12 @@ void add_lines(std::string& buffer, Totals& totals) {
   while ((newline = buffer.find('\n')) != std::string::npos) {
     std::istringstream line(buffer.substr(0, newline));
     buffer.erase(0, newline + 1);
-    std::uint64_t calls = 0, ok = 0, failed = 0;
+    std::uint64_t calls = 0, ok = 0, failed = 0, purged = 0;
     RingChanges ring;
     double seconds = 0;
     line >> calls >> ok >> failed >> seconds;
-    line >> ring.joined >> ring.left >> ring.removed >> ring.moved;
+    line >> ring.joined >> ring.left >> ring.removed >> ring.moved >> purged;
+    totals.purged += purged;
     ++totals.seeds;
     totals.calls += calls;
     totals.ok += ok;

@@ -119,6 +119,11 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
   }
 }
 
+void turn_purges(api::NodeConfig& config, bool on) {
+  PARLEY_CHECK(config.purge.after.set(on ? 1s : config.purge.after.bounds().most).ok());
+  if (on) PARLEY_CHECK(config.replication.expiry_grace.set(1s).ok());
+}
+
 void restore_size_limits(api::NodeConfig& config) {
   api::NodeConfig usual;
   for (const OptionGroup* group : usual.groups()) {

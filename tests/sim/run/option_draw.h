@@ -21,4 +21,7 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
 // The limits of keys, values and messages are the defaults again.
 void restore_size_limits(api::NodeConfig& config);
 
+// On: tombstones and expired values go as soon as they may. Off: no purge is ever due.
+void turn_purges(api::NodeConfig& config, bool on);
+
 }  // namespace parley::sim

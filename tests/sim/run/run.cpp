@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "tests/sim/run/scene.h"
+#include "tests/sim/run/sessions.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/truth/liveness.h"
 
@@ -35,6 +36,10 @@ void make_nemesis(Scene& scene) {
   nemesis.on = scene.faults;
   nemesis.only = scene.options.strikes;
   nemesis.seed = scene.options.seed;
+  if (Sessions::are_in(scene.options.seed)) {  // a purge needs some seconds of peace
+    nemesis.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
+    nemesis.change_pause *= 4;
+  }
   nemesis.mean_pause = scene.options.pause.value_or(nemesis.mean_pause);
   nemesis.change_pause = scene.options.change_pause.value_or(nemesis.change_pause);
   nemesis.stir_strangers = [&scene](Random& random) { return scene.strangers->stir(random); };
@@ -98,6 +103,7 @@ void work(Scene& scene) {
   if (scene.level_setter) scene.level_setter->start();
   scene.nemesis->start();
   scene.pass(scene.options.span);
+  scene.report.purged = scene.ledger.purges.purged;
 }
 
 // No further calls; those under way end.
@@ -200,9 +206,13 @@ RunReport run_seed(const RunOptions& options) {
   if (scene.clients_are_early() && scene.enough_nodes()) start_clients(scene);
   const bool founding = scene.nemesis->has(Fault::Founding);
   if (scene.report.violations.empty() && scene.form() && (!founding || agree_on_members(scene))) {
+    const auto sessions =
+        Sessions::are_in(options.seed) ? std::make_unique<Sessions>(scene) : nullptr;
     work(scene);
+    if (sessions) sessions->stop();
     settle(scene);
     scene.finish_joining();
+    if (sessions && scene.report.violations.empty()) sessions->must_vanish();
     if (scene.report.violations.empty()) end(scene);
   }
   count(scene, begun);

@@ -48,6 +48,7 @@ struct RunReport {
   std::uint64_t events = 0;
   std::uint64_t calls = 0, ok = 0, not_written = 0, unknown = 0;
   RingChanges changes;
+  std::uint64_t purged = 0;  // rows, while faults went on
   Duration virtual_time{};
   // As they were in the end, drawn or given.
   Mode mode = Mode::Safety;

@@ -10,6 +10,7 @@
 
 #include "tests/sim/history/levels.h"
 #include "tests/sim/run/option_draw.h"
+#include "tests/sim/run/sessions.h"
 #include "tests/sim/truth/ledger_tap.h"
 #include "tests/sim/truth/node_metrics.h"
 #include "tests/sim/truth/verdicts.h"
@@ -160,6 +161,7 @@ void Scene::make_nodes() {
     draw_options(config, seed.address, report.mode,
                  [this](const std::string& concern) { return draw(concern); });
     if (has_all_sizes(options.seed)) restore_size_limits(config);
+    turn_purges(config, Sessions::are_in(options.seed));
     config.conflict_rule = rule_;
     if (has_racks) config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
     truth.hints_age = config.replication.hint_age_most() < kHintsLast;
@@ -324,6 +326,7 @@ void Scene::make_clients() {
   }
   if (options.keys) limit_keys(*options.keys);
   if (has_all_sizes(options.seed)) workload.use_all_sizes(draw("sizes"));
+  if (Sessions::are_in(options.seed)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
   if (options.levels) workload.levels = *options.levels;
   report.keys = workload.keys.size() + workload.sets.size();
   report.clients = options.clients.value_or(drawn);

@@ -11,6 +11,7 @@
 #include "replication/version/version.h"
 #include "storage/store.h"
 #include "tests/sim/history/history.h"
+#include "tests/sim/truth/purge_ledger.h"
 
 namespace parley::sim {
 
@@ -94,6 +95,10 @@ class Ledger {
     hints_.erase({holder, key});
     if (on_hint_gone) on_hint_gone(holder, hint_name(address_of(key.target), key.record.key));
   }
+
+  // Keys of sessions have only this rule. `after` is empty for an erasure.
+  void judge_session(const Change& change, const repair::PurgeState& state, Instant now);
+  PurgeLedger purges;
 
   // Has this write come to this node from another one, to which it came without delay?
   std::function<bool(const WriteRecord& write, const std::string& node)> passed_on;

@@ -7,6 +7,7 @@
 
 #include "storage/forwarding_store.h"
 #include "storage/holding_decide.h"
+#include "tests/sim/history/session_model.h"
 
 namespace parley::sim {
 namespace {
@@ -29,6 +30,8 @@ class LedgerTap final : public storage::ForwardingStore {
   LedgerTap(std::unique_ptr<storage::Store> store, TappedNode node, Ledger& ledger)
       : storage::ForwardingStore(std::move(store)), node_(std::move(node)), ledger_(ledger) {
     if (const auto identity = named(kIdentity)) learn(*identity);
+    const auto purge = repair::PurgeState::of(*this);
+    if (purge && purge->kept_old_disk.millis != 0) ledger_.purges.has_kept_old_disk = true;
   }
 
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
@@ -127,6 +130,11 @@ class LedgerTap final : public storage::ForwardingStore {
   void judge(const std::shared_ptr<Change>& decided, const VersionSet& before,
              const std::optional<Bytes>& next) {
     Change& change = *decided;
+    if (is_session(change.key)) {
+      if (!next) return;
+      return ledger_.judge_session({node_.address, change.key, own(), before, decoded(*next)},
+                                   *repair::PurgeState::of(*this), node_.now());
+    }
     last_[change.key] = decided;
     change.erases = next && next->empty();
     if (change.erases) return ledger_.judge_erased(node_.address, change.key, before, node_.now());
@@ -139,6 +147,7 @@ class LedgerTap final : public storage::ForwardingStore {
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {
+    if (is_session(change->key)) return done;
     return [this, change = std::move(change),
             done = std::move(done)](Result<storage::Updated> result) {
       auto& [key, durability, after, erases, is_durable] = *change;

@@ -1,0 +1,140 @@
+#include "tests/sim/run/sessions.h"
+
+#include <algorithm>
+#include "tests/sim/run/option_draw.h"
+
+namespace parley::sim {
+namespace {
+
+constexpr int kSessionKeys = 8;
+constexpr std::int64_t kWrongClockMs = 60'000;
+constexpr Duration kVanishTimeout = 180s;
+
+}  // namespace
+
+Sessions::Sessions(Scene& scene)
+    : scene_(scene), host_(scene.world.node("127.0.10.1")), random_(scene.draw("sessions")) {
+  scene.truth.hints_age = true;  // a purge drops those that do not move
+  for (int i = 0; i < kSessionKeys; ++i) {
+    const std::string key =
+        "session" + std::to_string(i) + "-" + std::to_string(random_.below(1000));
+    Session& session =
+        sessions_.emplace_back(Session{key, SessionModel(scene.history.last_writer_wins)});
+    scene.listings.may_appear(key);
+    after(1s, [this, &session] { read(session); });
+  }
+  watch_clocks();
+}
+
+WallTime Sessions::true_time() const { return host_.loop().wall(); }
+
+void Sessions::after(Duration max_pause, const std::function<void()>& task) {
+  const Duration pause(
+      static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(max_pause.count()))));
+  host_.loop().start_timer(host_.loop().now() + pause, alive_.guard([this, task] {
+    if (!is_stopped_) task();
+  }));
+}
+
+void Sessions::watch_clocks() {
+  for (const auto& node : scene_.nodes) {
+    const std::int64_t skew = std::abs(node->wall().millis - true_time().millis);
+    if (skew > kWrongClockMs) wrong_clocks_.insert(node->name());
+    if (skew <= kWrongClockMs) max_skew_ms_ = std::max(max_skew_ms_, skew);
+  }
+  after(100ms, [this] { watch_clocks(); });
+}
+
+// One wrong clock is a minority in every cluster.
+SessionModel::Time Sessions::time_since(WallTime begun) const {
+  if (wrong_clocks_.size() > 1) return {{}, SessionModel::kForEver};
+  const std::int64_t slack = 500 + 2 * max_skew_ms_;
+  return {{begun.millis - slack}, {true_time().millis + slack}};
+}
+
+client::ClientCore& Sessions::any_node() {
+  const Endpoint node = scene_.nodes[random_.below(scene_.nodes.size())]->client_endpoint();
+  auto& core = cores_[node.address];
+  if (!core)
+    core = std::make_unique<client::ClientCore>(std::vector{node}, false, host_.loop(),
+                                                host_.network(), random_.fork("core"));
+  return *core;
+}
+
+void Sessions::read(Session& session) {
+  client::ReadOptions options;
+  options.level = "quorum";
+  auto then = [this, &session, begun = true_time()](const client::ReadResult& result) {
+    after(200ms, [this, &session] { change(session); });
+    if (result.error) return;
+    session.contexts.push_back(session.model.context_of(result));
+    // Where disks lose data, the PurgeLedger judges alone.
+    if (!scene_.history.losses().none()) return;
+    if (const auto wrong = session.model.judge(result, time_since(begun)))
+      scene_.fail(wrong->first, session.key, wrong->second);
+  };
+  any_node().run(client::read_call(session.key, options, Door::kTimeout, alive_.guard(then)));
+}
+
+void Sessions::change(Session& session) {
+  const std::uint64_t what = random_.below(10);
+  const bool touches = what < 3, deletes = what >= 7;
+  const WallTime begun = true_time();
+  const WallTime expires =
+      random_.below(3) == 0
+          ? SessionModel::kForEver
+          : WallTime{begun.millis + static_cast<std::int64_t>(random_.below(6000))};
+  const auto& all = session.contexts;
+  const SessionModel::Context context =
+      random_.below(4) == 0 ? all[random_.below(all.size())] : all.back();
+  client::WriteOptions options;
+  options.level = "quorum";
+  options.op = random_.id<OpId>();
+  if (expires != SessionModel::kForEver) options.expiry = Expiry::at(expires);
+  client::PutItem item{session.key, std::nullopt, context.token};
+  if (!touches && !deletes) item.value = session.model.next_value();
+  auto then = [=, this, &session](const client::WriteResult& result) {
+    if (touches) session.model.touched(expires, result.outcome, time_since(begun));
+    if (!touches)
+      session.model.wrote(context, deletes ? std::nullopt : std::optional(expires), result.outcome);
+    after(random_.below(deletes ? 2 : 6) == 0 ? 20s : 2s, [this, &session] { read(session); });
+  };
+  const auto call = touches ? client::expire_call : client::write_call;
+  any_node().run(call(std::move(item), options, Door::kTimeout, alive_.guard(then)));
+}
+
+std::string Sessions::row_left() {
+  std::string left;
+  for (const Session& session : sessions_) {
+    Door& door = scene_.door(scene_.witness());
+    const auto seen = door.read(session.key, "quorum");
+    if (seen.found) door.write({session.key, std::nullopt, seen.context}, "quorum", door.mint_op());
+    for (const auto& node : scene_.nodes) {
+      if (!left.empty() || scene_.nemesis->is_lost(*node)) continue;
+      const auto copy = scene_.truth.look(node->name(), session.key);
+      if (copy && copy->condition == storage::Condition::Sound) left = session.key;
+    }
+  }
+  return left;
+}
+
+void Sessions::must_vanish() {
+  const bool lacks_member = std::ranges::any_of(
+      scene_.nodes, [this](const auto& node) { return scene_.nemesis->is_lost(*node); });
+  // A wrong clock may have given a tombstone a time that is far ahead.
+  const bool must = !lacks_member && wrong_clocks_.empty();
+  const Instant end = scene_.world.now() + (must ? kVanishTimeout : Duration(20s));
+  std::string left;
+  do {
+    scene_.pass(5s);
+    left = row_left();
+  } while (!left.empty() && scene_.world.now() < end);
+  if (must && !left.empty()) scene_.fail("unpurged", left, "a row stays long after its delete");
+  if (scene_.ledger.purges.has_kept_old_disk && scene_.history.losses().none()) {
+    scene_.fail("usurped", "", "a disk is taken for old, and none was put back");
+  }
+  for (const auto& node : scene_.nodes) turn_purges(node->config(), false);
+  scene_.pass(3s);
+}
+
+}  // namespace parley::sim
