@@ -26,6 +26,7 @@ class Maintenance {
   Maintenance(World world, bool is_migrating, MetricRegistry& metrics);
 
   void wrote(std::uint64_t journal_bytes);
+  bool is_migrating() const { return is_migrating_; }
 
  private:
   void check();

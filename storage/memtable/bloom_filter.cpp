@@ -7,6 +7,7 @@ namespace {
 
 constexpr std::size_t kLineKeys = 42;  // 12 bits each
 constexpr std::size_t kFirstLines = 16;
+constexpr std::size_t kClearedLines = 2048;  // at a time
 constexpr int kBits = 6;
 
 // Tokens may be alike in their upper bits, as far as this node owns them.
@@ -31,7 +32,19 @@ bool all_bits(std::uint64_t hash, const See& see) {
 
 }  // namespace
 
+bool BloomFilter::reserve_some(std::uint64_t keys) {
+  if (layers_.empty()) {
+    lines_ = kFirstLines + keys / kLineKeys;
+    layers_.push_back({{}, lines_ * kLineKeys});
+    layers_.back().lines.reserve(lines_);
+  }
+  auto& lines = layers_.back().lines;
+  lines.resize(std::min(lines_, lines.size() + kClearedLines));
+  return lines.size() == lines_;
+}
+
 void BloomFilter::add(Token token) {
+  ++size_;
   if (newest_) set_bits(*newest_);
   newest_ = token;
   if (layers_.empty()) return;
@@ -41,7 +54,8 @@ void BloomFilter::add(Token token) {
 
 void BloomFilter::set_bits(Token token) {
   if (layers_.empty() || layers_.back().left == 0) {
-    const std::size_t lines = layers_.empty() ? kFirstLines : 2 * layers_.back().lines.size();
+    const std::size_t lines = kFirstLines + lines_;
+    lines_ += lines;
     layers_.push_back({std::vector<Line>(lines), lines * kLineKeys});
   }
   Layer& layer = layers_.back();

@@ -50,6 +50,7 @@ class RecordKeeper {
 
   void observe(RecordObserver* observer) { observer_ = observer; }
   const RecordMemory& memory() const { return memory_; }
+  RecordMemory& memory() { return memory_; }
   const Limits& limits() const { return limits_; }
   // While the store is idle, everything is flushed.
   void set_idle(bool is_idle);

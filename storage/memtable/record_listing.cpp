@@ -7,6 +7,8 @@
 namespace parley::storage {
 namespace {
 
+constexpr std::size_t kMaxPassedErased = 2048;  // in one turn of the loop
+
 Token first_token(Slot slot) { return static_cast<Token>(slot) << 48; }
 Token last_token(Slot slot) { return first_token(slot) | UINT64_MAX >> 16; }
 
@@ -102,10 +104,17 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
     const bool more = !rows->empty();
     const RecordKey last = more ? rows->back().key : RecordKey{};
     std::vector<ListedRecord> out;
-    std::size_t bytes = 0;
+    std::size_t bytes = 0, passed = 0;
+    std::optional<KeyView> reached;  // in memory
+    bool is_cut = false;             // there
     lay_over(
         memory_, listing->after, more ? last.token : UINT64_MAX, *rows,
-        [&](const KeyView& key) { return !more || key <= last; },
+        [&](const KeyView& key) {
+          if (more && key > last) return false;
+          is_cut = ++passed > out.size() + kMaxPassedErased;
+          if (!is_cut) reached = key;
+          return !is_cut;
+        },
         [&](const Version& one) {
           ListedRecord row{one.key().copy(), {one.condition(), {}, one.digest()}};
           const bool is_needed = !listing->detail || listing->detail(row.key) != Detail::Digest;
@@ -114,16 +123,16 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
         },
         [&](ListedRecord row) {
           bytes += row.found.value.size();
-          if (out.size() == listing->limit) return false;
+          if (is_cut || out.size() == listing->limit) return false;
           if (!out.empty() && bytes > listing->bytes_limit) return false;
           out.push_back(std::move(row));
           return true;
         });
     // None means the end, so there must be one if there is any.
-    if (!more || !out.empty()) {
+    if ((!more && !is_cut) || !out.empty()) {
       return end(*listing, Result<std::vector<ListedRecord>>(std::move(out)));
     }
-    listing->after = last;
+    listing->after = is_cut ? reached->copy() : last;
     go_on(listing);
   };
   world_.read(ListRecords{listing->after.keyspace, listing->after, listing->limit,

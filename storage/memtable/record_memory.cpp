@@ -51,6 +51,7 @@ RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, Source 
   place->is_hint = is_hint_keyspace(key.keyspace);
   if (!place->is_hint) digests_.erase(key.token);
   place->in_table = source != Source::Journal;
+  place->fits = place->committed.condition() == Condition::Missing;
   place->unread = source == Source::Digest;
   survey_.enters(place->committed);
   put_in(place);
@@ -140,6 +141,7 @@ void RecordMemory::forget_damage(const RecordKey& key) {
 
 void RecordMemory::note(Token token) {
   if (!filter_.may_hold(token)) filter_.add(token);
+  if (reclaim_) reclaim_->note(token);
 }
 
 std::uint64_t RecordMemory::commit(const Version& version) {
@@ -152,8 +154,9 @@ std::uint64_t RecordMemory::commit(const Version& version) {
     freed_bytes_ -= std::min<std::uint64_t>(freed_bytes_, version.value().size());
   }
   take_out(place);
-  place->fits =
-      (place->in_table || place->fits) && version.value().size() <= place->committed.value().size();
+  place->fits = version.condition() == Condition::Missing ||
+                ((place->in_table || place->fits) &&
+                 version.value().size() <= place->committed.value().size());
   place->in_table = false;
   place->used = false;
   place->unread = false;
@@ -250,6 +253,7 @@ void RecordMemory::folded(const std::vector<Version>& records) {
     if (place == nullptr || place->committed != version) continue;
     set_in_table(place, true);
     place->settled = listings_ & kListingsMost;
+    if (version.condition() == Condition::Missing) ++erased_;
   }
 }
 

@@ -117,6 +117,15 @@ class RecordMemory {
   // The table has them now.
   void folded(const std::vector<Version>& records);
 
+  // --- reclaim passes (record_reclaim.cpp) ---
+  bool needs_reclaim() const;
+  void begin_reclaim();
+  // One short step. True: memory is done, and the table is to be read from now on.
+  bool reclaim_some();
+  void take_tokens(std::span<const Token> rows);
+  // `is_complete`: it was given the token of every row.
+  void end_reclaim(bool is_complete);
+
   // --- listings ---
   // A listing of the table begins; it ends when what memory knows was laid over it.
   std::uint64_t begin_listing();
@@ -139,6 +148,8 @@ class RecordMemory {
   std::uint64_t bytes_most() const { return bytes_most_; }
   std::uint64_t bytes() const { return bytes_ + digests_.bytes(); }
   std::uint64_t digest_bytes() const { return digests_.bytes(); }
+  // Of the Bloom filter and the order of the cache, which bytes() leaves out.
+  std::uint64_t uncounted_bytes() const { return filter_.bytes() + queue_.size() * sizeof(Token); }
   std::uint64_t unfolded_bytes() const { return unfolded_bytes_; }
   // Of these, the records that may make the table grow.
   std::uint64_t growing_bytes() const { return growing_bytes_; }
@@ -151,6 +162,17 @@ class RecordMemory {
 
  private:
   enum class Source : std::uint8_t { Table, Journal, Digest };
+  struct Reclaim {
+    void note(Token token) {
+      if (is_reserved && !filter.may_hold(token)) filter.add(token);
+    }
+    BloomFilter filter;
+    std::uint64_t keys = 0;  // that the filter is made for
+    bool is_reserved = false;
+    bool refills_queue = false;
+    std::deque<Token> old_queue;     // to free it at once would take long
+    std::optional<RecordKey> after;  // in memory
+  };
 
   static std::uint64_t bytes_of(const Record& record);
   Place add(const RecordKey& key, Found found, Source source);
@@ -165,11 +187,12 @@ class RecordMemory {
   // A listing that is under way may have seen it older.
   bool is_listed(const Record& record) const;
   std::uint64_t low_mark() const;
+  std::uint64_t min_erased() const;
 
   const std::uint64_t bytes_most_;
   Records records_;
   DigestCache digests_;
-  BloomFilter filter_;                // every key that is or was in the table, or may come there
+  BloomFilter filter_;                // every key that is in the table, or may come there
   std::uint64_t bytes_ = 0;           // of what is committed
   std::uint64_t unfolded_bytes_ = 0;  // of that, what the table has not
   std::uint64_t growing_bytes_ = 0;
@@ -180,6 +203,9 @@ class RecordMemory {
   bool is_making_room_ = false;
   std::uint64_t listings_ = 0;
   std::set<std::uint64_t> listing_;  // under way
+
+  std::optional<Reclaim> reclaim_;
+  std::uint64_t erased_ = 0;  // from the table, since the last reclaim pass began
 
   Survey survey_;
   std::uint64_t survey_listing_ = 0;  // each page is a listing

@@ -4,11 +4,15 @@
 #include <iterator>
 #include <utility>
 
+#include "storage/table/sqlite_table_walk.h"
+
 namespace parley::storage {
 namespace {
 
 constexpr Duration kTransactionMost = 5ms;
 constexpr std::size_t kListedInOneStep = 4096;  // about 1 ms
+constexpr std::size_t kTokenPageRows = 512;
+constexpr int kMaxTokenPages = 16;  // in one transaction
 
 Token highest_token(Slot slot) { return static_cast<Token>(slot) << 48 | ((Token{1} << 48) - 1); }
 
@@ -142,6 +146,28 @@ bool SqliteReader::read(ListRecords& request, Answers& answers) {
   }
   answers.push_back({0, [done = std::move(request.done), records = std::move(records)]() mutable {
                        done(std::move(records));
+                     }});
+  return true;
+}
+
+// Near a key that has rotted the walk needs to keep its snapshot, and gets must not wait for long.
+Result<TokenPage> SqliteReader::list_tokens(const RecordKey& after) {
+  TableWalk walk(connection_, after, {kTokenPageRows, world_.now});
+  TokenPage out;
+  for (int pages = 0; pages < kMaxTokenPages; ++pages) {
+    const SurveyPage page = walk.next_page();
+    page.for_each([&out](const KeyView& key, std::uint64_t) { out.tokens.push_back(key.token); });
+    if (page.keeps_snapshot) continue;
+    if (!page.is_last) out.last = page.back().copy();
+    return out;
+  }
+  return Error{ErrorCode::Damaged, "the keys of the table are out of order"};
+}
+
+bool SqliteReader::read(ListTokens& request, Answers& answers) {
+  Result<TokenPage> page = list_tokens(request.after);
+  answers.push_back({0, [done = std::move(request.done), page = std::move(page)]() mutable {
+                       done(std::move(page));
                      }});
   return true;
 }

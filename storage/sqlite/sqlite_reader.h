@@ -39,7 +39,16 @@ struct ListRecords {
   DetailOf detail;
   Completion<std::vector<ListedRecord>> done;
 };
-using ReadRequest = std::variant<GetRecord, ListSlot, ListRecords>;
+// Of the next rows of `records`, in whichever keyspace.
+struct TokenPage {
+  std::vector<Token> tokens;
+  std::optional<RecordKey> last;  // nullopt: the table ends here
+};
+struct ListTokens {
+  RecordKey after;
+  Completion<TokenPage> done;
+};
+using ReadRequest = std::variant<GetRecord, ListSlot, ListRecords, ListTokens>;
 
 class SqliteReader {
  public:
@@ -66,6 +75,8 @@ class SqliteReader {
   bool read(GetRecord& request, Answers& answers);
   bool read(ListSlot& request, Answers& answers);
   bool read(ListRecords& request, Answers& answers);
+  bool read(ListTokens& request, Answers& answers);
+  Result<TokenPage> list_tokens(const RecordKey& after);
   std::vector<ListedRecord> list_table(const ListRecords& request);
   void fail(std::deque<ReadRequest>& queue, Answers& answers, const SqliteError& error);
 

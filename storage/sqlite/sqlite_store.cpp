@@ -8,6 +8,7 @@
 #include "storage/hints/hint_keeper.h"
 #include "storage/maintenance.h"
 #include "storage/memtable/record_keeper.h"
+#include "storage/reclaimer.h"
 #include "storage/sqlite/sqlite_glance.h"
 #include "storage/sqlite/sqlite_parts.h"
 #include "storage/sqlite/sqlite_reader.h"
@@ -117,6 +118,7 @@ class SqliteStore final : public Store {
   std::unique_ptr<BatchQueue<CopyLog>> copier_;
   std::unique_ptr<SqliteSurveyor> surveyor_;  // none if the start has finished the survey
   Maintenance maintenance_;
+  Reclaimer reclaimer_{loop_, records_.memory(), records_world().read};
   Gauge write_queue_, read_queue_, disk_bytes_, memory_bytes_, unfolded_bytes_, digest_bytes_;
   Gauge free_bytes_, capacity_bytes_, surveyed_;
 };
@@ -214,6 +216,7 @@ SqliteStore::~SqliteStore() {
 }
 
 void SqliteStore::finish() {
+  reclaimer_.stop();
   if (surveyor_ != nullptr) surveyor_->stop();
   // Before the writer, which hears from both.
   reads_->stop();
@@ -351,6 +354,7 @@ void SqliteStore::deliver(const std::shared_ptr<Shared>& shared, Delivery& deliv
     if (answer.task) answer.task();
     if (!kept->alive) return;
   }
+  if (!maintenance_.is_migrating()) reclaimer_.begin_if_due();
 }
 
 void SqliteStore::tell(const Change& change) {

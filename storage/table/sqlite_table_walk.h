@@ -1,4 +1,4 @@
-// Reads the key and the digest of every row of `records` that is no hint, a page at a time.
+// Reads the key and the digest of the rows of `records`, a page at a time.
 //
 // Each page has a transaction of its own, so that checkpoints go on, and begins with a search for
 // the end of the page before. A key that has rotted is out of order, and may mislead a search. So a
@@ -23,7 +23,7 @@ class TableWalk {
     std::function<Instant()> now;  // a slow disk makes pages shorter
   };
 
-  // It begins behind `after`; nullopt: with the first row. Throws SqliteError, as next_page() does.
+  // It begins behind `after`; nullopt: behind the hints. Throws SqliteError, as next_page() does.
   TableWalk(const Connection& connection, std::optional<RecordKey> after, Pages pages);
   // Not after the last one.
   SurveyPage next_page();
