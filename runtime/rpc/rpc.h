@@ -162,6 +162,7 @@ class Rpc {
 
  protected:
   const std::shared_ptr<Fence>& shared_fence() const { return fence_; }
+  void share_fence_of(const Rpc& wrapped) { fence_ = wrapped.fence_; }
 
  private:
   std::shared_ptr<Fence> fence_ = std::make_shared<Fence>();

@@ -2,7 +2,9 @@
 
 namespace parley::replication::test {
 
-CountingRpc::CountingRpc(std::unique_ptr<runtime::Rpc> real) : real_(std::move(real)) {}
+CountingRpc::CountingRpc(std::unique_ptr<runtime::Rpc> real) : real_(std::move(real)) {
+  share_fence_of(*real_);
+}
 
 runtime::CallHandle CountingRpc::call(const Endpoint& to, runtime::Verb verb, Bytes body,
                                       const runtime::CallOptions& options,

@@ -1,0 +1,214 @@
+// Purges between nodes with real stores and real rpc, on virtual time. Each case hides a deleted
+// value in one place that the proof has to cover (purge_plan.h), so each finds a planted bug.
+#include "repair/purge/purge.h"
+#include "repair/sync_codec.h"
+#include "tests/unit/replication/test_cluster.h"
+
+namespace parley::repair {
+namespace {
+
+// The key "k" was written and then deleted on all its owners. Anti-entropy sleeps.
+struct PurgingCluster : replication::test::Cluster {
+  explicit PurgingCluster(bool last_writer_wins) {
+    REQUIRE(repair_options.sync_interval.set(3600s).ok());
+    for (std::size_t i = 0; i < nodes.size(); ++i) base.members[i].record.ring = records[i];
+    last_writer_wins ? let_the_last_writer_win() : publish();
+    for (std::size_t i = 0; i < nodes.size(); ++i) begin(i);
+    first_context = put(owner, "k", "old", "all").context;
+    old_set = record(owner, "k").value;
+    last_context = erase("k", first_context, "all");
+    world.run_for(10s);
+  }
+  ~PurgingCluster() {
+    for (std::size_t i = 0; i < nodes.size(); ++i) end(i);
+  }
+  PurgingCluster(const PurgingCluster&) = delete;
+  PurgingCluster& operator=(const PurgingCluster&) = delete;
+
+  void begin(std::size_t i, const PurgeState& state = {}) {
+    auto& node = nodes[i];
+    const auto view = [&node] { return node.view; };
+    repairs[i] = make_repair({repair_options, node.host->loop(), *node.rpc, node.store->get(),
+                              node.replication->replica(), node.replication->hints(), view,
+                              Logger{}, *node.metrics, [] { return std::uint64_t{0}; }},
+                             Random(std::uint64_t{200 + i}));
+    node.replication->observe(repairs[i].get());
+    node.store->get().observe(repairs[i].get());
+    repairs[i]->start();
+    purges[i] = std::make_unique<Purge>(
+        PurgeWorld{purge_options, node.host->loop(), *node.rpc, node.store->get(),
+                   *node.replication, *repairs[i], view, [] { return true; },
+                   [](const std::function<void()>& done) { done(); },
+                   [this, i](const Error&) { restarts.insert(i); }, Logger{}, *node.metrics},
+        state);
+  }
+  void end(std::size_t i) {
+    nodes[i].replication->observe(nullptr);
+    nodes[i].store->get().observe(nullptr);
+    purges[i].reset();
+    repairs[i].reset();
+  }
+  void restart(std::size_t i, const PurgeState& state) {
+    end(i);
+    kill(i);
+    nodes[i].store->reopen();
+    start(i);
+    begin(i, state);
+  }
+
+  Bytes erase(const std::string& key, const Bytes& context, const std::string& level) {
+    auto deletion = request(key, "", level);
+    deletion.value.reset();
+    deletion.context = context;
+    const auto reply = write(owners(key)[0], deletion);
+    REQUIRE(reply.outcome == replication::Outcome::Ok);
+    return reply.context;
+  }
+  PurgeState stored(std::size_t i) { return *PurgeState::of(nodes[i].store->get()); }
+  void ask_for_purge() {
+    REQUIRE(purge_options.after.set(1s).ok());
+    purges[other]->ask_for({nodes[other].host->loop().wall().millis - 1000});
+  }
+  // Until `owner` has finished that step.
+  void purge_through(PurgeStep step) {
+    ask_for_purge();
+    const runtime::Fence& fence = nodes[owner].rpc->fence();
+    REQUIRE(world.run_until(
+        [&] { return static_cast<PurgeStep>(fence.numbers().stage % 8) == step; }, 20s));
+  }
+  void refuse_everywhere(runtime::Verb verb) {
+    for (std::size_t i = 0; i < nodes.size(); ++i) refuse(i, verb, ErrorCode::NotReady);
+  }
+  // For ten times as long as a purge takes.
+  void purge_without(runtime::Verb verb) {
+    refuse_everywhere(verb);
+    ask_for_purge();
+    world.run_for(20s);
+    for (std::size_t i = 0; i < nodes.size(); ++i) delay(i, verb, 0s);
+  }
+  void hint_old_set(bool is_only_copy) {
+    nodes[other].replication->hints().add(id(owner), record_key("k"), old_set, is_only_copy,
+                                          [](const Status& kept) { CHECK(kept.ok()); });
+  }
+  std::size_t rows_after(Duration span) {
+    world.run_for(span);
+    std::size_t rows = 0;
+    for (std::size_t i = 0; i < nodes.size(); ++i)
+      rows += hints_at(i) + (record(i, "k").value.empty() ? 0 : 1);
+    return rows;
+  }
+  void purge() {
+    ask_for_purge();
+    REQUIRE(rows_after(10s) == 0);
+  }
+
+  RepairOptions repair_options;
+  PurgeOptions purge_options;
+  std::vector<std::unique_ptr<Repair>> repairs{5};
+  std::vector<std::unique_ptr<Purge>> purges{5};
+  std::set<std::size_t> restarts;  // that nodes have asked for
+  const std::size_t owner = owners("k")[0], other = others("k")[0];
+  Bytes old_set, first_context, last_context;
+};
+
+TEST_CASE("purge: a message from before it is refused", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.purge();
+  cluster.purges[cluster.other].reset();
+  auto& sender = *cluster.nodes[cluster.other].rpc;
+  sender.fence().set({});
+  bool is_refused = false;
+  const auto call = sender.call(
+      cluster.base.members[cluster.owner].record.peer(), runtime::Verb::SyncStore,
+      encode_store_request({cluster.keyspace(), {{"k", cluster.old_set}}}),
+      {2s, runtime::Channel::Bulk, cluster.base.ring->digest(), cluster.id(cluster.owner)},
+      [&](const Result<Bytes>& answer) { is_refused = !answer; });
+  CHECK(cluster.rows_after(1s) == 0);
+  CHECK(is_refused);
+}
+
+TEST_CASE("purge: a later delete keeps its tombstone (all clocks go back)", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.purge();
+  for (auto& node : cluster.nodes) node.host->loop().set_wall_skew(-3600s);
+  cluster.erase("k", cluster.put(cluster.owner, "k", "new", "all").context, "all");
+  CHECK(cluster.rows_after(20s) == 3);
+}
+
+TEST_CASE("purge: it waits for work that holds a deleted value", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  auto& node = cluster.nodes[cluster.owner];
+  runtime::WorkToken work = node.rpc->fence().token();
+  cluster.ask_for_purge();
+  cluster.world.run_for(20s);
+  node.replication->replica().merge(cluster.record_key("k"), cluster.old_set,
+                                    storage::Durability::Fsync, [](const auto&) {});
+  work.reset();
+  CHECK(cluster.rows_after(20s) == 0);
+}
+
+TEST_CASE("purge: a hint brings no deleted value back", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.hint_old_set(GENERATE(false, true));
+  cluster.purge_without(runtime::Verb::DeliverHints);
+  CHECK(cluster.rows_after(60s) == 0);
+}
+
+TEST_CASE("purge: a former owner brings no deleted value back", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.hold(cluster.other, "k", cluster.old_set);
+  cluster.purge_without(runtime::Verb::SyncStore);
+  CHECK(cluster.rows_after(90s) == 0);
+}
+
+TEST_CASE("purge: an owner that missed the delete brings nothing back", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.hold(cluster.owner, "k", cluster.old_set);
+  cluster.purge_without(runtime::Verb::SyncCompare);
+  CHECK(cluster.rows_after(90s) == 0);
+}
+
+TEST_CASE("purge: what is copied during the first comparison does not come back", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.purge_through(PurgeStep::Compare);
+  cluster.hint_old_set(true);
+  cluster.purge_without(runtime::Verb::DeliverHints);
+  CHECK(cluster.rows_after(60s) == 0);
+}
+
+TEST_CASE("purge: a restart ends it (a salvage has lost the tombstone)", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.purge_through(PurgeStep::DeliverAgain);
+  const PurgeState before = cluster.stored(cluster.owner);
+  cluster.hold(cluster.owner, "k", cluster.old_set);
+  cluster.restart(cluster.owner, before);
+  const runtime::Fence& fence = cluster.nodes[cluster.other].rpc->fence();
+  REQUIRE(cluster.world.run_until([&] { return fence.numbers().horizon.millis > 0; }, 60s));
+  CHECK(fence.numbers().horizon > before.numbers.mark);
+  CHECK(cluster.rows_after(20s) == 0);
+}
+
+TEST_CASE("purge: a disk from before it is set aside", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  cluster.purge();
+  cluster.hold(cluster.owner, "k", cluster.old_set);
+  cluster.restart(cluster.owner, {});
+  cluster.world.run_for(10s);
+  CHECK(cluster.restarts == std::set{cluster.owner});
+  CHECK(cluster.stored(cluster.owner).sets_aside);
+  CHECK_FALSE(cluster.get(cluster.other, "k", "all").found);
+  CHECK(cluster.rows_after(1s) == 1);
+}
+
+TEST_CASE("purge: contexts from before it cover no later write", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.purge();
+  const std::size_t second = cluster.owners("k")[1];
+  cluster.put(second, "k", "a", "all", cluster.first_context);
+  cluster.put(cluster.owner, "k", "b", "all");
+  cluster.put(second, "k", "c", "all", cluster.last_context);
+  CHECK(cluster.get(second, "k", "all").values.size() == 3);
+}
+
+}  // namespace
+}  // namespace parley::repair
