@@ -76,6 +76,18 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has not compared its copies with some other node for an hour"
+      # Only the node that leads purges counts, in steps of up to a minute, and that node may change.
+      - alert: ParleyPurgeHeldUp
+        expr: sum by (job, member) (rate(parley_purge_held_up_seconds_total[10m])) > 0.5
+        for: 2h
+        labels: {severity: ticket}
+        annotations:
+          summary: "the purge of tombstones has waited for {{ $labels.member }} for two hours"
+      - alert: ParleyOldDiskKept
+        expr: parley_purge_old_disk_kept == 1
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has kept a disk from before a purge, so deleted keys may return"
       - alert: ParleyClockOff
         expr: abs(parley_membership_clock_off_seconds) > 1
         for: 5m
