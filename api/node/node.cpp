@@ -335,7 +335,8 @@ Status WiredNode::build_purge() {
       },
       [this](const Error& why) { refused({.error = why, .begins_again = true}); },
       log_.on_floor("repair"),
-      metrics_};
+      metrics_,
+      [this] { return !identity_.rebuilding && gossiper_->may_run_twice(); }};
   purge_ = std::make_unique<repair::Purge>(std::move(world), *stored);
   return Done{};
 }

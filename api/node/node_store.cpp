@@ -29,9 +29,15 @@ Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config
     start.damage = store.error();
   }
   const std::string& reason = start.damage->message;
-  const auto mark = [&](storage::NamedValues& named) {
+  const auto mark = [&](storage::NamedValues& named, bool may_have_old_rows) {
     log.warn("store.salvaging", {{"reason", reason}});
     mark_forgetful(named);
+    const auto stored = named.find(repair::PurgeState::kName);
+    if (!may_have_old_rows || stored == named.end()) return;
+    if (auto purge = repair::PurgeState::decode(stored->second)) {
+      purge->note_old_rows();
+      stored->second = purge->encode();
+    }
   };
   const auto report =
       storage::salvage_directory(directory, config.storage.free_bytes_least(), mark);

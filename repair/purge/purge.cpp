@@ -130,7 +130,7 @@ void Purge::on_surveyed(const Round& round) {
   if (survey.horizon >= asked_for_) asked_for_ = {};
   const bool is_wanted =
       is_asked_for() ? survey.max_horizon >= asked_for_ : survey.is_due(world_.options.after());
-  note_holdup(is_wanted ? survey.holdup : std::nullopt);
+  note_holdup(is_wanted || survey.has_old_tombstones ? survey.holdup : std::nullopt);
   if (!is_wanted || survey.holdup || survey.is_running) return look_later();
   driven_ = {survey.next_id, PurgeStep::Begin, survey.max_horizon, round.view->ring->digest()};
   look();
@@ -185,8 +185,13 @@ void Purge::on_old_disk(const Round& round) {
   const OldDiskVerdict verdict = judge_old_disk(*round.view, round.reports, fence);
   awaited_ = verdict.because_of;
   if (verdict.what == OldDiskVerdict::What::Wait) return look_later();
-  const bool sets_aside = verdict.what == OldDiskVerdict::What::SetAside;
-  if (!sets_aside) world_.log.warn("purge.old_disk_kept", {{"not_whole", verdict.because_of}});
+  // Without room for a second copy the node would never serve again.
+  const bool has_room = world_.store.room().free_bytes > world_.store.bytes_on_disk();
+  const bool sets_aside = verdict.what == OldDiskVerdict::What::SetAside && has_room;
+  if (!sets_aside) {
+    world_.log.warn("purge.old_disk_kept",
+                    {{"not_whole", verdict.because_of}, {"has_room", has_room}});
+  }
   world_.mark_rebuild(alive_.guard([this, sets_aside] {
     member_.take_missed(sets_aside, [this] {
       world_.restart({ErrorCode::NotReady, "the disk is from before a purge"});

@@ -140,9 +140,11 @@ PurgeReport PurgeMember::report() const {
   const auto view = world_.view();
   const storage::Room room = world_.store.room();
   const bool is_slow = takes_part_ && world_.loop.now() - step_begun_ > kSlowStep;
+  // Without a ring, an old disk waits for this node instead of taking it for incomplete.
+  const bool has_ring = view != nullptr && (missed_ || !world_.is_in_doubt());
   return {.numbers = fence_.numbers(),
           .last_id = order_.id,
-          .ring = view != nullptr ? view->ring->digest() : 0,
+          .ring = has_ring ? view->ring->digest() : 0,
           .max_horizon = {world_.loop.wall().millis - to_millis(world_.options.after())},
           .erased_to = world_.replication.sweeper().erased_to(),
           .serves = world_.serves(),

@@ -22,6 +22,7 @@ enum class PurgeStep : std::uint8_t {
   CompareAgain,
   Erase
 };
+inline constexpr std::uint64_t kPurgeSteps = 8;
 
 struct PurgeOrder {
   std::uint64_t id = 0;  // 0: only a report is wanted

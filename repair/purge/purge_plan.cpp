@@ -7,7 +7,22 @@
 namespace parley::repair {
 namespace {
 
-constexpr std::uint64_t kPurgeSteps = 8;
+constexpr std::chrono::hours kMaxHorizonLag{1};
+
+// The member whose clock or option alone keeps a tombstone of the time `oldest`.
+std::optional<PurgeHoldup> lagging_member(const membership::View& view, const PurgeReports& reports,
+                                          WallTime oldest) {
+  std::vector<std::pair<WallTime, NodeId>> all;
+  for (const auto& [node, report] : reports) all.emplace_back(report.max_horizon, node);
+  std::ranges::sort(all);
+  const WallTime earliest = all.front().first, median = all[all.size() / 2].first;
+  const auto* member = view.find(all.front().second);
+  if (member == nullptr || oldest <= earliest || oldest > median ||
+      median.millis - earliest.millis < to_millis(kMaxHorizonLag)) {
+    return std::nullopt;
+  }
+  return PurgeHoldup{member->record.address, "its clock is behind, or its purge.after is longer"};
+}
 
 // Empty: nothing is wrong with it.
 std::string trouble_of(const PurgeReport& report, std::uint64_t fence, std::uint64_t ring) {
@@ -59,6 +74,10 @@ PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports)
   const auto time = static_cast<std::uint64_t>(std::max<std::int64_t>(out.max_horizon.millis, 0));
   out.next_id = std::max(last / kPurgeSteps + 1, time) * kPurgeSteps;
   out.holdup = purge_holdup(view);
+  if (const auto lagging = lagging_member(view, reports, oldest); lagging && !out.holdup) {
+    out.holdup = lagging;
+    out.has_old_tombstones = true;
+  }
   for (const membership::Member& member : view.members) {
     const std::string& address = member.record.address;
     const auto found = reports.find(member.record.node);

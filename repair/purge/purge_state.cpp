@@ -1,5 +1,6 @@
 #include "repair/purge/purge_state.h"
 
+#include "repair/purge/purge_messages.h"
 #include "runtime/rpc/rpc_message.h"
 
 namespace parley::repair {
@@ -11,8 +12,17 @@ constexpr std::uint8_t kPurgeStateFormat = 1;
 
 Result<PurgeState> PurgeState::of(const storage::Store& store) {
   const auto stored = store.named(kName);
-  if (!stored) return PurgeState{};
-  ByteReader in(*stored);
+  return stored ? decode(*stored) : PurgeState{};
+}
+
+void PurgeState::note_old_rows() {
+  const auto step = static_cast<PurgeStep>(numbers.stage % kPurgeSteps);
+  if (numbers.horizon.millis > 0 || step == PurgeStep::CompareAgain)
+    numbers.stage = numbers.fence = 0;
+}
+
+Result<PurgeState> PurgeState::decode(ByteView bytes) {
+  ByteReader in(bytes);
   const auto format = in.number<std::uint8_t>();
   const PurgeState state{runtime::read_purge_numbers(in),
                          {static_cast<std::int64_t>(in.number<std::uint64_t>())},

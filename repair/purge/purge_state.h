@@ -10,7 +10,10 @@ struct PurgeState {
   static constexpr const char* kName = "purge";
   // Damaged: it cannot be read.
   static Result<PurgeState> of(const storage::Store& store);
+  static Result<PurgeState> decode(ByteView bytes);
   Bytes encode() const;
+  // Erased rows may be back on this disk, so it counts as one from before all purges.
+  void note_old_rows();
 
   runtime::PurgeNumbers numbers = {};
   WallTime kept_old_disk = {};  // when it went on with a disk from before a purge; 0: never

@@ -22,6 +22,8 @@ struct PurgeWorld {
   std::function<void(const Error&)> restart;
   Logger log;
   MetricRegistry& metrics;
+  // Its data is whole, but it waits to learn whether a copy of it runs too.
+  std::function<bool()> is_in_doubt = [] { return false; };
 };
 
 }  // namespace parley::repair

@@ -154,7 +154,7 @@ class StoreReplica final : public Replica {
   void mend(const storage::RecordKey& key, Bytes encoded_set,
             std::function<void(Result<storage::Updated>)> done) override {
     take_in(key, std::move(encoded_set), storage::Durability::Fsync, OnDamage::Replace,
-            std::move(done));
+            std::move(done), nullptr, 0, storage::Purpose::Urgent);
   }
 
   void write_off(const storage::RecordKey& key) override {

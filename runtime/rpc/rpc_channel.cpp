@@ -194,8 +194,11 @@ void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
   if (kind == FrameKind::OneWay || found == calls_.end() || !found->second.sent) return;
   prefetch_parts(found->second.done);
   if (kind == FrameKind::Error) return finish(found->first, decode_error(frame.body));
-  if (context_->is_fenced_off(found->second.verb, link.peer())) {
-    return finish(found->first, Error{ErrorCode::NoAnswer, "the answer is from before a purge"});
+  const Verb verb = found->second.verb;
+  const bool is_ack = verb == Verb::StoreCopy || verb == Verb::StoreHint;
+  if (!is_ack && context_->is_fenced_off(verb, link.peer())) {
+    const ErrorCode code = context_->fenced_code(verb, link.peer(), ErrorCode::NoAnswer);
+    return finish(found->first, Error{code, "the answer is from before a purge"});
   }
   finish(found->first, Bytes(frame.body));
 }

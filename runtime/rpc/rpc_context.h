@@ -73,6 +73,13 @@ struct RpcContext {
   bool is_fenced_off(Verb verb, const Hello& peer) const {
     return !fence->lets_pass(peer.purge) && is_fenced(verb);
   }
+  // A message for a client's request that the current purge has overtaken is sent again at once.
+  ErrorCode fenced_code(Verb verb, const Hello& peer, ErrorCode otherwise) const {
+    const bool is_late =
+        peer.purge.mark == fence->numbers().mark || peer.purge.horizon == fence->numbers().horizon;
+    return is_late && (verb == Verb::StoreCopy || verb == Verb::ReadCopy) ? ErrorCode::WrongRing
+                                                                          : otherwise;
+  }
   bool is_member(const Hello& peer, bool asks) const {
     return !admits || admits(peer.life(), asks);
   }

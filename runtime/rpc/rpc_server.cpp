@@ -175,8 +175,8 @@ Status RpcServer::admit(const Hello& caller, const FrameHeader& header, const Se
     return Error{ErrorCode::NotReady, "another process is the member whose id the caller has", 100};
   }
   if (context_->is_fenced_off(header.verb, caller)) {
-    return Error{ErrorCode::NotReady, "the request or one of the disks is from before a purge",
-                 100};
+    return Error{context_->fenced_code(header.verb, caller, ErrorCode::NotReady),
+                 "the request or one of the disks is from before a purge", 100};
   }
   if (remaining <= Duration{0}) {
     context_->metrics.expired.add();

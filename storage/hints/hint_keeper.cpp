@@ -151,10 +151,9 @@ void HintKeeper::drop(const std::optional<NodeId>& target, Completion<std::uint6
 }
 
 void HintKeeper::drop_next(const std::shared_ptr<Dropping>& it) {
-  std::erase_if(it->targets, [&](const NodeId& target) {
-    const auto sums = totals().find(target);
-    return !it->after && (sums == totals().end() || sums->second.hints == sums->second.sole_hints);
-  });
+  // Also hints that count as only copies are listed, since some may have rotted.
+  std::erase_if(it->targets,
+                [&](const NodeId& target) { return !it->after && !totals().contains(target); });
   if (!it->dropped || it->targets.empty()) {
     drops_.pop_front();
     if (!drops_.empty()) post_([this, next = drops_.front()] { drop_next(next); });

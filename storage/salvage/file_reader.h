@@ -27,6 +27,11 @@ class FileReader {
   // Without those that only describe this file.
   const NamedValues& named() const { return named_; }
   bool lacks_named() const { return lacks_named_; }
+  // Rows that were overwritten or erased may be given.
+  bool may_have_old_rows() const {
+    return bad_rows_ > 0 || map_.has_hole(Table::Journal) ||
+           (map_.has_lost_free_list() && map_.has_hole(Table::Records));
+  }
   std::uint64_t commits() const { return commits_; }
   // Gives each key once, in its newest version: all hints (hint_record.h), then all records.
   FileReport read(const See& see);

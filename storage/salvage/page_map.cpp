@@ -139,6 +139,7 @@ void PageMap::claim_free_pages() {
     next = number_at(trunk, 0);
   }
   if (header.starts_with("SQLite") && found == number_at(header, 36)) return;
+  has_lost_free_list_ = true;
   for (PageNumber number = 2; number <= file_.count(); ++number) {
     if (!is_unclaimed(number)) continue;
     const Bytes page = file_.read(number);

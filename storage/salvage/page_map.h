@@ -35,6 +35,8 @@ class PageMap {
   // By their first rows.
   const std::vector<TablePage>& pages(Table table) const { return trees_[index(table)].pages; }
   bool has_hole(Table table) const { return trees_[index(table)].has_hole; }
+  // Free pages may have been taken for orphans.
+  bool has_lost_free_list() const { return has_lost_free_list_; }
   std::uint64_t bad_pages() const { return bad_pages_; }
   // Only those that are rows of this table.
   std::vector<Cell> cells(Table table, PageNumber number);
@@ -62,7 +64,7 @@ class PageMap {
   std::array<Tree, 5> trees_;
   std::vector<bool> claimed_;      // in a tree, or free
   std::vector<bool> has_pointer_;  // overflow pages that something leads to
-  bool knows_free_pages_ = false;
+  bool knows_free_pages_ = false, has_lost_free_list_ = false;
   std::optional<std::multimap<std::size_t, PageNumber>> tails_;  // by length
   std::multimap<std::size_t, PageNumber> fragments_;
   std::uint64_t bad_pages_ = 0;

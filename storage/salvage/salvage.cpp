@@ -161,10 +161,10 @@ Result<FileReport> compact_directory(const ClosedDirectory& directory) {
 }
 
 Result<FileReport> salvage_directory(const ClosedDirectory& directory, std::uint64_t reserve,
-                                     const std::function<void(NamedValues&)>& mark) {
+                                     const std::function<void(NamedValues&, bool)>& mark) {
   const DataFiles files(directory.settings, directory.path);
   const auto write = [&](FileReader& reader, NamedValues named) {
-    mark(named);
+    mark(named, reader.may_have_old_rows());
     auto report = copy_if_room(files, reader, named, reserve);
     if (report) report->set_aside = files.path(files.aside());
     return report;

@@ -52,8 +52,9 @@ Result<FileReport> compact_directory(const ClosedDirectory& directory);
 
 // Replaces the database by a copy of what is readable, and keeps the old one under another name.
 // `reserve` bytes have to stay free. `mark` notes in the copy's named values that it has forgotten.
-Result<FileReport> salvage_directory(const ClosedDirectory& directory, std::uint64_t reserve,
-                                     const std::function<void(NamedValues&)>& mark);
+Result<FileReport> salvage_directory(
+    const ClosedDirectory& directory, std::uint64_t reserve,
+    const std::function<void(NamedValues&, bool may_have_old_rows)>& mark);
 
 // Replaces the database by one with only its named values, as `change` leaves them. The old one
 // goes into a folder, which read_directory() takes.

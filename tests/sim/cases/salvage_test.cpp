@@ -123,7 +123,8 @@ class Stopped {
   }
 
   Result<FileReport> salvage() const {
-    return salvage_directory(directory, 0, [](NamedValues& named) { named["forgot"] = "yes"; });
+    return salvage_directory(directory, 0,
+                             [](NamedValues& named, bool) { named["forgot"] = "yes"; });
   }
   void zero(DiskImage image, std::size_t at, std::size_t size = kPage) {
     store.reset();

@@ -74,7 +74,7 @@ struct PurgingCluster : replication::test::Cluster {
     ask_for_purge();
     const runtime::Fence& fence = nodes[owner].rpc->fence();
     REQUIRE(world.run_until(
-        [&] { return static_cast<PurgeStep>(fence.numbers().stage % 8) == step; }, 20s));
+        [&] { return static_cast<PurgeStep>(fence.numbers().stage % kPurgeSteps) == step; }, 20s));
   }
   void refuse_everywhere(runtime::Verb verb) {
     for (std::size_t i = 0; i < nodes.size(); ++i) refuse(i, verb, ErrorCode::NotReady);
@@ -186,6 +186,51 @@ TEST_CASE("purge: a restart ends it (a salvage has lost the tombstone)", "[purge
   REQUIRE(cluster.world.run_until([&] { return fence.numbers().horizon.millis > 0; }, 60s));
   CHECK(fence.numbers().horizon > before.numbers.mark);
   CHECK(cluster.rows_after(20s) == 0);
+}
+
+TEST_CASE("purge: a disk is set aside if its salvage has brought erased rows back", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.purge();
+  cluster.hold(cluster.owner, "k", cluster.old_set);
+  PurgeState state = cluster.stored(cluster.owner);
+  state.note_old_rows();
+  cluster.restart(cluster.owner, state);
+  CHECK(cluster.rows_after(10s) == 1);
+  CHECK(cluster.stored(cluster.owner).sets_aside);
+}
+
+TEST_CASE("purge: an old disk is kept with a warning (no room for a second copy)", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.purge();
+  cluster.hold(cluster.owner, "k", cluster.old_set);
+  cluster.fill_disk(cluster.owner);
+  cluster.restart(cluster.owner, {});
+  cluster.world.run_for(10s);
+  CHECK_FALSE(cluster.stored(cluster.owner).sets_aside);
+  CHECK(cluster.stored(cluster.owner).kept_old_disk.millis > 0);
+}
+
+TEST_CASE("purge: a member whose clock is far behind is named", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.nodes[3].host->loop().set_wall_skew(-7200s);
+  REQUIRE(cluster.purge_options.after.set(1s).ok());
+  CHECK(cluster.rows_after(70s) == 3);
+  CHECK(cluster.nodes[0].metrics->render().find("{member=\"127.0.0.4\"}") != std::string::npos);
+}
+
+TEST_CASE("purge: no request at all fails (messages take longer than a step's pause)", "[purge]") {
+  PurgingCluster cluster(false);
+  auto& link = cluster.world.rules(PurgingCluster::address(cluster.owners("k")[1]),
+                                   PurgingCluster::address(cluster.owner));
+  link.latency_least = link.latency_most = 250ms;
+  const std::size_t asked = cluster.owners("k")[GENERATE(0U, 1U)];
+  cluster.ask_for_purge();
+  for (int round = 0; round < 40; ++round) {
+    const auto read = cluster.get(asked, "k", "all");
+    REQUIRE(read.outcome == replication::Outcome::Ok);
+    REQUIRE(cluster.put(asked, "k", "v", "all", read.context).outcome == replication::Outcome::Ok);
+  }
+  CHECK(cluster.stored(asked).numbers.horizon.millis > 0);
 }
 
 TEST_CASE("purge: a disk from before it is set aside", "[purge]") {
