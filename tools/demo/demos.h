@@ -27,6 +27,7 @@ void play_clock_skew(Stage& stage);
 void play_rolling_restart(Stage& stage);
 void play_grow(Stage& stage);
 void play_replace(Stage& stage);
+void play_old_disk(Stage& stage);
 void play_power_cut(Stage& stage);
 
 }  // namespace parley::demo

@@ -35,6 +35,7 @@ const std::vector<Demo>& demos() {
        play_rolling_restart},
       {"grow", "three nodes become six under load, and no quorum request fails", play_grow},
       {"replace", "a disk is lost under load, and an empty one takes its place", play_replace},
+      {"old-disk", "a delete stays deleted although an old disk returns", play_old_disk},
       {"power-cut", "all nodes are killed under load, and acknowledged writes stay",
        play_power_cut},
   };
