@@ -101,6 +101,8 @@ endfunction()
 parley_process_tests()
 # Writers that have to wait for a core share fewer fsyncs.
 set_tests_properties(process.group_commit PROPERTIES RUN_SERIAL ON)
+# The level depends on how long a purge takes, so the machine's load must not change.
+set_tests_properties(process.purge_steady PROPERTIES RUN_SERIAL ON)
 set_tests_properties(process.readme PROPERTIES TIMEOUT 900)  # it compiles a floor
 # It compiles the client library.
 set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
@@ -265,5 +267,5 @@ set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_mai
 # What `./dev test` leaves to `./dev test --all`. Each feature keeps a test among the others.
 list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
-  process.beside process.package process.fetch_content sim.big_membership
+  process.beside process.package process.fetch_content process.purge_steady sim.big_membership
   PROPERTIES LABELS slow)

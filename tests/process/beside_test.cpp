@@ -29,6 +29,15 @@ void check_expiry_is_refused(LocalCluster& cluster, std::size_t upgraded) {
   CHECK(cluster.cli(2, {"get", "session"}).exit_code == 1);
 }
 
+void check_purge_is_refused(LocalCluster& cluster, std::size_t upgraded) {
+  const auto purge = cluster.cli(upgraded, {"purge", "--wait"});
+  INFO(purge.err);
+  CHECK(purge.exit_code != 0);
+  CHECK(says(purge.err, "it runs a version that cannot purge"));
+  CHECK((says(purge.err, cluster.address(2)) || says(purge.err, cluster.address(upgraded + 1))));
+  CHECK(cluster.cli(2, {"purge"}).exit_code != 0);
+}
+
 }  // namespace
 
 TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
@@ -62,6 +71,7 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
     REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
     if (i == 2) break;
     check_expiry_is_refused(cluster, i);
+    check_purge_is_refused(cluster, i);
     if (released_format > 1) {  // the cluster grows while it has both versions
       members.push_back(members.size());
       cluster.launch(members.back());

@@ -4,6 +4,7 @@
 #include "tests/process/expected.h"
 #include "tests/process/firewall.h"
 #include "tests/process/metrics.h"
+#include "tests/process/purge_cluster.h"
 #include "tests/process/small_disk.h"
 #include "tests/skip.h"
 
@@ -103,6 +104,32 @@ TEST_CASE("full disks: all is read and exported, and deletes make room", "[full_
     options.context = cluster.asker->get(key).context;
     REQUIRE(cluster.asker->del(key, options).outcome == client::Outcome::Ok);
   }
+  CHECK(cluster.recovers());
+}
+
+TEST_CASE("full disks: a purge makes room (expired keys fill all of them)", "[full_disk]") {
+  if (!can_mount()) return;
+  Filling cluster({200, 200, 200}, 3);
+  std::vector<client::PutItem> items(10'000);
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    items[i] = {std::to_string(i) + std::string(900, 'k'), "v", {}, {}, Expiry::after(1ms)};
+  }
+  for (const auto& put : cluster.asker->put_batch(items, write_at("all"))) {
+    REQUIRE(put.outcome == client::Outcome::Ok);
+  }
+  for (const SmallDisk& disk : cluster.disks) disk.resize("72m");  // less room than the keys take
+  REQUIRE(eventually(30s, [&] {
+    return !cluster.takes_writes() && metric_of_all(cluster, "parley_store_free_bytes ") == 0;
+  }));
+  for (std::size_t i = 0; i < 3; ++i) {
+    REQUIRE(cluster.terminate(i) == 0);
+    cluster.add_flags(i, {kQuickPurge});
+    cluster.launch(i);
+    REQUIRE(cluster.wait_ready(i));
+  }
+  wait_for_purge_age();
+  run_purge(cluster);
+  CHECK(are_erased(*cluster.client({0}, 20s, false), {items.front().key, items.back().key}));
   CHECK(cluster.recovers());
 }
 
