@@ -159,6 +159,7 @@ bool SyncRun::is_settled() const {
 // One batch moves at a time. While it is stored the next ones come, and so do listings, as far as
 // nobody else waits for this node's disk.
 void SyncRun::go_on() {
+  if (!moving_ && merging_ == 0) work_ = world_.rpc.fence().token();  // it holds no set now
   if (moving_ || merging_ > (peer_.eager ? kMergingMost : 0)) return;
   if (merging_bytes_ > kMergingBytesMost) return;
   if (!to_fetch_.empty()) return fetch();

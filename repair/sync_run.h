@@ -92,7 +92,7 @@ class SyncRun {
   bool merge_failed_ = false, left_out_ = false, missed_delete_ = false;
   SyncOutcome outcome_;
   runtime::CallHandle call_, list_call_;
-  const runtime::WorkToken work_ = world_.rpc.fence().token();
+  runtime::WorkToken work_ = world_.rpc.fence().token();
   Lifetime alive_;
 };
 

@@ -31,13 +31,19 @@ class DueSlots {
     return second == kNone ? std::nullopt : std::optional(WallTime{std::int64_t{second} * 1000});
   }
 
-  // The next neighbouring slots that are due at `time`, which are then due no more. Whoever takes
-  // them lowers them again by what is left there. nullopt ends a round through all slots.
-  std::optional<Range> take(WallTime time) {
-    const auto is_due = [&] { return due_[next_] <= time.millis / 1000; };
-    while (next_ < kSlotCount && !is_due()) ++next_;
-    const std::size_t first = next_;
-    while (next_ < kSlotCount && is_due()) due_[next_++] = kNone;
+  // The next slots that are due at `time`, with at most `max_gap` others between two of them. They
+  // are then due no more, and whoever takes them lowers them again by what is left there. nullopt
+  // ends a round through all slots.
+  std::optional<Range> take(WallTime time, std::size_t max_gap = 0) {
+    const auto is_due = [second = time.millis / 1000](std::uint32_t due) { return due <= second; };
+    const auto found =
+        std::find_if(due_.begin() + static_cast<std::ptrdiff_t>(next_), due_.end(), is_due);
+    const std::size_t first = next_ = static_cast<std::size_t>(found - due_.begin());
+    for (std::size_t i = first; i < kSlotCount && i <= next_ + max_gap; ++i) {
+      if (!is_due(due_[i])) continue;
+      due_[i] = kNone;
+      next_ = i + 1;
+    }
     if (first < kSlotCount) return Range{static_cast<Slot>(first), static_cast<Slot>(next_ - 1)};
     next_ = 0;
     return std::nullopt;

@@ -14,6 +14,11 @@ constexpr Duration kSweepIdlePause = 1s, kSweepBusyPause = 2ms, kMaxSweepBurst =
 constexpr std::size_t kMinSweepPage = 4, kMaxSweepPage = 128, kMaxSweepPageBytes = 256_KiB;
 constexpr std::size_t kMaxSweepUpdates = 256, kLargeRecordWeight = 16;
 
+// Listing about 8 KiB of records that are not due costs less than beginning another range.
+std::size_t max_slot_gap(const storage::Store& store) {
+  return std::min<std::uint64_t>(256, kSlotCount * 8_KiB / (store.bytes_on_disk() + 1));
+}
+
 }  // namespace
 
 Sweeper::Sweeper(const ReplicationWorld& world)
@@ -85,7 +90,8 @@ void Sweeper::step() {
   if (!round_ && (std::exchange(has_missed_, false) || erased_to_ < horizon)) round_ = horizon;
   if (round_) return step_of_purge(*round_);
   const auto time = expiring_ ? cutoff() : std::nullopt;
-  const auto slots = expiring_ && time ? expiring_->take(*time) : std::nullopt;
+  const auto slots =
+      expiring_ && time ? expiring_->take(*time, max_slot_gap(world_.store)) : std::nullopt;
   slots ? begin_range(*slots) : step_after(kSweepIdlePause);
 }
 
@@ -93,7 +99,8 @@ void Sweeper::step_of_purge(WallTime horizon) {
   if (std::exchange(unseen_since_, kNeverPurged) != kNeverPurged)
     tombstones().lower(DueSlots::kAll, {});
   if (!is_round_listed_) {
-    if (const auto slots = tombstones().take(horizon)) return begin_range(*slots);
+    if (const auto slots = tombstones().take(horizon, max_slot_gap(world_.store)))
+      return begin_range(*slots);
   }
   is_round_listed_ = updates_in_flight_ > 0;
   if (is_round_listed_) return step_after(kSweepBusyPause);

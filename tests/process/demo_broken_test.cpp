@@ -34,6 +34,7 @@ TEST_CASE("demo: fails when what it shows is broken, and names the claim", "[dem
       {"oneway", "ack_counted_when_sent", "put at all: unknown"},
       {"any", "any_keeps_nothing", "two nodes keep a hint for each of the three"},
       {"clock-skew", "last_write_wins", "get at all: "},
+      {"old-disk", "old_disk_serves", "it has set the old data aside"},
   };
   const DemoStage stage;
   const std::string programs = programs_with_mutants(stage);

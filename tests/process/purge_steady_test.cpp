@@ -14,7 +14,7 @@ struct SessionFootprint {
 // which stayed would show.
 class SessionStream {
  public:
-  static constexpr std::size_t kKeyBytes = 2000, kBatchKeys = 20;
+  static constexpr std::size_t kKeyBytes = 500, kBatchKeys = 50;
 
   SessionStream() { REQUIRE(cluster_.start()); }
   double written() const { return static_cast<double>(written_); }

@@ -103,6 +103,9 @@ TEST_CASE("due slots: each is taken once, with its neighbours, and not early", "
   CHECK_FALSE(due.take(kAfter));
   CHECK(due.take(kAfter) == Range{5, 5});
   CHECK_FALSE(due.take(kAfter));
+  for (const Slot slot : {Slot{5}, Slot{8}, Slot{12}}) due.lower({slot, slot}, kBefore);
+  CHECK(due.take(kAfter, 2) == Range{5, 8});
+  CHECK(due.take(kAfter, 2) == Range{12, 12});
 }
 
 }  // namespace
