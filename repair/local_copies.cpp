@@ -78,11 +78,16 @@ void on_slots(const std::shared_ptr<Listing>& listing) {
     if (!asked.keys) return listing->done(asked.keys.error());
     const Slot slot = listing->order.slots[listing->at];
     const bool slot_ended = asked.keys->size() < listing->limit;
+    // A row whose key has rotted belongs to no key. The real key is missing here, and is fetched.
+    std::erase_if(*asked.keys, [slot](const storage::ListedKey& listed) {
+      return slot_of(ring::token_of(listed.key)) != slot;
+    });
     if (!listing->after && slot_ended) check_index(*listing, slot, *asked.keys, asked.changes);
-    if (!take_keys(*listing, std::move(*asked.keys))) {
+    if (!take_keys(*listing, std::move(*asked.keys)) || !slot_ended) {
+      if (listing->reply.keys.empty())
+        return listing->done(Error{ErrorCode::Damaged, "keys have rotted"});
       return listing->done(std::move(listing->reply));
     }
-    PARLEY_CHECK(slot_ended);  // a page that is not full has all that the slot holds
     ++listing->at;
     ++listing->listed;
     listing->after.reset();

@@ -4,7 +4,7 @@
 
 #include "api/redis/redis_commands.h"
 #include "api/redis/redis_times.h"
-#include "api/schema/last_to_expire.h"
+#include "base/last_to_expire.h"
 
 namespace parley::api {
 namespace {

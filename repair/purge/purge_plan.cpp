@@ -14,6 +14,7 @@ std::optional<PurgeHoldup> lagging_member(const membership::View& view, const Pu
                                           WallTime oldest) {
   std::vector<std::pair<WallTime, NodeId>> all;
   for (const auto& [node, report] : reports) all.emplace_back(report.max_horizon, node);
+  if (all.empty()) return std::nullopt;
   std::ranges::sort(all);
   const WallTime earliest = all.front().first, median = all[all.size() / 2].first;
   const auto* member = view.find(all.front().second);

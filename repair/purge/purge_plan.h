@@ -45,7 +45,7 @@ struct PurgeSurvey {
   // Each purge makes backups useless for a quick restore, so they are rare unless room is short.
   bool is_due(Duration after) const;
 };
-// `reports` has at least the own one.
+// Without any report, only the hold-up means something.
 PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports);
 
 bool has_finished(const PurgeReport& report, const PurgeOrder& order);

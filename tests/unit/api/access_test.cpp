@@ -140,7 +140,7 @@ TEST_CASE_METHOD(Served, "update: a delete of nothing is sent only where the las
 }
 
 TEST_CASE_METHOD(Served, "update: siblings that are written in part are unknown", "[api]") {
-  const Update three{{"k", "a"}, Replaces::OneValue, false, {"b", "c"}};
+  const Update three{{"k", "a"}, Replaces::OneValue, false, {{"b"}, {"c"}}};
   writes_ok = 1;
   CHECK(update(three).value().reply.outcome == Outcome::Unknown);
   REQUIRE(writes.size() == 2);

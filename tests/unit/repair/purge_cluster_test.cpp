@@ -210,6 +210,27 @@ TEST_CASE("purge: an old disk is kept with a warning (no room for a second copy)
   CHECK(cluster.stored(cluster.owner).kept_old_disk.millis > 0);
 }
 
+TEST_CASE("purge: a row whose key has rotted holds up no comparison", "[purge]") {
+  PurgingCluster cluster(false);
+  storage::RecordKey rotted = cluster.record_key("k");
+  rotted.key = "j";
+  cluster.nodes[cluster.owner].store->get().update(
+      rotted, [&](const storage::Found&) { return std::optional(cluster.old_set); },
+      storage::Durability::Fsync, [](const auto&) {});
+  cluster.purge();
+}
+
+TEST_CASE("purge: it begins again after all members have refused a step", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.purge_through(PurgeStep::Deliver);
+  for (std::size_t i = 0; i < cluster.nodes.size(); ++i) {
+    cluster.publish_to(i, cluster.ring_without(0));
+    cluster.purges[i]->view_changed();
+  }
+  cluster.publish();
+  CHECK(cluster.rows_after(20s) == 0);
+}
+
 TEST_CASE("purge: a member whose clock is far behind is named", "[purge]") {
   PurgingCluster cluster(false);
   cluster.nodes[3].host->loop().set_wall_skew(-7200s);

@@ -17,6 +17,7 @@ struct Expiring : Cluster {
     WriteRequest one = request(key, "", level);
     if (!context.empty()) one.context = context;
     one.value = value;
+    one.op = ops.id<OpId>();  // a restarted node of this cluster draws the same ones again
     one.expiry = expiry;
     return write(at, one);
   }
@@ -63,6 +64,7 @@ struct Expiring : Cluster {
   }
   void skew(std::size_t i, Duration by) { nodes[i].host->loop().set_wall_skew(by); }
 
+  Random ops{std::uint64_t{5}};
   const std::vector<std::size_t> own = owners("k");
   const std::size_t other = others("k")[0];
 };

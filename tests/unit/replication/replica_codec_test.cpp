@@ -153,6 +153,21 @@ TEST_CASE("replica codec: messages of the first release are understood", "[repli
   CHECK_FALSE(reply->is_held);
 }
 
+TEST_CASE("replica codec: messages of the second release are understood", "[replication][golden]") {
+  const auto all = samples();
+  for (const GoldenMessage& old : kSecondReleaseMessages) {
+    const std::string name = old.name;
+    INFO(name);
+    const Bytes bytes = *from_hex(old.hex);
+    const Bytes again = name.starts_with("inspect")
+                            ? encode_inspect_copy_reply(*decode_inspect_copy_reply(bytes))
+                        : name.ends_with("request")
+                            ? encode_coordinate_put_request(*decode_coordinate_put_request(bytes))
+                            : encode_coordinate_put_reply(*decode_coordinate_put_reply(bytes));
+    CHECK(again == std::ranges::find(all, name, &Sample::name)->bytes);
+  }
+}
+
 TEST_CASE("replica codec: copies and hints come back as they were sent", "[replication]") {
   const auto stored = decode_store_copy_request(
       encode_store_copy_request({copy(), "set", storage::Durability::Memory, 9}));

@@ -7,7 +7,7 @@
 #include <cstdio>
 
 #include "api/json/row_json.h"
-#include "api/schema/last_to_expire.h"
+#include "base/last_to_expire.h"
 #include "base/text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/verbs.h"
@@ -142,7 +142,7 @@ ExitCode resolve_conflict(client::Client& client, CommandLine line, client::Writ
                    taken.version.c_str());
     }
   }
-  if (!line.expiry) line.expiry = Expiry::as_read(api::last_to_expire(read.values).expires);
+  if (!line.expiry) line.expiry = Expiry::as_read(last_to_expire(read.values).expires);
   if (!line.context) line.context = read.context;
   line.verb = "put";
   const auto left = line.timeout - std::chrono::duration_cast<Duration>(Clock::now() - begun);

@@ -7,7 +7,7 @@
 #include <iterator>
 
 #include "api/json/row_json.h"
-#include "api/schema/last_to_expire.h"
+#include "base/last_to_expire.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/print/trace_output.h"
@@ -299,7 +299,7 @@ ExitCode time_to_live(client::Client& client, const CommandLine& line) {
   const client::ReadResult result = read_key(client, line);
   if (result.error || !result.found) return print_read(line, result);
   print_traces(line, {}, result.trace);
-  const client::Value& value = api::last_to_expire(result.values);
+  const client::Value& value = last_to_expire(result.values);
   const bool expires = value.expires.millis != 0;
   if (line.output == OutputForm::Json) {
     Json json = {{"found", true},

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace parley::api {
+namespace parley {
 
 // Of at least one value. Each has `expires`, where 0 means never.
 template <typename Value>
@@ -15,4 +15,4 @@ const Value& last_to_expire(const std::vector<Value>& values) {
   });
 }
 
-}  // namespace parley::api
+}  // namespace parley
