@@ -38,6 +38,19 @@ struct ExpiryCluster : LocalCluster {
         " HTTP/1.0\r\nHost: localhost\r\nContent-Length: " + std::to_string(body.size());
     return send_tcp(address(0), 7404, head + "\r\n\r\n" + body, 20s).answer.substr(9);
   }
+  // The bodies of all pages, or the first answer that is none.
+  std::string pages(const std::string& target) {
+    const std::string next = "Parley-Next: ";
+    std::string all, from;
+    while (true) {
+      std::string page = http("GET", target + from);
+      if (!page.starts_with("200")) return page;
+      all += page.substr(page.find("\r\n\r\n") + 4);
+      const auto at = page.find(next);
+      if (at == std::string::npos) return all;
+      from = "&from=" + std::to_string(std::stoull(page.substr(at + next.size())));
+    }
+  }
 };
 
 TEST_CASE("expiry: what an expired value replaced stays away (a replica missed the write)") {
@@ -150,11 +163,11 @@ TEST_CASE("expiry: export and import keep it, and CSV without its column says so
   REQUIRE(cluster.run({"put", "k", "v", "--expires-at", kFarTime}) == 0);
   REQUIRE(cluster.run({"put", "stays", "v"}) == 0);
   CHECK(cluster.run({"export", "-", "--form", "csv"}) == 6);
-  CHECK_THAT(cluster.http("GET", "?values&format=csv&skip_siblings"), StartsWith("409"));
+  CHECK_THAT(cluster.pages("?values&format=csv&skip_siblings"), StartsWith("409"));
   for (const std::string form : {"jsonl", "csv", "tsv"}) {
     const std::string text = cluster.cli(0, {"export", "-", "--form", form, "--with-expiry"}).out;
     INFO(text);
-    CHECK(cluster.http("GET", "?values&with_expiry&format=" + form).ends_with(text));
+    CHECK(cluster.pages("?values&with_expiry&format=" + form) == text);
     CHECK(cli_json(cluster, 0, {"import", "-"}, text).json.at("unchanged") == 2);
     REQUIRE(cluster.run({"expire", "k", "never"}) == 0);
     CHECK(cluster.run({"import", "-"}, text) == 6);

@@ -211,7 +211,7 @@ TEST_CASE("shell: a person has completion by Tab and earlier lines by Up", "[she
   Terminal& terminal = at.terminal;
   REQUIRE(terminal.shows("1 of 1 nodes up"));
   REQUIRE(at.prompts());
-  terminal.type("pu\tk first\r");
+  terminal.type("put\tk first\r");
   CHECK(terminal.shows("\nok\r\n"));
   REQUIRE(at.prompts());
   terminal.type("get k -c q\t\r");

@@ -46,7 +46,7 @@ TEST_CASE("client codec: status goes through whole", "[api][golden]") {
   in.no_answer = {"127.0.0.8", "127.0.0.9"};
   in.spreads_over_racks = true;
   in.waiting = {{"127.0.0.7", "n7", "its turn"}};
-  const auto out = through<schema::ClusterStatus>(in, {368, 0xc67d41e10bd5a9e8});
+  const auto out = through<schema::ClusterStatus>(in, {440, 0x970830e012666b4e});
   REQUIRE(out.nodes.size() == 1);
   const StatusRow& row = out.nodes[0];
   CHECK(row.address == "127.0.0.1");
@@ -97,7 +97,7 @@ TEST_CASE("client codec: inspect goes through whole", "[api][golden]") {
   in.replicas = {{"127.0.0.1", "n1", "v", "c", "d", true, false, true, 4, false}};
   in.diverged = false;
   in.exists = true;
-  const auto out = through<schema::InspectResult>(in, {144, 0xf8c4aa4fbba6337});
+  const auto out = through<schema::InspectResult>(in, {152, 0x4d3e188dbe022917});
   const InspectRow& row = out.replicas.at(0);
   CHECK(row.address == "127.0.0.1");
   CHECK(row.node == "n1");
@@ -112,7 +112,7 @@ TEST_CASE("client codec: inspect goes through whole", "[api][golden]") {
   CHECK_FALSE(out.diverged);
   CHECK(out.exists);
   in.replicas[0].not_ready = true;
-  CHECK(through<schema::InspectResult>(in, {144, 0xb2243dfd078b748}).replicas.at(0).not_ready);
+  CHECK(through<schema::InspectResult>(in, {152, 0xd0032125721ce6cb}).replicas.at(0).not_ready);
 }
 
 TEST_CASE("client codec: info goes through whole", "[api][golden]") {
@@ -181,7 +181,7 @@ TEST_CASE("codec: a write request means the same at both ends", "[api][golden]")
   op.octets[0] = 9;
   capnp::MallocMessageBuilder message;
   write_write("key", Bytes("value"), Bytes("ctx"), op, message.initRoot<schema::Write>());
-  CHECK(golden_of(message) == Golden{96, 0x92916afa92d56b8a});
+  CHECK(golden_of(message) == Golden{104, 0xe2a33a5a695e539d});
   const auto in = message.getRoot<schema::Write>().asReader();
   api::kv::Write out, erase, blind;
   REQUIRE(api::read_write(in, false, out).ok());
@@ -247,7 +247,7 @@ TEST_CASE("codec: a read's answer means the same at both ends", "[api][golden]")
   reply.repaired = 5;
   capnp::MallocMessageBuilder message;
   api::write_result(reply, message.initRoot<schema::ReadResult>());
-  CHECK(golden_of(message) == Golden{168, 0x272879789bdfe0e1});
+  CHECK(golden_of(message) == Golden{200, 0x181ff24d518c93a5});
   const auto out = read_result(message.getRoot<schema::ReadResult>().asReader());
   CHECK(out.outcome == Outcome::Ok);
   CHECK_FALSE(out.error.has_value());
@@ -289,7 +289,7 @@ TEST_CASE("codec: a trace means the same at both ends", "[api][golden]") {
   CHECK(golden_of(write_message) == Golden{344, 0x1c28b3bbbe76d6c9});
   check(read_result(write_message.getRoot<schema::WriteResult>().asReader()));
   api::write_result(read, read_message.initRoot<schema::ReadResult>());
-  CHECK(golden_of(read_message) == Golden{336, 0x33990d806bbf3237});
+  CHECK(golden_of(read_message) == Golden{336, 0xd7b8212839cf9544});
   check(read_result(read_message.getRoot<schema::ReadResult>().asReader()));
   WriteOptions write_asks;
   write_asks.trace = true;

@@ -72,7 +72,7 @@ TEST_CASE("reload: no setting changes without a word") {
       {"vnodes", "65"},           {"log-level", "warn"},
       {"allow-faults", "false"},  {"console-token", "0123456789abcdef"},
       {"insecure", "true"},       {"api-port", "7504"},
-      {"redis-port", "7503"}};
+      {"redis-port", "7503"},     {"allowed-hosts", "db.example.com"}};
   Told before = told("", "");
   before.seeds = {{"10.0.0.1", "HERE"}};
   for (const Setting& setting : all_settings()) {
