@@ -263,7 +263,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
     }
     write_options(options_, timeout_ms, request.initOptions());
     return request.send().then(
-        [this, attempt](auto&& response) { return keep(attempt, response); });
+        [this, attempt](auto&& response) { return this->keep(attempt, response); });
   }
 
   const std::vector<PutItem> items_;

@@ -70,7 +70,8 @@ std::set<std::string> anchors_of(const std::string& page) {
   std::set<std::string> out;
   for (const auto& title : matches(without_code_blocks(page), "# ", heading)) {
     std::string anchor;
-    for (const unsigned char c : title) {
+    for (const char letter : title) {
+      const auto c = static_cast<unsigned char>(letter);
       if (c == ' ' || c == '-') anchor += '-';
       if (std::isalnum(c) != 0 || c == '_') anchor += static_cast<char>(std::tolower(c));
     }
