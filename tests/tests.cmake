@@ -200,7 +200,7 @@ function(parley_sim_tests)
            --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
   set_tests_properties(sim.seeds.changes_amid_moves PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # Values expire and tombstones are purged, in every second seed from 2000002 on.
-  add_test(NAME sim.seeds.purges COMMAND parley-sim --first 2000001 --seeds ${seeds} --twice --jobs 2
+  add_test(NAME sim.seeds.purges COMMAND parley-sim --first 2000001 --seeds 40 --twice --jobs 2
                                               --shrink 30)
   set_tests_properties(sim.seeds.purges PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # All disks fill up at once, also while the ring changes.

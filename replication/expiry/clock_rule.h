@@ -51,7 +51,8 @@ class ClockWait {
   }
 
  private:
-  static constexpr int kMaxPauses = 15;
+  // Longer than a probe's timeout, since a member is asked for its clock only once in that time.
+  static constexpr int kMaxPauses = 40;
   int pauses_ = 0;
 };
 
