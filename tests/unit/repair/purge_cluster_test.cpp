@@ -176,11 +176,11 @@ TEST_CASE("purge: what is copied during the first comparison does not come back"
   CHECK(cluster.rows_after(60s) == 0);
 }
 
-TEST_CASE("purge: a restart ends it (a salvage has lost the tombstone)", "[purge]") {
+TEST_CASE("purge: a restart ends it (a salvage may have lost the tombstone)", "[purge]") {
   PurgingCluster cluster(GENERATE(false, true));
   cluster.purge_through(PurgeStep::DeliverAgain);
   const PurgeState before = cluster.stored(cluster.owner);
-  cluster.hold(cluster.owner, "k", cluster.old_set);
+  if (GENERATE(false, true)) cluster.hold(cluster.owner, "k", cluster.old_set);
   cluster.restart(cluster.owner, before);
   const runtime::Fence& fence = cluster.nodes[cluster.other].rpc->fence();
   REQUIRE(cluster.world.run_until([&] { return fence.numbers().horizon.millis > 0; }, 60s));
