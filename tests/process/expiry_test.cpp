@@ -38,14 +38,16 @@ struct ExpiryCluster : LocalCluster {
         " HTTP/1.0\r\nHost: localhost\r\nContent-Length: " + std::to_string(body.size());
     return send_tcp(address(0), 7404, head + "\r\n\r\n" + body, 20s).answer.substr(9);
   }
-  // The bodies of all pages, or the first answer that is none.
+  // The rows of all pages below one header, or the first answer that is none.
   std::string pages(const std::string& target) {
     const std::string next = "Parley-Next: ";
     std::string all, from;
     while (true) {
       std::string page = http("GET", target + from);
       if (!page.starts_with("200")) return page;
-      all += page.substr(page.find("\r\n\r\n") + 4);
+      std::string body = page.substr(page.find("\r\n\r\n") + 4);
+      if (!all.empty() && body.starts_with("key")) body.erase(0, body.find('\n') + 1);
+      all += body;
       const auto at = page.find(next);
       if (at == std::string::npos) return all;
       from = "&from=" + std::to_string(std::stoull(page.substr(at + next.size())));
