@@ -14,14 +14,17 @@ std::string zero_pages(SimDisk& disk, const std::string& directory, PageLoss los
   const FilePtr file = disk.open("parley.db", false);
   if (!file) return {};  // a salvage is about to put its copy there
   auto faults = std::exchange(disk.faults, {});
+  bool is_full = false;  // the log does not fit into the file
   try {
     storage::open_reading(directory + "/parley.db", SimVfs::kName)
         .exec("PRAGMA wal_checkpoint(TRUNCATE)");
   } catch (const storage::SqliteError& error) {
-    PARLEY_CHECK(error.corrupt());
+    is_full = error.disk_full();
+    PARLEY_CHECK(is_full || error.corrupt());
   }
   disk.faults = std::move(faults);
   disk.kill();
+  if (is_full) return {};
   const std::size_t count = file->written.size() / kPage;
   std::set<std::size_t> pages;
   if (loss == PageLoss::Any) {
