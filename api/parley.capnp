@@ -17,6 +17,12 @@
 #     - that has been quiet for a second or more, when another client needs the place. So be ready
 #       to connect again at any time.
 #
+# A SECURED CLUSTER
+#
+#   Speak TLS 1.3, trust the root that `parley ca` prints, and call login() first. Other calls may
+#   follow without waiting for its answer. Until a login has succeeded, a connection gets 10 s and
+#   64 KiB in each direction, and may send no capabilities.
+#
 # WHICH NODE TO ASK
 #
 #   Every node serves every key. Sending a request to a replica of its key saves a hop; Topology
@@ -73,9 +79,23 @@
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("parley::api::schema");
 
+# What a method needs on a node with a secret. `read` and `write` are for the keyspace that the call
+# names. `write` includes `read`, and `admin` includes everything.
+annotation right(method) :Right;
+enum Right {
+  none @0;
+  login @1;
+  read @2;
+  write @3;
+  observe @4;
+  admin @5;
+}
+
 interface Parley {
-  keyValue @0 () -> (service :KeyValue);
-  admin @1 () -> (service :Admin);
+  keyValue @0 () -> (service :KeyValue) $right(none);
+  admin @1 () -> (service :Admin) $right(none);
+  # Makes this connection that of the user who has the password. After a failure it stays as it was.
+  login @2 (password :Text) -> (failure :Failure) $right(none);
 }
 
 # ---------------------------------------------------------------------------------------------
@@ -137,6 +157,8 @@ enum ErrorCode {
   notFound @19;          # + there is no such keyspace, node or other thing that was named
   staleCopy @20;         # the node's data directory is an old copy
   clockSkew @21;         # the node cannot rely on its clock (last writer wins, or expiry)
+  unauthenticated @22;   # there is no login, or its password is not valid on this node
+  permissionDenied @23;  # + the user lacks the right
 }
 
 struct Failure {
@@ -149,43 +171,44 @@ struct Failure {
 # Keys and values
 
 interface KeyValue {
-  put @0 (write :Write, options :WriteOptions) -> (result :WriteResult);
+  put @0 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
   # Deletes what write.context covers, as a put would replace it. write.value is ignored. The delete
   # stays as a version of its own, a tombstone.
-  delete @1 (write :Write, options :WriteOptions) -> (result :WriteResult);
-  get @2 (key :Data, options :ReadOptions) -> (result :ReadResult);
+  delete @1 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
+  get @2 (key :Data, options :ReadOptions) -> (result :ReadResult) $right(read);
 
   # There is one result for each item, in the same order. Items do not depend on each other, and may
   # have different outcomes. If the batch as a whole is refused, `failure` says why, `results` is
   # empty, and nothing was written. Batches are not traced.
   putMany @3 (writes :List(Write), options :WriteOptions)
-      -> (results :List(WriteResult), failure :Failure);
+      -> (results :List(WriteResult), failure :Failure) $right(write);
   # As putMany. One reply holds at most 7 MiB of values, versions and contexts. Keys that do not
   # fit are answered `overloaded`: ask for them again. If the first key of a call does not fit, its
   # siblings alone exceed the limit: read it with get().
   getMany @4 (keys :List(Data), options :ReadOptions)
-      -> (results :List(ReadResult), failure :Failure);
+      -> (results :List(ReadResult), failure :Failure) $right(read);
 
   # Which nodes there are, and which of them hold which keys.
-  topology @5 (keyspace :Text) -> (topology :Topology, failure :Failure);
+  topology @5 (keyspace :Text) -> (topology :Topology, failure :Failure) $right(login);
 
   # Lists keys in the order of their tokens (see Topology), a page at a time. A key that is there from
   # the first page to the last is listed exactly once, whatever becomes of the nodes meanwhile. (At the
   # level one it may be missing: a single replica may lack it.) Keys that are written or deleted
   # meanwhile may be listed or not. Nodes remember nothing of a scan, so each page may be asked of
   # another node, and at any time later.
-  scan @6 (scan :Scan, options :ReadOptions) -> (page :ScanPage, failure :Failure);
+  scan @6 (scan :Scan, options :ReadOptions) -> (page :ScanPage, failure :Failure) $right(read);
 
   # As put and putMany. Use these for writes with an expiry: a node older than version 0.3 answers
   # them `unimplemented`, whereas it would take a put and keep the value for ever. While such a node
   # is a member, the others answer `unsupported`.
-  putExpiring @7 (write :Write, options :WriteOptions) -> (result :WriteResult);
+  putExpiring @7 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
   putManyExpiring @8 (writes :List(Write), options :WriteOptions)
-      -> (results :List(WriteResult), failure :Failure);
+      -> (results :List(WriteResult), failure :Failure) $right(write);
   # Reads the key at the level of the write (`any` is `one`), and gives all its values this expiry.
   # They keep their versions, so contexts stay valid. A time in the past deletes them. If there is no
   # value, the outcome is ok, `result.found` is false, and nothing is written.
-  expire @9 (key :Data, expiry :Expiry, options :WriteOptions) -> (result :WriteResult);
+  expire @9 (key :Data, expiry :Expiry, options :WriteOptions) -> (result :WriteResult)
+      $right(write);
 }
 
 # From when on a value counts as deleted, by the clocks of the nodes.
@@ -365,73 +388,110 @@ struct Topology {
 
 interface Admin {
   # All nodes, as the node asked sees them. What each one holds comes from the nodes themselves.
-  status @0 (timeoutMs :UInt32) -> (status :ClusterStatus, failure :Failure);
-  ring @1 () -> (ring :RingInfo, failure :Failure);
+  status @0 (timeoutMs :UInt32) -> (status :ClusterStatus, failure :Failure) $right(observe);
+  ring @1 () -> (ring :RingInfo, failure :Failure) $right(observe);
   # About the node asked.
-  info @2 () -> (info :NodeInfo, failure :Failure);
+  info @2 () -> (info :NodeInfo, failure :Failure) $right(observe);
   # What the failure detector of the node asked knows of the others.
-  gossip @3 () -> (rows :List(GossipRow), failure :Failure);
+  gossip @3 () -> (rows :List(GossipRow), failure :Failure) $right(observe);
   # The replicas of a key, in preference order.
-  endpoints @4 (keyspace :Text, key :Data) -> (replicas :List(ReplicaAddress), failure :Failure);
+  endpoints @4 (keyspace :Text, key :Data) -> (replicas :List(ReplicaAddress), failure :Failure)
+      $right(read);
   # What each replica of a key holds.
   inspect @5 (keyspace :Text, key :Data, timeoutMs :UInt32)
-      -> (result :InspectResult, failure :Failure);
+      -> (result :InspectResult, failure :Failure) $right(read);
   # The hints that all nodes keep, by holder and target.
   hints @6 (timeoutMs :UInt32)
-      -> (rows :List(HintRow), failure :Failure, noAnswer :List(Text));
+      -> (rows :List(HintRow), failure :Failure, noAnswer :List(Text)) $right(observe);
   # Drops hints on all nodes that are up. `target` is an address or a node id; if it is empty, the
   # hints for all nodes are meant. Hints that may be the only copy of an acknowledged write stay.
-  dropHints @7 (target :Text, timeoutMs :UInt32) -> (dropped :UInt64, failure :Failure);
+  dropHints @7 (target :Text, timeoutMs :UInt32) -> (dropped :UInt64, failure :Failure)
+      $right(admin);
   # Starts a round of anti-entropy on every node that is up. With `wait` the answer comes when all
   # have ended, and tells how many keys were moved. It is `unknown` if some node did not end in time
   # or went down before it was compared. Nodes that are down are compared with nobody; status()
   # shows them.
-  repair @8 (wait :Bool, timeoutMs :UInt32) -> (keys :UInt64, failure :Failure);
+  repair @8 (wait :Bool, timeoutMs :UInt32) -> (keys :UInt64, failure :Failure) $right(admin);
   # How the last comparisons of all nodes went.
   repairStatus @9 (timeoutMs :UInt32)
-      -> (rows :List(RepairRow), failure :Failure, noAnswer :List(Text));
-  keyspace @10 (name :Text) -> (keyspace :KeyspaceInfo, failure :Failure);
+      -> (rows :List(RepairRow), failure :Failure, noAnswer :List(Text)) $right(observe);
+  keyspace @10 (name :Text) -> (keyspace :KeyspaceInfo, failure :Failure) $right(login);
   # Sets a keyspace's default levels, durably on a majority of the nodes. A level that is `default`
   # stays as it is.
   setConsistency @11 (name :Text, readLevel :Level, writeLevel :Level, timeoutMs :UInt32)
-      -> (keyspace :KeyspaceInfo, failure :Failure);
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
 
   # The three calls about faults concern only the node asked, and are `refused` unless it was
   # started with --allow-faults. Faults affect the traffic between nodes, the disk and the clock,
   # but never the connections of clients.
-  faults @12 () -> (rows :List(FaultRow), failure :Failure);
+  faults @12 () -> (rows :List(FaultRow), failure :Failure) $right(observe);
   # `id` names the fault for healFaults. For a pause it is 0; that begins 50 ms after the answer.
-  injectFault @13 (fault :Fault) -> (id :UInt64, failure :Failure);
+  injectFault @13 (fault :Fault) -> (id :UInt64, failure :Failure) $right(admin);
   # Heals the fault with this id, or answers notFound. If `id` is 0, it heals all faults with
   # exactly this note; if the note is empty too, all on links to `peer`; and if that is empty as
   # well, all faults.
-  healFaults @14 (id :UInt64, peer :Text, note :Text) -> (healed :UInt64, failure :Failure);
+  healFaults @14 (id :UInt64, peer :Text, note :Text) -> (healed :UInt64, failure :Failure)
+      $right(admin);
 
   # How long the node asked has lately waited for its peers and its own disk while it served
   # requests. `parley consistency predict` computes staleness from this.
-  latencies @15 () -> (latencies :NodeLatencies, failure :Failure);
+  latencies @15 () -> (latencies :NodeLatencies, failure :Failure) $right(observe);
   # Keys with more than one value, over all nodes, in the order of their tokens and then of the keys
   # themselves. `after` continues a list: it is the `next` of the answer before, or empty to begin.
   # `limit` is 256 at most, and 0 means 100. Go on until `next` is empty, also when an answer has no
   # rows, because a node looks at only as many keys as it has time for. A key whose replicas hold
   # one value each, and not the same one, appears once repair has made them equal.
   conflicts @16 (keyspace :Text, after :Data, limit :UInt32, timeoutMs :UInt32)
-      -> (rows :List(ConflictRow), next :Data, failure :Failure, noAnswer :List(Text));
+      -> (rows :List(ConflictRow), next :Data, failure :Failure, noAnswer :List(Text)) $right(read);
   # Plans, begins or takes back a change of the ring; RingOrder.word says which. Only one node can
   # change at a time. Any node may be asked, and an order may be repeated. To follow a change, send
   # `tell` again and again (`tellRemoval` for lost nodes): notFound means that the node is no member
   # any more. Do not ask the node that leaves, as its process ends soon after.
-  changeRing @17 (order :RingOrder, timeoutMs :UInt32) -> (plan :RingPlan, failure :Failure);
+  changeRing @17 (order :RingOrder, timeoutMs :UInt32) -> (plan :RingPlan, failure :Failure)
+      $right(admin);
   # What changes at the moment, and how far it is.
   ringChange @18 (timeoutMs :UInt32)
-      -> (change :RingChange, failure :Failure, noAnswer :List(Text));
+      -> (change :RingChange, failure :Failure, noAnswer :List(Text)) $right(observe);
   # The rings that there were, oldest first, as far as the nodes that are up remember them.
   ringHistory @19 (timeoutMs :UInt32)
-      -> (rows :List(RingEvent), failure :Failure, noAnswer :List(Text));
+      -> (rows :List(RingEvent), failure :Failure, noAnswer :List(Text)) $right(observe);
   # Has the tombstones up to `targetMs` erased, as far as they are older than purge.after; 0 means
   # all that are. It answers at once. To wait, call it again with the `targetMs` of the answer, at
   # any node, until `erasedToMs` has reached that. `unsupported` names a member that is too old.
-  purge @20 (targetMs :Int64, timeoutMs :UInt32) -> (status :PurgeStatus, failure :Failure);
+  purge @20 (targetMs :Int64, timeoutMs :UInt32) -> (status :PurgeStatus, failure :Failure)
+      $right(admin);
+
+  # The calls about users need TLS, and are `refused` by a node without a secret. Both changes may
+  # be repeated. They reach the nodes in `pending` by themselves, once those can be reached.
+  users @21 (timeoutMs :UInt32) -> (rows :List(User), failure :Failure, noAnswer :List(Text))
+      $right(admin);
+  # The caller makes the password, as plk_ and 24 random bytes in lower-case hexadecimal, and sends
+  # its SHA-256.
+  addUser @22 (user :User, passwordHash :Data, timeoutMs :UInt32)
+      -> (change :UserChange, failure :Failure) $right(admin);
+  removeUser @23 (name :Text, timeoutMs :UInt32) -> (change :UserChange, failure :Failure)
+      $right(admin);
+  # The secrets of each member. There are no rows if the node asked has none.
+  security @24 (timeoutMs :UInt32) -> (rows :List(NodeSecurity), failure :Failure) $right(observe);
+}
+
+struct User {
+  name @0 :Text;
+  read @1 :List(Text);         # keyspaces
+  write @2 :List(Text);
+  observe @3 :Bool;
+  admin @4 :Bool;
+}
+
+struct UserChange {
+  members @0 :UInt32;
+  pending @1 :List(Text);      # the addresses of those that are not known to have it on disk
+}
+
+struct NodeSecurity {
+  address @0 :Text;
+  fingerprints @1 :List(Text); # of its secrets, the one in use first; none if it did not answer
+  insecure @2 :Bool;           # It takes plain connections without a login, or has no secret.
 }
 
 struct RingOrder {

@@ -25,6 +25,8 @@ const char* to_text(ErrorCode code) {
     case ErrorCode::NotFound: return "not_found";
     case ErrorCode::StaleCopy: return "stale_copy";
     case ErrorCode::ClockSkew: return "clock_skew";
+    case ErrorCode::Unauthenticated: return "unauthenticated";
+    case ErrorCode::PermissionDenied: return "permission_denied";
   }
   return "internal";
 }

@@ -34,6 +34,9 @@ enum class ErrorCode : std::uint16_t {
   NotFound = 19,        // a named thing (node, keyspace) does not exist; unchanged
   StaleCopy = 20,       // this data directory is an old or second copy of a node's; unchanged
   ClockSkew = 21,       // the node's clock is too far from the others' to stamp a write; unchanged
+  // Only between a client and its node:
+  Unauthenticated = 22,   // there is no valid login; unchanged
+  PermissionDenied = 23,  // the user lacks a right; unchanged
 };
 
 const char* to_text(ErrorCode code);

@@ -13,6 +13,8 @@
 
 namespace parley::runtime {
 
+struct LoginState;
+
 // One byte stream. Destroying it closes it, once what was sent has left (a few seconds at most),
 // and no callback comes after.
 class Connection {
@@ -30,6 +32,8 @@ class Connection {
   // Back-pressure: while off, nothing is read and `on_bytes` does not come. On at first.
   virtual void set_reading(bool on) = 0;
   virtual Endpoint remote() const = 0;
+  // Null unless a node with a secret has accepted it (runtime/tls/login_state.h).
+  virtual std::shared_ptr<LoginState> login_state() const { return nullptr; }
 };
 
 // Destroying it stops listening.

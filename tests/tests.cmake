@@ -57,7 +57,7 @@ add_dependencies(unit_tests test_bench)
 # What a program links against that uses the client library.
 set(PARLEY_CLIENT_LINK
     "-lparley_api_client -lparley_api_schema -lparley_ring -lparley_runtime \
--lparley_base -lcapnp-rpc -lcapnp -lkj-async -lkj -lxxhash -lcrypto -lspdlog -lfmt -lpthread")
+-lparley_base -lcapnp-rpc -lcapnp -lkj-async -lkj -lxxhash -lssl -lcrypto -lspdlog -lfmt -lpthread")
 
 # Archives of a sanitizer build want its runtime.
 if(PARLEY_ASAN)

@@ -135,7 +135,10 @@ Result<std::unique_ptr<Client>> Client::make(ClientOptions options) {
     }
   }
   if (endpoints.empty()) return Error{ErrorCode::InvalidArgument, "no endpoint given", 0};
-  auto thread = std::make_unique<Thread>(std::move(options), std::move(endpoints));
+  auto login = login_source(options.credentials, endpoints);
+  if (!login) return login.error();
+  auto thread =
+      std::make_unique<Thread>(std::move(options), std::move(endpoints), std::move(*login));
   return std::unique_ptr<Client>(new Client(std::move(thread)));
 }
 

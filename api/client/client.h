@@ -15,8 +15,10 @@
 #include <string>
 #include <vector>
 
+#include "api/client/credentials.h"
 #include "api/schema/admin_rows.h"
 #include "api/schema/requests.h"
+#include "api/schema/users.h"
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/units.h"
@@ -31,6 +33,7 @@ struct ClientOptions {
   Duration timeout = 2s;              // default deadline of a call
   bool learn_ring = true;             // false: only ever talk to `endpoints`
   std::size_t in_flight_most = 4096;  // calls at once, a batch being one; past it: overloaded
+  Credentials credentials = {};
 };
 
 struct PutItem {
@@ -43,7 +46,8 @@ struct PutItem {
 
 class Client {
  public:
-  // InvalidArgument for an endpoint that can be no HOST:PORT. Neither resolves nor connects yet.
+  // InvalidArgument for an endpoint that can be no HOST:PORT, and for credentials that cannot be
+  // read. Neither resolves nor connects yet.
   static Result<std::unique_ptr<Client>> make(ClientOptions options);
   ~Client();
   Client(const Client&) = delete;
@@ -116,6 +120,15 @@ class Client {
   Result<std::uint64_t> heal_faults(std::uint64_t id, std::string peer, std::string note = "");
   // Concerns only the node that answers.
   Result<NodeLatencies> latencies();
+
+  // The users of a secured cluster. Both changes may be repeated.
+  Result<Gathered<User>> users();
+  // `password`: from new_password(). Only its hash is sent.
+  Result<UserChange> add_user(User user, const std::string& password);
+  Result<UserChange> remove_user(std::string name);
+  static std::string new_password();
+  // The secrets of each member. Empty if the node that answers has none.
+  Result<std::vector<NodeSecurity>> security();
 
  private:
   class Thread;

@@ -1,6 +1,7 @@
 // The administration half of the client library: one request, one answer.
 #include "api/client/client_thread.h"
 #include "api/schema/client_codec.h"
+#include "base/hash.h"
 
 namespace parley::client {
 
@@ -249,6 +250,55 @@ Result<NodeLatencies> Client::latencies() {
   return thread_->admin<NodeLatencies>([](AdminClient admin, std::uint32_t) {
     return ask<NodeLatencies>(admin.latenciesRequest(),
                               [](auto& in) { return read_struct(in.getLatencies()); });
+  });
+}
+
+Result<Gathered<User>> Client::users() {
+  using Rows = Gathered<User>;
+  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.usersRequest();
+    request.setTimeoutMs(timeout_ms);
+    return ask<Rows>(std::move(request), [](auto& in) {
+      return Rows{read_rows<User>(in.getRows()), read_texts(in.getNoAnswer())};
+    });
+  });
+}
+
+std::string Client::new_password() { return crypto::make_password(runtime::os_entropy32()); }
+
+Result<UserChange> Client::add_user(User user, const std::string& password) {
+  const auto checked = crypto::parse_password(password);
+  if (!checked) return checked.error();
+  const auto send = [user = std::move(user), hash = sha256(*checked)](AdminClient admin,
+                                                                      std::uint32_t timeout_ms) {
+    auto request = admin.addUserRequest();
+    write_struct(user, request.initUser());
+    request.setPasswordHash(data_of(hash));
+    request.setTimeoutMs(timeout_ms);
+    return ask<UserChange>(std::move(request),
+                           [](auto& in) { return read_struct(in.getChange()); });
+  };
+  return thread_->admin<UserChange>(send, std::nullopt, true, Purpose::Change);
+}
+
+Result<UserChange> Client::remove_user(std::string name) {
+  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.removeUserRequest();
+    request.setName(text_for(name));
+    request.setTimeoutMs(timeout_ms);
+    return ask<UserChange>(std::move(request),
+                           [](auto& in) { return read_struct(in.getChange()); });
+  };
+  return thread_->admin<UserChange>(send, std::nullopt, true, Purpose::Change);
+}
+
+Result<std::vector<NodeSecurity>> Client::security() {
+  using Rows = std::vector<NodeSecurity>;
+  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.securityRequest();
+    request.setTimeoutMs(timeout_ms);
+    return ask<Rows>(std::move(request),
+                     [](auto& in) { return read_rows<NodeSecurity>(in.getRows()); });
   });
 }
 

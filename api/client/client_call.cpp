@@ -126,8 +126,9 @@ void CallPlan::answered(std::size_t attempt, Verdict verdict) {
 }
 
 void CallPlan::take_refusal(const Error& error) {
-  const bool is_alike =
-      error.code == ErrorCode::Unavailable || error.code == ErrorCode::Unsupported;
+  const bool is_alike = error.code == ErrorCode::Unavailable ||
+                        error.code == ErrorCode::Unsupported ||
+                        error.code == ErrorCode::Unauthenticated;
   if (is_final(error.code) || (is_alike && ++alike_ > kAfterAlikeMost)) {
     settled_ = true;
   } else {

@@ -7,15 +7,17 @@
 
 #include "api/client/held_finishes.h"
 #include "api/client/stranger.h"
+#include "api/schema/client_codec.h"
 #include "base/check.h"
 #include "runtime/first_bytes.h"
 #include "runtime/kj/kj_port.h"
+#include "runtime/tls/tls_stream.h"
 
 namespace parley::client {
 
 namespace {
 
-constexpr Duration kDialTimeout = 3s;
+constexpr Duration kDialTimeout = 3s, kLoginAnswerTimeout = 10s;
 constexpr Duration kBackOffLeast = 50ms, kBackOffMost = 1s;
 // A stopped node accepts connections too; what is sent to it may still be done.
 constexpr Duration kFirstWordMost = 100ms;
@@ -58,12 +60,16 @@ struct ClientConnection::Session {
   kj::Own<api::schema::Parley::Client> parley;
   kj::Own<api::schema::KeyValue::Client> key_value;
   kj::Own<api::schema::Admin::Client> admin;  // asked for when first used
-  kj::Promise<void> watch = nullptr;
+  kj::Promise<void> watch = nullptr, login = nullptr;
 };
 
 ClientConnection::ClientConnection(Endpoint endpoint, runtime::Loop& loop,
-                                   runtime::Network& network)
-    : endpoint_(std::move(endpoint)), loop_(loop), network_(network), first_word_(loop) {}
+                                   runtime::Network& network, LoginSource login)
+    : endpoint_(std::move(endpoint)),
+      loop_(loop),
+      network_(network),
+      login_(std::move(login)),
+      first_word_(loop) {}
 
 ClientConnection::~ClientConnection() = default;
 
@@ -72,6 +78,7 @@ void ClientConnection::when_ready(std::function<void(Status)> ready) {
   if (first_word_.pending()) return;
   if (session_ != nullptr) {
     loop_.post(lifetime_.guard([this] {
+      if (first_word_.pending()) return;
       // It may have broken since: then dial once more.
       if (session_ != nullptr)
         tell_waiting(Done{});
@@ -99,19 +106,15 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
   dialling_ = false;
   if (!result) {
     back_off_ = std::clamp(back_off_ * 2, kBackOffLeast, kBackOffMost);
-    return refuse(result.error().message);
+    return refuse({ErrorCode::Unreachable, result.error().message});
   }
+  if (login_) return log_in(std::move(*result));
   // Later: the stream is in the middle of reading.
   auto look = [this](const Bytes& first) {
     loop_.post(lifetime_.guard([this, stranger = stranger_of(first)] { heard(stranger); }));
   };
-  session_ = std::make_unique<Session>(
+  begin_session(
       runtime::with_first_bytes(with_held_finishes(std::move(*result), loop_), std::move(look)));
-  auto session_ended = lifetime_.guard([this] { broken(); });
-  session_->watch = session_->vats.onDisconnect()
-                        .then([session_ended]() mutable { session_ended(); },
-                              [session_ended](kj::Exception&&) mutable { session_ended(); })
-                        .eagerlyEvaluate(nullptr);
   if (is_node_) {
     back_off_ = {};
     return tell_waiting(Done{});
@@ -119,20 +122,65 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
   first_word_.after(kFirstWordMost, [this] { tell_waiting(Done{}); });
 }
 
+void ClientConnection::begin_session(std::unique_ptr<runtime::Connection> connection) {
+  session_ = std::make_unique<Session>(std::move(connection));
+  auto session_ended = lifetime_.guard([this, session = session_.get()] {
+    if (session == session_.get()) broken();
+  });
+  session_->watch = session_->vats.onDisconnect()
+                        .then([session_ended]() mutable { session_ended(); },
+                              [session_ended](kj::Exception&&) mutable { session_ended(); })
+                        .eagerlyEvaluate(nullptr);
+}
+
+// Calls wait for the answer, so that it is certain that none was sent if TLS or the login fails.
+void ClientConnection::log_in(std::unique_ptr<runtime::Connection> wire) {
+  const ClientLogin login = login_();
+  tls_failure_.clear();
+  runtime::TlsStream::Terms terms{login.tls, endpoint_.address};
+  terms.on_refused =
+      lifetime_.guard([this](const Endpoint&, const std::string& why) { tls_failure_ = why; });
+  auto tls = std::make_unique<runtime::TlsStream>(loop_, std::move(wire), std::move(terms));
+  const auto look = [this](const Bytes& first) { tls_failure_ = stranger_of(first).value_or(""); };
+  begin_session(runtime::with_first_bytes(with_held_finishes(std::move(tls), loop_), look));
+  first_word_.after(kLoginAnswerTimeout, [this] {
+    login_failed({ErrorCode::Unreachable, "it did not answer the login"});
+  });
+  auto request = session_->parley->loginRequest();
+  request.setPassword(text_for(login.password));
+  auto answered = [this, session = session_.get()](auto&& answer) {
+    if (session != session_.get()) return;
+    first_word_.cancel();
+    if (const auto failure = read_failure(answer.getFailure())) return login_failed(*failure);
+    back_off_ = {};
+    tell_waiting(Done{});
+  };
+  session_->login = request.send().then(kj::mv(answered)).eagerlyEvaluate([](kj::Exception&&) {
+  });  // see broken()
+}
+
+void ClientConnection::login_failed(const Error& error) {
+  broken();
+  back_off_ = std::clamp(back_off_ * 2, kBackOffLeast, kBackOffMost);
+  refuse(error);
+}
+
 void ClientConnection::heard(const std::optional<std::string>& stranger) {
   is_node_ = !stranger;
   if (stranger) back_off_ = kBackOffMost;
   if (!first_word_.pending()) return;
   first_word_.cancel();
-  if (stranger) return refuse(*stranger);
+  if (stranger) return refuse({ErrorCode::Unreachable, *stranger});
   back_off_ = {};
   tell_waiting(Done{});
 }
 
-void ClientConnection::refuse(const std::string& why) {
+void ClientConnection::refuse(const Error& error) {
+  const std::string& why = error.message;
   dial_not_before_ = loop_.now() + back_off_;
   const bool is_named = why.find(to_text(endpoint_)) != std::string::npos;
-  last_error_ = {ErrorCode::Unreachable, is_named ? why : to_text(endpoint_) + ": " + why, 0};
+  last_error_ = {error.code, is_named ? why : to_text(endpoint_) + ": " + why,
+                 error.retry_after_ms};
   tell_waiting(last_error_);
 }
 
@@ -148,7 +196,8 @@ void ClientConnection::broken() {
   if (!first_word_.pending()) return;
   first_word_.cancel();
   back_off_ = std::clamp(back_off_ * 2, kBackOffLeast, kBackOffMost);
-  refuse("it closed the connection without a word");
+  refuse({ErrorCode::Unreachable,
+          tls_failure_.empty() ? "it closed the connection without a word" : tls_failure_});
 }
 
 api::schema::KeyValue::Client ClientConnection::key_value() {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "api/client/client_login.h"
 #include "api/schema/parley.capnp.h"
 #include "base/ids.h"
 #include "base/lifetime.h"
@@ -20,11 +21,13 @@ namespace parley::client {
 
 class ClientConnection {
  public:
-  ClientConnection(Endpoint endpoint, runtime::Loop& loop, runtime::Network& network);
+  ClientConnection(Endpoint endpoint, runtime::Loop& loop, runtime::Network& network,
+                   LoginSource login = {});
   ~ClientConnection();
 
-  // Exactly once, never inside the call, unless this is destroyed first. Unreachable: nothing can
-  // have been sent. A node that refused a moment ago is not dialled again at once: the same error.
+  // Exactly once, never inside the call, unless this is destroyed first. After an error nothing can
+  // have been sent: it is Unreachable, or why the login was refused. A node that refused a moment
+  // ago is not dialled again at once: the same error.
   void when_ready(std::function<void(Status)> ready);
   // Only in the turn in which when_ready() said yes.
   api::schema::KeyValue::Client key_value();
@@ -37,14 +40,18 @@ class ClientConnection {
 
   void dial();
   void dialled(Result<std::unique_ptr<runtime::Connection>> result);
+  void begin_session(std::unique_ptr<runtime::Connection> connection);
+  void log_in(std::unique_ptr<runtime::Connection> wire);
+  void login_failed(const Error& error);
   void heard(const std::optional<std::string>& stranger);
-  void refuse(const std::string& why);
+  void refuse(const Error& error);
   void tell_waiting(const Status& status);
   void broken();
 
   const Endpoint endpoint_;
   runtime::Loop& loop_;
   runtime::Network& network_;
+  const LoginSource login_;
   std::unique_ptr<Session> session_;
   std::vector<std::unique_ptr<Session>> dying_;  // broken; destroyed in a later turn
   bool dialling_ = false;
@@ -53,7 +60,8 @@ class ClientConnection {
   Instant dial_not_before_{};
   Error last_error_;
   bool is_node_ = false;       // it has spoken Cap'n Proto
-  runtime::Timer first_word_;  // while it is awaited: until then it may be anything
+  runtime::Timer first_word_;  // while it, or the answer to the login, is awaited
+  std::string tls_failure_;
   Lifetime lifetime_;
 };
 

@@ -38,9 +38,10 @@ struct ClientCore::Running {
 };
 
 ClientCore::ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Loop& loop,
-                       runtime::Network& network, Random random)
+                       runtime::Network& network, Random random, LoginSource login)
     : loop_(loop),
       network_(network),
+      login_(std::move(login)),
       random_(std::move(random)),
       router_(std::move(given), learn_ring) {}
 
@@ -105,7 +106,11 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
   const Endpoint& endpoint = running.plan.endpoint(attempt);
   if (!status) {
     router_.failed(endpoint, loop_.now());
-    running.plan.not_sent(attempt, status.error());
+    if (status.error().code == ErrorCode::Unreachable) {
+      running.plan.not_sent(attempt, status.error());
+    } else {
+      running.plan.answered(attempt, verdict_of(status.error()));  // the login was refused
+    }
     return advance(running);
   }
   const Duration left = running.plan.deadline() - loop_.now();
@@ -200,7 +205,7 @@ void ClientCore::learn_from(ClientConnection& connection) {
 
 ClientConnection& ClientCore::connection(const Endpoint& endpoint) {
   auto& slot = connections_[endpoint];
-  if (slot == nullptr) slot = std::make_unique<ClientConnection>(endpoint, loop_, network_);
+  if (slot == nullptr) slot = std::make_unique<ClientConnection>(endpoint, loop_, network_, login_);
   return *slot;
 }
 

@@ -60,7 +60,7 @@ class ClientCall {
 class ClientCore {
  public:
   ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Loop& loop,
-             runtime::Network& network, Random random);
+             runtime::Network& network, Random random, LoginSource login = {});
   // Every call under way ends now, with what is true of it.
   ~ClientCore();
   ClientCore(const ClientCore&) = delete;
@@ -90,6 +90,7 @@ class ClientCore {
 
   runtime::Loop& loop_;
   runtime::Network& network_;
+  const LoginSource login_;
   Random random_;
   ClientRouter router_;
   RetryBudget budget_;

@@ -35,10 +35,12 @@ class Answer {
 
 class Client::Thread {
  public:
-  Thread(ClientOptions options, std::vector<Endpoint> endpoints)
+  Thread(ClientOptions options, std::vector<Endpoint> endpoints, LoginSource login)
       : options_(std::move(options)),
         world_(runtime::make_asio_world(Logger{}, metrics_)),
-        thread_([this, endpoints = std::move(endpoints)] { run(endpoints); }) {}
+        thread_([this, endpoints = std::move(endpoints), login = std::move(login)] {
+          run(endpoints, login);
+        }) {}
   ~Thread() {
     world_->loop().post([this] {
       batches_->close();
@@ -100,12 +102,12 @@ class Client::Thread {
   }
 
  private:
-  void run(const std::vector<Endpoint>& endpoints) {
+  void run(const std::vector<Endpoint>& endpoints, const LoginSource& login) {
     runtime::KjPort port(world_->loop());
     const auto resolver = runtime::make_resolver(world_->loop());
     runtime::NamingNetwork network(world_->network(), *resolver, world_->loop());
     core_ = std::make_unique<ClientCore>(endpoints, options_.learn_ring, world_->loop(), network,
-                                         Random(runtime::os_entropy32()));
+                                         Random(runtime::os_entropy32()), login);
     batches_ = std::make_unique<BatchSender>(*core_, world_->loop());
     world_->run();
   }

@@ -25,7 +25,8 @@ std::optional<std::string> stranger_of(ByteView first) {
   const bool message = first.size() < 4 || first.substr(1, 3) == ByteView("\0\0\0", 3);
   runtime::FrameDecoder peer(4096);
   peer.feed(first);
-  if (first.size() >= 8 && peer.next()) return "that is the peers' port" + kUsual;
+  if (first == runtime::kSecretRequired || (first.size() >= 8 && peer.next()))
+    return "that is the peers' port" + kUsual;
   if (message) return std::nullopt;
   if (first.starts_with("HTTP/")) return "that is an HTTP port" + kUsual;
   const std::string greeting = greeting_in(first);

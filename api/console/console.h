@@ -6,6 +6,7 @@
 #include <string>
 
 #include "api/console/console_facts.h"
+#include "api/kv/caller.h"
 #include "base/result.h"
 #include "base/units.h"
 
@@ -23,7 +24,8 @@ class Console {
   virtual void cluster(Done<std::string> done) = 0;
   virtual Result<std::string> ring() = 0;
   // Overloaded: too many keys were asked for within a second.
-  virtual void key(const std::string& keyspace, Bytes key, Done<std::string> done) = 0;
+  virtual void key(const kv::Caller& caller, const std::string& keyspace, Bytes key,
+                   Done<std::string> done) = 0;
   // What happened, for people. Refused: no faults are allowed; NoAnswer: it may have happened.
   virtual void carry_out(const ConsoleOrder& order, Done<std::string> done) = 0;
 };

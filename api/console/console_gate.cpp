@@ -18,7 +18,8 @@ bool is_json(std::string_view content_type) {
 
 std::optional<GateRefusal> refuse_to_show(const BrowserRequest& request,
                                           const AllowedHosts& allowed) {
-  if (is_safe_host(request.host) || is_allowed_host(request.host, allowed)) return std::nullopt;
+  if (request.is_encrypted || is_safe_host(request.host) || is_allowed_host(request.host, allowed))
+    return std::nullopt;
   return GateRefusal{403, "the console is served at a numeric address or localhost only" +
                               how_to_allow(request.host)};
 }
@@ -27,13 +28,14 @@ std::optional<GateRefusal> refuse_to_obey(const BrowserRequest& request, std::st
                                           const AllowedHosts& allowed) {
   if (auto refused = refuse_to_show(request, allowed)) return refused;
   if (token.empty()) return GateRefusal{403, "this node was not started with --allow-faults"};
-  const bool by_tls_proxy =
-      request.origin == "https://" + request.host && is_allowed_host(request.host, allowed);
-  if (request.origin != "http://" + request.host && !by_tls_proxy) {
+  const bool by_tls = request.origin == "https://" + request.host &&
+                      (request.is_encrypted || is_allowed_host(request.host, allowed));
+  if (!by_tls && (request.is_encrypted || request.origin != "http://" + request.host)) {
     return GateRefusal{403, "an order must come from this console's own page"};
   }
   if (!is_json(lower_case(request.content_type)))
     return GateRefusal{415, "an order is application/json"};
+  if (request.is_encrypted) return std::nullopt;
   const std::string_view said = request.authorization;
   const bool bearer = lower_case(said.substr(0, kBearer.size())) == kBearer;
   if (!bearer || !equal_constant_time(said.substr(kBearer.size()), token)) {

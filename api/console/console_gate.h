@@ -16,6 +16,8 @@ namespace parley::api {
 
 struct BrowserRequest {
   std::string host, origin, content_type, authorization;
+  // Then the browser has checked the name, and the login of an admin stands for the token.
+  bool is_encrypted = false;
 };
 
 struct GateRefusal {

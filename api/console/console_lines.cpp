@@ -19,13 +19,20 @@ Result<T> result_of(Response& response, Read read) {
 
 }  // namespace
 
-ConsoleLines::ConsoleLines(runtime::KjPort& port, runtime::Loop& loop, runtime::Network& network)
-    : port_(port), loop_(loop), network_(network), idle_(loop), asked_(*this) {}
+ConsoleLines::ConsoleLines(runtime::KjPort& port, runtime::Loop& loop, runtime::Network& network,
+                           client::LoginSource login)
+    : port_(port),
+      loop_(loop),
+      network_(network),
+      login_(std::move(login)),
+      idle_(loop),
+      asked_(*this) {}
 
 client::ClientConnection& ConsoleLines::line(const Endpoint& node) {
   idle_.after(kIdleMost, [this] { lines_.clear(); });
   auto& slot = lines_[node];
-  if (slot == nullptr) slot = std::make_unique<client::ClientConnection>(node, loop_, network_);
+  if (slot == nullptr)
+    slot = std::make_unique<client::ClientConnection>(node, loop_, network_, login_);
   return *slot;
 }
 
@@ -63,16 +70,19 @@ void ConsoleLines::word(const Endpoint& node, Done<NodeWord> done) {
       node,
       [](schema::Admin::Client admin) -> kj::Promise<Result<NodeWord>> {
         auto faults = admin.faultsRequest().send();
-        return admin.infoRequest().send().then([faults = kj::mv(faults)](auto&& info) mutable {
-          NodeWord word;
-          word.info = client::read_struct(info.getInfo());
-          return faults.then([word = std::move(word)](auto&& answer) mutable {
-            if (!client::read_failure(answer.getFailure())) {
-              word.faults = client::read_rows<client::FaultRow>(answer.getRows());
-            }
-            return Result<NodeWord>(std::move(word));
-          });
-        });
+        return admin.infoRequest().send().then(
+            [faults = kj::mv(faults)](auto&& info) mutable -> kj::Promise<Result<NodeWord>> {
+              if (const auto failure = client::read_failure(info.getFailure()))
+                return Result<NodeWord>(*failure);
+              NodeWord word;
+              word.info = client::read_struct(info.getInfo());
+              return faults.then([word = std::move(word)](auto&& answer) mutable {
+                if (!client::read_failure(answer.getFailure())) {
+                  word.faults = client::read_rows<client::FaultRow>(answer.getRows());
+                }
+                return Result<NodeWord>(std::move(word));
+              });
+            });
       },
       std::move(done));
 }

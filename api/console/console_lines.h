@@ -32,7 +32,8 @@ class ConsoleLines : private kj::TaskSet::ErrorHandler {
   static constexpr Duration kIdleMost = 10s;
 
   // `network`: the real one, below the faults. All outlive it.
-  ConsoleLines(runtime::KjPort& port, runtime::Loop& loop, runtime::Network& network);
+  ConsoleLines(runtime::KjPort& port, runtime::Loop& loop, runtime::Network& network,
+               client::LoginSource login);
   ~ConsoleLines() noexcept = default;  // KJ members may throw; here that could only be a bug
 
   // Every `done` comes once, never inside the call, unless this is destroyed first.
@@ -52,6 +53,7 @@ class ConsoleLines : private kj::TaskSet::ErrorHandler {
   runtime::KjPort& port_;
   runtime::Loop& loop_;
   runtime::Network& network_;
+  const client::LoginSource login_;
   std::map<Endpoint, std::unique_ptr<client::ClientConnection>> lines_;
   runtime::Timer idle_;
   kj::TaskSet asked_;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include <algorithm>
 #include "api/console/console_page.h"
 #include "api/http/request_body.h"
 #include "base/hash.h"
@@ -28,21 +29,9 @@ HttpReply only(const char* methods) {
   return reply;
 }
 
-unsigned status_of(ErrorCode code) {
-  switch (code) {
-    case ErrorCode::InvalidArgument: return 400;
-    case ErrorCode::Refused: return 403;
-    case ErrorCode::NotFound: return 404;
-    case ErrorCode::Overloaded: return 429;
-    case ErrorCode::NoAnswer:
-    case ErrorCode::Unreachable: return 504;
-    default: return 503;
-  }
-}
-
 HttpReply reply_of(const Result<std::string>& json) {
   if (json) return {200, kJson, *json, {}};
-  HttpReply reply = refusal(status_of(json.error().code), json.error().message);
+  HttpReply reply = refusal(console_status(json.error().code), json.error().message);
   if (json.error().retry_after_ms > 0) reply.headers.emplace_back("Retry-After", "1");
   return reply;
 }
@@ -120,6 +109,30 @@ void secure(HttpReply& reply) {
 
 }  // namespace
 
+unsigned console_status(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::InvalidArgument: return 400;
+    case ErrorCode::Unauthenticated: return 401;
+    case ErrorCode::PermissionDenied:
+    case ErrorCode::Refused: return 403;
+    case ErrorCode::NotFound: return 404;
+    case ErrorCode::Overloaded: return 429;
+    case ErrorCode::NoAnswer:
+    case ErrorCode::Unreachable: return 504;
+    default: return 503;
+  }
+}
+
+struct ConsoleRoutes::Request {
+  Visitor& visitor;
+  std::string_view query;
+  BrowserRequest browser;
+  const kj::HttpHeaders& headers;
+  kj::AsyncInputStream& body;
+
+  std::string keyspace() const { return parameter(query, "keyspace").value_or("default"); }
+};
+
 ConsoleRoutes::ConsoleRoutes(Console& console, std::string token, AllowedHosts allowed_hosts,
                              kj::Timer& timer, Duration body_timeout,
                              kj::HttpHeaderTable::Builder& headers)
@@ -143,76 +156,91 @@ std::string ConsoleRoutes::header(const kj::HttpHeaders& headers, kj::HttpHeader
   return {};
 }
 
-kj::Promise<HttpReply> ConsoleRoutes::answer(kj::HttpMethod method, kj::StringPtr url,
-                                             const kj::HttpHeaders& headers,
+kj::Promise<HttpReply> ConsoleRoutes::answer(Visitor& visitor, kj::HttpMethod method,
+                                             kj::StringPtr url, const kj::HttpHeaders& headers,
                                              kj::AsyncInputStream& body) {
   const std::string_view text(url.begin(), url.size());
   const auto mark = text.find('?');
   const std::string_view path = text.substr(0, mark);
   const std::string_view query = mark == text.npos ? std::string_view{} : text.substr(mark + 1);
-  const BrowserRequest request{header(headers, kj::HttpHeaderId::HOST), header(headers, origin_),
+  const BrowserRequest browser{header(headers, kj::HttpHeaderId::HOST), header(headers, origin_),
                                header(headers, kj::HttpHeaderId::CONTENT_TYPE),
-                               header(headers, authorization_)};
-  const bool reads = method == kj::HttpMethod::GET || method == kj::HttpMethod::HEAD;
-  kj::Promise<HttpReply> reply = nullptr;
-  if (path == "/api/v1/fault") {
-    reply = method == kj::HttpMethod::POST ? order(request, headers, body) : only("POST");
-  } else if (const auto refused = refuse_to_show(request, allowed_hosts_)) {
-    reply = refusal(refused->status, refused->text);
-  } else if (!reads) {
-    reply = only("GET, HEAD");
-  } else if (body.tryGetLength().orDefault(1) != 0) {
-    reply = refusal(413, "only an order takes a body");
-  } else {
-    reply = get(path, query, header(headers, if_none_match_));
+                               header(headers, authorization_), visitor.is_encrypted()};
+  // The page asks for the password of an order itself.
+  const bool browser_asks = visitor.is_encrypted() && method != kj::HttpMethod::POST;
+  return route(method, path, {visitor, query, browser, headers, body})
+      .then([browser_asks](HttpReply&& ready) {
+        add_challenge(ready, browser_asks);
+        secure(ready);
+        return kj::mv(ready);
+      });
+}
+
+kj::Promise<HttpReply> ConsoleRoutes::route(kj::HttpMethod method, std::string_view path,
+                                            const Request& request) {
+  struct Route {
+    Right right;
+    std::string_view path;
+    kj::Promise<HttpReply> (ConsoleRoutes::*answer)(const Request&);
+  };
+  static constexpr Route kRoutes[] = {{Right::Observe, "/console", &ConsoleRoutes::show_page},
+                                      {Right::Observe, "/api/v1/cluster", &ConsoleRoutes::cluster},
+                                      {Right::Observe, "/api/v1/ring", &ConsoleRoutes::ring},
+                                      {Right::Read, "/api/v1/key", &ConsoleRoutes::key},
+                                      {Right::Admin, "/api/v1/fault", &ConsoleRoutes::order}};
+  const Route* const found = std::ranges::find(kRoutes, path, &Route::path);
+  const bool is_known = found != std::end(kRoutes);
+  const Status allowed =
+      request.visitor.authorize(is_known ? found->right : Right::Login, request.keyspace());
+  if (!allowed) return reply_of(allowed.error());
+  if (is_known && found->answer == &ConsoleRoutes::order) {
+    return method == kj::HttpMethod::POST ? order(request) : only("POST");
   }
-  return reply.then([](HttpReply&& ready) {
-    secure(ready);
-    return kj::mv(ready);
+  if (const auto refused = refuse_to_show(request.browser, allowed_hosts_))
+    return refusal(refused->status, refused->text);
+  if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD) return only("GET, HEAD");
+  if (request.body.tryGetLength().orDefault(1) != 0)
+    return refusal(413, "only an order takes a body");
+  return is_known ? (this->*found->answer)(request) : refusal(404, "no such page");
+}
+
+kj::Promise<HttpReply> ConsoleRoutes::show_page(const Request& request) {
+  return page(header(request.headers, if_none_match_));
+}
+
+kj::Promise<HttpReply> ConsoleRoutes::cluster(const Request&) {
+  return later([this](auto done) { console_.cluster(std::move(done)); });
+}
+
+kj::Promise<HttpReply> ConsoleRoutes::ring(const Request&) { return reply_of(console_.ring()); }
+
+kj::Promise<HttpReply> ConsoleRoutes::key(const Request& request) {
+  auto key = parameter(request.query, "key");
+  if (!key || key->empty()) return refusal(400, "key= wants the key, percent-encoded");
+  return later([&](auto done) {
+    console_.key(request.visitor.caller(), request.keyspace(), std::move(*key), std::move(done));
   });
 }
 
-kj::Promise<HttpReply> ConsoleRoutes::get(std::string_view path, std::string_view query,
-                                          const std::string& if_none_match) {
-  if (path == "/console") return page(if_none_match);
-  if (path == "/api/v1/cluster") {
-    return later([this](auto done) { console_.cluster(std::move(done)); });
-  }
-  if (path == "/api/v1/ring") return reply_of(console_.ring());
-  if (path == "/api/v1/key") return key(query);
-  return refusal(404, "no such page");
-}
-
-kj::Promise<HttpReply> ConsoleRoutes::key(std::string_view query) {
-  auto key = parameter(query, "key");
-  if (!key || key->empty()) return refusal(400, "key= wants the key, percent-encoded");
-  const std::string keyspace = parameter(query, "keyspace").value_or("default");
-  return later([&](auto done) { console_.key(keyspace, std::move(*key), std::move(done)); });
-}
-
-kj::Promise<HttpReply> ConsoleRoutes::order(const BrowserRequest& request,
-                                            const kj::HttpHeaders& headers,
-                                            kj::AsyncInputStream& body) {
-  if (const auto refused = refuse_to_obey(request, token_, allowed_hosts_)) {
-    HttpReply reply = refusal(refused->status, refused->text);
-    if (reply.status == 401) reply.headers.emplace_back("WWW-Authenticate", "Bearer");
-    return reply;
-  }
-  if (content_coding(headers) != ContentCoding::None) {
+kj::Promise<HttpReply> ConsoleRoutes::order(const Request& request) {
+  if (const auto refused = refuse_to_obey(request.browser, token_, allowed_hosts_))
+    return refusal(refused->status, refused->text);
+  if (content_coding(request.headers) != ContentCoding::None) {
     HttpReply reply = refusal(415, "an order takes no Content-Encoding");
     reply.headers.emplace_back("Accept-Encoding", "identity");
     return reply;
   }
-  const std::uint64_t length = body.tryGetLength().orDefault(kOrderBytesMost + 1);
+  const std::uint64_t length = request.body.tryGetLength().orDefault(kOrderBytesMost + 1);
   if (length > kOrderBytesMost) return refusal(413, "an order is short, and says how long it is");
   auto late = timer_.afterDelay(body_timeout_.count() * kj::NANOSECONDS).then([]() -> kj::String {
     return nullptr;
   });
-  return body.readAllText(kOrderBytesMost + 1)
+  return request.body.readAllText(kOrderBytesMost + 1)
       .exclusiveJoin(kj::mv(late))
-      .then([this](kj::String&& text) -> kj::Promise<HttpReply> {
+      .then([this, audit = request.visitor.auditor()](kj::String&& text) -> kj::Promise<HttpReply> {
         const auto order = read_order({text.begin(), text.size()});
         if (!order) return reply_of(order.error());
+        audit(std::string("/api/v1/fault ") + text.cStr());
         return later([this, &order](auto done) {
           console_.carry_out(*order, [done = std::move(done)](const Result<std::string>& said) {
             done(said ? Result<std::string>(said_json(*said)) : said);

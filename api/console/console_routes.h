@@ -14,10 +14,13 @@
 
 #include "api/console/console.h"
 #include "api/console/console_gate.h"
+#include "api/console/visitor.h"
 #include "api/http/http_reply.h"
 #include "base/units.h"
 
 namespace parley::api {
+
+unsigned console_status(ErrorCode code);
 
 class ConsoleRoutes {
  public:
@@ -26,15 +29,18 @@ class ConsoleRoutes {
                 Duration body_timeout, kj::HttpHeaderTable::Builder& headers);
 
   static bool takes(std::string_view path);
-  kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,
+  kj::Promise<HttpReply> answer(Visitor& visitor, kj::HttpMethod method, kj::StringPtr url,
                                 const kj::HttpHeaders& headers, kj::AsyncInputStream& body);
 
  private:
-  kj::Promise<HttpReply> get(std::string_view path, std::string_view query,
-                             const std::string& if_none_match);
-  kj::Promise<HttpReply> order(const BrowserRequest& request, const kj::HttpHeaders& headers,
-                               kj::AsyncInputStream& body);
-  kj::Promise<HttpReply> key(std::string_view query);
+  struct Request;
+  kj::Promise<HttpReply> route(kj::HttpMethod method, std::string_view path,
+                               const Request& request);
+  kj::Promise<HttpReply> show_page(const Request& request);
+  kj::Promise<HttpReply> cluster(const Request& request);
+  kj::Promise<HttpReply> ring(const Request& request);
+  kj::Promise<HttpReply> key(const Request& request);
+  kj::Promise<HttpReply> order(const Request& request);
   std::string header(const kj::HttpHeaders& headers, kj::HttpHeaderId id) const;
 
   Console& console_;

@@ -48,8 +48,11 @@ struct ConsoleService::Healing {
 };
 
 ConsoleService::ConsoleService(ClusterAdmin& admin, const KvWorld& world, runtime::KjPort& port,
-                               runtime::Network& network)
-    : admin_(admin), access_(world, {}), loop_(world.loop), lines_(port, world.loop, network) {}
+                               runtime::Network& network, client::LoginSource login)
+    : admin_(admin),
+      access_(world, {}),
+      loop_(world.loop),
+      lines_(port, world.loop, network, std::move(login)) {}
 
 void ConsoleService::cluster(Done<std::string> done) {
   waiting_.push_back({epoch_, std::move(done)});
@@ -150,7 +153,8 @@ Result<std::string> ConsoleService::ring() {
   return ring_json(*ring);
 }
 
-void ConsoleService::key(const std::string& keyspace, Bytes key, Done<std::string> done) {
+void ConsoleService::key(const kv::Caller& caller, const std::string& keyspace, Bytes key,
+                         Done<std::string> done) {
   const Instant now = loop_.now();
   if (now - keys_since_ >= 1s) {
     keys_since_ = now;
@@ -159,7 +163,7 @@ void ConsoleService::key(const std::string& keyspace, Bytes key, Done<std::strin
   const auto plan =
       ++keys_asked_ > kKeysPerSecond
           ? Error{ErrorCode::Overloaded, "too many keys were asked for in this second", 1000}
-          : access_.plan({}, keyspace, kv::Operation::Inspect, {.timeout = kKeyQuestion});
+          : access_.plan(caller, keyspace, kv::Operation::Inspect, {.timeout = kKeyQuestion});
   if (!plan) {
     return loop_.post(
         lifetime_.guard([done = std::move(done), error = plan.error()] { done(error); }));
@@ -249,7 +253,8 @@ void ConsoleService::cut(const std::string& at, const std::string& peer,
     if (id) return done("cut: " + at + " passes nothing to and from " + peer);
     // Refused: it allows no faults. Unreachable: it was not told.
     const ErrorCode code = id.error().code;
-    const bool untouched = code == ErrorCode::Refused || code == ErrorCode::Unreachable;
+    const bool untouched = code == ErrorCode::Refused || code == ErrorCode::Unreachable ||
+                           code == ErrorCode::Unauthenticated;
     if (untouched && otherwise) return otherwise(id.error());
     const bool maybe = code == ErrorCode::NoAnswer;
     const std::string where = maybe ? "the cut may be in force on " + at : at;

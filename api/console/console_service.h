@@ -24,11 +24,13 @@ class ConsoleService final : public Console {
   static constexpr std::size_t kKeysPerSecond = 20;
 
   ConsoleService(ClusterAdmin& admin, const KvWorld& world, runtime::KjPort& port,
-                 runtime::Network& network);
+                 runtime::Network& network, client::LoginSource login = {});
+  const kv::Access& access() const { return access_; }
 
   void cluster(Done<std::string> done) override;
   Result<std::string> ring() override;
-  void key(const std::string& keyspace, Bytes key, Done<std::string> done) override;
+  void key(const kv::Caller& caller, const std::string& keyspace, Bytes key,
+           Done<std::string> done) override;
   void carry_out(const ConsoleOrder& order, Done<std::string> done) override;
 
  private:

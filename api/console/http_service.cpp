@@ -35,15 +35,16 @@ class Routes final : public HttpSite {
   kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,
                                 const kj::HttpHeaders& headers,
                                 kj::AsyncInputStream& body) override {
+    Visitor visitor(pages_.access, asked_over, headers);
     if (console_ && ConsoleRoutes::takes(path_of(url))) {
-      return console_->answer(method, url, headers, body);
+      return console_->answer(visitor, method, url, headers, body);
     }
     if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD) {
       return refusal(HttpTrouble::UnknownMethod);
     }
     const bool empty = body.tryGetLength().orDefault(1) == 0;
     if (!empty) return text(413, "no such request takes a body\n");
-    return page(path_of(url));
+    return page(visitor, path_of(url));
   }
 
   HttpReply refusal(HttpTrouble trouble) const override {
@@ -70,24 +71,41 @@ class Routes final : public HttpSite {
     return reply;
   }
 
-  HttpReply page(std::string_view path) const {
-    if (path == "/metrics") {
-      HttpReply reply = text(200, pages_.metrics());
-      reply.type = kPrometheusText;
+  HttpReply page(Visitor& visitor, std::string_view path) const {
+    struct Route {
+      Right right;
+      std::string_view path;
+      HttpReply (Routes::*answer)(Visitor&) const;
+    };
+    static constexpr Route kRoutes[] = {{Right::Observe, "/metrics", &Routes::metrics},
+                                        {Right::None, "/healthz", &Routes::health},
+                                        {Right::None, "/readyz", &Routes::readiness},
+                                        {Right::None, "/", &Routes::index}};
+    for (const Route& route : kRoutes) {
+      if (route.path != path) continue;
+      const Status allowed = visitor.authorize(route.right);
+      if (allowed) return (this->*route.answer)(visitor);
+      HttpReply reply = text(console_status(allowed.error().code), allowed.error().message + "\n");
+      add_challenge(reply, visitor.is_encrypted());
       return reply;
     }
-    if (path == "/healthz") return text(200, "ok\n");
-    if (path == "/readyz") {
-      const auto reason = pages_.not_ready();
-      return reason ? text(503, *reason + "\n") : text(200, "ready\n");
-    }
-    if (path == "/" && console_) {
-      HttpReply reply = text(302, "parley: /console /metrics /healthz /readyz\n");
-      reply.headers.emplace_back("Location", "/console");
-      return reply;
-    }
-    if (path == "/") return text(200, "parley: /metrics /healthz /readyz\n");
     return text(404, "no such page; try /console /metrics /healthz /readyz\n");
+  }
+
+  HttpReply metrics(Visitor&) const { return {200, kPrometheusText, pages_.metrics()}; }
+  HttpReply health(Visitor&) const { return text(200, "ok\n"); }
+
+  HttpReply readiness(Visitor& visitor) const {
+    const auto reason = pages_.not_ready();
+    if (!reason) return text(200, "ready\n");
+    return text(503, visitor.may_observe() ? *reason + "\n" : "not ready\n");
+  }
+
+  HttpReply index(Visitor&) const {
+    if (!console_) return text(200, "parley: /metrics /healthz /readyz\n");
+    HttpReply reply = text(302, "parley: /console /metrics /healthz /readyz\n");
+    reply.headers.emplace_back("Location", "/console");
+    return reply;
   }
 
   const HttpPages pages_;

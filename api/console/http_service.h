@@ -29,15 +29,19 @@ class Network;
 namespace parley::api {
 
 class Console;
+namespace kv {
+class Access;
+}
 
 // Called on the loop, once a request.
 struct HttpPages {
   std::function<std::string()> metrics;
   // Why this node should get no clients now; nullopt when it should.
   std::function<std::optional<std::string>()> not_ready;
-  Console* console = nullptr;       // null: there is none; outlives the service
-  std::string console_token = {};   // empty: the console takes no orders
-  AllowedHosts allowed_hosts = {};  // for the console
+  Console* console = nullptr;          // null: there is none; outlives the service
+  std::string console_token = {};      // empty: the console takes no orders
+  AllowedHosts allowed_hosts = {};     // for the console
+  const kv::Access* access = nullptr;  // checks rights; null: everybody has all
 };
 
 // Destroying it stops listening and ends every connection.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/http/batch_run.h"
+#include "api/http/http_login.h"
 #include "api/http/kv_reply.h"
 #include "api/http/kv_work.h"
 #include "api/http/page_guard.h"
@@ -56,6 +57,10 @@ CallLimits limits_of(const HttpApiTerms& terms) {
 
 // A request of which all is known but the body.
 struct Task {
+  explicit Task(Right a_right, std::string a_keyspace = {})
+      : right(a_right), keyspace(std::move(a_keyspace)) {}
+  Right right;
+  std::string keyspace;
   std::size_t body_most = 0;
   std::string too_large = "only PUT takes a body";
   std::size_t answer_bytes = 0;  // that are held while it is made, if they are many
@@ -68,7 +73,7 @@ struct Request {
   ~Request() { caller->has_left = true; }
   const kv::CallerPtr caller = std::make_shared<kv::Caller>();
   std::optional<HttpReply> early;  // nothing is to be carried out
-  Task task;
+  Task task{Right::Admin};
   kv::TicketPtr place, body, answer;
 };
 
@@ -115,8 +120,8 @@ class Site final : public HttpSite {
     return std::nullopt;
   }
   // What needs neither a key nor a body.
-  std::optional<HttpReply> answer_early(kj::HttpMethod method, kj::StringPtr url,
-                                        const kj::HttpHeaders& headers) const;
+  std::optional<HttpReply> answer_early(const kv::Caller& caller, kj::HttpMethod method,
+                                        kj::StringPtr url, const kj::HttpHeaders& headers) const;
   Result<Task> task_of(const kv::CallerPtr& caller, kj::HttpMethod method, std::string_view target,
                        const kj::HttpHeaders& headers);
   Result<Task> batch_task(const kv::CallerPtr& caller, std::string_view target,
@@ -154,11 +159,12 @@ HttpReply Site::refusal(HttpTrouble trouble) const {
   return wrong_method("GET, HEAD, POST, PUT, DELETE, PATCH");
 }
 
-std::optional<HttpReply> Site::answer_early(kj::HttpMethod method, kj::StringPtr url,
+std::optional<HttpReply> Site::answer_early(const kv::Caller& caller, kj::HttpMethod method,
+                                            kj::StringPtr url,
                                             const kj::HttpHeaders& headers) const {
-  const PageSigns signs{header(headers, kj::HttpHeaderId::HOST).value_or(""),
-                        header(headers, origin_).value_or(""),
-                        header(headers, fetch_site_).value_or("")};
+  const PageSigns signs{
+      header(headers, kj::HttpHeaderId::HOST).value_or(""), header(headers, origin_).value_or(""),
+      header(headers, fetch_site_).value_or(""), runtime::is_encrypted(asked_over)};
   if (signs.host.empty() || signs.host.find(',') != signs.host.npos) {
     return malformed(400, "a request must have one Host header");
   }
@@ -167,6 +173,9 @@ std::optional<HttpReply> Site::answer_early(kj::HttpMethod method, kj::StringPtr
   }
   const bool is_here = is_loopback_address(asked_from) || asked_from == at_.address;
   if (give_up && is_here && method == kj::HttpMethod::POST && url == kGiveUpPath) {
+    const Status allowed = access_.authorize(caller, Right::Admin);
+    if (!allowed) return refusal_reply(allowed.error());
+    access_.audit(caller, kGiveUpPath);
     give_up();
     return HttpReply{200, kJsonType, "{\"given_up\":true}\n"};
   }
@@ -208,7 +217,7 @@ Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view targ
   // Each item gets a plan of its own. This one refuses early what would keep all of them out.
   const auto plan = access_.plan(*caller, *name, kv::Operation::Read, {});
   if (!plan) return plan.error();
-  Task task;
+  Task task(Right::Read, *name);
   task.writes = true;
   task.body_most = kBatchBytesMost;
   task.too_large = "a batch has at most " + std::to_string(kBatchBytesMost) + " bytes";
@@ -227,7 +236,7 @@ Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view targ
 Result<Task> Site::list_task(const kv::CallerPtr& caller, std::string_view target) {
   auto list = read_list_request(target);
   if (!list) return list.error();
-  Task task;
+  Task task(Right::Read, list->keyspace);
   task.answer_bytes = kv::scan_bytes_of(list->scan.wants);
   task.run = [this, caller, list = std::move(*list)](const Bytes&) {
     return work_.list(*caller, list);
@@ -241,7 +250,7 @@ Result<Task> Site::status_task(std::string_view target) {
       query_of(target), {"timeout"},
       [&](const std::string&, const std::string& text) { return read_timeout(text, timeout); });
   if (!read) return read.error();
-  Task task;
+  Task task(Right::Observe);
   task.run = [this, timeout](const Bytes&) { return work_.status(timeout); };
   return task;
 }
@@ -249,7 +258,7 @@ Result<Task> Site::status_task(std::string_view target) {
 Result<Task> Site::task_of(const kv::CallerPtr& caller, KvRequest request) {
   auto job = work_.plan(caller, std::move(request));
   if (!job) return job.error();
-  Task task;
+  Task task(job->request.verb == KvVerb::Get ? Right::Read : Right::Write, job->request.keyspace);
   task.writes = job->request.verb != KvVerb::Get;
   if (job->request.verb == KvVerb::Put) {
     task.body_most = terms_.value_bytes_most();
@@ -264,7 +273,13 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, KvRequest request) {
 kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
                                     const kj::HttpHeaders& headers, kj::AsyncInputStream& body) {
   const auto request = std::make_shared<Request>();
-  request->early = answer_early(method, url, headers);
+  request->caller->login.connection = asked_over;
+  if (const Status known = log_in(access_, *request->caller, headers); !known) {
+    HttpReply reply = refusal_reply(known.error(), may_write(method));
+    add_challenge(reply, runtime::is_encrypted(asked_over));
+    return reply;  // a stranger's body is not read
+  }
+  request->early = answer_early(*request->caller, method, url, headers);
   if (!request->early) {
     auto planned = task_of(request->caller, method, {url.begin(), url.size()}, headers);
     const auto entered = planned ? access_.admit(request->caller, 1, 0) : planned.error();
@@ -321,6 +336,9 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
     if (late) reply.status = 408;
     return reply;
   }
+  // Only now: the user may have been removed while the body came.
+  const Status allowed = access_.authorize(*request.caller, task.right, task.keyspace);
+  if (!allowed) return refusal_reply(allowed.error(), task.writes);
   if (task.answer_bytes == 0) return std::nullopt;
   const auto room = access_.extend(request.caller, 0, task.answer_bytes);
   if (!room) return refusal_reply(room.error(), task.writes);

@@ -25,10 +25,11 @@ std::size_t head_size(ByteView in, std::size_t searched) {
 }  // namespace
 
 HttpConnection::HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream,
-                               std::string host)
+                               std::string host, runtime::LoginStatePtr login)
     : world_(world),
       stream_(kj::mv(stream)),
       host_(std::move(host)),
+      login_(std::move(login)),
       headers_(world.site.header_table()),
       quiet_since_(world.clock.now()) {}
 
@@ -111,6 +112,7 @@ kj::Promise<HttpReply> HttpConnection::ask_site() {
   if (head_.error) return site.malformed(head_.error->status, head_.error->why);
   if (!head_.method) return site.refusal(HttpTrouble::UnknownMethod);
   site.asked_from = host_;
+  site.asked_over = login_;
   const kj::HttpMethod method = *head_.method;
   return kj::evalNow([&] { return site.answer(method, head_.target.c_str(), headers_, *this); })
       .catch_([this](kj::Exception&& exception) -> kj::Promise<HttpReply> {

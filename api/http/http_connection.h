@@ -25,7 +25,8 @@ class HttpConnection final : private kj::AsyncInputStream {
     const runtime::Clock& clock;
     MetricFamily<Counter>& requests;  // by status
   };
-  HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream, std::string host);
+  HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream, std::string host,
+                 runtime::LoginStatePtr login);
 
   // Ends when the connection is to be closed. Destroy the promise before the connection.
   kj::Promise<void> serve();
@@ -47,6 +48,7 @@ class HttpConnection final : private kj::AsyncInputStream {
   const World world_;
   kj::Own<kj::AsyncIoStream> stream_;
   const std::string host_;
+  const runtime::LoginStatePtr login_;
   Bytes in_;  // received, and not yet taken
   kj::HttpHeaders headers_;
   RequestHead head_;

@@ -3,6 +3,7 @@
 #include <map>
 #include <vector>
 
+#include <set>
 #include "api/http/http_connection.h"
 #include "base/log_pause.h"
 #include "runtime/kj/kj_port.h"
@@ -29,7 +30,7 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
         failed_(metrics, names.metric + "_connections_failed_total",
                 names.name + " connections that ended by an error other than the peer's leaving."),
         open_gauge_(metrics, names.metric + "_connections", names.name + " connections open now.",
-                    [this] { return static_cast<double>(visits_.size()); }),
+                    [this] { return static_cast<double>(placed_.size()); }),
         requests_(metrics, names.metric + "_requests_total",
                   names.name + " requests understood, by status.", {"status"}),
         tasks_(*this) {}
@@ -55,17 +56,22 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
 
   void accept(std::unique_ptr<runtime::Connection> connection) {
     const std::string host = connection->remote().address;
-    if (visits_.size() >= limits_.connections_most && !make_room(host)) {
+    const std::uint64_t id = ++visits_begun_;
+    const auto login = connection->login_state();
+    if (runtime::is_stranger(login)) {
+      login->take_place = [this, id, remote = connection->remote()] {
+        return take_place(id, remote);
+      };
+    } else if (!take_place(id, connection->remote())) {
       return turn_away(*connection);
     }
     runtime::KjStreamLimits stream_limits;
     stream_limits.capnp_frames = false;
     stream_limits.buffered_bytes_most = 128_KiB;
     stream_limits.write_stall_most = limits_.request_timeout;
-    const std::uint64_t id = ++visits_begun_;
     auto http = std::make_unique<HttpConnection>(
         HttpConnection::World{site_, limits_, timer_, clock_, requests_},
-        runtime::kj_stream(std::move(connection), stream_limits), host);
+        runtime::kj_stream(std::move(connection), stream_limits), host, login);
     auto served = http->serve()
                       .then([this, id] { forget(id); },
                             [this, id](kj::Exception&& exception) {
@@ -79,32 +85,43 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
 
   // A promise cannot be destroyed inside itself.
   void forget(std::uint64_t id) {
-    tasks_.add(kj::evalLater([this, id] { visits_.erase(id); }));
+    tasks_.add(kj::evalLater([this, id] { end(id); }));
   }
 
   bool make_room(const std::string& host) {
     const Instant now = clock_.now();
     std::vector<Guest> guests;
     guests.reserve(visits_.size());
-    for (const auto& [id, visit] : visits_) guests.push_back(visit.http->as_guest(id, now));
+    for (const auto id : placed_) guests.push_back(visits_.at(id).http->as_guest(id, now));
     const auto id = who_gives_way(guests, host, now, kQuietAtOnce);
     if (!id) return false;
-    visits_.erase(*id);
+    end(*id);
     displaced_.add();
     return true;
   }
 
-  void turn_away(runtime::Connection& connection) {
+  bool take_place(std::uint64_t id, const Endpoint& remote) {
+    if (placed_.size() < limits_.connections_most || make_room(remote.address))
+      return placed_.insert(id).second;
     refused_.add();
+    if (const auto times = refusals_.count(clock_.now())) {
+      log_.warn("http.no_place", {{"port", names_.name},
+                                  {"from", remote},
+                                  {"times", *times},
+                                  {"connections", placed_.size()}});
+    }
+    return false;
+  }
+
+  void end(std::uint64_t id) {
+    placed_.erase(id);
+    visits_.erase(id);
+  }
+
+  void turn_away(runtime::Connection& connection) {
     HttpReply reply = site_.refusal(HttpTrouble::NoPlace);
     reply.headers = {{"Connection", "close"}, {"Retry-After", "1"}};
     connection.send(reply_head(reply, clock_.wall()) + reply.body);
-    if (const auto times = refusals_.count(clock_.now())) {
-      log_.warn("http.no_place", {{"port", names_.name},
-                                  {"from", connection.remote()},
-                                  {"times", *times},
-                                  {"connections", visits_.size()}});
-    }
   }
 
   void taskFailed(kj::Exception&&) override { failed_.add(); }
@@ -120,6 +137,7 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
   Gauge open_gauge_;
   MetricFamily<Counter> requests_;
   std::map<std::uint64_t, Visit> visits_;
+  std::set<std::uint64_t> placed_;  // all visits but those of strangers
   std::uint64_t visits_begun_ = 0;
   kj::TaskSet tasks_;
   std::unique_ptr<runtime::Listener> listener_;  // dies first: no connection comes after

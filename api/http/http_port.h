@@ -16,6 +16,7 @@
 #include "base/metric.h"
 #include "base/result.h"
 #include "base/units.h"
+#include "runtime/tls/login_state.h"
 
 namespace parley::runtime {
 class KjPort;
@@ -42,6 +43,7 @@ class HttpSite {
  public:
   virtual ~HttpSite() = default;
   std::string asked_from;  // the address of whoever sends the request that answer() is given
+  runtime::LoginStatePtr asked_over;  // and its connection
   // Of the names that the site has added to its own table.
   virtual const kj::HttpHeaderTable& header_table() const = 0;
   virtual kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,

@@ -16,6 +16,8 @@ unsigned status_of(ErrorCode code) {
     case ErrorCode::BadContext:
     case ErrorCode::NotFound:  // a keyspace or a path: 404 is for keys without a value alone
     case ErrorCode::Unsupported: return 400;
+    case ErrorCode::Unauthenticated: return 401;
+    case ErrorCode::PermissionDenied:
     case ErrorCode::Refused:
     case ErrorCode::WrongCluster: return 403;
     case ErrorCode::SiblingCap: return 409;

@@ -68,7 +68,7 @@ std::optional<std::string> refuse_pages(const PageSigns& signs, bool names,
     return "pages in a browser are not served here: let your own server ask";
   }
   if (names ? is_local_host(signs.host) : is_safe_host(signs.host)) return std::nullopt;
-  if (is_allowed_host(signs.host, allowed)) return std::nullopt;
+  if (signs.is_encrypted || is_allowed_host(signs.host, allowed)) return std::nullopt;
   return std::string("Host must be a numeric address") +
          (names ? ", localhost, or a name without a dot or under .internal or .local"
                 : " or localhost") +

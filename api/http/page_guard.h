@@ -27,6 +27,7 @@ std::string how_to_allow(std::string_view host);
 // As the headers say it; empty: there is none.
 struct PageSigns {
   std::string host, origin, fetch_site;
+  bool is_encrypted = false;  // then a browser has checked the name against our certificate
 };
 // Why it is refused: one line. Programs send no such signs, and browsers let no page hide them.
 // `names`: local ones will do.

@@ -41,8 +41,49 @@ Duration Access::timeout(const std::optional<Duration>& wanted) const {
   return std::min<Duration>(wanted.value_or(kDefaultTimeout), world_.options.timeout_most());
 }
 
+Status Access::log_in(Caller& caller, std::string_view password) const {
+  if (world_.authenticator != nullptr) return world_.authenticator->log_in(caller.login, password);
+  return Error{ErrorCode::Refused,
+               "this node has no users, as it was started without --secret-file"};
+}
+
+Result<KeyspaceId> Access::keyspace_id(std::string_view name) const {
+  const auto serving = view();
+  if (!serving) return serving.error();
+  const auto found = find_keyspace(**serving, name);
+  if (!found) return found.error();
+  return (*found)->id;
+}
+
+Status Access::authorize(const Caller& caller, Right right, std::string_view keyspace) const {
+  auth::Authenticator* const authenticator = world_.authenticator;
+  if (authenticator == nullptr) return Done{};
+  if (right != Right::Read && right != Right::Write)
+    return authenticator->authorize(caller.login, right);
+  const auto id = keyspace_id(keyspace);
+  if (id)
+    return authenticator->authorize(caller.login, right,
+                                    {*id, keyspace.empty() ? "default" : keyspace});
+  // A stranger learns neither the node's state nor which keyspaces there are.
+  Status known = authenticator->authorize(caller.login, Right::Login);
+  if (!known || authenticator->permits(caller.login, Right::Admin)) return known;
+  return id.error();
+}
+
+bool Access::permits(const Caller& caller, Right right, std::string_view keyspace) const {
+  if (world_.authenticator == nullptr) return true;
+  const auto id = keyspace_id(keyspace);
+  return world_.authenticator->permits(caller.login, right, id ? *id : KeyspaceId{});
+}
+
+void Access::audit(const Caller& caller, std::string_view call) const {
+  if (is_secured()) world_.authenticator->audit(caller.login, call);
+}
+
 Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Operation operation,
                           const Options& options) const {
+  const Right right = operation == Operation::Write ? Right::Write : Right::Read;
+  if (const Status allowed = authorize(caller, right, keyspace); !allowed) return allowed.error();
   // Connections beyond the limit are taken so that operators can find out what is wrong.
   if (caller.refusal && operation != Operation::Inspect) {
     if (auto refusal = caller.refusal()) return std::move(*refusal);

@@ -28,8 +28,9 @@ struct KvWorld {
   const ServeOptions& options;
   runtime::Loop& loop;
   replication::Coordinator& coordinator;
-  std::function<membership::ViewPtr()> view;  // nullptr while not serving
-  std::function<std::string()> waiting_for;   // then: why
+  std::function<membership::ViewPtr()> view;     // nullptr while not serving
+  std::function<std::string()> waiting_for;      // then: why
+  auth::Authenticator* authenticator = nullptr;  // null: the node has no secret
 };
 
 namespace kv {
@@ -48,9 +49,24 @@ class Access {
   // NotReady, with the reason, while the node does not serve.
   Result<membership::ViewPtr> view() const;
 
+  // --- Rights. On a node without a secret everybody has all of them. ---
+  // Errors: those of Authenticator::log_in(), and Refused on a node without a secret.
+  Status log_in(Caller& caller, std::string_view password) const;
+  bool needs_login(const Caller& caller) const {
+    return world_.authenticator != nullptr && !auth::needs_no_login(caller.login);
+  }
+  // plan() does this itself. `keyspace` counts for Read and Write. Errors: Unauthenticated,
+  // PermissionDenied, and to a user also NotReady and NotFound.
+  Status authorize(const Caller& caller, Right right, std::string_view keyspace = {}) const;
+  // For parts of an answer that are left out without the right.
+  bool permits(const Caller& caller, Right right, std::string_view keyspace = {}) const;
+  bool is_secured() const { return world_.authenticator != nullptr; }
+  void audit(const Caller& caller, std::string_view call) const;
+
   // --- Planning ---
 
-  // The timeout begins now. Errors: the caller's refusal, NotReady, and NotFound for the keyspace.
+  // The timeout begins now. Errors: those of authorize(), the caller's refusal, NotReady, and
+  // NotFound for the keyspace.
   Result<Plan> plan(const Caller& caller, std::string_view keyspace, Operation operation,
                     const Options& options) const;
   void restart_timeout(Plan& plan) const { plan.deadline = world_.loop.now() + plan.timeout; }
@@ -126,6 +142,7 @@ class Access {
 
  private:
   struct Updating;
+  Result<KeyspaceId> keyspace_id(std::string_view name) const;
   void write_next(const std::shared_ptr<Updating>& it);
 
   const KvWorld world_;

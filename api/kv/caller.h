@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "api/auth/authenticator.h"
 #include "base/result.h"
 #include "base/units.h"
 
@@ -13,6 +14,7 @@ namespace parley::api::kv {
 
 // It outlives its connection while calls end.
 struct Caller {
+  auth::Login login;
   // Set for a connection beyond the limit of its listener: why it gets no keys or values now.
   std::function<std::optional<Error>()> refusal;
   bool has_left = false;  // so a request of several steps takes no further one

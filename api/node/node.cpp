@@ -2,10 +2,8 @@
 
 #include <algorithm>
 
-#include "api/console/console_service.h"
-#include "api/console/http_service.h"
-#include "api/node/app_doors.h"
 #include "api/node/earlier_place.h"
+#include "api/node/listeners.h"
 #include "api/node/node_identity.h"
 #include "api/node/own_change.h"
 #include "api/node/rebuild_mark.h"
@@ -16,10 +14,10 @@
 #include "api/node/self_description.h"
 #include "api/node/store_state_keeper.h"
 #include "api/server/change_plan.h"
-#include "api/server/client_listener.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/cluster_admin_service.h"
 #include "api/server/fault_desk.h"
+#include "api/server/user_admin.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
 #include "repair/purge/purge.h"
@@ -41,7 +39,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
             runtime::Network& network, runtime::KjPort& kj, Random random, Logger log,
             MetricRegistry& metrics, NodeEvents events, runtime::Resolver* resolver)
       : config_(config),
-        network_(network),
         kj_(kj),
         random_(std::move(random)),
         log_(log.on_floor("api")),
@@ -52,7 +49,8 @@ class WiredNode final : public Node, public membership::MembershipObserver {
                                                   metrics, events_.stall)
                     : nullptr),
         loop_(faults_ ? faults_->loop() : loop),
-        peer_network_(faults_ ? faults_->network() : network),
+        security_({config, loop, faults_ ? faults_->network() : network, network, log_, metrics},
+                  random_),
         store_(faults_ ? faults_->wrap(std::move(store)) : std::move(store)),
         keeper_(*store_, loop_, log_),
         rebuild_mark_(*store_, loop_, log_),
@@ -61,18 +59,19 @@ class WiredNode final : public Node, public membership::MembershipObserver {
             {{config.listen, config.peer_port}, config.reached_at(), config.machine_addresses},
             resolver, [this] { return misses_members(); }, loop_, log_),
         drain_timer_(loop_) {
-    begin_life(*store_, random_, lifetime_.guard([this](Result<NodeIdentity> identity) {
-      if (!identity.ok()) return fail(identity.error());
-      identity_ = *identity;
-      if (const Status begun = build(); !begun.ok()) fail(begun.error());
+    keep_secured_mark(config_, *store_, lifetime_.guard([this](const Status& kept) {
+      kept ? begin() : loop_.post(lifetime_.guard([this, kept] { fail(kept.error()); }));
     }));
   }
-
   // What waits in the store refers to the parts that are destroyed before it.
   ~WiredNode() override { store_->finish(); }
 
   void stop(std::function<void()> done) override;
   std::optional<std::string> not_ready() const override;
+  void keys_changed() override {
+    security_.keys_changed();
+    if (users_) users_->set_secrets(config_.keys.secrets);
+  }
   FaultDesk* fault_desk() override { return faults_.get(); }
   void heed(const RingOrder& order, std::function<void(Result<std::string>)> done) override {
     if (!change_) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
@@ -86,10 +85,13 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void member_returned(const NodeId&) override {}
 
  private:
+  void begin();
   Status build();
   Status build_floors();
   Status build_purge();
+  Status build_users();
   Status build_face();
+  void announce();
   KvWorld kv_world() const;
   void fail(const Error& error);
   void refused(const membership::Refusal& refusal);
@@ -106,13 +108,11 @@ class WiredNode final : public Node, public membership::MembershipObserver {
     return is_old || failed_ || gossiper_->may_run_twice() ? nullptr : view();
   }
   bool misses_members() const;
-  ConnectionRoom room() const;
   std::optional<Error> clock_trouble() const;
   client::NodeInfo info() const;
   void drain(Instant until, std::function<void()> done);
 
   const NodeConfig& config_;
-  runtime::Network& network_;
   runtime::KjPort& kj_;
   Random random_;
   const Logger log_;
@@ -120,7 +120,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   const NodeEvents events_;
   const std::unique_ptr<FaultDesk> faults_;  // null: not allowed
   runtime::Loop& loop_;
-  runtime::Network& peer_network_;  // network_, under the faults
+  NodeSecurity security_;
   const Instant begun_ = loop_.now();
   NodeIdentity identity_;
   bool announced_ = false, stopping_ = false, failed_ = false;
@@ -149,11 +149,10 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<OwnChange> change_;
   std::unique_ptr<RingRemoval> removal_;
   std::unique_ptr<RingHistory> history_;
+  std::unique_ptr<UserService> users_;  // null, as is the next: there is no secret
+  std::unique_ptr<UserAdmin> user_admin_;
   std::unique_ptr<ClusterAdminService> admin_;
-  std::unique_ptr<ClientListener> clients_;
-  std::unique_ptr<ConsoleService> console_;
-  std::unique_ptr<HttpService> http_;
-  std::unique_ptr<AppDoors> doors_;
+  std::unique_ptr<Listeners> listeners_;
   runtime::Timer drain_timer_;
   Lifetime lifetime_;
 };
@@ -212,11 +211,18 @@ void WiredNode::count() {
   view_changed(view());
 }
 
+void WiredNode::begin() {
+  begin_life(*store_, random_, lifetime_.guard([this](Result<NodeIdentity> identity) {
+    if (!identity.ok()) return fail(identity.error());
+    identity_ = *identity;
+    if (const Status begun = build(); !begun.ok()) fail(begun.error());
+  }));
+}
+
 Status WiredNode::build() {
-  Status floors = build_floors();
-  if (!floors.ok()) return floors;
-  Status face = build_face();
-  if (!face.ok()) return face;
+  for (auto step : {&WiredNode::build_floors, &WiredNode::build_users, &WiredNode::build_face}) {
+    if (Status built = (this->*step)(); !built) return built;
+  }
   // A member that cannot mint yet would refuse its first writes: join the others only after.
   replication_->when_ready([this] {
     // To the others a process that was paused or cut off looks like one that crashed.
@@ -255,7 +261,7 @@ Status WiredNode::build_floors() {
   const Endpoint peer{config_.listen, config_.peer_port};
   auto rpc =
       runtime::make_rpc(config_.rpc, {identity_.node, identity_.generation, {}, config_.cluster},
-                        peer, loop_, peer_network_, log_.on_floor("runtime"), metrics_,
+                        peer, loop_, security_.peers(), log_.on_floor("runtime"), metrics_,
                         config_.reached_at(), room_for_strangers(config_.files_most));
   if (!rpc.ok()) return rpc.error();
   rpc_ = std::move(*rpc);
@@ -280,7 +286,7 @@ Status WiredNode::build_floors() {
     return replication_ && replication_->coordinator().writes_in_flight() > 0;
   };
   auto gossiper = membership::make_gossiper(
-      config_.membership, std::move(start), loop_, peer_network_, *rpc_, keeper_,
+      config_.membership, std::move(start), loop_, security_.peers(), *rpc_, keeper_,
       random_.fork("membership"), log_.on_floor("membership"), metrics_);
   if (!gossiper.ok()) return gossiper.error();
   gossiper_ = std::move(*gossiper);
@@ -341,6 +347,20 @@ Status WiredNode::build_purge() {
   return Done{};
 }
 
+Status WiredNode::build_users() {
+  if (security_.authenticator() == nullptr) return Done{};
+  auto stored = UserService::stored_in(*store_);
+  if (!stored) return stored.error();
+  const auto current = [this] { return view(); };
+  users_ = std::make_unique<UserService>(
+      UserService::World{loop_, *rpc_, *store_, *security_.authenticator(), current,
+                         [this] { return identity_.rebuilding; }, [this] { announce(); },
+                         config_.insecure, log_},
+      config_.keys.secrets, std::move(*stored));
+  user_admin_ = std::make_unique<UserAdmin>(*users_, current);
+  return Done{};
+}
+
 Status WiredNode::build_face() {
   admin_ = std::make_unique<ClusterAdminService>(ClusterAdminWorld{
       loop_,
@@ -356,38 +376,21 @@ Status WiredNode::build_face() {
          removal_->heed(lost, word, std::move(done));
        },
        [this] { return takers_->taken(0); }, [this] { return history_->events(); }},
-      purge_.get()});
-  auto clients = ClientListener::open({config_.listen, config_.client_port}, kv_world(), *admin_,
-                                      network_, log_, metrics_, [this] { return room(); });
-  if (!clients.ok()) return clients.error();
-  clients_ = std::move(*clients);
-  console_ = std::make_unique<ConsoleService>(*admin_, kv_world(), kj_, network_);
-  HttpLimits limits;
-  limits.connections_most = room().monitors;
-  auto http = make_http_service(
-      kj_, network_, {config_.listen, config_.http_port},
-      {[this] { return metrics_.render(); }, [this] { return not_ready(); }, console_.get(),
-       faults_ ? config_.console_token : "", config_.allowed_hosts},
-      limits, metrics_, log_);
-  if (!http.ok()) return http.error();
-  http_ = std::move(*http);
-  doors_ = std::make_unique<AppDoors>(AppDoors::World{
-      config_, kv_world(), *admin_, [this] { return room(); }, kj_, network_, log_, metrics_});
-  const Status doors = doors_->open();
-  if (!doors.ok()) return doors.error();
-  const ConnectionRoom found = room();
-  if (found.clients < config_.serve.connections_most()) {
-    log_.warn("node.few_files", {{"may_open", config_.files_most},
-                                 {"clients", found.clients},
-                                 {"wanted", config_.serve.connections_most()},
-                                 {"advice", "ulimit -n " + std::to_string(found.files_wanted)}});
-  }
-  return Done{};
+      purge_.get(),
+      user_admin_.get()});
+  listeners_ = std::make_unique<Listeners>(
+      Listeners::World{config_, kv_world(), *admin_, security_, [this] { return view(); },
+                       [this] { return not_ready(); }, kj_, log_, metrics_});
+  return listeners_->open();
 }
 
 KvWorld WiredNode::kv_world() const {
-  return {config_.serve, loop_, replication_->coordinator(), [this] { return serving_view(); },
-          [this] { return not_ready().value_or("this node has failed"); }};
+  return {config_.serve,
+          loop_,
+          replication_->coordinator(),
+          [this] { return serving_view(); },
+          [this] { return not_ready().value_or("this node has failed"); },
+          security_.authenticator()};
 }
 
 // Some may have moved to where only their names lead.
@@ -395,14 +398,6 @@ bool WiredNode::misses_members() const {
   const auto current = view();
   return !current || std::any_of(current->members.begin(), current->members.end(),
                                  [](const auto& member) { return !member.is_up(); });
-}
-
-ConnectionRoom WiredNode::room() const {
-  const auto current = view();
-  const std::size_t known = current ? current->members.size() - 1 : 0;
-  return room_for_connections(config_.files_most, std::max(known, config_.seeds.size()),
-                              config_.serve.connections_most(),
-                              AppDoors::connections_most(config_));
 }
 
 std::optional<Error> WiredNode::clock_trouble() const {
@@ -423,6 +418,7 @@ std::optional<std::string> WiredNode::not_ready() const {
   if (purge_->has_old_disk()) return purge_->old_disk_state();
   if (identity_.rebuilding) return entry_ ? entry_->state() : "this node is starting";
   if (gossiper_->may_run_twice()) return earlier_ ? earlier_->state() : "this node is starting";
+  if (users_ && !users_->is_ready()) return "it asks the other members for their users";
   return std::nullopt;
 }
 
@@ -437,15 +433,21 @@ client::NodeInfo WiredNode::info() const {
   return info;
 }
 
-void WiredNode::view_changed(const membership::ViewPtr& view) {
+void WiredNode::view_changed(const membership::ViewPtr&) {
   takers_->view_changed();
   history_->view_changed();
   change_->view_changed();
   removal_->view_changed();
   purge_->view_changed();
-  if (announced_ || stopping_ || !serving_view()) return;
+  if (users_) users_->catch_up();
+  announce();
+}
+
+void WiredNode::announce() {
+  const auto view = serving_view();
+  if (announced_ || stopping_ || !view || (users_ && !users_->is_ready())) return;
   announced_ = true;
-  doors_->open_usual(*view);
+  listeners_->open_usual(*view);
   log_.info(
       "node.ready",
       {{"node", identity_.node}, {"generation", identity_.generation}, {"cluster", view->cluster}});
@@ -459,19 +461,18 @@ void WiredNode::view_changed(const membership::ViewPtr& view) {
 void WiredNode::stop(std::function<void()> done) {
   if (stopping_ && !failed_) return;
   stopping_ = true;
-  if (failed_ || !clients_) {  // there is nothing to serve, or not any more
+  if (failed_ || !listeners_) {  // there is nothing to serve, or not any more
     loop_.post(std::move(done));
     return;
   }
   if (entry_) entry_->stop();
-  clients_->drain();
-  doors_->drain();
+  listeners_->drain();
   drain(loop_.now() + config_.serve.drain(), std::move(done));
 }
 
 // The goodbye comes after the last answer: peers that hear it stop asking this node.
 void WiredNode::drain(Instant until, std::function<void()> done) {
-  const std::size_t calls = clients_->calls_under_way() + doors_->calls_under_way();
+  const std::size_t calls = listeners_->calls_under_way();
   const auto& work = replication_->coordinator();  // an answered write may still owe a hint
   if (calls + work.in_flight() + work.writes_here() > 0 && loop_.now() < until) {
     drain_timer_.after(kDrainPoll, [this, until, done = std::move(done)]() mutable {

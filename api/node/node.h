@@ -47,6 +47,8 @@ class Node {
   // What an operator wants of this node, or if the order names some, of members that are lost.
   // `done`: the state then, one line for people. May be called at once.
   virtual void heed(const RingOrder& order, std::function<void(Result<std::string>)> done) = 0;
+  // NodeConfig::keys has new contents. A node that began without a secret cannot get one.
+  virtual void keys_changed() = 0;
   // For whoever runs the node, beside those who ask over RPC; null without allow_faults.
   virtual FaultDesk* fault_desk() = 0;
 };

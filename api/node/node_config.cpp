@@ -6,6 +6,24 @@
 #include "membership/topology/replacement.h"
 
 namespace parley::api {
+namespace {
+
+Status check_security(const NodeConfig& config) {
+  if (config.tls_cert.empty() != config.tls_key.empty())
+    return invalid("--tls-cert and --tls-key go together");
+  if (!config.secret_file.empty()) return Done{};
+  if (!config.tls_cert.empty() || !config.tls_names.empty()) {
+    return invalid(
+        "--tls-cert and --tls-name need --secret-file: make one with `parley secret new`");
+  }
+  if (config.insecure || is_loopback_address(config.listen)) return Done{};
+  return invalid(
+      "--listen " + config.listen +
+      " is not a loopback address: give all nodes the same --secret-file, from `parley secret "
+      "new`, or add --insecure if everyone who can reach it may read and write everything");
+}
+
+}  // namespace
 
 std::vector<OptionGroup*> NodeConfig::groups() {
   return {&serve, &rpc, &membership, &replication, &repair, &purge, &storage};
@@ -69,11 +87,7 @@ Status NodeConfig::check() const {
     return invalid("--advertise must be the address that others reach this node at, not " +
                    advertise->address);
   }
-  if (!insecure && !is_loopback_address(listen)) {
-    return invalid("--listen " + listen +
-                   " is not a loopback address and peers do not authenticate each other yet: add "
-                   "--insecure if everyone who can reach it may read and write everything");
-  }
+  if (Status safe = check_security(*this); !safe) return safe;
   if (client_port == 0 || peer_port == 0 || http_port == 0) {
     return invalid("--client-port, --peer-port and --http-port must be in 1..65535");
   }

@@ -9,6 +9,7 @@
 
 #include "api/http/page_guard.h"
 #include "api/kv/serve_options.h"
+#include "base/crypto/tls_context.h"
 #include "base/ids.h"
 #include "base/option.h"
 #include "membership/options.h"
@@ -19,6 +20,13 @@
 #include "storage/sqlite/sqlite_store.h"
 
 namespace parley::api {
+
+// What the files of --secret-file, --tls-cert and --tls-key hold.
+struct NodeKeys {
+  crypto::Secrets secrets;  // empty: the node is not secured
+  crypto::OwnCertificate certificate = {};
+  bool operator==(const NodeKeys&) const = default;
+};
 
 // Resource, not a value (options point into their group).
 inline constexpr std::uint16_t kApiPortUsual = 7404;
@@ -47,8 +55,12 @@ struct NodeConfig {
   std::string rack = "default", dc = "default";
   std::uint64_t vnodes = 64;
   bool allow_faults = false, insecure = false;
-  std::string console_token;   // with allow_faults: what an order of the console must bring
-  std::size_t files_most = 0;  // that this process may have open; 0: no bound that matters
+  std::string secret_file, tls_cert, tls_key;
+  NodeKeys keys;                       // read by whoever runs the node; see Node::keys_changed()
+  std::vector<std::string> tls_names;  // for the derived certificate, besides those found here
+  std::vector<std::string> own_names;  // of this machine, and --advertise as it was written
+  std::string console_token;           // with allow_faults: what an order of the console must bring
+  std::size_t files_most = 0;          // that this process may have open; 0: no bound that matters
 
   ServeOptions serve;
   runtime::RpcOptions rpc;

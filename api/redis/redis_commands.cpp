@@ -72,9 +72,12 @@ void command_command(RedisSession& session, RedisCall&& call) {
 
 const std::map<std::string, RedisRow>& rows() {
   static const auto kByName = [] {
-    std::map<std::string, RedisRow> out = {
-        {"COMMAND",
-         {{"COMMAND", 1, kAnyNumber}, command_command, "server", "Describes the commands."}}};
+    std::map<std::string, RedisRow> out = {{"COMMAND",
+                                            {Right::Login,
+                                             {"COMMAND", 1, kAnyNumber},
+                                             command_command,
+                                             "server",
+                                             "Describes the commands."}}};
     for (const auto& table :
          {connection_commands(), data_commands(), expiry_commands(), info_commands(),
           receipt_commands(), scan_commands(), transfer_commands(), wait_commands()}) {
@@ -102,6 +105,10 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   }
   call.names_key =
       call.words.size() > 1 && (is_served ? found->second.word.key_step > 0 : missing.key_first);
+  const Right right = is_served ? found->second.right : Right::Login;
+  const Status allowed = session.access.authorize(*session.caller, right, session.terms.keyspace);
+  if (!allowed)
+    return session.refuse(call, error_line(allowed.error(), call.number > 0 ? "no" : ""));
   if (refusal) return session.refuse(call, error_line(*refusal, "no"));
   const bool ends_transaction =
       name == "EXEC" || name == "DISCARD" || name == "RESET" || name == "QUIT";

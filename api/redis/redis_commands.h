@@ -13,6 +13,7 @@ namespace parley::api {
 inline constexpr std::size_t kAnyNumber = RespReader::kWordsMost;
 
 struct RedisRow {
+  Right right;  // Read and Write are for the connection's keyspace
   RedisWord word;
   void (*run)(RedisSession&, RedisCall&&);  // the number of its words has been checked
   const char *group, *summary;              // for COMMAND DOCS

@@ -48,6 +48,7 @@ void quit_command(RedisSession& session, RedisCall&& call) {
 }
 
 void reset_command(RedisSession& session, RedisCall&& call) {
+  session.caller->login.password_hash.clear();
   session.terms = {};
   session.refused_since.reset();
   call.done(session.answer().text("RESET").take());
@@ -75,11 +76,30 @@ void read_write_command(RedisSession& session, RedisCall&& call) {
   call.done(session.answer().text("OK").take());
 }
 
-// In the words of Redis: by them some clients know that they may go on without a password.
+// False: the call has its answer. The password alone identifies a user, whatever name comes with
+// it.
+bool log_in(RedisSession& session, const RedisCall& call, const Bytes& password) {
+  if (!session.access.needs_login(*session.caller)) {
+    // In the words of Redis: by them some clients know that they may go on without a password.
+    session.refuse(
+        call,
+        "ERR AUTH <password> called without any password configured for the default user. "
+        "Are you sure your configuration is correct?");
+    return false;
+  }
+  const Status done = session.access.log_in(*session.caller, password);
+  if (done) {
+    session.last_write.reset();  // it names a key of the user before
+    return true;
+  }
+  const Error& error = done.error();
+  session.refuse(call, error.code == ErrorCode::Unauthenticated ? "WRONGPASS " + error.message
+                                                                : error_line(error, ""));
+  return false;
+}
+
 void auth_command(RedisSession& session, RedisCall&& call) {
-  session.refuse(call,
-                 "ERR AUTH <password> called without any password configured for the default user. "
-                 "Are you sure your configuration is correct?");
+  if (log_in(session, call, call.words.back())) call.done(session.answer().text("OK").take());
 }
 
 void hello_command(RedisSession& session, RedisCall&& call) {
@@ -92,13 +112,19 @@ void hello_command(RedisSession& session, RedisCall&& call) {
   }
   for (std::size_t i = 2; i < call.words.size(); i += 2) {
     const std::string option = capitals(call.words[i]);
-    if (option == "AUTH") return auth_command(session, std::move(call));
+    if (option == "AUTH" && i + 2 < call.words.size()) {
+      if (!log_in(session, call, call.words[i + 2])) return;
+      ++i;
+      continue;
+    }
     if (option != "SETNAME" || i + 1 == call.words.size()) {
       return session.refuse(call, "ERR syntax error in HELLO");
     }
     if (const auto why = why_not_name(call.words[i + 1])) return session.refuse(call, *why);
     terms.name = call.words[i + 1];
   }
+  const Status known = session.access.authorize(*session.caller, Right::Login);
+  if (!known) return session.refuse(call, error_line(known.error(), ""));
   session.terms = std::move(terms);
   RespAnswer out = session.answer();
   out.map(7).bytes("server").bytes("parley").bytes("version").bytes(PARLEY_VERSION);
@@ -180,45 +206,70 @@ void discard_command(RedisSession& session, RedisCall&& call) {
 
 std::vector<RedisRow> connection_commands() {
   return {
-      {{"PING", 1, 2}, ping_command, "connection", "Answers PONG, or the given text."},
-      {{"ECHO", 2, 2}, echo_command, "connection", "Answers the given text."},
-      {{"QUIT", 1, kAnyNumber, 0, RedisKind::Steers},
+      {Right::Login,
+       {"PING", 1, 2},
+       ping_command,
+       "connection",
+       "Answers PONG, or the given text."},
+      {Right::Login, {"ECHO", 2, 2}, echo_command, "connection", "Answers the given text."},
+      {Right::None,
+       {"QUIT", 1, kAnyNumber, 0, RedisKind::Steers},
        quit_command,
        "connection",
        "Closes the connection."},
-      {{"RESET", 1, 1, 0, RedisKind::Steers},
+      {Right::None,
+       {"RESET", 1, 1, 0, RedisKind::Steers},
        reset_command,
        "connection",
        "Makes the connection like a new one."},
-      {{"SELECT", 2, 2, 0, RedisKind::Steers},
+      {Right::Login,
+       {"SELECT", 2, 2, 0, RedisKind::Steers},
        select_command,
        "connection",
        "Chooses levels by a number. All numbers have the same keys."},
-      {{"HELLO", 1, 7}, hello_command, "connection", "Chooses version 2 or 3 of the protocol."},
-      {{"AUTH", 2, 3}, auth_command, "connection", "Is refused, as there are no passwords."},
-      {{"CLIENT", 2, kAnyNumber},
+      {Right::None,
+       {"HELLO", 1, 7, 0, RedisKind::Waits},
+       hello_command,
+       "connection",
+       "Chooses version 2 or 3 of the protocol."},
+      {Right::None,
+       {"AUTH", 2, 3, 0, RedisKind::Waits},
+       auth_command,
+       "connection",
+       "Logs in to a secured cluster."},
+      {Right::Login,
+       {"CLIENT", 2, kAnyNumber},
        client_command,
        "connection",
        "Names or describes this connection."},
-      {{"CONFIG", 2, kAnyNumber}, config_command, "server", "Lists nothing: see parley info."},
-      {{"TIME", 1, 1}, time_command, "server", "Tells the time of this node."},
-      {{"READONLY", 1, 1, 0, RedisKind::Steers},
+      {Right::Login,
+       {"CONFIG", 2, kAnyNumber},
+       config_command,
+       "server",
+       "Lists nothing: see parley info."},
+      {Right::Login, {"TIME", 1, 1}, time_command, "server", "Tells the time of this node."},
+      {Right::Login,
+       {"READONLY", 1, 1, 0, RedisKind::Steers},
        read_only_command,
        "connection",
        "Makes this connection read at the level one."},
-      {{"READWRITE", 1, 1, 0, RedisKind::Steers},
+      {Right::Login,
+       {"READWRITE", 1, 1, 0, RedisKind::Steers},
        read_write_command,
        "connection",
        "Takes back READONLY."},
-      {{"MULTI", 1, 1, 0, RedisKind::Steers},
+      {Right::Login,
+       {"MULTI", 1, 1, 0, RedisKind::Steers},
        multi_command,
        "transactions",
        "Is refused, and so is all that follows until EXEC or DISCARD."},
-      {{"EXEC", 1, 1, 0, RedisKind::Steers},
+      {Right::Login,
+       {"EXEC", 1, 1, 0, RedisKind::Steers},
        exec_command,
        "transactions",
        "Ends a refused MULTI with an error."},
-      {{"DISCARD", 1, 1, 0, RedisKind::Steers},
+      {Right::Login,
+       {"DISCARD", 1, 1, 0, RedisKind::Steers},
        discard_command,
        "transactions",
        "Ends a refused MULTI."},

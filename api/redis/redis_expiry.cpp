@@ -66,7 +66,8 @@ void getex_command(RedisSession& session, RedisCall&& call) {
 }
 
 RedisRow expire_row(std::string_view name, const char* summary) {
-  return {{name, 3, kAnyNumber, kAnyNumber, RedisKind::ReadsAndWrites},
+  return {Right::Write,
+          {name, 3, kAnyNumber, kAnyNumber, RedisKind::ReadsAndWrites},
           expire_command,
           "generic",
           summary};
@@ -80,11 +81,13 @@ std::vector<RedisRow> expiry_commands() {
       expire_row("PEXPIRE", "Sets the TTL of a key, in milliseconds."),
       expire_row("EXPIREAT", "Sets when a key expires, in seconds since 1970."),
       expire_row("PEXPIREAT", "Sets when a key expires, in milliseconds since 1970."),
-      {{"PERSIST", 2, 2, 1, RedisKind::ReadsAndWrites},
+      {Right::Write,
+       {"PERSIST", 2, 2, 1, RedisKind::ReadsAndWrites},
        persist_command,
        "generic",
        "Removes the expiry of a key."},
-      {{"GETEX", 2, kAnyNumber, kAnyNumber, RedisKind::ReadsAndWrites},
+      {Right::Write,
+       {"GETEX", 2, kAnyNumber, kAnyNumber, RedisKind::ReadsAndWrites},
        getex_command,
        "string",
        "Reads the value of a key, and sets its expiry."},

@@ -78,16 +78,18 @@ std::string parley_info(const RedisSession& session) {
 struct InfoSection {
   const char* name;
   std::string (*lines)(const RedisSession&);
+  Right right = Right::Observe;
 };
 
 constexpr InfoSection kInfoSections[] = {
-    {"Server", server_info},
+    {"Server", server_info, Right::Login},
     {"Clients", clients_info},
     {"Memory", memory_info},
     {"Stats", stats_info},
-    {"Replication", [](const RedisSession&) { return info_line("role", "master"); }},
+    {"Replication", [](const RedisSession&) { return info_line("role", "master"); }, Right::Login},
     {"Errorstats", errors_info},
-    {"Cluster", [](const RedisSession&) { return info_line("cluster_enabled", "0"); }}};
+    {"Cluster", [](const RedisSession&) { return info_line("cluster_enabled", "0"); },
+     Right::Login}};
 
 // Clients send a plain INFO when they connect, so that one asks no other node and has no Keyspace.
 void info_command(RedisSession& session, RedisCall&& call) {
@@ -96,11 +98,14 @@ void info_command(RedisSession& session, RedisCall&& call) {
   const bool all = asked.contains("all") || asked.contains("everything");
   const bool usual = all || asked.empty() || asked.contains("default");
   std::string text = "# Parley\r\n" + parley_info(session);
-  for (const auto& [name, lines] : kInfoSections) {
+  for (const auto& [name, lines, right] : kInfoSections) {
+    if (!session.access.permits(*session.caller, right)) continue;
     if (!usual && !asked.contains(lower_case(name))) continue;
     text += std::string("\r\n# ") + name + "\r\n" + lines(session);
   }
-  if (!session.access.view() || (!all && !asked.contains("keyspace"))) {
+  const bool may_count =
+      session.access.permits(*session.caller, Right::Read, session.terms.keyspace);
+  if (!may_count || !session.access.view() || (!all && !asked.contains("keyspace"))) {
     return call.done(session.answer().bytes(text).take());
   }
   count_keys(session, std::move(call), kInfoSampleKeys,
@@ -117,7 +122,11 @@ void info_command(RedisSession& session, RedisCall&& call) {
 }  // namespace
 
 std::vector<RedisRow> info_commands() {
-  return {{{"INFO", 1, kAnyNumber}, info_command, "server", "Tells the state of this node."}};
+  return {{Right::Login,
+           {"INFO", 1, kAnyNumber},
+           info_command,
+           "server",
+           "Tells the state of this node."}};
 }
 
 }  // namespace parley::api

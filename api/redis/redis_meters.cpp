@@ -1,5 +1,6 @@
 #include "api/redis/redis_meters.h"
 
+#include "api/auth/audit_log.h"
 #include "api/redis/redis_words.h"
 #include "base/text.h"
 
@@ -28,8 +29,10 @@ void RedisMeters::note_error(std::string_view command, ByteView answer, const st
       command == kUnknownCommand && (pauses_.size() < kMaxOwnPauses || pauses_.contains(own));
   const auto& key = by_answer ? own : labels;
   if (const auto times = pauses_.try_emplace(key, kLogPause).first->second.count(now)) {
-    log_.warn("redis.command_error",
-              {{"command", command}, {"answer", line}, {"from", from}, {"times", *times}});
+    log_.warn("redis.command_error", {{"command", command},
+                                      {"answer", auth::redacted(line)},
+                                      {"from", from},
+                                      {"times", *times}});
   }
 }
 

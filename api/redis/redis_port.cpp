@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include <set>
 #include "api/redis/redis_visit.h"
 #include "api/server/connection_room.h"
 
@@ -30,7 +31,7 @@ class OpenRedisPort final : public RedisPort {
         refused_(metrics, "redis_connections_refused_total",
                  "Redis connections turned away: no open one could give way."),
         open_(metrics, "redis_connections", "Redis connections open now.",
-              [this] { return static_cast<double>(visits_.size()); }) {}
+              [this] { return static_cast<double>(placed_.size()); }) {}
 
   Status listen(runtime::Network& network, const Endpoint& at) {
     auto listener = network.listen(
@@ -45,25 +46,40 @@ class OpenRedisPort final : public RedisPort {
 
  private:
   void accept(std::unique_ptr<runtime::Connection> connection) {
-    if (visits_.size() >= facts_.max_connections && !make_room(connection->remote().address)) {
-      refused_.add();
+    const std::uint64_t number = facts_.accepted + 1;
+    const std::string host = connection->remote().address;
+    if (const auto login = connection->login_state(); runtime::is_stranger(login)) {
+      login->take_place = [this, number, host] { return take_place(number, host); };
+    } else if (!take_place(number, host)) {
       return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }
-    const std::uint64_t number = ++facts_.accepted;
-    visits_[number] =
-        std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_, facts_,
-                                     [this, number] { visits_.erase(number); });
+    facts_.accepted = number;
+    visits_[number] = std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_,
+                                                   facts_, [this, number] { end(number); });
+  }
+
+  bool take_place(std::uint64_t number, const std::string& host) {
+    if (placed_.size() < facts_.max_connections || make_room(host))
+      return placed_.insert(number).second;
+    refused_.add();
+    return false;
+  }
+
+  void end(std::uint64_t number) {
+    placed_.erase(number);
+    visits_.erase(number);
   }
 
   bool make_room(const std::string& host) {
     std::vector<Guest> guests;
-    for (const auto& [number, visit] : visits_) {
+    for (const auto number : placed_) {
+      const auto& visit = visits_.at(number);
       guests.push_back(
           {number, visit->host(), visit->quiet_since(), visit->busy(), visit->has_asked()});
     }
     const auto number = who_gives_way(guests, host, access_.loop().now(), kQuietAtOnce);
     if (!number) return false;
-    visits_.erase(*number);
+    end(*number);
     displaced_.add();
     return true;
   }
@@ -75,6 +91,7 @@ class OpenRedisPort final : public RedisPort {
   Counter displaced_, refused_;
   Gauge open_;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;
+  std::set<std::uint64_t> placed_;               // all visits but those of strangers
   std::unique_ptr<runtime::Listener> listener_;  // dies first: no connection comes after
 };
 

@@ -194,15 +194,18 @@ void count_keys(RedisSession& session, RedisCall&& call, std::size_t max_counted
 
 std::vector<RedisRow> scan_commands() {
   return {
-      {{"SCAN", 2, 8, 0, RedisKind::Lists},
+      {Right::Read,
+       {"SCAN", 2, 8, 0, RedisKind::Lists},
        scan_command,
        "generic",
        "Lists keys, a page at a time."},
-      {{"KEYS", 2, 2, 0, RedisKind::Lists},
+      {Right::Read,
+       {"KEYS", 2, 2, 0, RedisKind::Lists},
        keys_command,
        "generic",
        "Lists all keys that match a pattern."},
-      {{"DBSIZE", 1, 1, 0, RedisKind::Lists},
+      {Right::Read,
+       {"DBSIZE", 1, 1, 0, RedisKind::Lists},
        database_size_command,
        "server",
        "Counts the keys, or estimates their number."},

@@ -19,6 +19,11 @@ class Ignored final : public kj::TaskSet::ErrorHandler {
 }  // namespace
 
 std::string error_line(const Error& error, std::string_view written) {
+  // Clients know these two by their first word, up to the blank.
+  if (error.code == ErrorCode::Unauthenticated || error.code == ErrorCode::PermissionDenied) {
+    return (error.code == ErrorCode::Unauthenticated ? "NOAUTH " : "NOPERM ") +
+           (written.empty() ? "" : "written=" + std::string(written) + ": ") + error.message;
+  }
   std::string line = capitals(to_text(error.code));
   std::erase(line, '_');
   if (!written.empty()) line += " written=" + std::string(written);

@@ -141,15 +141,18 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
 
 std::vector<RedisRow> transfer_commands() {
   return {
-      {{"PARLEY.EXPORT", 2, 15, 0, RedisKind::Lists},
+      {Right::Read,
+       {"PARLEY.EXPORT", 2, 15, 0, RedisKind::Lists},
        parley_export_command,
        "parley",
        "Gives keys and values as JSON Lines or CSV, a page at a time."},
-      {{"PARLEY.COUNT", 2, 8, 0, RedisKind::Lists},
+      {Right::Read,
+       {"PARLEY.COUNT", 2, 8, 0, RedisKind::Lists},
        parley_count_command,
        "parley",
        "Counts keys exactly, a page at a time."},
-      {{"PARLEY.IMPORT", 2, 20, 0, RedisKind::Imports},
+      {Right::Write,
+       {"PARLEY.IMPORT", 2, 20, 0, RedisKind::Imports},
        parley_import_command,
        "parley",
        "Writes the rows of JSON Lines or CSV."},

@@ -38,6 +38,7 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
       partial_timer_(access_.loop()),
       transaction_timer_(access_.loop()),
       session_(work, port, number) {
+  session_.caller->login.connection = connection_->login_state();
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },
                          [this](const Error&) { end(); });
 }

@@ -100,11 +100,13 @@ void wait_for_disks_command(RedisSession& session, RedisCall&& call) {
 
 std::vector<RedisRow> wait_commands() {
   return {
-      {{"WAIT", 3, 3, 0, RedisKind::Waits},
+      {Right::Read,
+       {"WAIT", 3, 3, 0, RedisKind::Waits},
        wait_command,
        "generic",
        "Tells how many disks beyond the first have the last writes."},
-      {{"WAITAOF", 4, 4, 0, RedisKind::Waits},
+      {Right::Read,
+       {"WAITAOF", 4, 4, 0, RedisKind::Waits},
        wait_for_disks_command,
        "generic",
        "Tells how many disks have the last writes."},

@@ -28,7 +28,7 @@ schema::ErrorCode to_schema(ErrorCode code) {
 
 ErrorCode from_schema(schema::ErrorCode code) {
   const auto number = static_cast<std::uint16_t>(code);
-  if (number == 0 || number > static_cast<std::uint16_t>(ErrorCode::ClockSkew)) {
+  if (number == 0 || number > static_cast<std::uint16_t>(ErrorCode::PermissionDenied)) {
     return ErrorCode::Internal;
   }
   return static_cast<ErrorCode>(number);

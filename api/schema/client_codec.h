@@ -10,6 +10,7 @@
 #include "api/schema/parley.capnp.h"
 #include "api/schema/requests.h"
 #include "api/schema/topology.h"
+#include "api/schema/users.h"
 
 namespace parley::client {
 
@@ -101,6 +102,12 @@ InspectRow read_struct(schema::InspectResult::Row::Reader in);
 
 void write_struct(const PurgeStatus& in, schema::PurgeStatus::Builder out);
 PurgeStatus read_struct(schema::PurgeStatus::Reader in);
+void write_struct(const User& in, schema::User::Builder out);
+User read_struct(schema::User::Reader in);
+void write_struct(const UserChange& in, schema::UserChange::Builder out);
+UserChange read_struct(schema::UserChange::Reader in);
+void write_struct(const NodeSecurity& in, schema::NodeSecurity::Builder out);
+NodeSecurity read_struct(schema::NodeSecurity::Reader in);
 void write_struct(const ClusterStatus& in, schema::ClusterStatus::Builder out);
 void write_struct(const RingInfo& in, schema::RingInfo::Builder out);
 void write_struct(const ReplicaAddress& in, schema::ReplicaAddress::Builder out);

@@ -7,6 +7,7 @@
 #include "api/schema/client_codec.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/later.h"
+#include "api/server/user_admin.h"
 
 namespace parley::api {
 
@@ -244,6 +245,61 @@ kj::Promise<void> AdminService::ringHistory(RingHistoryContext context) {
         admin_.ring_history(timeout(in.getTimeoutMs()), std::move(done));
       },
       kWriteGathered);
+}
+
+// Under --insecure anybody could else add an admin, who would stay when the cluster is secured.
+Result<UserAdmin*> AdminService::user_admin() const {
+  if (admin_.user_admin() == nullptr) {
+    return Error{ErrorCode::Refused, "this node has no users: start all nodes with --secret-file"};
+  }
+  if (state_->access.needs_login(*caller_)) return admin_.user_admin();
+  return Error{ErrorCode::Unauthenticated,
+               "users are managed only over TLS: add --secret-file, or log in as an admin"};
+}
+
+kj::Promise<void> AdminService::users(UsersContext context) {
+  return answer_later<client::Gathered<client::User>>(
+      context,
+      [this](auto in, auto done) {
+        const auto users = user_admin();
+        if (!users) return done(users.error());
+        (*users)->list(timeout(in.getTimeoutMs()), std::move(done));
+      },
+      kWriteGathered);
+}
+
+kj::Promise<void> AdminService::addUser(AddUserContext context) {
+  return answer_later<client::UserChange>(
+      context,
+      [this](auto in, auto done) {
+        const auto users = user_admin();
+        if (!users) return done(users.error());
+        (*users)->add(client::read_struct(in.getUser()), client::bytes_of(in.getPasswordHash()),
+                      timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initChange()); });
+}
+
+kj::Promise<void> AdminService::removeUser(RemoveUserContext context) {
+  return answer_later<client::UserChange>(
+      context,
+      [this](auto in, auto done) {
+        const auto users = user_admin();
+        if (!users) return done(users.error());
+        (*users)->remove(text_of(in.getName()), timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initChange()); });
+}
+
+kj::Promise<void> AdminService::security(SecurityContext context) {
+  using Rows = std::vector<client::NodeSecurity>;
+  return answer_later<Rows>(
+      context,
+      [this](auto in, auto done) {
+        if (admin_.user_admin() == nullptr) return done(Rows());
+        admin_.user_admin()->security(timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const Rows& rows, auto out) { write_rows(rows, out.initRows(count(rows.size()))); });
 }
 
 }  // namespace parley::api

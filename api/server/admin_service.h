@@ -8,10 +8,13 @@
 
 namespace parley::api {
 
-class AdminService final : public Cancellable<schema::Admin> {
+class AdminService final : public Guarded<schema::Admin> {
  public:
   AdminService(ClusterAdmin& admin, ServeStatePtr state, kv::CallerPtr caller)
-      : admin_(admin), state_(std::move(state)), caller_(std::move(caller)) {}
+      : Guarded(state, caller),
+        admin_(admin),
+        state_(std::move(state)),
+        caller_(std::move(caller)) {}
 
   kj::Promise<void> status(StatusContext context) override;
   kj::Promise<void> ring(RingContext context) override;
@@ -34,8 +37,13 @@ class AdminService final : public Cancellable<schema::Admin> {
   kj::Promise<void> ringChange(RingChangeContext context) override;
   kj::Promise<void> purge(PurgeContext context) override;
   kj::Promise<void> ringHistory(RingHistoryContext context) override;
+  kj::Promise<void> users(UsersContext context) override;
+  kj::Promise<void> addUser(AddUserContext context) override;
+  kj::Promise<void> removeUser(RemoveUserContext context) override;
+  kj::Promise<void> security(SecurityContext context) override;
 
  private:
+  Result<UserAdmin*> user_admin() const;
   Duration timeout(std::uint32_t timeout_ms) const;
   template <typename T, typename Context, typename Begin, typename Write>
   kj::Promise<void> answer_later(Context context, Begin begin, Write write);

@@ -22,11 +22,23 @@ constexpr Duration kQuietLeast = 1s;
 constexpr std::int64_t kCrowdedRetryMs = 1000;
 
 // What a connection gets first.
-class Bootstrap final : public schema::Parley::Server {
+class Bootstrap final : public Guarded<schema::Parley> {
  public:
-  Bootstrap(schema::KeyValue::Client key_value, schema::Admin::Client admin)
-      : key_value_(kj::mv(key_value)), admin_(kj::mv(admin)) {}
+  Bootstrap(ClusterAdmin& admin, const ServeStatePtr& state, const kv::CallerPtr& caller)
+      : Guarded(state, caller),
+        state_(state),
+        caller_(caller),
+        key_value_(kj::heap<KvService>(state, caller)),
+        admin_(kj::heap<AdminService>(admin, state, caller)) {}
 
+  // It ends in its own turn, so the calls behind it find the login.
+  kj::Promise<void> login(LoginContext context) override {
+    state_->require_open();
+    const Status done =
+        state_->access.log_in(*caller_, client::text_of(context.getParams().getPassword()));
+    if (!done) client::write_failure(done.error(), context.getResults().initFailure());
+    return kj::READY_NOW;
+  }
   kj::Promise<void> keyValue(KeyValueContext context) override {
     context.getResults().setService(key_value_);
     return kj::READY_NOW;
@@ -37,6 +49,8 @@ class Bootstrap final : public schema::Parley::Server {
   }
 
  private:
+  const ServeStatePtr state_;
+  const kv::CallerPtr caller_;
   schema::KeyValue::Client key_value_;
   schema::Admin::Client admin_;
 };
@@ -79,7 +93,7 @@ Error crowded(const ConnectionRoom& room, const ServeOptions& options) {
 struct ClientListener::Activity {
   std::string host;
   Instant quiet_since;
-  bool served = true;     // else it came when all places were taken
+  Place place = Place::None;
   bool receives = false;  // a message that is not whole yet
   kv::CallerPtr caller = std::make_shared<kv::Caller>();
 
@@ -129,7 +143,7 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
         return room_for_connections(0, 0, state->access.options().connections_most());
       }),
       connections_gauge_(metrics, "client_connections", "Client connections open.",
-                         [this] { return static_cast<double>(sessions_.size()); }),
+                         [this] { return static_cast<double>(served_ + crowd_); }),
       most_gauge_(metrics, "client_connections_most",
                   "Client connections that there is room for now.",
                   [this] {
@@ -181,12 +195,14 @@ runtime::KjStreamLimits ClientListener::limits_for(const runtime::Connection& co
   limits.first_message_most = options.first_message_most();
   limits.message_most = options.message_most();
   limits.write_stall_most = options.unread_most();
-  limits.on_refused = lifetime_.guard([this, from](const Error& error) {
+  limits.on_refused = lifetime_.guard([this, from, activity](const Error& error) {
     messages_refused_.add();
+    if (activity->place == Place::None && !strangers_.count(state_->access.loop().now())) return;
     log_.info("client.message_refused", {{"from", from}, {"reason", error.message}});
   });
-  limits.on_given_up = lifetime_.guard([this, from](const Error& error) {
+  limits.on_given_up = lifetime_.guard([this, from, activity](const Error& error) {
     given_up_.add();
+    if (activity->place == Place::None && !strangers_.count(state_->access.loop().now())) return;
     log_.info("client.given_up", {{"from", from}, {"reason", error.message}});
   });
   limits.on_input = [state = state_, activity](bool partial) {
@@ -201,33 +217,51 @@ runtime::KjStreamLimits ClientListener::limits_for(const runtime::Connection& co
 }
 
 void ClientListener::accept(std::unique_ptr<runtime::Connection> connection) {
-  const ConnectionRoom room = room_();
-  const std::string host = connection->remote().address;
-  // More than one when there is less room than there was.
-  while (sessions_.size() - crowd_ >= room.clients && make_room(host, true)) {
-  }
-  if (sessions_.size() - crowd_ < room.clients) return welcome(std::move(connection), true);
-  if (crowd_ >= room.operators) make_room(host, false);
-  if (crowd_ < room.operators) return welcome(std::move(connection), false);
-  turned_away(to_text(connection->remote()));
-  connection->send(farewell(crowded(room, state_->access.options()).message));
-}
-
-void ClientListener::welcome(std::unique_ptr<runtime::Connection> connection, bool served) {
-  accepted_.add();
   const std::uint64_t id = ++sessions_begun_;
   const auto activity = std::make_shared<Activity>();
-  activity->host = connection->remote().address;
+  const Endpoint remote = connection->remote();
+  const auto login = activity->caller->login.connection = connection->login_state();
+  activity->host = remote.address;
   activity->quiet_since = state_->access.loop().now();
-  activity->served = served;
-  const runtime::KjStreamLimits limits = limits_for(*connection, activity);
+  if (runtime::is_stranger(login)) {
+    login->take_place = [this, id, remote] {
+      return take_place(id, *sessions_.at(id)->activity, remote);
+    };
+  } else if (!take_place(id, *activity, remote)) {
+    return connection->send(farewell(crowded(room_(), state_->access.options()).message));
+  }
+  welcome(id, std::move(connection), activity);
+}
+
+bool ClientListener::take_place(std::uint64_t id, Activity& activity, const Endpoint& remote) {
+  const ConnectionRoom room = room_();
+  // More than one when there is less room than there was.
+  while (served_ >= room.clients && make_room(activity.host, Place::Served)) {
+  }
+  if (served_ < room.clients) {
+    activity.place = Place::Served;
+    ++served_;
+    return true;
+  }
+  if (crowd_ >= room.operators) make_room(activity.host, Place::Crowd);
+  if (crowd_ >= room.operators) {
+    turned_away(to_text(remote));
+    return false;
+  }
+  activity.place = Place::Crowd;
+  ++crowd_;
   // Asked only while the state is open, so while this lives.
-  if (!served) activity->caller->refusal = [this, id] { return refusal(id); };
-  schema::Parley::Client bootstrap =
-      kj::heap<Bootstrap>(kj::heap<KvService>(state_, activity->caller),
-                          kj::heap<AdminService>(admin_, state_, activity->caller));
+  activity.caller->refusal = [this, id] { return refusal(id); };
+  return true;
+}
+
+void ClientListener::welcome(std::uint64_t id, std::unique_ptr<runtime::Connection> connection,
+                             const std::shared_ptr<Activity>& activity) {
+  accepted_.add();
+  const runtime::KjStreamLimits limits = limits_for(*connection, activity);
+  schema::Parley::Client bootstrap = kj::heap<Bootstrap>(admin_, state_, activity->caller);
   auto door = std::make_unique<ShortWay>(KvCalls(state_, activity->caller),
-                                         [activity] { return activity->served; });
+                                         [activity] { return activity->place == Place::Served; });
   auto session = std::make_unique<Session>(std::move(connection), limits, activity, std::move(door),
                                            kj::mv(bootstrap));
   auto ended = lifetime_.guard([this, id] { forget(id); });
@@ -235,21 +269,21 @@ void ClientListener::welcome(std::unique_ptr<runtime::Connection> connection, bo
       session->vats.onDisconnect()
           .then([ended]() mutable { ended(); }, [ended](kj::Exception&&) mutable { ended(); })
           .eagerlyEvaluate(nullptr);
-  if (!served) ++crowd_;
   sessions_.emplace(id, std::move(session));
 }
 
 void ClientListener::end(std::uint64_t id) {
   const auto session = sessions_.extract(id);
-  if (!session.empty() && !session.mapped()->activity->served) --crowd_;
+  const Place place = session.empty() ? Place::None : session.mapped()->activity->place;
+  if (place == Place::Served) --served_;
+  if (place == Place::Crowd) --crowd_;
 }
 
-// Of those that are served, or of the others.
-bool ClientListener::make_room(const std::string& host, bool served) {
+bool ClientListener::make_room(const std::string& host, Place place) {
   std::vector<Guest> guests;
   for (const auto& [id, session] : sessions_) {
     const Activity& activity = *session->activity;
-    if (activity.served != served) continue;
+    if (activity.place != place) continue;
     guests.push_back({id, activity.host, activity.quiet_since, activity.is_busy()});
   }
   const auto id = who_gives_way(guests, host, state_->access.loop().now(), kQuietLeast);
@@ -268,9 +302,10 @@ std::optional<Error> ClientListener::refusal(std::uint64_t id) {
   // capnp may dispatch a call that it took before the session ended.
   if (found == sessions_.end()) return crowded(room, state_->access.options());
   Session& session = *found->second;
-  if (session.activity->served) return std::nullopt;
-  if (sessions_.size() - crowd_ < room.clients) {
-    session.activity->served = true;
+  if (session.activity->place == Place::Served) return std::nullopt;
+  if (served_ < room.clients) {
+    session.activity->place = Place::Served;
+    ++served_;
     --crowd_;
     return std::nullopt;
   }

@@ -43,6 +43,11 @@ class ClientListener {
   std::size_t connections() const { return sessions_.size(); }
 
  private:
+  enum class Place : std::uint8_t {
+    None,  // it has not logged in yet
+    Served,
+    Crowd,  // it came when all places were taken
+  };
   struct Session;
   struct Activity;
   using Sessions = std::map<std::uint64_t, std::unique_ptr<Session>>;
@@ -52,10 +57,12 @@ class ClientListener {
   runtime::KjStreamLimits limits_for(const runtime::Connection& connection,
                                      const std::shared_ptr<Activity>& activity);
   void accept(std::unique_ptr<runtime::Connection> connection);
-  void welcome(std::unique_ptr<runtime::Connection> connection, bool served);
+  bool take_place(std::uint64_t id, Activity& activity, const Endpoint& remote);
+  void welcome(std::uint64_t id, std::unique_ptr<runtime::Connection> connection,
+               const std::shared_ptr<Activity>& activity);
   void forget(std::uint64_t session);
   void end(std::uint64_t session);
-  bool make_room(const std::string& host, bool served);
+  bool make_room(const std::string& host, Place place);
   std::optional<Error> refusal(std::uint64_t session);
   void turned_away(const std::string& from);
 
@@ -66,8 +73,8 @@ class ClientListener {
   std::unique_ptr<runtime::Listener> listener_;
   Sessions sessions_;
   std::uint64_t sessions_begun_ = 0;
-  std::size_t crowd_ = 0;  // of the sessions: those that came when all places were taken
-  LogPause refusals_;
+  std::size_t served_ = 0, crowd_ = 0;  // sessions, by their place
+  LogPause refusals_, strangers_;
   Gauge connections_gauge_, most_gauge_, calls_gauge_, unread_gauge_;
   Counter accepted_, displaced_, turned_away_, messages_refused_, given_up_, shed_;
   Lifetime lifetime_;

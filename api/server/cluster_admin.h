@@ -14,6 +14,8 @@
 
 namespace parley::api {
 
+class UserAdmin;
+
 class ClusterAdmin {
  public:
   template <typename T>
@@ -57,6 +59,8 @@ class ClusterAdmin {
   virtual void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) = 0;
   // What this node has measured.
   virtual Result<client::NodeLatencies> latencies() = 0;
+  // Null: this node has no secret.
+  virtual UserAdmin* user_admin() { return nullptr; }
 };
 
 }  // namespace parley::api

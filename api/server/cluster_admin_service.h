@@ -39,6 +39,7 @@ struct ClusterAdminWorld {
   FaultDesk* faults;  // null: not allowed
   RingWorld ring = {};
   repair::Purge* purge = nullptr;  // null: the status leaves it out
+  UserAdmin* users = nullptr;      // null: there is no secret
 };
 
 class ClusterAdminService final : public ClusterAdmin {
@@ -72,6 +73,7 @@ class ClusterAdminService final : public ClusterAdmin {
   void ring_change(Duration timeout, Done<client::RingChange> done) override;
   void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) override;
   void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) override;
+  UserAdmin* user_admin() override { return world_.users; }
 
  private:
   void serve_peers();

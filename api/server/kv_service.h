@@ -5,15 +5,15 @@
 #include <utility>
 
 #include "api/schema/client_codec.h"
-#include "api/server/cancellable.h"
+#include "api/server/call_guard.h"
 #include "api/server/kv_calls.h"
 
 namespace parley::api {
 
-class KvService final : public Cancellable<schema::KeyValue> {
+class KvService final : public Guarded<schema::KeyValue> {
  public:
   KvService(ServeStatePtr state, kv::CallerPtr caller)
-      : calls_(std::move(state), std::move(caller)) {}
+      : Guarded(state, caller), calls_(std::move(state), std::move(caller)) {}
 
   kj::Promise<void> put(PutContext context) override;
   kj::Promise<void> delete_(DeleteContext context) override;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/server/before_login.h"
 #include "api/server/kv_codec.h"
 #include "api/server/message_limits.h"
 #include "base/codec.h"
@@ -63,6 +64,9 @@ struct ShortWay::Question {
 
 Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader_is_done,
                                                    Duration waited) {
+  if (runtime::is_stranger(calls_.caller()->login.connection) && !is_safe_before_login(message)) {
+    return Error{ErrorCode::Unauthenticated, "this message is malformed, or needs a login first"};
+  }
   const auto finished = finished_question(message);
   if (const auto ours = finished ? sorter_.finish_ours(*finished) : std::nullopt) {
     if (ours->way == Way::Cancelled) send_cancelled(ours->question);

@@ -27,6 +27,8 @@ struct FrameHeader {
 };
 
 inline constexpr std::size_t kFrameHeaderBytes = 72;
+// What a secured node answers to a plain hello: the TLS alert certificate_required.
+inline constexpr ByteView kSecretRequired{"\x15\x03\x03\x00\x02\x02\x74", 7};
 
 // The body is padded with zeros to whole 8-byte words, so that every body starts on one.
 Bytes encode_frame(const FrameHeader& header, ByteView body);

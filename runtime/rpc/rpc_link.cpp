@@ -74,6 +74,10 @@ Status RpcLink::check_patience(Instant now, Duration silence_max) const {
 void RpcLink::on_bytes(ByteView bytes) {
   const auto self = shared_from_this();
   last_received_ = loop_.now();
+  if (!greeted_ && bytes == kSecretRequired) {
+    return break_off(
+        {ErrorCode::NoAnswer, "it is secured: start this node with the cluster's --secret-file"});
+  }
   decoder_.feed(bytes);
   bool one_ended = false;
   while (connection_) {

@@ -35,6 +35,7 @@ const char* to_text(Verb verb) {
     case Verb::PeerTaken: return "peer_taken";
     case Verb::PeerConflicts: return "peer_conflicts";
     case Verb::PeerRingHistory: return "peer_ring_history";
+    case Verb::PeerUsers: return "peer_users";
   }
   return "unknown";
 }

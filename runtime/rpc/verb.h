@@ -44,6 +44,8 @@ enum class Verb : std::uint16_t {
   PeerTaken = 70,         // what it still needs of a change of the ring
   PeerConflicts = 72,     // keys of which it holds several live values, paged
   PeerRingHistory = 73,   // the rings that it has seen
+  // api/server/user_service
+  PeerUsers = 74,  // exchange users and revocations
 };
 
 // Whether the request or its answer speaks of a replica's records.

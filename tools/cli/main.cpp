@@ -10,7 +10,9 @@
 #include "tools/cli/line/completion.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
+#include "tools/cli/security/verbs_security.h"
 #include "tools/cli/transfer/whole_file.h"
+#include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/scan_options.h"
 #include "tools/cli/verbs/verbs.h"
 #include "tools/cli/verbs/verbs_conflicts.h"
@@ -34,11 +36,7 @@ int play_demo(const CommandLine& line) {
   return kUnavailable;
 }
 
-int run(const CommandLine& line) {
-  if (line.verb == "demo") return play_demo(line);
-  if (line.verb == "completion") return completion(line);
-  if (line.verb == "compact") return compact(line);
-  if (!line.scan.data_dir.empty()) return export_directory(line);
+const Verbs& cluster_verbs() {
   static const Verbs kVerbs = {{"put", put_or_del},
                                {"del", put_or_del},
                                {"get", get},
@@ -69,6 +67,9 @@ int run(const CommandLine& line) {
                                {"topology history", topology_history},
                                {"repair", repair},
                                {"purge", purge},
+                               {"user add", user_add},
+                               {"user list", user_list},
+                               {"user remove", user_remove},
                                {"repair status", repair_status},
                                {"consistency", consistency},
                                {"consistency explain", consistency_explain},
@@ -77,20 +78,35 @@ int run(const CommandLine& line) {
                                {"consistency advise", consistency_advise},
                                {"consistency show", consistency},
                                {"consistency set", consistency}};
+  return kVerbs;
+}
+
+int run(const CommandLine& line) {
+  if (line.verb == "demo") return play_demo(line);
+  if (line.verb == "completion") return completion(line);
+  if (line.verb == "compact") return compact(line);
+  if (!line.scan.data_dir.empty()) return export_directory(line);
   static const std::map<std::string, std::function<ExitCode(const CommandLine&)>> kLocalVerbs = {
-      {"cluster up", cluster_up},         {"cluster down", cluster_down},
-      {"cluster status", cluster_status}, {"cluster env", cluster_env},
-      {"cluster kill", cluster_kill},     {"cluster restart", cluster_restart},
-      {"cluster pause", cluster_pause},   {"cluster resume", cluster_resume},
-      {"cluster logs", cluster_logs}};
+      {"cluster up", cluster_up},
+      {"cluster down", cluster_down},
+      {"cluster status", cluster_status},
+      {"cluster env", cluster_env},
+      {"cluster kill", cluster_kill},
+      {"cluster restart", cluster_restart},
+      {"cluster pause", cluster_pause},
+      {"cluster resume", cluster_resume},
+      {"cluster logs", cluster_logs},
+      {"secret new", secret_new},
+      {"password new", password_new},
+      {"ca", print_ca},
+      {"login", log_in},
+      {"logout", log_out}};
   const auto local_verb = kLocalVerbs.find(line.verb);
   if (local_verb != kLocalVerbs.end()) return local_verb->second(line);
-  if (line.verb == "shell") return shell(line, kVerbs);
-  const auto* verb = find_verb(kVerbs, line.verb);
+  if (line.verb == "shell") return shell(line, cluster_verbs());
+  const auto* verb = find_verb(cluster_verbs(), line.verb);
   if (verb == nullptr) return kInternal;
-  client::ClientOptions options;
-  options.endpoints = line.endpoints;
-  options.timeout = line.timeout;
+  client::ClientOptions options = client_options(line);
   // A person who names a node wants that node to coordinate. What takes long goes on without it.
   options.learn_ring = is_scan_verb(line.verb);
   auto client = client::Client::make(std::move(options));

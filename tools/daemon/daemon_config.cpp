@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <map>
 
+#include <filesystem>
 #include "api/node/option_names.h"
 #include "base/address.h"
 #include "base/text.h"
@@ -96,6 +97,42 @@ Status apply_addresses(const Told& told, api::NodeConfig& node) {
   return Done{};
 }
 
+Status apply_tls_names(const Told& told, api::NodeConfig& node) {
+  const Word* word = told.find("tls-name");
+  if (word == nullptr) return Done{};
+  for (const std::string& name : split_list(word->text)) {
+    const std::string wildcard = name.starts_with("*.") ? "*." : "";
+    const auto host = parse_host(name.substr(wildcard.size()));
+    if (!host) return wrong(*word, host.error());
+    node.tls_names.push_back(wildcard + *host);
+  }
+  return Done{};
+}
+
+// A node that founds a cluster by itself, off loopback, is secured without any flag.
+void choose_own_secret(DaemonConfig& config) {
+  api::NodeConfig& node = config.node;
+  if (!node.secret_file.empty() || node.insecure || is_loopback_address(node.listen)) return;
+  std::error_code unknown;
+  const std::string file = node.data_dir + "/secret";
+  const bool founds =
+      node.seeds.empty() && !std::filesystem::exists(node.data_dir + "/parley.db", unknown);
+  config.has_own_secret = founds || std::filesystem::exists(file, unknown);
+  if (config.has_own_secret) node.secret_file = file;
+}
+
+// What the service unit's LoadCredential has found counts unless another file is named.
+void add_credential(const std::vector<std::string>& variables, Told& told) {
+  constexpr std::string_view kFolder = "CREDENTIALS_DIRECTORY=";
+  for (const std::string& variable : variables) {
+    if (!variable.starts_with(kFolder)) continue;
+    const std::string file = variable.substr(kFolder.size()) + "/parley.secret";
+    std::error_code unknown;
+    if (std::filesystem::exists(file, unknown))
+      told.words.emplace("secret-file", Word{file, "the credential parley.secret"});
+  }
+}
+
 Status apply_words(const Told& told, DaemonConfig& config) {
   api::NodeConfig& node = config.node;
   for (const auto& [name, value] :
@@ -104,10 +141,14 @@ Status apply_words(const Told& told, DaemonConfig& config) {
         std::pair{"console-token", &node.console_token}}) {
     if (const Word* word = told.find(name)) *value = trimmed(word->text);
   }
-  if (const Word* word = told.find("data-dir")) {
+  for (const auto& [name, value] :
+       {std::pair{"data-dir", &node.data_dir}, std::pair{"secret-file", &node.secret_file},
+        std::pair{"tls-cert", &node.tls_cert}, std::pair{"tls-key", &node.tls_key}}) {
+    const Word* word = told.find(name);
+    if (word == nullptr) continue;
     auto path = home_path(word->text);
     if (!path) return wrong(*word, path.error());
-    node.data_dir = std::move(*path);
+    *value = std::move(*path);
   }
   if (const Word* word = told.find("conflict-rule")) {
     node.conflict_rule = membership::parse_conflict_rule(lower_case(trimmed(word->text)));
@@ -270,7 +311,7 @@ Result<Told> gather(const CLI::App& app, const Flags& flags,
 
 Status apply(const Told& told, DaemonConfig& config) {
   api::NodeConfig& node = config.node;
-  for (const auto step : {apply_ports, apply_addresses}) {
+  for (const auto step : {apply_ports, apply_addresses, apply_tls_names}) {
     if (Status applied = step(told, node); !applied) return applied;
   }
   if (Status applied = apply_words(told, config); !applied) return applied;
@@ -283,6 +324,7 @@ Status apply(const Told& told, DaemonConfig& config) {
     if (!set) return wrong(option.value, set.error());
     config.typed_options.insert(option.name);
   }
+  choose_own_secret(config);
   return node.check();
 }
 
@@ -305,7 +347,8 @@ int read_command_line(int argc, char** argv, const std::vector<std::string>& var
     return 0;
   }
   config.check_only = flags.check_only;
-  const auto told = gather(app, flags, variables, config.node);
+  auto told = gather(app, flags, variables, config.node);
+  if (told) add_credential(variables, *told);
   const Status done = told ? apply(*told, config) : Status(told.error());
   if (done) return -1;
   std::fprintf(stderr, "parleyd: %s\n", done.error().message.c_str());

@@ -22,6 +22,8 @@ struct DaemonConfig {
   std::string console_token;
   // node.console_token is this process's own, and lies in the data directory.
   bool console_token_made = false;
+  // Nobody has named node.secret_file: it lies in the data directory, and is made if it is missing.
+  bool has_own_secret = false;
 };
 
 // Exit code to end with now (0 after --help or --version, 2 after a bad option, its one line

@@ -30,6 +30,7 @@
 #include "tools/daemon/console_token.h"
 #include "tools/daemon/daemon_config.h"
 #include "tools/daemon/ending.h"
+#include "tools/daemon/key_files.h"
 #include "tools/daemon/notify_socket.h"
 #include "tools/daemon/reload.h"
 #include "tools/daemon/service_report.h"
@@ -243,6 +244,16 @@ api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const
   return start;
 }
 
+std::jthread follow_keys(api::NodeConfig& config, const std::unique_ptr<api::Node>& node,
+                         runtime::Loop& loop, const Logger& log) {
+  return watch_keys(config, log, [&config, &node, &loop](api::NodeKeys keys) {
+    loop.post([&config, &node, keys = std::move(keys)] {
+      config.keys = keys;
+      if (node) node->keys_changed();
+    });
+  });
+}
+
 // One life of the node, in a world of its own; nullopt: the next one is to begin.
 std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& damage) {
   SignalWatch& signals = SignalWatch::of_process();
@@ -308,6 +319,7 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
     world->loop().post([&hear, signal] { hear(signal); });
     return true;
   });
+  const auto key_watch = follow_keys(config.node, node, world->loop(), log);
   pulse.beat();
   world->run();
   signals.listen({});
@@ -337,12 +349,16 @@ int main(int argc, char** argv) {
   const int ended = read_config(read, config, errors);
   if (!errors.empty()) parley::say_last(errors);
   if (ended >= 0) return ended;
+  parley::set_log_level(config.log_level);
+  const parley::Logger log(parley::stderr_log(config.log_level), "daemon");
+  if (const auto keys = load_keys(config, config.check_only ? parley::Logger() : log); !keys) {
+    say(keys.error());
+    return 2;
+  }
   if (config.check_only) {
     std::printf("configuration ok\n");
     return 0;
   }
-  parley::set_log_level(config.log_level);
-  const parley::Logger log(parley::stderr_log(config.log_level), "daemon");
   const auto settled = settle_advertised(config.node, log);
   if (!settled) return refuse(settled.error());
   config.node.files_most = raise_descriptor_limit();

@@ -50,13 +50,17 @@ std::string text_of(LogLevel level) {
   return kNames.at(static_cast<std::size_t>(level));
 }
 
+std::string comma_separated(const std::vector<std::string>& names) {
+  std::string out;
+  for (const std::string& name : names) out += (out.empty() ? "" : ",") + name;
+  return out;
+}
+
 // Everything that can be said, in one order for every DaemonConfig.
 std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
   const api::NodeConfig& node = config.node;
   std::string seeds;
   for (const Endpoint& seed : node.seeds) seeds += (seeds.empty() ? "" : ",") + to_text(seed);
-  std::string hosts;
-  for (const std::string& host : node.allowed_hosts) hosts += (hosts.empty() ? "" : ",") + host;
   std::vector<ShownSetting> out = {
       {"log-level", text_of(config.log_level)},
       {"data-dir", node.data_dir},
@@ -67,7 +71,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"http-port", std::to_string(node.http_port)},
       {"api-port", std::to_string(node.api_port)},
       {"redis-port", std::to_string(node.redis_port)},
-      {"allowed-hosts", hosts},
+      {"allowed-hosts", comma_separated(node.allowed_hosts)},
       {"seeds", seeds},
       {"found", node.found ? "true" : "false"},
       {"replace", node.replace},
@@ -78,6 +82,10 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"vnodes", std::to_string(node.vnodes)},
       {"allow-faults", node.allow_faults ? "true" : "false"},
       {"console-token", config.console_token},
+      {"secret-file", node.secret_file},
+      {"tls-name", comma_separated(node.tls_names)},
+      {"tls-cert", node.tls_cert},
+      {"tls-key", node.tls_key},
       {"insecure", node.insecure ? "true" : "false"}};
   for (const OptionGroup* group : node.groups()) {
     for (const OptionBase* option : group->options()) {
@@ -108,7 +116,8 @@ void take_changes(DaemonConfig& running, const DaemonConfig& read, const Logger&
     if (live) {
       log.info("daemon.option_changed", {{"option", typed}, {"from", from}, {"to", to}});
       ++changed;
-    } else if (name == "console-token") {  // a secret
+    } else if (name == "console-token" || name == "secret-file" || name == "tls-key") {
+      // The value is a secret, or may be one by mistake.
       log.warn("daemon.needs_restart", {{"option", name}});
       ++waiting;
     } else {

@@ -75,8 +75,21 @@ const std::vector<Setting>& all_settings() {
        "Let the console inject faults with this secret of at least 16 characters. It needs "
        "--allow-faults. [a new one at each start, in DIR/console-token]",
        "SECRET"},
+      {"secret-file", Kind::Text,
+       "Use TLS and require logins, with the secret from `parley secret new` in this file. All "
+       "nodes need the same. It is reread when it changes.",
+       "FILE"},
+      {"tls-name", Kind::List,
+       "Add these names or addresses, by which clients reach this node, to its certificate. Use "
+       "commas or repeat the flag.",
+       "NAME"},
+      {"tls-cert", Kind::Text,
+       "Show clients this certificate and its chain (PEM) instead. It is reread when it changes.",
+       "FILE"},
+      {"tls-key", Kind::Text, "Read the private key of --tls-cert (PEM) from this file.", "FILE"},
       {"insecure", Kind::Switch,
-       "Allow an address that is not loopback. Whoever reaches it can read and write all data."}};
+       "Take plain connections without a login, on any address. Whoever reaches it can read and "
+       "write all data."}};
   return settings;
 }
 

@@ -36,9 +36,10 @@ install(CODE "
   set(PARLEY_INCLUDEDIR ${CMAKE_INSTALL_INCLUDEDIR})
   # <parley/client.h> and all that it includes.
   set(PARLEY_HEADERS api/client.h api/client/client.h api/schema/admin_rows.h api/schema/requests.h
+                     api/schema/users.h api/client/credentials.h
                      base/bytes.h base/check.h base/expiry.h base/ids.h base/result.h base/units.h)
   # What the archive needs, by pkg-config's names.
-  set(PARLEY_NEEDS \"capnp-rpc libcrypto libxxhash spdlog fmt\")
+  set(PARLEY_NEEDS \"capnp-rpc libssl libcrypto libxxhash spdlog fmt\")
   include([[${CMAKE_CURRENT_LIST_DIR}/install_client.cmake]])" COMPONENT dev)
 
 # --- server and cli: the programs -----------------------------------------------------------------

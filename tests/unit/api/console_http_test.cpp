@@ -28,7 +28,8 @@ class FixedConsole final : public Console {
     done(answer);
   }
   Result<std::string> ring() override { return std::string("{\"ring\":1}"); }
-  void key(const std::string& keyspace, Bytes key, Done<std::string> done) override {
+  void key(const kv::Caller&, const std::string& keyspace, Bytes key,
+           Done<std::string> done) override {
     if (key == "many") return done(Error{ErrorCode::Overloaded, "too many", 1000});
     done(keyspace + ":" + to_hex(key));
   }

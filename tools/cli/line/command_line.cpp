@@ -18,6 +18,7 @@
 #include "tools/cli/print/exit_code.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
+#include "tools/cli/security/security_options.h"
 #include "tools/cli/shell/shell_options.h"
 #include "tools/cli/tuning/tuning_options.h"
 #include "tools/cli/verbs/change_options.h"
@@ -41,6 +42,7 @@ struct Typed {
   TypedConflicts conflicts;
   TypedScan scan;
   TypedExpiry expiry;
+  TypedSecurity security;
   std::vector<std::string> help;
 };
 
@@ -202,7 +204,8 @@ int understand_endpoints(const Typed& typed, CommandLine& line) {
   if (!places) return usage_error(typed, "endpoint " + places.error().message);
   for (const Endpoint& place : *places) line.endpoints.push_back(to_text(place));
   if (line.endpoints.empty()) return usage_error(typed, "no endpoint given");
-  return -1;
+  const Status login = understand_security(typed.security, line);
+  return login ? -1 : usage_error(typed, login.error().message);
 }
 
 int understand_level(const Typed& typed, const char* option, const std::string& text,
@@ -285,6 +288,7 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   declare_scan_verbs(app, typed.scan, typed.level, line);
   declare_expiry(app, typed.expiry);
   declare_cluster_verbs(app, typed, line);
+  declare_security(app, typed.security, line);
   declare_fault_verbs(app, typed.fault, line);
   CLI::App* demo = app.add_subcommand("demo", "Run a demo that breaks and heals real nodes");
   demo->add_option("NAME", line.demo, "The demo to run, or list to show them all [list]")

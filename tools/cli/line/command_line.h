@@ -5,7 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "api/client/credentials.h"
 #include "api/rows/formats.h"
+#include "api/schema/users.h"
 #include "base/bytes.h"
 #include "base/expiry.h"
 #include "base/units.h"
@@ -72,6 +74,7 @@ struct CommandLine {
   bool output_given = false;
   std::vector<std::string> endpoints;
   bool names_endpoints = true;  // nobody did: it is this machine that is asked
+  client::Credentials credentials;
   Duration timeout = 2s;
   bool timeout_given = false;
   bool yes = false, verbose = false;
@@ -97,6 +100,8 @@ struct CommandLine {
   ConflictWords conflicts;
   ChangeWords change;
   ScanWords scan;
+  client::User user;         // user add, user remove
+  std::string new_password;  // user add; empty: one is made
   ShellWords shell;
   std::string completion;    // for which shell
   bool input_taken = false;  // standard input holds lines of a shell, so it can be no value

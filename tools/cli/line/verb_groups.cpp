@@ -37,6 +37,12 @@ void group_verbs(CLI::App& app) {
       {"weight", "Cluster"},
       {"rack", "Cluster"},
       {"topology", "Cluster"},
+      {"secret", "Security"},
+      {"ca", "Security"},
+      {"user", "Security"},
+      {"password", "Security"},
+      {"login", "Security"},
+      {"logout", "Security"},
       {"fault", "Demos and testing"},
       {"demo", "Demos and testing"},
       {"cluster", "Demos and testing"}};

@@ -41,6 +41,8 @@ inline ExitCode exit_code_of(ErrorCode code) {
     case ErrorCode::Overloaded: return kOverloaded;
     case ErrorCode::SiblingCap: return kConflict;
     case ErrorCode::WrongCluster:
+    case ErrorCode::Unauthenticated:
+    case ErrorCode::PermissionDenied:
     case ErrorCode::Refused: return kNotAuthorised;
     case ErrorCode::Internal: return kInternal;
   }

@@ -14,6 +14,7 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/shell/shell_words.h"
+#include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/scan_options.h"
 #include "tools/cli/verbs/verbs_conflicts.h"
 #include "tools/cli/verbs/verbs_data.h"
@@ -172,6 +173,7 @@ int ShellSession::run_verb(Words words) {
   for (std::string& word : all) argv.push_back(word.data());
   argv.push_back(nullptr);
   CommandLine line;
+  line.credentials = shell_.credentials;
   line.keyspace = keyspace_;
   line.input_taken = input_taken_;
   line.trace = tracing_;
@@ -223,14 +225,11 @@ int ShellSession::run_data_verb(client::Client& client, CommandLine& line) {
 
 // Other endpoints or another deadline are for the one line that names them.
 Result<client::Client*> ShellSession::client_for(const CommandLine& line) {
-  const bool as_usual = line.endpoints == shell_.endpoints && line.timeout == shell_.timeout;
+  const bool as_usual = line.endpoints == shell_.endpoints && line.timeout == shell_.timeout &&
+                        line.credentials == shell_.credentials;
   auto& place = as_usual ? client_ : once_;
   if (place == nullptr) {
-    client::ClientOptions options;
-    options.endpoints = line.endpoints;
-    options.timeout = line.timeout;
-    options.learn_ring = false;
-    auto made = client::Client::make(std::move(options));
+    auto made = client::Client::make(client_options(line));
     if (!made) return made.error();
     place = std::move(*made);
   }

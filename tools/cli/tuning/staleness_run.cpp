@@ -69,6 +69,7 @@ Status StalenessRun::prepare() {
     client::ClientOptions options;
     options.endpoints = {endpoint};
     options.timeout = plan_.timeout;
+    options.credentials = plan_.credentials;
     options.learn_ring = false;
     auto client = client::Client::make(std::move(options));
     if (!client) return client.error();

@@ -19,6 +19,7 @@ namespace parley::cli {
 inline constexpr const char* kMeasuredKeys = "parley-measure/";
 
 struct RunPlan {
+  client::Credentials credentials;
   std::vector<std::string> endpoints;  // of the nodes to go through, one each
   std::vector<std::string> read_levels, write_levels;
   std::vector<Duration> at;  // from a write's ack to the read

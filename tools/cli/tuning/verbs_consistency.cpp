@@ -5,6 +5,7 @@
 
 #include "tools/cli/print/output.h"
 #include "tools/cli/tuning/level_forecast.h"
+#include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -63,10 +64,8 @@ struct OneView {
 };
 
 Result<OneView> ask_one(const CommandLine& line, const std::string& endpoint) {
-  client::ClientOptions options;
+  client::ClientOptions options = client_options(line);
   options.endpoints = {endpoint};
-  options.timeout = line.timeout;
-  options.learn_ring = false;
   const auto client = client::Client::make(std::move(options));
   if (!client) return client.error();
   auto keyspace = (*client)->keyspace(line.keyspace);

@@ -74,6 +74,7 @@ Result<RunPlan> plan_run(client::Client& client, const CommandLine& line,
   plan.n = n;
   plan.lasts = words.duration;
   plan.timeout = line.timeout;
+  plan.credentials = line.credentials;
   plan.rate = words.rate;
   plan.keys = words.keys;
   plan.keyspace = line.keyspace;

@@ -4,12 +4,18 @@
 
 namespace parley::cli {
 
+client::ClientOptions client_options(const CommandLine& line) {
+  return {.endpoints = line.endpoints,
+          .timeout = line.timeout,
+          .learn_ring = false,
+          .credentials = line.credentials};
+}
+
 Result<std::unique_ptr<client::Client>> client_of_one(const CommandLine& line,
                                                       const std::string& endpoint) {
-  client::ClientOptions options;
+  client::ClientOptions options = client_options(line);
   options.endpoints = {endpoint};
   options.timeout = std::min<Duration>(line.timeout, 1s);
-  options.learn_ring = false;
   return client::Client::make(std::move(options));
 }
 

@@ -8,6 +8,9 @@
 
 namespace parley::cli {
 
+// The endpoints, the timeout and the login of the line. Only these nodes are asked.
+client::ClientOptions client_options(const CommandLine& line);
+
 // A client that asks this node alone, and waits a second for it at most: of many nodes that do not
 // answer, none gets the whole time.
 Result<std::unique_ptr<client::Client>> client_of_one(const CommandLine& line,

@@ -9,6 +9,7 @@
 
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/room_text.h"
+#include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -254,10 +255,8 @@ void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan,
 
 // The node that was asked first may be the one that leaves.
 std::unique_ptr<client::Client> client_of_all(client::Client& client, const CommandLine& line) {
-  client::ClientOptions options;
-  options.endpoints = line.endpoints;
+  client::ClientOptions options = client_options(line);
   options.timeout = std::min<Duration>(line.timeout, 2s);
-  options.learn_ring = false;
   if (const auto status = client.status()) {
     for (const auto& node : status->nodes) {
       options.endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));

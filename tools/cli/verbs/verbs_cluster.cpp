@@ -6,6 +6,7 @@
 
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/room_text.h"
+#include "tools/cli/security/verbs_security.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -132,13 +133,17 @@ ExitCode status(client::Client& client, const CommandLine& line) {
     print_line(head + "\n" + std::string(head.size(), '=') +
                "\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving");
   }
-  print(line, api::status_json(*result), rows, 2);
+  Json json = api::status_json(*result);
+  const auto secrets = client.security();  // a node of an earlier version cannot tell
+  if (secrets && !secrets->empty()) json["security"] = security_json(*secrets);
+  print(line, json, rows, 2);
   name_idle_racks(line, *result);
   if (line.output != OutputForm::Json) {
     for (const auto& text : room_warnings(*result)) std::fprintf(stderr, "%s\n", text.c_str());
     name_progress(client, *result);
     name_waiting(result->waiting);
     warn_of_purge(result->purge);
+    if (secrets) name_secrets(*secrets);
   }
   name_silent(line, result->no_answer);
   return kOk;

@@ -1,0 +1,45 @@
+// Visitor: whoever has sent one request to the HTTP port. It lives while that is being routed.
+#pragma once
+
+#include "api/http/http_login.h"
+#include "api/http/request_head.h"
+
+namespace parley::api {
+
+class Visitor {
+ public:
+  // `access`: null if everybody may see everything.
+  Visitor(const kv::Access* access, runtime::LoginStatePtr connection,
+          const kj::HttpHeaders& headers)
+      : access_(access), headers_(headers) {
+    caller_.login.connection = std::move(connection);
+  }
+
+  // Logs in if the right needs that.
+  Status authorize(Right right, std::string_view keyspace = {}) {
+    if (access_ == nullptr || right == Right::None) return Done{};
+    const Status known = log_in(*access_, caller_, headers_);
+    return known ? access_->authorize(caller_, right, keyspace) : known;
+  }
+  // A request without a password is no failed login here.
+  bool may_observe() {
+    if (access_ == nullptr || !access_->needs_login(caller_)) return true;
+    return !header_items(headers_, "Authorization").empty() && authorize(Right::Observe).ok();
+  }
+  // It may be called later.
+  std::function<void(std::string_view call)> auditor() const {
+    return [access = access_, caller = caller_](std::string_view call) {
+      if (access != nullptr) access->audit(caller, call);
+    };
+  }
+
+  const kv::Caller& caller() const { return caller_; }
+  bool is_encrypted() const { return runtime::is_encrypted(caller_.login.connection); }
+
+ private:
+  const kv::Access* const access_;
+  const kj::HttpHeaders& headers_;
+  kv::Caller caller_;
+};
+
+}  // namespace parley::api

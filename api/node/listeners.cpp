@@ -1,0 +1,64 @@
+#include "api/node/listeners.h"
+
+#include <algorithm>
+
+namespace parley::api {
+
+Status Listeners::open() {
+  const NodeConfig& config = world_.config;
+  runtime::Network& network = world_.security.clients();
+  const auto room_now = [this] { return room(); };
+  auto clients = ClientListener::open({config.listen, config.client_port}, world_.kv, world_.admin,
+                                      network, world_.log, world_.metrics, room_now);
+  if (!clients) return clients.error();
+  clients_ = std::move(*clients);
+
+  console_ = std::make_unique<ConsoleService>(world_.admin, world_.kv, world_.kj, network,
+                                              world_.security.own_login());
+  HttpLimits limits;
+  limits.connections_most = room().monitors;
+  auto http = make_http_service(
+      world_.kj, network, {config.listen, config.http_port},
+      {[this] { return world_.metrics.render(); }, world_.not_ready, console_.get(),
+       config.allow_faults ? config.console_token : "", config.allowed_hosts, &console_->access()},
+      limits, world_.metrics, world_.log);
+  if (!http) return http.error();
+  http_ = std::move(*http);
+
+  doors_ = std::make_unique<AppDoors>(AppDoors::World{
+      config, world_.kv, world_.admin, room_now, world_.kj, network, world_.log, world_.metrics});
+  if (Status doors = doors_->open(); !doors) return doors;
+
+  const ConnectionRoom found = room();
+  if (found.clients < config.serve.connections_most()) {
+    world_.log.warn("node.few_files",
+                    {{"may_open", config.files_most},
+                     {"clients", found.clients},
+                     {"wanted", config.serve.connections_most()},
+                     {"advice", "ulimit -n " + std::to_string(found.files_wanted)}});
+  }
+  return Done{};
+}
+
+ConnectionRoom Listeners::room() const {
+  const NodeConfig& config = world_.config;
+  const auto view = world_.view();
+  const std::size_t known = view ? view->members.size() - 1 : 0;
+  const std::size_t strangers = std::min(world_.security.max_strangers(), config.files_most / 2);
+  ConnectionRoom out =
+      room_for_connections(config.files_most - strangers, std::max(known, config.seeds.size()),
+                           config.serve.connections_most(), AppDoors::connections_most(config));
+  if (strangers > 0) out.files_wanted += runtime::LobbyLimits().max_connections;
+  return out;
+}
+
+void Listeners::drain() {
+  clients_->drain();
+  doors_->drain();
+}
+
+std::size_t Listeners::calls_under_way() const {
+  return clients_->calls_under_way() + doors_->calls_under_way();
+}
+
+}  // namespace parley::api

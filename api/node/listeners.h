@@ -1,0 +1,46 @@
+// Listeners: all ports of a node but that of its peers, and the descriptors that they share.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "api/console/console_service.h"
+#include "api/console/http_service.h"
+#include "api/node/app_doors.h"
+#include "api/node/node_security.h"
+#include "api/server/client_listener.h"
+
+namespace parley::api {
+
+class Listeners {
+ public:
+  struct World {
+    const NodeConfig& config;
+    KvWorld kv;
+    ClusterAdmin& admin;
+    const NodeSecurity& security;
+    std::function<membership::ViewPtr()> view;  // also while the node does not serve
+    std::function<std::optional<std::string>()> not_ready;
+    runtime::KjPort& kj;
+    Logger log;
+    MetricRegistry& metrics;
+  };
+  explicit Listeners(World world) : world_(std::move(world)) {}
+
+  // InvalidArgument: a port is taken. The other methods need its success.
+  Status open();
+  void open_usual(const membership::View& view) { doors_->open_usual(view); }
+  void drain();
+  std::size_t calls_under_way() const;
+
+ private:
+  ConnectionRoom room() const;
+
+  const World world_;
+  std::unique_ptr<ClientListener> clients_;
+  std::unique_ptr<ConsoleService> console_;
+  std::unique_ptr<HttpService> http_;
+  std::unique_ptr<AppDoors> doors_;
+};
+
+}  // namespace parley::api

@@ -1,0 +1,29 @@
+// Users and secrets of a secured cluster, as operators see them. Plain values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace parley::client {
+
+struct User {
+  std::string name;
+  std::vector<std::string> read = {}, write = {};  // keyspaces; writing includes reading
+  bool observe = false, admin = false;             // an admin may do everything
+  bool operator==(const User&) const = default;
+};
+
+// How far a new user or a revocation has come. It goes on spreading by itself.
+struct UserChange {
+  std::uint32_t members = 0;
+  std::vector<std::string> pending;  // addresses of those that are not known to have it on disk
+};
+
+struct NodeSecurity {
+  std::string address;
+  std::vector<std::string> fingerprints = {};  // the one in use first; none if it did not answer
+  bool insecure = false;  // it takes plain connections without a login, or has no secret
+};
+
+}  // namespace parley::client

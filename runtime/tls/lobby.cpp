@@ -1,0 +1,188 @@
+#include "runtime/tls/lobby.h"
+
+#include <algorithm>
+
+#include "base/lifetime.h"
+#include "runtime/tls/stream_callbacks.h"
+
+namespace parley::runtime {
+namespace {
+
+constexpr std::size_t kStepBytes = 2_KiB;
+// For the work that a step leaves to later turns, where it cannot be measured.
+constexpr Duration kCostOfStep = 30us, kCostOfByte = 150ns;
+// A step that seems longer was interrupted, as when the process is stopped.
+constexpr Duration kMaxStepCost = 20ms;
+// So much pause may be owed before it is taken.
+constexpr Duration kLobbyBurst = 2ms;
+
+}  // namespace
+
+class Lobby::Stranger final : public Connection {
+ public:
+  Stranger(std::shared_ptr<Lobby> lobby, FairQueue::Id id, std::unique_ptr<Connection> wire,
+           Claim claim)
+      : lobby_(std::move(lobby)),
+        id_(id),
+        wire_(std::move(wire)),
+        claim_(std::move(claim)),
+        timer_(lobby_->loop_) {
+    state_->remote = wire_->remote();
+    state_->on_login = lifetime_.guard([this] { admit(); });
+    state_->on_refusal = lifetime_.guard([this] { expect_login(); });
+    lobby_->strangers_[id_] = this;
+    lobby_->queue_.add(host(), id_);
+    wire_->listen_to([this](ByteView bytes) { receive(bytes); },
+                     [this](const Error& why) { end(why); });
+    expect_login();
+  }
+  ~Stranger() override {
+    leave();
+    state_->take_place = [] { return false; };
+  }
+
+  void listen_to(std::function<void(ByteView)> on_bytes,
+                 std::function<void(const Error&)> on_closed) override {
+    callbacks_.set(std::move(on_bytes), std::move(on_closed));
+  }
+  void send(Bytes bytes) override {
+    if (state_->is_stranger) sent_ += bytes.size();
+    if (sent_ > kMaxBytesBeforeLogin) return expel("it asked too much before a login");
+    if (wire_) wire_->send(std::move(bytes));
+  }
+  std::size_t unsent_bytes() const override { return wire_ ? wire_->unsent_bytes() : 0; }
+  void set_reading(bool on) override {
+    if (std::exchange(is_reading_, on) != on) go_on();
+  }
+  Endpoint remote() const override { return state_->remote; }
+  LoginStatePtr login_state() const override { return state_; }
+
+  // Hands on some of what waits, and tells how much. That may destroy this.
+  std::size_t step() {
+    if (claim_) {
+      hand_over();
+      return 0;
+    }
+    if (!is_reading_ || waiting_.empty()) return 0;
+    const Bytes some = waiting_.substr(0, state_->is_stranger ? kStepBytes : Bytes::npos);
+    waiting_.erase(0, some.size());
+    if (waiting_.empty()) waiting_.shrink_to_fit();
+    received_ += some.size();
+    go_on();
+    callbacks_.deliver(some);
+    return some.size();
+  }
+
+  void expel(const char* why) {
+    if (!wire_) return;
+    lobby_->closed_(state_->remote, why);
+    end({ErrorCode::NoAnswer, why});
+  }
+
+ private:
+  const std::string& host() const { return state_->remote.address; }
+
+  void receive(ByteView bytes) {
+    if (!state_->is_stranger && waiting_.empty()) return callbacks_.deliver(bytes);
+    waiting_ += bytes;
+    go_on();
+  }
+
+  // Past the limit it waits, since a login may be among what was handed on.
+  void go_on() {
+    if (!wire_) return;
+    const bool may_read = is_reading_ && (!state_->is_stranger || received_ < kMaxBytesBeforeLogin);
+    wire_->set_reading(may_read && waiting_.empty());
+    if (!may_read || waiting_.empty()) return;
+    if (!state_->is_stranger) return lobby_->loop_.post(lifetime_.guard([this] { step(); }));
+    lobby_->queue_.wait(host(), id_);
+    lobby_->schedule();
+  }
+
+  void hand_over() {
+    go_on();
+    const Bytes first = waiting_.substr(0, 1);
+    std::exchange(claim_, nullptr)(std::move(lobby_->unclaimed_.extract(id_).mapped()), first);
+  }
+
+  void expect_login() {
+    if (timer_.pending() || !wire_) return;
+    timer_.after(kLoginTimeout, [this] {
+      if (claim_ && waiting_.empty()) return hand_over();
+      expel("it did not log in within 10 s");
+    });
+  }
+
+  void admit() {
+    timer_.cancel();
+    if (!std::exchange(state_->is_stranger, false)) return;
+    leave();
+    go_on();
+  }
+
+  void leave() {
+    if (lobby_->strangers_.erase(id_) > 0) lobby_->queue_.remove(host(), id_);
+  }
+
+  void end(const Error& why) {
+    lobby_->loop_.post(lifetime_.guard([this, why] {
+      if (!claim_) return callbacks_.close(why);
+      const auto gone = lobby_->unclaimed_.extract(id_);
+    }));
+    leave();
+    timer_.cancel();
+    Bytes().swap(waiting_);
+    wire_.reset();
+  }
+
+  const std::shared_ptr<Lobby> lobby_;
+  const FairQueue::Id id_;
+  const LoginStatePtr state_ = std::make_shared<LoginState>();
+  std::unique_ptr<Connection> wire_;  // null: closed
+  Claim claim_;                       // null: it was handed over
+  StreamCallbacks callbacks_;
+  Bytes waiting_;  // at most one read of the socket
+  std::size_t received_ = 0, sent_ = 0;
+  bool is_reading_ = true;
+  Timer timer_;
+  Lifetime lifetime_;
+};
+
+Lobby::Lobby(Loop& loop, const LobbyLimits& limits, Closed closed)
+    : loop_(loop), limits_(limits), closed_(std::move(closed)), timer_(loop) {}
+
+Lobby::~Lobby() = default;
+
+void Lobby::enter(std::unique_ptr<Connection> wire, Claim claim) {
+  const FairQueue::Id id = ++entered_;
+  unclaimed_[id] =
+      std::make_unique<Stranger>(shared_from_this(), id, std::move(wire), std::move(claim));
+  if (strangers_.size() <= limits_.max_connections) return;
+  strangers_.at(queue_.to_evict())->expel("too many connections have not logged in yet");
+}
+
+void Lobby::stop() {
+  timer_.cancel();
+  unclaimed_.clear();
+}
+
+void Lobby::schedule() {
+  if (timer_.pending() || !queue_.has_waiting()) return;
+  timer_.at(std::max(loop_.now(), paused_until_ - kLobbyBurst / 2), [this] { work(); });
+}
+
+void Lobby::work() {
+  const auto self = shared_from_this();
+  const Instant begun = loop_.now();
+  while (queue_.has_waiting() && paused_until_ <= begun + kLobbyBurst) {
+    const Instant before = loop_.now();
+    const auto bytes = static_cast<std::int64_t>(strangers_.at(queue_.take_next())->step());
+    const Duration cost =
+        std::min(loop_.now() - before, kMaxStepCost) + kCostOfStep + bytes * kCostOfByte;
+    paused_until_ = std::max(paused_until_, before) + cost * (1 + limits_.pause_factor);
+  }
+  timer_.cancel();
+  schedule();
+}
+
+}  // namespace parley::runtime

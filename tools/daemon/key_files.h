@@ -1,0 +1,48 @@
+// The files of --secret-file, --tls-cert and --tls-key: read at the start, and again while the node
+// runs.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "tools/daemon/daemon_config.h"
+
+namespace parley::daemon {
+
+// Fills in the keys and the own names of the node. InvalidArgument names the flag and the cause.
+Status load_keys(DaemonConfig& config, const Logger& log);
+
+// Finds out whether the files have changed. New contents count once they were read twice in a row,
+// so half a file or half a pair does not. While they are wrong, the last good ones stay in use.
+class KeyFiles {
+ public:
+  KeyFiles(const api::NodeConfig& node, const Logger& log);
+  // The keys, if they are new.
+  std::optional<api::NodeKeys> poll();
+
+ private:
+  template <typename T>
+  struct Watched {
+    Result<T> seen;
+    bool is_rereadable = true;  // a pipe is not
+    bool is_settled = true;
+
+    bool settles_on(Result<T> read);
+  };
+  void complain(const Error& error) const;
+
+  const std::string secret_file_, tls_cert_, tls_key_;
+  const Logger log_;
+  api::NodeKeys keys_;
+  Watched<crypto::Secrets> secrets_;
+  Watched<crypto::OwnCertificate> certificate_;
+};
+
+// Polls twice a second on a thread of its own, since a disk may take its time, and calls `changed`
+// there. A node without a secret gets no thread.
+std::jthread watch_keys(const api::NodeConfig& node, const Logger& log,
+                        std::function<void(api::NodeKeys)> changed);
+
+}  // namespace parley::daemon
