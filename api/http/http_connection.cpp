@@ -125,7 +125,9 @@ kj::Promise<HttpReply> HttpConnection::ask_site() {
 kj::Promise<void> HttpConnection::send(HttpReply reply) {
   world_.requests.with({std::to_string(reply.status)}).add();
   awaits_body_ = false;
-  if (head_.error || !head_.method || reply.is_last || !body_.has_ended_cleanly()) {
+  // A stranger would be cut off in some later request.
+  if (runtime::is_stranger(login_) || head_.error || !head_.method || reply.is_last ||
+      !body_.has_ended_cleanly()) {
     head_.keeps_alive = false;
   }
   if (!head_.keeps_alive || head_.is_http_1_0) {

@@ -9,13 +9,15 @@
 #include <memory>
 #include <string>
 
+#include "api/client/client_login.h"
 #include "api/http/http_api.h"
 #include "base/address.h"
+#include "base/crypto/tls_session.h"
 
 namespace parley::api {
 namespace {
 
-constexpr timeval kStepMost{1, 0};  // for each of two steps
+constexpr timeval kStepMost{1, 0};  // for each step
 
 bool wants_port(const NodeConfig& config, std::uint16_t port) {
   return config.client_port == port || config.peer_port == port || config.http_port == port ||
@@ -39,6 +41,27 @@ int connected(const std::string& address, std::uint16_t port) {
   return -1;
 }
 
+// Empty: nothing came in time.
+Bytes round_trip(int fd, const Bytes& request) {
+  if (send(fd, request.data(), request.size(), MSG_NOSIGNAL) < 0) return {};
+  std::array<char, 16_KiB> answer{};
+  const auto got = recv(fd, answer.data(), answer.size(), 0);
+  return {answer.data(), got < 0 ? 0 : static_cast<std::size_t>(got)};
+}
+
+void ask_as_operator(int fd, const client::ClientLogin& login, const std::string& head) {
+  constexpr int kMaxReads = 4;
+  crypto::TlsSession tls(login.tls, "localhost");
+  Bytes unused;
+  for (int i = 0; i < kMaxReads && !tls.is_established(); ++i) {
+    const Bytes answer = round_trip(fd, tls.take_output());
+    if (answer.empty() || !tls.read(answer, unused)) return;
+  }
+  if (tls.is_established() &&
+      tls.write(head + "Authorization: Bearer " + login.password + "\r\n\r\n"))
+    round_trip(fd, tls.take_output());
+}
+
 }  // namespace
 
 void claim_api_port(const NodeConfig& config) {
@@ -47,13 +70,14 @@ void claim_api_port(const NodeConfig& config) {
   if (is_wildcard_address(address)) address = address == "::" ? "::1" : "127.0.0.1";
   const int fd = connected(address, kApiPortUsual);
   if (fd < 0) return;
-  const std::string request = std::string("POST ") + kGiveUpPath +
-                              " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n"
-                              "Connection: close\r\n\r\n";
-  std::array<char, 1024> answer{};
+  const std::string head =
+      std::string("POST ") + kGiveUpPath +
+      " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\nConnection: close\r\n";
   // Whatever the answer is, opening the port tells whether it is free.
-  if (send(fd, request.data(), request.size(), MSG_NOSIGNAL) > 0) {
-    (void)!recv(fd, answer.data(), answer.size(), 0);
+  if (config.keys.secrets.empty() || config.insecure) {
+    round_trip(fd, head + "\r\n");
+  } else {
+    ask_as_operator(fd, client::operator_login(config.keys.secrets), head);
   }
   close(fd);
 }

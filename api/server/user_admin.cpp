@@ -110,7 +110,17 @@ void UserAdmin::remove(const std::string& name, Duration timeout,
         auth::UserTable table = service_.table();
         if (!table.remove(name))
           return done(no_such_user(name, members_without(*view, answers, false)));
-        push(view, table, timeout, done);
+        push(view, table, timeout, [this, name, done](Result<client::UserChange> change) {
+          // A member that was too slow for the first question may have told of another password.
+          const auto is_left = [&name](const auto& one) {
+            return one.second.name == name && !one.second.is_removed;
+          };
+          if (std::ranges::none_of(service_.table().users(), is_left))
+            return done(std::move(change));
+          done(Error{ErrorCode::Unknown,
+                     "user " + name +
+                         " has a further password, which is still valid: repeat this command"});
+        });
       });
 }
 

@@ -11,6 +11,10 @@ std::shared_ptr<SSL_CTX> new_context() {
   std::shared_ptr<SSL_CTX> out(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   PARLEY_CHECK(out && SSL_CTX_set_min_proto_version(out.get(), TLS1_3_VERSION) == 1 &&
                SSL_CTX_set_num_tickets(out.get(), 0) == 1);
+  // Whatever the system's openssl.cnf says.
+  PARLEY_CHECK(SSL_CTX_set_max_proto_version(out.get(), TLS1_3_VERSION) == 1);
+  SSL_CTX_clear_options(out.get(), SSL_OP_NO_TLSv1_3);
+  SSL_CTX_set_security_level(out.get(), 2);
   // Other groups would let a stranger choose a handshake that takes many milliseconds.
   PARLEY_CHECK(SSL_CTX_set1_groups_list(out.get(), "X25519:P-256") == 1 &&
                SSL_CTX_set_ciphersuites(

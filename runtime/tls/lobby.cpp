@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <arpa/inet.h>
+#include <array>
 #include "base/lifetime.h"
 #include "runtime/tls/stream_callbacks.h"
 
@@ -15,6 +17,12 @@ constexpr Duration kCostOfStep = 30us, kCostOfByte = 150ns;
 constexpr Duration kMaxStepCost = 20ms;
 // So much pause may be owed before it is taken.
 constexpr Duration kLobbyBurst = 2ms;
+
+// One machine may have a whole /64 of IPv6.
+std::string host_of(const std::string& address) {
+  std::array<char, 16> v6{};
+  return inet_pton(AF_INET6, address.c_str(), v6.data()) == 1 ? to_hex({v6.data(), 8}) : address;
+}
 
 }  // namespace
 
@@ -66,9 +74,14 @@ class Lobby::Stranger final : public Connection {
     if (!is_reading_ || waiting_.empty()) return 0;
     const Bytes some = waiting_.substr(0, state_->is_stranger ? kStepBytes : Bytes::npos);
     waiting_.erase(0, some.size());
-    if (waiting_.empty()) waiting_.shrink_to_fit();
     received_ += some.size();
-    go_on();
+    if (waiting_.empty()) {
+      waiting_.shrink_to_fit();
+      // The listener has a turn between the last bytes and the end of the stream.
+      lobby_->loop_.post(lifetime_.guard([this] { go_on(); }));
+    } else {
+      go_on();
+    }
     callbacks_.deliver(some);
     return some.size();
   }
@@ -80,7 +93,7 @@ class Lobby::Stranger final : public Connection {
   }
 
  private:
-  const std::string& host() const { return state_->remote.address; }
+  std::string host() const { return host_of(state_->remote.address); }
 
   void receive(ByteView bytes) {
     if (!state_->is_stranger && waiting_.empty()) return callbacks_.deliver(bytes);
@@ -109,7 +122,8 @@ class Lobby::Stranger final : public Connection {
     if (timer_.pending() || !wire_) return;
     timer_.after(kLoginTimeout, [this] {
       if (claim_ && waiting_.empty()) return hand_over();
-      expel("it did not log in within 10 s");
+      expel(state_->is_stranger ? "it did not log in within 10 s"
+                                : "its login is not valid any more");
     });
   }
 

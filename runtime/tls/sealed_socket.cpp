@@ -4,7 +4,7 @@ namespace parley::runtime {
 namespace {
 
 constexpr ByteView kSealedMagic = "PLYS";
-constexpr std::size_t kMaxSealedBytes = 1200;
+constexpr std::size_t kMaxSealedBytes = 1232;  // IPv6's least MTU less its headers
 constexpr std::size_t kMaxWastedPerSecond = 200;
 
 }  // namespace

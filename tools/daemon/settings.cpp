@@ -20,9 +20,35 @@ std::string Setting::key() const {
   return out;
 }
 
+namespace {
+
+std::vector<Setting> with_security(std::vector<Setting> settings) {
+  using Kind = Setting::Kind;
+  const std::vector<Setting> security = {
+      {"secret-file", Kind::Text,
+       "Use TLS and require logins, with the secret from `parley secret new` in this file. All "
+       "nodes need the same. It is reread when it changes.",
+       "FILE"},
+      {"tls-name", Kind::List,
+       "Add these names or addresses, by which clients reach this node, to its certificate. Use "
+       "commas or repeat the flag.",
+       "NAME"},
+      {"tls-cert", Kind::Text,
+       "Show clients this certificate and its chain (PEM) instead. It is reread when it changes.",
+       "FILE"},
+      {"tls-key", Kind::Text, "Read the private key of --tls-cert (PEM) from this file.", "FILE"},
+      {"insecure", Kind::Switch,
+       "Take plain connections without a login, on any address. Whoever reaches it can read and "
+       "write all data."}};
+  settings.insert(settings.end(), security.begin(), security.end());
+  return settings;
+}
+
+}  // namespace
+
 const std::vector<Setting>& all_settings() {
   using Kind = Setting::Kind;
-  static const std::vector<Setting> settings = {
+  static const std::vector<Setting> settings = with_security({
       {"data-dir", Kind::Text, "Keep all data of this node here. [parley-data]", "DIR"},
       {"listen", Kind::Text,
        "Listen on this address. 0.0.0.0 or :: means every address of this machine. [127.0.0.1]",
@@ -75,21 +101,7 @@ const std::vector<Setting>& all_settings() {
        "Let the console inject faults with this secret of at least 16 characters. It needs "
        "--allow-faults. [a new one at each start, in DIR/console-token]",
        "SECRET"},
-      {"secret-file", Kind::Text,
-       "Use TLS and require logins, with the secret from `parley secret new` in this file. All "
-       "nodes need the same. It is reread when it changes.",
-       "FILE"},
-      {"tls-name", Kind::List,
-       "Add these names or addresses, by which clients reach this node, to its certificate. Use "
-       "commas or repeat the flag.",
-       "NAME"},
-      {"tls-cert", Kind::Text,
-       "Show clients this certificate and its chain (PEM) instead. It is reread when it changes.",
-       "FILE"},
-      {"tls-key", Kind::Text, "Read the private key of --tls-cert (PEM) from this file.", "FILE"},
-      {"insecure", Kind::Switch,
-       "Take plain connections without a login, on any address. Whoever reaches it can read and "
-       "write all data."}};
+  });
   return settings;
 }
 

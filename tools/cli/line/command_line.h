@@ -5,9 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "api/client/credentials.h"
+#include "api/client.h"
 #include "api/rows/formats.h"
-#include "api/schema/users.h"
 #include "base/bytes.h"
 #include "base/expiry.h"
 #include "base/units.h"

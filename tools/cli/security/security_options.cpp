@@ -167,7 +167,11 @@ Status understand_security(const TypedSecurity& typed, CommandLine& line) {
   if (Status user = understand_new_user(typed, line); !user) return user;
   TypedSecurity own = typed;
   own.password_file.reset();
-  return understand_login(own, line);
+  Status login = understand_login(own, line);
+  if (login || !typed.password_file) return login;
+  return invalid(
+      login.error().message +
+      " (here --password-file is that of the new user: name your own by PARLEY_PASSWORD_FILE)");
 }
 
 }  // namespace parley::cli

@@ -142,10 +142,11 @@ ExitCode user_remove(client::Client& client, const CommandLine& line) {
   const std::string removed = "removed user " + line.user.name;
   if (!change->pending.empty()) {
     return fail(line,
-                {ErrorCode::Unknown, removed + ", but its password may still work at " +
-                                         with_commas(change->pending) +
-                                         "; the revocation arrives there by itself, and repeating "
-                                         "this command tells whether it has"},
+                {ErrorCode::Unknown,
+                 removed + " on the other nodes, but its password may still work at " +
+                     with_commas(change->pending) +
+                     "; the revocation arrives there by itself, but misses a password that is "
+                     "known only there, so repeat this command until it succeeds"},
                 true, user_change_json(line, *change));
   }
   line.output == OutputForm::Json ? print_json(user_change_json(line, *change))
