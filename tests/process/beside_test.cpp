@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "tests/process/load.h"
+#include "tests/process/operated_cluster.h"
 #include "tests/process/shrinking.h"
 #include "tests/skip.h"
 
@@ -140,4 +141,26 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(says(refusal.err, "written by a newer version"));
   CHECK(refusal.err.find('\n') + 1 == refusal.err.size());
   CHECK((local::read_file(database) == before));
+}
+
+TEST_CASE("beside: a released cluster is secured in the restart that upgrades it", "[beside]") {
+  const char* const folder = std::getenv("PARLEY_RELEASED");
+  if (folder == nullptr) {
+    report_skip("./dev test --beside COMMIT runs it");
+    return;
+  }
+  const std::string released = folder;
+  OperatedCluster cluster(3);
+  for (const std::size_t i : cluster.members) cluster.use_program(i, released + "/parleyd");
+  cluster.start_members(Security::Plain);
+  for (const std::size_t i : cluster.members) cluster.use_program(i, "");
+  cluster.become_secured();
+  cluster.stop_load();
+
+  const auto get =
+      local::run({released + "/parley", "get", "before-0", "-e", cluster.client_endpoint(0)});
+  INFO(get.err);
+  CHECK(get.exit_code > 1);
+  CHECK(get.out.empty());
+  CHECK(says(get.err, "needs TLS and a login"));
 }

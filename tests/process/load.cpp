@@ -15,7 +15,10 @@ bool shows(const client::ReadResult& get, const std::string& value) {
 }  // namespace
 
 Load::Load(LocalCluster& cluster, const std::vector<std::size_t>& nodes)
-    : client_(cluster.client(nodes, 20s)) {
+    : Load(cluster.client(nodes, 20s), "") {}
+
+Load::Load(std::unique_ptr<client::Client> client, std::string prefix)
+    : client_(std::move(client)), prefix_(std::move(prefix)) {
   for (int i = 0; i < 4; ++i) {
     threads_.emplace_back([this, i](const std::stop_token& stop) { work_at_quorum(stop, i); });
   }
@@ -24,7 +27,8 @@ Load::Load(LocalCluster& cluster, const std::vector<std::size_t>& nodes)
 
 void Load::work_at_quorum(const std::stop_token& stop, int thread) {
   for (int number = 0; !stop.stop_requested(); ++number) {
-    const std::string key = "load-" + std::to_string(thread) + "-" + std::to_string(number);
+    const std::string key =
+        prefix_ + "load-" + std::to_string(thread) + "-" + std::to_string(number);
     auto options = write_at("quorum");
     options.trace = true;
     const auto put = client_->put(key, key, options);
@@ -46,7 +50,7 @@ void Load::work_beside_quorum(const std::stop_token& stop) {
     // While a replica is there, `any` promises what `one` does.
     const bool at_any = number % 4 >= 2;
     const char* const weak = at_any ? "any" : "one";
-    const std::string key = (at_one ? weak : "all") + ("-" + std::to_string(number));
+    const std::string key = prefix_ + (at_one ? weak : "all") + ("-" + std::to_string(number));
     const auto put = client_->put(key, key, at_one ? write_at(weak) : write_all);
     const auto get = client_->get(key, at_one ? read_all : read_at(weak));
     const bool written = put.outcome == client::Outcome::Ok;

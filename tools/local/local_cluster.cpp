@@ -55,6 +55,11 @@ void LocalCluster::add_flags(std::size_t i, const std::vector<std::string>& flag
   own.insert(own.end(), flags.begin(), flags.end());
 }
 
+void LocalCluster::set_flags(std::size_t i, const std::vector<std::string>& flags) {
+  if (i < options_.node_flags.size()) options_.node_flags[i].clear();
+  add_flags(i, flags);
+}
+
 void LocalCluster::launch(std::size_t i) {
   Node& node = nodes_[i];
   node.ready_lines_before = ready_lines(i);
@@ -139,6 +144,7 @@ RunResult LocalCluster::cli(std::size_t i, std::vector<std::string> arguments,
   arguments.insert(arguments.begin(), program_folder() + "/parley");
   arguments.push_back("-e");
   arguments.push_back(client_endpoint(i));
+  if (!secret_file_.empty()) arguments.insert(arguments.end(), {"--secret-file", secret_file_});
   return run(arguments, input);
 }
 
@@ -152,6 +158,7 @@ std::unique_ptr<client::Client> LocalCluster::client(const std::vector<std::size
   }
   options.timeout = timeout;
   options.learn_ring = learn_ring;
+  options.credentials.secret_file = secret_file_;
   return std::move(*client::Client::make(std::move(options)));
 }
 

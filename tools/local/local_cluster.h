@@ -48,6 +48,8 @@ class LocalCluster {
   void launch(std::size_t i);  // does not wait
   // From its next launch on.
   void add_flags(std::size_t i, const std::vector<std::string>& flags);
+  // The same, in the place of all flags that only this node had.
+  void set_flags(std::size_t i, const std::vector<std::string>& flags);
   // The same: a parleyd of another version; "": the one beside this program.
   void use_program(std::size_t i, const std::string& parleyd) { nodes_[i].parleyd = parleyd; }
   void kill9(std::size_t i);  // and reaps
@@ -61,6 +63,8 @@ class LocalCluster {
   // All running nodes agree that exactly the running nodes are up.
   bool wait_settled(WallDuration limit = std::chrono::seconds(20));
 
+  // From now on cli(), client() and all that asks a node log in with this file; "": they do not.
+  void log_in_with(const std::string& secret_file) { secret_file_ = secret_file; }
   // `parley ARGUMENTS -e <node i>`.
   RunResult cli(std::size_t i, std::vector<std::string> arguments, const std::string& input = {});
   // A client of these nodes only (all nodes if empty).
@@ -82,7 +86,7 @@ class LocalCluster {
   LocalClusterOptions options_;
   ScratchDirectory directory_;
   std::vector<Node> nodes_;
-  std::string why_;
+  std::string why_, secret_file_;
 };
 
 }  // namespace parley::local
