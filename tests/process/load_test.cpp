@@ -52,6 +52,22 @@ TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {
   CHECK(result.out.find("\n| 100 B | get one | 2x1 | ") != std::string::npos);
 }
 
+TEST_CASE("load: it compares secured nodes with plain ones", "[load]") {
+  // A value is larger than a record of TLS.
+  const auto result = bench({"mix", "--against", "plain", "--value-size", "20001", "--shape", "3x4",
+                             "--keys", "90", "--rounds", "1", "--seconds", "0.5", "--json"});
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  std::istringstream lines(result.out);
+  for (const bool is_secured : {true, false}) {
+    Json load;
+    lines >> load;
+    CHECK(load["servers"].get<std::string>().ends_with(" (secured)") == is_secured);
+    CHECK(load["requests_per_second"] > 0);
+    CHECK(load["not_ok"].empty());
+  }
+}
+
 TEST_CASE("load: Redis and etcd get the same mixes (large values, one replica down)", "[load]") {
   const std::string peer = GENERATE("redis", "etcd");
   // A value is larger than the first window of HTTP/2.

@@ -76,9 +76,11 @@ TEST_CASE("parley_codec: a put carries its key, value and context (of any size)"
   const Bytes key(16, 'k'), value(100, 'v');
   const std::size_t size = GENERATE(0U, 1U, 7U, 8U, 9U, 63U, 5000U);
   const Bytes context(size, 'c');
-  Bytes said;
+  const std::size_t unsent = GENERATE(0U, 3U);  // what the socket has left of the last batch
+  Bytes said(unsent, 'u');
   wire->ask({3, true, key, value, context}, said);
   wire->ask({4, true, key, value, {}}, said);
+  said.erase(0, unsent);
   const auto messages = messages_in(said);
   REQUIRE(messages.size() == 2);
   const auto call = messages[0]->getRoot<capnp::rpc::Message>().getCall();

@@ -40,7 +40,7 @@ struct Asked {
   std::size_t nodes = 3;
   std::uint64_t against_keys = 0;  // 0: as many as the first side has
   std::vector<std::string> connect, flags;
-  bool json = false;
+  bool json = false, secure = false;
 };
 
 void add_flags(CLI::App& app, Asked& asked) {
@@ -84,7 +84,8 @@ void add_flags(CLI::App& app, Asked& asked) {
       ->delimiter(',')
       ->allow_extra_args(false);
   app.add_option("--against", asked.against,
-                 "Compare with redis, etcd, or the parleyd at this path");
+                 "Compare with redis, etcd, or the parleyd at this path; plain compares secured "
+                 "nodes with nodes that have no secret");
   app.add_option("--against-keys", asked.against_keys,
                  "Compare with nodes that have this many keys")
       ->check(CLI::Range(1, 100'000'000));
@@ -94,6 +95,7 @@ void add_flags(CLI::App& app, Asked& asked) {
       ->check(CLI::Range(0, 60));
   app.add_flag("--one-down", asked.population.one_down, "Kill a replica before the loads")
       ->excludes("--connect");
+  app.add_flag("--secure", asked.secure, "Give the nodes a secret, and log in as a user over TLS");
   app.add_flag("--json", asked.json, "Print one JSON object for each load, and no tables");
 }
 
@@ -197,6 +199,10 @@ Result<Plan> understand(Asked& asked) {
   if (!asked.flags.empty() && !asked.connect.empty()) {
     return Error{ErrorCode::InvalidArgument, "nodes that run already take no flags"};
   }
+  if (asked.against == "plain") asked.secure = true;
+  if (asked.secure && !asked.connect.empty()) {
+    return invalid("--secure and --against plain start their own nodes: leave out --connect");
+  }
   Population& population = asked.population;
   if (population.one_down && asked.nodes < 3) {
     return Error{ErrorCode::InvalidArgument, "--one-down needs three nodes or more"};
@@ -222,23 +228,26 @@ Result<std::string> program_of(const std::string& path) {
 Result<std::vector<std::unique_ptr<Servers>>> make_sides(const Asked& asked, const Plan& plan) {
   std::vector<std::unique_ptr<Servers>> out;
   const bool in_memory = asked.durability == "memory";
-  const auto add_nodes = [&](const std::string& path) -> Status {
+  const auto add_nodes = [&](const std::string& path, bool is_secured) -> Status {
     const auto program = program_of(path);
     if (!program) return program.error();
-    out.push_back(parley_nodes({asked.nodes, *program, asked.flags, in_memory}));
+    out.push_back(parley_nodes({asked.nodes, *program, asked.flags, in_memory, is_secured}));
     return Done{};
   };
   if (!plan.connect.empty()) {
     out.push_back(running_nodes(plan.connect, in_memory));
-  } else if (const Status added = add_nodes(asked.parleyd); !added) {
+  } else if (const Status added = add_nodes(asked.parleyd, asked.secure); !added) {
     return added.error();
   }
   if (asked.against == "redis") {
     out.push_back(redis_nodes());
   } else if (asked.against == "etcd") {
     out.push_back(etcd_nodes());
+  } else if (asked.against == "plain") {
+    if (const Status added = add_nodes(asked.parleyd, false); !added) return added.error();
   } else if (!asked.against.empty() || asked.against_keys > 0) {
-    const Status added = add_nodes(asked.against.empty() ? asked.parleyd : asked.against);
+    const Status added =
+        add_nodes(asked.against.empty() ? asked.parleyd : asked.against, asked.secure);
     if (!added) return added.error();
   }
   return out;
@@ -295,7 +304,7 @@ std::optional<Error> measure(const Asked& asked, const Plan& plan,
 // What the summary calls the other side; empty: there is none.
 std::string peer_of(const Asked& asked) {
   if (asked.against == "redis") return "Redis";
-  if (asked.against == "etcd") return "etcd";
+  if (asked.against == "etcd" || asked.against == "plain") return asked.against;
   if (!asked.against.empty()) return "the other build";
   return asked.against_keys > 0 ? fmt::format("{} keys", asked.against_keys) : "";
 }

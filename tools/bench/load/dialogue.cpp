@@ -8,6 +8,9 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <optional>
+
+#include "base/crypto/tls_session.h"
 
 namespace parley::bench {
 namespace {
@@ -33,19 +36,36 @@ int connected_to(const Endpoint& to) {
 }  // namespace
 
 Result<Bytes> ask_once(const Endpoint& to, ByteView question,
-                       const std::function<bool(const Bytes&)>& enough) {
+                       const std::function<bool(const Bytes&)>& enough,
+                       const crypto::TlsContextPtr& tls) {
   const int fd = connected_to(to);
   if (fd < 0) {
     return Error{ErrorCode::Unreachable, to_text(to) + " cannot be reached: " + strerror(errno)};
   }
   Bytes out;
-  ssize_t got = send(fd, question.data(), question.size(), MSG_NOSIGNAL);
+  std::optional<crypto::TlsSession> session;
+  if (tls) session.emplace(tls, to.address);
+  const auto say = [fd](ByteView bytes) {
+    return send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  };
+  ssize_t got = session ? say(session->take_output()) : say(question);
+  Status status = Done{};
   std::array<char, 65536> part{};
-  while (got > 0 && !enough(out)) {
+  while (got > 0 && status && !enough(out)) {
     got = recv(fd, part.data(), part.size(), 0);
-    if (got > 0) out.append(part.data(), static_cast<std::size_t>(got));
+    if (got <= 0) break;
+    const ByteView arrived(part.data(), static_cast<std::size_t>(got));
+    if (!session) {
+      out += arrived;
+      continue;
+    }
+    status = session->read(arrived, out);
+    if (!status || !session->is_established() || question.empty()) continue;
+    status = session->write(std::exchange(question, {}));
+    got = say(session->take_output());
   }
   close(fd);
+  if (!status && status.error().code == ErrorCode::Refused) return status.error();
   if (got < 0) return Error{ErrorCode::NoAnswer, to_text(to) + " does not answer"};
   return out;
 }

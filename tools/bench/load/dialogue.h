@@ -4,13 +4,16 @@
 #include <functional>
 
 #include "base/bytes.h"
+#include "base/crypto/tls_context.h"
 #include "base/ids.h"
 #include "base/result.h"
 
 namespace parley::bench {
 
 // All that came until `enough` was satisfied or the other end closed. Unreachable, NoAnswer.
+// Refused: TLS has failed.
 Result<Bytes> ask_once(const Endpoint& to, ByteView question,
-                       const std::function<bool(const Bytes&)>& enough);
+                       const std::function<bool(const Bytes&)>& enough,
+                       const crypto::TlsContextPtr& tls = nullptr);
 
 }  // namespace parley::bench

@@ -26,7 +26,9 @@ constexpr std::size_t kHeader = kWord;  // in front of a message of one segment
 constexpr std::size_t kSegmentWords = 4;
 constexpr std::uint32_t kTimeoutMs = 2000;
 // Questions of every connection; those of requests follow.
-constexpr std::uint32_t kBootstrap = 0, kService = 1, kTopology = 2, kFirstRequest = 2;
+constexpr std::uint32_t kBootstrap = 0, kService = 1, kFirstRequest = 2;
+// These are over before any request is sent.
+constexpr std::uint32_t kLogin = kFirstRequest, kTopology = kLogin + 1;
 // Stand in the prepared messages where each copy has a number of its own.
 constexpr std::uint32_t kQuestionMark = 0xa5c3e1f7, kTargetMark = 0x96f0d2b4;
 
@@ -158,17 +160,32 @@ Bytes finish_of(std::uint32_t question, bool release) {
   return framed(message);
 }
 
-// The service of keys and values, of which the connection's first object tells.
-Bytes first_words() {
-  capnp::MallocMessageBuilder bootstrap, call;
-  bootstrap.initRoot<Message>().initBootstrap().setQuestionId(kBootstrap);
-  auto ask = call.initRoot<Message>().initCall();
-  ask.setQuestionId(kService);
+capnp::AnyPointer::Builder call_first_object(capnp::MessageBuilder& message, std::uint32_t question,
+                                             std::uint16_t method) {
+  auto ask = message.initRoot<Message>().initCall();
+  ask.setQuestionId(question);
   ask.initTarget().initPromisedAnswer().setQuestionId(kBootstrap);
   ask.setInterfaceId(capnp::typeId<schema::Parley>());
-  ask.setMethodId(0);
-  ask.initParams().initContent().initAs<schema::Parley::KeyValueParams>();
-  return framed(bootstrap) + framed(call);
+  ask.setMethodId(method);
+  return ask.initParams().initContent();
+}
+
+Bytes login_call(const std::string& password) {
+  if (password.empty()) return {};
+  constexpr std::uint16_t kMethod = 2;
+  capnp::MallocMessageBuilder call;
+  call_first_object(call, kLogin, kMethod)
+      .initAs<schema::Parley::LoginParams>()
+      .setPassword(password.c_str());
+  return framed(call);
+}
+
+// The service of keys and values, of which the connection's first object tells.
+Bytes first_words(const std::string& password) {
+  capnp::MallocMessageBuilder bootstrap, call;
+  bootstrap.initRoot<Message>().initBootstrap().setQuestionId(kBootstrap);
+  call_first_object(call, kService, 0).initAs<schema::Parley::KeyValueParams>();
+  return framed(bootstrap) + login_call(password) + framed(call);
 }
 
 // Bytes of the message in front; nullopt: it is not whole.
@@ -200,12 +217,14 @@ class OneMessage {
 
 struct PreparedCalls {
   Call get, put;
+  std::string password;
   Bytes finish = finish_of(kQuestionMark, true);
   std::size_t finish_question = place_of(finish, kQuestionMark);
 };
 
 std::shared_ptr<const PreparedCalls> prepare_calls(const ParleyTerms& terms) {
   auto out = std::make_shared<PreparedCalls>();
+  out->password = terms.password;
   out->get = prepare_get(terms);
   out->put = prepare_put(terms);
   return out;
@@ -216,10 +235,10 @@ namespace {
 class ParleyWire final : public Wire {
  public:
   ParleyWire(std::shared_ptr<const PreparedCalls> calls, Random ops)
-      : calls_(std::move(calls)), ops_(std::move(ops)) {}
+      : calls_(std::move(calls)), ops_(std::move(ops)), awaits_login_(!calls_->password.empty()) {}
 
-  void open(Bytes& out) override { out += first_words(); }
-  bool is_open() const override { return service_.has_value(); }
+  void open(Bytes& out) override { out += first_words(calls_->password); }
+  bool is_open() const override { return service_.has_value() && !awaits_login_; }
 
   void ask(const Request& request, Bytes& out) override {
     if (request.slot >= questions_.size()) questions_.resize(request.slot + 1);
@@ -270,7 +289,7 @@ class ParleyWire final : public Wire {
   static void add_context(const Call& call, ByteView context, std::size_t at, Bytes& out) {
     constexpr std::uint32_t kOfBytes = 2;  // a list pointer's upper half: count << 3 | element size
     out += context;
-    out.resize((out.size() + kWord - 1) / kWord * kWord);
+    out.resize(at + (out.size() - at + kWord - 1) / kWord * kWord);
     put_number(out, at + call.context_pointer, call.context_offset);
     put_number(out, at + call.context_pointer + kWord / 2,
                static_cast<std::uint32_t>(context.size()) << 3 | kOfBytes);
@@ -290,6 +309,7 @@ class ParleyWire final : public Wire {
     const auto answer = message.getReturn();
     if (answer.getAnswerId() == kBootstrap) return Heard::Other;
     if (answer.getAnswerId() == kService) return learn_service(answer, reply);
+    if (awaits_login_) return take_login(answer, reply);
     reply = Reply{};
     reply.slot = answer.getAnswerId() - kFirstRequest;
     if (reply.slot >= questions_.size()) return end("an answer to no question", reply);
@@ -313,6 +333,16 @@ class ParleyWire final : public Wire {
       return end("no service of keys and values", reply);
     }
     service_ = table[0].getSenderHosted();
+    return Heard::Other;
+  }
+
+  Heard take_login(capnp::rpc::Return::Reader answer, Reply& reply) {
+    if (!answer.isResults()) return end("the node takes no login", reply);
+    const auto results = answer.getResults().getContent().getAs<schema::Parley::LoginResults>();
+    if (const auto failure = client::read_failure(results.getFailure()))
+      return end(failure->message, reply);
+    awaits_login_ = false;
+    questions_.push_back({.answered = true});  // the first slot has the same number
     return Heard::Other;
   }
 
@@ -340,6 +370,7 @@ class ParleyWire final : public Wire {
 
   const std::shared_ptr<const PreparedCalls> calls_;
   Random ops_;
+  bool awaits_login_;
   std::optional<std::uint32_t> service_;
   std::vector<Question> questions_;    // by slot
   std::optional<OneMessage> message_;  // that the last reply is about
@@ -353,7 +384,7 @@ std::unique_ptr<Wire> parley_wire(std::shared_ptr<const PreparedCalls> calls, Ra
   return std::make_unique<ParleyWire>(std::move(calls), std::move(ops));
 }
 
-Bytes topology_question() {
+Bytes topology_question(const std::string& password) {
   capnp::MallocMessageBuilder message;
   auto ask = message.initRoot<Message>().initCall();
   ask.setQuestionId(kTopology);
@@ -364,7 +395,7 @@ Bytes topology_question() {
   constexpr std::uint16_t kMethod = 5;
   ask.setMethodId(kMethod);
   ask.initParams().initContent().initAs<KeyValue::TopologyParams>().setKeyspace("default");
-  return first_words() + framed(message);
+  return first_words(password) + framed(message);
 }
 
 std::optional<Result<client::Topology>> topology_answer(ByteView& in) {

@@ -19,6 +19,7 @@ struct ParleyTerms {
   std::string read_level = "quorum", write_level = "quorum";  // checked
   bool memory_durability = false;
   std::size_t key_size = 16, value_size = 100;
+  std::string password = {};  // empty: no login
 };
 
 struct PreparedCalls;
@@ -29,7 +30,7 @@ std::shared_ptr<const PreparedCalls> prepare_calls(const ParleyTerms& terms);
 std::unique_ptr<Wire> parley_wire(std::shared_ptr<const PreparedCalls> calls, Random ops);
 
 // All that is said on a connection that only asks which nodes there are.
-Bytes topology_question();
+Bytes topology_question(const std::string& password);
 // Takes what it can from the front of `in`, which begins at a multiple of 8 bytes in memory.
 // nullopt: the answer is not there yet.
 std::optional<Result<client::Topology>> topology_answer(ByteView& in);

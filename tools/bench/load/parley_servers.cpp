@@ -7,11 +7,14 @@
 #include <utility>
 
 #include "api/client.h"
+#include "api/client/client_login.h"
 #include "api/client/client_router.h"
+#include "base/hash.h"
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/driver.h"
 #include "tools/bench/load/parley_codec.h"
 #include "tools/bench/load/servers.h"
+#include "tools/bench/load/tls_wire.h"
 #include "tools/local/node_command.h"
 #include "tools/local/process.h"
 
@@ -25,13 +28,14 @@ Random fresh_random() {
   return Random(std::uint64_t{chance()} << 32 | chance());
 }
 
-Result<client::Topology> topology_of(const Endpoint& node) {
+Result<client::Topology> topology_of(const Endpoint& node, const client::ClientLogin& login = {}) {
   std::optional<Result<client::Topology>> answer;
-  const auto heard = ask_once(node, topology_question(), [&answer](const Bytes& bytes) {
+  const auto is_whole = [&answer](const Bytes& bytes) {
     ByteView in = bytes;
     answer = topology_answer(in);
     return answer.has_value();
-  });
+  };
+  const auto heard = ask_once(node, topology_question(login.password), is_whole, login.tls);
   if (answer) return std::move(*answer);
   if (!heard) return heard.error();
   return Error{ErrorCode::NoAnswer, to_text(node) + " closes the connection"};
@@ -70,9 +74,13 @@ class ParleyServers : public Servers {
   const std::vector<Endpoint>& nodes() const override { return nodes_; }
   const Placement* placement() const override { return &placement_; }
   std::function<std::unique_ptr<Wire>()> wires(const Work& work, const Sizes& sizes) override {
-    const auto calls =
-        prepare_calls({work.level, work.level, memory_durability_, sizes.key, sizes.value});
-    return [calls] { return parley_wire(calls, fresh_random()); };
+    const auto calls = prepare_calls(
+        {work.level, work.level, memory_durability_, sizes.key, sizes.value, login_.password});
+    return [calls, tls = login_.tls] {
+      auto wire = parley_wire(calls, fresh_random());
+      if (tls) wire = tls_wire(std::move(wire), tls);
+      return wire;
+    };
   }
   std::string words_for(const Work& work) const override { return work.name(); }
   bool flushes_when_idle() const override { return true; }
@@ -88,6 +96,8 @@ class ParleyServers : public Servers {
     return Done{};
   }
 
+  client::ClientLogin login_;  // empty unless the nodes are secured
+
  private:
   const bool memory_durability_;
   std::vector<Endpoint> nodes_;
@@ -99,21 +109,31 @@ class StartedNodes final : public ParleyServers {
   explicit StartedNodes(ParleyPlan plan)
       : ParleyServers(plan.memory_durability), plan_(std::move(plan)) {}
 
-  std::string name() const override { return plan_.parleyd; }
+  std::string name() const override {
+    return plan_.parleyd + (plan_.is_secured ? " (secured)" : "");
+  }
 
   Status start(const std::atomic<bool>& interrupted) override {
     const auto prefix = local::fresh_prefix(plan_.nodes);
     if (!prefix) return prefix.error();
     prefix_ = *prefix;
+    std::vector<std::string> flags = plan_.flags;
+    if (plan_.is_secured) {
+      if (const Status made = make_secret(); !made) return made.error();
+      flags.insert(flags.end(), {"--secret-file", secret_file()});
+    }
     for (std::size_t i = 1; i <= plan_.nodes; ++i) {
       const std::string name = "/n" + std::to_string(i), path = directory_.path() + name;
       const local::NodeCommand command{
-          plan_.parleyd, *prefix + std::to_string(i), path, "bench", {*prefix + "1"}, plan_.flags};
+          plan_.parleyd, *prefix + std::to_string(i), path, "bench", {*prefix + "1"}, flags};
       logs_.push_back(path + ".log");
       processes_.push_back(std::make_unique<local::Process>(words_of(command), "", logs_.back()));
       pids_.push_back(processes_.back()->pid());
     }
-    return wait_until_ready(interrupted);
+    if (const Status ready = wait_until_ready(interrupted); !ready) return ready.error();
+    if (!plan_.is_secured) return Done{};
+    if (const Status added = become_user(); !added) return added.error();
+    return wait_until_ready(interrupted);  // until each node lets that user in
   }
 
   Status kill_replica(const std::atomic<bool>& interrupted) override {
@@ -125,6 +145,27 @@ class StartedNodes final : public ParleyServers {
   std::optional<Used> used() override { return used_by(pids_); }
 
  private:
+  std::string secret_file() const { return directory_.path() + "/secret"; }
+
+  Status make_secret() {
+    const crypto::Secret secret(sha256(client::Client::new_password()));
+    login_ = client::operator_login({secret});
+    return crypto::write_key_file(secret_file(), secret.text() + "\n");
+  }
+
+  // The operator's rights would be cheaper to check than those of an application.
+  Status become_user() {
+    client::ClientOptions options;
+    options.endpoints = {to_text(nodes().front())};
+    options.timeout = 20s;
+    options.credentials.secret_file = secret_file();
+    const auto admin = client::Client::make(std::move(options));
+    if (!admin) return admin.error();
+    login_.password = client::Client::new_password();
+    const auto added = (*admin)->add_user({.name = "bench", .write = {"default"}}, login_.password);
+    return added ? Status(Done{}) : added.error();
+  }
+
   Status wait_until_ready(const std::atomic<bool>& interrupted) {
     Status ready = Error{ErrorCode::NotReady, "the nodes did not get ready within a minute"};
     local::eventually(kStartMost, [&] {
@@ -151,7 +192,7 @@ class StartedNodes final : public ParleyServers {
   bool all_see_all() {
     for (std::size_t i = 1; i <= pids_.size(); ++i) {
       const auto node = parse_endpoint(local::client_endpoint_of(prefix_ + std::to_string(i)));
-      const auto topology = topology_of(*node);
+      const auto topology = topology_of(*node, login_);
       if (!topology.ok() || nodes_up(*topology).size() != pids_.size()) return false;
       if (i == pids_.size()) return learn(*topology).ok();
     }

@@ -68,6 +68,8 @@ struct ParleyPlan {
   std::string parleyd;  // the program
   std::vector<std::string> flags = {};
   bool memory_durability = false;
+  bool is_secured =
+      false;  // by a new secret; the load is that of a user who may only read and write
 };
 std::unique_ptr<Servers> parley_nodes(ParleyPlan plan);
 // Nodes that run already; one of them tells of the others.
