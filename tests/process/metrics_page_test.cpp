@@ -1,4 +1,5 @@
 // docs/monitoring/metrics.md lists what nodes serve, no more and no less: names, types and labels.
+#include <fstream>
 #include <map>
 #include <regex>
 #include <set>
@@ -60,11 +61,17 @@ void add_served_metrics(const std::string& scraped, MetricShapes& shapes) {
 
 // A metric with labels may appear only with its first event, so each such event happens here.
 MetricShapes served_metrics() {
+  const local::ScratchDirectory scratch;
+  const std::string secret = scratch.path() + "/secret";
+  std::ofstream(secret) << "pls_" << std::string(64, '7') << "\n";
   LocalClusterOptions options;
   options.nodes = 2;  // for calls between nodes
   options.flags = {"--allow-faults", "--redis-port", "7403", "--api-port", "7404"};
+  // Some metrics exist only with a secret.
+  options.flags.insert(options.flags.end(), {"--secret-file", secret, "--insecure"});
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
+  send_udp(cluster.address(0), 7401, "PLYS, but not sealed");
   REQUIRE(cluster.cli(0, {"put", "k", "v"}).exit_code == 0);
   REQUIRE(http_get(cluster.address(0), 7404, "/v1/status").status == 200);
   REQUIRE(http_get(cluster.address(0), 7402, "/healthz").status == 200);
