@@ -122,14 +122,33 @@ Json Browser::read_message() {
   return message;
 }
 
-Json Browser::call(const std::string& method, Json parameters) {
+int Browser::send(const std::string& method, Json parameters) {
   Json message = {{"id", ++last_id_}, {"method", method}, {"params", std::move(parameters)}};
   if (!session_.empty()) message["sessionId"] = session_;
   const std::string line = message.dump() + '\0';
   REQUIRE(write(to_, line.data(), line.size()) == static_cast<ssize_t>(line.size()));
+  return last_id_;
+}
+
+// DevTools hands over the login dialog only to those who also let each request pass.
+void Browser::answer_event(const Json& event) {
+  const std::string method = event.value("method", "");
+  if (!method.starts_with("Fetch.")) return;
+  Json answer = {{"requestId", event.at("params").at("requestId")}};
+  const bool is_dialog = method == "Fetch.authRequired";
+  if (is_dialog) {
+    answer["authChallengeResponse"] = {
+        {"response", "ProvideCredentials"}, {"username", ""}, {"password", password_}};
+  }
+  send(is_dialog ? "Fetch.continueWithAuth" : "Fetch.continueRequest", std::move(answer));
+}
+
+Json Browser::call(const std::string& method, Json parameters) {
+  const int id = send(method, std::move(parameters));
   for (;;) {
     const Json answer = read_message();
-    if (answer.value("id", 0) != last_id_) continue;  // an event
+    answer_event(answer);
+    if (answer.value("id", 0) != id) continue;
     INFO(method << ": " << answer.dump());
     REQUIRE(answer.contains("result"));
     return answer.at("result");
@@ -146,6 +165,12 @@ void Browser::size(int width, int height, bool dark) {
 }
 
 void Browser::open(const std::string& url) { call("Page.navigate", {{"url", url}}); }
+
+void Browser::log_in_with(const std::string& password) {
+  password_ = password;
+  call("Security.setIgnoreCertificateErrors", {{"ignore", true}});
+  call("Fetch.enable", {{"handleAuthRequests", true}});
+}
 
 Json Browser::value(const std::string& expression) {
   const Json result =

@@ -24,6 +24,8 @@ class Browser {
 
   void size(int width, int height, bool dark);
   void open(const std::string& url);
+  // From now on, passes the warning about a certificate, and types this into the login dialog.
+  void log_in_with(const std::string& password);
   // The value of an expression, awaited if it is a promise. Fails the test when it throws.
   nlohmann::json value(const std::string& expression);
   bool says(const std::string& expression) { return value(expression) == true; }
@@ -36,13 +38,15 @@ class Browser {
 
  private:
   nlohmann::json call(const std::string& method, nlohmann::json parameters);
+  int send(const std::string& method, nlohmann::json parameters);
+  void answer_event(const nlohmann::json& event);
   nlohmann::json read_message();
 
   local::ScratchDirectory profile_;
   pid_t pid_ = -1;
   int to_ = -1, from_ = -1;
   int last_id_ = 0;
-  std::string session_, unread_;
+  std::string session_, unread_, password_;
 };
 
 }  // namespace parley::process_test
