@@ -143,15 +143,29 @@ void ClientConnection::log_in(std::unique_ptr<runtime::Connection> wire) {
   auto tls = std::make_unique<runtime::TlsStream>(loop_, std::move(wire), std::move(terms));
   const auto look = [this](const Bytes& first) { tls_failure_ = stranger_of(first).value_or(""); };
   begin_session(runtime::with_first_bytes(with_held_finishes(std::move(tls), loop_), look));
+  send_login(login.password, login.second_password);
+}
+
+void ClientConnection::log_in_again() {
+  if (!login_ || session_ == nullptr || first_word_.pending()) return;
+  const ClientLogin login = login_();
+  send_login(login.password, login.second_password);
+}
+
+void ClientConnection::send_login(const std::string& password, const std::string& second) {
   first_word_.after(kLoginAnswerTimeout, [this] {
     login_failed({ErrorCode::Unreachable, "it did not answer the login"});
   });
   auto request = session_->parley->loginRequest();
-  request.setPassword(text_for(login.password));
-  auto answered = [this, session = session_.get()](auto&& answer) {
+  request.setPassword(text_for(password));
+  auto answered = [this, second, session = session_.get()](auto&& answer) {
     if (session != session_.get()) return;
+    const auto failure = read_failure(answer.getFailure());
+    // Later, since this promise cannot replace itself.
+    if (failure && !second.empty())
+      return first_word_.after(0s, [this, second] { send_login(second, ""); });
     first_word_.cancel();
-    if (const auto failure = read_failure(answer.getFailure())) return login_failed(*failure);
+    if (failure) return login_failed(*failure);
     back_off_ = {};
     tell_waiting(Done{});
   };

@@ -33,6 +33,9 @@ class ClientConnection {
   api::schema::KeyValue::Client key_value();
   api::schema::Admin::Client admin();
 
+  // A call was refused as Unauthenticated, as happens when the secret of the login is removed.
+  void log_in_again();
+
   const Endpoint& endpoint() const { return endpoint_; }
 
  private:
@@ -42,6 +45,7 @@ class ClientConnection {
   void dialled(Result<std::unique_ptr<runtime::Connection>> result);
   void begin_session(std::unique_ptr<runtime::Connection> connection);
   void log_in(std::unique_ptr<runtime::Connection> wire);
+  void send_login(const std::string& password, const std::string& second);
   void login_failed(const Error& error);
   void heard(const std::optional<std::string>& stranger);
   void refuse(const Error& error);

@@ -145,6 +145,8 @@ void ClientCore::verdict(Running& running, std::size_t attempt, Verdict said) {
   } else {
     router_.answered(endpoint);
   }
+  if (said.error && said.error->code == ErrorCode::Unauthenticated)
+    connection(endpoint).log_in_again();
   if (said.outcome == Outcome::Ok) {
     note_wait(running, attempt);
     if (running.paid_for_refusal) budget_.give_back();

@@ -29,7 +29,8 @@ Result<ClientLogin> read_login(const Credentials& credentials, const std::vector
 
 ClientLogin operator_login(const crypto::Secrets& secrets) {
   return {crypto::client_context(crypto::root_certificates(secrets), {}).value(),
-          secrets.front().operator_password()};
+          secrets.front().operator_password(),
+          secrets.size() > 1 ? secrets.back().operator_password() : ""};
 }
 
 Result<LoginSource> login_source(const Credentials& credentials,

@@ -14,6 +14,7 @@ namespace parley::client {
 struct ClientLogin {
   crypto::TlsContextPtr tls;
   std::string password;
+  std::string second_password = {};  // of the other secret, during a rotation
 };
 // Asked for each new connection. Null: connections are plain, and nobody logs in.
 using LoginSource = std::function<ClientLogin()>;

@@ -59,10 +59,15 @@ void ConsoleLines::ask(const Endpoint& node, Question<T> question, Done<T> done)
     return Error{ErrorCode::NoAnswer, "no answer in time"};
   });
   asked_.add(answer.exclusiveJoin(kj::mv(late))
-                 .then([done](Result<T>&& result) { done(std::move(result)); },
-                       [done](kj::Exception&& exception) {
-                         done(Error{ErrorCode::NoAnswer, exception.getDescription().cStr()});
-                       }));
+                 .then(
+                     [this, node, done](Result<T>&& result) {
+                       if (!result && result.error().code == ErrorCode::Unauthenticated)
+                         line(node).log_in_again();
+                       done(std::move(result));
+                     },
+                     [done](kj::Exception&& exception) {
+                       done(Error{ErrorCode::NoAnswer, exception.getDescription().cStr()});
+                     }));
 }
 
 void ConsoleLines::word(const Endpoint& node, Done<NodeWord> done) {

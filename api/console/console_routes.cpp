@@ -237,10 +237,12 @@ kj::Promise<HttpReply> ConsoleRoutes::order(const Request& request) {
   });
   return request.body.readAllText(kOrderBytesMost + 1)
       .exclusiveJoin(kj::mv(late))
-      .then([this, audit = request.visitor.auditor()](kj::String&& text) -> kj::Promise<HttpReply> {
+      .then([this,
+             check = request.visitor.admin_check()](kj::String&& text) -> kj::Promise<HttpReply> {
         const auto order = read_order({text.begin(), text.size()});
         if (!order) return reply_of(order.error());
-        audit(std::string("/api/v1/fault ") + text.cStr());
+        const Status allowed = check(std::string("/api/v1/fault ") + text.cStr());
+        if (!allowed) return reply_of(allowed.error());
         return later([this, &order](auto done) {
           console_.carry_out(*order, [done = std::move(done)](const Result<std::string>& said) {
             done(said ? Result<std::string>(said_json(*said)) : said);

@@ -26,10 +26,13 @@ class Visitor {
     if (access_ == nullptr || !access_->needs_login(caller_)) return true;
     return !header_items(headers_, "Authorization").empty() && authorize(Right::Observe).ok();
   }
-  // It may be called later.
-  std::function<void(std::string_view call)> auditor() const {
-    return [access = access_, caller = caller_](std::string_view call) {
-      if (access != nullptr) access->audit(caller, call);
+  // For an order, once its body has come: checks the right again, and logs the call.
+  std::function<Status(std::string_view call)> admin_check() const {
+    return [access = access_, caller = caller_](std::string_view call) -> Status {
+      if (access == nullptr) return Done{};
+      Status allowed = access->authorize(caller, Right::Admin);
+      if (allowed) access->audit(caller, call);
+      return allowed;
     };
   }
 

@@ -11,12 +11,13 @@
 #include "api/http/page_guard.h"
 #include "api/http/query.h"
 #include "api/http/request_body.h"
+#include "api/http/request_head.h"
 #include "api/server/connection_room.h"
 
 namespace parley::api {
 namespace {
 
-constexpr Duration kIdleMost = 120s;
+constexpr Duration kIdleMost = 120s, kDiscardTimeout = 5s;
 constexpr std::string_view kStatusPath = "/v1/status";
 
 bool may_write(kj::HttpMethod method) {
@@ -129,6 +130,8 @@ class Site final : public HttpSite {
   Result<Task> list_task(const kv::CallerPtr& caller, std::string_view target);
   Result<Task> status_task(std::string_view target);
   Result<Task> task_of(const kv::CallerPtr& caller, KvRequest request);
+  kj::Promise<HttpReply> refuse_login(HttpReply reply, const kj::HttpHeaders& headers,
+                                      kj::AsyncInputStream& body);
   Status make_room(Request& request, std::size_t bytes);
   // What keeps the task from being run.
   std::optional<HttpReply> judge(Request& request, const RequestBody& body);
@@ -275,9 +278,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
   const auto request = std::make_shared<Request>();
   request->caller->login.connection = asked_over;
   if (const Status known = log_in(access_, *request->caller, headers); !known) {
-    HttpReply reply = refusal_reply(known.error(), may_write(method));
-    add_challenge(reply, runtime::is_encrypted(asked_over));
-    return reply;  // a stranger's body is not read
+    return refuse_login(refusal_reply(known.error(), may_write(method)), headers, body);
   }
   request->early = answer_early(*request->caller, method, url, headers);
   if (!request->early) {
@@ -309,6 +310,20 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
           return kj::mv(ready);
         });
       });
+}
+
+// Many clients read the answer only when they have sent the whole body.
+kj::Promise<HttpReply> Site::refuse_login(HttpReply reply, const kj::HttpHeaders& headers,
+                                          kj::AsyncInputStream& body) {
+  add_challenge(reply, runtime::is_encrypted(asked_over));
+  if (!header_items(headers, "Expect").empty()) return reply;
+  if (asked_over) asked_over->discards_input = true;
+  const auto keep_nothing = [](std::size_t) {
+    return Status(Error{ErrorCode::Unauthenticated, ""});
+  };
+  const kj::HttpHeaders no_coding(*table_);
+  return take_body(no_coding, body, keep_nothing, timer_, kDiscardTimeout)
+      .then([reply = std::move(reply)](RequestBody&&) mutable { return kj::mv(reply); });
 }
 
 // For what has come of the body: a client that is slow to send keeps no room from others.

@@ -70,6 +70,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::optional<std::string> not_ready() const override;
   void keys_changed() override {
     security_.keys_changed();
+    if (rpc_) rpc_->reconnect();
     if (users_) users_->set_secrets(config_.keys.secrets);
   }
   FaultDesk* fault_desk() override { return faults_.get(); }

@@ -158,12 +158,19 @@ void UserService::catch_up() {
   const auto view = world_.view();
   if (is_ready_ || !view || std::exchange(is_catching_up_, true)) return;
   pull(*view, kCompareInterval,
-       [this, rebuilt = !world_.rebuilds(), self = view->self](const Answers& answers) {
+       [this, rebuilt = !world_.rebuilds(), is_alone = view->members.size() == 1,
+        self = view->self](const Answers& answers) {
          is_catching_up_ = false;
          const auto knows = [&self](const auto& one) {
            return one.first != self && one.second && !one.second->rebuilds;
          };
-         if (!rebuilt && std::ranges::none_of(answers, knows)) return;
+         if (std::ranges::none_of(answers, knows)) {
+           if (!rebuilt) return;
+           if (!is_alone)
+             world_.log.warn(
+                 "users.not_compared",
+                 {{"now", "revocations that this node has missed apply once it reaches another"}});
+         }
          is_ready_ = true;
          world_.authenticator.set_users(&table_);
          world_.on_ready();

@@ -110,7 +110,10 @@ Result<std::vector<Certificate>> parse_certificates(const std::string& pem) {
   const bool is_whole = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
   const std::string reason = take_error();
   if (!is_whole) return invalid("a certificate is damaged or cut off (" + reason + ")");
-  if (out.empty()) return invalid("there is no certificate in PEM form (BEGIN CERTIFICATE)");
+  if (out.empty())
+    return invalid(
+        "there is no certificate in PEM form (BEGIN CERTIFICATE): if the file is DER, convert it "
+        "with `openssl x509`; if it is the key, swap the files");
   return out;
 }
 

@@ -22,13 +22,18 @@ constexpr std::string_view kSecretPrefix = "pls_", kPasswordPrefix = "plk_";
 constexpr std::size_t kSecretBytes = 32, kPasswordBytes = 24;
 constexpr std::size_t kMaxKeyFileBytes = 1_MiB;
 
-// PowerShell redirects into UTF-16, and some editors begin with a byte order mark.
+// PowerShell redirects into UTF-16, and some editors begin with a byte order mark. What was copied
+// from YAML is indented.
 Bytes as_ascii(ByteView file) {
   for (const ByteView mark : {"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"}) {
     if (file.starts_with(mark)) file.remove_prefix(mark.size());
   }
-  Bytes text(file);
-  std::erase(text, '\0');
+  Bytes text;
+  for (char c : file) {
+    if (c == '\r') c = '\n';
+    const bool begins_line = text.empty() || text.back() == '\n';
+    if (c != '\0' && !(begins_line && (c == ' ' || c == '\t' || c == '\n'))) text += c;
+  }
   return text;
 }
 
@@ -37,7 +42,7 @@ std::vector<std::string> words_in(ByteView file) {
   Bytes text = as_ascii(file);
   bool in_comment = false;
   for (char& c : text) {
-    const bool ends_line = c == '\n' || c == '\r';
+    const bool ends_line = c == '\n';
     in_comment = c == '#' || (in_comment && !ends_line);
     if (in_comment || ends_line || c == '"' || c == '\'' || c == '\t') c = ' ';
   }

@@ -65,6 +65,11 @@ std::string why_failed(const SSL* ssl, bool is_between_nodes) {
     return std::string("its ") + X509_verify_cert_error_string(verdict) +
            ": renew its --tls-cert, or correct this machine's clock";
   }
+  const auto* shown = SSL_get_peer_cert_chain(ssl);
+  if (verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT && shown != nullptr &&
+      !peer_key_of(sk_X509_value(shown, 0)).empty()) {
+    return "that looks like the peers' port; clients use 7400, or what its --client-port says";
+  }
   if (verdict != X509_V_OK) {
     return std::string("its certificate is not trusted (") +
            X509_verify_cert_error_string(verdict) +

@@ -45,6 +45,7 @@ class FramedRpc final : public Rpc {
     sweep_.cancel();
     server_->stop();
     for (const auto& [key, channel] : std::exchange(channels_, {})) channel->stop();
+    for (const auto& channel : std::exchange(draining_, {})) channel->stop();
     timeouts_->stop();
   }
 
@@ -84,6 +85,10 @@ class FramedRpc final : public Rpc {
     repeat_hellos();
   }
 
+  void reconnect() override {
+    for (const auto& [key, channel] : std::exchange(channels_, {})) draining_.push_back(channel);
+  }
+
   void peer_recovered(const Endpoint& peer) override {
     for (const auto kind : {Channel::Foreground, Channel::Bulk}) {
       const auto found = channels_.find({peer, kind});
@@ -100,6 +105,7 @@ class FramedRpc final : public Rpc {
   void repeat_hellos() {
     server_->on_identity_changed();
     for (const auto& [key, channel] : channels_) channel->on_identity_changed();
+    for (const auto& channel : draining_) channel->on_identity_changed();
   }
 
   void schedule_sweep() {
@@ -109,10 +115,13 @@ class FramedRpc final : public Rpc {
   void sweep() {
     schedule_sweep();
     std::erase_if(channels_, [](const auto& entry) { return entry.second->is_idle(); });
+    for (const auto& channel : std::exchange(draining_, {})) {
+      channel->has_calls() ? draining_.push_back(channel) : channel->stop();
+    }
     // What follows may call back and so destroy this object: it uses copies only.
     const auto server = server_;
-    std::vector<std::shared_ptr<RpcChannel>> channels;
-    channels.reserve(channels_.size());
+    std::vector<std::shared_ptr<RpcChannel>> channels = draining_;
+    channels.reserve(draining_.size() + channels_.size());
     for (const auto& [key, channel] : channels_) channels.push_back(channel);
     for (const auto& channel : channels) channel->tend();
     server->tend();
@@ -122,6 +131,7 @@ class FramedRpc final : public Rpc {
   const std::shared_ptr<RpcTimeouts> timeouts_;
   const std::shared_ptr<RpcServer> server_;
   std::map<std::pair<Endpoint, Channel>, std::shared_ptr<RpcChannel>> channels_;
+  std::vector<std::shared_ptr<RpcChannel>> draining_;
   Timer sweep_;
 };
 

@@ -151,6 +151,8 @@ class Rpc {
   // Founding or joining a cluster; open connections are redone.
   virtual void set_identity(const RpcIdentity& identity) = 0;
 
+  // Further calls go over new connections. The present ones close when their calls have ended.
+  virtual void reconnect() {}
   // SWIM heard from this peer again: forget the back-off and dial at once if calls wait.
   virtual void peer_recovered(const Endpoint& peer) = 0;
 

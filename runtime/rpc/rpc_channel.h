@@ -32,6 +32,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   void stop();
   // Nothing would be lost by dropping it.
   bool is_idle() const;
+  bool has_calls() const { return !calls_.empty(); }
 
  private:
   struct Call {

@@ -21,8 +21,11 @@ Bytes Envelope::encode() const {
     out.sized(end->address);
     out.number(end->port);
   }
-  for (const auto number : {from_session, to_session, counter, refused, highest})
-    out.number(number);
+  for (const auto number : {from_session, to_session, counter}) out.number(number);
+  if (kind == Kind::Retry) {
+    out.number(refused);
+    out.number(highest);
+  }
   out.raw(payload);
   return out.take();
 }
@@ -35,9 +38,12 @@ std::optional<Envelope> Envelope::decode(ByteView bytes) {
     end->address = in.sized();
     end->port = in.number<std::uint16_t>();
   }
-  for (auto* number :
-       {&out.from_session, &out.to_session, &out.counter, &out.refused, &out.highest}) {
+  for (auto* number : {&out.from_session, &out.to_session, &out.counter}) {
     *number = in.number<std::uint64_t>();
+  }
+  if (out.kind == Kind::Retry) {
+    out.refused = in.number<std::uint64_t>();
+    out.highest = in.number<std::uint64_t>();
   }
   out.payload = in.raw(in.left());
   if (!in.ok() || out.kind < Kind::Data || out.kind > Kind::Retry) return std::nullopt;

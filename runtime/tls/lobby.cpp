@@ -94,6 +94,8 @@ class Lobby::Stranger final : public Connection {
 
  private:
   std::string host() const { return host_of(state_->remote.address); }
+  // For those that have sent more than a login needs. Behind a proxy they share a host with users.
+  std::string slow_lane() const { return host() + "+"; }
 
   void receive(ByteView bytes) {
     if (!state_->is_stranger && waiting_.empty()) return callbacks_.deliver(bytes);
@@ -104,11 +106,12 @@ class Lobby::Stranger final : public Connection {
   // Past the limit it waits, since a login may be among what was handed on.
   void go_on() {
     if (!wire_) return;
-    const bool may_read = is_reading_ && (!state_->is_stranger || received_ < kMaxBytesBeforeLogin);
+    const bool may_read = is_reading_ && (!state_->is_stranger || state_->discards_input ||
+                                          received_ < kMaxBytesBeforeLogin);
     wire_->set_reading(may_read && waiting_.empty());
     if (!may_read || waiting_.empty()) return;
     if (!state_->is_stranger) return lobby_->loop_.post(lifetime_.guard([this] { step(); }));
-    lobby_->queue_.wait(host(), id_);
+    lobby_->queue_.wait(received_ < kStepBytes * 2 ? host() : slow_lane(), id_);
     lobby_->schedule();
   }
 
@@ -135,7 +138,9 @@ class Lobby::Stranger final : public Connection {
   }
 
   void leave() {
-    if (lobby_->strangers_.erase(id_) > 0) lobby_->queue_.remove(host(), id_);
+    if (lobby_->strangers_.erase(id_) == 0) return;
+    lobby_->queue_.remove(host(), id_);
+    lobby_->queue_.remove(slow_lane(), id_);
   }
 
   void end(const Error& why) {

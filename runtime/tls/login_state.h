@@ -16,6 +16,9 @@ struct LoginState {
   // Plain connections under --insecure are no strangers.
   bool is_stranger = true;
 
+  // The listener keeps nothing of what still comes, so the limit of bytes does not apply to that.
+  bool discards_input = false;
+
   // Set by the listener, and called before the first login succeeds. False: there is no place.
   std::function<bool()> take_place = {};
   // Set by the transport. After on_refusal() the connection is closed unless a login follows soon,

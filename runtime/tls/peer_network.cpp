@@ -7,6 +7,7 @@ namespace parley::runtime {
 namespace {
 
 constexpr std::string_view kGossipKey = "gossip";
+constexpr Duration kDrainTime = 2s;
 
 }  // namespace
 
@@ -38,29 +39,20 @@ TlsStream::Terms PeerNetwork::terms() {
 void PeerNetwork::set_secrets(const crypto::Secrets& secrets) {
   context_ = crypto::peer_context(secrets);
   seal_ = crypto::Seal(secrets, kGossipKey);
+  timer_.cancel();
   close_outdated_later();
 }
 
-// One host at a time, and not in step with other nodes, so that requests keep their quorum.
 void PeerNetwork::close_outdated_later() {
-  if (timer_.pending()) return;
-  timer_.after(200ms + std::chrono::milliseconds(random_.below(600)), [this] { close_outdated(); });
+  if (!timer_.pending()) timer_.after(kDrainTime, [this] { close_outdated(); });
 }
 
 void PeerNetwork::close_outdated() {
-  std::string host;
-  for (auto at = established_.begin(); at != established_.end();) {
-    TlsStream& stream = *at->second;
-    if (context_->accepts_peer(stream.peer_key()) ||
-        (!host.empty() && stream.remote().address != host)) {
-      ++at;
-      continue;
-    }
-    host = stream.remote().address;
-    stream.close("the secret of this connection was removed");
-    at = established_.erase(at);
-  }
-  if (!host.empty()) close_outdated_later();
+  std::erase_if(established_, [this](const auto& one) {
+    if (context_->accepts_peer(one.second->peer_key())) return false;
+    one.second->close("the secret of this connection was removed");
+    return true;
+  });
 }
 
 Result<std::unique_ptr<Listener>> PeerNetwork::listen(

@@ -18,7 +18,8 @@ class PeerNetwork final : public Network {
   PeerNetwork(const TlsWorld& world, const crypto::Secrets& secrets, std::vector<Endpoint> own,
               Random random);
 
-  // Closes the connections whose other end has proved none of these.
+  // Connections whose other end has proved none of these are closed 2 s later. That is time enough
+  // for Rpc::reconnect() to end them without failing a call.
   void set_secrets(const crypto::Secrets& secrets);
 
   Result<std::unique_ptr<Listener>> listen(

@@ -33,7 +33,7 @@ bool SealedSocket::may_open(const Endpoint& source) {
     counted_since_ = world_.clock.now();
     wasted_ = 0;
   }
-  return wasted_ < kMaxWastedPerSecond || guard_.is_peer(source);
+  return wasted_ < kMaxWastedPerSecond || guard_.is_peer(source) || translated_.contains(source);
 }
 
 void SealedSocket::receive(const Endpoint& source, ByteView bytes) {
@@ -55,6 +55,8 @@ void SealedSocket::receive(const Endpoint& source, ByteView bytes) {
     ++wasted_;
     return drop("stale");
   }
+  if (translated_.size() >= DatagramGuard::kMaxSessions) translated_.clear();
+  if (source != in->from) translated_.insert(source);
   const bool came_in_plain = in->kind == Envelope::Kind::Copy && world_.allows_plain;
   if (in->kind != Envelope::Kind::Retry && !came_in_plain)
     world_.on_datagram(in->from, in->payload);

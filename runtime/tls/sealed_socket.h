@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 
+#include <set>
 #include "base/crypto/seal.h"
 #include "base/metric.h"
 #include "runtime/loop.h"
@@ -37,6 +38,7 @@ class SealedSocket final : public DatagramSocket {
 
   const World world_;
   DatagramGuard guard_;
+  std::set<Endpoint> translated_;  // from where fresh datagrams of peers behind NAT have come
   Instant counted_since_{};
   std::size_t wasted_ = 0;  // datagrams that were opened in vain since then
   std::unique_ptr<DatagramSocket> wire_;

@@ -46,7 +46,8 @@ TEST_CASE("daemon: bad options are refused with one line", "[daemon]") {
   local::ScratchDirectory scratch;
   const std::string dir = scratch.path() + "/d";
   check_refusal(parleyd({"--no-such-flag"}), "--no-such-flag");
-  check_refusal(parleyd({"--data-dir", dir, "--listen", "192.0.2.1"}), "--insecure");
+  check_refusal(parleyd({"--data-dir", dir, "--listen", "192.0.2.1", "--seed", "127.0.0.1"}),
+                "--insecure");
   check_refusal(parleyd({"--data-dir", dir, "--listen", "nonsense"}), "nonsense");
   check_refusal(parleyd({"--data-dir", dir, "--client-port", "70000"}), "70000");
   check_refusal(parleyd({"--data-dir", dir, "--seed", "nowhere:0"}), "nowhere:0");

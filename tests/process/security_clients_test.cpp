@@ -77,6 +77,44 @@ TEST_CASE("security: parley logs in by flags, variables or a saved login", "[sec
   cluster.check_no_secret_logged();
 }
 
+TEST_CASE("security: odd files and slips lead to a login, or name their cause", "[security]") {
+  SecuredCluster cluster(1);
+  cluster.start();
+  cluster.add_user("app", "--write default");
+  cluster.ok(
+      "sed 's/^/    /' ca.pem | tr '\\n' '\\r' >odd.pem; parley --ca-file odd.pem --password-file "
+      "app.pw put k v");
+  // The node does not have the first of these secrets yet.
+  cluster.ok("(parley secret new; cat secret) | parley --secret-file - get k");
+  cluster.ok(
+      "printf 'openssl_conf=a\\n[a]\\nssl_conf=b\\n[b]\\nsystem_default=c\\n[c]\\n' >odd.cnf; "
+      "printf 'MaxProtocol=TLSv1.2\\nCipherString=DEFAULT@SECLEVEL=4\\n' >>odd.cnf; "
+      "export OPENSSL_CONF=odd.cnf; operator get k");
+  cluster.check_fails("operator status -e $N0:7401", 3, "peers' port");
+  cluster.check_fails("parley login $(cat app.pw)", 2, "takes no name or password");
+  cluster.check_fails("export PARLEY_PASSWORD=app.pw; parley get k", 2, "PARLEY_PASSWORD");
+}
+
+TEST_CASE("security: a stranger gets its answer (large body, half-close, keep-alive)",
+          "[security]") {
+  if (!has_tool("/usr/bin/python3 --version")) return;
+  SecuredCluster cluster(1);
+  cluster.start();
+  cluster.ok(R"(/usr/bin/python3 - $N0 <<'END'
+import http.client, socket, ssl, sys
+tls = ssl.create_default_context(cafile="ca.pem")
+put = http.client.HTTPSConnection(sys.argv[1], 7404, context=tls)
+put.request("PUT", "/v1/default/k", b"x" * 900000, {"Authorization": "Bearer wrong"})
+assert b"not_written" in put.getresponse().read()
+for _ in range(30):
+    with socket.create_connection((sys.argv[1], 7402)) as probe:
+        probe.sendall(b"GET /healthz HTTP/1.1\r\nHost: db\r\n\r\n")
+        probe.shutdown(socket.SHUT_WR)
+        assert b"Connection: close" in probe.recv(4096)
+END
+)");
+}
+
 TEST_CASE("security: curl gets in by Bearer and Basic, and only probes need neither",
           "[security]") {
   if (!has_tool("curl --version")) return;

@@ -103,7 +103,9 @@ Status apply_tls_names(const Told& told, api::NodeConfig& node) {
   for (const std::string& name : split_list(word->text)) {
     const std::string wildcard = name.starts_with("*.") ? "*." : "";
     const auto host = parse_host(name.substr(wildcard.size()));
-    if (!host) return wrong(*word, host.error());
+    if (!host)
+      return wrong(*word,
+                   "takes host names and addresses without a scheme or port, not '" + name + "'");
     node.tls_names.push_back(wildcard + *host);
   }
   return Done{};

@@ -192,6 +192,7 @@ TEST_CASE("configuration: a refusal names who said it, and why") {
       told.seeds = {{text, "HERE"}};
     } else {
       told.words[name] = {text, "HERE"};
+      told.seeds = {{"10.0.0.1", "THERE"}};  // a lone founder would make itself a secret
     }
     return complaint(told);
   };

@@ -32,6 +32,25 @@ TEST_CASE("rpc: bulk and foreground use connections of their own") {
   CHECK(t.world.open_streams() == 4);
 }
 
+TEST_CASE("rpc: reconnecting fails no call, and closes the old connection after its last one") {
+  Two t;
+  Responder held;
+  t.b.rpc->serve(Verb::StoreCopy, Admission::Members,
+                 [&held](const RpcRequest&, Responder answer) { held = std::move(answer); });
+  Call before, after;
+  before.start(t.a, t.b.at, 20s, Verb::StoreCopy);
+  REQUIRE(t.world.run_until([&held] { return held != nullptr; }, 1s));
+  t.a.rpc->reconnect();
+  after.start(t.a, t.b.at);
+  CHECK(t.finish(after).ok());
+  t.world.run_for(5s);
+  CHECK(t.world.open_streams() == 4);
+  held(Bytes());
+  CHECK(t.finish(before).ok());
+  t.world.run_for(1s);
+  CHECK(t.world.open_streams() == 2);
+}
+
 TEST_CASE("rpc: both nodes call each other, each over what it dialled") {
   Two t;
   Call there, back;

@@ -28,6 +28,13 @@ TEST_CASE("envelope: its bytes never change", "[golden]") {
   for (const char kind : {'\0', '\4'}) CHECK_FALSE(Envelope::decode(kind + bytes.substr(1)));
 }
 
+TEST_CASE("envelope: the largest gossip fits the least MTU of IPv6 (longest addresses)") {
+  constexpr std::size_t kLargestGossip = 1088, kMagicAndTag = 20;
+  const Endpoint longest{"fd12:3456:789a:bcde:f012:3456:789a:bcde", 7401};
+  const Envelope full{.from = longest, .to = longest, .payload = Bytes(kLargestGossip, 'x')};
+  CHECK(full.encode().size() + kMagicAndTag <= 1232);
+}
+
 struct Guards {
   Guards() {
     for (std::size_t n = 0; n < guards.size(); ++n) restart(n);

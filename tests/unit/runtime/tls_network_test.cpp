@@ -288,16 +288,15 @@ TEST_CASE("peer network: silence and half a handshake are closed, and are told n
   CHECK(node.metrics.total("unauthenticated_connections") == 0);
 }
 
-TEST_CASE("peer network: a removed secret closes its connections, one host at a time") {
+TEST_CASE("peer network: a removed secret closes its connections after their time to drain") {
   fake::World world;
   Host node(world, 1, "ba"), first(world, 2, "ab"), second(world, 3, "ab"), rotated(world, 4, "b");
   const End &in = first.dial(node), &out = node.dial(second), &kept = rotated.dial(node);
   REQUIRE((in.is_open() && out.is_open()));
   node.peers->set_secrets(fake::secrets("b"));
-  REQUIRE(world.run_until([&] { return !in.is_open() || !out.is_open(); }, 1s));
-  world.run_for(100ms);
-  CHECK(in.is_open() != out.is_open());
-  world.run_for(5s);
+  world.run_for(1900ms);
+  CHECK((in.is_open() && out.is_open()));
+  world.run_for(200ms);
   CHECK_FALSE((in.is_open() || out.is_open()));
   CHECK(kept.is_open());
   CHECK(first.dial(node).received.empty());
@@ -312,7 +311,7 @@ TEST_CASE("peer network: a slow handshake does not outlast the removal of its se
   node.peers->set_secrets(fake::secrets("b"));
   world.run_for(3s);
   world.node(old.at.address).resume();
-  world.run_for(1s);
+  world.run_for(2100ms);
   CHECK_FALSE(end.is_open());
 }
 

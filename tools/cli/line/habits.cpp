@@ -154,14 +154,25 @@ std::string verb_hint(const CommandNode& tree, const Words& before, const std::s
 
 std::string option_hint(const Words& known, const std::string& option) {
   static const std::map<std::string_view, std::string_view> kHabits = {
-      {"-p", "-e HOST:PORT"},       {"--port", "-e HOST:PORT"},
-      {"--host", "-e HOST:PORT"},   {"-H", "-e HOST:PORT"},
-      {"--server", "-e HOST:PORT"}, {"-V", "--version"},
-      {"--json", "-o json"},        {"-j", "-o json"},
-      {"--raw", "-o raw"},          {"--level", "-c LEVEL"},
-      {"-cl", "-c LEVEL"},          {"--format", "-o FORM"},
-      {"--force", "--yes"},         {"--ex", "--ttl TIME"},
-      {"--expire", "--ttl TIME"}};
+      {"-p", "-e HOST:PORT"},
+      {"--port", "-e HOST:PORT"},
+      {"--host", "-e HOST:PORT"},
+      {"-H", "-e HOST:PORT"},
+      {"--server", "-e HOST:PORT"},
+      {"-V", "--version"},
+      {"--json", "-o json"},
+      {"-j", "-o json"},
+      {"--raw", "-o raw"},
+      {"--level", "-c LEVEL"},
+      {"-cl", "-c LEVEL"},
+      {"--format", "-o FORM"},
+      {"--force", "--yes"},
+      {"--ex", "--ttl TIME"},
+      {"--expire", "--ttl TIME"},
+      {"--password", "--password-file FILE"},
+      {"--pass", "--password-file FILE"},
+      {"--cacert", "--ca-file FILE"},
+      {"--secret", "--secret-file FILE"}};
   if (const auto found = kHabits.find(option); found != kHabits.end()) {
     return did_you_mean(std::string(found->second));
   }

@@ -84,6 +84,10 @@ class Teller {
     if (verb != node.verbs.end()) {
       path_.push_back(&*verb);
       out_.verbs.push_back(word);
+    } else if (node.name == "login") {  // the word may be the password, so it is not shown
+      refuse(
+          "`login` takes no name or password here: it asks for the password, or reads it from "
+          "standard input or --password-file");
     } else if (node.verbs.empty()) {
       refuse("`" + name() + "` takes no '" + word + "'");
     } else {

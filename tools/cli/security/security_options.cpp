@@ -60,6 +60,8 @@ Result<client::Credentials> named_login(const TypedSecurity& typed, const Comman
     const auto password = read_password_file(file);
     if (!password) return password.error();
     out.password = *password;
+  } else if (const auto set = crypto::parse_password(out.password); !set && !out.password.empty()) {
+    return invalid("PARLEY_PASSWORD: " + set.error().message);
   }
   if (out.password.empty() && line.verb != "login")
     out.secret_file = variable_text("PARLEY_SECRET_FILE");
