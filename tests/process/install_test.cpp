@@ -38,7 +38,7 @@ std::vector<std::string> words_of(const std::string& line) {
 class ServiceNode {
  public:
   ServiceNode(const Installed& installed, const std::string& address, const std::string& seed,
-              const std::string& notify)
+              const std::string& notify, std::vector<std::string> variables = {})
       : log_(installed.scratch() + "/log-" + address), systemd_(notify) {
     const std::string template_file = installed.file("etc/parley/parley.toml");
     const std::string file = installed.scratch() + "/" + address + ".toml";
@@ -52,9 +52,8 @@ class ServiceNode {
     command_ = words_of(starts.front());
     REQUIRE(std::count(command_.begin(), command_.end(), template_file) == 1);
     std::replace(command_.begin(), command_.end(), template_file, file);
-    process_ = std::make_unique<local::Process>(
-        without_checkout(command_), "", log_,
-        std::vector<std::string>{"NOTIFY_SOCKET=" + notify, "WATCHDOG_USEC=300000"});
+    variables.insert(variables.end(), {"NOTIFY_SOCKET=" + notify, "WATCHDOG_USEC=300000"});
+    process_ = std::make_unique<local::Process>(without_checkout(command_), "", log_, variables);
   }
 
   std::string log() const { return local::read_file(log_); }
@@ -128,6 +127,44 @@ TEST_CASE("install: two nodes run as the unit says, and serve the installed prog
   }
 }
 
+TEST_CASE("install: the unit's credential secures a node, which also starts without one",
+          "[install]") {
+  const Installed installed;
+  // With a path, systemd would not start the service while the file is missing.
+  REQUIRE(unit_lines(installed, "LoadCredential").at(0) == "parley.secret:parley.secret");
+  const std::string parley = installed.file("bin/parley"), folder = installed.scratch();
+  const std::string secret = folder + "/parley.secret", name = "CREDENTIALS_DIRECTORY=";
+  const auto prefix = local::fresh_prefix(1);
+  REQUIRE(prefix.ok());
+  const std::string address = *prefix + "1";
+
+  // The check before a reload gets no credentials from systemd, but the unit's own mount of them.
+  auto check = words_of(unit_lines(installed, "ExecReload").at(0));
+  REQUIRE(check.at(1).starts_with(name));
+  CHECK(unit_lines(installed, "BindReadOnlyPaths").at(0) == "-%d:" + check[1].substr(name.size()));
+  check[1] = name + folder;
+  check.insert(check.end(), {"--listen", "0.0.0.0", "--seed", address});
+  CHECK(local::run(check).exit_code == 2);
+  {
+    ServiceNode plain(installed, address, address, folder + "/notify-plain", {name + folder});
+    REQUIRE(plain.hears("READY=1"));
+    run_installed({parley, "put", "greeting", "hello", "-e", address});
+  }
+
+  std::ofstream(secret) << run_installed({parley, "secret", "new"});
+  ServiceNode node(installed, address, address, folder + "/notify", {name + folder});
+  REQUIRE(node.hears("READY=1"));
+  run_installed(check);
+  REQUIRE(node.hears("WATCHDOG=1"));  // makes room in the socket
+  node.process().signal(SIGHUP);
+  REQUIRE(node.hears("RELOADING=1"));
+  REQUIRE(node.hears("READY=1"));
+  CHECK(local::run({parley, "get", "greeting", "-e", address}).exit_code != 0);
+  CHECK(run_installed({parley, "get", "greeting", "-o", "raw", "-e", address, "--secret-file",
+                       secret}) == "hello");
+  CHECK(node.log().find("daemon.needs_restart") == std::string::npos);
+}
+
 TEST_CASE("install: no file names the checkout or the build folder", "[install]") {
   const Installed installed;
   std::size_t texts = 0, programs = 0;
@@ -154,6 +191,10 @@ TEST_CASE("install: no file names the checkout or the build folder", "[install]"
 }
 
 TEST_CASE("install: the configuration file's examples can all be meant", "[install]") {
+  if (local::run({"sh", "-c", "command -v openssl"}).exit_code != 0) {
+    report_skip("openssl is not installed: the examples name a certificate");
+    return;
+  }
   const Installed installed;
   std::istringstream lines(local::read_file(installed.file("etc/parley/parley.toml")));
   std::string all;
@@ -165,7 +206,13 @@ TEST_CASE("install: the configuration file's examples can all be meant", "[insta
   }
   CHECK(examples > 15);
   const std::string file = installed.scratch() + "/all.toml";
-  std::ofstream(file) << all;
+  // The check reads the files that the examples name.
+  const std::string keys = installed.scratch() + "/";
+  std::ofstream(keys + "parley.secret")
+      << run_installed({installed.file("bin/parley"), "secret", "new"});
+  run_installed({"openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=db",
+                 "-keyout", keys + "key.pem", "-out", keys + "cert.pem"});
+  std::ofstream(file) << std::regex_replace(all, std::regex("\"/etc/parley/"), "\"" + keys);
   // As the unit checks it before a reload.
   auto check = words_of(unit_lines(installed, "ExecReload").at(0));
   REQUIRE(check.back() == installed.file("etc/parley/parley.toml"));

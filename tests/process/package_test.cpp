@@ -60,6 +60,7 @@ TEST_CASE("package: each Debian package asks for what it needs, and holds its pa
   CHECK(has(packages.depends("parley-cli"), "libedit2"));
   const std::string library = packages.depends("libparley-dev");
   CHECK(has(library, "libcapnp-dev"));
+  for (const char* name : kPackages) CHECK(has(packages.depends(name), "libssl"));
   CHECK_FALSE(has(library, "sqlite"));
   CHECK(printed({"dpkg-deb", "--field", packages.file("parley-cli"), "Conflicts"}) == "parley\n");
 
