@@ -57,6 +57,9 @@ install(FILES README.md ARCHITECTURE.md CHANGELOG.md DESTINATION ${pages} COMPON
 install(FILES api/parley.capnp DESTINATION ${pages}/api COMPONENT server)
 install(FILES api/client/client.h DESTINATION ${pages}/api/client COMPONENT server)
 install(FILES api/schema/console.capnp DESTINATION ${pages}/api/schema COMPONENT server)
+install(FILES tools/package/containers/Containerfile tools/package/containers/compose.yaml
+              tools/package/containers/kubernetes.yaml
+        DESTINATION ${pages}/tools/package/containers COMPONENT server)
 
 # What the programs say of themselves, as files.
 function(parley_words file component folder)
