@@ -203,6 +203,10 @@ function(parley_sim_tests)
   add_test(NAME sim.seeds.purges COMMAND parley-sim --first 2000001 --seeds 40 --twice --jobs 2
                                               --shrink 30)
   set_tests_properties(sim.seeds.purges PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # TLS, sealed gossip, users and rotations, with an outsider on the network.
+  add_test(NAME sim.seeds.secured COMMAND parley-sim --first 3000001 --seeds 5 --seconds 40 --twice
+                                                     --jobs 2 --shrink 30)
+  set_tests_properties(sim.seeds.secured PROPERTIES TIMEOUT 600 PROCESSORS 2)
   # All disks fill up at once, also while the ring changes.
   add_test(NAME sim.seeds.full COMMAND parley-sim --first 100001 --seeds 20 --twice --jobs 2
            --shrink 30 --faults all-full,kill,power-cut,cut)

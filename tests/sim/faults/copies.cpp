@@ -72,6 +72,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
       PARLEY_CHECK(config.set_option(group->name() + "." + option->name(), option->text()).ok());
     }
   }
+  if (scene_.security) scene_.security->enrol(*copy->process);
   config.conflict_rule = of.config().conflict_rule;
   copy->process->disk().restore(copy->backup.disk);
   // What it writes in its node's place is read by clients, and is what that owner has had.
@@ -88,7 +89,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   fake::Node& tester = scene_.world.node(tester_of(number));
   copy->tester = std::make_unique<client::ClientCore>(
       std::vector<Endpoint>{copy->process->client_endpoint()}, false, tester.loop(),
-      tester.network(), scene_.draw("tester of " + address));
+      tester.network(), scene_.draw("tester of " + address), scene_.login());
   scene_.history.names.is_at(of.name(), address);
   scene_.world.enclose(address, network);
   scene_.world.enclose(tester.address(), network);

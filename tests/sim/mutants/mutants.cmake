@@ -16,7 +16,8 @@ function(parley_mutants)
   set(planted ${PROJECT_BINARY_DIR}/planted)
   set(lists)
   set(sources)
-  foreach(floor replication repair storage membership runtime api)  # the order of --list-mutants
+  # In the order of --list-mutants.
+  foreach(floor replication repair storage membership runtime api security)
     set(list ${PROJECT_SOURCE_DIR}/tests/sim/mutants/plants/${floor}.txt)
     file(STRINGS ${list} named REGEX "^[a-z0-9_/]+\\.cpp$")
     list(APPEND lists ${list})

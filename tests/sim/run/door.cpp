@@ -23,11 +23,12 @@ Error never_ended() { return {ErrorCode::Internal, "the call did not end"}; }
 
 }  // namespace
 
-Door::Door(fake::World& world, const Endpoint& node, Random random, const NodeNames* names)
+Door::Door(fake::World& world, const Endpoint& node, Random random, const NodeNames* names,
+           const client::LoginSource& login)
     : world_(world),
       names_(names),
-      core_({node}, false, world.node("127.0.8.1").loop(), world.node("127.0.8.1").network(),
-            std::move(random)) {}
+      core_({node}, false, world.node(kAddress).loop(), world.node(kAddress).network(),
+            std::move(random), login) {}
 
 client::ReadResult Door::read(const std::string& key, const std::string& level) {
   client::ReadOptions options;

@@ -15,7 +15,8 @@ namespace parley::sim {
 class Door {
  public:
   // `names`: by which members are told (node_names.h); null: by their addresses.
-  Door(fake::World& world, const Endpoint& node, Random random, const NodeNames* names = nullptr);
+  Door(fake::World& world, const Endpoint& node, Random random, const NodeNames* names = nullptr,
+       const client::LoginSource& login = {});
 
   client::ReadResult read(const std::string& key, const std::string& level);
   client::ScanPage list(const client::ScanOptions& options);
@@ -33,6 +34,7 @@ class Door {
   Result<std::uint64_t> repair();
 
   static constexpr Duration kTimeout = 2s;
+  static constexpr const char* kAddress = "127.0.8.1";
 
  private:
   template <typename T>

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/run/sessions.h"
+#include "tests/sim/security/users.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/truth/liveness.h"
 
@@ -76,6 +77,7 @@ void make_nemesis(Scene& scene) {
     scene.history.left(name, scene.world.now());
     scene.truth.lost(name);
     scene.ledger.emptied(name);
+    ++scene.disk_losses[name];
   };
   scene.nemesis->on_lose_most = [&scene](const std::vector<std::string>& names) {
     const Instant now = scene.world.now();
@@ -84,6 +86,7 @@ void make_nemesis(Scene& scene) {
       scene.history.lost(name, now);
       scene.truth.lost(name);
       scene.ledger.lost(name, now);
+      ++scene.disk_losses[name];
     }
   };
   for (const auto& node : scene.nodes) {
@@ -102,7 +105,9 @@ void work(Scene& scene) {
   if (!scene.clients_are_early()) start_clients(scene);
   if (scene.level_setter) scene.level_setter->start();
   scene.nemesis->start();
+  if (scene.security) scene.security->start();
   scene.pass(scene.options.span);
+  if (scene.security) scene.security->stop();
   scene.report.purged = scene.ledger.purges.purged;
 }
 
@@ -164,6 +169,10 @@ void count(Scene& scene, Instant begun) {
     report.strikes = scene.nemesis->strikes();
     report.changes = scene.nemesis->changes();
   }
+  if (scene.security) {
+    const auto& rotation = scene.security->story();
+    report.story.insert(report.story.end(), rotation.begin(), rotation.end());
+  }
   report.story.insert(report.story.begin(), {begun, "keys:" + names_of(scene.workload)});
   std::string key = scene.options.watch.value_or("");
   for (const Violation& one : report.violations) {
@@ -208,12 +217,16 @@ RunReport run_seed(const RunOptions& options) {
   if (scene.report.violations.empty() && scene.form() && (!founding || agree_on_members(scene))) {
     const auto sessions =
         Sessions::are_in(options.seed) ? std::make_unique<Sessions>(scene) : nullptr;
+    const auto users = scene.security ? std::make_unique<Users>(scene) : nullptr;
+    if (users) users->start();
     work(scene);
+    if (users) users->stop();
     if (sessions) sessions->stop();
     settle(scene);
     scene.finish_joining();
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
     if (scene.report.violations.empty()) end(scene);
+    if (users && scene.report.violations.empty()) users->must_agree();
   }
   count(scene, begun);
   return scene.report;

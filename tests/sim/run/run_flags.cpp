@@ -91,6 +91,7 @@ const std::vector<RunFlag>& run_flags() {
       {"seconds", "Virtual seconds of faults in each run [60]"},
       {"mode", "safety or liveness, whatever the seed draws"},
       {"rule", "siblings or lww (the last writer wins), whatever the seed draws"},
+      {"secured", "yes or no: a secret, users and an outsider [from seed 3000001 on]"},
       {"nodes", "How many nodes, 3 to 7, whatever the seed draws"},
       {"clients", "How many clients"},
       {"keys", "How many keys"},
@@ -107,6 +108,10 @@ Status set_flag(RunOptions& options, const std::string& name, const std::string&
   if (name == "rule") return set_rule(options, value);
   if (name == "faults") return set_faults(options, value);
   if (name == "strikes") return set_strikes(options, value);
+  if (name == "secured") {
+    options.secured = value == "yes";
+    return value == "yes" || value == "no" ? Status(Done{}) : Status(no_value(name, value));
+  }
   if (name == "levels") {
     options.levels = split(value, ',');
     return options.levels->empty() ? Status(no_value(name, value)) : Status(Done{});
@@ -138,6 +143,7 @@ std::string to_command(const RunOptions& options) {
   };
   if (options.mode) add("mode", to_text(*options.mode));
   if (options.rule) add("rule", to_text(*options.rule));
+  if (options.secured) add("secured", *options.secured ? "yes" : "no");
   if (options.span != RunOptions{}.span) {
     add("seconds", std::to_string(to_millis(options.span) / 1000));
   }

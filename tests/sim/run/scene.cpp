@@ -97,6 +97,7 @@ Scene::Scene(const RunOptions& run)
   history.owners_changed = early_ || changes_ring();
   history.last_writer_wins = rule_ == membership::ConflictRule::LastWriterWins;
   world.shuffle_ties(draw("ties").next());
+  if (Security::is_in(run)) security = std::make_unique<Security>(*this);
   ledger.on_commit = [this](const auto& node, const auto& key, const auto& context) {
     truth.committed(node, key, context);
   };
@@ -163,6 +164,7 @@ void Scene::make_nodes() {
     if (has_all_sizes(options.seed)) restore_size_limits(config);
     turn_purges(config, Sessions::are_in(options.seed));
     config.conflict_rule = rule_;
+    if (security) security->enrol(*nodes.back());
     if (has_racks) config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
     truth.hints_age = config.replication.hint_age_most() < kHintsLast;
     nodes.back()->on_end = [this] { history.process_ended(world.now()); };
@@ -335,7 +337,7 @@ void Scene::make_clients() {
   if (draw("level setter").below(4) == 0) {
     level_setter =
         std::make_unique<LevelSetter>(world, endpoints_, draw("level setter's own"),
-                                      draw("half levels").below(2) == 0, history.defaults);
+                                      draw("half levels").below(2) == 0, history.defaults, login());
   }
   ledger.clock_off_for = [this](const std::string& node) {
     look_at_clocks();  // it may have come right a moment ago
@@ -353,8 +355,8 @@ void Scene::make_clients() {
 SimClient& Scene::add_client() {
   const auto number = static_cast<std::uint32_t>(clients.size());
   clients.push_back(std::make_unique<SimClient>(world, number, endpoints_, workload, history,
-                                                listings,
-                                                draw("client " + std::to_string(number))));
+                                                listings, draw("client " + std::to_string(number)),
+                                                login()));
   return *clients.back();
 }
 
@@ -402,6 +404,7 @@ void Scene::learn_addresses() {
 void Scene::lose(const std::string& name) {
   history.lost(name, world.now());
   truth.lost(name);
+  ++disk_losses[name];
   if (nemesis->has(Fault::Wipe)) ledger.lost(name, world.now());
   if (!nemesis->has(Fault::OldCopy)) return;
   // It serves nothing until it has all again if the others know that it has had more. What only
@@ -485,7 +488,7 @@ Door& Scene::door(const SimProcess& node) {
   auto& slot = doors_[node.address()];
   if (!slot) {
     slot = std::make_unique<Door>(world, node.client_endpoint(), draw("door " + node.address()),
-                                  &history.names);
+                                  &history.names, login());
   }
   return *slot;
 }

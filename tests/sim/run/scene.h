@@ -14,6 +14,7 @@
 #include "tests/sim/history/listings.h"
 #include "tests/sim/run/door.h"
 #include "tests/sim/run/run.h"
+#include "tests/sim/security/security.h"
 #include "tests/sim/truth/ledger.h"
 #include "tests/sim/truth/standing.h"
 #include "tests/sim/truth/truth.h"
@@ -66,6 +67,11 @@ class Scene {
   SimProcess& witness() const;
   // Into this node, over links that no fault touches.
   Door& door(const SimProcess& node);
+  // Of the operator; null unless the run is secured.
+  client::LoginSource login() const {
+    if (!security) return {};
+    return [this] { return security->operator_login(); };
+  }
   LogSink* log() const { return log_.get(); }
 
   const RunOptions options;
@@ -84,6 +90,8 @@ class Scene {
   Listings listings{history};
   Ledger ledger{history};
   Truth truth;
+  std::map<std::string, std::uint64_t> disk_losses;  // how many each node has had
+  std::unique_ptr<Security> security;                // in some runs
   std::vector<std::unique_ptr<SimProcess>> nodes;
   std::vector<std::unique_ptr<SimClient>> clients;
   std::unique_ptr<Strangers> strangers;  // in some runs
@@ -92,7 +100,7 @@ class Scene {
   std::unique_ptr<LevelSetter> level_setter;  // in some runs
   std::unique_ptr<Nemesis> nemesis;
   RunReport report;
-  std::vector<Told> changes;  // of the key that is watched
+  std::vector<Told> changes;  // of the key that is watched, and of users
 
  private:
   std::vector<Fault> draw_faults() const;

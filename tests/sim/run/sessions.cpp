@@ -56,8 +56,9 @@ client::ClientCore& Sessions::any_node() {
   const Endpoint node = scene_.nodes[random_.below(scene_.nodes.size())]->client_endpoint();
   auto& core = cores_[node.address];
   if (!core)
-    core = std::make_unique<client::ClientCore>(std::vector{node}, false, host_.loop(),
-                                                host_.network(), random_.fork("core"));
+    core =
+        std::make_unique<client::ClientCore>(std::vector{node}, false, host_.loop(),
+                                             host_.network(), random_.fork("core"), scene_.login());
   return *core;
 }
 

@@ -27,15 +27,16 @@ client::AdminAsk<client::KeyspaceInfo> question(const DefaultLevels& levels) {
 }  // namespace
 
 LevelSetter::LevelSetter(fake::World& world, const std::vector<Endpoint>& nodes, Random random,
-                         bool halves, Defaults& defaults)
+                         bool halves, Defaults& defaults, const client::LoginSource& login)
     : world_(world),
       host_(world.node("127.0.8.2")),
       random_(std::move(random)),
       halves_(halves),
       defaults_(defaults) {
   for (const Endpoint& node : nodes) {
-    cores_.push_back(std::make_unique<client::ClientCore>(
-        std::vector{node}, false, host_.loop(), host_.network(), random_.fork(node.address)));
+    cores_.push_back(std::make_unique<client::ClientCore>(std::vector{node}, false, host_.loop(),
+                                                          host_.network(),
+                                                          random_.fork(node.address), login));
   }
 }
 

@@ -16,7 +16,7 @@ namespace parley::sim {
 class LevelSetter {
  public:
   LevelSetter(fake::World& world, const std::vector<Endpoint>& nodes, Random random, bool halves,
-              Defaults& defaults);
+              Defaults& defaults, const client::LoginSource& login);
 
   void start() { set_later(); }
   // With two last changes, of half the levels each.

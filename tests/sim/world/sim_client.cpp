@@ -25,7 +25,8 @@ std::vector<Endpoint> shuffled(std::vector<Endpoint> endpoints, Random& random) 
 
 SimClient::SimClient(fake::World& world, std::uint32_t number,
                      const std::vector<Endpoint>& endpoints, const WorkloadOptions& options,
-                     History& history, Listings& listings, Random random)
+                     History& history, Listings& listings, Random random,
+                     const client::LoginSource& login)
     : world_(world),
       number_(number),
       options_(options),
@@ -35,9 +36,9 @@ SimClient::SimClient(fake::World& world, std::uint32_t number,
       host_(world.node("127.0.9." + std::to_string(number + 1))),
       core_(std::make_unique<client::ClientCore>(known(endpoints, false), options.learn_ring,
                                                  host_.loop(), host_.network(),
-                                                 random_.fork("client"))),
+                                                 random_.fork("client"), login)),
       other_(std::make_unique<client::ClientCore>(known(endpoints, true), false, host_.loop(),
-                                                  host_.network(), random_.fork("other"))),
+                                                  host_.network(), random_.fork("other"), login)),
       pause_(host_.loop()) {
   if (options.cut_batches) {
     batches_ = std::make_unique<client::BatchSender>(*core_, host_.loop());

@@ -22,7 +22,8 @@ namespace parley::sim {
 class SimClient {
  public:
   SimClient(fake::World& world, std::uint32_t number, const std::vector<Endpoint>& endpoints,
-            const WorkloadOptions& options, History& history, Listings& listings, Random random);
+            const WorkloadOptions& options, History& history, Listings& listings, Random random,
+            const client::LoginSource& login);
   ~SimClient() { close_batches(); }
   SimClient(const SimClient&) = delete;
   SimClient& operator=(const SimClient&) = delete;

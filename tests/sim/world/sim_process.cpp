@@ -118,8 +118,15 @@ void SimProcess::start() {
       if (life == lives_ && host_->paused()) host_->resume();
     }));
   };
-  node_ = api::make_node(config_, std::move(*store), host_->loop(), host_->network(), kj_,
-                         random_.fork("life"), log, *metrics_, std::move(events));
+  if (make_network) network_ = make_network();
+  node_ = api::make_node(config_, std::move(*store), host_->loop(),
+                         network_ ? *network_ : host_->network(), kj_, random_.fork("life"), log,
+                         *metrics_, std::move(events));
+}
+
+void SimProcess::set_secrets(const crypto::Secrets& secrets) {
+  config_.keys.secrets = secrets;
+  node_->keys_changed();
 }
 
 WallTime SimProcess::wall() {
@@ -208,6 +215,7 @@ void SimProcess::bury() {
   commits_ = commits();
   store_ = nullptr;
   node_.reset();
+  network_.reset();
   world_.bury(*host_);
   ready_ = false;
   stopping_.reset();

@@ -45,6 +45,9 @@ class SimProcess {
   // gone by itself, unless its life ended otherwise before.
   void stop(std::function<void()> ended);
 
+  // Its file of secrets has changed. In a turn of this node.
+  void set_secrets(const crypto::Secrets& secrets);
+
   // `parley decommission`. `left` comes when the node has gone for good.
   void leave(std::function<void()> left);
   // `parley rack` and `parley weight`; empty and 0: as it is.
@@ -97,6 +100,8 @@ class SimProcess {
   bool expects_bad_pages = false;
   // Puts something between the node and its store, in each life.
   std::function<std::unique_ptr<storage::Store>(std::unique_ptr<storage::Store>)> tap;
+  // If set, each life uses this instead of its machine's network.
+  std::function<std::unique_ptr<runtime::Network>()> make_network;
   // How long the disk takes for one batch.
   std::function<Duration()> disk_delay;
   // If set, the node serves while it surveys its table, and takes so long for two rows.
@@ -125,6 +130,7 @@ class SimProcess {
   std::optional<Error> failed_;
   std::optional<Error> damage_;  // that the last life met
   std::unique_ptr<MetricRegistry> metrics_;
+  std::unique_ptr<runtime::Network> network_;  // null: the machine's
   std::unique_ptr<api::Node> node_;
   const storage::Store* store_ = nullptr;  // in node_
   std::uint64_t commits_ = 0;              // of the last life
