@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <array>
+#include "base/crypto/tls_session.h"
 #include "base/lifetime.h"
 #include "runtime/tls/stream_callbacks.h"
 
@@ -17,6 +18,16 @@ constexpr Duration kCostOfStep = 30us, kCostOfByte = 150ns;
 constexpr Duration kMaxStepCost = 20ms;
 // So much pause may be owed before it is taken.
 constexpr Duration kLobbyBurst = 2ms;
+
+bool is_partial_hello(ByteView bytes) {
+  constexpr std::size_t kHeaderBytes = 5;
+  if (!bytes.starts_with(crypto::kTlsHandshake) || bytes.size() >= kStepBytes) return false;
+  if (bytes.size() < kHeaderBytes) return true;
+  const auto byte = [bytes](std::size_t i) {
+    return std::size_t{static_cast<unsigned char>(bytes[i])};
+  };
+  return bytes.size() < kHeaderBytes + 256 * byte(3) + byte(4);
+}
 
 // One machine may have a whole /64 of IPv6.
 std::string host_of(const std::string& address) {
@@ -108,8 +119,10 @@ class Lobby::Stranger final : public Connection {
     if (!wire_) return;
     const bool may_read = is_reading_ && (!state_->is_stranger || state_->discards_input ||
                                           received_ < kMaxBytesBeforeLogin);
-    wire_->set_reading(may_read && waiting_.empty());
-    if (!may_read || waiting_.empty()) return;
+    // OpenSSL takes 70 kB for a handshake, so none begins before its first record is there.
+    const bool has_work = !waiting_.empty() && !(claim_ && is_partial_hello(waiting_));
+    wire_->set_reading(may_read && !has_work);
+    if (!may_read || !has_work) return;
     if (!state_->is_stranger) return lobby_->loop_.post(lifetime_.guard([this] { step(); }));
     lobby_->queue_.wait(received_ < kStepBytes * 2 ? host() : slow_lane(), id_);
     lobby_->schedule();
@@ -160,7 +173,7 @@ class Lobby::Stranger final : public Connection {
   std::unique_ptr<Connection> wire_;  // null: closed
   Claim claim_;                       // null: it was handed over
   StreamCallbacks callbacks_;
-  Bytes waiting_;  // at most one read of the socket
+  Bytes waiting_;  // about one read of the socket
   std::size_t received_ = 0, sent_ = 0;
   bool is_reading_ = true;
   Timer timer_;

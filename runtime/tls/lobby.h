@@ -1,7 +1,7 @@
 // Lobby: bounds what connections may cost until somebody has logged in on them. It lies below TLS
-// and knows no protocol. It hands their bytes on in small steps, measures how long each step takes,
-// and pauses in proportion. So handshakes, parsers and refusals together get a fixed share of the
-// loop, whatever is sent. A driver; loop thread only.
+// and knows no protocol above it. It hands their bytes on in small steps, measures how long each
+// step takes, and pauses in proportion. So handshakes, parsers and refusals together get a fixed
+// share of the loop, whatever is sent. A driver; loop thread only.
 #pragma once
 
 #include <functional>

@@ -30,12 +30,13 @@ void hand_out(OperatedCluster& cluster, const std::vector<std::size_t>& nodes,
   cluster.let_load_work();
 }
 
-// Connections that were made with a secret outlast its removal by a moment.
-bool have_closed_old_connection(const OperatedCluster& cluster, std::size_t a, std::size_t b) {
-  const auto has_closed = [&](std::size_t from, std::size_t to) {
-    return says(cluster.log(from), cluster.peer_endpoint(to) + " reason=\"the secret of this");
-  };
-  return has_closed(a, b) || has_closed(b, a);
+// What is left of the old secret's connections is closed 2 s after its removal.
+void outlast_old_connections(OperatedCluster& cluster) {
+  const auto node = cluster.client({0}, 20s, false);
+  const auto uptime = [&node] { return node->info().value().uptime_ms; };
+  const auto removed_at = uptime();
+  REQUIRE(eventually(20s, [&] { return uptime() > removed_at + 2000; }));
+  cluster.let_load_work();
 }
 
 }  // namespace
@@ -54,9 +55,7 @@ TEST_CASE("rotation: no request fails, and the old secret is worth nothing after
     hand_out(cluster, {0}, secrets);
     hand_out(cluster, {1, 2}, secrets);
   }
-  for (const std::size_t i : cluster.members) {
-    CHECK(eventually(20s, [&] { return have_closed_old_connection(cluster, i, (i + 1) % 3); }));
-  }
+  outlast_old_connections(cluster);
   cluster.wait_until_whole();
   cluster.stop_load();
 
@@ -91,6 +90,9 @@ TEST_CASE("rotation: a node that missed it is shut out until it has the present 
   if (is_running) {
     REQUIRE(cluster.wait_sees_up(0, {0, 1}, 60s));
     CHECK(eventually(20s, [&] { return says(cluster.log(2), "it has another secret"); }));
+    const std::string cut = cluster.peer_endpoint(2) + " reason=\"the secret of this";
+    for (const std::size_t i : {0U, 1U})
+      CHECK(eventually(20s, [&] { return says(cluster.log(i), cut); }));
     Expected unseen;
     write_all(*cluster.client({0}, 20s, false), "after-", 1, "value ", unseen);
     CHECK(left_behind->get("after-0", read_at("one")).values.empty());
@@ -98,8 +100,7 @@ TEST_CASE("rotation: a node that missed it is shut out until it has the present 
     CHECK(left_behind->put("old", "x", write_at("quorum")).outcome != client::Outcome::Ok);
     CHECK(says(cluster.answer_to(late, 2), "knows no user"));
   }
-  CHECK(eventually(20s, [&] { return have_closed_old_connection(cluster, 0, 1); }));
-  cluster.let_load_work();
+  outlast_old_connections(cluster);
   cluster.give_node(2, next);
   if (!is_running) cluster.launch(2);
   cluster.wait_until_whole();

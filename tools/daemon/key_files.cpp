@@ -62,8 +62,9 @@ void warn_if_open(const std::string& path, const Logger& log) {
   const auto status = status_of_file(path);
   if (!std::filesystem::is_regular_file(status)) return;
   if ((status.permissions() & (perms::others_read | perms::others_write)) == perms::none) return;
-  log.warn("security.file_open_to_others",
-           {{"file", path}, {"advice", "let only the user or the group of this node read it"}});
+  log.warn(
+      "security.file_open_to_others",
+      {{"file", path}, {"advice", "give it to the user or group of this node, and chmod o-rw"}});
 }
 
 }  // namespace
