@@ -132,7 +132,8 @@ TEST_CASE("install: the unit's credential secures a node, which also starts with
   const Installed installed;
   // With a path, systemd would not start the service while the file is missing.
   REQUIRE(unit_lines(installed, "LoadCredential").at(0) == "parley.secret:parley.secret");
-  const std::string parley = installed.file("bin/parley"), folder = installed.scratch();
+  const std::string parley = installed.file("bin/parley");
+  const std::string& folder = installed.scratch();
   const std::string secret = folder + "/parley.secret", name = "CREDENTIALS_DIRECTORY=";
   const auto prefix = local::fresh_prefix(1);
   REQUIRE(prefix.ok());
