@@ -200,7 +200,7 @@ TEST_CASE("console: a late answer about a key changes nothing that was chosen si
   // Answers about keys wait until they are let through, newest first.
   browser.value(
       "window.held = []; window.honest = window.fetch; window.fetch = (url, more) => "
-      "!url.startsWith('/api/v1/key') ? honest(url, more) : new Promise(go => "
+      "!url.includes('/api/v1/key') ? honest(url, more) : new Promise(go => "
       "held.push(() => honest(url).then(go))); true");
   const auto let_through = [&browser] {
     browser.value(
@@ -252,7 +252,7 @@ TEST_CASE("console: the page asks once at a time, and no rate is of two answers 
       "(async () => {"
       "  const honest = window.fetch; let open = 0, most = 0, all = 0;"
       "  window.fetch = async (url, more) => {"
-      "    if (!url.startsWith('/api/v1/cluster')) return honest(url, more);"
+      "    if (!url.includes('/api/v1/cluster')) return honest(url, more);"
       "    most = Math.max(most, ++open); ++all;"
       "    try { return await honest(url, more); } finally { --open; } };"
       "  await Promise.all([poll(), poll(), poll(), poll()]);"

@@ -72,7 +72,7 @@ client::ClientCore& Users::core(const Account* user, const SimProcess& at) {
   if (slot) return *slot;
   const auto login = [this, user] {
     client::ClientLogin out = scene_.security->operator_login();
-    if (user != nullptr) out.password = user->password;
+    if (user != nullptr) out = {out.tls, user->password};
     return out;
   };
   fake::Node& host = scene_.world.node(user == nullptr ? kUserAdminAddress : kAddress);
