@@ -26,6 +26,7 @@ const char* to_text(ErrorCode code) {
     case ErrorCode::StaleCopy: return "stale_copy";
     case ErrorCode::ClockSkew: return "clock_skew";
     case ErrorCode::Unauthenticated: return "unauthenticated";
+    case ErrorCode::Exists: return "exists";
     case ErrorCode::PermissionDenied: return "permission_denied";
   }
   return "internal";

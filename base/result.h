@@ -37,6 +37,7 @@ enum class ErrorCode : std::uint16_t {
   // Only between a client and its node:
   Unauthenticated = 22,   // there is no valid login; unchanged
   PermissionDenied = 23,  // the user lacks a right; unchanged
+  Exists = 24,            // the name is taken; unchanged
 };
 
 const char* to_text(ErrorCode code);

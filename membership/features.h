@@ -13,6 +13,7 @@ enum class Feature : std::uint8_t {
   // items that they do not know (base/items.h).
   Changes = 0,
   Expiry = 1,  // values expire, and tombstones are purged
+  Layout = 2,  // a majority agrees on the ring and the keyspaces (layout/layout.h)
 };
 
 using Features = std::uint16_t;
@@ -22,6 +23,7 @@ constexpr bool has_feature(Features features, Feature feature) {
 }
 
 // Of this version of Parley.
-inline constexpr Features kFeatures = 0b11;
+inline constexpr Features kFeatures = 0b111;
+inline constexpr Features kFeaturesBeforeLayout = 0b11;
 
 }  // namespace parley::membership

@@ -78,6 +78,12 @@ struct MembershipOptions : OptionGroup {
       "A node waits this long before it takes the place of a process that may still run or "
       "come back. This applies to a crashed node at a new address, to a copied data "
       "directory, and to an empty node at the address of a stopped member."};
+  DurationOption trash_time{
+      *this,
+      "trash_time",
+      24h,
+      {0s, 720h},
+      "A dropped keyspace can be brought back for this long. Then its data is erased."};
   DurationOption clock_off_most{
       *this,
       "max_clock_offset",

@@ -44,7 +44,7 @@ const Member* View::find_peer(const Endpoint& peer) const {
 
 const KeyspaceRecord* View::keyspace(std::string_view name) const {
   for (const KeyspaceRecord& record : keyspaces) {
-    if (record.name == name) return &record;
+    if (record.name == name && !record.is_dropped()) return &record;
   }
   return nullptr;
 }

@@ -82,7 +82,7 @@ enum class ConflictRule : std::uint8_t {
 const char* to_text(ConflictRule rule);  // "siblings", "lww"
 std::optional<ConflictRule> parse_conflict_rule(std::string_view text);
 
-// What all nodes must know of a keyspace. Each level is set for itself (held_keyspace.h).
+// What all nodes must know of a keyspace.
 struct KeyspaceRecord {
   KeyspaceId id;
   std::string name;
@@ -90,8 +90,28 @@ struct KeyspaceRecord {
   std::uint32_t replication_factor = 3;
   ConflictRule conflict_rule = ConflictRule::Siblings;
   LevelCode read_level = 1, write_level = 1;
+
+  // The rest has these values until the cluster has a layout.
+  std::uint32_t number = 1;  // names it on the disks, and is never used again
+  std::int64_t ttl_ms = 0;   // for puts that name no expiry; 0: none
+  KeyspaceId first_id = {};  // before its first truncation; nil: there was none
+  std::uint32_t earlier_factor = 0, later_factor = 0;  // 0: the factor is not changing
+  WallTime dropped_at = {};                            // 0: it is not in the trash
+  bool is_truncated = false;                           // a truncation put it there
   bool operator==(const KeyspaceRecord&) const = default;
+
+  bool is_dropped() const { return dropped_at.millis != 0; }
+  // Rights are given to this id, which a truncation keeps.
+  const KeyspaceId& rights_id() const { return first_id.is_nil() ? id : first_id; }
+  std::uint32_t factor_before() const {
+    return later_factor != 0 ? earlier_factor : replication_factor;
+  }
+  std::uint32_t factor_after() const {
+    return later_factor != 0 ? later_factor : replication_factor;
+  }
 };
+
+struct Layout;
 
 struct View {
   ClusterId cluster;
@@ -99,17 +119,23 @@ struct View {
   Bytes cluster_key;  // 32 secret bytes: authenticates causal contexts; never logged
   NodeId self;
   std::vector<Member> members;  // sorted by node id; self is one of them; none that has left
-  std::vector<KeyspaceRecord> keyspaces;
+  std::vector<KeyspaceRecord> keyspaces;  // those in the trash too
   std::shared_ptr<const ring::Ring> ring;
-  std::shared_ptr<const ring::Change> change;  // null: nobody joins or leaves
-  // After a crash this node would know this very ring. Kept up to date while somebody joins or
-  // leaves.
+  std::shared_ptr<const ring::Change> change;  // null: no key changes its owners
+  // After a crash this node would know this very ring. Without a layout it is kept up to date only
+  // during a change.
   bool ring_saved = false;
   std::uint64_t view_digest = 0;  // over the members' records and the keyspaces
+  // What the ring, the change and the keyspaces were made from. Null until all members can use one.
+  std::shared_ptr<const Layout> layout = nullptr;
+  bool layout_names_disk = false;   // it was chosen after this disk last forgot something
+  bool has_missed_changes = false;  // some member has (layout/layout.h)
+  bool redis_compat = false;
+  std::uint64_t epoch_tag = 0;  // see placement.h
 
   const Member* find(const NodeId& node) const;
   const Member* find_peer(const Endpoint& peer) const;
-  const KeyspaceRecord* keyspace(std::string_view name) const;
+  const KeyspaceRecord* keyspace(std::string_view name) const;  // none from the trash
   const KeyspaceRecord* keyspace(const KeyspaceId& id) const;
   // True for self, and for members that are up.
   bool is_up(const NodeId& node) const;

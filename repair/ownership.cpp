@@ -1,38 +1,39 @@
 #include "repair/ownership.h"
+#include "membership/placement.h"
 
 namespace parley::repair {
 
 const membership::KeyspaceRecord* keyspace_record(const membership::View& view,
                                                   storage::KeyspaceNumber keyspace) {
-  return keyspace == storage::kDefaultKeyspace ? view.keyspace("default") : nullptr;
+  const auto at = std::ranges::find(view.keyspaces, keyspace, &membership::KeyspaceRecord::number);
+  return at == view.keyspaces.end() ? nullptr : &*at;
 }
 
 std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& view,
                                                        const KeyspaceId& id) {
   const auto* record = view.keyspace(id);
-  if (record == nullptr || record->name != "default") return std::nullopt;
-  return storage::kDefaultKeyspace;
+  if (record == nullptr) return std::nullopt;
+  return record->number;
 }
 
 bool owns(const membership::View& view, storage::KeyspaceNumber keyspace, const NodeId& node,
           Token token) {
   const auto* record = keyspace_record(view, keyspace);
-  return record != nullptr && view.ring != nullptr &&
-         view.ring->owns(node, slot_of(token), record->replication_factor);
+  return record != nullptr && view.ring != nullptr && is_owner(view, *record, node, slot_of(token));
 }
 
 bool will_own(const membership::View& view, storage::KeyspaceNumber keyspace, const NodeId& node,
               Token token) {
   const auto* record = keyspace_record(view, keyspace);
   return record != nullptr && view.change != nullptr &&
-         view.change->will_own(node, slot_of(token), record->replication_factor);
+         view.change->will_own(node, slot_of(token), record->factor_after());
 }
 
 std::vector<NodeId> owners(const membership::View& view, storage::KeyspaceNumber keyspace,
                            Token token) {
   const auto* record = keyspace_record(view, keyspace);
   if (record == nullptr || view.ring == nullptr) return {};
-  return view.ring->preference_list(slot_of(token), record->replication_factor);
+  return owners_of(view, *record, slot_of(token)).nodes;
 }
 
 }  // namespace parley::repair

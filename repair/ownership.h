@@ -11,7 +11,7 @@
 
 namespace parley::repair {
 
-// Only `default` exists for now.
+// Also one in the trash, whose copies are kept like any others.
 const membership::KeyspaceRecord* keyspace_record(const membership::View& view,
                                                   storage::KeyspaceNumber keyspace);
 std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& view,

@@ -49,6 +49,7 @@ class RepairFloor final : public Repair {
   std::vector<SyncRow> status() const override { return anti_entropy_.status(); }
   Comparisons comparisons() const override { return anti_entropy_.comparisons(); }
   bool has_all() const override { return anti_entropy_.has_all(); }
+  const SlotIndex* slot_index() const override { return index_.is_complete() ? &index_ : nullptr; }
   Copied copied() const override {
     const auto view = world_.view();
     return view == nullptr ? Copied{} : repair::copied(*view, index_);

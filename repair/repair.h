@@ -7,14 +7,18 @@
 #include <optional>
 #include <vector>
 
+#include <map>
 #include "base/random.h"
 #include "base/result.h"
+#include "membership/layout/source.h"
 #include "repair/comparisons.h"
 #include "repair/copied.h"
 #include "repair/world.h"
 #include "replication/observers.h"
 
 namespace parley::repair {
+
+class SlotIndex;
 
 // Listens to the store (slot digests), to membership (targets that are back) and to replication
 // (stale replicas).
@@ -31,6 +35,13 @@ class Repair : public storage::RecordObserver,
   // Nobody is missing from them. Cheap, also in a large cluster.
   virtual bool has_all() const = 0;
   virtual Copied copied() const = 0;
+  // From whom this node has taken everything in this stage of the layout, and whether each of them
+  // was whole. With `hurry`, the others are compared soon.
+  virtual std::map<NodeId, membership::Source> sources(bool /*hurry*/) { return {}; }
+  // Whether records of this node are known to be damaged.
+  virtual bool has_damage() const { return false; }
+  // The digests of this node's slots. Null until they are complete.
+  virtual const SlotIndex* slot_index() const { return nullptr; }
   // `done` comes once, in a later turn, when no co-owner is missing from comparisons().
   virtual void when_compared(std::function<void()> done) = 0;
   // The same, and only comparisons count that begin after this.

@@ -81,6 +81,32 @@ std::shared_ptr<const Change> Change::find(std::span<const RingRecord> records,
   return change;
 }
 
+std::shared_ptr<const Change> Change::of_all(std::span<const RingRecord> records, bool is_made,
+                                             std::uint64_t id, const Build& build) {
+  auto change = std::make_shared<Change>();
+  change->kind_ = Kind::Factor;
+  change->made_ = is_made;
+  change->id_ = id;
+  std::vector<RingRecord> before(records.begin(), records.end()), after = before;
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    const RingRecord& record = records[i];
+    if (!record.moves()) continue;
+    if (change->is_of_factor() || (record.is_removed() && !change->is_removal())) {
+      change->node_ = record.node;
+      change->kind_ = record.comes()        ? Kind::Join
+                      : record.shifts()     ? Kind::Shift
+                      : record.is_removed() ? Kind::Removal
+                                            : Kind::Leave;
+    }
+    if (record.shifts()) (is_made ? before : after)[i].swap_stand();
+    before[i].status = record.comes() ? RingStatus::Left : RingStatus::Normal;
+    after[i].status = record.goes() ? RingStatus::Left : RingStatus::Normal;
+  }
+  change->before_ = {build(before)};
+  change->after_ = build(after);
+  return change;
+}
+
 bool Change::gains(const NodeId& node, Slot slot, std::size_t count) const {
   return after_->owns(node, slot, count) &&
          !std::all_of(before_.begin(), before_.end(),

@@ -1,10 +1,6 @@
-// Change: one node joins the ring, leaves it or shifts on it, and what that means for everybody's
-// data. Pure.
-//
-// The ring is the earlier one while the nodes that gain slots copy their data, and then the later
-// one. Whoever gained a slot counts for it once the change is over: until then the nodes that own
-// it under both rings are enough, since any majority of the earlier owners has one of them, and so
-// has any majority of the later ones (docs/decisions/0019-a-joiner-owns-before-it-counts.md).
+// Change: nodes join the ring, leave it or shift on it, and what that means for everybody's data.
+// The ring is the earlier one while the nodes that gain slots copy their data, and the later one in
+// the hand-over. Pure.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +24,13 @@ class Change {
                                             const std::function<std::uint64_t(const NodeId&)>& life,
                                             const Build& build = Ring::build);
 
+  // The change of a layout, in which any number of nodes move; none if only a factor changes.
+  // Its kind and node() are those of a lost node if there is one, and else of the first that moves.
+  static std::shared_ptr<const Change> of_all(std::span<const RingRecord> records, bool is_made,
+                                              std::uint64_t id, const Build& build = Ring::build);
+
   const NodeId& node() const { return node_; }
+  bool is_of_factor() const { return kind_ == Kind::Factor; }
   bool is_leave() const { return kind_ == Kind::Leave || is_removal(); }
   // A leave of a node that is lost: nothing can be had from it.
   bool is_removal() const { return kind_ == Kind::Removal; }
@@ -56,7 +58,7 @@ class Change {
   SlotSet common_slots(const NodeId& a, const NodeId& b, std::size_t count) const;
 
  private:
-  enum class Kind : std::uint8_t { Join, Leave, Removal, Shift };
+  enum class Kind : std::uint8_t { Join, Leave, Removal, Shift, Factor };
 
   NodeId node_;
   Kind kind_ = Kind::Join;

@@ -278,6 +278,8 @@ Status WiredNode::build_floors() {
   start.vnodes = config_.vnodes;
   start.conflict_rule = config_.conflict_rule;
   start.ended_well = identity_.ended_well;
+  start.features = config_.features;
+  start.redis_compat = config_.redis_compat;
   start.settled = identity_.settled;
   start.has_records = [this] {
     return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;

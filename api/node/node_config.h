@@ -53,6 +53,9 @@ struct NodeConfig {
   // Of the keyspace `default`, if this node founds the cluster; else what the founder said holds.
   std::optional<membership::ConflictRule> conflict_rule;
   std::string rack = "default", dc = "default";
+  bool redis_compat = false;  // of the cluster, if this node founds it
+  membership::Features features =
+      membership::kFeatures;  // with fewer it acts as an earlier version
   std::uint64_t vnodes = 64;
   bool allow_faults = false, insecure = false;
   std::string secret_file, tls_cert, tls_key;

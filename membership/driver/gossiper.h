@@ -62,6 +62,8 @@ struct GossiperStart {
   // it is clear which of the two is the old one this process may be killed, and the next would
   // begin above both.
   std::function<void(Generation later)> in_doubt = nullptr;
+  Features features = kFeatures;  // that this node tells the others of
+  bool redis_compat = false;      // --redis-compat, if this node founds the cluster
 };
 
 // One row of `parley gossip`.
@@ -85,6 +87,8 @@ struct Refusal {
   NodeId becomes = {};
 };
 
+class LayoutProposer;
+
 class Gossiper {
  public:
   virtual ~Gossiper() = default;
@@ -102,6 +106,9 @@ class Gossiper {
   // False for a moment while another node's join is being agreed: writes are then refused as
   // overloaded with a retry time.
   virtual bool accepts_writes() const = 0;
+  // Null if this one knows no layouts.
+  virtual LayoutProposer* layouts() { return nullptr; }
+
   virtual void observe(MembershipObserver* observer) = 0;  // any number; before start()
   virtual std::vector<GossipRow> gossip() const = 0;
   // Of those that have asked this member lately; others may know more.

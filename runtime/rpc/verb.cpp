@@ -12,6 +12,10 @@ const char* to_text(Verb verb) {
     case Verb::MemberSync: return "member_sync";
     case Verb::TcpProbe: return "tcp_probe";
     case Verb::KeyspaceSet: return "keyspace_set";
+    case Verb::LayoutVote: return "layout_vote";
+    case Verb::LayoutLearn: return "layout_learn";
+    case Verb::PeerProgress: return "peer_progress";
+    case Verb::PeerSlotSums: return "peer_slot_sums";
     case Verb::CoordinatePut: return "coordinate_put";
     case Verb::StoreCopy: return "store_copy";
     case Verb::ReadCopy: return "read_copy";

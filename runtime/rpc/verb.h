@@ -18,6 +18,8 @@ enum class Verb : std::uint16_t {
   MemberSync = 19,   // exchange what the two views lack
   TcpProbe = 20,     // a probe when datagrams may be what is broken
   KeyspaceSet = 21,  // store a newer keyspace record durably
+  LayoutVote = 22,   // either phase of Paxos for the next layout
+  LayoutLearn = 23,  // store a layout that was chosen
   // replication
   CoordinatePut = 32,     // pass a client's write to a replica, once
   StoreCopy = 33,         // merge a whole version set into a replica
@@ -46,6 +48,10 @@ enum class Verb : std::uint16_t {
   PeerRingHistory = 73,   // the rings that it has seen
   // api/server/user_service
   PeerUsers = 74,  // exchange users and revocations
+  // api/node/changes
+  PeerProgress = 75,  // from whom it has copied in this step of a change
+  // api/server/slot_sums
+  PeerSlotSums = 76,  // digests of its slots, for a backup
 };
 
 // Whether the request or its answer speaks of a replica's records.

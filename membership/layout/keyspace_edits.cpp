@@ -1,0 +1,190 @@
+#include "membership/layout/keyspace_edits.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "membership/layout/ring_edits.h"
+
+namespace parley::membership {
+namespace {
+
+constexpr std::size_t kMaxNameBytes = 48;
+constexpr LevelCode kNumberBase = 16;
+
+std::string in_quotes(std::string_view name) { return "'" + key_text(name.substr(0, 64)) + "'"; }
+Error not_found(std::string_view name) {
+  return {ErrorCode::NotFound, "there is no keyspace " + in_quotes(name)};
+}
+Error not_in_trash(std::string_view name) {
+  return {ErrorCode::NotFound, "the trash has no keyspace " + in_quotes(name)};
+}
+
+KeyspaceRecord* find_live(Layout& layout, std::string_view name) {
+  return const_cast<KeyspaceRecord*>(find_keyspace(layout, name));
+}
+
+std::size_t trash_size(const Layout& layout) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(layout.keyspaces, &KeyspaceRecord::is_dropped));
+}
+
+Status check_new_name(const Layout& layout, std::string_view name) {
+  if (name.empty() || name.size() > kMaxNameBytes ||
+      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-") != std::string_view::npos) {
+    return invalid("a keyspace is named by 1 to " + std::to_string(kMaxNameBytes) +
+                   " lower-case letters, digits, '-' or '_', not " + in_quotes(name));
+  }
+  if (name == "status" || name == "system")
+    return invalid("the name " + in_quotes(name) + " is reserved: choose another one");
+  if (layout.keyspaces.size() - trash_size(layout) >= kMaxKeyspaces) {
+    return invalid("a cluster has at most " + std::to_string(kMaxKeyspaces) +
+                   " keyspaces: drop one first");
+  }
+  return Done{};
+}
+
+// All but the factor and the conflict rule.
+Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings) {
+  const std::uint32_t factor = settings.factor.value_or(keyspace.factor_after());
+  if (factor < 1 || factor > kMaxFactor) {
+    return invalid("the replication factor is 1 to " + std::to_string(kMaxFactor) + ", not " +
+                   std::to_string(factor));
+  }
+  keyspace.read_level = settings.read_level.value_or(keyspace.read_level);
+  keyspace.write_level = settings.write_level.value_or(keyspace.write_level);
+  keyspace.ttl_ms = settings.ttl_ms.value_or(keyspace.ttl_ms);
+  ++keyspace.version;
+  if (keyspace.ttl_ms < 0) return invalid("a time to live cannot be negative");
+  const std::uint32_t level = std::max(keyspace.read_level, keyspace.write_level);
+  const std::uint32_t copies = std::min(factor, keyspace.factor_before());
+  if (level <= kNumberBase + copies) return Done{};
+  return invalid("the default level " + std::to_string(level - kNumberBase) +
+                 " is above the replication factor " + std::to_string(copies));
+}
+
+// Leftovers of truncations give way, the oldest first.
+bool make_room_in_trash(Layout& layout) {
+  if (trash_size(layout) <= kMaxTrash) return true;
+  const auto oldest = std::ranges::min_element(layout.keyspaces, {}, [](const KeyspaceRecord& one) {
+    return std::pair(!one.is_truncated, one.dropped_at.millis);
+  });
+  if (!oldest->is_truncated) return false;
+  layout.keyspaces.erase(oldest);
+  return true;
+}
+
+}  // namespace
+
+const KeyspaceRecord* find_keyspace(const Layout& layout, std::string_view name) {
+  const auto at = std::ranges::find_if(
+      layout.keyspaces, [name](const auto& one) { return one.name == name && !one.is_dropped(); });
+  return at == layout.keyspaces.end() ? nullptr : &*at;
+}
+
+Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId& id,
+                       const KeyspaceSettings& settings) {
+  KeyspaceRecord made;
+  made.id = id;
+  made.name = name;
+  made.replication_factor = settings.factor.value_or(made.replication_factor);
+  made.conflict_rule = settings.conflict_rule.value_or(made.conflict_rule);
+  if (Status valid = apply_settings(made, settings); !valid) return valid;
+  if (const KeyspaceRecord* there = find_keyspace(layout, name)) {
+    const auto settings_of = [](const KeyspaceRecord& one) {
+      return std::tuple(one.factor_after(), one.conflict_rule, one.read_level, one.write_level,
+                        one.ttl_ms);
+    };
+    if (settings_of(*there) == settings_of(made)) return Done{};
+    return Error{ErrorCode::Exists,
+                 "the keyspace " + in_quotes(name) +
+                     " exists with other settings: parley keyspace list shows them"};
+  }
+  if (Status free = check_new_name(layout, name); !free) return free;
+  made.number = layout.next_keyspace_number++;
+  layout.keyspaces.push_back(std::move(made));
+  return Done{};
+}
+
+Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSettings& settings) {
+  KeyspaceRecord* keyspace = find_live(layout, name);
+  if (keyspace == nullptr) return not_found(name);
+  if (settings.conflict_rule.value_or(keyspace->conflict_rule) != keyspace->conflict_rule) {
+    return invalid(
+        "the conflict rule of a keyspace cannot change: create another keyspace, and import the "
+        "keys");
+  }
+  if (Status valid = apply_settings(*keyspace, settings); !valid) return valid;
+  if (!settings.factor || *settings.factor == keyspace->factor_after()) return Done{};
+  if (keyspace->later_factor == 0) {
+    if (Status idle = check_no_change(layout); !idle) return idle;
+  }
+  step_back(layout);
+  const bool aborts = *settings.factor == keyspace->replication_factor;
+  keyspace->earlier_factor = aborts ? 0 : keyspace->replication_factor;
+  keyspace->later_factor = aborts ? 0 : *settings.factor;
+  return Done{};
+}
+
+Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId& id,
+                         WallTime now) {
+  std::erase_if(layout.keyspaces,
+                [name](const auto& one) { return one.is_truncated && one.name == name; });
+  KeyspaceRecord* keyspace = find_live(layout, name);
+  if (keyspace == nullptr) return not_found(name);
+  KeyspaceRecord old = *keyspace;
+  old.dropped_at = now;
+  old.is_truncated = true;
+  // If it comes back, it must not share the rights of the keyspace that goes on.
+  old.first_id = id;
+  std::ranges::reverse(old.first_id.octets);
+  keyspace->first_id = keyspace->rights_id();
+  keyspace->id = id;
+  keyspace->number = layout.next_keyspace_number++;
+  layout.keyspaces.push_back(std::move(old));
+  make_room_in_trash(layout);
+  return Done{};
+}
+
+Status drop_keyspace(Layout& layout, std::string_view name, WallTime now) {
+  if (name == "default") return invalid("the keyspace 'default' cannot be dropped: truncate it");
+  KeyspaceRecord* keyspace = find_live(layout, name);
+  if (keyspace == nullptr) return not_found(name);
+  keyspace->dropped_at = now;
+  if (make_room_in_trash(layout)) return Done{};
+  return Error{ErrorCode::Refused, "the trash holds " + std::to_string(kMaxTrash) +
+                                       " keyspaces: make room with parley keyspace erase"};
+}
+
+Status undrop_keyspace(Layout& layout, std::string_view name, const std::string& new_name) {
+  KeyspaceRecord* newest = nullptr;
+  for (KeyspaceRecord& one : layout.keyspaces) {
+    if (one.name == name && one.is_dropped() && (newest == nullptr || one.number > newest->number))
+      newest = &one;
+  }
+  if (newest == nullptr) return not_in_trash(name);
+  if (find_keyspace(layout, new_name) != nullptr) {
+    return Error{ErrorCode::Exists,
+                 "a keyspace " + in_quotes(new_name) + " exists: give another name with --as"};
+  }
+  if (Status free = check_new_name(layout, new_name); !free) return free;
+  newest->name = new_name;
+  newest->dropped_at = {};
+  newest->is_truncated = false;
+  return Done{};
+}
+
+Status erase_keyspace(Layout& layout, std::string_view name) {
+  const auto is_meant = [name](const auto& one) { return one.is_dropped() && one.name == name; };
+  return std::erase_if(layout.keyspaces, is_meant) > 0 ? Status(Done{}) : not_in_trash(name);
+}
+
+void erase_dropped_before(Layout& layout, WallTime time) {
+  std::erase_if(layout.keyspaces,
+                [time](const auto& one) { return one.is_dropped() && one.dropped_at < time; });
+}
+
+std::string redis_keyspace(unsigned database) {
+  return database == 0 ? "default" : "db" + std::to_string(database);
+}
+
+}  // namespace parley::membership

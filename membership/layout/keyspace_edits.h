@@ -1,0 +1,50 @@
+// What operators do to keyspaces, as edits of a layout (layout.h). Pure. After an error the layout
+// is to be thrown away.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "membership/layout/layout.h"
+
+namespace parley::membership {
+
+inline constexpr std::uint32_t kMaxFactor = 7;
+inline constexpr std::size_t kMaxKeyspaces = 64;
+inline constexpr std::size_t kMaxTrash = 32;
+inline constexpr unsigned kRedisDatabases = 16;
+
+// What is not named has its default in a new keyspace, and stays as it is in an altered one.
+struct KeyspaceSettings {
+  std::optional<std::uint32_t> factor = {};
+  std::optional<ConflictRule> conflict_rule = {};
+  std::optional<LevelCode> read_level = {}, write_level = {};
+  std::optional<std::int64_t> ttl_ms = {};
+};
+
+// None from the trash.
+const KeyspaceRecord* find_keyspace(const Layout& layout, std::string_view name);
+
+// `id` is a fresh one. It is ok, and changes nothing, if the keyspace exists with these settings.
+// Errors: InvalidArgument, Exists.
+Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId& id,
+                       const KeyspaceSettings& settings);
+// Another factor begins a change, and the earlier one aborts it. Errors: InvalidArgument, NotFound,
+// NotReady (another change is under way).
+Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSettings& settings);
+// The name gets the fresh `id`. The data stays in the trash until the next truncation, or until a
+// dropped keyspace needs its place.
+Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId& id, WallTime now);
+// Errors: NotFound, InvalidArgument (it is `default`), Refused (the trash is full).
+Status drop_keyspace(Layout& layout, std::string_view name, WallTime now);
+// Takes the newest of that name out of the trash, and calls it `new_name`.
+Status undrop_keyspace(Layout& layout, std::string_view name, const std::string& new_name);
+// Erases all of that name that are in the trash.
+Status erase_keyspace(Layout& layout, std::string_view name);
+void erase_dropped_before(Layout& layout, WallTime time);
+
+// "default" for 0, "db1" for 1.
+std::string redis_keyspace(unsigned database);
+
+}  // namespace parley::membership

@@ -1,0 +1,191 @@
+#include "membership/layout/ring_edits.h"
+
+#include <algorithm>
+#include <array>
+
+#include "membership/topology/removal.h"
+
+namespace parley::membership {
+namespace {
+
+using ring::RingRecord;
+using ring::RingStatus;
+
+constexpr std::uint32_t kSeriesGap = 1024;
+
+struct Statuses {
+  RingStatus copying, hand_over, end;
+};
+constexpr std::array<Statuses, 4> kSteps = {{
+    {RingStatus::Joining, RingStatus::Entering, RingStatus::Normal},
+    {RingStatus::Leaving, RingStatus::Emptying, RingStatus::Left},
+    {RingStatus::Removing, RingStatus::Dropped, RingStatus::Removed},
+    {RingStatus::Shifting, RingStatus::Shifted, RingStatus::Normal},
+}};
+
+void set_status(LayoutMember& member, RingStatus status) {
+  RingRecord& ring = member.record.ring;
+  ring.status = status;
+  ++ring.version;
+  if (!ring.shifts()) ring.way.clear();
+  member.has_joined = member.has_joined || status == RingStatus::Normal;
+  member.is_lost = member.is_lost && ring.is_removed();
+  if (!ring.has_left()) return;
+  ring.slots.clear();
+  member.missed = {};
+}
+
+void take_step(Layout& layout, RingStatus Statuses::*from, RingStatus Statuses::*to) {
+  for (LayoutMember& member : layout.members) {
+    const auto* step = std::ranges::find(kSteps, member.record.ring.status, from);
+    if (step == kSteps.end()) continue;
+    set_status(member, step->*to);
+    if (member.record.ring.shifts()) member.record.ring.swap_stand();
+  }
+  layout.hands_over = to == &Statuses::hand_over;
+  for (KeyspaceRecord& keyspace : layout.keyspaces) {
+    keyspace.replication_factor =
+        to == &Statuses::copying ? keyspace.factor_before() : keyspace.factor_after();
+  }
+}
+
+Status check_changes(const Layout& layout, bool joins_pass) {
+  const auto busy = [](const std::string& what) {
+    return Error{
+        ErrorCode::NotReady,
+        what + " at the moment, and one change is made at a time (see parley topology status)",
+        1000};
+  };
+  for (const LayoutMember& member : layout.members) {
+    const RingRecord& ring = member.record.ring;
+    if (!ring.moves() || (joins_pass && ring.status == RingStatus::Joining)) continue;
+    const char* what = ring.comes() ? " joins" : ring.shifts() ? " takes another place" : " leaves";
+    return busy("the node at " + to_text(member.record.peer()) + what);
+  }
+  for (const KeyspaceRecord& keyspace : layout.keyspaces) {
+    if (keyspace.later_factor != 0)
+      return busy("the keyspace '" + keyspace.name + "' changes its factor");
+  }
+  return Done{};
+}
+
+Error no_member() { return {ErrorCode::NotFound, "that node is no member"}; }
+
+bool somebody_stays(const Layout& layout) {
+  return std::ranges::any_of(layout.members, [](const LayoutMember& member) {
+    const RingRecord& ring = member.record.ring;
+    return ring.owns() && !ring.goes() && !ring.slots.empty();
+  });
+}
+
+}  // namespace
+
+Status check_no_change(const Layout& layout) { return check_changes(layout, false); }
+Status check_may_join(const Layout& layout) { return check_changes(layout, true); }
+
+Status begin_join(Layout& layout, const Applicant& applicant) {
+  const NodeId& node = applicant.record.node;
+  if (layout.find(node) != nullptr) return Done{};
+  if (Status free = check_may_join(layout); !free) return free;
+  auto records = layout.ring_records();
+  for (RingRecord& record : records) {
+    if (record.comes()) record.status = RingStatus::Normal;
+  }
+  const auto later = ring::Ring::build(records);
+  const std::string& rack = applicant.record.rack;
+  LayoutMember member{applicant.record, applicant.disk, false};
+  member.record.ring = {node,
+                        1,
+                        RingStatus::Joining,
+                        rack,
+                        ring::allocate_slots(*later, node, applicant.vnodes, rack),
+                        later->spreads()};
+  if (member.record.ring.slots.empty())
+    return Error{ErrorCode::Refused, "the ring has no free slot: lower the weights first"};
+  const auto at = std::ranges::lower_bound(layout.members, node, {},
+                                           [](const auto& one) { return one.record.node; });
+  layout.members.insert(at, std::move(member));
+  return Done{};
+}
+
+Status begin_leave(Layout& layout, const NodeId& node) {
+  LayoutMember* member = layout.find(node);
+  if (member == nullptr) return no_member();
+  const RingRecord& ring = member->record.ring;
+  if (ring.has_left() || (ring.goes() && !ring.is_removed())) return Done{};
+  if (ring.comes()) return abort_change(layout, node);
+  if (Status idle = check_no_change(layout); !idle) return idle;
+  set_status(*member, RingStatus::Leaving);
+  if (!somebody_stays(layout)) return Error{ErrorCode::Refused, "it is the only node"};
+  return Done{};
+}
+
+Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wish) {
+  LayoutMember* member = layout.find(node);
+  if (member == nullptr || member->record.ring.has_left()) return no_member();
+  RingRecord& ring = member->record.ring;
+  if (ring::has_wish(ring, wish)) return Done{};
+  if (!wish.rack.empty() && !ring.spreads) return Error{ErrorCode::Refused, kRacksDoNotCount};
+  if (Status idle = check_no_change(layout); !idle) return idle;
+  if (std::ranges::count_if(layout.members, &LayoutMember::votes) < 2)
+    return Error{ErrorCode::Refused, "it is the only node"};
+  ring.way = {ring::plan_shift(layout.ring_records(), node, wish, 1).back()};
+  set_status(*member, RingStatus::Shifting);
+  return Done{};
+}
+
+Status begin_removal(Layout& layout, const std::vector<NodeId>& lost) {
+  for (const NodeId& node : lost) {
+    LayoutMember* member = layout.find(node);
+    if (member == nullptr) return no_member();
+    if (member->record.ring.is_removed() || member->record.ring.has_left()) continue;
+    step_back(layout);
+    set_status(*member, member->has_joined ? RingStatus::Removing : RingStatus::Removed);
+  }
+  // A leaver stays if there is nobody else.
+  for (LayoutMember& member : layout.members) {
+    if (member.record.ring.status == RingStatus::Leaving && !somebody_stays(layout))
+      set_status(member, RingStatus::Normal);
+  }
+  if (somebody_stays(layout)) return Done{};
+  return Error{ErrorCode::Refused,
+               "no other node has keys, so all data would be gone: replace it instead"};
+}
+
+Status abort_change(Layout& layout, const NodeId& node) {
+  LayoutMember* member = layout.find(node);
+  if (member == nullptr) return no_member();
+  if (member->record.ring.has_left()) {
+    return Error{ErrorCode::Refused,
+                 "it is too late for " + member->record.address + ": the others own its data"};
+  }
+  if (!member->record.ring.moves()) return Done{};
+  step_back(layout);
+  set_status(*member, member->has_joined ? RingStatus::Normal : RingStatus::Left);
+  return Done{};
+}
+
+void hand_over(Layout& layout) { take_step(layout, &Statuses::copying, &Statuses::hand_over); }
+void step_back(Layout& layout) { take_step(layout, &Statuses::hand_over, &Statuses::copying); }
+
+void end_change(Layout& layout, const std::map<NodeId, Missed>& missed) {
+  for (const auto& [node, more] : missed) {
+    Missed& all = layout.find(node)->missed;
+    for (const auto& [first, last] : more.gained.ranges()) all.gained.add(first, last);
+    for (const auto& [first, last] : more.lost.ranges()) all.lost.add(first, last);
+  }
+  take_step(layout, &Statuses::hand_over, &Statuses::end);
+  for (KeyspaceRecord& keyspace : layout.keyspaces)
+    keyspace.earlier_factor = keyspace.later_factor = 0;
+}
+
+void begin_series(Layout& layout, const std::vector<NodeId>& lost) {
+  ++layout.version.series;
+  layout.epoch += kSeriesGap;
+  layout.next_keyspace_number += kSeriesGap;
+  for (const NodeId& node : lost) {
+    if (LayoutMember* member = layout.find(node)) member->is_lost = true;
+  }
+}
+
+}  // namespace parley::membership

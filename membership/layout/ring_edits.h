@@ -1,0 +1,47 @@
+// The steps of a change, as edits of a layout (layout.h). Pure.
+//
+//   copying     The earlier owners serve. The later ones copy their data.
+//   hand-over   Requests need their level among both. The later ones fetch what came meanwhile.
+//   end         The later owners serve (change_progress.h says when).
+//
+// The earlier owners have every write until the end, so every change can step back or be aborted.
+// One change is under way at a time. It may name several joiners, and lost nodes can always be
+// added to it, since it may be waiting for them.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "membership/layout/layout.h"
+#include "ring/shift.h"
+
+namespace parley::membership {
+
+struct Applicant {
+  NodeRecord record;
+  std::uint32_t vnodes = 0;
+  std::uint64_t disk = 0;
+  bool operator==(const Applicant&) const = default;
+};
+
+// NotReady, with what is under way.
+Status check_no_change(const Layout& layout);
+Status check_may_join(const Layout& layout);
+
+// Each is ok, and changes nothing, if it was done before. Errors: NotReady, Refused, NotFound.
+Status begin_join(Layout& layout, const Applicant& applicant);
+Status begin_leave(Layout& layout, const NodeId& node);
+Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wish);
+Status begin_removal(Layout& layout, const std::vector<NodeId>& lost);
+// The node stays as it was before the change; a joiner is out.
+Status abort_change(Layout& layout, const NodeId& node);
+
+void hand_over(Layout& layout);
+void step_back(Layout& layout);
+void end_change(Layout& layout, const std::map<NodeId, Missed>& missed);
+
+// For a layout that the survivors choose without a majority. It outranks all that the lost voters
+// may have chosen, and uses none of their numbers again.
+void begin_series(Layout& layout, const std::vector<NodeId>& lost);
+
+}  // namespace parley::membership

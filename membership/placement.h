@@ -1,0 +1,50 @@
+// Who owns a slot of a keyspace. Requests and repair ask here, and not the ring. Pure.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "membership/view.h"
+
+namespace parley::membership {
+
+using OwnerMask = std::uint32_t;  // a bit for each place in a list of owners
+
+struct Owners {
+  // In preference order. In a hand-over those follow that give the slot up.
+  std::vector<NodeId> nodes;
+  OwnerMask earlier = 0, later = 0;  // equal unless the slot is being handed over
+  bool is_handed_over() const { return earlier != later; }
+};
+
+// Requests count among earlier and later owners.
+inline bool hands_over(const View& view) {
+  return view.layout != nullptr && view.change != nullptr && view.change->is_made();
+}
+
+Owners owners_of(const View& view, const KeyspaceRecord& keyspace, Slot slot);
+bool is_owner(const View& view, const KeyspaceRecord& keyspace, const NodeId& node, Slot slot);
+SlotSet owned_slots(const View& view, const KeyspaceRecord& keyspace, const NodeId& node);
+// With those that it copies for the change under way.
+SlotSet held_slots(const View& view, const KeyspaceRecord& keyspace, const NodeId& node);
+
+// The node gained the slot while it was away, and has not fetched it yet.
+bool lacks_slot(const View& view, const NodeId& node, Slot slot);
+// A member that gained or lost the slot while it was away, and has not caught up.
+const Member* who_missed(const View& view, Slot slot);
+
+// Travels with each request. Equal tags mean equal owners. It is the digest of the ring until the
+// first hand-over of a layout, and names the layout's epoch from then on.
+inline std::uint64_t placement_tag(const View& view) {
+  return view.epoch_tag != 0 ? view.epoch_tag : view.ring->digest();
+}
+std::uint64_t epoch_tag(const Layout& layout, const ring::Ring& ring);
+// May a replica take a request that was planned for these owners under another tag than its own?
+// Equal owners are not enough: the slot may have been with others in between.
+bool is_same_placement(const View& view, const KeyspaceRecord& keyspace, Slot slot,
+                       std::uint64_t tag, const std::vector<NodeId>& planned);
+
+// Changes whenever what a node has taken from the others may not be all that it needs.
+std::uint64_t stage_of(const View& view);
+
+}  // namespace parley::membership
