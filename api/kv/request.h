@@ -26,8 +26,9 @@ struct Options {
   std::optional<Duration> timeout = {};
   storage::Durability durability = storage::Durability::Fsync;
   bool trace = false;
-  bool others_left = false;  // the client will ask another node if this one refuses
-  bool takes_hints = true;   // its answer can say that a value comes from a hint
+  bool others_left = false;          // the client will ask another node if this one refuses
+  bool takes_hints = true;           // its answer can say that a value comes from a hint
+  bool ignores_default_ttl = false;  // a put without an expiry stays, whatever its keyspace says
 };
 
 // For protocols in which 0 means the default.
