@@ -159,6 +159,7 @@ enum ErrorCode {
   clockSkew @21;         # the node cannot rely on its clock (last writer wins, or expiry)
   unauthenticated @22;   # there is no login, or its password is not valid on this node
   permissionDenied @23;  # + the user lacks the right
+  exists @24;            # + the name is taken
 }
 
 struct Failure {
@@ -280,6 +281,9 @@ struct WriteOptions {
   # Features that this call requires, one bit each. None is defined yet, so send 0. A node that does
   # not know one of the bits answers `unsupported`, and does nothing.
   needs @6 :UInt8;
+  # A put whose expiry is absent or `never` gets the keyspace's KeyspaceInfo.ttlMs, unless this is
+  # set. Then its value stays for ever.
+  ignoresDefaultTtl @7 :Bool;
 }
 
 # As in WriteOptions.
@@ -388,7 +392,9 @@ struct Topology {
 
 interface Admin {
   # All nodes, as the node asked sees them. What each one holds comes from the nodes themselves.
-  status @0 (timeoutMs :UInt32) -> (status :ClusterStatus, failure :Failure) $right(observe);
+  # The shares in `owns` are those of the keyspace, or of "default" if none is named.
+  status @0 (timeoutMs :UInt32, keyspace :Text) -> (status :ClusterStatus, failure :Failure)
+      $right(observe);
   ring @1 () -> (ring :RingInfo, failure :Failure) $right(observe);
   # About the node asked.
   info @2 () -> (info :NodeInfo, failure :Failure) $right(observe);
@@ -443,8 +449,8 @@ interface Admin {
   # one value each, and not the same one, appears once repair has made them equal.
   conflicts @16 (keyspace :Text, after :Data, limit :UInt32, timeoutMs :UInt32)
       -> (rows :List(ConflictRow), next :Data, failure :Failure, noAnswer :List(Text)) $right(read);
-  # Plans, begins or takes back a change of the ring; RingOrder.word says which. Only one node can
-  # change at a time. Any node may be asked, and an order may be repeated. To follow a change, send
+  # Plans, begins or takes back a change of the ring; RingOrder.word says which. One change is made
+  # at a time. Any node may be asked, and an order may be repeated. To follow a change, send
   # `tell` again and again (`tellRemoval` for lost nodes): notFound means that the node is no member
   # any more. Do not ask the node that leaves, as its process ends soon after.
   changeRing @17 (order :RingOrder, timeoutMs :UInt32) -> (plan :RingPlan, failure :Failure)
@@ -473,6 +479,35 @@ interface Admin {
       $right(admin);
   # The secrets of each member. There are no rows if the node asked has none.
   security @24 (timeoutMs :UInt32) -> (rows :List(NodeSecurity), failure :Failure) $right(observe);
+
+  # All keyspaces, as the node asked knows them.
+  keyspaces @25 () -> (list :KeyspaceList, failure :Failure) $right(observe);
+  # The next seven calls need a majority of the members, and are `unavailable` without one.
+  # `unsupported` names a member that has to be upgraded first. After `unknown` the change may still
+  # take effect: look at keyspaces() before you repeat a truncation, a drop, an undrop or an erasure.
+  #
+  # A name has 1 to 48 of the characters a-z, 0-9, - and _, and is neither "status" nor "system". If
+  # it is taken, the call is ok for equal settings, and `exists` for others.
+  createKeyspace @26 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+  # Another factor begins a change, which ringChange() follows, and which has ended when
+  # KeyspaceInfo.laterFactor is 0. Asking for the earlier factor aborts it. `notReady`: another
+  # change is under way. The conflict rule cannot be altered.
+  alterKeyspace @27 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+  # Empties the keyspace, and gives it a new id. Its settings and its users' rights stay. The data is
+  # in the trash, until the next truncation at most.
+  truncateKeyspace @28 (name :Text, timeoutMs :UInt32)
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+  # Moves the keyspace to the trash, from where it is erased after a day. `refused`: that is full.
+  dropKeyspace @29 (name :Text, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
+  # Takes the newest keyspace of that name out of the trash. It keeps its name if `newName` is empty.
+  undropKeyspace @30 (name :Text, newName :Text, timeoutMs :UInt32)
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+  # Erases all keyspaces of that name that are in the trash.
+  eraseKeyspace @31 (name :Text, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
+  # See KeyspaceList.redisCompat.
+  setRedisCompat @32 (enabled :Bool, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
 }
 
 struct User {
@@ -505,8 +540,8 @@ struct RingOrder {
 
   enum Word {
     tell @0;                   # Change nothing, and only tell what leaving means and how far it is.
-    leave @1;                  # Begin. It is unavailable or notReady if some other node does not
-                               # serve, joins or leaves at the moment, and then nothing has begun.
+    leave @1;                  # Begin. It is unavailable or notReady if too few nodes are up or
+                               # another change is under way, and then nothing has begun.
     stay @2;                   # Do not leave after all. Refused once the others have all its data.
     # The next three concern lost nodes, which the others remove. `tellRemoval` and `remove` are
     # refused while a named node is up. One that comes back before the others own its data stays.
@@ -543,11 +578,23 @@ struct RingPlan {
   obstacle @13 :Text;          # why it cannot begin, as far as can be told before; empty: nothing
   racks @14 :UInt32;           # how many racks have nodes that own keys, before the change
   racksAfter @15 :UInt32;      # and after it. Both are 0 where replicas are not spread over racks.
+  # The cluster has a layout (ClusterStatus.layout), so the change does not need all members.
+  hasLayout @16 :Bool;
+  # `copies` and `owns` are those of "default", and the lost shares the largest of any keyspace.
+  keyspaces @17 :List(Keyspace);
+
+  struct Keyspace {
+    name @0 :Text;
+    copies @1 :UInt32;
+    copiesAfter @2 :UInt32;
+    lostMost @3 :Float64;
+    lostAll @4 :Float64;
+  }
 
   struct Row {
     address @0 :Text;
     node @1 :Text;
-    serves @2 :Bool;           # If it does not, the node that changes waits for it.
+    serves @2 :Bool;           # If it does not, the node that changes may have to wait for it.
     owns @3 :Float64;          # of which share of the keys it is a replica before, 0 to 1
     ownsAfter @4 :Float64;     # and after
     gainsBytes @5 :UInt64;     # roughly how much data it copies for that
@@ -565,6 +612,11 @@ struct RingChange {
   leftMs @6 :Int64;            # until all is; -1: not known
   canEnd @7 :Bool;             # It can still be taken back.
   rows @8 :List(Row);          # who gains keys
+  nodes @9 :List(ReplicaAddress);  # all that change, since several may join or be removed at once
+  keyspace @10 :Text;          # whose factor changes, or empty
+  factor @11 :UInt32;          # before the change
+  factorAfter @12 :UInt32;
+  hasLayout @13 :Bool;         # as in RingPlan
 
   enum Kind {
     none @0;
@@ -573,6 +625,7 @@ struct RingChange {
     removal @3;
     shift @4;
     rebuild @5;                # No change: a node fetches what its disk lacks.
+    factor @6;                 # No node changes, but the replication factor of a keyspace.
   }
 
   struct Row {
@@ -672,6 +725,10 @@ struct ClusterStatus {
   spreadsOverRacks @6 :Bool;   # Replicas of a key are in different racks, as far as there are some.
   waiting @7 :List(Waiting);   # Nodes that are to join, and have to wait.
   purge @8 :PurgeStatus;
+  # The number of the ring and keyspaces that a majority last agreed on. It is 0 until all members
+  # run a version that has keyspaces.
+  layout @9 :UInt64;
+  missedChange @10 :List(Text);  # addresses of members that have yet to catch up with a change
 
   struct Row {
     address @0 :Text;
@@ -814,6 +871,26 @@ struct KeyspaceInfo {
   writeLevel @4 :Level;
   replicationFactor @5 :UInt32;
   version @6 :UInt64;          # higher after every change
+  ttlMs @7 :Int64;             # for puts that name no expiry; 0: none
+  laterFactor @8 :UInt32;      # what replicationFactor is changing to; 0: it is not changing
+  droppedAtMs @9 :Int64;       # since 1970; 0: it is not in the trash
+  isTruncated @10 :Bool;       # A truncation put it there.
+}
+
+struct KeyspaceList {
+  keyspaces @0 :List(KeyspaceInfo);  # sorted by name
+  trash @1 :List(KeyspaceInfo);      # oldest first
+  # On the Redis port, the databases 1 to 15 are the keyspaces "db1" to "db15", and not levels.
+  redisCompat @2 :Bool;
+}
+
+# What is left out stays as it is. A new keyspace has the factor 3, siblings, quorum and no expiry.
+struct KeyspaceSettings {
+  replicationFactor @0 :UInt32;  # 1 to 7
+  conflictRule @1 :Text;
+  readLevel @2 :Level;
+  writeLevel @3 :Level;
+  ttlMs @4 :Int64 = -1;          # up to 3650 days; 0: none
 }
 
 # How long things took, where older measurements count less. The time that a peer needs for its disk

@@ -77,7 +77,7 @@ class Client {
 
   // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if
   // none does.
-  Result<ClusterStatus> status();
+  Result<ClusterStatus> status(std::string keyspace = "default");
   Result<RingInfo> ring();
   Result<NodeInfo> info();
   Result<std::vector<GossipRow>> gossip();
@@ -120,6 +120,25 @@ class Client {
   Result<std::uint64_t> heal_faults(std::uint64_t id, std::string peer, std::string note = "");
   // Concerns only the node that answers.
   Result<NodeLatencies> latencies();
+
+  Result<KeyspaceList> keyspaces();
+  // The changes below need a majority of the members. After Unknown or NoAnswer one may still take
+  // effect; after all other errors nothing has changed.
+  //
+  // If the name is taken, this is ok for equal settings, and Exists for others.
+  Result<KeyspaceInfo> create_keyspace(std::string name, KeyspaceSettings settings = {});
+  // Another factor begins a change, which has ended when `later_factor` is 0 again. The earlier
+  // factor aborts it. NotReady: another change is under way.
+  Result<KeyspaceInfo> alter_keyspace(std::string name, KeyspaceSettings settings);
+  // The next four are never sent again once an attempt may have been carried out.
+  Result<KeyspaceInfo> truncate_keyspace(std::string name);
+  // Moves it to the trash, for a day.
+  Status drop_keyspace(std::string name);
+  // Takes the newest of that name out of the trash. An empty `new_name` keeps the name.
+  Result<KeyspaceInfo> undrop_keyspace(std::string name, std::string new_name = "");
+  // Erases all of that name that are in the trash.
+  Status erase_keyspace(std::string name);
+  Status set_redis_compat(bool enabled);
 
   // The users of a secured cluster. Both changes may be repeated.
   Result<Gathered<User>> users();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,6 +52,8 @@ struct ClusterStatus {
   bool spreads_over_racks = false;  // replicas of a key, as far as there are racks
   std::vector<WaitingRow> waiting;  // as far as the nodes that answered know
   PurgeStatus purge = {};
+  std::uint64_t layout = 0;                     // its number; 0: some member is too old for one
+  std::vector<std::string> missed_change = {};  // addresses of members that have yet to catch up
 };
 // What the nodes said that are up and answered in time, and the addresses of those that did not.
 template <typename Row>
@@ -68,6 +71,7 @@ struct RingInfo {
 };
 struct ReplicaAddress {
   std::string address, node;
+  bool operator==(const ReplicaAddress&) const = default;
 };
 struct InspectRow {
   std::string address, node, version, context, digest;
@@ -127,6 +131,23 @@ struct KeyspaceInfo {
   std::string name, id, conflict_rule, read_level, write_level;
   std::uint32_t replication_factor = 0;
   std::uint64_t version = 0;
+  std::int64_t ttl_ms = 0;         // for puts that name no expiry; 0: none
+  std::uint32_t later_factor = 0;  // what the factor is changing to; 0: it is not changing
+  std::int64_t dropped_at_ms = 0;  // since 1970; 0: it is not in the trash
+  bool is_truncated = false;       // a truncation put it there
+};
+struct KeyspaceList {
+  std::vector<KeyspaceInfo> keyspaces;  // sorted by name
+  std::vector<KeyspaceInfo> trash;      // oldest first
+  bool redis_compat = false;            // the Redis databases 1 to 15 are keyspaces
+};
+// What is left out has its default in a new keyspace, and stays as it is in an altered one.
+struct KeyspaceSettings {
+  std::uint32_t replication_factor = 0;
+  std::string conflict_rule = {};  // "siblings" or "lww"
+  std::string read_level = {}, write_level = {};
+  std::optional<std::int64_t> ttl_ms = {};  // 0: none
+  bool operator==(const KeyspaceSettings&) const = default;
 };
 
 // What an operator wants of the ring, in the words of parley.capnp.
@@ -155,11 +176,17 @@ struct RingOrder {
 // What a change of the ring means for each node, and how far it is.
 struct RingPlanRow {
   std::string address, node;
-  bool serves = false;              // the one that changes waits for those that do not
+  bool serves = false;              // the one that changes may wait for those that do not
   double owns = 0, owns_after = 0;  // share of the keys, as in StatusRow
   std::uint64_t gains_bytes = 0;    // roughly
   std::uint64_t loses_bytes = 0;
   bool operator==(const RingPlanRow&) const = default;
+};
+struct RingPlanKeyspace {
+  std::string name;
+  std::uint32_t copies = 0, copies_after = 0;
+  double lost_most = 0, lost_all = 0;
+  bool operator==(const RingPlanKeyspace&) const = default;
 };
 struct RingPlan {
   std::string address, node;
@@ -174,11 +201,14 @@ struct RingPlan {
   std::string ring;                          // the digest of the one that the plan is for
   std::string obstacle;                      // why it cannot begin, as far as can be told before
   std::uint32_t racks = 0, racks_after = 0;  // with nodes that own keys; 0: they do not count
+  bool has_layout = false;                   // so the change does not need all members
+  // `copies` and `owns` are those of "default", and the lost shares the largest of any keyspace.
+  std::vector<RingPlanKeyspace> keyspaces = {};
   bool operator==(const RingPlan&) const = default;
 };
 
 // What changes at the moment.
-enum class RingChangeKind : std::uint8_t { None, Join, Leave, Removal, Shift, Rebuild };
+enum class RingChangeKind : std::uint8_t { None, Join, Leave, Removal, Shift, Rebuild, Factor };
 struct RingChangeRow {
   std::string address, node;
   double gains = 0;   // share of the keys
@@ -196,6 +226,10 @@ struct RingChange {
   bool can_end = false;
   std::vector<RingChangeRow> rows;
   std::vector<std::string> no_answer;
+  std::vector<ReplicaAddress> nodes = {};  // all that change
+  std::string keyspace = {};               // whose factor changes
+  std::uint32_t factor = 0, factor_after = 0;
+  bool has_layout = false;
   // If the nodes that gain keys do not answer, nobody knows how far they are.
   bool knows_progress() const { return !rows.empty() || no_answer.empty(); }
   bool operator==(const RingChange&) const = default;

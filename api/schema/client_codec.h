@@ -150,6 +150,14 @@ void write_struct(const FaultRow& in, schema::FaultRow::Builder out);
 FaultSpec read_struct(schema::Fault::Reader in);
 FaultRow read_struct(schema::FaultRow::Reader in);
 
+void write_struct(const KeyspaceList& in, schema::KeyspaceList::Builder out);
+KeyspaceList read_struct(schema::KeyspaceList::Reader in);
+// The levels were checked.
+void write_struct(const KeyspaceSettings& in, schema::KeyspaceSettings::Builder out);
+KeyspaceSettings read_struct(schema::KeyspaceSettings::Reader in);
+void write_struct(const RingPlanKeyspace& in, schema::RingPlan::Keyspace::Builder out);
+RingPlanKeyspace read_struct(schema::RingPlan::Keyspace::Reader in);
+
 void write_struct(const WorkRow& in, schema::WorkRow::Builder out);
 WorkRow read_struct(schema::WorkRow::Reader in);
 

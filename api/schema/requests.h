@@ -27,6 +27,8 @@ struct WriteOptions {
   std::optional<Duration> timeout;
   bool trace = false;  // say in the result who was asked what, and when each answered
   Expiry expiry = {};  // of a put, such as Expiry::after(30min)
+  // A put without an expiry stays for ever, even if its keyspace has a time to live.
+  bool ignores_default_ttl = false;
 };
 struct ReadOptions {
   std::string level;
