@@ -230,6 +230,8 @@ struct Scan {
   # it. 256 bytes at most. Nodes look at every key for this.
   prefix @3 :Data;
   pattern @4 :Data;
+  # The page ends before this token, if it is above `from`. Nodes without keyspaces ignore it.
+  before @5 :UInt64;
 
   enum Wants {
     keys @0;
@@ -508,6 +510,18 @@ interface Admin {
   eraseKeyspace @31 (name :Text, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
   # See KeyspaceList.redisCompat.
   setRedisCompat @32 (enabled :Bool, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
+
+  # Digests of `count` slots, 1024 at most, by which a backup skips what has not changed. A key's
+  # slot is the top 16 bits of its token. `keyspaceId` is KeyspaceInfo.id.
+  slotSums @33 (keyspace :Text, first :UInt32, count :UInt32, timeoutMs :UInt32)
+      -> (keyspaceId :Text, slots :List(SlotSum), failure :Failure) $right(read);
+}
+
+struct SlotSum {
+  sum @0 :UInt64;      # of the slot's records, on which a majority agrees; 0: there are none
+  # It is the same in two answers only if the same replicas agree, and none of them has changed the
+  # slot in between. 0: they differ or too few have answered, so `sum` says nothing.
+  witness @1 :UInt64;
 }
 
 struct User {

@@ -96,6 +96,8 @@ class Client {
   // `limit` of them (0: 100; 256 at most).
   Result<ConflictPage> conflicts(std::string keyspace, Bytes after = {}, std::uint32_t limit = 0,
                                  std::optional<Duration> timeout = {});
+  // Digests of at most 1024 slots, by which a backup skips what has not changed.
+  Result<SlotSums> slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count);
   Result<KeyspaceInfo> keyspace(std::string name);
   // Empty level: unchanged.
   Result<KeyspaceInfo> set_consistency(std::string name, std::string read_level,

@@ -80,6 +80,24 @@ Result<InspectResult> Client::inspect(Bytes key, std::string keyspace) {
   });
 }
 
+Result<SlotSums> Client::slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count) {
+  return thread_->admin<SlotSums>(
+      [keyspace = std::move(keyspace), first, count](AdminClient admin, std::uint32_t timeout_ms) {
+        auto request = admin.slotSumsRequest();
+        request.setKeyspace(text_for(keyspace));
+        request.setFirst(first);
+        request.setCount(count);
+        request.setTimeoutMs(timeout_ms);
+        return ask<SlotSums>(std::move(request), [](auto& in) {
+          SlotSums out{text_of(in.getKeyspaceId()), {}};
+          out.slots.reserve(in.getSlots().size());
+          for (const auto slot : in.getSlots())
+            out.slots.push_back({slot.getSum(), slot.getWitness()});
+          return out;
+        });
+      });
+}
+
 Result<Gathered<HintRow>> Client::hints() {
   using Rows = Gathered<HintRow>;
   return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {

@@ -150,6 +150,17 @@ struct KeyspaceSettings {
   bool operator==(const KeyspaceSettings&) const = default;
 };
 
+// As in parley.capnp.
+struct SlotSum {
+  std::uint64_t sum = 0, witness = 0;
+  bool is_agreed() const { return witness != 0; }
+  bool operator==(const SlotSum&) const = default;
+};
+struct SlotSums {
+  std::string keyspace_id;
+  std::vector<SlotSum> slots;
+};
+
 // What an operator wants of the ring, in the words of parley.capnp.
 enum class RingWord : std::uint8_t {
   Tell = 0,

@@ -4,6 +4,7 @@ namespace parley::client {
 
 void write_scan(const ScanOptions& options, schema::Scan::Builder out) {
   out.setFrom(options.from);
+  out.setBefore(options.before);
   out.setLimit(options.limit);
   switch (options.wants) {
     case ScanWants::Keys: out.setWants(schema::Scan::Wants::KEYS); break;

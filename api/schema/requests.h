@@ -100,6 +100,7 @@ struct ScanOptions {
   std::string level;
   std::string keyspace = "default";
   std::optional<Duration> timeout;
+  std::uint64_t before = 0;  // the page ends before this token, as in parley.capnp
 };
 struct ScannedKey {
   Bytes key;

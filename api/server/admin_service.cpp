@@ -7,6 +7,7 @@
 #include "api/schema/client_codec.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/later.h"
+#include "api/server/slot_sums.h"
 #include "api/server/user_admin.h"
 
 namespace parley::api {
@@ -108,6 +109,25 @@ kj::Promise<void> AdminService::inspect(InspectContext context) {
                                [done](const auto& reply) { done(inspect_result(reply)); });
       },
       [](const auto& value, auto out) { write_struct(value, out.initResult()); });
+}
+
+kj::Promise<void> AdminService::slotSums(SlotSumsContext context) {
+  return answer_later<client::SlotSums>(
+      context,
+      [this](auto in, auto done) {
+        SlotSumService* sums = admin_.slot_sums();
+        if (sums == nullptr) return done(Error{ErrorCode::Unsupported, "there are no slot sums"});
+        sums->gather(text_of(in.getKeyspace()), in.getFirst(), in.getCount(),
+                     timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const client::SlotSums& sums, auto out) {
+        out.setKeyspaceId(client::text_for(sums.keyspace_id));
+        auto slots = out.initSlots(count(sums.slots.size()));
+        for (unsigned i = 0; i < slots.size(); ++i) {
+          slots[i].setSum(sums.slots[i].sum);
+          slots[i].setWitness(sums.slots[i].witness);
+        }
+      });
 }
 
 kj::Promise<void> AdminService::hints(HintsContext context) {

@@ -14,6 +14,7 @@
 
 namespace parley::api {
 
+class SlotSumService;
 class UserAdmin;
 
 class ClusterAdmin {
@@ -57,6 +58,7 @@ class ClusterAdmin {
   virtual void ring_change(Duration timeout, Done<client::RingChange> done) = 0;
   virtual void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) = 0;
   virtual void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) = 0;
+  virtual SlotSumService* slot_sums() { return nullptr; }
   // What this node has measured.
   virtual Result<client::NodeLatencies> latencies() = 0;
   // Null: this node has no secret.

@@ -40,6 +40,7 @@ struct ClusterAdminWorld {
   RingWorld ring = {};
   repair::Purge* purge = nullptr;  // null: the status leaves it out
   UserAdmin* users = nullptr;      // null: there is no secret
+  SlotSumService* slot_sums = nullptr;
 };
 
 class ClusterAdminService final : public ClusterAdmin {
@@ -73,6 +74,7 @@ class ClusterAdminService final : public ClusterAdmin {
   void ring_change(Duration timeout, Done<client::RingChange> done) override;
   void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) override;
   void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) override;
+  SlotSumService* slot_sums() override { return world_.slot_sums; }
   UserAdmin* user_admin() override { return world_.users; }
 
  private:

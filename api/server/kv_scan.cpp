@@ -16,6 +16,7 @@ using replication::ScanWants;
 Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
   replication::ScanRequest out;
   out.from = in.getFrom();
+  if (in.getBefore() > out.from) out.last = in.getBefore() - 1;
   out.filter = {client::bytes_of(in.getPrefix()), client::bytes_of(in.getPattern())};
   switch (in.getWants()) {
     case schema::Scan::Wants::KEYS: out.wants = ScanWants::Keys; break;

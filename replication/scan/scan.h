@@ -28,6 +28,7 @@ struct ScanRequest {
   Level level;                   // `any` is `one`: hints are not looked through
   Instant deadline;
   bool others_left = false;  // as in WriteRequest
+  Token last = ~Token{0};    // the page ends there at the latest; not below `from`
 };
 
 struct ScannedKey {

@@ -68,7 +68,7 @@ void ScanOperation::start() {
 }
 
 bool ScanOperation::is_over() const {
-  return result_.count >= request_.rows_most || bytes_ >= kPageBytes ||
+  return result_.count >= request_.rows_most || bytes_ >= kPageBytes || at_ > request_.last ||
          parts_.world.loop.now() >= reply_by_;
 }
 
@@ -106,7 +106,7 @@ PartQuestion ScanOperation::question(bool holds) const {
   out.keyspace = request_.keyspace;
   out.owners = span_.owner_ids();
   out.first = at_;
-  out.last = last_token_of(span_.last);
+  out.last = std::min(last_token_of(span_.last), request_.last);
   out.filter = request_.filter;
   const bool whole = request_.wants == ScanWants::Values;
   if (holds) out.detail = whole ? CopyDetail::Whole : CopyDetail::State;

@@ -63,6 +63,16 @@ struct ScanWords {
   api::ImportOptions import_options;
 };
 
+// backup, backup verify, restore
+struct BackupWords {
+  std::string directory;
+  std::string keyspace;  // empty: all
+  std::string new_name;
+  Bytes prefix;
+  std::uint32_t factor = 0;  // 0: as in the backup
+  bool missing = false, full = false;
+};
+
 struct ShellWords {
   std::vector<std::string> commands;  // instead of standard input
 };
@@ -99,6 +109,7 @@ struct CommandLine {
   ConflictWords conflicts;
   ChangeWords change;
   ScanWords scan;
+  BackupWords backup;
   client::User user;         // user add, user remove
   std::string new_password;  // user add; empty: one is made
   ShellWords shell;
