@@ -9,6 +9,8 @@
 
 namespace parley::replication {
 
+class KeyspaceCounts;
+
 class Coordinator {
  public:
   virtual ~Coordinator() = default;
@@ -24,6 +26,8 @@ class Coordinator {
   virtual bool is_full() const = 0;  // a further request would be refused as overloaded
   // Writes, answered ones too, of which this node may still store a copy or a hint.
   virtual std::size_t writes_here() const = 0;
+  // Null if this one counts nothing.
+  virtual const KeyspaceCounts* keyspace_counts() const { return nullptr; }
 };
 
 }  // namespace parley::replication

@@ -26,8 +26,8 @@ std::size_t value_bytes(const WriteRequest& request) {
 template <typename Request, typename Reply>
 OperationSet::Asker<Reply> OperationSet::client(RequestCounts::Op op, const Request& request,
                                                 std::function<void(Reply)>&& done) const {
-  return {std::move(done),
-          Counted{op, request.level, request.others_left, parts_.world.loop.now()}};
+  return {std::move(done), Counted{op, request.level, request.others_left, parts_.world.loop.now(),
+                                   request.keyspace}};
 }
 
 // Operations that only finish their hints after the reply count too, at half weight: they hold
@@ -94,9 +94,10 @@ template <typename Reply>
 void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply) {
   if constexpr (!std::is_same_v<Reply, InspectReply>) {
     if (const auto& counted = asker.counted) {
-      parts_.metrics.requests.ended(counted->op, counted->level, reply.outcome,
-                                    goes_on(reply, counted->others_left),
-                                    parts_.world.loop.now() - counted->begun);
+      const bool elsewhere = goes_on(reply, counted->others_left);
+      const Duration took = parts_.world.loop.now() - counted->begun;
+      parts_.metrics.requests.ended(counted->op, counted->level, reply.outcome, elsewhere, took);
+      if (!elsewhere) keyspace_counts_.ended(counted->keyspace, counted->op, reply.outcome, took);
     }
   }
   asker.done(std::forward<Reply>(reply));

@@ -13,6 +13,7 @@
 #include "base/lifetime.h"
 #include "base/pool.h"
 #include "replication/coordinator.h"
+#include "replication/keyspace_counts.h"
 #include "replication/pace.h"
 #include "replication/read/inspect_coordinator.h"
 #include "replication/read/own_reads.h"
@@ -37,6 +38,7 @@ class OperationSet final : public Coordinator {
   std::size_t writes_in_flight() const override { return writes_; }
   bool is_full() const override;
   std::size_t writes_here() const override { return parts_.writes_here; }
+  const KeyspaceCounts* keyspace_counts() const override { return &keyspace_counts_; }
 
  private:
   // What the metrics need of a client's request.
@@ -45,6 +47,7 @@ class OperationSet final : public Coordinator {
     Level level;
     bool others_left;
     Instant begun;
+    KeyspaceId keyspace;
   };
   template <typename Reply>
   struct Asker {
@@ -93,6 +96,7 @@ class OperationSet final : public Coordinator {
   bool buries_ = false;    // in a later turn
   bool starting_ = false;  // replies wait: none comes inside the call that asks for it
   OwnReads own_reads_;
+  KeyspaceCounts keyspace_counts_{parts_.world.view};
   Gauge in_flight_gauge_;
   Lifetime alive_;
 };

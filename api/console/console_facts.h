@@ -9,6 +9,7 @@
 
 #include "api/schema/admin_rows.h"
 #include "base/result.h"
+#include "membership/view.h"
 
 namespace parley::api {
 
@@ -32,6 +33,7 @@ struct ConsoleFacts {
   std::map<std::string, NodeWord> words;  // by address, of those that answered
   std::vector<client::WorkRow> work;      // of all nodes; never shrinks: see WorkTally
   std::size_t not_asked = 0;
+  std::vector<membership::KeyspaceRecord> keyspaces;
 };
 
 struct ConsoleOrder {

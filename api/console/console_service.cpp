@@ -95,6 +95,7 @@ void ConsoleService::ask_others(const std::shared_ptr<Gathering>& gathering) {
   ConsoleFacts& facts = gathering->facts;
   facts.self = admin_.info();
   facts.gossip = admin_.gossip();
+  if (const auto view = access_.view()) facts.keyspaces = (*view)->keyspaces;
   nodes_.clear();
   for (const client::StatusRow& row : facts.status.nodes) {
     nodes_[row.address] = {row.address, row.client_port};

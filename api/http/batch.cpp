@@ -81,10 +81,12 @@ Result<Row> read_values(const Json& item) {
 
 // Returns the first value. Those without an expiry of their own get that of the request.
 Bytes move_values(Row& row, KvRequest& request) {
-  const Expiry common = request.expiry.value_or(Expiry::never());
-  request.expiry = row.expiry_of(0).value_or(common);
+  const auto expiry_of = [&row, common = request.expiry](std::size_t i) {
+    return row.expiry_of(i) ? row.expiry_of(i) : common;
+  };
+  request.expiry = expiry_of(0);
   for (std::size_t i = 1; i < row.values.size(); ++i) {
-    request.siblings.push_back({std::move(row.values[i]), row.expiry_of(i).value_or(common)});
+    request.siblings.push_back({std::move(row.values[i]), expiry_of(i)});
   }
   return std::move(row.values.front());
 }

@@ -15,9 +15,10 @@ bool wants_json(const std::string& accept) {
 }
 
 Status read_path(std::string_view path, KvRequest& out) {
-  const Error unknown = {ErrorCode::NotFound,
-                         "there is no such path; GET, PUT and DELETE take /v1/KEYSPACE/KEY, and "
-                         "the keyspace is default"};
+  const Error unknown = {
+      ErrorCode::NotFound,
+      "there is no such path; GET, PUT and DELETE take /v1/KEYSPACE/KEY, such as "
+      "/v1/default/greeting"};
   if (!path.starts_with(kKeysPath)) return unknown;
   path.remove_prefix(kKeysPath.size());
   const auto slash = path.find('/');

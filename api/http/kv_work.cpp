@@ -21,6 +21,7 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
   const auto operation = request.verb != KvVerb::Get     ? kv::Operation::Write
                          : request.asks == KvAsks::Value ? kv::Operation::Read
                                                          : kv::Operation::Inspect;
+  request.options.ignores_default_ttl = request.expiry.has_value();
   const auto plan = access_.plan(*caller, request.keyspace, operation, request.options);
   if (!plan) return plan.error();
   return KvJob{std::move(caller), std::move(request), *plan};

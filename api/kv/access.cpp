@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/kv/keyspace_editor.h"
+
 namespace parley::api::kv {
 namespace {
 
@@ -47,12 +49,14 @@ Status Access::log_in(Caller& caller, std::string_view password) const {
                "this node has no users, as it was started without --secret-file"};
 }
 
-Result<KeyspaceId> Access::keyspace_id(std::string_view name) const {
+Result<KeyspaceId> Access::rights_id(std::string_view name) const {
   const auto serving = view();
   if (!serving) return serving.error();
   const auto found = find_keyspace(**serving, name);
-  if (!found) return found.error();
-  return (*found)->id;
+  if (found) return (*found)->rights_id();
+  // To grant a right to a database creates it, so only admins have one yet.
+  if (is_unused_database(**serving, name)) return KeyspaceId{};
+  return found.error();
 }
 
 Status Access::authorize(const Caller& caller, Right right, std::string_view keyspace) const {
@@ -60,7 +64,7 @@ Status Access::authorize(const Caller& caller, Right right, std::string_view key
   if (authenticator == nullptr) return Done{};
   if (right != Right::Read && right != Right::Write)
     return authenticator->authorize(caller.login, right);
-  const auto id = keyspace_id(keyspace);
+  const auto id = rights_id(keyspace);
   if (id)
     return authenticator->authorize(caller.login, right,
                                     {*id, keyspace.empty() ? "default" : keyspace});
@@ -72,7 +76,7 @@ Status Access::authorize(const Caller& caller, Right right, std::string_view key
 
 bool Access::permits(const Caller& caller, Right right, std::string_view keyspace) const {
   if (world_.authenticator == nullptr) return true;
-  const auto id = keyspace_id(keyspace);
+  const auto id = rights_id(keyspace);
   return world_.authenticator->permits(caller.login, right, id ? *id : KeyspaceId{});
 }
 
@@ -97,6 +101,7 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
   out.options = options;
   out.keyspace = (*found)->id;
   out.keeps_siblings = (*found)->conflict_rule == membership::ConflictRule::Siblings;
+  if ((*found)->ttl_ms > 0) out.default_expiry = {Expiry::Kind::After, (*found)->ttl_ms};
   out.level = options.level ? *options.level : default_level(**found, operation);
   if (!options.takes_hints && operation != Operation::Write && out.level.kind == Level::Kind::Any) {
     out.level.kind = Level::Kind::One;
@@ -143,6 +148,9 @@ void Access::read_later(const Plan& plan, Bytes key, Then<ReadReply> done) {
 
 void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
   PARLEY_CHECK(plan.operation == Operation::Write);
+  if (write.value && write.expiry.is_never() && !plan.options.ignores_default_ttl) {
+    write.expiry = plan.default_expiry;
+  }
   world_.coordinator.write(
       {.keyspace = plan.keyspace,
        .key = std::move(write.key),
@@ -203,7 +211,9 @@ void Access::write_next(const std::shared_ptr<Updating>& it) {
     if (reply.outcome == Outcome::Ok && written < it->update.siblings.size()) {
       it->result.earlier.push_back(std::move(reply));
       it->update.write.value = std::move(it->update.siblings[written].value);
-      it->update.write.expiry = it->update.siblings[written].expiry;
+      const std::optional<Expiry>& expiry = it->update.siblings[written].expiry;
+      it->update.write.expiry = expiry.value_or(Expiry::never());
+      it->plan.options.ignores_default_ttl = expiry.has_value();
       return write_next(it);
     }
     if (reply.outcome != Outcome::Ok && written > 0) {
@@ -230,6 +240,38 @@ void Access::scan(const Plan& plan, replication::ScanRequest page,
 void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done) {
   PARLEY_CHECK(plan.operation == Operation::Inspect);
   world_.coordinator.inspect(plan.keyspace, std::move(key), plan.deadline, std::move(done));
+}
+
+void Access::create_database(const Caller& caller, const std::string& keyspace, Then<Status> done) {
+  if (const Status allowed = authorize(caller, Right::Read, keyspace); !allowed)
+    return done(allowed);
+  const auto serving = view();
+  if (!serving) return done(serving.error());
+  if (!is_unused_database(**serving, keyspace)) return done(Done{});
+  PARLEY_CHECK(world_.editor != nullptr);
+  audit(caller, "create " + keyspace);
+  world_.editor->create_databases({keyspace}, std::move(done));
+}
+
+void Access::truncate(const Caller& caller, std::set<std::string> keyspaces, Then<Status> done) {
+  if (const Status known = authorize(caller, Right::Login); !known) return done(known);
+  const auto serving = view();
+  if (!serving) return done(serving.error());
+  PARLEY_CHECK(world_.editor != nullptr);
+  // The newest layout may have other keyspaces under these names than this node knows.
+  KeyspaceEditor::Allowed ids;
+  if (!permits(caller, Right::Admin)) ids.emplace();
+  std::string call = "truncate";
+  for (const std::string& name : keyspaces) {
+    const auto* keyspace = (*serving)->keyspace(name);
+    if (keyspace == nullptr) continue;
+    if (const Status allowed = authorize(caller, Right::Write, name); !allowed)
+      return done(allowed);
+    if (ids) ids->insert(keyspace->rights_id());
+    call.append(" ").append(name);
+  }
+  audit(caller, call);
+  world_.editor->truncate(std::move(keyspaces), std::move(ids), std::move(done));
 }
 
 }  // namespace parley::api::kv

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -24,6 +25,10 @@
 
 namespace parley::api {
 
+namespace kv {
+class KeyspaceEditor;
+}
+
 struct KvWorld {
   const ServeOptions& options;
   runtime::Loop& loop;
@@ -31,6 +36,7 @@ struct KvWorld {
   std::function<membership::ViewPtr()> view;     // nullptr while not serving
   std::function<std::string()> waiting_for;      // then: why
   auth::Authenticator* authenticator = nullptr;  // null: the node has no secret
+  kv::KeyspaceEditor* editor = nullptr;          // null: the node knows no layouts
 };
 
 namespace kv {
@@ -140,9 +146,17 @@ class Access {
          }));
   }
 
+  // --- For a cluster with Redis databases. Both check rights, and need a majority of the nodes.
+  // `done` may come inside the call. After any error but Unknown no data has changed. ---
+
+  // Creates the keyspace of a database, unless it exists.
+  void create_database(const Caller& caller, const std::string& keyspace, Then<Status> done);
+  // Empties those that exist, all or none. Their rights and settings stay.
+  void truncate(const Caller& caller, std::set<std::string> keyspaces, Then<Status> done);
+
  private:
   struct Updating;
-  Result<KeyspaceId> keyspace_id(std::string_view name) const;
+  Result<KeyspaceId> rights_id(std::string_view name) const;
   void write_next(const std::shared_ptr<Updating>& it);
 
   const KvWorld world_;

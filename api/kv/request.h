@@ -44,6 +44,7 @@ class Plan {
   Options options;
   KeyspaceId keyspace;
   bool keeps_siblings = true;  // else the last writer wins
+  Expiry default_expiry;       // for puts that name none
   replication::Level level;
   Duration timeout{};
   Instant deadline;
@@ -65,7 +66,7 @@ struct Write {
 // A value that is to stand beside the first one of a write.
 struct FurtherValue {
   Bytes value;
-  Expiry expiry = {};
+  std::optional<Expiry> expiry = {};  // nullopt: the default of the keyspace
   bool operator==(const FurtherValue&) const = default;
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/kv/keyspace_metrics.h"
+
 namespace parley::api {
 
 Status Listeners::open() {
@@ -19,7 +21,7 @@ Status Listeners::open() {
   limits.connections_most = room().monitors;
   auto http = make_http_service(
       world_.kj, network, {config.listen, config.http_port},
-      {[this] { return world_.metrics.render(); }, world_.not_ready, console_.get(),
+      {[this] { return metrics_text(); }, world_.not_ready, console_.get(),
        config.allow_faults ? config.console_token : "", config.allowed_hosts, &console_->access()},
       limits, world_.metrics, world_.log);
   if (!http) return http.error();
@@ -38,6 +40,14 @@ Status Listeners::open() {
                      {"advice", "ulimit -n " + std::to_string(found.files_wanted)}});
   }
   return Done{};
+}
+
+std::string Listeners::metrics_text() const {
+  std::string text = world_.metrics.render();
+  const auto view = world_.view();
+  const auto* counts = world_.kv.coordinator.keyspace_counts();
+  if (view && counts != nullptr) text += kv::keyspace_metrics(*view, *counts);
+  return text;
 }
 
 ConnectionRoom Listeners::room() const {

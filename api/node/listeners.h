@@ -35,6 +35,7 @@ class Listeners {
 
  private:
   ConnectionRoom room() const;
+  std::string metrics_text() const;
 
   const World world_;
   std::unique_ptr<ClientListener> clients_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/kv/keyspace_editor.h"
 #include "api/node/earlier_place.h"
 #include "api/node/listeners.h"
 #include "api/node/node_identity.h"
@@ -151,6 +152,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<OwnChange> change_;
   std::unique_ptr<RingRemoval> removal_;
   std::unique_ptr<RingHistory> history_;
+  std::unique_ptr<kv::KeyspaceEditor> editor_;
   std::unique_ptr<UserService> users_;  // null, as is the next: there is no secret
   std::unique_ptr<UserAdmin> user_admin_;
   std::unique_ptr<SlotSumService> slot_sums_;
@@ -353,6 +355,10 @@ Status WiredNode::build_purge() {
 }
 
 Status WiredNode::build_users() {
+  if (auto* layouts = gossiper_->layouts()) {
+    editor_ =
+        std::make_unique<kv::KeyspaceEditor>(*layouts, loop_, Random(random_.secret("databases")));
+  }
   if (security_.authenticator() == nullptr) return Done{};
   auto stored = UserService::stored_in(*store_);
   if (!stored) return stored.error();
@@ -362,7 +368,7 @@ Status WiredNode::build_users() {
                          [this] { return identity_.rebuilding; }, [this] { announce(); },
                          config_.insecure, log_},
       config_.keys.secrets, std::move(*stored));
-  user_admin_ = std::make_unique<UserAdmin>(*users_, current);
+  user_admin_ = std::make_unique<UserAdmin>(*users_, current, editor_.get());
   return Done{};
 }
 
@@ -398,7 +404,8 @@ KvWorld WiredNode::kv_world() const {
           replication_->coordinator(),
           [this] { return serving_view(); },
           [this] { return not_ready().value_or("this node has failed"); },
-          security_.authenticator()};
+          security_.authenticator(),
+          editor_.get()};
 }
 
 // Some may have moved to where only their names lead.

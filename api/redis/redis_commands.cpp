@@ -10,6 +10,17 @@ namespace {
 
 const std::map<std::string, RedisRow>& rows();
 
+// A node that does not serve yet cannot tell, and the command itself will say so.
+bool is_offered(const RedisSession& session, const RedisWord& word) {
+  return word.kind != RedisKind::Flushes || session.redis_compat().value_or(true);
+}
+
+std::map<std::string, RedisRow> offered_rows(const RedisSession& session) {
+  auto out = rows();
+  std::erase_if(out, [&session](const auto& one) { return !is_offered(session, one.second.word); });
+  return out;
+}
+
 // As COMMAND INFO has it: its words, or at least how many, what it does, and which words are keys.
 void describe(const RedisWord& word, RespAnswer& out) {
   const auto least = static_cast<std::int64_t>(word.least);
@@ -29,6 +40,7 @@ void command_docs(RedisSession& session, RedisCall&& call) {
   for (std::size_t i = 2; i < call.words.size(); ++i) named.insert(capitals(call.words[i]));
   std::vector<const RedisRow*> told;
   for (const auto& [name, row] : rows()) {
+    if (!is_offered(session, row.word)) continue;
     if (named.empty() || named.contains(name)) told.push_back(&row);
   }
   RespAnswer out = session.answer();
@@ -42,30 +54,34 @@ void command_docs(RedisSession& session, RedisCall&& call) {
 
 void command_command(RedisSession& session, RedisCall&& call) {
   const std::string what = call.words.size() > 1 ? capitals(call.words[1]) : "";
+  const auto offered = offered_rows(session);
   if (what == "COUNT") {
     if (call.words.size() > 2) return session.refuse(call, wrong_arguments("command|count"));
-    return call.done(session.answer().number(static_cast<std::int64_t>(rows().size())).take());
+    return call.done(session.answer().number(static_cast<std::int64_t>(offered.size())).take());
   }
   if (what == "DOCS") return command_docs(session, std::move(call));
   RespAnswer out = session.answer();
   if (what == "LIST" && call.words.size() == 2) {
-    out.array(rows().size());
-    for (const auto& [name, row] : rows()) out.bytes(lower_case(name));
+    out.array(offered.size());
+    for (const auto& [name, row] : offered) out.bytes(lower_case(name));
     return call.done(out.take());
   }
   if (!what.empty() && what != "INFO") {
     return session.refuse(call, "NOTSUPPORTED COMMAND " + what.substr(0, 64));
   }
   if (call.words.size() <= 2) {
-    out.array(rows().size());
-    for (const auto& [name, row] : rows()) describe(row.word, out);
+    out.array(offered.size());
+    for (const auto& [name, row] : offered) describe(row.word, out);
     return call.done(out.take());
   }
   out.array(call.words.size() - 2);
   for (std::size_t i = 2; i < call.words.size(); ++i) {
     const RedisWord* word = word_of(call.words[i]);
-    if (word != nullptr) describe(*word, out);
-    if (word == nullptr) out.nothing();
+    if (word != nullptr && is_offered(session, *word)) {
+      describe(*word, out);
+    } else {
+      out.nothing();
+    }
   }
   call.done(out.take());
 }
@@ -78,9 +94,9 @@ const std::map<std::string, RedisRow>& rows() {
                                              command_command,
                                              "server",
                                              "Describes the commands."}}};
-    for (const auto& table :
-         {connection_commands(), data_commands(), expiry_commands(), info_commands(),
-          receipt_commands(), scan_commands(), transfer_commands(), wait_commands()}) {
+    for (const auto& table : {connection_commands(), data_commands(), database_commands(),
+                              expiry_commands(), info_commands(), receipt_commands(),
+                              scan_commands(), transfer_commands(), wait_commands()}) {
       for (const RedisRow& row : table) PARLEY_CHECK(out.emplace(row.word.name, row).second);
     }
     return out;
@@ -98,7 +114,7 @@ const RedisWord* word_of(const Bytes& name) {
 void run_command(RedisSession& session, RedisCall&& call, const std::optional<Error>& refusal) {
   const std::string name = capitals(call.words.front());
   const auto found = rows().find(name);
-  const bool is_served = found != rows().end();
+  const bool is_served = found != rows().end() && is_offered(session, found->second.word);
   const NotServed missing = is_served ? NotServed{} : not_served(name);
   if (is_served ? found->second.word.writes() : missing.writes) {
     call.number = ++session.writes;
@@ -106,6 +122,8 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   call.names_key =
       call.words.size() > 1 && (is_served ? found->second.word.key_step > 0 : missing.key_first);
   const Right right = is_served ? found->second.right : Right::Login;
+  const DatabaseState database = resolve_database(session);
+  if (session.terms.has_own_keyspace) call.database = session.terms.database;
   const Status allowed = session.access.authorize(*session.caller, right, session.terms.keyspace);
   if (!allowed)
     return session.refuse(call, error_line(allowed.error(), call.number > 0 ? "no" : ""));
@@ -120,6 +138,14 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   const RedisWord& word = found->second.word;
   if (call.words.size() < word.least || call.words.size() > word.most) {
     return session.refuse(call, wrong_arguments(name));
+  }
+  const bool uses_keys = right == Right::Read || right == Right::Write;
+  if (uses_keys && database == DatabaseState::OutOfRange) {
+    return session.refuse(
+        call, "ERR DB index is out of range written=no: the cluster is not set to redis-compat");
+  }
+  if (uses_keys && database == DatabaseState::Unused && word.kind != RedisKind::Flushes) {
+    return create_database_and_run(session, std::move(call), found->second);
   }
   found->second.run(session, std::move(call));
 }

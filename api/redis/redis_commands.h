@@ -21,6 +21,7 @@ struct RedisRow {
 
 std::vector<RedisRow> connection_commands();
 std::vector<RedisRow> data_commands();
+std::vector<RedisRow> database_commands();
 std::vector<RedisRow> expiry_commands();
 std::vector<RedisRow> info_commands();
 std::vector<RedisRow> receipt_commands();
@@ -30,11 +31,15 @@ std::vector<RedisRow> wait_commands();
 
 void get_command(RedisSession& session, RedisCall&& call);
 // Counts the keys of the cluster. Past `max_counted`, or once time runs out, it estimates the rest.
-// `then` answers the call, unless that is refused before it begins.
-void count_keys(RedisSession& session, RedisCall&& call, std::size_t max_counted,
-                const std::function<void(const RedisCall&, const Result<std::int64_t>&)>& then);
+void count_keys(RedisSession& session, const kv::Plan& plan, std::size_t max_counted,
+                const std::function<void(const Result<std::int64_t>&)>& then);
 
-// nullptr: it is not served, and run_command() says why. In any case of letters.
+enum class DatabaseState : std::uint8_t { Usable, Unused, OutOfRange };
+// Sets the keyspace of the connection by its database and the present setting of the cluster.
+DatabaseState resolve_database(RedisSession& session);
+void create_database_and_run(RedisSession& session, RedisCall&& call, const RedisRow& row);
+
+// nullptr: no cluster serves it, and run_command() says why. In any case of letters.
 const RedisWord* word_of(const Bytes& name);
 // `refusal`: why the command is not to be carried out; its answer says so.
 void run_command(RedisSession& session, RedisCall&& call, const std::optional<Error>& refusal);

@@ -1,24 +1,14 @@
 // Commands about the connection and the server.
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "api/redis/redis_commands.h"
+#include "base/glob.h"
+#include "base/text.h"
+#include "membership/layout/keyspace_edits.h"
 
 namespace parley::api {
 namespace {
-
-using replication::Level;
-
-constexpr Level kOne{Level::Kind::One, 0}, kQuorum{Level::Kind::Quorum, 0},
-    kAll{Level::Kind::All, 0};
-
-struct Profile {
-  std::optional<Level> read, write;
-};
-// By the number of a database, which every client lets its user choose.
-const std::array<Profile, 5> kProfiles = {
-    {{}, {kOne, kOne}, {kQuorum, kQuorum}, {kOne, kQuorum}, {kOne, kAll}}};
 
 constexpr std::size_t kClientNameMost = 1_KiB;
 
@@ -54,25 +44,13 @@ void reset_command(RedisSession& session, RedisCall&& call) {
   call.done(session.answer().text("RESET").take());
 }
 
-void select_command(RedisSession& session, RedisCall&& call) {
-  const auto number = number_of(call.words[1]);
-  if (!number || *number >= kProfiles.size()) {
-    return session.refuse(call, "ERR DB index is out of range");
-  }
-  session.terms.database = *number;
-  session.terms.read = kProfiles[*number].read;
-  session.terms.write = kProfiles[*number].write;
-  session.terms.durability = storage::Durability::Fsync;
-  call.done(session.answer().text("OK").take());
-}
-
 void read_only_command(RedisSession& session, RedisCall&& call) {
-  session.terms.read = kOne;
+  session.terms.read = replication::Level{replication::Level::Kind::One, 0};
   call.done(session.answer().text("OK").take());
 }
 
 void read_write_command(RedisSession& session, RedisCall&& call) {
-  session.terms.read = kProfiles[session.terms.database].read;
+  session.terms.read.reset();
   call.done(session.answer().text("OK").take());
 }
 
@@ -171,7 +149,16 @@ void config_command(RedisSession& session, RedisCall&& call) {
   if (capitals(call.words[1]) != "GET")
     return session.refuse(call, "NOTSUPPORTED CONFIG: see parley info");
   if (call.words.size() < 3) return session.refuse(call, wrong_arguments("config|get"));
-  call.done(session.answer().map(0).take());  // none of Redis's settings is there
+  // None of Redis's other settings is there.
+  const auto is_meant = [](const Bytes& pattern) {
+    return pattern.size() <= Glob::kBytesMost && Glob(lower_case(pattern)).matches("databases");
+  };
+  const bool tells = session.redis_compat().value_or(false) &&
+                     std::any_of(call.words.begin() + 2, call.words.end(), is_meant);
+  RespAnswer out = session.answer();
+  out.map(tells ? 1 : 0);
+  if (tells) out.bytes("databases").bytes(std::to_string(membership::kRedisDatabases));
+  call.done(out.take());
 }
 
 void time_command(RedisSession& session, RedisCall&& call) {
@@ -217,11 +204,6 @@ constexpr RedisRow kConnectionRows[] = {
      reset_command,
      "connection",
      "Makes the connection like a new one."},
-    {Right::Login,
-     {"SELECT", 2, 2, 0, RedisKind::Steers},
-     select_command,
-     "connection",
-     "Chooses levels by a number. All numbers have the same keys."},
     {Right::None,
      {"HELLO", 1, 7, 0, RedisKind::Waits},
      hello_command,
@@ -241,7 +223,7 @@ constexpr RedisRow kConnectionRows[] = {
      {"CONFIG", 2, kAnyNumber},
      config_command,
      "server",
-     "Lists nothing: see parley info."},
+     "Tells at most the number of databases: see parley info."},
     {Right::Login, {"TIME", 1, 1}, time_command, "server", "Tells the time of this node."},
     {Right::Login,
      {"READONLY", 1, 1, 0, RedisKind::Steers},

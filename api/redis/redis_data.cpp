@@ -138,7 +138,7 @@ void time_to_live_command(RedisSession& session, RedisCall&& call) {
 }
 
 // Keeps the receipt, and returns the error line; empty: it is ok.
-std::string note_update(RedisSession& session, std::uint64_t number, const Bytes& key,
+std::string note_update(RedisSession& session, const RedisCall& call, const Bytes& key,
                         kv::Updated& updated) {
   using End = kv::Updated::End;
   WriteReply& reply = updated.reply;
@@ -146,10 +146,10 @@ std::string note_update(RedisSession& session, std::uint64_t number, const Bytes
   std::string trouble =
       updated.end == End::Conflict ? conflict_line(*updated.values_found, "no") : error_line(reply);
   if (updated.end == End::Sent) {
-    session.note(number, key, reply);
+    session.note(call.number, call.database, key, reply);
   } else {
     reply.required = 0;
-    session.keep_receipt(number, key, reply, trouble);
+    session.keep_receipt(call.number, key, reply, trouble);
   }
   return trouble;
 }
@@ -176,7 +176,7 @@ void write_more(RedisSession& session, const std::shared_ptr<KeyWrites>& all) {
   auto next = all->waiting.extract(all->waiting.begin());
   const bool deletes = !next.mapped();
   auto then = [&session, all, key = next.key(), deletes](kv::Updated&& updated) {
-    const std::string trouble = note_update(session, all->call.number, key, updated);
+    const std::string trouble = note_update(session, all->call, key, updated);
     if (all->first.empty()) all->first = trouble;
     const Outcome outcome = updated.reply.outcome;
     ++(outcome == Outcome::Ok        ? all->ok

@@ -29,7 +29,7 @@ void answer_touch(RedisSession& session, const RedisCall& call, Tells tells,
   if (is_ok && reply.replicas.empty()) {  // nothing had to be written
     session.keep_receipt(call.number, call.words[1], reply, "");
   } else {
-    session.note(call.number, call.words[1], reply);
+    session.note(call.number, call.database, call.words[1], reply);
   }
   if (!is_ok) return call.done(out.error(error_line(reply)).take());
   const bool is_there = found.values > 0;

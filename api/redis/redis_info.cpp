@@ -6,6 +6,7 @@
 
 #include "api/redis/redis_commands.h"
 #include "base/text.h"
+#include "membership/layout/keyspace_edits.h"
 
 namespace parley::api {
 namespace {
@@ -91,6 +92,49 @@ constexpr InfoSection kInfoSections[] = {
     {"Cluster", [](const RedisSession&) { return info_line("cluster_enabled", "0"); },
      Right::Login}};
 
+struct KeyCounts {
+  RedisCall call;
+  std::string text;  // of the other sections
+  RespAnswer out;
+  std::size_t left = 0;
+  std::map<unsigned, std::int64_t> keys = {};  // by database
+  bool failed = false;
+
+  // A database without a line is empty, so the section is whole or left out.
+  void add(unsigned database, const Result<std::int64_t>& counted) {
+    failed = failed || !counted;
+    if (counted && *counted > 0) keys[database] = *counted;
+    if (--left > 0) return;
+    std::string section = "\r\n# Keyspace\r\n";
+    for (const auto& [number, count] : keys) {
+      section += info_line("db" + std::to_string(number),
+                           "keys=" + std::to_string(count) + ",expires=0,avg_ttl=0");
+    }
+    call.done(out.bytes(failed ? text : text + section).take());
+  }
+};
+
+// Answers with the text, and the sizes of the databases that the user may read.
+void add_keyspaces(RedisSession& session, RedisCall&& call, std::string text) {
+  const auto view = session.access.view();
+  const unsigned databases = !view ? 0 : (*view)->redis_compat ? membership::kRedisDatabases : 1;
+  std::map<unsigned, kv::Plan> plans;
+  for (unsigned database = 0; database < databases; ++database) {
+    const std::string name = membership::redis_keyspace(database);
+    if ((*view)->keyspace(name) == nullptr) continue;
+    if (!session.access.permits(*session.caller, Right::Read, name)) continue;
+    const auto plan = session.plan_in(name, call, kv::Operation::Scan);
+    if (!plan) return;
+    plans.emplace(database, *plan);
+  }
+  if (plans.empty()) return call.done(session.answer().bytes(text).take());
+  const auto counts = std::make_shared<KeyCounts>(
+      KeyCounts{std::move(call), std::move(text), session.answer(), plans.size()});
+  for (const auto& [database, plan] : plans) {
+    count_keys(session, plan, kInfoSampleKeys, std::bind_front(&KeyCounts::add, counts, database));
+  }
+}
+
 // Clients send a plain INFO when they connect, so that one asks no other node and has no Keyspace.
 void info_command(RedisSession& session, RedisCall&& call) {
   std::set<std::string> asked;
@@ -103,20 +147,9 @@ void info_command(RedisSession& session, RedisCall&& call) {
     if (!usual && !asked.contains(lower_case(name))) continue;
     text += std::string("\r\n# ") + name + "\r\n" + lines(session);
   }
-  const bool may_count =
-      session.access.permits(*session.caller, Right::Read, session.terms.keyspace);
-  if (!may_count || !session.access.view() || (!all && !asked.contains("keyspace"))) {
-    return call.done(session.answer().bytes(text).take());
-  }
-  count_keys(session, std::move(call), kInfoSampleKeys,
-             [text, out = session.answer()](const RedisCall& asker,
-                                            const Result<std::int64_t>& keys) mutable {
-               if (keys) text += "\r\n# Keyspace\r\n";
-               if (keys && *keys > 0) {
-                 text += info_line("db0", "keys=" + std::to_string(*keys) + ",expires=0,avg_ttl=0");
-               }
-               asker.done(out.bytes(text).take());
-             });
+  if (all || asked.contains("keyspace"))
+    return add_keyspaces(session, std::move(call), std::move(text));
+  call.done(session.answer().bytes(text).take());
 }
 
 }  // namespace

@@ -73,9 +73,10 @@ void carry_out(RedisSession& session, RedisCall&& call, KvVerb verb, KvAsks asks
   auto request = read_kv_request(verb, http_target(path, parameters), headers);
   auto job = request ? session.work.plan(session.caller, std::move(*request)) : request.error();
   if (!job) return session.refuse(call, error_line(job.error(), writes ? "no" : ""));
-  job->wrote =
-      session.alive.guard([&session, number = call.number, key = call.words[1]](
-                              const WriteReply& reply) { session.note(number, key, reply); });
+  job->wrote = session.alive.guard([&session, number = call.number, database = call.database,
+                                    key = call.words[1]](const WriteReply& reply) {
+    session.note(number, database, key, reply);
+  });
   Bytes value = verb == KvVerb::Put ? std::move(call.words[2]) : Bytes();
   session.keep(session.work.carry_out(std::move(*job), std::move(value))
                    .then([&session, out = session.answer(), call = std::move(call),

@@ -76,8 +76,8 @@ struct Listing {
   std::uint64_t count = 0, max_count = std::numeric_limits<std::uint64_t>::max();
   kv::TicketPtr room;
   std::optional<Token> cursor;  // of SCAN: it has enough once the next page has another one
-  std::function<void(Listing& all)> done;  // when it has enough, is full, or the time is over
-  std::function<void(const RedisCall&, const Error&)> failed;  // empty: the call is refused
+  std::function<void(Listing& all)> done;    // when it has enough, is full, or the time is over
+  std::function<void(const Error&)> failed;  // empty: the call is refused
   bool has_enough() const {
     return request.from == 0 || (cursor && cursor_of_token(request.from) != *cursor);
   }
@@ -88,7 +88,7 @@ struct Listing {
 
 void list_all(RedisSession& session, const std::shared_ptr<Listing>& listing) {
   auto then = [&session, listing](ScanReply page) {
-    if (page.error && listing->failed) return listing->failed(listing->call, *page.error);
+    if (page.error && listing->failed) return listing->failed(*page.error);
     if (page.error) return session.refuse(listing->call, error_line(*page.error, ""));
     listing->count += page.count;
     for (auto& row : page.rows) {
@@ -166,8 +166,10 @@ void keys_command(RedisSession& session, RedisCall&& call) {
 }
 
 void database_size_command(RedisSession& session, RedisCall&& call) {
-  count_keys(session, std::move(call), std::numeric_limits<std::size_t>::max(),
-             [&session](const RedisCall& asker, const Result<std::int64_t>& keys) {
+  const auto plan = session.plan(call, kv::Operation::Scan);
+  if (!plan) return;
+  count_keys(session, *plan, std::numeric_limits<std::size_t>::max(),
+             [&session, asker = std::move(call)](const Result<std::int64_t>& keys) {
                if (!keys) return session.refuse(asker, error_line(keys.error(), ""));
                asker.done(session.answer().number(*keys).take());
              });
@@ -176,18 +178,16 @@ void database_size_command(RedisSession& session, RedisCall&& call) {
 }  // namespace
 
 // Tokens are spread evenly. So the keys in one part of them tell how many there are in all.
-void count_keys(RedisSession& session, RedisCall&& call, std::size_t max_counted,
-                const std::function<void(const RedisCall&, const Result<std::int64_t>&)>& then) {
-  const auto plan = session.plan(call, kv::Operation::Scan);
-  if (!plan) return;
-  const auto listing = std::make_shared<Listing>(std::move(call), *plan);
+void count_keys(RedisSession& session, const kv::Plan& plan, std::size_t max_counted,
+                const std::function<void(const Result<std::int64_t>&)>& then) {
+  const auto listing = std::make_shared<Listing>(RedisCall{}, plan);
   listing->request.wants = ScanWants::Count;
   listing->request.rows_most = listing->max_count = max_counted;
   listing->failed = then;
   listing->done = [then](const Listing& all) {
     auto keys = static_cast<double>(all.count);
     if (all.request.from != 0) keys /= std::ldexp(static_cast<double>(all.request.from), -64);
-    then(all.call, static_cast<std::int64_t>(std::llround(keys)));
+    then(static_cast<std::int64_t>(std::llround(keys)));
   };
   list_all(session, listing);
 }

@@ -1,5 +1,6 @@
 #include "api/redis/redis_session.h"
 
+#include <array>
 #include <utility>
 
 #include "api/http/kv_reply.h"
@@ -9,8 +10,19 @@
 namespace parley::api {
 namespace {
 
+using replication::Level;
 using replication::Outcome;
 using replication::WriteReply;
+
+constexpr Level kOne{Level::Kind::One, 0}, kQuorum{Level::Kind::Quorum, 0},
+    kAll{Level::Kind::All, 0};
+
+struct Profile {
+  std::optional<Level> read, write;
+};
+// By the number of a database, which every client lets its user choose.
+constexpr std::array<Profile, kLevelDatabases> kProfiles = {
+    {{}, {kOne, kOne}, {kQuorum, kQuorum}, {kOne, kQuorum}, {kOne, kAll}}};
 
 class Ignored final : public kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&&) override {}  // whoever asked is gone
@@ -67,11 +79,22 @@ std::string http_target(const std::string& path, const Parameters& parameters) {
   return target;
 }
 
+std::optional<Level> RedisTerms::level(bool writes) const {
+  const auto& chosen = writes ? write : read;
+  if (chosen || has_own_keyspace || database >= kLevelDatabases) return chosen;
+  return writes ? kProfiles[database].write : kProfiles[database].read;
+}
+
 Parameters RedisTerms::parameters(bool writes) const {
   Parameters out;
-  if (const auto& level = writes ? write : read) out["level"] = to_text(*level);
+  if (const auto chosen = level(writes)) out["level"] = to_text(*chosen);
   if (writes && durability == storage::Durability::Memory) out["durability"] = "memory";
   return out;
+}
+
+std::optional<bool> RedisSession::redis_compat() const {
+  const auto view = access.view();
+  return view ? std::optional((*view)->redis_compat) : std::nullopt;
 }
 
 void RedisSession::refuse(const RedisCall& call, std::string_view line) {
@@ -82,12 +105,12 @@ void RedisSession::refuse(const RedisCall& call, std::string_view line) {
   call.done(answer().error(line).take());
 }
 
-std::optional<kv::Plan> RedisSession::plan(const RedisCall& call, kv::Operation operation,
-                                           kv::Options options) {
-  if (!options.level) options.level = operation == kv::Operation::Write ? terms.write : terms.read;
+std::optional<kv::Plan> RedisSession::plan_in(std::string_view keyspace, const RedisCall& call,
+                                              kv::Operation operation, kv::Options options) {
+  if (!options.level) options.level = terms.level(operation == kv::Operation::Write);
   options.durability = terms.durability;
   options.takes_hints = false;
-  const auto planned = access.plan(*caller, terms.keyspace, operation, options);
+  const auto planned = access.plan(*caller, keyspace, operation, options);
   if (planned) return *planned;
   refuse(call, error_line(planned.error(), "no"));
   return std::nullopt;
@@ -101,11 +124,12 @@ void RedisSession::keep_receipt(std::uint64_t write, const Bytes& key, const Wri
   if (is_next || is_worse) last_write = Receipt{write, key, reply, std::string(trouble)};
 }
 
-void RedisSession::note(std::uint64_t write, const Bytes& key, const WriteReply& reply) {
+void RedisSession::note(std::uint64_t write, unsigned database, const Bytes& key,
+                        const WriteReply& reply) {
   keep_receipt(write, key, reply, error_line(reply));
   if (reply.outcome == Outcome::NotWritten) return;  // its client was told
   if (std::exchange(was_waited, false)) copies = {};
-  copies.add(key, reply);
+  copies.add({database, key}, reply);
 }
 
 void RedisSession::keep(kj::Promise<void> task) {

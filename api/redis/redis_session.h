@@ -28,15 +28,21 @@ using Parameters = std::map<std::string, std::string>;
 // "/v1/PATH?NAME=VALUE&", for the readers of the HTTP API.
 std::string http_target(const std::string& path, const Parameters& parameters);
 
-// What a connection has chosen; nullopt: the keyspace's own level.
+// So many databases there are where their numbers choose levels.
+inline constexpr unsigned kLevelDatabases = 5;
+
+// What a connection has chosen.
 struct RedisTerms {
   int protocol = 2;
-  std::size_t database = 0;
-  std::optional<replication::Level> read = {}, write = {};
+  unsigned database = 0;
+  bool has_own_keyspace = false;  // its database; else the number chooses levels
+  std::optional<replication::Level> read = {}, write = {};  // nullopt: as the database says
   storage::Durability durability = storage::Durability::Fsync;
   std::string name;
   std::string keyspace = "default";
 
+  // nullopt: the keyspace's own level.
+  std::optional<replication::Level> level(bool writes) const;
   // Level and durability, as the HTTP API takes them.
   Parameters parameters(bool writes) const;
 };
@@ -47,6 +53,7 @@ struct RedisCall {
   std::function<void(Bytes)> done;
   std::uint64_t number = 0;  // among the writes of the connection; 0: it is none
   bool names_key = false;    // its second word, for the receipt
+  unsigned database = 0;     // whose keyspace it uses, whatever is selected after it has begun
 };
 
 struct RedisSession {
@@ -58,12 +65,19 @@ struct RedisSession {
   ~RedisSession() { caller->has_left = true; }
 
   RespAnswer answer() const { return RespAnswer(terms.protocol); }
+  // Whether the cluster has a keyspace for each database; nullopt: the node does not serve yet.
+  std::optional<bool> redis_compat() const;
   void refuse(const RedisCall& call, std::string_view line);
   // The connection's terms hold for what `options` leaves open. nullopt: the call has its answer.
   std::optional<kv::Plan> plan(const RedisCall& call, kv::Operation operation,
-                               kv::Options options = {});
-  // Of a write that was sent: for WAIT and the receipt. `write`: as RedisCall::number.
-  void note(std::uint64_t write, const Bytes& key, const replication::WriteReply& reply);
+                               kv::Options options = {}) {
+    return plan_in(terms.keyspace, call, operation, options);
+  }
+  std::optional<kv::Plan> plan_in(std::string_view keyspace, const RedisCall& call,
+                                  kv::Operation operation, kv::Options options = {});
+  // Of a write that was sent: for WAIT and the receipt. The numbers are those of its RedisCall.
+  void note(std::uint64_t write, unsigned database, const Bytes& key,
+            const replication::WriteReply& reply);
   // `trouble`: the error line that was told.
   void keep_receipt(std::uint64_t write, const Bytes& key, const replication::WriteReply& reply,
                     std::string_view trouble);
@@ -78,6 +92,7 @@ struct RedisSession {
   RedisTerms terms;
   std::size_t touched_bytes = 0;  // moved by the command that is being answered, for the pace
   bool has_quit = false;
+  bool awaits_keyspace = false;          // for a command, and no later one may begin before that
   std::optional<Instant> refused_since;  // a refused MULTI waits for its end
 
   WrittenCopies copies;     // of writes since the last WAIT, or before it if there were none

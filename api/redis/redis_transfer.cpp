@@ -122,7 +122,7 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
   call.words.resize(1);  // the values are in the items
   // The coordinator refuses a value that is too large.
   BatchTerms terms{session.work, session.caller, kBatchBytesMost};
-  terms.wrote = std::bind_front(&RedisSession::note, &session, call.number);
+  terms.wrote = std::bind_front(&RedisSession::note, &session, call.number, call.database);
   terms.answered = std::bind_front(&Imported::add, all);
   session.keep(
       run_batch(std::move(terms), std::move(*batch))

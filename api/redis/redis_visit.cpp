@@ -149,7 +149,7 @@ bool RedisVisit::may_begin() const {
   if (under_way_ >= kAtOnceMost || slots_.size() >= 4 * kAtOnceMost) return false;
   if (under_way_ > 0 && bytes_under_way_ + expected_bytes() > kBytesAtOnce) return false;
   if (connection_->unsent_bytes() >= kUnsentMost) return false;
-  if (under_way_ > 0 && runs_alone_) return false;
+  if (session_.awaits_keyspace || (under_way_ > 0 && runs_alone_)) return false;
   if (next_word_ == nullptr) return true;
   if (next_word_->kind == RedisKind::Waits || next_word_->runs_alone()) return under_way_ == 0;
   const auto keys = keys_of(*next_word_, next_->words);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/redis/redis_commands.h"
+#include "membership/layout/keyspace_edits.h"
 #include "replication/version/context_token.h"
 
 namespace parley::api {
@@ -20,7 +21,7 @@ std::size_t and_the_first(std::size_t others) {
 
 struct Waiting {
   RedisCall call;
-  kv::Plan plan;
+  std::map<unsigned, kv::Plan> plans;  // by database
   WrittenCopies copies;
   std::size_t left = 0;  // questions
   std::function<Bytes(std::size_t)> say;
@@ -28,20 +29,21 @@ struct Waiting {
 
 void look_for(RedisSession& session, const std::shared_ptr<Waiting>& waiting,
               const WrittenCopies::Question& question) {
-  kv::Plan from = waiting->plan;
+  kv::Plan from = waiting->plans.at(question.name.database);
   from.level = {replication::Level::Kind::Number, static_cast<std::uint32_t>(question.copies)};
   auto then = [&session, waiting, question](const ReadReply& reply) {
+    const kv::Plan& plan = waiting->plans.at(question.name.database);
     const auto view = session.access.view();
-    const auto seen = view ? replication::open_context((*view)->cluster_key, waiting->plan.keyspace,
-                                                       question.key, reply.context)
+    const auto seen = view ? replication::open_context((*view)->cluster_key, plan.keyspace,
+                                                       question.name.key, reply.context)
                            : Result<replication::CausalContext>(Error{});
     const bool is_there = reply.agreed + reply.repaired >= question.copies && seen &&
-                          waiting->copies.are_in(seen->vector, question.key);
+                          waiting->copies.are_in(seen->vector, question.name);
     if (is_there) waiting->copies.found(question);
     // A write may still be on its way to the replicas that were asked, or a replica to come back.
     constexpr Duration kPause = 20ms;
     const Instant again = session.access.loop().now() + kPause;
-    if (!is_there && again < waiting->plan.deadline) {
+    if (!is_there && again < plan.deadline) {
       session.access.loop().start_timer(again, session.alive.guard([&session, waiting, question] {
         look_for(session, waiting, question);
       }));
@@ -51,7 +53,7 @@ void look_for(RedisSession& session, const std::shared_ptr<Waiting>& waiting,
     if (session.was_waited) session.copies = waiting->copies;  // for the next time
     waiting->call.done(waiting->say(waiting->copies.least()));
   };
-  session.access.read_later(from, question.key, session.alive.guard(std::move(then)));
+  session.access.read_later(from, question.name.key, session.alive.guard(std::move(then)));
 }
 
 // A read from so many replicas answers when as many have what it found. All questions are asked at
@@ -63,10 +65,17 @@ void count_copies(RedisSession& session, RedisCall&& call, std::size_t wanted, s
   if (questions.empty()) return call.done(say(session.copies.least()));
   constexpr std::size_t kMillisMost = std::numeric_limits<std::uint32_t>::max();
   const auto timeout = kv::timeout_in_ms(static_cast<std::uint32_t>(std::min(millis, kMillisMost)));
-  const auto plan = session.plan(call, kv::Operation::Read, {.timeout = timeout});
-  if (!plan) return;
+  std::map<unsigned, kv::Plan> plans;
+  for (const auto& question : questions) {
+    const unsigned database = question.name.database;
+    if (plans.contains(database)) continue;
+    const auto plan = session.plan_in(membership::redis_keyspace(database), call,
+                                      kv::Operation::Read, {.timeout = timeout});
+    if (!plan) return;
+    plans.emplace(database, *plan);
+  }
   const auto waiting = std::make_shared<Waiting>(
-      Waiting{std::move(call), *plan, session.copies, questions.size(), std::move(say)});
+      Waiting{std::move(call), std::move(plans), session.copies, questions.size(), std::move(say)});
   for (const auto& question : questions) look_for(session, waiting, question);
 }
 

@@ -15,6 +15,8 @@ constexpr std::string_view kOneDecides =
 constexpr std::string_view kWhole = "a value is read as a whole here";
 constexpr std::string_view kNotAll =
     "keys can be listed and counted here, and nothing else is done to all of them";
+constexpr std::string_view kOneKeyspace =
+    "all databases have the same keys here, as the cluster is not set to redis-compat";
 constexpr std::string_view kOnlyBytes = "a value is bytes and nothing else here";
 constexpr std::string_view kNoMessages = "no messages are passed on here";
 constexpr std::string_view kNoScripts = "there are no transactions and no scripts here";
@@ -32,14 +34,15 @@ struct Refused {
 };
 
 // All commands of Redis 7.0 that are not served.
-constexpr std::array<Refused, 13> kRefused = {{
+constexpr std::array<Refused, 14> kRefused = {{
     {"APPEND BITFIELD DECR DECRBY GETDEL GETSET INCR INCRBY INCRBYFLOAT MOVE MSETNX "
      "RENAME RENAMENX SETBIT SETNX SETRANGE",
      kOneDecides, Writes::KeyFirst},
     {"BITCOUNT BITFIELD_RO BITPOS GETBIT GETRANGE LCS SUBSTR", kWhole, Writes::No},
     {"COPY", kOneDecides, Writes::Yes},
     {"RANDOMKEY", kNotAll, Writes::No},
-    {"FLUSHALL FLUSHDB SWAPDB", kNotAll, Writes::Yes},
+    {"FLUSHALL FLUSHDB", kOneKeyspace, Writes::Yes},
+    {"SWAPDB", kNotAll, Writes::Yes},
     {"DUMP LINDEX LLEN LPOS LRANGE HEXISTS HGET HGETALL HKEYS HLEN HMGET HRANDFIELD HSCAN "
      "HSTRLEN HVALS SCARD SDIFF SINTER SINTERCARD SISMEMBER SMEMBERS SMISMEMBER SORT_RO "
      "SRANDMEMBER SSCAN SUNION ZCARD ZCOUNT ZDIFF ZINTER ZINTERCARD ZLEXCOUNT ZMSCORE "

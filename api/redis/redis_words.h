@@ -21,6 +21,7 @@ enum class RedisKind : std::uint8_t {
   ReadsAndWrites,
   Lists,    // it reads keys that its words do not name
   Imports,  // it writes such keys, and there is a receipt of it
+  Flushes,  // the same, but it is served only where databases are keyspaces
   Steers,   // what becomes of other commands depends on it: there is always room for it
 };
 
@@ -31,11 +32,13 @@ struct RedisWord {
   RedisKind kind = RedisKind::Plain;
 
   // No other command of its connection is under way beside it.
-  bool runs_alone() const { return kind == RedisKind::Lists || kind == RedisKind::Imports; }
+  bool runs_alone() const {
+    return kind == RedisKind::Lists || kind == RedisKind::Imports || kind == RedisKind::Flushes;
+  }
   bool reads() const { return kind == RedisKind::Reads || kind == RedisKind::ReadsAndWrites; }
   bool writes() const {
     return kind == RedisKind::ReadsAndWrites || kind == RedisKind::Writes ||
-           kind == RedisKind::Imports;
+           kind == RedisKind::Imports || kind == RedisKind::Flushes;
   }
 };
 

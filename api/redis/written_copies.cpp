@@ -33,12 +33,12 @@ std::optional<Dot> dot_of(std::string_view version) {
 
 }  // namespace
 
-void WrittenCopies::add(const Bytes& key, const replication::WriteReply& reply) {
+void WrittenCopies::add(const Name& name, const replication::WriteReply& reply) {
   const auto durable = static_cast<std::size_t>(std::count_if(
       reply.replicas.begin(), reply.replicas.end(),
       [](const auto& replica) { return replica.state == replication::ReplicaState::Durable; }));
   const auto dot = dot_of(reply.version);
-  const auto there = keys_.find(key);
+  const auto there = keys_.find(name);
   const bool has_room = there == keys_.end()
                             ? keys_.size() < kRememberedMost
                             : there->second.versions.entries().size() < kActorsMost;
@@ -46,10 +46,17 @@ void WrittenCopies::add(const Bytes& key, const replication::WriteReply& reply) 
     others_ = std::min(others_.value_or(durable), durable);
     return;
   }
-  Key& one = keys_.try_emplace(key, Key{{}, durable, 0}).first->second;
+  Key& one = keys_.try_emplace(name, Key{{}, durable, 0}).first->second;
   one.versions.add(*dot);
   one.copies = std::min(one.copies, durable);
   one.replicas = reply.replicas.size();
+}
+
+void WrittenCopies::flushed(unsigned database) {
+  auto at = keys_.lower_bound({database, {}});
+  for (; at != keys_.end() && at->first.database == database; at = keys_.erase(at)) {
+    others_ = std::min(others_.value_or(at->second.copies), at->second.copies);
+  }
 }
 
 std::size_t WrittenCopies::least() const {
@@ -70,13 +77,13 @@ std::vector<WrittenCopies::Question> WrittenCopies::questions(std::size_t copies
   return out;
 }
 
-bool WrittenCopies::are_in(const replication::VersionVector& seen, const Bytes& key) const {
-  const auto found = keys_.find(key);
+bool WrittenCopies::are_in(const replication::VersionVector& seen, const Name& name) const {
+  const auto found = keys_.find(name);
   return found != keys_.end() && seen.covers(found->second.versions);
 }
 
 void WrittenCopies::found(const Question& question) {
-  const auto found = keys_.find(question.key);
+  const auto found = keys_.find(question.name);
   if (found != keys_.end()) found->second.copies = std::max(found->second.copies, question.copies);
 }
 

@@ -1,6 +1,7 @@
 // WrittenCopies: on how many disks the writes of one connection are, as far as is known. Pure.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -14,19 +15,27 @@ namespace parley::api {
 
 class WrittenCopies {
  public:
-  void add(const Bytes& key, const replication::WriteReply& reply);
+  struct Name {
+    unsigned database = 0;
+    Bytes key;
+    auto operator<=>(const Name&) const = default;
+  };
+
+  void add(const Name& name, const replication::WriteReply& reply);
+  // It was emptied, so nothing more can be learnt about the writes to it.
+  void flushed(unsigned database);
   // Each of the writes is on so many disks at least; 0: there was none.
   std::size_t least() const;
 
   // Are all writes to this key on so many disks?
   struct Question {
-    Bytes key;
+    Name name;
     std::size_t copies = 0;
   };
   // Whatever may raise least(), up to `copies`.
   std::vector<Question> questions(std::size_t copies) const;
   // `seen`: the context that a read of the key gave.
-  bool are_in(const replication::VersionVector& seen, const Bytes& key) const;
+  bool are_in(const replication::VersionVector& seen, const Name& name) const;
   // The answer is yes.
   void found(const Question& question);
 
@@ -35,7 +44,7 @@ class WrittenCopies {
     replication::VersionVector versions;
     std::size_t copies = 0, replicas = 0;
   };
-  std::map<Bytes, Key> keys_;
+  std::map<Name, Key> keys_;
   // The fewest copies of a write that nobody can ask for: its version is not known, or there were
   // too many.
   std::optional<std::size_t> others_;

@@ -29,7 +29,18 @@ struct Cluster {
   notAsked @16 :UInt32;         # nodes past the first kNodesAskedMost
   waiting @18 :List(Waiting);   # nodes that are to join, and have to wait
   change @19 :Change;           # missing while no node joins, leaves, shifts or rebuilds itself
+  keyspaces @20 :List(Keyspace);  # by name, and those in the trash last
 
+  struct Keyspace {
+    name @0 :Text;
+    factor @1 :UInt32;
+    laterFactor @2 :UInt32;     # differs while the factor changes
+    conflicts @3 :Text;         # siblings, lww
+    readLevel @4 :Text;
+    writeLevel @5 :Text;
+    ttlMs @6 :Float64;          # 0: none
+    state @7 :Text;             # live, dropped, truncated
+  }
   struct Node {
     address @0 :Text;
     status @1 :Text;            # UN, DN, ... as in `parley status`
@@ -72,6 +83,7 @@ struct Cluster {
       removal @3;
       shift @4;
       rebuild @5;
+      factor @6;                # of a keyspace: see Keyspace.laterFactor
     }
   }
   struct Waiting {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/kv/keyspace_editor.h"
 #include "api/kv/request.h"
 
 namespace parley::api {
@@ -25,8 +26,8 @@ std::vector<std::string> members_without(const membership::View& view, const Use
 std::vector<std::string> keyspace_names(const membership::View& view,
                                         const std::set<KeyspaceId>& ids) {
   std::vector<std::string> out;
-  for (const KeyspaceId& id : ids) {
-    if (const auto* keyspace = view.keyspace(id)) out.push_back(keyspace->name);
+  for (const auto& keyspace : view.keyspaces) {
+    if (!keyspace.is_dropped() && ids.contains(keyspace.rights_id())) out.push_back(keyspace.name);
   }
   std::ranges::sort(out);
   return out;
@@ -40,7 +41,8 @@ Result<auth::User> resolve_user(const membership::View& view, const client::User
       if (name.empty()) return invalid("the name of a keyspace must not be empty");
       const auto keyspace = kv::find_keyspace(view, name);
       if (!keyspace) return keyspace.error();
-      if (!out.write.contains((*keyspace)->id)) ids->insert((*keyspace)->id);
+      const KeyspaceId& id = (*keyspace)->rights_id();
+      if (!out.write.contains(id)) ids->insert(id);
     }
   }
   return out;
@@ -88,6 +90,23 @@ void UserAdmin::list(Duration timeout, const Then<client::Gathered<client::User>
 
 void UserAdmin::add(const client::User& user, const Bytes& password_hash, Duration timeout,
                     const Then<client::UserChange>& done) {
+  const auto view = view_();
+  kv::KeyspaceEditor::Names unused;
+  for (const auto* names : {&user.read, &user.write}) {
+    for (const std::string& name : *names) {
+      if (view && kv::is_unused_database(*view, name)) unused.insert(name);
+    }
+  }
+  if (unused.empty() || editor_ == nullptr) return add_to_table(user, password_hash, timeout, done);
+  auto then = [this, user, password_hash, timeout, done](const Status& created) {
+    if (created) return add_to_table(user, password_hash, timeout / 2, done);
+    done(Error{created.error().code, "no user was added; " + created.error().message});
+  };
+  editor_->create_databases(std::move(unused), alive_.guard(std::move(then)));
+}
+
+void UserAdmin::add_to_table(const client::User& user, const Bytes& password_hash, Duration timeout,
+                             const Then<client::UserChange>& done) {
   after_pull(timeout, done,
              [this, user, password_hash, timeout, done](const membership::ViewPtr& view,
                                                         const UserAnswers&) {

@@ -77,6 +77,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"replace", node.replace},
       {"cluster", node.cluster},
       {"conflict-rule", node.conflict_rule ? membership::to_text(*node.conflict_rule) : ""},
+      {"redis-compat", node.redis_compat ? "true" : "false"},
       {"rack", node.rack},
       {"dc", node.dc},
       {"vnodes", std::to_string(node.vnodes)},

@@ -84,6 +84,9 @@ const std::vector<Setting>& all_settings() {
        "Choose what a new cluster does with concurrent writes: siblings keeps them all; with "
        "lww the last writer wins and the others are lost. [siblings]",
        "RULE"},
+      {"redis-compat", Kind::Switch,
+       "Give a new cluster 16 separate Redis databases, and FLUSHDB. Otherwise their numbers "
+       "choose consistency levels."},
       {"rack", Kind::Text, "Put this node into this rack. [default]", "NAME"},
       {"dc", Kind::Text, "Put this node into this data centre. [default]", "NAME"},
       {"vnodes", Kind::Number,

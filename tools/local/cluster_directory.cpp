@@ -56,9 +56,13 @@ bool is_block_prefix(const std::string& prefix) {
 }  // namespace
 
 std::string plan_text(const ClusterPlan& plan) {
-  const Json json = {{"parley_cluster", kFormat}, {"prefix", plan.prefix},
-                     {"nodes", plan.nodes},       {"racks", plan.racks},
-                     {"flags", plan.flags},       {"allow_faults", plan.allow_faults}};
+  const Json json = {{"parley_cluster", kFormat},
+                     {"prefix", plan.prefix},
+                     {"nodes", plan.nodes},
+                     {"racks", plan.racks},
+                     {"flags", plan.flags},
+                     {"allow_faults", plan.allow_faults},
+                     {"redis_compat", plan.redis_compat}};
   return json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
@@ -71,6 +75,7 @@ Result<ClusterPlan> parse_plan(const std::string& text) {
     plan.nodes = json.at("nodes").get<std::size_t>();
     plan.racks = json.at("racks").get<std::size_t>();
     plan.allow_faults = json.at("allow_faults").get<bool>();
+    plan.redis_compat = json.value("redis_compat", false);
     plan.flags = json.at("flags").get<std::vector<std::string>>();
     const bool sound = plan.nodes >= 1 && plan.nodes <= kNodesMost && plan.racks >= 1 &&
                        plan.racks <= kNodesMost && is_block_prefix(plan.prefix);

@@ -22,6 +22,7 @@ struct ClusterPlan {
   bool allow_faults = false;
   std::vector<std::string> flags = {};  // for every parleyd
   std::string prefix = {};              // of the addresses: "127.x.y."
+  bool redis_compat = false;
 
   // Nodes are counted from 0; what people see is n1, n2, ...
   std::string name(std::size_t i) const { return "n" + std::to_string(i + 1); }

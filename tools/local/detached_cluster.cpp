@@ -26,6 +26,12 @@ NodeCommand command_of(const std::string& parleyd, const ClusterPlan& plan, std:
   }
   command.flags = {"--rack", plan.rack(i)};
   if (plan.allow_faults) command.flags.push_back("--allow-faults");
+  const auto lacks = [&plan](const char* flag) {
+    return std::ranges::none_of(plan.flags,
+                                [flag](const auto& one) { return one.starts_with(flag); });
+  };
+  if (plan.redis_compat && lacks("--redis-compat")) command.flags.emplace_back("--redis-compat");
+  if (plan.redis_compat && lacks("--redis-port")) command.flags.emplace_back("--redis-port=7403");
   command.flags.insert(command.flags.end(), plan.flags.begin(), plan.flags.end());
   return command;
 }

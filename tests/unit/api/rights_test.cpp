@@ -144,22 +144,22 @@ TEST_CASE("rights: each method of the schema serves only those whom the model na
 }
 
 std::vector<Rule> redis_model() {
-  return {
-      {kAnybody, {"QUIT", "RESET", "AUTH wrong"}, false},
-      {kUsers,
-       {"PING", "ECHO x", "SELECT 1", "HELLO 3", "CLIENT ID", "CONFIG GET x", "TIME", "READONLY",
-        "READWRITE", "MULTI", "EXEC", "DISCARD", "COMMAND COUNT", "INFO server", "PARLEY.RECEIPT",
-        "PARLEY.LEVEL", "FLUSHALL", "UNHEARD"},
-       false},
-      {kReaders, {"WAIT 0 1", "WAITAOF 0 0 1"}, false},
-      {kReaders,
-       {"GET k", "MGET k l", "EXISTS k", "STRLEN k", "TYPE k", "TTL k", "PTTL k", "EXPIRETIME k",
-        "PEXPIRETIME k", "PARLEY.GET k", "PARLEY.INSPECT k", "SCAN 0", "KEYS *", "DBSIZE",
-        "PARLEY.EXPORT 0", "PARLEY.COUNT 0"}},
-      {kWriters,
-       {"SET k v", "SETEX k 9 v", "PSETEX k 9 v", "MSET k v l w", "DEL k", "UNLINK k", "EXPIRE k 9",
-        "PEXPIRE k 9", "EXPIREAT k 1", "PEXPIREAT k 1", "PERSIST k", "GETEX k EX 9",
-        "PARLEY.SET k v", "PARLEY.DEL k", R"(PARLEY.IMPORT '{"key":"k","value":"v"}')"}}};
+  return {{kAnybody, {"QUIT", "RESET", "AUTH wrong"}, false},
+          {kUsers,
+           {"PING", "ECHO x", "SELECT 1", "HELLO 3", "CLIENT ID", "CONFIG GET x", "TIME",
+            "READONLY", "READWRITE", "MULTI", "EXEC", "DISCARD", "COMMAND COUNT", "INFO server",
+            "PARLEY.RECEIPT", "PARLEY.LEVEL", "SWAPDB 0 1", "UNHEARD"},
+           false},
+          {kReaders, {"WAIT 0 1", "WAITAOF 0 0 1"}, false},
+          {kReaders,
+           {"GET k", "MGET k l", "EXISTS k", "STRLEN k", "TYPE k", "TTL k", "PTTL k",
+            "EXPIRETIME k", "PEXPIRETIME k", "PARLEY.GET k", "PARLEY.INSPECT k", "SCAN 0", "KEYS *",
+            "DBSIZE", "PARLEY.EXPORT 0", "PARLEY.COUNT 0"}},
+          {kWriters,
+           {"SET k v", "SETEX k 9 v", "PSETEX k 9 v", "MSET k v l w", "DEL k", "UNLINK k",
+            "EXPIRE k 9", "PEXPIRE k 9", "EXPIREAT k 1", "PEXPIREAT k 1", "PERSIST k",
+            "GETEX k EX 9", "FLUSHDB", "FLUSHALL", "PARLEY.SET k v", "PARLEY.DEL k",
+            R"(PARLEY.IMPORT '{"key":"k","value":"v"}')"}}};
 }
 
 Bytes auth_command(const SecuredWorld& node, const std::string& who) {
@@ -168,6 +168,7 @@ Bytes auth_command(const SecuredWorld& node, const std::string& who) {
 
 TEST_CASE("rights: each Redis command serves only those whom the model names", "[api][rights]") {
   SecuredWorld node;
+  node.view->redis_compat = true;
   const Bytes admin_login = auth_command(node, "admin");
   std::set<std::string> modelled;
   for (const Rule& rule : redis_model()) {

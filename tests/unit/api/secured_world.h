@@ -138,6 +138,30 @@ class LobbyNetwork final : public runtime::Network {
 inline constexpr std::uint16_t kRpcPort = 7400, kConsolePort = 7402, kRedisPort = 7403,
                                kApiPort = 7404;
 
+// Chooses each edit of the keyspaces, and puts the result into the view.
+struct CountedProposer final : membership::LayoutProposer {
+  CountedProposer(runtime::Loop& a_loop, membership::View& a_view) : loop(a_loop), view(a_view) {}
+  void propose(membership::Proposal proposal, Chosen done) override {
+    ++calls;
+    loop.start_timer(loop.now() + 20ms,
+                     [this, edit = std::move(proposal.edit), done = std::move(done)] {
+                       const auto layout = std::make_shared<membership::Layout>();
+                       layout->keyspaces = view.keyspaces;
+                       layout->redis_compat = view.redis_compat;
+                       const Status edited = outcome ? edit(*layout) : outcome;
+                       if (!edited) return done(edited.error());
+                       view.keyspaces = layout->keyspaces;
+                       done(membership::LayoutPtr(layout));
+                     });
+  }
+  void spread(std::function<void(bool)> done) override { done(true); }
+
+  runtime::Loop& loop;
+  membership::View& view;
+  Status outcome = Done{};
+  int calls = 0;
+};
+
 struct SecuredWorld {
   World world{3};
   Node& node = world.node("127.0.0.1");
@@ -152,9 +176,11 @@ struct SecuredWorld {
   api::auth::Authenticator authenticator{{secret}, node.loop(), {}, registry};
   api::ServeOptions options;
   std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
+  CountedProposer proposer{node.loop(), *view};
+  api::kv::KeyspaceEditor editor{proposer, node.loop(), Random(1)};
   const api::KvWorld kv{
-      options,       node.loop(), coordinator, [this] { return view; }, [] { return "its seeds"; },
-      &authenticator};
+      options,        node.loop(), coordinator, [this] { return view; }, [] { return "its seeds"; },
+      &authenticator, &editor};
   api::kv::Access access{kv, {}};
   std::unique_ptr<api::ClientListener> rpc;
   std::unique_ptr<api::RedisPort> redis;
@@ -196,7 +222,7 @@ struct SecuredWorld {
   std::string password(const std::string& user) const {
     return user == "operator" ? secret.operator_password() : crypto::make_password(sha256(user));
   }
-  int calls() const { return coordinator.calls + admin.calls + console.calls; }
+  int calls() const { return coordinator.calls + admin.calls + console.calls + proposer.calls; }
   std::unique_ptr<Visitor> visit(std::uint16_t port) {
     return fake::visit(world, world.node("127.0.0.9"), {node.address(), port});
   }

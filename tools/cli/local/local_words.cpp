@@ -20,6 +20,8 @@ void declare_up(CLI::App& cluster, LocalWords& words) {
                  "Spread a new cluster over this many racks, named r1, r2 and so on [3]")
       ->type_name("N");
   up->add_flag("--allow-faults", words.allow_faults, "Let `parley fault` break the nodes");
+  up->add_flag("--redis-compat", words.redis_compat,
+               "Give a new cluster 16 separate Redis databases, on port 7403");
   up->add_option("FLAGS", words.flags, "The flags for every parleyd, which follow --")
       ->type_name("");
 }

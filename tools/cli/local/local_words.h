@@ -16,7 +16,7 @@ struct LocalWords {
   std::string directory;  // once understood
   std::optional<std::string> said_directory;
   std::optional<int> nodes, racks;
-  bool allow_faults = false;
+  bool allow_faults = false, redis_compat = false;
   std::vector<std::string> flags;  // for every parleyd
   std::vector<std::string> names;  // n3, 3 or an address
   bool wipe = false, follow = false;

@@ -65,6 +65,12 @@ Result<ClusterPlan> plan_of(const LocalWords& words, const ClusterDirectory& dir
                              "--nodes and --racks, or choose another --dir",
                              directory.path(), plan.nodes, plan.racks)};
   }
+  if (!directory.is_new() && words.redis_compat && !plan.redis_compat) {
+    return invalid(directory.path() +
+                   " holds a cluster that was made without --redis-compat: choose another --dir, "
+                   "or use parley keyspace redis-compat on");
+  }
+  plan.redis_compat = plan.redis_compat || words.redis_compat;
   plan.nodes = nodes;
   plan.racks = racks;
   plan.allow_faults = plan.allow_faults || words.allow_faults;

@@ -1,0 +1,102 @@
+#include "api/kv/keyspace_editor.h"
+
+#include <iterator>
+
+#include "membership/layout/keyspace_edits.h"
+
+namespace parley::api::kv {
+namespace {
+
+constexpr Duration kEditTimeout = 3s, kCreationPause = 250ms;
+
+Error not_created(const std::string& name, const Error& why) {
+  const bool timed_out = why.code == ErrorCode::Unknown;
+  return {timed_out ? ErrorCode::Unavailable : why.code,
+          "the keyspace " + name + " has to be created first: " +
+              (timed_out ? "no majority of the nodes agreed in time, so try again" : why.message),
+          why.retry_after_ms};
+}
+
+}  // namespace
+
+bool is_unused_database(const membership::View& view, std::string_view name) {
+  if (!view.redis_compat || view.keyspace(name) != nullptr) return false;
+  for (unsigned database = 1; database < membership::kRedisDatabases; ++database) {
+    if (membership::redis_keyspace(database) == name) return true;
+  }
+  return false;
+}
+
+Status KeyspaceEditor::Edit::apply(membership::Layout& layout, Random ids, WallTime now) const {
+  const Error outdated{ErrorCode::NotReady, "the keyspaces have just changed: try again", 100};
+  if (!layout.redis_compat) return outdated;
+  for (const std::string& name : names) {
+    const auto id = ids.id<KeyspaceId>();
+    const auto* there = membership::find_keyspace(layout, name);
+    Status status = Done{};
+    if (truncates && there != nullptr) {
+      if (allowed && !allowed->contains(there->rights_id())) return outdated;
+      status = membership::truncate_keyspace(layout, name, id, now);
+    } else if (!truncates && there == nullptr) {
+      status = membership::create_keyspace(
+          layout, name, id, {.conflict_rule = membership::ConflictRule::LastWriterWins});
+    }
+    if (!status) return status;
+  }
+  return Done{};
+}
+
+void KeyspaceEditor::create_databases(Names names, Then done) {
+  if (names.empty()) return done(Done{});
+  if (loop_.now() < retry_at_) return done(not_created(*names.begin(), last_failure_));
+  enqueue({false, std::move(names)}, std::move(done));
+}
+
+void KeyspaceEditor::truncate(Names names, Allowed allowed, Then done) {
+  enqueue({true, std::move(names), std::move(allowed)}, std::move(done));
+}
+
+void KeyspaceEditor::enqueue(const Edit& edit, Then done) {
+  if (waiting_ >= kMaxWaiting) {
+    return done(
+        Error{ErrorCode::Overloaded, "too many clients wait for a change of keyspaces", 1000});
+  }
+  ++waiting_;
+  auto& queue = queues_[edit];
+  queue.push_back(std::move(done));
+  if (queue.size() == 1) propose(edit);
+}
+
+void KeyspaceEditor::propose(const Edit& edit) {
+  auto apply = [edit, ids = random_.fork("edit"), now = loop_.wall()](membership::Layout& layout) {
+    return edit.apply(layout, ids, now);
+  };
+  auto then = [this, edit,
+               earlier = queues_[edit].size()](const Result<membership::LayoutPtr>& chosen) {
+    // Whoever asked later may have written after this truncation, and needs another one.
+    const std::size_t served = edit.truncates ? earlier : queues_[edit].size();
+    if (chosen) return finish(edit, served, Done{});
+    if (edit.truncates) return finish(edit, served, chosen.error());
+    last_failure_ = chosen.error();
+    retry_at_ = loop_.now() + kCreationPause;
+    finish(edit, served, not_created(*edit.names.begin(), last_failure_));
+  };
+  proposer_.propose({std::move(apply), kEditTimeout}, alive_.guard(std::move(then)));
+}
+
+void KeyspaceEditor::finish(const Edit& edit, std::size_t served, const Status& status) {
+  auto& queue = queues_[edit];
+  const auto rest = queue.begin() + static_cast<std::ptrdiff_t>(served);
+  const std::vector<Then> told(std::make_move_iterator(queue.begin()),
+                               std::make_move_iterator(rest));
+  queue.erase(queue.begin(), rest);
+  waiting_ -= served;
+  if (queue.empty()) {
+    queues_.erase(edit);
+  } else {
+    propose(edit);
+  }
+  for (const Then& done : told) done(status);
+}
+
+}  // namespace parley::api::kv

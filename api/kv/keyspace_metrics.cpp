@@ -1,0 +1,41 @@
+#include "api/kv/keyspace_metrics.h"
+
+#include <algorithm>
+
+namespace parley::api::kv {
+
+std::string keyspace_metrics(const membership::View& view,
+                             const replication::KeyspaceCounts& counts) {
+  using Kind = MetricRegistry::Kind;
+  using replication::Outcome;
+  constexpr std::array kOps = {"read", "write", "scan"};
+  MetricRegistry out;
+  const auto add = [&out](Kind kind, const char* name, const char* help, MetricLabels labels,
+                          auto value) {
+    out.enlist(kind, name, help, {std::move(labels), nullptr, nullptr, [value] {
+                                    return static_cast<double>(value);
+                                  }});
+  };
+  add(Kind::Gauge, "keyspaces_in_trash", "Dropped or truncated keyspaces whose data is still kept.",
+      {}, std::ranges::count_if(view.keyspaces, &membership::KeyspaceRecord::is_dropped));
+  for (const auto& keyspace : view.keyspaces) {
+    if (keyspace.is_dropped()) continue;
+    const MetricLabels::value_type name{"keyspace", keyspace.name};
+    add(Kind::Gauge, "keyspace_replication_factor", "Replicas of each key.", {name},
+        keyspace.factor_before());
+    const auto tallies = counts.of(keyspace);
+    for (std::size_t op = 0; op < kOps.size(); ++op) {
+      add(Kind::Counter, "keyspace_request_seconds_total",
+          "From the arrival of each request to its reply, summed up.", {name, {"op", kOps[op]}},
+          tallies[op].seconds);
+      for (const Outcome outcome : {Outcome::Ok, Outcome::NotWritten, Outcome::Unknown}) {
+        add(Kind::Counter, "keyspace_requests_total", "Client requests by keyspace and outcome.",
+            {name, {"op", kOps[op]}, {"outcome", to_text(outcome)}},
+            tallies[op].outcomes[static_cast<std::size_t>(outcome)]);
+      }
+    }
+  }
+  return out.render();
+}
+
+}  // namespace parley::api::kv
