@@ -215,6 +215,16 @@ TEST_CASE("console: a late answer about a key changes nothing that was chosen si
     CHECK(shows(browser, "held.length > 0"));
   };
   const std::string title = text_of("detail-h");
+  SECTION("another keyspace was chosen") {
+    REQUIRE(cluster.cli(0, {"keyspace", "create", "carts", "--rf", "2"}).exit_code == 0);
+    shows(browser, text_of("keyspaces") + ".includes('carts2siblings')");
+    ask("first");
+    browser.value("document.getElementById('keyspace').value = 'carts'");
+    ask("first");
+    let_through();
+    shows(browser, title + ".endsWith(' in carts')");
+    CHECK(browser.value("document.querySelectorAll('#detail-body tbody tr').length") == 2);
+  }
   SECTION("a node was chosen") {
     ask("first");
     browser.click(node(1));

@@ -6,6 +6,7 @@
 
 #include "tests/process/expected.h"
 #include "tests/process/metrics.h"
+#include "tests/process/secured_cluster.h"
 #include "tests/skip.h"
 
 using namespace parley;
@@ -50,6 +51,26 @@ TEST_CASE("redis: redis-cli and redis-benchmark work as they are", "[redis]") {
   INFO(bench.out << bench.err);
   CHECK(bench.exit_code == 0);
   CHECK(bench.out.find("GET: ") != std::string::npos);
+}
+
+TEST_CASE("redis: databases stay apart, and a flush keeps rights (redis-compat)", "[redis]") {
+  if (!has_program({"redis-cli", "--version"})) return;
+  SecuredCluster cluster(3, {"--redis-compat"});
+  cluster.start();
+  cluster.add_user("app", "--write db1 --write db2 --timeout 20s");
+  const auto ask = [&cluster](const std::string& node, const std::string& lines) {
+    return cluster.ok("printf '" + lines + "\n' | REDISCLI_AUTH=$(cat app.pw) redis-cli --tls " +
+                      "--cacert ca.pem -p 7403 -n 1 -h $" + node);
+  };
+  CHECK(ask("N0", "SET k page\nSELECT 2\nSET k cart\nWAIT 2 20000") == "OK\nOK\nOK\n2\n");
+  CHECK(eventually(20s, [&] { return ask("N1", "GET k") == "page\n"; }));
+  cluster.nodes().kill9(2);
+  CHECK(ask("N1", "FLUSHDB\nDBSIZE\nSET new page\nSELECT 2\nGET k") == "OK\n0\nOK\nOK\ncart\n");
+  CHECK(ask("N0", "FLUSHALL").starts_with("NOPERM written=no"));
+  CHECK(cluster.ok("operator user list").find("db1") != std::string::npos);
+  cluster.nodes().launch(2);
+  cluster.wait_all_up();
+  CHECK(eventually(20s, [&] { return ask("N2", "KEYS *") == "new\n"; }));
 }
 
 TEST_CASE("redis: redis-benchmark meets no error (a node is killed and restarted meanwhile)",

@@ -6,6 +6,7 @@
 
 #include "api/console/console.h"
 #include "api/http/http_api.h"
+#include "api/kv/keyspace_editor.h"
 #include "base/hash.h"
 #include "runtime/tls/lobby.h"
 #include "tests/unit/api/api_world.h"
