@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "repair/hint_route.h"
 #include "repair/ownership.h"
 #include "ring/ring.h"
 
@@ -68,6 +69,9 @@ void CopySender::send(const NodeId& node, runtime::Verb verb, storage::KeyspaceN
     // Posted: the copies may all be refused at once, and `done` must not come inside this call.
     auto own = [this, view, keyspace, work = world_.rpc.fence().token(), copies = std::move(copies),
                 done = std::move(done)]() mutable {
+      if (const auto now = world_.view();
+          now != nullptr && !takes_hints(*now, placement_tag(*view)))
+        return done(Error{ErrorCode::WrongRing, "a hand-over has begun meanwhile"});
       merge_copies(world_, alive_, *view, keyspace, std::move(copies),
                    [done](StoreReply reply) { done(std::move(reply)); });
     };
@@ -76,7 +80,7 @@ void CopySender::send(const NodeId& node, runtime::Verb verb, storage::KeyspaceN
   const std::size_t count = copies.size();
   Bytes body = encode_store_request({record->id, std::move(copies)});
   const runtime::CallOptions options{world_.options.call_timeout(), runtime::Channel::Bulk,
-                                     view->ring == nullptr ? 0 : view->ring->digest(), node};
+                                     view->ring == nullptr ? 0 : placement_tag(*view), node};
   const std::uint64_t id = ++calls_made_;
   calls_[id] = world_.rpc.call(
       member->record.peer(), verb, std::move(body), options,

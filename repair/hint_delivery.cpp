@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/layout/erased.h"
 #include "repair/ownership.h"
 
 namespace parley::repair {
@@ -28,7 +29,7 @@ HintDelivery::HintDelivery(const RepairWorld& world, CopySender& sender,
       delivered_(world.metrics, "hints_delivered_total",
                  "Hints that their target holds durably now."),
       readdressed_(world.metrics, "hints_readdressed_total",
-                   "Hints whose target owned the key no more, now held by its owners."),
+                   "Hints that went to the owners of their key, and not only to their target."),
       useless_(world.metrics, "hints_useless_total",
                "Hints found damaged; they stay, and anti-entropy repairs their target.") {}
 
@@ -52,11 +53,13 @@ void HintDelivery::look() {
   for (const auto& [target, totals] : world_.hints.totals()) {
     const bool has_left = view->find(target) == nullptr;
     if (totals.hints == 0 || streams_.contains(target)) continue;
-    if (!has_left && !view->is_up(target)) continue;
+    const bool is_down = !has_left && !view->is_up(target);
+    if (is_down && (totals.sole_hints == 0 || view->layout == nullptr || !leaves())) continue;
     if (streams_.size() >= kStreamsMost) break;
     streams_[target].work = world_.rpc.fence().token();
     if (auto resume = resumes_after_.extract(target)) streams_[target].after = resume.mapped();
     streams_[target].wraps = streams_[target].after.has_value();
+    streams_[target].hands_on = is_down;
     fresh.push_back(target);
   }
   for (const NodeId& target : fresh) pump(target);
@@ -64,11 +67,16 @@ void HintDelivery::look() {
 
 void HintDelivery::pump(const NodeId& target) {
   Stream& stream = streams_.at(target);
+  const std::size_t max_in_flight = world_.options.hint_batches_in_flight();
+  while (!stream.ended && stream.in_flight < max_in_flight &&
+         (stream.drains || stream.batches.is_full())) {
+    send_batch(target);
+  }
   if (stream.ended) {
     if (stream.in_flight == 0 && !stream.listing) streams_.erase(target);
     return;
   }
-  if (stream.listing || stream.in_flight >= world_.options.hint_batches_in_flight()) return;
+  if (stream.listing || stream.in_flight >= max_in_flight) return;
   const Instant now = world_.loop.now();
   const Duration wait = pace_.wait(now, world_.served());
   const bool is_paced = pace_.is_in_use() && !is_urgent(target);
@@ -112,37 +120,57 @@ void HintDelivery::charge(const std::vector<storage::HintRow>& listed, Instant b
 void HintDelivery::on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed) {
   Stream& stream = streams_.at(target);
   stream.listing = false;
+  stream.drains = listed && listed->empty() && !stream.batches.is_empty();
+  if (stream.drains) return pump(target);
   if (listed && listed->empty() && stream.in_flight == 0 && std::exchange(stream.wraps, false)) {
     stream.after.reset();
     return pump(target);
   }
   if (!listed || listed->empty()) {
+    // An only copy that has rotted counts in the totals for as long as its target has any hint.
+    if (listed && stream.hands_on && !stream.has_met_sole && leaves()) drop(target);
     stream.ended = true;
     return pump(target);
   }
   stream.after = listed->back().key;
-  const Rows rows = deliverable(std::move(*listed));
-  if (!rows->empty() && !stream.ended) send(target, rows);
+  queue(stream, std::move(*listed));
+  if (!stream.batches.is_empty() && !stream.ended) send_batch(target);
   pump(target);
 }
 
-HintDelivery::Rows HintDelivery::deliverable(std::vector<storage::HintRow> listed) {
-  auto rows = std::make_shared<std::vector<storage::HintRow>>();
+void HintDelivery::queue(Stream& stream, std::vector<storage::HintRow> listed) {
+  const auto view = world_.view();
   for (storage::HintRow& row : listed) {
-    if (row.damaged) {
+    stream.has_met_sole = stream.has_met_sole || row.sole;
+    const storage::KeyspaceNumber keyspace = row.key.record.keyspace;
+    if (view != nullptr && keyspace_record(*view, keyspace) == nullptr) {
+      if (is_erased(*view, keyspace)) erase(row.key.target, row);
+    } else if (row.damaged) {
       useless(row, "it failed its checksum");
-      continue;
+    } else if (row.sole || !stream.hands_on) {
+      stream.batches.add(std::move(row));
     }
-    // One message is of one keyspace; another's rows wait for the next look.
-    const bool fits = rows->empty() || rows->front().key.record.keyspace == row.key.record.keyspace;
-    if (fits) rows->push_back(std::move(row));
   }
-  return rows;
+}
+
+void HintDelivery::send_batch(const NodeId& target) {
+  Stream& stream = streams_.at(target);
+  auto batch = stream.batches.take(kBatchRowsMost, world_.options.batch_bytes());
+  stream.drains = stream.drains && !stream.batches.is_empty();
+  const auto view = world_.view();
+  if (view == nullptr) return stop(target);
+  if (stream.hands_on || view->find(target) == nullptr) return readdress(target, std::move(batch));
+  const auto direct = std::make_shared<std::vector<storage::HintRow>>();
+  std::vector<storage::HintRow> moving;
+  for (storage::HintRow& row : batch) {
+    auto& rows = is_target_moving(*view, row.key) ? moving : *direct;
+    rows.push_back(std::move(row));
+  }
+  if (!direct->empty()) send(target, direct);
+  if (!moving.empty()) readdress(target, std::move(moving));
 }
 
 void HintDelivery::send(const NodeId& target, Rows rows) {
-  const auto view = world_.view();
-  if (view != nullptr && view->find(target) == nullptr) return readdress(target, std::move(*rows));
   ++streams_.at(target).in_flight;
   std::vector<KeyedSet> copies;
   std::transform(rows->begin(), rows->end(), std::back_inserter(copies), copy_of);
@@ -193,23 +221,22 @@ void HintDelivery::readdress(const NodeId& target, std::vector<storage::HintRow>
   const auto view = world_.view();
   if (view == nullptr) return stop(target);
   const auto rows = std::make_shared<std::vector<storage::HintRow>>(std::move(moved));
-  auto missing = std::make_shared<std::vector<std::size_t>>(rows->size());
+  const auto routes = std::make_shared<std::vector<HintRoute>>();
+  routes->reserve(rows->size());
   std::map<NodeId, std::vector<std::size_t>> by_owner;
   for (std::size_t i = 0; i < rows->size(); ++i) {
-    const auto& record = (*rows)[i].key.record;
-    const auto nodes = owners(*view, record.keyspace, record.token);
-    // By this node's ring it is still an owner: the two rings have yet to agree.
-    if (std::find(nodes.begin(), nodes.end(), target) != nodes.end()) continue;
-    (*missing)[i] = nodes.size();
-    for (const NodeId& node : nodes) by_owner[node].push_back(i);
+    const storage::HintRow& row = (*rows)[i];
+    const HintRoute& route = routes->emplace_back(*view, row.key);
+    for (const NodeId& node : route.receivers()) by_owner[node].push_back(i);
+    // One of the owners has it, and a leave does not wait for them.
+    if (route.receivers().empty() && !row.sole && view->layout != nullptr && leaves())
+      erase(target, row);
   }
-  for (const auto& [owner, which] : by_owner) {
-    if (view->is_up(owner)) send_to_owner(target, owner, rows, missing, which);
-  }
+  for (const auto& [owner, which] : by_owner) send_to_owner(target, owner, rows, routes, which);
 }
 
 void HintDelivery::send_to_owner(const NodeId& target, const NodeId& owner, const Rows& rows,
-                                 const std::shared_ptr<std::vector<std::size_t>>& missing,
+                                 const std::shared_ptr<std::vector<HintRoute>>& routes,
                                  const std::vector<std::size_t>& which) {
   ++streams_.at(target).in_flight;
   std::vector<KeyedSet> copies;
@@ -217,11 +244,13 @@ void HintDelivery::send_to_owner(const NodeId& target, const NodeId& owner, cons
   for (const std::size_t i : which) copies.push_back(copy_of((*rows)[i]));
   sender_.send(owner, runtime::Verb::DeliverHints, rows->front().key.record.keyspace,
                std::move(copies),
-               alive_.guard([this, target, rows, missing, which](Result<StoreReply> reply) {
+               alive_.guard([this, target, owner, rows, routes, which](Result<StoreReply> reply) {
                  for (std::size_t n = 0; reply.ok() && n < which.size(); ++n) {
                    const std::size_t i = which[n];
+                   if (reply->outcomes[n] == StoreOutcome::Refused && owner == target)
+                     useless((*rows)[i], "its target refused it as no version set");
                    const bool stored = reply->outcomes[n] == StoreOutcome::Stored;
-                   if (!stored || --(*missing)[i] > 0) continue;
+                   if (!stored || !(*routes)[i].stored_by(owner)) continue;
                    readdressed_.add();
                    erase(target, (*rows)[i]);
                  }
@@ -232,16 +261,17 @@ void HintDelivery::send_to_owner(const NodeId& target, const NodeId& owner, cons
 // A node that leaves does not wait for a target with a full disk, which anti-entropy can repair.
 void HintDelivery::refused(const storage::HintKey& last) {
   resumes_after_[last.target] = last;
-  if (!leaves()) return;
-  ++streams_.at(last.target).in_flight;
-  world_.hints.drop(last.target,
-                    alive_.guard([this, target = last.target](const auto&) { release(target); }));
+  if (leaves()) drop(last.target);
+}
+
+void HintDelivery::drop(const NodeId& target) {
+  ++streams_.at(target).in_flight;
+  world_.hints.drop(target, alive_.guard([this, target](const auto&) { release(target); }));
 }
 
 bool HintDelivery::leaves() const {
   const auto view = world_.view();
-  const auto* self = view == nullptr ? nullptr : view->find(view->self);
-  return self != nullptr && self->record.ring.status == ring::RingStatus::Emptying;
+  return view != nullptr && is_emptying(*view);
 }
 
 void HintDelivery::useless(const storage::HintRow& row, const char* why) {

@@ -14,6 +14,8 @@
 #include "base/lifetime.h"
 #include "repair/copy_pace.h"
 #include "repair/copy_store.h"
+#include "repair/hint_batches.h"
+#include "repair/hint_route.h"
 #include "repair/world.h"
 
 namespace parley::repair {
@@ -37,6 +39,10 @@ class HintDelivery {
     bool ended = false;  // nothing more to list, or stopped until the next look
     std::size_t in_flight = 0;
     runtime::WorkToken work;
+    HintBatches batches;
+    bool drains = false;    // the listing has reached its end, and `batches` has more
+    bool hands_on = false;  // the target is down, and this node leaves: only copies go to others
+    bool has_met_sole = false;
   };
 
   void look();
@@ -45,18 +51,20 @@ class HintDelivery {
   void pump_all();
   void charge(const std::vector<storage::HintRow>& listed, Instant begun);
   void on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed);
-  Rows deliverable(std::vector<storage::HintRow> listed);
+  void queue(Stream& stream, std::vector<storage::HintRow> listed);
+  void send_batch(const NodeId& target);
   void send(const NodeId& target, Rows rows);
   void on_sent(const NodeId& target, const Rows& rows, const Result<StoreReply>& reply);
   void erase(const NodeId& target, const storage::HintRow& row);
-  // The target owns the keys of `rows` no more: to those who do, then erase.
+  // To the owners of their keys (hint_route.h), then erase.
   void readdress(const NodeId& target, std::vector<storage::HintRow> rows);
   void send_to_owner(const NodeId& target, const NodeId& owner, const Rows& rows,
-                     const std::shared_ptr<std::vector<std::size_t>>& missing,
+                     const std::shared_ptr<std::vector<HintRoute>>& routes,
                      const std::vector<std::size_t>& which);
   // It stays, unless this node leaves.
   void useless(const storage::HintRow& row, const char* why);
   void refused(const storage::HintKey& last);
+  void drop(const NodeId& target);
   bool leaves() const;
   void stop(const NodeId& target);
   void release(const NodeId& target);

@@ -38,6 +38,10 @@ const std::array<std::uint64_t, kGroupCount>& SharedSlots::groups(const SlotInde
   const std::uint64_t changes = index.changes(keyspace_);
   if (std::exchange(made_at_, changes) == changes) return digest_;
   const auto now = index.group_changes(keyspace_);
+  if (now.empty()) {  // the keyspace was erased amid a comparison
+    made_from_ = {};
+    return digest_ = {};
+  }
   for (std::size_t group = 0; group < kGroupCount; ++group) {
     if (std::exchange(made_from_[group], now[group]) == now[group]) continue;
     std::uint64_t digest = 0;

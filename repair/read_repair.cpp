@@ -67,8 +67,10 @@ void ReadRepair::wake() {
 void ReadRepair::send_some() {
   std::map<NodeId, Batch> batches;
   const storage::KeyspaceNumber keyspace = turns_.front().keyspace;
-  while (!turns_.empty() && turns_.front().keyspace == keyspace) {
-    const auto at = queue_.find(turns_.front());
+  for (auto next = turns_.begin(); next != turns_.end();) {
+    const auto turn = next++;
+    if (turn->keyspace != keyspace) continue;
+    const auto at = queue_.find(*turn);
     const Entry& entry = at->second;
     const bool full = std::any_of(entry.stale.begin(), entry.stale.end(), [&](const NodeId& node) {
       const Batch& batch = batches[node];
@@ -81,7 +83,7 @@ void ReadRepair::send_some() {
     }
     bytes_ -= entry.set.size();
     sent_work_.insert(entry.work);
-    turns_.pop_front();
+    turns_.erase(turn);
     queue_.erase(at);
   }
   for (auto& [node, batch] : batches) {

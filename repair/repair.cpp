@@ -4,7 +4,9 @@
 
 #include "repair/anti_entropy.h"
 #include "repair/damage_mender.h"
+#include "repair/damage_watch.h"
 #include "repair/hint_delivery.h"
+#include "repair/keyspace_eraser.h"
 #include "repair/read_repair.h"
 #include "repair/surplus.h"
 #include "repair/sync_service.h"
@@ -27,11 +29,15 @@ class RepairFloor final : public Repair {
         read_repair_(world_, sender_,
                      [this](const NodeId& node) { anti_entropy_.compare_soon(node); }),
         damage_mender_(world_),
+        damage_watch_(world_, [this](const storage::RecordKey& key) { damage_mender_.add(key); }),
+        eraser_(world_, index_),
         surplus_(world_, index_, sender_) {
     index_.await_load();
     world_.store.when_surveyed(alive_.guard([this] {
-      index_.load(storage::kDefaultKeyspace,
-                  world_.store.take_slot_digests(storage::kDefaultKeyspace));
+      index_.load(storage::kDefaultKeyspace, {});  // complete also if the disk has no keyspace
+      for (const auto keyspace : world_.store.inventory().with_records)
+        index_.load(keyspace, world_.store.take_slot_digests(keyspace));
+      damage_watch_.surveyed();
       anti_entropy_.view_changed();
     }));
   }
@@ -41,6 +47,8 @@ class RepairFloor final : public Repair {
     anti_entropy_.start();
     hint_delivery_.start();
     surplus_.start();
+    damage_watch_.look_soon();
+    eraser_.view_changed();
   }
 
   void run_round(Duration timeout, std::function<void(Result<std::uint64_t>)> done) override {
@@ -61,6 +69,8 @@ class RepairFloor final : public Repair {
     anti_entropy_.when_compared_anew(std::move(done));
   }
 
+  bool has_damage() const override { return damage_watch_.has_damage(); }
+
   void take_deletes(WallTime mark) override { anti_entropy_.take_deletes(mark); }
   std::optional<NodeId> owes_deletes() override { return anti_entropy_.owes_deletes(); }
   bool hurry_cleanup() override { return surplus_.hurry(); }
@@ -68,10 +78,14 @@ class RepairFloor final : public Repair {
   void record_changed(storage::KeyspaceNumber keyspace, Token token, ByteView key,
                       std::uint64_t digest_before, std::uint64_t digest_after) override {
     index_.change(keyspace, token, key, digest_before, digest_after);
+    if (digest_after != 0) damage_watch_.replaced(keyspace, token, key);
   }
+  void damage_met(const storage::RecordKey& key) override { damage_watch_.add(key); }
   void view_changed(const membership::ViewPtr&) override {
     anti_entropy_.view_changed();
     surplus_.view_changed();
+    damage_watch_.look_soon();
+    eraser_.view_changed();
     hint_delivery_.look_soon();
   }
   void member_returned(const NodeId& node) override {
@@ -79,7 +93,10 @@ class RepairFloor final : public Repair {
     hint_delivery_.look_soon();
     damage_mender_.look_soon();
   }
-  void record_damaged(const storage::RecordKey& key) override { damage_mender_.add(key); }
+  void record_damaged(const storage::RecordKey& key) override {
+    damage_watch_.add(key);
+    damage_mender_.add(key);
+  }
   void replicas_stale(const storage::RecordKey& key, const Bytes& merged_set,
                       const std::vector<NodeId>& stale) override {
     read_repair_.add(key, merged_set, stale);
@@ -98,6 +115,8 @@ class RepairFloor final : public Repair {
   HintDelivery hint_delivery_;
   ReadRepair read_repair_;
   DamageMender damage_mender_;
+  DamageWatch damage_watch_;
+  KeyspaceEraser eraser_;
   Surplus surplus_;
   Lifetime alive_;
 };

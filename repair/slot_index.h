@@ -30,10 +30,13 @@ class SlotIndex {
   // Until load(), the sums are only those of the changes, and must not be compared.
   void await_load() { is_complete_ = false; }
   bool is_complete() const { return is_complete_; }
-  // Adds the sums as they were when the store opened. Once, before or after changes.
+  // Adds the sums as they were when the store opened. Once for each keyspace, and for all in one
+  // turn, before or after changes.
   void load(storage::KeyspaceNumber keyspace, std::span<const storage::SlotDigest> sums);
   void change(storage::KeyspaceNumber keyspace, Token token, ByteView key,
               std::uint64_t digest_before, std::uint64_t digest_after);
+  // Frees the sums of a keyspace that is erased.
+  void forget(storage::KeyspaceNumber keyspace) { keyspaces_.erase(keyspace); }
 
   std::uint64_t sum(storage::KeyspaceNumber keyspace, Slot slot) const;
   // Of the group's slots in order; empty when nothing was ever counted in the group.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "repair/hint_route.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
 
@@ -195,8 +196,10 @@ void SyncService::store(const runtime::RpcRequest& request, const membership::Vi
 }
 
 // A hint is over once it is stored, so it must be with an owner of today.
-void SyncService::take_hints(const runtime::RpcRequest& request, const membership::ViewPtr&,
+void SyncService::take_hints(const runtime::RpcRequest& request, const membership::ViewPtr& view,
                              const runtime::Responder& respond) {
+  if (!takes_hints(*view, request.ring_digest))
+    return respond(Error{ErrorCode::WrongRing, "the layouts differ; deliver later"});
   const auto asked = decode_store_request(request.body);
   asked ? merge_all(*asked, false, respond) : respond(asked.error());
 }

@@ -34,7 +34,11 @@ class StoreReplication final : public Replication {
             [this](const storage::RecordKey& key) {
               if (parts_.observer != nullptr) parts_.observer->record_damaged(key);
             },
-            world_.log, world_.metrics, &sweeper_)),
+            world_.log, world_.metrics, &sweeper_,
+            [this] {
+              const auto view = world_.view();
+              return view != nullptr && view->layout != nullptr;
+            })),
         hints_(world_),
         minter_(world_, hints_, identity.id, epochs_),
         latencies_(world_.options.latency_half_life()),

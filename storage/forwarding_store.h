@@ -50,6 +50,7 @@ class ForwardingStore : public Store {
   std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override {
     return store_->take_slot_digests(keyspace);
   }
+  Inventory& inventory() override { return store_->inventory(); }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override {

@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -24,7 +25,7 @@
 
 namespace parley::storage {
 
-// Small local number of a keyspace; 1 is `default`. Never on the wire.
+// Names a keyspace on the disks; below 2^31. `default` is 1 until it is first truncated.
 using KeyspaceNumber = std::uint32_t;
 inline constexpr KeyspaceNumber kDefaultKeyspace = 1;
 
@@ -125,6 +126,13 @@ struct HintTotals {
   WallTime oldest;
 };
 
+// What a store may hold. It may name too much, and once the survey is over it leaves nothing out.
+struct Inventory {
+  std::set<KeyspaceNumber> with_records{kDefaultKeyspace}, with_hints;
+  // With damaged records of which no observer was told, such as those that the survey has met.
+  std::set<std::pair<KeyspaceNumber, Slot>> damaged_slots;
+};
+
 // Told on the loop, in commit order, before the update's own completion; that of an update of
 // Durability::Memory comes first.
 class RecordObserver {
@@ -133,6 +141,9 @@ class RecordObserver {
   // Digests are 0 where there was, or is, no sound record.
   virtual void record_changed(KeyspaceNumber keyspace, Token token, ByteView key,
                               std::uint64_t digest_before, std::uint64_t digest_after) = 0;
+  // A read or a listing has met a damaged record. It may come inside a call of the store, and must
+  // not call the store.
+  virtual void damage_met(const RecordKey& /*key*/) {}
 };
 
 template <typename T>
@@ -203,6 +214,9 @@ class Store {
   // Of each slot that had sound records at open, in order: the sum as it was then. After the
   // survey, and once: then the store has none any more.
   virtual std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) = 0;
+  // The store only adds to it. After the survey, callers take out what they are about to deal with:
+  // a keyspace comes back with each new record or hint that is committed afterwards.
+  virtual Inventory& inventory() = 0;
 
   // --- hints: at most one per (target, key) ---
   // `decide` sees the hint that is there. `sole` is sticky once true until the hint is erased.

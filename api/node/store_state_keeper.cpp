@@ -8,7 +8,8 @@
 namespace parley::api {
 namespace {
 
-constexpr ByteView kStateName = "membership";
+using membership::kStateName;
+
 constexpr Duration kRetryAfter = 200ms;
 
 }  // namespace

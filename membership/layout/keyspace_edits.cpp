@@ -43,6 +43,15 @@ Status check_new_name(const Layout& layout, std::string_view name) {
   return Done{};
 }
 
+// Stores keep the upper half of the numbers for hints.
+Status give_number(Layout& layout, KeyspaceRecord& keyspace) {
+  keyspace.number = layout.next_keyspace_number++;
+  if (keyspace.number <= INT32_MAX) return Done{};
+  return Error{ErrorCode::Refused,
+               "this cluster has used up its 2^31 creations and truncations of keyspaces: restore "
+               "a backup into a new cluster"};
+}
+
 // All but the factor and the conflict rule.
 Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings) {
   const std::uint32_t factor = settings.factor.value_or(keyspace.factor_after());
@@ -100,7 +109,7 @@ Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId
                      " exists with other settings: parley keyspace list shows them"};
   }
   if (Status free = check_new_name(layout, name); !free) return free;
-  made.number = layout.next_keyspace_number++;
+  if (Status given = give_number(layout, made); !given) return given;
   layout.keyspaces.push_back(std::move(made));
   return Done{};
 }
@@ -139,7 +148,7 @@ Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId
   std::ranges::reverse(old.first_id.octets);
   keyspace->first_id = keyspace->rights_id();
   keyspace->id = id;
-  keyspace->number = layout.next_keyspace_number++;
+  if (Status given = give_number(layout, *keyspace); !given) return given;
   layout.keyspaces.push_back(std::move(old));
   make_room_in_trash(layout);
   return Done{};

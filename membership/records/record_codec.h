@@ -22,6 +22,8 @@ std::optional<NodeRecord> decode_record(ByteView bytes);
 Bytes encode_keyspace(const HeldKeyspace& keyspace);
 std::optional<HeldKeyspace> decode_keyspace(ByteView bytes);
 
+inline constexpr ByteView kStateName = "membership";  // of its SavedState in a store
+
 // What membership keeps over a restart.
 struct SavedState {
   ClusterId cluster;

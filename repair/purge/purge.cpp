@@ -40,6 +40,7 @@ Purge::Purge(PurgeWorld world, const PurgeState& stored)
                      [this] { return member_.has_kept_old_disk() ? 1.0 : 0.0; }),
       timer_(world_.loop) {
   held_up_.with({""});
+  world_.store.when_surveyed(alive_.guard([this] { knows_disk_ = true; }));
   world_.rpc.serve(runtime::Verb::Purge, runtime::Admission::Members,
                    [this](const runtime::RpcRequest& request, const runtime::Responder& respond) {
                      const auto order = decode_purge_order(request.body);
@@ -132,7 +133,7 @@ void Purge::on_surveyed(const Round& round) {
       is_asked_for() ? survey.max_horizon >= asked_for_ : survey.is_due(world_.options.after());
   note_holdup(is_wanted || survey.has_old_tombstones ? survey.holdup : std::nullopt);
   if (!is_wanted || survey.holdup || survey.is_running) return look_later();
-  driven_ = {survey.next_id, PurgeStep::Begin, survey.max_horizon, round.view->ring->digest()};
+  driven_ = {survey.next_id, PurgeStep::Begin, survey.max_horizon, purge_ring(*round.view)};
   look();
 }
 
@@ -182,15 +183,18 @@ void Purge::note_holdup(const std::optional<PurgeHoldup>& holdup) {
 void Purge::on_old_disk(const Round& round) {
   for (const auto& [node, report] : round.reports) member_.hear(report.numbers);
   const std::uint64_t fence = member_.missed().value_or(runtime::PurgeNumbers{}).fence;
-  const OldDiskVerdict verdict = judge_old_disk(*round.view, round.reports, fence);
+  const OldDiskVerdict verdict =
+      judge_old_disk(*round.view, round.reports, fence, world_.store.inventory());
   awaited_ = verdict.because_of;
   if (verdict.what == OldDiskVerdict::What::Wait) return look_later();
+  if (round.view->layout != nullptr && !knows_disk_) return look_later();
   // Without room for a second copy the node would never serve again.
   const bool has_room = world_.store.room().free_bytes > world_.store.bytes_on_disk();
   const bool sets_aside = verdict.what == OldDiskVerdict::What::SetAside && has_room;
   if (!sets_aside) {
-    world_.log.warn("purge.old_disk_kept",
-                    {{"not_whole", verdict.because_of}, {"has_room", has_room}});
+    world_.log.warn("purge.old_disk_kept", {{"not_whole", verdict.because_of},
+                                            {"has_room", has_room},
+                                            {"only_copy_of", verdict.keyspace}});
   }
   world_.mark_rebuild(alive_.guard([this, sets_aside] {
     member_.take_missed(sets_aside, [this] {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "repair/purge/purge_plan.h"
 #include "replication/expiry/sweeper.h"
 
 namespace parley::repair {
@@ -81,8 +82,8 @@ void PurgeMember::take_missed(bool sets_aside, std::function<void()> done) {
 
 bool PurgeMember::fits(const PurgeOrder& order) const {
   const auto view = world_.view();
-  return view != nullptr && view->change == nullptr && view->ring->digest() == order.ring &&
-         world_.serves();
+  return view != nullptr && view->change == nullptr && !view->has_missed_changes &&
+         purge_ring(*view) == order.ring && world_.serves();
 }
 
 void PurgeMember::view_changed() { takes_part_ = takes_part_ && fits(order_); }
@@ -144,7 +145,7 @@ PurgeReport PurgeMember::report() const {
   const bool has_ring = view != nullptr && (missed_ || !world_.is_in_doubt());
   return {.numbers = fence_.numbers(),
           .last_id = order_.id,
-          .ring = has_ring ? view->ring->digest() : 0,
+          .ring = has_ring ? purge_ring(*view) : 0,
           .max_horizon = {world_.loop.wall().millis - to_millis(world_.options.after())},
           .erased_to = world_.replication.sweeper().erased_to(),
           .serves = world_.serves(),

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "repair/ownership.h"
+#include "membership/layout/layout.h"
+#include "membership/placement.h"
 
 namespace parley::repair {
 namespace {
@@ -33,7 +34,25 @@ std::string trouble_of(const PurgeReport& report, std::uint64_t fence, std::uint
   return "";
 }
 
+PurgeHoldup holdup_by(const membership::View& view, const NodeId& node, std::string reason) {
+  const auto* member = view.find(node);
+  return {member != nullptr ? member->record.address : to_text(node), std::move(reason)};
+}
+
+PurgeHoldup holdup_by_change(const membership::View& view) {
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (!view.change->is_of_factor() || keyspace.later_factor == 0) continue;
+    return holdup_by(view, view.self,
+                     "it changes the replication factor of the keyspace '" + keyspace.name + "'");
+  }
+  return holdup_by(view, view.change->node(), "it joins, leaves or changes its share");
+}
+
 }  // namespace
+
+std::uint64_t purge_ring(const membership::View& view) {
+  return view.layout != nullptr ? stage_of(view) : view.ring->digest();
+}
 
 std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
   if (const auto older = view.lacking(membership::Feature::Expiry); !older.empty()) {
@@ -44,10 +63,12 @@ std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
     if (!member.is_up())
       return PurgeHoldup{member.record.address, "it is down, so start, replace or remove it"};
   }
-  if (view.change != nullptr) {
-    const auto* member = view.find(view.change->node());
-    return PurgeHoldup{member != nullptr ? member->record.address : to_text(view.change->node()),
-                       "it joins, leaves or changes its share"};
+  if (view.change != nullptr) return holdup_by_change(view);
+  if (view.has_missed_changes) {
+    for (const membership::LayoutMember& member : view.layout->members) {
+      if (member.missed.empty()) continue;
+      return holdup_by(view, member.record.node, "it catches up on a change that it has missed");
+    }
   }
   for (const membership::Member& member : view.members) {
     if (!member.serves()) return PurgeHoldup{member.record.address, "it rebuilds itself"};
@@ -84,7 +105,7 @@ PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports)
     const auto found = reports.find(member.record.node);
     const std::string trouble = found == reports.end()
                                     ? "it does not answer"
-                                    : trouble_of(found->second, fence, view.ring->digest());
+                                    : trouble_of(found->second, fence, purge_ring(view));
     if (!out.holdup && !trouble.empty()) out.holdup = {address, trouble};
     if (found == reports.end()) continue;
     const PurgeReport& report = found->second;
@@ -107,21 +128,28 @@ bool has_finished(const PurgeReport& report, const PurgeOrder& order) {
 }
 
 OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& reports,
-                              std::uint64_t fence) {
+                              std::uint64_t fence, const storage::Inventory& disk) {
   using What = OldDiskVerdict::What;
   const ring::Ring& ring = view.change != nullptr ? view.change->before() : *view.ring;
-  const auto factor = keyspace_record(view, storage::kDefaultKeyspace)->replication_factor;
   const bool is_owner = std::ranges::count(ring.nodes(), view.self) > 0;
   OldDiskVerdict verdict{What::Keep};  // unless another node shares its keys
   std::optional<OldDiskVerdict> keep;
+  std::set<std::uint32_t> factors;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    factors.insert(keyspace.factor_before());
+    if (keyspace.factor_before() == 1 && disk.with_records.contains(keyspace.number))
+      keep = {What::Keep, {}, keyspace.name};
+  }
   for (const NodeId& node : ring.nodes()) {
-    if (node == view.self || (is_owner && ring.common_slots(view.self, node, factor).empty()))
-      continue;
+    const auto shares = [&](std::uint32_t factor) {
+      return !ring.common_slots(view.self, node, factor).empty();
+    };
+    if (node == view.self || (is_owner && std::ranges::none_of(factors, shares))) continue;
     const auto* member = view.find(node);
     const std::string address = member != nullptr ? member->record.address : to_text(node);
     const auto found = reports.find(node);
     const bool is_lost = member == nullptr || member->record.ring.is_removed();
-    if (!is_lost && (found == reports.end() || found->second.ring != view.ring->digest())) {
+    if (!is_lost && (found == reports.end() || found->second.ring != purge_ring(view))) {
       return {What::Wait, address};
     }
     if (is_lost || found->second.numbers.stage < fence || !found->second.serves)

@@ -21,8 +21,12 @@
 
 #include "membership/view.h"
 #include "repair/purge/purge_messages.h"
+#include "storage/store.h"
 
 namespace parley::repair {
+
+// What orders and reports call `ring`. Under a layout it also covers keyspaces and their factors.
+std::uint64_t purge_ring(const membership::View& view);
 
 struct PurgeHoldup {
   std::string address;
@@ -56,8 +60,9 @@ struct OldDiskVerdict {
   enum class What : std::uint8_t { Wait, SetAside, Keep };
   What what = What::SetAside;
   std::string because_of = {};  // an address
+  std::string keyspace = {};    // of which the disk has the only copy
 };
 OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& reports,
-                              std::uint64_t fence);
+                              std::uint64_t fence, const storage::Inventory& disk = {});
 
 }  // namespace parley::repair

@@ -26,6 +26,9 @@ class DueSlots {
     for (std::size_t i = slots.first; i <= slots.last; ++i) due_[i] = std::min(due_[i], second);
   }
 
+  bool is_empty() const {
+    return std::ranges::all_of(due_, [](std::uint32_t due) { return due == kNone; });
+  }
   std::optional<WallTime> earliest() const {
     const std::uint32_t second = std::ranges::min(due_);
     return second == kNone ? std::nullopt : std::optional(WallTime{std::int64_t{second} * 1000});

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "membership/layout/erased.h"
 #include "replication/version/deleted.h"
 #include "storage/holding_decide.h"
 
@@ -29,7 +30,7 @@ Sweeper::Sweeper(const ReplicationWorld& world)
                "Expired values whose bytes this node has dropped."),
       purged_(world.metrics, "purged_records_total", "Tombstones that this node has erased."),
       timer_(world.loop) {
-  if (is_marked_) stored(0, {.expires = WallTime{1}});
+  if (is_marked_) begin_expiring();
 }
 
 void Sweeper::start() {
@@ -42,31 +43,48 @@ void Sweeper::horizon_changed() {
   if (timer_.pending()) step_after(kSweepBusyPause);
 }
 
-DueSlots& Sweeper::tombstones() { return tombstones_ ? *tombstones_ : tombstones_.emplace(); }
-
-WallTime Sweeper::oldest_tombstone() const {
-  const auto known = tombstones_ ? tombstones_->earliest() : std::nullopt;
-  return std::min(unseen_since_, known.value_or(kNeverPurged));
-}
+WallTime Sweeper::oldest_tombstone() const { return tombstones_.earliest(unseen_since_); }
 
 void Sweeper::mark_store() {
-  if (!expiring_ || std::exchange(is_marked_, true)) return;
+  if (!has_expiry_ || std::exchange(is_marked_, true)) return;
   world_.store.put_named(kSweepMark, "1",
                          alive_.guard([this](const Status& kept) { is_marked_ = kept.ok(); }));
 }
 
-void Sweeper::stored(Token token, const SweepTimes& times) {
-  const DueSlots::Range slot{slot_of(token), slot_of(token)};
+void Sweeper::stored(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
+  const DueKeyspaces::Range slot{keyspace, {slot_of(token), slot_of(token)}};
   if (times.purge != kNeverPurged) {
-    tombstones().lower(slot, {times.purge.millis / 1000 * 1000});
+    lower(tombstones_, slot, {times.purge.millis / 1000 * 1000});
     has_missed_ = has_missed_ || times.purge <= purge_numbers().horizon;
   }
   if (times.expires == kNoExpiry) return;
-  if (expiring_) return expiring_->lower(slot, times.expires);
-  // Also the first value has everything swept, since a crash may have lost an earlier mark.
-  expiring_.emplace().lower(DueSlots::kAll, {});
+  lower(expiring_, slot, times.expires);
+  if (!has_expiry_) begin_expiring();
+}
+
+// Also the first value has everything swept, since a crash may have lost an earlier mark.
+void Sweeper::begin_expiring() {
+  has_expiry_ = has_unseen_expiry_ = true;
   mark_store();
   start();
+}
+
+void Sweeper::lower(DueKeyspaces& due, const DueKeyspaces::Range& range, WallTime time) {
+  if (!due.contains(range.keyspace)) forget_erased();  // no step runs before the first purge
+  due.lower(range, time);
+}
+
+void Sweeper::lower_all(DueKeyspaces& due) {
+  for (const auto keyspace : world_.store.inventory().with_records) due.lower_all(keyspace);
+}
+
+// Their records are erased as a whole (repair/keyspace_eraser.h).
+void Sweeper::forget_erased() {
+  const auto view = world_.view();
+  if (view == nullptr) return;
+  const auto is_gone = [&view](storage::KeyspaceNumber one) { return is_erased(*view, one); };
+  expiring_.forget_if(is_gone);
+  tombstones_.forget_if(is_gone);
 }
 
 // What had expired by then may be dropped.
@@ -85,21 +103,24 @@ void Sweeper::step_after(Duration pause) {
 void Sweeper::step() {
   mark_store();
   if (updates_in_flight_ > kMaxSweepUpdates / 2) return step_after(kSweepBusyPause);
+  const auto view = world_.view();
+  if (view != nullptr && is_erased(*view, after_.keyspace)) last_slot_.reset();
   if (last_slot_) return list();
+  if (std::exchange(has_unseen_expiry_, false)) lower_all(expiring_);
   const WallTime horizon = purge_numbers().horizon;
   if (!round_ && (std::exchange(has_missed_, false) || erased_to_ < horizon)) round_ = horizon;
   if (round_) return step_of_purge(*round_);
-  const auto time = expiring_ ? cutoff() : std::nullopt;
-  const auto slots =
-      expiring_ && time ? expiring_->take(*time, max_slot_gap(world_.store)) : std::nullopt;
-  slots ? begin_range(*slots) : step_after(kSweepIdlePause);
+  const auto time = has_expiry_ ? cutoff() : std::nullopt;
+  const auto slots = time ? expiring_.take(*time, max_slot_gap(world_.store)) : std::nullopt;
+  if (slots) return begin_range(*slots);
+  forget_erased();
+  step_after(kSweepIdlePause);
 }
 
 void Sweeper::step_of_purge(WallTime horizon) {
-  if (std::exchange(unseen_since_, kNeverPurged) != kNeverPurged)
-    tombstones().lower(DueSlots::kAll, {});
+  if (std::exchange(unseen_since_, kNeverPurged) != kNeverPurged) lower_all(tombstones_);
   if (!is_round_listed_) {
-    if (const auto slots = tombstones().take(horizon, max_slot_gap(world_.store)))
+    if (const auto slots = tombstones_.take(horizon, max_slot_gap(world_.store)))
       return begin_range(*slots);
   }
   is_round_listed_ = updates_in_flight_ > 0;
@@ -109,9 +130,9 @@ void Sweeper::step_of_purge(WallTime horizon) {
   step_after(has_missed_ ? kSweepIdlePause : kSweepBusyPause);
 }
 
-void Sweeper::begin_range(DueSlots::Range slots) {
-  last_slot_ = slots.last;
-  after_ = {storage::kDefaultKeyspace, Token{slots.first} << 48, {}};
+void Sweeper::begin_range(const DueKeyspaces::Range& range) {
+  last_slot_ = range.slots.last;
+  after_ = {range.keyspace, Token{range.slots.first} << 48, {}};
   page_records_ = kMinSweepPage;
   // A write of Durability::Memory is told to stored() before listings show it.
   world_.store.after_commits(alive_.guard([this] { list(); }));
@@ -155,18 +176,18 @@ bool Sweeper::visit(const storage::ListedRecord& record, WallTime time) {
     return true;
   }
   if (drop_expired_values(*set, time) > 0) drop_values(record.key, time, weight);
-  stored(record.key.token, sweep_times(*set));
+  stored(record.key.keyspace, record.key.token, sweep_times(*set));
   return true;
 }
 
 void Sweeper::erase(const storage::ListedRecord& record, WallTime purge, std::size_t weight) {
   updates_in_flight_ += weight;
   world_.store.update(record.key, storage::EraseIf{record.found.digest}, storage::Durability::Fsync,
-                      alive_.guard([this, token = record.key.token, purge,
-                                    weight](const Result<storage::Updated>& erased) {
+                      alive_.guard([this, keyspace = record.key.keyspace, token = record.key.token,
+                                    purge, weight](const Result<storage::Updated>& erased) {
                         updates_in_flight_ -= weight;
                         if (erased && erased->changed) return purged_.add();
-                        stored(token, {.purge = purge});
+                        stored(keyspace, token, {.purge = purge});
                       }));
 }
 
@@ -181,11 +202,11 @@ void Sweeper::drop_values(const storage::RecordKey& key, WallTime time, std::siz
   updates_in_flight_ += weight;
   world_.store.update(key, storage::HoldingDecide(std::move(decide), 0).with_reserve(),
                       storage::Durability::Fsync,
-                      alive_.guard([this, token = key.token, time, weight,
+                      alive_.guard([this, keyspace = key.keyspace, token = key.token, time, weight,
                                     dropped](const Result<storage::Updated>& updated) {
                         updates_in_flight_ -= weight;
                         if (!updated)
-                          return stored(token, {.expires = time});  // for the next round
+                          return stored(keyspace, token, {.expires = time});  // next round
                         expired_.add(*dropped);
                       }));
 }

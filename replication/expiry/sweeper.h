@@ -5,14 +5,15 @@
 // own one. It also erases the records that a purge has released, in one round for each horizon.
 //
 // After a start, all slots are due once. A store that has had neither an expiring value nor a purge
-// is not swept. A driver around DueSlots.
+// is not swept. It goes by the keyspaces on the disk, whether the view has them yet or not. A
+// driver around DueKeyspaces.
 #pragma once
 
 #include <optional>
 #include <vector>
 
 #include "base/lifetime.h"
-#include "replication/expiry/due_slots.h"
+#include "replication/expiry/due_keyspaces.h"
 #include "replication/version/purgeable.h"
 #include "replication/world.h"
 
@@ -31,7 +32,7 @@ class Sweeper {
  public:
   explicit Sweeper(const ReplicationWorld& world);
   // After a record has changed.
-  void stored(Token token, const SweepTimes& times);
+  void stored(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times);
 
   const runtime::PurgeNumbers& purge_numbers() const { return world_.rpc.fence().numbers(); }
   void horizon_changed();
@@ -47,11 +48,14 @@ class Sweeper {
  private:
   void start();
   void mark_store();
-  DueSlots& tombstones();
+  void begin_expiring();
+  void lower(DueKeyspaces& due, const DueKeyspaces::Range& range, WallTime time);
+  void lower_all(DueKeyspaces& due);
+  void forget_erased();
   std::optional<WallTime> cutoff() const;
   void step();
   void step_of_purge(WallTime horizon);
-  void begin_range(DueSlots::Range slots);
+  void begin_range(const DueKeyspaces::Range& range);
   void list();
   void on_listed(const Result<std::vector<storage::ListedRecord>>& records);
   bool visit(const storage::ListedRecord& record, WallTime time);
@@ -60,10 +64,12 @@ class Sweeper {
   void step_after(Duration pause);
 
   const ReplicationWorld& world_;
-  std::optional<DueSlots> expiring_, tombstones_;  // made when they are first needed
-  WallTime unseen_since_;                          // kNeverPurged: all records were looked at
-  std::optional<WallTime> round_;                  // the horizon of the round of erasing
-  bool is_round_listed_ = false;                   // it waits only for the disk
+  DueKeyspaces expiring_, tombstones_;
+  bool has_expiry_ = false;
+  bool has_unseen_expiry_ = false;  // `expiring_` has yet to get the keyspaces on the disk
+  WallTime unseen_since_;           // kNeverPurged: all records were looked at
+  std::optional<WallTime> round_;   // the horizon of the round of erasing
+  bool is_round_listed_ = false;    // it waits only for the disk
   WallTime erased_to_{};
   bool has_missed_ = false;        // a record up to the horizon needs another round
   std::optional<Slot> last_slot_;  // of the range that is being listed

@@ -85,13 +85,14 @@ class StoreReplica final : public Replica {
   StoreReplica(const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
                std::shared_ptr<EpochLease> epochs,
                std::function<void(const storage::RecordKey&)> met_damage, Logger log,
-               MetricRegistry& metrics, Sweeper* sweeper)
+               MetricRegistry& metrics, Sweeper* sweeper, std::function<bool()> has_layout)
       : store_(store),
         storage_id_(storage_id),
         epochs_(std::move(epochs)),
         limits_{options.siblings_most(), options.set_bytes_most()},
         met_damage_(std::move(met_damage)),
         sweeper_(sweeper),
+        has_layout_(std::move(has_layout)),
         log_(log),
         damaged_replaced_(metrics, "replica_damaged_replaced_total",
                           "Damaged records replaced: mended from other owners, or given up and "
@@ -162,12 +163,20 @@ class StoreReplica final : public Replica {
     written_off_.insert(key);
   }
 
+  bool is_written_off(const storage::RecordKey& key) const override {
+    return written_off_.contains(key);
+  }
+
   void after_merges(std::function<void()> done) override {
     const auto batch = std::exchange(merges_, std::make_shared<MergeBatch>());
     batch->next = merges_;
     // A merge with Durability::Memory ends before its commit.
     batch->over =
         alive_.guard([this, done = std::move(done)] { store_.after_commits(alive_.guard(done)); });
+    if (!has_layout_()) return;
+    const auto mints = std::exchange(mints_, std::make_shared<MergeBatch>());
+    mints->next = mints_;
+    mints->over = [batch] {};  // so they hold the merges' batch
   }
 
   void mint(MintRequest request, std::function<void(Minted)> minted,
@@ -201,8 +210,9 @@ class StoreReplica final : public Replica {
     store_.update(
         key, storage::HoldingDecide(std::move(decide), holds, 2).with_reserve(!mint->request.value),
         mint->request.durability,
-        alive_.guard(
-            [this, mint](const Result<storage::Updated>& updated) { end_mint(*mint, updated); }));
+        alive_.guard([this, mint, batch = mints_](const Result<storage::Updated>& updated) {
+          end_mint(*mint, updated);
+        }));
     // A disk that is full, and at times seems to have room, would end epochs that others know.
     const bool has_room = store_.undone() == undone_before_;
     if (is_known && has_room && mint->decision && mint->before == durable_digest) mint->tell();
@@ -222,7 +232,7 @@ class StoreReplica final : public Replica {
       return mint.stored(mint.decision.error());
     }
     if (mint.replaced) note_replaced(request.key);
-    note_times(request.key.token, mint.times);
+    note_times(request.key.keyspace, request.key.token, mint.times);
     mint.tell();
     mint.stored(Done{});
   }
@@ -261,8 +271,8 @@ class StoreReplica final : public Replica {
     if (met_damage_ && !written_off_.contains(key)) met_damage_(key);
   }
 
-  void note_times(Token token, const SweepTimes& times) {
-    if (sweeper_ != nullptr && times != SweepTimes{}) sweeper_->stored(token, times);
+  void note_times(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
+    if (sweeper_ != nullptr && times != SweepTimes{}) sweeper_->stored(keyspace, token, times);
   }
 
   void note_replaced(const storage::RecordKey& key) {
@@ -286,9 +296,10 @@ class StoreReplica final : public Replica {
     } else if (onto != 0 && may_replace_unread(*set, storage_id_) && spares_read(key, onto)) {
       return store_.replace(
           key, onto, std::move(encoded_set), durability,
-          alive_.guard([this, batch = merges_, token = key.token, times = sweep_times(*set),
+          alive_.guard([this, batch = merges_, keyspace = key.keyspace, token = key.token,
+                        times = sweep_times(*set),
                         done = std::move(done)](const Result<storage::Updated>& updated) {
-            note_times(token, times);
+            note_times(keyspace, token, times);
             done(updated);
           }));
     }
@@ -334,7 +345,7 @@ class StoreReplica final : public Replica {
     if (merge->decision->forgotten) return raise(*merge->decision->forgotten, merge);
     if (merge->replaced) note_replaced(merge->key);
     if (merge->decision->discarded) discarded_.add();
-    note_times(merge->key.token, merge->times);
+    note_times(merge->key.keyspace, merge->key.token, merge->times);
     if (merge->brings_tombstone) sweeper_->note_unsettled();
     merge->done(updated);
   }
@@ -363,8 +374,10 @@ class StoreReplica final : public Replica {
   const MintLimits limits_;
   const std::function<void(const storage::RecordKey&)> met_damage_;
   Sweeper* const sweeper_;  // null: nothing expires or is purged
+  const std::function<bool()> has_layout_;
   std::set<storage::RecordKey> written_off_;
   std::shared_ptr<MergeBatch> merges_ = std::make_shared<MergeBatch>();  // that begin now
+  std::shared_ptr<MergeBatch> mints_ = std::make_shared<MergeBatch>();
   std::uint64_t undone_before_ = 0;  // Store::undone() when a commit had room last
   Logger log_;
   Counter damaged_replaced_;
@@ -379,9 +392,11 @@ class StoreReplica final : public Replica {
 std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage::Store& store,
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
-                                      Logger log, MetricRegistry& metrics, Sweeper* sweeper) {
+                                      Logger log, MetricRegistry& metrics, Sweeper* sweeper,
+                                      std::function<bool()> has_layout) {
   return std::make_unique<StoreReplica>(options, store, storage_id, std::move(epochs),
-                                        std::move(met_damage), log, metrics, sweeper);
+                                        std::move(met_damage), log, metrics, sweeper,
+                                        std::move(has_layout));
 }
 
 }  // namespace parley::replication

@@ -110,9 +110,11 @@ class Replica {
   // No owner holds anything of this damaged record: the next mint or merge takes it for missing.
   // Kept in memory only, and forgotten past a bound: then it is met, and given up, again.
   virtual void write_off(const storage::RecordKey& key) = 0;
+  virtual bool is_written_off(const storage::RecordKey& /*key*/) const { return false; }
 
   // `done` comes once every merge that is under way now has ended, whatever came of it, and
-  // reads show what it stored. It may come inside the call.
+  // reads show what it stored. It may come inside the call. Under a layout that holds for mints
+  // too, since a minter may be the only source of a hand-over.
   virtual void after_merges(std::function<void()> done) = 0;
 };
 
@@ -122,10 +124,10 @@ class EpochLease;
 // store when it ends hold the lease that they draw from. Mints answer NotReady until the
 // lease has started. `met_damage` is told on the loop of every damaged record that is met and not
 // written off, before the answer that says so.
-std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage::Store& store,
-                                      StorageId storage_id, std::shared_ptr<EpochLease> epochs,
-                                      std::function<void(const storage::RecordKey&)> met_damage,
-                                      Logger log, MetricRegistry& metrics,
-                                      Sweeper* sweeper = nullptr);
+std::unique_ptr<Replica> make_replica(
+    const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
+    std::shared_ptr<EpochLease> epochs, std::function<void(const storage::RecordKey&)> met_damage,
+    Logger log, MetricRegistry& metrics, Sweeper* sweeper = nullptr,
+    std::function<bool()> has_layout = [] { return true; });
 
 }  // namespace parley::replication

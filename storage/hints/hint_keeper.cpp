@@ -49,14 +49,16 @@ void HintKeeper::update(const HintKey& key, bool sole, WallTime now, Decide deci
     decided->digest = record_digest(key.record.key, *set);
     return hint_record_value(*decided->after, *set);
   };
-  records_.update(
-      hint_record_key(key), HoldingDecide(std::move(decide_record), bytes).with_purpose(purpose),
-      Durability::Fsync,
-      [this, target = key.target, decided, done = std::move(done)](const Result<Updated>& updated) {
-        if (!updated) return done(updated.error());
-        if (updated->changed) ledger_.change(target, decided->before, decided->after);
-        done(Updated{updated->before, updated->changed, decided->digest});
-      });
+  records_.update(hint_record_key(key),
+                  HoldingDecide(std::move(decide_record), bytes).with_purpose(purpose),
+                  Durability::Fsync,
+                  [this, target = key.target, keyspace = key.record.keyspace, decided,
+                   done = std::move(done)](const Result<Updated>& updated) {
+                    if (!updated) return done(updated.error());
+                    if (updated->changed) ledger_.change(target, decided->before, decided->after);
+                    records_.memory().inventory().with_hints.insert(keyspace);
+                    done(Updated{updated->before, updated->changed, decided->digest});
+                  });
 }
 
 // A damaged hint is listed with the digest 0, and can be erased by it.

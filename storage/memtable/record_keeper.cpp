@@ -101,6 +101,13 @@ RecordMemory::Place RecordKeeper::learn(const RecordKey& key, Found found) {
 // The writer looks again, and marks the row or mends it.
 void RecordKeeper::mark(const RecordKey& key) {
   world_.write(MarkRecord{key}, sizeof(WriteRequest));
+  tell_of_damage(key);
+}
+
+void RecordKeeper::tell_of_damage(const RecordKey& key) {
+  if (is_hint_keyspace(key.keyspace) || finished_) return;
+  if (observer_ != nullptr) return observer_->damage_met(key);
+  memory_.inventory().damaged_slots.emplace(key.keyspace, slot_of(key.token));
 }
 
 void RecordKeeper::loaded(Loading::iterator at, Result<Found> found) {
@@ -314,6 +321,7 @@ void RecordKeeper::marked(const RecordMarked& row) {
   if (place == nullptr || (place->in_table && place->committed.condition() == Condition::Damaged)) {
     if (is_hint_keyspace(row.key.keyspace)) return;
     memory_.survey().marked(row.key, row.before);
+    tell_of_damage(row.key);
     if (observer_ == nullptr) return;
     return observer_->record_changed(row.key.keyspace, row.key.token, row.key.key, row.before, 0);
   }

@@ -126,6 +126,7 @@ class RecordKeeper {
   void loaded(Loading::iterator at, Result<Found> found);
   RecordMemory::Place learn(const RecordKey& key, Found found);
   void mark(const RecordKey& key);
+  void tell_of_damage(const RecordKey& key);
   void decide(Update update, RecordMemory::Place place);
   void refuse(Update update, const Error& error);
   void append(Pending pending);

@@ -8,18 +8,21 @@ namespace parley::storage {
 namespace {
 
 constexpr std::size_t kMaxPassedErased = 2048;  // in one turn of the loop
+constexpr std::size_t kMaxPassedOthers = 8192;  // the same, of other keyspaces
 
 Token first_token(Slot slot) { return static_cast<Token>(slot) << 48; }
 Token last_token(Slot slot) { return first_token(slot) | UINT64_MAX >> 16; }
 
 // Gives `add` every record behind `after` that there is, in order: a row, or one of memory's up
-// to the token `last`, for which `within` must be true. It says whether to go on.
+// to the token `last`, for which `within` must be true. It says whether to go on. `max_others`
+// and the result are as in RecordMemory::walk().
 template <typename Row, typename Within, typename RowOf, typename Add>
-void lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
-              std::vector<Row>& rows, const Within& within, const RowOf& row_of, const Add& add) {
+std::optional<Token> lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
+                              std::vector<Row>& rows, const Within& within, const RowOf& row_of,
+                              const Add& add, std::size_t max_others = SIZE_MAX) {
   auto row = rows.begin();
   bool going_on = true;
-  memory.walk(after, last, [&](const Version& version) {
+  const auto see = [&](const Version& version) {
     const KeyView key = version.key();
     if (!within(key)) return false;
     for (; row != rows.end() && key > row->key; ++row) {
@@ -29,8 +32,11 @@ void lay_over(const RecordMemory& memory, const RecordKey& after, Token last,
     if (row != rows.end() && key == row->key) ++row;
     if (version.condition() != Condition::Missing) going_on = add(row_of(version));
     return going_on;
-  });
-  for (; going_on && row != rows.end(); ++row) going_on = add(std::move(*row));
+  };
+  const std::optional<Token> stop = memory.walk(after, last, see, max_others);
+  for (; going_on && row != rows.end() && (!stop || row->key.token < *stop); ++row)
+    going_on = add(std::move(*row));
+  return stop;
 }
 
 }  // namespace
@@ -107,7 +113,7 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
     std::size_t bytes = 0, passed = 0;
     std::optional<KeyView> reached;  // in memory
     bool is_cut = false;             // there
-    lay_over(
+    const std::optional<Token> stop = lay_over(
         memory_, listing->after, more ? last.token : UINT64_MAX, *rows,
         [&](const KeyView& key) {
           if (more && key > last) return false;
@@ -125,14 +131,17 @@ void RecordKeeper::go_on(const std::shared_ptr<RecordListing>& listing) {
           bytes += row.found.value.size();
           if (is_cut || out.size() == listing->limit) return false;
           if (!out.empty() && bytes > listing->bytes_limit) return false;
+          if (row.found.condition == Condition::Damaged) tell_of_damage(row.key);
           out.push_back(std::move(row));
           return true;
-        });
+        },
+        kMaxPassedOthers);
     // None means the end, so there must be one if there is any.
-    if ((!more && !is_cut) || !out.empty()) {
+    if ((!more && !is_cut && !stop) || !out.empty()) {
       return end(*listing, Result<std::vector<ListedRecord>>(std::move(out)));
     }
-    listing->after = is_cut ? reached->copy() : last;
+    if (stop) reached = KeyView(listing->after.keyspace, *stop, {});
+    listing->after = reached && (is_cut || stop) ? reached->copy() : last;
     go_on(listing);
   };
   world_.read(ListRecords{listing->after.keyspace, listing->after, listing->limit,

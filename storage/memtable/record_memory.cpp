@@ -15,7 +15,7 @@ constexpr std::uint64_t kUsualBytes = 256;  // of a small record, with that
 constexpr int kLooksMost = 256;
 constexpr int kLooksAhead = 8;  // while memory is under its limit
 constexpr int kFoldLooksMost = 8192;
-constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 58) - 1;  // as Record::settled has it
+constexpr std::uint64_t kListingsMost = (std::uint64_t{1} << 50) - 1;  // as Record::settled has it
 
 }  // namespace
 
@@ -49,11 +49,14 @@ RecordMemory::Place RecordMemory::add(const RecordKey& key, Found found, Source 
   make_room();
   const Place place = records_.insert({key.token, Version(key, std::move(found)), {}});
   place->is_hint = is_hint_keyspace(key.keyspace);
+  place->keyspace_byte = key.keyspace & 0xffU;
   if (!place->is_hint) digests_.erase(key.token);
   place->in_table = source != Source::Journal;
   place->fits = place->committed.condition() == Condition::Missing;
   place->unread = source == Source::Digest;
   survey_.enters(place->committed);
+  if (!survey_.is_over() && place->committed.condition() != Condition::Missing)
+    take_stock(key, place->committed.digest());
   put_in(place);
   return place;
 }
@@ -149,6 +152,7 @@ std::uint64_t RecordMemory::commit(const Version& version) {
   PARLEY_CHECK(place != nullptr && place->staged);
   if (place->committed.condition() != Condition::Sound) note(place->token);
   const std::uint64_t before = place->committed.digest();
+  if (before == 0 && version.digest() != 0) take_stock(version.key(), version.digest());
   if (!place->unread) {
     freed_bytes_ += place->committed.value().size();
     freed_bytes_ -= std::min<std::uint64_t>(freed_bytes_, version.value().size());
@@ -182,7 +186,14 @@ void RecordMemory::begin_survey(bool keeps_digests) {
   survey_keeps_digests_ = keeps_digests;
 }
 
+void RecordMemory::take_stock(const KeyView& key, std::uint64_t digest) {
+  if (is_hint_keyspace(key.keyspace)) return;
+  inventory_.with_records.insert(key.keyspace);
+  if (digest == 0) inventory_.damaged_slots.emplace(key.keyspace, slot_of(key.token));
+}
+
 void RecordMemory::take_row(const KeyView& key, std::uint64_t digest) {
+  take_stock(key, digest);
   const Place place = records_.find(key);
   if (place != nullptr) {
     note(key.token);

@@ -33,12 +33,13 @@ class RecordMemory {
   struct Record {
     Token token = 0;
     Version committed;
-    Version staged;                  // none: nothing is on its way
-    std::uint64_t settled : 58 = 0;  // the last listing that had begun when the table got it
-    bool in_table : 1 = true;        // the committed one is
-    bool used : 1 = true;            // asked for since its last commit and its last second chance
-    bool queued : 1 = false;         // make_room() will meet it
-    bool unread : 1 = false;         // the committed one is only a digest: see stand_in()
+    Version staged;                       // none: nothing is on its way
+    std::uint64_t settled : 50 = 0;       // the last listing that had begun when the table got it
+    std::uint64_t keyspace_byte : 8 = 0;  // the lowest one; it serves walks as `is_hint` does
+    bool in_table : 1 = true;             // the committed one is
+    bool used : 1 = true;      // asked for since its last commit and its last second chance
+    bool queued : 1 = false;   // make_room() will meet it
+    bool unread : 1 = false;   // the committed one is only a digest: see stand_in()
     bool is_hint : 1 = false;  // so that a walk passes the other kind without a look at its key
     bool fits : 1 = false;     // the committed one is no larger than that in the table
     const Version& latest() const { return staged ? staged : committed; }
@@ -95,6 +96,7 @@ class RecordMemory {
   // Its pages in their order. Each was read after the one before was taken, or from its snapshot.
   void take_page(const SurveyPage& page);
   Survey& survey() { return survey_; }
+  Inventory& inventory() { return inventory_; }
   // Whether any record exists, or may exist as far as the survey has come. At the start only.
   bool may_have_records() const;
 
@@ -132,14 +134,25 @@ class RecordMemory {
   void end_listing(std::uint64_t listing);
   // Calls `see(version)` with the committed records of the keyspace behind `after` and up to
   // the token `last`, in order, until it says false. Some are known to be missing.
+  // After `max_others` records of other keyspaces it stops before a token, and gives that token.
   template <typename See>
-  void walk(const RecordKey& after, Token last, const See& see) const {
+  std::optional<Token> walk(const RecordKey& after, Token last, const See& see,
+                            std::size_t max_others = SIZE_MAX) const {
     auto cursor = records_.behind(after);
+    std::size_t others = 0;
+    Token passed = after.token;
     for (; const Record* record = records_.at(cursor, last); ++cursor.at) {
       if (record->unread || record->is_hint != is_hint_keyspace(after.keyspace)) continue;
-      if (record->committed.key().keyspace != after.keyspace) continue;
-      if (!see(record->committed)) return;
+      if (others >= max_others && record->token != passed) return record->token;
+      passed = record->token;
+      if (record->keyspace_byte != (after.keyspace & 0xffU) ||
+          record->committed.key().keyspace != after.keyspace) {
+        ++others;
+      } else if (!see(record->committed)) {
+        break;
+      }
     }
+    return std::nullopt;
   }
 
   // Once memory is full, each call forgets some records, until memory is down to its low mark.
@@ -178,6 +191,7 @@ class RecordMemory {
   Place add(const RecordKey& key, Found found, Source source);
   void set_in_table(Place place, bool in_table);
   bool table_may_have(Token token) const { return !survey_.is_over() || filter_.may_hold(token); }
+  void take_stock(const KeyView& key, std::uint64_t digest);
   void take_row(const KeyView& key, std::uint64_t digest);
   // Before and after each change of what is committed, or of where it is.
   void take_out(Place place);
@@ -207,6 +221,7 @@ class RecordMemory {
   std::optional<Reclaim> reclaim_;
   std::uint64_t erased_ = 0;  // from the table, since the last reclaim pass began
 
+  Inventory inventory_;
   Survey survey_;
   std::uint64_t survey_listing_ = 0;  // each page is a listing
   bool survey_keeps_digests_ = false;

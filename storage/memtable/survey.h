@@ -65,7 +65,7 @@ class Survey {
  public:
   void begin() { is_over_ = false; }
   bool is_over() const { return is_over_; }
-  // Of the ring, from 0 to 1.
+  // Of the keyspace that it is in, from 0 to 1. It is 1 only when all are passed.
   double share_passed() const;
 
   // --- of memory ---

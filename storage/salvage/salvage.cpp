@@ -136,11 +136,15 @@ Result<FileReport> read_directory(const ClosedDirectory& directory, const Direct
     const Bytes set = found.value.substr(found.value.size() - share.bytes);
     see.hint({*hint, set, record_digest(hint->record.key, set), share.created, share.sole});
   };
+  const auto read = [&](FileReader& reader, const NamedValues& named) -> Result<FileReport> {
+    const Status seen = see.named ? see.named(named) : Status(Done{});
+    if (!seen) return seen.error();
+    return reader.read(give);
+  };
   try {
     const LockResult lock = lock_closed(directory, files, false);
     if (!lock) return lock.error();
-    return with_reader(directory, files,
-                       [&](FileReader& reader, const NamedValues&) { return reader.read(give); });
+    return with_reader(directory, files, read);
   } catch (const SqliteError& error) {
     return open_error(files.path(DataFiles::kDatabase), error);
   }

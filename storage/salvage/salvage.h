@@ -37,6 +37,7 @@ struct FileReport {
 struct DirectoryVisitor {
   std::function<void(const HintRow&)> hint;  // all of them come first
   std::function<void(const RecordKey&, const Found&)> record;
+  std::function<Status(const NamedValues&)> named = {};  // before both; an error ends the reading
 };
 
 // Whether a crash has left a log that is damaged, so that a store would drop commits without a

@@ -75,7 +75,10 @@ std::optional<RecordKey> scan_records(const Connection& connection, RecordMemory
 
 void scan_hints(const Connection& connection, RecordMemory& memory, StoredState& state) {
   const auto count = [&](const KeyView& key, const HintShare& share) {
-    if (const auto hint = hint_key_of(key)) state.hints.change(hint->target, std::nullopt, share);
+    const auto hint = hint_key_of(key);
+    if (!hint) return;
+    state.hints.change(hint->target, std::nullopt, share);
+    memory.inventory().with_hints.insert(hint->record.keyspace);
   };
   const auto count_row = [&](const KeyView& key, const HintShare& share) {
     memory.note(key.token);

@@ -56,6 +56,7 @@ class SqliteStore final : public Store {
   void observe(RecordObserver* observer) override { records_.observe(observer); }
   void when_surveyed(const std::function<void()>& done) override;
   std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override;
+  Inventory& inventory() override { return records_.memory().inventory(); }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override;

@@ -151,6 +151,7 @@ class CountingStore final : public storage::Store {
   std::vector<storage::SlotDigest> take_slot_digests(storage::KeyspaceNumber keyspace) override {
     return counted().take_slot_digests(keyspace);
   }
+  storage::Inventory& inventory() override { return inner_->inventory(); }
   void update_hint(storage::HintKey key, bool sole, WallTime now, storage::Decide decide,
                    storage::Completion<storage::Updated> done) override {
     counted().update_hint(std::move(key), sole, now, std::move(decide), std::move(done));

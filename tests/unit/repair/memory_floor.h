@@ -61,6 +61,7 @@ class MemoryStore final : public storage::Store {
   void observe(storage::RecordObserver* observer) override { observer_ = observer; }
   void when_surveyed(const std::function<void()>& done) override;
   std::vector<storage::SlotDigest> take_slot_digests(storage::KeyspaceNumber) override;
+  storage::Inventory& inventory() override { return inventory_; }
   // Hints live in MemoryHints.
   void update_hint(storage::HintKey, bool, WallTime, storage::Decide,
                    storage::Completion<storage::Updated>) override;
@@ -85,6 +86,7 @@ class MemoryStore final : public storage::Store {
 
   runtime::Loop& loop_;
   std::map<storage::RecordKey, Record> records_;
+  storage::Inventory inventory_;
   storage::RecordObserver* observer_ = nullptr;
   std::optional<std::vector<storage::SlotDigest>> at_open_;  // while the survey lasts
   std::vector<std::function<void()>> surveyed_;

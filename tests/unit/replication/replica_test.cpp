@@ -74,6 +74,7 @@ class MapStore final : public storage::Store {
   std::uint64_t commits() const override { return 0; }
   std::uint64_t bytes_on_disk() const override { return 0; }
   void observe(storage::RecordObserver*) override {}
+  storage::Inventory& inventory() override { PARLEY_UNREACHABLE(); }
   std::vector<storage::SlotDigest> take_slot_digests(storage::KeyspaceNumber) override {
     return {};
   }

@@ -12,8 +12,8 @@ namespace parley::cli {
 // The one that --data-dir names.
 storage::ClosedDirectory closed_directory(const CommandLine& line);
 
-// Each key that passes the filters is given once: to `take` if it has values, and to `unreadable`
-// if they cannot be read. A hint counts if it may be the only copy of a write.
+// Each key of the keyspace that passes the filters is given once: to `take` if it has values, and
+// to `unreadable` if they cannot be read. A hint counts if it may be the only copy of a write.
 Result<storage::FileReport> walk_directory(const CommandLine& line,
                                            const std::function<void(client::ScannedKey)>& take,
                                            const std::function<void(const Bytes&)>& unreadable);
