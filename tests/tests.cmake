@@ -157,6 +157,18 @@ function(parley_link_whole target)
     FAIL_REGULAR_EXPRESSION "NEEDED +lib(capnp|kj|sqlite3)")
 endfunction()
 
+# The same seeds every time: a change that breaks one has broken it for certain. Two processes run
+# beside each other, as many as the smallest machine has cores.
+function(parley_sim_seeds suffix first count)
+  # A sanitizer's build is twenty times slower: it looks at memory, not at histories.
+  if(PARLEY_ASAN OR PARLEY_TSAN)
+    math(EXPR count "${count} / 10 + 2")
+  endif()
+  add_test(NAME sim.seeds${suffix}
+           COMMAND parley-sim --first ${first} --seeds ${count} --jobs 2 --shrink 30 ${ARGN})
+  set_tests_properties(sim.seeds${suffix} PROPERTIES TIMEOUT 600 PROCESSORS 2)
+endfunction()
+
 # Whole clusters in virtual time: the program, and the tests of its parts.
 function(parley_sim_tests)
   file(GLOB sources CONFIGURE_DEPENDS tests/sim/*/*.cpp)
@@ -173,63 +185,41 @@ function(parley_sim_tests)
   parley_link_whole(parley-sim)
   parley_test_program(test_sim ${tests})
   target_link_libraries(test_sim PRIVATE parley_simulator)
-  # The same seeds every time, each twice: a change that breaks one has broken it for certain.
-  # A sanitizer's build is twenty times slower: it looks at memory, not at histories.
-  set(seeds 300)
-  if(PARLEY_ASAN OR PARLEY_TSAN)
-    set(seeds 20)
-  endif()
-  # Two processes beside each other, as many as the smallest machine has cores.
-  add_test(NAME sim.seeds COMMAND parley-sim --seeds ${seeds} --twice --jobs 2 --shrink 30)
-  set_tests_properties(sim.seeds PROPERTIES TIMEOUT 600 PROCESSORS 2)
-  math(EXPR seeds "${seeds} / 3")
-  add_test(NAME sim.seeds.move COMMAND parley-sim --faults move,kill,stop,pause,cut --seeds ${seeds}
-                                             --twice --jobs 2 --shrink 30)
-  # From 10001 on seeds draw copies too (docs/develop/simulation.md).
-  add_test(NAME sim.seeds.copies COMMAND parley-sim --first 10001 --seeds ${seeds} --twice --jobs 2
-                                              --shrink 30)
-  set_tests_properties(sim.seeds.move sim.seeds.copies PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  # Seeds from 4000001 on have a layout. The others run the protocol of earlier releases, as a
+  # cluster does until it is upgraded (docs/develop/simulation.md).
+  parley_sim_seeds("" 4000001 200)
+  parley_sim_seeds(.repeat 4001001 25 --twice)
+  parley_sim_seeds(.released 1 60 --twice)
+  parley_sim_seeds(.released_copies 10001 40)
+  parley_sim_seeds(.released_purges 2000001 10)
+  parley_sim_seeds(.move 4002001 20 --faults move,kill,stop,pause,cut)
+  parley_sim_seeds(.copies 4003001 20 --faults copies,factor,keyspaces,kill,cut)
   # Nodes join, leave, are removed and get other places, one after the other.
-  add_test(NAME sim.seeds.changes COMMAND parley-sim --first 100001 --seeds 20 --jobs 2 --shrink 30
-           --seconds 120 --clients 1 --change-pause 600 --pause 20000
-           --faults leave,shift,wipe,kill,power-cut,pause,cut,restarts,stop,one-way,partial)
-  set_tests_properties(sim.seeds.changes PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  set(crashes kill,power-cut,pause,cut,restarts,stop,one-way,partial)
+  set(busy --seconds 120 --clients 1 --change-pause 600 --pause 20000)
+  parley_sim_seeds(.changes 4004001 15 ${busy} --faults leave,shift,factor,hand-over,wipe,${crashes})
+  parley_sim_seeds(.released_changes 100001 10 ${busy} --faults leave,shift,wipe,${crashes})
   # The same while addresses change, and disks, links and clocks fail.
-  add_test(NAME sim.seeds.changes_amid_moves COMMAND parley-sim --first 200041 --seeds 30 --jobs 2
-           --shrink 30 --change-pause 1500 --pause 5000
-           --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
-  set_tests_properties(sim.seeds.changes_amid_moves PROPERTIES TIMEOUT 600 PROCESSORS 2)
-  # Values expire and tombstones are purged, in every second seed from 2000002 on.
-  add_test(NAME sim.seeds.purges COMMAND parley-sim --first 2000001 --seeds 40 --twice --jobs 2
-                                              --shrink 30)
-  set_tests_properties(sim.seeds.purges PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  parley_sim_seeds(.changes_amid_moves 4005001 15 --change-pause 1500 --pause 5000
+    --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
+  parley_sim_seeds(.absent 4006001 20 --seconds 10 --faults absent,factor)
   # TLS, sealed gossip, users and rotations, with an outsider on the network.
-  add_test(NAME sim.seeds.secured COMMAND parley-sim --first 3000001 --seeds 5 --seconds 40 --twice
-                                                     --jobs 2 --shrink 30)
-  set_tests_properties(sim.seeds.secured PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  parley_sim_seeds(.secured 4007001 3 --secured yes --seconds 40 --twice)
   # All disks fill up at once, also while the ring changes.
-  add_test(NAME sim.seeds.full COMMAND parley-sim --first 100001 --seeds 20 --twice --jobs 2
-           --shrink 30 --faults all-full,kill,power-cut,cut)
-  add_test(NAME sim.seeds.changes_amid_full COMMAND parley-sim --first 100001 --seeds 10 --jobs 2
-           --shrink 30 --faults all-full,leave,shift,kill)
-  set_tests_properties(sim.seeds.full sim.seeds.changes_amid_full PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  parley_sim_seeds(.full 4008001 15 --faults all-full,keyspaces,kill,power-cut,cut)
+  parley_sim_seeds(.changes_amid_full 4009001 10 --faults all-full,leave,shift,kill)
   # Half of the nodes or more are lost for ever, again and again.
-  add_test(NAME sim.seeds.recover COMMAND parley-sim --first 100001 --seeds 20 --jobs 2 --shrink 30
-           --seconds 60 --faults recover,kill,power-cut,pause,cut,restarts,stop,one-way,partial)
-  set_tests_properties(sim.seeds.recover PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  parley_sim_seeds(.recover 4010001 10 --faults recover,${crashes})
+  parley_sim_seeds(.released_recover 100001 5 --faults recover,${crashes})
   # Nodes start again and again, and serve while they survey their tables.
-  add_test(NAME sim.seeds.surveys COMMAND parley-sim --first 300001 --seeds ${seeds} --twice --jobs 2
-           --shrink 30 --keys 40 --faults kill,power-cut,restarts,stop,cut,damage,disk-full)
-  add_test(NAME sim.seeds.changes_amid_surveys COMMAND parley-sim --first 300001 --seeds 10 --jobs 2
-           --shrink 30 --keys 40 --faults join,leave,shift,wipe,kill,restarts)
-  set_tests_properties(sim.seeds.surveys sim.seeds.changes_amid_surveys PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  parley_sim_seeds(.surveys 4011001 30 --keys 40
+    --faults kill,power-cut,restarts,stop,cut,damage,disk-full)
+  parley_sim_seeds(.changes_amid_surveys 4012001 10 --keys 40
+    --faults join,leave,shift,wipe,kill,restarts)
   # Keys and values of all sizes.
-  add_test(NAME sim.seeds.sizes COMMAND parley-sim --first 1000001 --seeds 60 --jobs 2 --shrink 30)
-  set_tests_properties(sim.seeds.sizes PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  parley_sim_seeds(.sizes 1000001 20 --layout yes)
   # Pages turn to zeros on several nodes at once.
-  add_test(NAME sim.seeds.bad_pages COMMAND parley-sim --first 300001 --seeds 20 --twice --jobs 2
-           --shrink 30 --keys 40 --faults bad-pages,kill,power-cut,cut)
-  set_tests_properties(sim.seeds.bad_pages PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  parley_sim_seeds(.bad_pages 4013001 15 --keys 40 --faults bad-pages,kill,power-cut,cut)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --faults copies,kill,cut,pause,power-cut)

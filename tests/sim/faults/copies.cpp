@@ -29,7 +29,7 @@ class TapOfCopy final : public storage::ForwardingStore {
       : storage::ForwardingStore(std::move(store)), written_(std::move(written)) {}
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
-    auto heard = [written = written_, name = key.key,
+    auto heard = [written = written_, name = full_key(key.keyspace, key.key),
                   decide = std::move(decide)](const storage::Found& current) {
       auto next = decide(current);
       const auto set = next ? replication::VersionSet::decode(*next) : replication::VersionSet();
@@ -41,7 +41,8 @@ class TapOfCopy final : public storage::ForwardingStore {
   void replace(storage::RecordKey key, std::uint64_t digest, Bytes value,
                storage::Durability durability,
                storage::Completion<storage::Updated> done) override {
-    if (const auto set = replication::VersionSet::decode(value)) written_(key.key, *set);
+    if (const auto set = replication::VersionSet::decode(value))
+      written_(full_key(key.keyspace, key.key), *set);
     storage::ForwardingStore::replace(std::move(key), digest, std::move(value), durability,
                                       std::move(done));
   }
@@ -73,6 +74,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
     }
   }
   if (scene_.security) scene_.security->enrol(*copy->process);
+  config.features = of.config().features;
   config.conflict_rule = of.config().conflict_rule;
   copy->process->disk().restore(copy->backup.disk);
   // What it writes in its node's place is read by clients, and is what that owner has had.
@@ -108,6 +110,7 @@ void Copies::open(unsigned network) {
 
 void Copies::start(Copy& copy) {
   end(copy);  // it may have ended by itself
+  copy.process->config().features = copy.of->config().features;
   copy.process->start();
   meet_company(copy);
   scene_.standing.look();  // its node's place may be free

@@ -66,6 +66,11 @@ const char* to_text(Fault fault) {
     case Fault::Leave: return "leave";
     case Fault::Shift: return "shift";
     case Fault::Recover: return "recover";
+    case Fault::Factor: return "factor";
+    case Fault::Keyspaces: return "keyspaces";
+    case Fault::HandOver: return "hand-over";
+    case Fault::Absent: return "absent";
+    case Fault::Upgrade: return "upgrade";
     case Fault::CountOfFaults: break;
   }
   PARLEY_UNREACHABLE();
@@ -161,6 +166,10 @@ void Nemesis::start() {
   follow_own(Fault::Leave, "leaving", options_.change_pause, kLeaving);
   follow_own(Fault::Shift, "shifting", options_.change_pause, kShifting);
   follow_own(Fault::Recover, "recovering", kRecoverPause, kRecovering);
+  follow_own(Fault::Factor, "altering", 2 * options_.change_pause, kAltering);
+  follow_own(Fault::Keyspaces, "naming", options_.change_pause, kNaming);
+  aims_ = has(Fault::HandOver);
+  if (has(Fault::Upgrade)) let_upgrade();
   let_join();
 }
 
@@ -215,11 +224,11 @@ std::optional<Nemesis::Stroke> Nemesis::begin(std::size_t number, Fault fault) {
 void Nemesis::supervise() {
   go_on_without();
   for (const auto& node : nodes_) {
-    if (has(Fault::Leave) || has(Fault::Shift) || has(Fault::Recover)) count_changes(*node);
+    if (lets_leave() || has(Fault::Shift) || has(Fault::Recover)) count_changes(*node);
     if (!node->failed()) continue;
     tell(node->address() + " ended: " + node->failed()->message);
     if (node->running()) node->die(Death::Kill);
-    const bool has_left = has(Fault::Leave) && node->failed()->code == ErrorCode::Refused;
+    const bool has_left = lets_leave() && node->failed()->code == ErrorCode::Refused;
     const bool was_lost = node->failed()->message.find("was removed") != std::string::npos;
     node->forget_failure();
     if (has_left) begin_anew(*node, was_lost);
@@ -250,19 +259,21 @@ void Nemesis::heal_node(SimProcess& node) {
 }
 
 void Nemesis::heal() {
+  aims_ = false;
   core_.reset();
   alive_.reset();
   world_.forget_own_rules();
   world_.heal_all();
   std::vector<SimProcess*> members;  // a seed that is none leads nowhere
   for (const auto& node : nodes_) {
-    if (!has(Fault::Leave) || !may_be_empty(*node)) members.push_back(node.get());
+    if (!lets_leave() || !may_be_empty(*node)) members.push_back(node.get());
   }
   held_back_.clear();
   tell("heal all");
   reveal_bad_pages();
   for (const auto& node : nodes_) {
-    if (has(Fault::Leave) && founded_) let_in(*node);
+    if (has(Fault::Upgrade) && founded_) upgrade(*node);
+    if (lets_leave() && founded_) let_in(*node);
     node->host().loop().set_wall_skew(Duration{0});
     node->host().loop().set_rate(1);
     heal_node(*node);
@@ -289,6 +300,7 @@ std::set<std::string> Nemesis::unfit() const {
 }
 
 void Nemesis::freeze(const std::set<std::string>& core) {
+  aims_ = false;
   core_ = core;
   alive_.reset();  // whatever would have undone a fault does not
   std::string names;

@@ -59,12 +59,19 @@ enum class Fault : std::uint8_t {
   Recover,      // half of the nodes or more are lost for ever, and the others go on without them
   BadPages,     // pages turn to zeros on several nodes at once
   AllFull,      // all disks fill up at once, for a while
+  // The rest needs a layout.
+  Factor,     // keyspaces get other replication factors
+  Keyspaces,  // they are created, truncated, dropped and erased
+  HandOver,   // nodes and links fail just when a hand-over begins or ends
+  Absent,     // the ring changes while a member or a rack is away
+  Upgrade,    // the nodes begin as a release without a layout
   CountOfFaults,
 };
 // What a run has or has not, beside its strikes.
-inline constexpr Fault kOfTheWholeRun[] = {Fault::Founding, Fault::Stranger, Fault::Move,
-                                           Fault::Copies,   Fault::Join,     Fault::Leave,
-                                           Fault::Shift,    Fault::Recover};
+inline constexpr Fault kOfTheWholeRun[] = {
+    Fault::Founding, Fault::Stranger, Fault::Move,    Fault::Copies, Fault::Join,
+    Fault::Leave,    Fault::Shift,    Fault::Recover, Fault::Factor, Fault::Keyspaces,
+    Fault::HandOver, Fault::Absent,   Fault::Upgrade};
 const char* to_text(Fault fault);
 std::optional<Fault> fault_of(const std::string& text);
 
@@ -78,6 +85,7 @@ struct Strike {
                            // from kLeaving on: of those that leave
                            // from kShifting on: of those that shift
                            // from kRecovering on: of those that are lost for ever
+                           // from kAltering, kNaming and kAiming on: Factor, Keyspaces and HandOver
   Fault fault{};
 };
 
@@ -107,6 +115,8 @@ struct NemesisOptions {
   // Of a run with Copies: something happens to them; the disk of one is taken for this node.
   std::function<std::string(Random&)> stir_copies;
   std::function<std::optional<DiskImage>(const SimProcess&)> take_copy;
+  // Of a run with Factor or Keyspaces: an order to this node.
+  std::function<std::string(Fault, SimProcess&, Random&)> stir_keyspaces;
   std::function<void()> on_move = [] {};  // some node's address is another one
 };
 
@@ -120,6 +130,9 @@ class Nemesis {
   static constexpr std::size_t kLeaving = 60'001;
   static constexpr std::size_t kShifting = 70'001;
   static constexpr std::size_t kRecovering = 80'001;
+  static constexpr std::size_t kAltering = 90'001;
+  static constexpr std::size_t kNaming = 100'001;
+  static constexpr std::size_t kAiming = 110'001;
   // Seeds before this one have neither moves nor copies, which came later: they keep their meaning.
   static constexpr std::uint64_t kFirstWithMoves = 10'001;
 
@@ -133,6 +146,17 @@ class Nemesis {
   static std::vector<Fault> draw(Random random);
   // The same with moves and copies, which take the place of what does not go with them.
   static std::vector<Fault> draw_moves(std::vector<Fault> on, Random random);
+  // The same for a cluster with a layout.
+  static std::vector<Fault> draw_for_layout(std::vector<Fault> on, Random random);
+
+  // A hand-over has just begun or ended.
+  void aim_at_hand_over();
+  // For absences.h. Nodes that have left are held back; false: none is there to join.
+  void take_away(SimProcess& node, Random& random);
+  void bring_back(SimProcess& node, Random& random);
+  void leave_and_wait(SimProcess& node);
+  bool join_together(std::size_t count);
+  bool is_held_back(const SimProcess& node) const { return held_back_.contains(&node); }
 
   // Of a run with Join: nobody starts this node before it joins.
   void holds_back(SimProcess& node) { held_back_.insert(&node); }
@@ -152,7 +176,8 @@ class Nemesis {
   std::set<std::string> unfit() const;
   bool has(Fault fault) const;
   // Not all nodes are members.
-  bool lets_join() const { return has(Fault::Join) || has(Fault::Leave); }
+  bool lets_join() const { return has(Fault::Join) || lets_leave(); }
+  bool lets_leave() const { return has(Fault::Leave) || has(Fault::Absent); }
   // Whose machine is another cluster's now.
   bool is_lost(const SimProcess& node) const { return &node == lost_; }
   const RingChanges& changes() const { return changes_; }
@@ -249,6 +274,9 @@ class Nemesis {
   void undo_perhaps(Stroke& stroke, std::function<void()> task);
   void start_again(SimProcess& victim);
   void let_join();
+  void let_upgrade();
+  void upgrade(SimProcess& node);
+  void abort_changes(Stroke& stroke);
   void tell(const Stroke& stroke, const std::string& what);
   void tell(const std::string& line);
   SimProcess& node_for(std::uint64_t draw) { return *nodes_[draw % nodes_.size()]; }
@@ -283,6 +311,8 @@ class Nemesis {
   Instant ask_again_{};
   std::uint64_t asks_ = 0;
   RingChanges changes_;
+  bool aims_ = false;
+  std::size_t aimed_ = 0;
   bool moving_ = false;
   std::vector<std::string> vacated_;  // addresses that nodes had, and none has
   unsigned addresses_made_ = 0;

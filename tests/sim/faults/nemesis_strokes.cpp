@@ -54,6 +54,12 @@ bool Nemesis::strike_at(Stroke& stroke, SimProcess& victim) {
     case Fault::BadPages: spoil_pages(stroke, victim); return true;
     case Fault::Move: move(stroke); return true;
     case Fault::Copies: strike_copies(stroke, victim); return true;
+    case Fault::Factor:
+    case Fault::Keyspaces:
+      if (!victim.takes_orders() || is_lost(victim) || !options_.stir_keyspaces) return true;
+      tell(stroke, options_.stir_keyspaces(stroke.strike.fault, victim, stroke.random));
+      return true;
+    case Fault::HandOver: abort_changes(stroke); return true;
     case Fault::Join: return true;
     case Fault::Leave: let_leave(stroke, victim); return true;
     case Fault::Shift: let_shift(stroke, victim); return true;

@@ -36,6 +36,7 @@ std::unique_ptr<SimProcess> Strangers::make(const std::string& address, const st
   auto node =
       std::make_unique<SimProcess>(scene_.world, scene_.kj, scene_.vfs, address, std::move(seeds),
                                    scene_.draw("stranger " + address), scene_.log());
+  node->config().features = scene_.first_features();
   node->config().cluster = cluster;
   if (scene_.security) scene_.security->enrol(*node);  // the same secret is the harder case
   return node;

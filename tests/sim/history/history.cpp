@@ -37,6 +37,9 @@ const std::vector<std::string>& History::owners(const std::string& key) const {
 
 std::vector<std::string> History::owned_by(const std::string& address) const {
   std::vector<std::string> out;
+  for (const auto& [key, model] : models_) {
+    if (may_own && !owners_.contains(key) && may_own(address, key)) out.push_back(key);
+  }
   for (const auto& [key, owners] : owners_) {
     if (std::count(owners.begin(), owners.end(), address) > 0) out.push_back(key);
   }
@@ -53,6 +56,7 @@ WriteRecord& History::new_write(std::uint32_t client, std::string key, std::stri
   WriteRecord record;
   record.number = static_cast<WriteNumber>(writes_.size());
   record.client = client;
+  record.replicas = replicas_of(key);
   record.key = std::move(key);
   record.level = std::move(level);
   writes_.push_back(std::move(record));
@@ -93,9 +97,9 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   if (dot) name(write.key, *dot, number);
   const bool ok = result.outcome == client::Outcome::Ok;
   judge_clock_refusal(write, result);
-  if (ok && !write.memory && level_counts(write.level)) establish(write, result);
+  if (ok && !write.memory && level_counts(write.level, write.replicas)) establish(write, result);
   if (ok && !write.memory && dot && sums_count(write.level)) {
-    models_[write.key].acked(replicas_asked(write.level), *dot);
+    models_[write.key].acked(write, *dot);
   }
   if (write.never()) models_[write.key].refused(write);
   if (on_write) on_write(write, result);
@@ -109,19 +113,19 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
 // docs/internals/versions.md: who makes no stamps.
 void History::judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result) {
   if (!result.error || result.error->code != ErrorCode::ClockSkew) return;
-  if (last_writer_wins && (!clocks_were_wrong || clocks_were_wrong())) return;
+  if (is_lww(write.key) && (!clocks_were_wrong || clocks_were_wrong())) return;
   fail("receipt", write.key,
-       name_of(write.number) + (last_writer_wins ? " was refused for a clock that was right"
-                                                 : " was refused for a stamp that nobody needs"));
+       name_of(write.number) + (is_lww(write.key) ? " was refused for a clock that was right"
+                                                  : " was refused for a stamp that nobody needs"));
 }
 
 void History::establish(const WriteRecord& write, const client::WriteResult& result) {
-  if (is_void(write.begun)) return;
+  if (is_void(write.key, write.begun)) return;
   auto context = vector_of(result.context);
   if (!context) return;  // said by the receipt's judge
   KeyModel& model = models_[write.key];
   const auto dot = parse_dot(result.version);
-  if (last_writer_wins) {
+  if (is_lww(write.key)) {
     // A later one may discard it whoever had seen it; but everybody has seen it.
     if (dot) context->add(*dot);
   } else {
@@ -134,6 +138,7 @@ std::size_t History::begin_read(std::uint32_t client, std::string key, std::stri
                                 Instant now) {
   Reading reading;
   reading.record.client = client;
+  reading.record.replicas = replicas_of(key);
   reading.record.key = std::move(key);
   reading.record.level = std::move(level);
   reading.record.begun = now;
@@ -164,8 +169,8 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
   }
   if (read.result.outcome != client::Outcome::Ok) return;
   const auto values = take_values(read);
-  if (last_writer_wins) judge_latest(read);
-  if (level_counts(read.level) && !is_void(read.begun)) {
+  if (is_lww(read.key)) judge_latest(read);
+  if (level_counts(read.level, read.replicas) && !is_void(read.key, read.begun)) {
     report(read, models_[read.key].judge_read(read, reading.then, values));
   }
   if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, reading.then));
@@ -183,15 +188,15 @@ void History::report(const ReadRecord& read, const std::vector<KeyModel::Finding
 
 void History::judge_listed(ReadRecord read, const KeyModel::Snapshot& then) {
   const auto values = take_values(read);
-  if (!level_counts(read.level) || is_void(read.begun)) return;
+  if (!level_counts(read.level, read.replicas) || is_void(read.key, read.begun)) return;
   report(read, models_[read.key].judge_listed(read, then, values));
 }
 
 // Where the last writer wins, what everybody had seen shows a value, and so does what came later.
 bool History::had_value(const std::string& key, Instant then,
                         const KeyModel::Snapshot& known) const {
-  if (is_void(then)) return false;
-  if (!last_writer_wins) return models_.at(key).had_value(then);
+  if (is_void(key, then)) return false;
+  if (!is_lww(key)) return models_.at(key).had_value(then);
   const Stamps::Write* latest = stamps.latest(key, known.floor);
   return latest != nullptr && !latest->tombstone && !stamps.has_delete_after(key, *latest);
 }
@@ -269,10 +274,10 @@ bool History::was_sent_once(const WriteRecord& write) const {
 // keeps nothing where disks lose what they had.
 bool History::lasts(const WriteRecord& write) const {
   if (!write.ok() || write.memory) return false;
-  const bool is_gone = is_void(write.begun);
-  if (losses_.none() || (level_counts(write.level) && !is_gone)) return true;
-  const auto& replicas = write.result.replicas;
-  return std::any_of(replicas.begin(), replicas.end(), [&](const auto& replica) {
+  const bool is_gone = is_void(write.key, write.begun);
+  if (losses_.none() || (level_counts(write.level, write.replicas) && !is_gone)) return true;
+  const auto& told = write.result.replicas;
+  return std::any_of(told.begin(), told.end(), [&](const auto& replica) {
     if (replica.state != "durable" || losses_.is_lost(replica.address, write.begun)) return false;
     // Whoever had it from this node may be lost by now.
     return !is_gone || (!losses_.reach(replica.address, write.begun) &&
@@ -284,6 +289,21 @@ void History::lost_most(Instant now) {
   lost_most_ = now;
   for (auto& [key, model] : models_) model.lost_most();
   defaults.lost_most();
+}
+
+void History::lost_only_copies(const std::string& address, Instant until) {
+  if (!owned_alone) return;
+  for (const std::string& key : owned_alone(address)) {
+    void_until_[key][address] = until;
+    if (const auto model = models_.find(key); model != models_.end()) model->second.lost_most();
+  }
+}
+
+bool History::is_void(const std::string& key, Instant begun) const {
+  if (lost_most_ && begun <= *lost_most_) return true;
+  const auto found = void_until_.find(key);
+  return found != void_until_.end() &&
+         std::ranges::any_of(found->second, [begun](auto& loss) { return begun <= loss.second; });
 }
 
 void History::went_back(const std::string& address, Instant now) {
@@ -308,7 +328,7 @@ void History::judge_final(const std::string& key, const FinalState& state) {
       fail("ghost", key, "the end has " + name_of(sibling.write) + ", which was not_written");
     }
   }
-  last_writer_wins ? judge_latest(key, state) : judge_survivors(key, state);
+  is_lww(key) ? judge_latest(key, state) : judge_survivors(key, state);
   judge_replaced(key, state);
   judge_elements(key, state);
 }
@@ -413,7 +433,7 @@ void History::judge_replaced(const std::string& key, const FinalState& state) {
 // Where the last writer wins, what it had not seen is.
 void History::judge_elements(const std::string& key, const FinalState& state) {
   for (const WriteRecord& write : writes_) {
-    if (last_writer_wins || write.key != key || write.elements.empty() || !lasts(write)) continue;
+    if (write.key != key || is_lww(key) || write.elements.empty() || !lasts(write)) continue;
     if (state.elements.contains(write.number)) continue;
     fail("set", key, "the element of " + name_of(write.number) + ", which was ok, is missing");
   }

@@ -58,7 +58,14 @@ class History {
   void judge_final(const std::string& key, const FinalState& state);
 
   // This disk has lost something (losses.h).
-  void lost(const std::string& address, Instant now) { losses_.lost(address, now); }
+  void lost(const std::string& address, Instant now) {
+    losses_.lost(address, now);
+    lost_only_copies(address, now);
+  }
+  // Of the keys that this node has owned alone, calls that begin until then promise nothing.
+  void lost_only_copies(const std::string& address, Instant until);
+  std::function<std::vector<std::string>(const std::string& address)> owned_alone;
+  bool has_lost_only_copy(const std::string& key) const { return void_until_.contains(key); }
   // It had left, and its disk is emptied.
   void left(const std::string& address, Instant now) { losses_.left(address, now); }
   void erased(const std::string& address, const std::string& key, Instant now) {
@@ -85,11 +92,19 @@ class History {
   }
   const std::vector<std::string>& owners(const std::string& key) const;
   std::vector<std::string> owned_by(const std::string& address) const;
+  // For keys whose owners change.
+  std::function<bool(const std::string& address, const std::string& key)> may_own;
   NodeNames names;
-  // Of the keyspace; a call at its default is judged by the level at which it was executed.
+  // Of `default`; a call at its default is judged by the level at which it was executed.
   Defaults defaults;
   // Its conflict rule; to be said before the first call. What then is shown goes by the stamps.
   bool last_writer_wins = false;
+  std::set<std::uint32_t> other_rule;  // the keyspaces whose rule is not that of `default`
+  bool is_lww(const std::string& key) const {
+    return last_writer_wins != other_rule.contains(keyspace_of(key));
+  }
+  std::map<std::uint32_t, Replicas> replicas = {{1, {}}};  // by keyspace
+  Replicas replicas_of(const std::string& key) const { return replicas.at(keyspace_of(key)); }
   // Has any node's clock been wrong? Then it may refuse to stamp a write. Null: it has.
   std::function<bool()> clocks_were_wrong;
   Stamps stamps;
@@ -116,7 +131,7 @@ class History {
   };
   bool lasts(const WriteRecord& write) const;
   // May what a majority said to a call that began then be gone?
-  bool is_void(Instant begun) const { return lost_most_ && begun <= *lost_most_; }
+  bool is_void(const std::string& key, Instant begun) const;
   // Do a read and a write meet that together ask more replicas than there are? Not where a disk has
   // lost something, nor at `any`, which hints may answer.
   bool sums_count(const std::string& level) const {
@@ -144,8 +159,9 @@ class History {
   std::map<std::string, std::vector<std::string>> owners_;
   std::vector<Instant> ends_;
   Losses losses_;
-  std::optional<Instant> lost_most_;  // the last time
-  std::string went_back_;             // one disk at most
+  std::map<std::string, std::map<std::string, Instant>> void_until_;  // by key and disk
+  std::optional<Instant> lost_most_;                                  // the last time
+  std::string went_back_;                                             // one disk at most
   std::vector<Violation> violations_;
 };
 

@@ -6,6 +6,15 @@
 #include "tests/sim/history/levels.h"
 
 namespace parley::sim {
+namespace {
+
+// Where the number of owners changes, only all of them are sure to meet a minority.
+std::size_t weight_of(const std::string& level, Replicas replicas) {
+  const auto asked = std::clamp<std::size_t>(replicas_asked(level, replicas.max), 1, replicas.max);
+  return replicas.min == replicas.max || asked == replicas.max ? asked : 1;
+}
+
+}  // namespace
 
 void KeyModel::begun(const WriteRecord& write) {
   if (write.is_delete) deletes_.emplace(write.number, write.seen);
@@ -37,9 +46,8 @@ void KeyModel::established(const WriteRecord& write, const replication::VersionV
   owe(all, write.begun, write.ended);
 }
 
-void KeyModel::acked(std::size_t replicas, const replication::Dot& dot) {
-  if (replicas == 1) now_.alone.add(dot);
-  if (replicas == kReplicas) now_.everywhere.add(dot);
+void KeyModel::acked(const WriteRecord& write, const replication::Dot& dot) {
+  now_.acked.at(weight_of(write.level, write.replicas) - 1).add(dot);
 }
 
 void KeyModel::must_be_shown(const WriteRecord& write) {
@@ -72,8 +80,8 @@ void KeyModel::owe(const replication::VersionVector& context, Instant begun, Ins
   regained({}, now);
 }
 
-bool KeyModel::may_go_back(const std::string& level, Instant begun) const {
-  if (!old_copy_ || replicas_asked(level) == kReplicas) return false;
+bool KeyModel::may_go_back(const std::string& level, Replicas replicas, Instant begun) const {
+  if (!old_copy_ || replicas_asked(level, replicas.max) == replicas.max) return false;
   return !old_copy_->whole || begun <= *old_copy_->whole;
 }
 
@@ -95,14 +103,17 @@ std::vector<KeyModel::Finding> KeyModel::judge_read(const ReadRecord& read, cons
   remember(read, values);
   now_.floor.merge(read.context);
   owe(read.context, read.begun, read.ended);
-  if (may_go_back(read.level, read.begun)) out.clear();
+  if (may_go_back(read.level, read.replicas, read.begun)) out.clear();
   return out;
 }
 
 std::vector<KeyModel::Finding> KeyModel::judge_sum(const ReadRecord& read, const Snapshot& then) {
-  const std::size_t replicas = replicas_asked(read.level);
-  const bool missed = (replicas == kReplicas && !read.context.covers(then.alone)) ||
-                      (replicas == 1 && !read.context.covers(then.everywhere));
+  const std::size_t n = read.replicas.max, asked = weight_of(read.level, read.replicas);
+  const std::size_t last = asked > n / 2 ? n / 2 : n;  // two majorities are for judge_read()
+  bool missed = false;
+  for (std::size_t acks = n - asked + 1; acks <= last; ++acks) {
+    missed = missed || !read.context.covers(then.acked.at(acks - 1));
+  }
   if (!missed) return {};
   return {{"missed", "lacks a write, though both together asked more replicas than there are"}};
 }
@@ -110,7 +121,7 @@ std::vector<KeyModel::Finding> KeyModel::judge_sum(const ReadRecord& read, const
 std::vector<KeyModel::Finding> KeyModel::judge_listed(const ReadRecord& read, const Snapshot& then,
                                                       const std::vector<SeenValue>& values) const {
   std::vector<Finding> out;
-  if (!may_go_back(read.level, read.begun)) judge_values(read, then, values, out);
+  if (!may_go_back(read.level, read.replicas, read.begun)) judge_values(read, then, values, out);
   return out;
 }
 

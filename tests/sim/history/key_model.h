@@ -2,6 +2,7 @@
 // at a majority may and must show follows from it. A value; pure.
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -17,8 +18,8 @@ class KeyModel {
   // What a read at a majority that begins now must cover, and what it may not show any more.
   struct Snapshot {
     replication::VersionVector floor, replaced;
-    // What was ok at one replica, and at all of them.
-    replication::VersionVector alone, everywhere;
+    // What was ok at one replica, at two, and so on.
+    std::array<replication::VersionVector, kMaxReplicas> acked;
   };
   const Snapshot& now() const { return now_; }
 
@@ -30,8 +31,8 @@ class KeyModel {
   // other out, since covering it would cover a sibling that the writer has not seen.
   void established(const WriteRecord& write, const replication::VersionVector& context,
                    const std::optional<replication::Dot>& dot);
-  // Ok at one replica, or at all.
-  void acked(std::size_t replicas, const replication::Dot& dot);
+  // Ok at any number of replicas.
+  void acked(const WriteRecord& write, const replication::Dot& dot);
   // Where siblings are kept: readers see that until something may have replaced it.
   void must_be_shown(const WriteRecord& write);
 
@@ -56,7 +57,7 @@ class KeyModel {
   // as many replicas hold it durably (replication/read/read_merge.h).
   std::vector<Finding> judge_read(const ReadRecord& read, const Snapshot& then,
                                   const std::vector<SeenValue>& values);
-  // One at `all` sees what was ok at one replica, and one at `one` what was ok at all.
+  // A read sees a write if both together asked more replicas than there are.
   static std::vector<Finding> judge_sum(const ReadRecord& read, const Snapshot& then);
   // The same of what a listing shows of the key: without a context, so it establishes nothing.
   std::vector<Finding> judge_listed(const ReadRecord& read, const Snapshot& then,
@@ -65,7 +66,7 @@ class KeyModel {
   // Whatever else has replaced that value is a value too.
   bool had_value(Instant then) const;
   // May a read at this level that began then count the copy that went back?
-  bool may_go_back(const std::string& level, Instant begun) const;
+  bool may_go_back(const std::string& level, Replicas replicas, Instant begun) const;
 
  private:
   struct Known {

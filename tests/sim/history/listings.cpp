@@ -13,9 +13,9 @@ namespace {
 
 using client::ScanWants;
 
-bool is_in(const std::string& key, std::uint64_t from, std::uint64_t next) {
-  const Token token = ring::token_of(key);
-  return token >= from && (next == 0 || token < next);
+bool is_in(const std::string& key, const client::ScanOptions& asked, std::uint64_t next) {
+  const Token token = ring::token_of(bare_key(key));
+  return keyspace_name(key) == asked.keyspace && token >= asked.from && (next == 0 || token < next);
 }
 
 std::string named(const client::ScanPage& page, std::uint64_t from, Instant begun) {
@@ -30,17 +30,17 @@ std::string named(const client::ScanPage& page, std::uint64_t from, Instant begu
 }  // namespace
 
 std::size_t Listings::begin(const client::ScanOptions& options, Instant now) {
-  Asked asked{options, now, {}};
+  Asked asked{options, now, {}, history_.replicas.at(keyspace_named(options.keyspace))};
   for (const auto& [key, model] : history_.models()) asked.then.emplace(key, model.now());
   pages_.push_back(std::move(asked));
   return pages_.size() - 1;
 }
 
-void Listings::end(std::size_t number, const Call& call, const client::ScanPage& page,
-                   Instant now) {
+void Listings::end(std::size_t number, const Call& call, client::ScanPage page, Instant now) {
   const Asked asked = std::exchange(pages_.at(number), {});
   history_.check_deadline("", "a page of a listing", call, now);
   if (page.error || !judge_level(asked, page)) return;
+  for (auto& row : page.rows) row.key = full_key(keyspace_named(asked.options.keyspace), row.key);
   judge_order(asked, page);
   judge_values(asked, page, now);
   judge_keys(asked, page);
@@ -52,7 +52,7 @@ bool Listings::judge_level(const Asked& asked, const client::ScanPage& page) {
   const bool right = level.empty()    ? history_.defaults.may_read_at(page.level)
                      : level == "any" ? page.level == "one"
                                       : page.level == level;
-  if (right && replicas_asked(page.level) <= kReplicas) return true;
+  if (right && replicas_asked(page.level, asked.replicas.max) <= asked.replicas.max) return true;
   history_.fail("receipt", "", "a listing at '" + level + "' was done at '" + page.level + "'");
   return false;
 }
@@ -66,8 +66,10 @@ void Listings::judge_order(const Asked& asked, const client::ScanPage& page) {
   if (page.next != 0 && page.next <= from) fail("", "does not go on");
   const std::string* last = nullptr;
   for (const client::ScannedKey& row : page.rows) {
-    if (!is_in(row.key, from, page.next)) fail(row.key, "has a key of another page");
-    const auto place = [](const std::string& key) { return std::tuple(ring::token_of(key), key); };
+    if (!is_in(row.key, asked.options, page.next)) fail(row.key, "has a key of another page");
+    const auto place = [](const std::string& key) {
+      return std::tuple(ring::token_of(bare_key(key)), bare_key(key));
+    };
     if (last != nullptr && place(*last) >= place(row.key))
       fail(row.key, "has a key after its place");
     last = &row.key;
@@ -90,6 +92,7 @@ void Listings::judge_values(const Asked& asked, const client::ScanPage& page, In
     const auto then = asked.then.find(row.key);
     ReadRecord read;
     read.key = row.key;
+    read.replicas = asked.replicas;
     read.level = page.level;
     read.begun = asked.begun;
     read.ended = now;
@@ -102,19 +105,20 @@ void Listings::judge_values(const Asked& asked, const client::ScanPage& page, In
 
 // Somebody has put it, and no majority knows for certain that it is gone.
 std::set<std::string> Listings::possible(const Asked& asked, const client::ScanPage& page) const {
-  const bool counts = level_counts(page.level);
+  const bool counts = level_counts(page.level, asked.replicas);
   std::set<std::string> out;
   for (const std::string& key : others_) {
-    if (is_in(key, asked.options.from, page.next)) out.insert(key);
+    if (is_in(key, asked.options, page.next)) out.insert(key);
   }
   for (const WriteRecord& write : history_.writes()) {
     if (write.is_delete || write.calls == 0 || write.never()) continue;
-    if (out.contains(write.key) || !is_in(write.key, asked.options.from, page.next)) continue;
+    if (out.contains(write.key) || !is_in(write.key, asked.options, page.next)) continue;
     const auto then = asked.then.find(write.key);
     const auto dot = parse_dot(write.result.version);
-    const bool gone = counts && then != asked.then.end() && write.ok() && dot &&
-                      history_.was_sent_once(write) && then->second.replaced.covers(*dot) &&
-                      !history_.models().at(write.key).may_go_back(page.level, asked.begun);
+    const bool gone =
+        counts && then != asked.then.end() && write.ok() && dot && history_.was_sent_once(write) &&
+        then->second.replaced.covers(*dot) &&
+        !history_.models().at(write.key).may_go_back(page.level, asked.replicas, asked.begun);
     if (!gone) out.insert(write.key);
   }
   return out;
@@ -122,10 +126,10 @@ std::set<std::string> Listings::possible(const Asked& asked, const client::ScanP
 
 std::set<std::string> Listings::needed(const Asked& asked, const client::ScanPage& page) const {
   std::set<std::string> out;
-  if (!level_counts(page.level)) return out;
+  if (!level_counts(page.level, asked.replicas)) return out;
   for (const auto& [key, known] : asked.then) {
-    if (is_in(key, asked.options.from, page.next) &&
-        !history_.models().at(key).may_go_back(page.level, asked.begun) &&
+    if (is_in(key, asked.options, page.next) &&
+        !history_.models().at(key).may_go_back(page.level, asked.replicas, asked.begun) &&
         history_.had_value(key, asked.begun, known)) {
       out.insert(key);
     }
@@ -155,7 +159,7 @@ void Listings::judge_keys(const Asked& asked, const client::ScanPage& page) {
   std::set<std::string> listed;
   for (const client::ScannedKey& row : page.rows) {
     listed.insert(row.key);
-    if (may.contains(row.key) || !is_in(row.key, asked.options.from, page.next)) continue;
+    if (may.contains(row.key) || !is_in(row.key, asked.options, page.next)) continue;
     const char* const rule = why_not(row.key);
     history_.fail(rule, row.key, who + " has it, and nobody can have put it there");
   }

@@ -20,7 +20,7 @@ class Listings {
   // The number of a page, which is asked for now.
   std::size_t begin(const client::ScanOptions& options, Instant now);
   // Judges what it says at once.
-  void end(std::size_t number, const Call& call, const client::ScanPage& page, Instant now);
+  void end(std::size_t number, const Call& call, client::ScanPage page, Instant now);
   // Somebody else writes this key, and whether it may come here is judged elsewhere.
   void may_appear(const std::string& key) { others_.insert(key); }
   const std::set<std::string>& others() const { return others_; }
@@ -30,6 +30,7 @@ class Listings {
     client::ScanOptions options;
     Instant begun{};
     std::map<std::string, KeyModel::Snapshot> then;  // of all keys that had been written
+    Replicas replicas;
   };
   bool judge_level(const Asked& asked, const client::ScanPage& page);
   void judge_order(const Asked& asked, const client::ScanPage& page);

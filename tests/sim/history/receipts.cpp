@@ -23,19 +23,20 @@ std::size_t count_of(const client::WriteResult& result, const std::string& state
 std::string named(const std::string& level) { return level.empty() ? "quorum" : level; }
 
 // api/parley.capnp, Level.number: above the replication factor it is an invalid argument.
-void judge_level(const std::string& asked, client::Outcome outcome, const std::string& said,
-                 std::size_t required, const std::optional<Error>& error, Lines& out) {
-  const bool ok = outcome == client::Outcome::Ok;
-  if (replicas_asked(asked) > kReplicas) {
+template <typename Reply>
+void judge_level(const std::string& asked, std::size_t n, const Reply& reply, Lines& out) {
+  const bool ok = reply.outcome == client::Outcome::Ok;
+  if (replicas_asked(asked, n) > n) {
     expect(!ok, out, "a level above the factor was executed");
     return;
   }
-  expect(ok == !error.has_value(), out, "an error with ok, or none without");
+  expect(ok == !reply.error.has_value(), out, "an error with ok, or none without");
   if (!ok) return;
-  expect(said == named(asked), out, "executed at " + said + " instead of " + named(asked));
-  expect(required == replicas_asked(asked), out,
-         "required " + std::to_string(required) + " replicas instead of " +
-             std::to_string(replicas_asked(asked)));
+  expect(reply.level == named(asked), out,
+         "executed at " + reply.level + " instead of " + named(asked));
+  expect(reply.required == replicas_asked(asked, n), out,
+         "required " + std::to_string(reply.required) + " replicas instead of " +
+             std::to_string(replicas_asked(asked, n)));
 }
 
 void judge_owners(const client::WriteResult& result, const std::vector<std::string>& owners,
@@ -72,14 +73,15 @@ void judge_context(const WriteRecord& write, const client::WriteResult& result, 
          "the context covers what the write had not seen");
 }
 
-void judge_ok(const WriteRecord& write, const client::WriteResult& result, Lines& out) {
+void judge_ok(const WriteRecord& write, const client::WriteResult& result, std::size_t n,
+              Lines& out) {
   const std::size_t durable = count_of(result, "durable"), memory = count_of(result, "memory");
   expect(durable == 0 || !write.memory, out, "durable, although only memory was waited for");
   expect(memory == 0 || write.memory, out, "memory counted where durable was asked for");
   if (write.level == "any") {
     expect(durable + memory + count_of(result, "hinted") > 0, out, "ok with neither ack nor hint");
   } else {
-    expect(durable + memory >= replicas_asked(write.level), out,
+    expect(durable + memory >= replicas_asked(write.level, n), out,
            "ok at " + named(write.level) + " with " + std::to_string(durable + memory) + " acks");
   }
   judge_context(write, result, out);
@@ -98,21 +100,20 @@ void judge_not_written(const client::WriteResult& result, Lines& out) {
          out, "not_written for a reason that proves nothing");
 }
 
-}  // namespace
-
-std::vector<std::string> judge_receipt(const WriteRecord& write, const client::WriteResult& result,
-                                       const std::vector<std::string>& owners) {
+Lines judge_among(std::size_t n, const WriteRecord& write, const client::WriteResult& result,
+                  const std::vector<std::string>& owners) {
   Lines out;
-  judge_level(write.level, result.outcome, result.level, result.required, result.error, out);
+  judge_level(write.level, n, result, out);
   expect(!write.forged || result.outcome != client::Outcome::Ok, out,
          "a context that no reply gave for this key was accepted");
   judge_owners(result, owners, out);
-  if (result.outcome == client::Outcome::Ok) judge_ok(write, result, out);
+  if (result.outcome == client::Outcome::Ok) judge_ok(write, result, n, out);
   if (result.outcome == client::Outcome::NotWritten) judge_not_written(result, out);
   if (result.outcome == client::Outcome::Unknown && !result.replicas.empty()) {
     const std::size_t acks = count_of(result, "durable") + count_of(result, "memory");
-    expect(acks < replicas_asked(write.level), out,
-           "unknown, although " + std::to_string(acks) + " replicas acked");
+    // In a hand-over they may be too few in one of the groups, which the LayoutLedger knows.
+    expect(result.replicas.size() > write.replicas.min || acks < replicas_asked(write.level, n),
+           out, "unknown, although " + std::to_string(acks) + " replicas acked");
     // Else nobody could look whether they have it.
     const bool kept = acks + count_of(result, "hinted") > 0;
     expect(!kept || parse_dot(result.version).has_value(), out,
@@ -121,16 +122,15 @@ std::vector<std::string> judge_receipt(const WriteRecord& write, const client::W
   return out;
 }
 
-std::vector<std::string> judge_receipt(const ReadRecord& read,
-                                       const std::vector<std::string>& owners) {
+Lines judge_among(std::size_t n, const ReadRecord& read, const std::vector<std::string>& owners) {
   Lines out;
   const client::ReadResult& result = read.result;
-  judge_level(read.level, result.outcome, result.level, result.required, result.error, out);
+  judge_level(read.level, n, result, out);
   if (result.outcome != client::Outcome::Ok) {
     expect(result.values.empty() && !result.found, out, "values without an answer");
     return out;
   }
-  const std::size_t required = replicas_asked(read.level);
+  const std::size_t required = replicas_asked(read.level, n);
   expect(result.agreed <= result.answered && result.answered <= result.asked, out,
          "more replicas agreed than answered, or answered than were asked");
   expect(owners.empty() || result.asked <= owners.size(), out, "more were asked than there are");
@@ -143,7 +143,7 @@ std::vector<std::string> judge_receipt(const ReadRecord& read,
   } else {
     expect(result.answered >= required, out,
            "ok at " + named(read.level) + " with " + std::to_string(result.answered) + " answers");
-    const bool majority = required >= kMajority;
+    const bool majority = level_counts(read.level, {n, n});
     expect(!majority || result.context.empty() || result.agreed + result.repaired >= required, out,
            "too few replicas hold what was read");
   }
@@ -154,6 +154,29 @@ std::vector<std::string> judge_receipt(const ReadRecord& read,
     expect(versions.insert(value.version).second, out, "one version twice in a read");
   }
   return out;
+}
+
+// It has to be true for one of the numbers of owners that the key can have.
+template <typename Record, typename... More>
+Lines judge_among_any(const Record& record, const More&... more) {
+  Lines out;
+  for (std::size_t n = record.replicas.min; n <= record.replicas.max; ++n) {
+    out = judge_among(n, record, more...);
+    if (out.empty()) break;
+  }
+  return out;
+}
+
+}  // namespace
+
+std::vector<std::string> judge_receipt(const WriteRecord& write, const client::WriteResult& result,
+                                       const std::vector<std::string>& owners) {
+  return judge_among_any(write, result, owners);
+}
+
+std::vector<std::string> judge_receipt(const ReadRecord& read,
+                                       const std::vector<std::string>& owners) {
+  return judge_among_any(read, owners);
 }
 
 }  // namespace parley::sim

@@ -3,7 +3,6 @@
 #include <charconv>
 
 #include "base/check.h"
-#include "tests/sim/history/levels.h"
 
 namespace parley::sim {
 namespace {
@@ -71,8 +70,6 @@ std::optional<replication::Dot> parse_dot(const std::string& text) {
   if (!storage || !epoch || !counter) return std::nullopt;
   return replication::Dot{{*storage, *epoch}, *counter};
 }
-
-bool level_counts(const std::string& level) { return replicas_asked(level) >= kMajority; }
 
 std::string text_of(const std::set<WriteNumber>& writes) {
   std::string out = "{";

@@ -12,6 +12,8 @@
 #include "api/client.h"
 #include "base/units.h"
 #include "replication/version/version.h"
+#include "tests/sim/history/key_names.h"
+#include "tests/sim/history/levels.h"
 
 namespace parley::sim {
 
@@ -23,6 +25,7 @@ struct WriteRecord {
   std::uint32_t client = 0;
   std::string key;
   std::string level;  // at the default: that of the first ok call, "" before
+  Replicas replicas;
   bool at_default = false;
   bool is_delete = false;
   bool memory = false;  // outside the promises about crashes
@@ -48,6 +51,7 @@ struct ReadRecord {
   std::uint32_t client = 0;
   std::string key;
   std::string level;
+  Replicas replicas;
   Instant begun{}, ended{};
   bool done = false;
   client::ReadResult result;
@@ -75,8 +79,6 @@ std::optional<replication::VersionVector> vector_of(ByteView token);
 // As replication::to_text() writes it.
 std::optional<replication::Dot> parse_dot(const std::string& text);
 
-// Does it take part in the promises of a majority?
-bool level_counts(const std::string& level);
 inline std::string name_of(WriteNumber number) { return "w" + std::to_string(number); }
 std::string text_of(const std::set<WriteNumber>& writes);
 const char* text_of(client::Outcome outcome);

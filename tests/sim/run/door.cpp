@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/schema/client_codec.h"
+#include "tests/sim/history/key_names.h"
 
 namespace parley::sim {
 namespace {
@@ -33,8 +34,10 @@ Door::Door(fake::World& world, const Endpoint& node, Random random, const NodeNa
 client::ReadResult Door::read(const std::string& key, const std::string& level) {
   client::ReadOptions options;
   options.level = level;
-  auto result = await<client::ReadResult>(
-      world_, [&](auto done) { core_.run(client::read_call(key, options, kTimeout, done)); });
+  options.keyspace = keyspace_name(key);
+  auto result = await<client::ReadResult>(world_, [&](auto done) {
+    core_.run(client::read_call(bare_key(key), options, kTimeout, done));
+  });
   if (result) return *std::move(result);
   client::ReadResult out;
   out.error = never_ended();
@@ -55,6 +58,8 @@ client::WriteResult Door::write(client::PutItem item, const std::string& level, 
   options.level = level;
   options.context = item.context;
   options.op = op;
+  options.keyspace = keyspace_name(item.key);
+  item.key = bare_key(item.key);
   auto result = await<client::WriteResult>(world_, [&](auto done) {
     core_.run(client::write_call(std::move(item), options, kTimeout, done));
   });
@@ -77,8 +82,8 @@ Result<client::InspectResult> Door::inspect(const std::string& key) {
   auto result =
       ask<client::InspectResult>([key](api::schema::Admin::Client admin, std::uint32_t ms) {
         auto request = admin.inspectRequest();
-        request.setKeyspace(client::text_for("default"));
-        request.setKey(client::data_of(key));
+        request.setKeyspace(client::text_for(keyspace_name(key)));
+        request.setKey(client::data_of(bare_key(key)));
         request.setTimeoutMs(ms);
         return request.send().then([](auto&& response) -> Result<client::InspectResult> {
           if (auto failure = client::read_failure(response.getFailure())) return *failure;

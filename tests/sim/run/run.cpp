@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "tests/sim/faults/absences.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/run/sessions.h"
 #include "tests/sim/security/users.h"
@@ -13,6 +14,7 @@ namespace parley::sim {
 namespace {
 
 constexpr Duration kCallsEndMost = 30s;
+constexpr Duration kOrderTimeout = 5s;
 constexpr Duration kMovePatience = 2s, kCopyPatience = 60s;
 
 std::string names_of(const WorkloadOptions& workload) {
@@ -32,7 +34,7 @@ void renew_client(Scene& scene) {
   scene.add_client().start();
 }
 
-void make_nemesis(Scene& scene) {
+NemesisOptions nemesis_options(Scene& scene) {
   NemesisOptions nemesis;
   nemesis.on = scene.faults;
   nemesis.only = scene.options.strikes;
@@ -51,7 +53,18 @@ void make_nemesis(Scene& scene) {
   };
   nemesis.stir_copies = [&scene](Random& random) { return scene.copies->stir(random); };
   nemesis.take_copy = [&scene](const SimProcess& node) { return scene.copies->take(node); };
-  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, nemesis);
+  if (!scene.layouts) return nemesis;
+  nemesis.stir_keyspaces = [&scene](Fault fault, SimProcess& at, Random& random) {
+    if (fault == Fault::Factor) return scene.layouts->change_factor(at, random);
+    return random.below(3) == 0 ? scene.layouts->drop_or_provide(at, random)
+                                : scene.scratch->stir(at, random);
+  };
+  return nemesis;
+}
+
+void make_nemesis(Scene& scene) {
+  scene.nemesis =
+      std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, nemesis_options(scene));
   for (const auto& node : scene.nodes) {
     // Rot is found, and mended, by whoever reads the disk; memory would hide it to the end.
     if (!scene.nemesis->has(Fault::Damage)) break;
@@ -64,9 +77,10 @@ void make_nemesis(Scene& scene) {
     // Longer than the network stays parted.
     if (scene.nemesis->has(Fault::Copies)) PARLEY_CHECK(patience.set(kCopyPatience).ok());
   }
-  scene.history.lone_copies_last = !scene.nemesis->has(Fault::Copies) &&
-                                   !scene.nemesis->has(Fault::Leave) &&
-                                   !scene.nemesis->has(Fault::Recover);
+  // A layout tells when a node is removed.
+  const bool may_remove = scene.has(Fault::Leave) && (!scene.layouts || scene.has(Fault::Upgrade));
+  scene.history.lone_copies_last =
+      !scene.nemesis->has(Fault::Copies) && !may_remove && !scene.nemesis->has(Fault::Recover);
   if (scene.nemesis->has(Fault::Copies)) scene.copies = std::make_unique<Copies>(scene);
   if (scene.copies) scene.learn_addresses();  // a copy may answer in its node's name
   scene.nemesis->on_loss = [&scene](const std::string& address) {
@@ -104,10 +118,14 @@ void start_clients(Scene& scene) {
 void work(Scene& scene) {
   if (!scene.clients_are_early()) start_clients(scene);
   if (scene.level_setter) scene.level_setter->start();
+  if (scene.layouts && scene.has(Fault::Absent) && !scene.has(Fault::Upgrade))
+    change_amid_absences(scene);
+  if (scene.scratch) scene.scratch->start();
   scene.nemesis->start();
   if (scene.security) scene.security->start();
   scene.pass(scene.options.span);
   if (scene.security) scene.security->stop();
+  if (scene.scratch) scene.scratch->stop();
   scene.report.purged = scene.ledger.purges.purged;
 }
 
@@ -148,6 +166,7 @@ void end(Scene& scene) {
   if (!repair_is_quiet(scene)) return;
   if (scene.strangers) scene.strangers->judge();
   if (scene.copies) scene.copies->judge();
+  if (scene.layouts && !scene.layouts->must_settle()) return;
   if (!agree_on_views(scene)) return;
   judge_values(scene);
   must_be_at_rest(scene);
@@ -198,13 +217,9 @@ const char* to_text(Mode mode) {
 RunReport run_seed(const RunOptions& options) {
   Scene scene(options);
   // A copy may be a node of the core: that one cannot come back before the copy is gone.
-  const auto has = [&scene](Fault fault) {
-    return std::count(scene.faults.begin(), scene.faults.end(), fault) > 0;
-  };
   // Nor is it known who owns what while nodes join. And a rebuild needs all nodes.
-  const bool liveness = scene.draw("mode").below(3) == 0 && !has(Fault::Copies) &&
-                        !has(Fault::Join) && !has(Fault::Leave) && !has(Fault::Shift) &&
-                        !has(Fault::Recover) && !has(Fault::BadPages);
+  const bool liveness = scene.draw("mode").below(3) == 0 && !scene.has(Fault::Copies) &&
+                        !scene.changes_ring() && !scene.has(Fault::BadPages);
   scene.report.mode = options.mode.value_or(liveness ? Mode::Liveness : Mode::Safety);
   const Instant begun = scene.world.now();
   if (!scene.settle_strangers()) return scene.report;
@@ -223,7 +238,10 @@ RunReport run_seed(const RunOptions& options) {
     if (users) users->stop();
     if (sessions) sessions->stop();
     settle(scene);
-    scene.finish_joining();
+    if (scene.layouts) scene.pass(kOrderTimeout);
+    // After this edit no earlier order can take effect.
+    if (scene.provide_keyspaces()) scene.finish_joining();
+    if (scene.scratch && scene.report.violations.empty()) scene.scratch->must_vanish();
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
     if (scene.report.violations.empty()) end(scene);
     if (users && scene.report.violations.empty()) users->must_agree();

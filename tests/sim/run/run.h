@@ -30,7 +30,7 @@ struct RunOptions {
 
   // Given instead of drawn from the seed; the rest stays as drawn, as far as it can.
   std::optional<Mode> mode;
-  std::optional<bool> secured;
+  std::optional<bool> secured, layout;
   std::optional<membership::ConflictRule> rule;
   std::optional<std::size_t> nodes, clients, keys;
   std::optional<std::vector<std::string>> levels;

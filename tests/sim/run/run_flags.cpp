@@ -66,7 +66,7 @@ Status set_strikes(RunOptions& options, const std::string& value) {
     const auto first = number_of("strikes", part.substr(0, dash));
     const auto last =
         dash == std::string::npos ? first : number_of("strikes", part.substr(dash + 1));
-    if (!first.ok() || !last.ok() || *last > 3 * Nemesis::kFrozen) return no_value("strikes", part);
+    if (!first.ok() || !last.ok() || *last > 2 * Nemesis::kAiming) return no_value("strikes", part);
     for (auto number = *first; number <= *last; ++number) options.strikes->insert(number);
   }
   return Done{};
@@ -91,7 +91,8 @@ const std::vector<RunFlag>& run_flags() {
       {"seconds", "Virtual seconds of faults in each run [60]"},
       {"mode", "safety or liveness, whatever the seed draws"},
       {"rule", "siblings or lww (the last writer wins), whatever the seed draws"},
-      {"secured", "yes or no: a secret, users and an outsider [from seed 3000001 on]"},
+      {"secured", "yes or no: a secret, users and an outsider [seeds 3000001 to 4000000]"},
+      {"layout", "yes or no: an agreed layout and several keyspaces [from seed 4000001 on]"},
       {"nodes", "How many nodes, 3 to 7, whatever the seed draws"},
       {"clients", "How many clients"},
       {"keys", "How many keys"},
@@ -108,8 +109,8 @@ Status set_flag(RunOptions& options, const std::string& name, const std::string&
   if (name == "rule") return set_rule(options, value);
   if (name == "faults") return set_faults(options, value);
   if (name == "strikes") return set_strikes(options, value);
-  if (name == "secured") {
-    options.secured = value == "yes";
+  if (name == "secured" || name == "layout") {
+    (name == "layout" ? options.layout : options.secured) = value == "yes";
     return value == "yes" || value == "no" ? Status(Done{}) : Status(no_value(name, value));
   }
   if (name == "levels") {
@@ -144,6 +145,7 @@ std::string to_command(const RunOptions& options) {
   if (options.mode) add("mode", to_text(*options.mode));
   if (options.rule) add("rule", to_text(*options.rule));
   if (options.secured) add("secured", *options.secured ? "yes" : "no");
+  if (options.layout) add("layout", *options.layout ? "yes" : "no");
   if (options.span != RunOptions{}.span) {
     add("seconds", std::to_string(to_millis(options.span) / 1000));
   }

@@ -1,7 +1,6 @@
 #include "tests/sim/run/scene.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdio>
 #include <utility>
 
@@ -12,8 +11,6 @@
 #include "tests/sim/run/option_draw.h"
 #include "tests/sim/run/sessions.h"
 #include "tests/sim/truth/ledger_tap.h"
-#include "tests/sim/truth/node_metrics.h"
-#include "tests/sim/truth/verdicts.h"
 #include "tests/sim/world/store_tap.h"
 
 namespace parley::sim {
@@ -28,12 +25,14 @@ constexpr Duration kFarLeast = 20ms, kFarMost = 80ms;
 constexpr Duration kFoundingMost = 10s;  // of trouble in it
 constexpr Duration kBoundsPause = 1s;
 constexpr Duration kSceneAskPause = 2s;
-constexpr Duration kStopSlack = 1s;      // beyond serve.drain
 constexpr Duration kSlowDiskMost = 8ms;  // for a batch
 // From this seed on, nodes serve while they survey their tables. Earlier seeds keep their meaning.
 constexpr std::uint64_t kFirstWithSurveys = 300'001, kSurveyMsMost = 300;
 // From this seed on, every fourth has keys and values of all sizes up to the default limits.
-bool has_all_sizes(std::uint64_t seed) { return seed > 1'000'000 && seed % 4 == 1; }
+// With a layout it is every sixteenth.
+bool has_all_sizes(std::uint64_t seed) {
+  return seed > 1'000'000 && seed % (seed < Layouts::kFirstSeed ? 4 : 16) == 1;
+}
 constexpr double kListings = 0.03;  // of what clients do, where they do it
 constexpr std::size_t kListedLeast = 20, kListedMost = 80;
 constexpr Duration kHintsLast = 3600s;        // longer than a run
@@ -92,12 +91,15 @@ Scene::Scene(const RunOptions& run)
   report.faults = faults;
   report.nodes = run.nodes.value_or(draw_nodes(draw("nodes")));
   if (changes_ring()) report.nodes = std::max(report.nodes, kReplicas + 1);
-  const bool recovers = std::count(faults.begin(), faults.end(), Fault::Recover) > 0;
-  if (recovers) report.nodes = std::max(report.nodes, 2 * kReplicas);  // half of them are lost
+  if (has(Fault::Absent) && !run.nodes) report.nodes = 5 + draw("nodes").below(3);
+  if (has(Fault::Recover))
+    report.nodes = std::max(report.nodes, 2 * kReplicas);  // half of them are lost
   history.owners_changed = early_ || changes_ring();
   history.last_writer_wins = rule_ == membership::ConflictRule::LastWriterWins;
   world.shuffle_ties(draw("ties").next());
   if (Security::is_in(run)) security = std::make_unique<Security>(*this);
+  if (Layouts::are_in(run)) layouts = std::make_unique<Layouts>(*this);
+  if (layouts && has(Fault::Keyspaces)) scratch = std::make_unique<Scratch>(*this);
   ledger.on_commit = [this](const auto& node, const auto& key, const auto& context) {
     truth.committed(node, key, context);
   };
@@ -113,6 +115,8 @@ Scene::~Scene() {
   // Whoever ends may still decide what waits for its store.
   ledger.clock_off_for = nullptr;
   ledger.passed_on = nullptr;
+  ledger.on_membership = nullptr;
+  scratch.reset();
   doors_.clear();
   level_setter.reset();
   clients.clear();
@@ -129,6 +133,8 @@ Random Scene::draw(const std::string& concern) const {
 
 std::vector<Fault> Scene::draw_faults() const {
   auto on = Nemesis::draw(draw("faults"));
+  if (options.seed >= Layouts::kFirstSeed && Layouts::are_in(options))
+    return Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"));
   if (options.seed < Nemesis::kFirstWithMoves) return on;
   return Nemesis::draw_moves(std::move(on), draw("moves and copies"));
 }
@@ -163,6 +169,7 @@ void Scene::make_nodes() {
                  [this](const std::string& concern) { return draw(concern); });
     if (has_all_sizes(options.seed)) restore_size_limits(config);
     turn_purges(config, Sessions::are_in(options.seed));
+    config.features = first_features();
     config.conflict_rule = rule_;
     if (security) security->enrol(*nodes.back());
     if (has_racks) config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
@@ -242,6 +249,7 @@ bool Scene::form() {
   };
   const bool formed = world.run_until(all_ready, kFormMost);
   if (!formed) return fail_to_form();
+  if (!has(Fault::Upgrade) && !provide_keyspaces()) return false;
   if (!early_) return true;
   world.run_for(kNewsMost);  // of the last one
   const fake::LinkRules usual;
@@ -250,16 +258,23 @@ bool Scene::form() {
   return true;
 }
 
-bool Scene::joins() const {
-  return std::any_of(faults.begin(), faults.end(), [](const Fault fault) {
-    return fault == Fault::Join || fault == Fault::Leave;
-  });
+bool Scene::provide_keyspaces() {
+  return !layouts ||
+         layouts->must_choose([this](auto& layout) { return layouts->provide(layout); });
 }
 
+std::vector<std::string> Scene::all_keys() const {
+  std::vector<std::string> keys = workload.keys;
+  keys.insert(keys.end(), workload.sets.begin(), workload.sets.end());
+  keys.insert(keys.end(), listings.others().begin(), listings.others().end());
+  return keys;
+}
+
+bool Scene::joins() const { return has(Fault::Join) || has(Fault::Leave) || has(Fault::Absent); }
+
 bool Scene::changes_ring() const {
-  return joins() || std::any_of(faults.begin(), faults.end(), [](const Fault fault) {
-           return fault == Fault::Shift || fault == Fault::Recover;
-         });
+  return joins() || has(Fault::Shift) || has(Fault::Recover) || has(Fault::Factor) ||
+         has(Fault::Upgrade);
 }
 
 void Scene::finish_joining() {
@@ -281,7 +296,7 @@ void Scene::finish_joining() {
                 (*node)->name() + " is not in the cluster long after everything was healed: " +
                     (waits_for.ok() ? *waits_for : waits_for.error().message));
   }
-  learn_owners();
+  if (!layouts || layouts->must_settle()) learn_owners();
 }
 
 bool Scene::fail_to_form() {
@@ -329,6 +344,7 @@ void Scene::make_clients() {
   if (options.keys) limit_keys(*options.keys);
   if (has_all_sizes(options.seed)) workload.use_all_sizes(draw("sizes"));
   if (Sessions::are_in(options.seed)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
+  if (layouts) workload.use_keyspaces(layouts->keyspaces(), draw("keys of keyspaces"));
   if (options.levels) workload.levels = *options.levels;
   report.keys = workload.keys.size() + workload.sets.size();
   report.clients = options.clients.value_or(drawn);
@@ -347,7 +363,10 @@ void Scene::make_clients() {
   ledger.passed_on = [this](const auto& write, const auto& node) {
     return was_passed_on(write, node);
   };
-  history.on_write = [this](const auto& write, const auto& said) { truth.judge(write, said); };
+  history.on_write = [this](const auto& write, const auto& said) {
+    truth.judge(write, said);
+    if (layouts) layouts->judge(write, said);
+  };
   history.on_read = [this](const auto& read) { truth.judge(read); };
 }
 
@@ -375,7 +394,9 @@ void Scene::learn_owners() {
     for (std::size_t i = 0; result.ok() && i < result->replicas.size(); ++i) {
       owners.push_back(result->replicas[i].address);
     }
-    if (owners.size() != 3) fail("forming", key, "its owners are not known");
+    const auto [min, max] = history.replicas_of(key);
+    if (owners.size() < min || owners.size() > max)
+      fail("forming", key, "its owners are not known");
     history.set_owners(key, std::move(owners));
   }
 }
@@ -424,56 +445,17 @@ void Scene::pass(Duration span) {
   const Instant end = world.now() + span;
   while (world.now() < end) {
     world.run_for(std::min<Duration>(100ms, end - world.now()));
-    nemesis->supervise();
+    if (nemesis) nemesis->supervise();
     standing.look();
     if (copies && world.now() >= ask_who_stands_) {
       ask_who_stands_ = world.now() + kSceneAskPause;
       standing.ask();
     }
     clocks_were_wrong();
-    if (history.last_writer_wins) look_at_clocks();
+    if (history.last_writer_wins || !history.other_rule.empty()) look_at_clocks();
     if (world.now() < look_at_bounds_) continue;
     look_at_bounds_ = world.now() + kBoundsPause;
     for (const auto& node : nodes) check_bounds(*node);
-  }
-}
-
-// Further than clocks drift.
-bool Scene::clocks_were_wrong() {
-  const WallTime right = world.node("kj").loop().wall();
-  clocks_were_wrong_ =
-      clocks_were_wrong_ || std::any_of(nodes.begin(), nodes.end(), [&](auto& node) {
-        return !is_clock_sound(node->wall(), {right}, 1);
-      });
-  return clocks_were_wrong_;
-}
-
-void Scene::look_at_clocks() {
-  for (const auto& node : nodes) {
-    const auto off = node->ready() ? node->metrics().total("membership_clock_off_milliseconds")
-                                   : std::optional<double>();
-    // Not at the very edge, where it may be right between two looks.
-    const Duration most = node->config().membership.clock_off_most() + 100ms;
-    if (!off || std::abs(*off) <= static_cast<double>(to_millis(most))) {
-      clock_off_.erase(node->name());
-      continue;
-    }
-    ClockOff& known = clock_off_[node->name()];
-    if (known.life != node->lives()) known = {node->lives(), world.now()};
-  }
-}
-
-void Scene::check_bounds(SimProcess& node) {
-  const auto since = node.stopping();
-  const Duration most = node.config().serve.drain() + kStopSlack;
-  if (since && !node.host().paused_since(*since) && world.now() > *since + most) {
-    fail("stop", "",
-         node.address() + " is still stopping, " + std::to_string(to_millis(world.now() - *since)) +
-             " ms after the signal");
-  }
-  if (!node.ready()) return;  // its floors may not be built yet
-  for (const auto& line : past_bounds(node.metrics(), node.config(), nodes.size())) {
-    fail("bounds", "", node.address() + ": " + line);
   }
 }
 

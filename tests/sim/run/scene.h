@@ -2,6 +2,7 @@
 // and torn down in an order that the real code allows.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,7 +14,9 @@
 #include "tests/sim/history/history.h"
 #include "tests/sim/history/listings.h"
 #include "tests/sim/run/door.h"
+#include "tests/sim/run/layouts.h"
 #include "tests/sim/run/run.h"
+#include "tests/sim/run/scratch.h"
 #include "tests/sim/security/security.h"
 #include "tests/sim/truth/ledger.h"
 #include "tests/sim/truth/standing.h"
@@ -63,6 +66,18 @@ class Scene {
   void learn_addresses();
   // Drawn or given.
   membership::ConflictRule rule() const { return rule_; }
+  bool has(Fault fault) const { return std::ranges::count(faults, fault) > 0; }
+  // Who owns what is not known before the end.
+  bool changes_ring() const;
+  membership::Features first_features() const {
+    return layouts && !has(Fault::Upgrade) ? membership::kFeatures
+                                           : membership::kFeaturesBeforeLayout;
+  }
+  // In a run with a layout: all that serve have the clients' keyspaces. Fails as `layout`.
+  bool provide_keyspaces();
+  // Of clients and sessions.
+  std::vector<std::string> all_keys() const;
+  bool is_lost(const SimProcess& node) const { return nemesis && nemesis->is_lost(node); }
   // A node that has all it ever had.
   SimProcess& witness() const;
   // Into this node, over links that no fault touches.
@@ -92,6 +107,8 @@ class Scene {
   Truth truth;
   std::map<std::string, std::uint64_t> disk_losses;  // how many each node has had
   std::unique_ptr<Security> security;                // in some runs
+  std::unique_ptr<Layouts> layouts;                  // in some runs
+  std::unique_ptr<Scratch> scratch;                  // in some of those
   std::vector<std::unique_ptr<SimProcess>> nodes;
   std::vector<std::unique_ptr<SimClient>> clients;
   std::unique_ptr<Strangers> strangers;  // in some runs
@@ -100,14 +117,12 @@ class Scene {
   std::unique_ptr<LevelSetter> level_setter;  // in some runs
   std::unique_ptr<Nemesis> nemesis;
   RunReport report;
-  std::vector<Told> changes;  // of the key that is watched, and of users
+  std::vector<Told> changes;  // of the key that is watched, of users and of the layout
 
  private:
   std::vector<Fault> draw_faults() const;
   bool fail_to_form();
   bool joins() const;
-  // Who owns what is not known before the end.
-  bool changes_ring() const;
   void learn_owners();
   void limit_keys(std::size_t count);
   void check_bounds(SimProcess& node);

@@ -16,10 +16,12 @@ Sessions::Sessions(Scene& scene)
     : scene_(scene), host_(scene.world.node("127.0.10.1")), random_(scene.draw("sessions")) {
   scene.truth.hints_age = true;  // a purge drops those that do not move
   for (int i = 0; i < kSessionKeys; ++i) {
+    const std::uint32_t keyspaces = scene.layouts ? scene.layouts->keyspaces() : 1;
     const std::string key =
-        "session" + std::to_string(i) + "-" + std::to_string(random_.below(1000));
+        full_key(1 + static_cast<std::uint32_t>(i) % keyspaces,
+                 "session" + std::to_string(i) + "-" + std::to_string(random_.below(1000)));
     Session& session =
-        sessions_.emplace_back(Session{key, SessionModel(scene.history.last_writer_wins)});
+        sessions_.emplace_back(Session{key, SessionModel(scene.history.is_lww(key))});
     scene.listings.may_appear(key);
     after(1s, [this, &session] { read(session); });
   }
@@ -64,17 +66,19 @@ client::ClientCore& Sessions::any_node() {
 
 void Sessions::read(Session& session) {
   client::ReadOptions options;
+  options.keyspace = keyspace_name(session.key);
   options.level = "quorum";
   auto then = [this, &session, begun = true_time()](const client::ReadResult& result) {
     after(200ms, [this, &session] { change(session); });
     if (result.error) return;
     session.contexts.push_back(session.model.context_of(result));
     // Where disks lose data, the PurgeLedger judges alone.
-    if (!scene_.history.losses().none()) return;
+    if (!scene_.history.losses().none() || scene_.history.has_lost_only_copy(session.key)) return;
     if (const auto wrong = session.model.judge(result, time_since(begun)))
       scene_.fail(wrong->first, session.key, wrong->second);
   };
-  any_node().run(client::read_call(session.key, options, Door::kTimeout, alive_.guard(then)));
+  any_node().run(
+      client::read_call(bare_key(session.key), options, Door::kTimeout, alive_.guard(then)));
 }
 
 void Sessions::change(Session& session) {
@@ -89,10 +93,11 @@ void Sessions::change(Session& session) {
   const SessionModel::Context context =
       random_.below(4) == 0 ? all[random_.below(all.size())] : all.back();
   client::WriteOptions options;
+  options.keyspace = keyspace_name(session.key);
   options.level = "quorum";
   options.op = random_.id<OpId>();
   if (expires != SessionModel::kForEver) options.expiry = Expiry::at(expires);
-  client::PutItem item{session.key, std::nullopt, context.token};
+  client::PutItem item{bare_key(session.key), std::nullopt, context.token};
   if (!touches && !deletes) item.value = session.model.next_value();
   auto then = [=, this, &session](const client::WriteResult& result) {
     if (touches) session.model.touched(expires, result.outcome, time_since(begun));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "api/client/client_login.h"
+#include "tests/sim/run/layouts.h"
 #include "tests/sim/run/run.h"
 #include "tests/sim/security/outsider.h"
 #include "tests/sim/security/seeded_openssl.h"
@@ -15,7 +16,10 @@ class Scene;
 
 class Security {
  public:
-  static bool is_in(const RunOptions& run) { return run.secured.value_or(run.seed > 3'000'000); }
+  static bool is_in(const RunOptions& run) {
+    if (run.seed >= Layouts::kFirstSeed) return run.secured.value_or(run.seed % 31 == 0);
+    return run.secured.value_or(run.seed > 3'000'000);
+  }
 
   explicit Security(Scene& scene);
 

@@ -39,6 +39,24 @@ std::uint64_t useless_hints(const Scene& scene) {
   return static_cast<std::uint64_t>(sum);
 }
 
+// Its only copy has rotted, and nobody has written it since.
+bool is_beyond_repair(Scene& scene, const std::string& key) {
+  if (!scene.history.has_lost_only_copy(key)) return false;
+  return std::ranges::any_of(scene.history.owners(key), [&](const std::string& owner) {
+    if (lost_nodes(scene).contains(owner)) return true;
+    const auto copy = scene.truth.look(owner, key);
+    return copy.ok() && copy->condition == storage::Condition::Damaged;
+  });
+}
+
+// With one or two replicas, a node that never comes back takes the majority along.
+bool lacks_majority(const Scene& scene, const std::string& key) {
+  const auto& owners = scene.history.owners(key);
+  return owners.size() <= 2 && std::ranges::any_of(owners, [&](const std::string& owner) {
+           return lost_nodes(scene).contains(owner);
+         });
+}
+
 bool all_equal(const Scene& scene, const Result<client::InspectResult>& result) {
   return result.ok() && sim::all_equal(*result, lost_nodes(scene), useless_hints(scene));
 }
@@ -68,6 +86,7 @@ std::string wrong_members(Scene& scene, const SimProcess& node) {
 bool converge(Scene& scene) {
   const Instant limit = scene.world.now() + kConvergeMost;
   for (const std::string& key : scene.history.keys()) {
+    if (is_beyond_repair(scene, key)) continue;
     auto last = scene.door(scene.witness()).inspect(key);
     while (!all_equal(scene, last) && scene.world.now() < limit) {
       scene.pass(200ms);
@@ -249,14 +268,20 @@ std::string highest_level(const Scene& scene) {
   return lost_nodes(scene).empty() ? "all" : "quorum";
 }
 
-// All keys, each page told by another node; nullopt: they cannot be listed.
-std::optional<std::set<std::string>> list_all(Scene& scene) {
+// The keys of a keyspace, each page told by another node; nullopt: they cannot be listed.
+std::optional<std::set<std::string>> list_all(Scene& scene, std::uint32_t keyspace) {
+  if (!lost_nodes(scene).empty() && scene.history.replicas.at(keyspace).min <= 2)
+    return std::nullopt;
+  for (const std::string& key : scene.all_keys()) {
+    if (keyspace_of(key) == keyspace && is_beyond_repair(scene, key)) return std::nullopt;
+  }
   std::vector<const SimProcess*> nodes;
   for (const auto& node : scene.nodes) {
     if (!scene.nemesis->is_lost(*node)) nodes.push_back(node.get());
   }
   client::ScanOptions options;
   options.level = highest_level(scene);
+  options.keyspace = keyspace_name(keyspace);
   options.limit = 3;
   std::set<std::string> out;
   std::size_t asked = 0;
@@ -272,7 +297,7 @@ std::optional<std::set<std::string>> list_all(Scene& scene) {
       scene.pass(kBusyPause);
       continue;
     }
-    for (const auto& row : page.rows) out.insert(row.key);
+    for (const auto& row : page.rows) out.insert(full_key(keyspace, row.key));
     if (page.next == 0) return out;
     if (page.next <= options.from) break;  // for ever
     options.from = page.next;
@@ -288,6 +313,7 @@ std::vector<std::optional<std::set<WriteNumber>>> read_all(Scene& scene,
   std::vector<std::optional<std::set<WriteNumber>>> out;
   for (const std::string& key : keys) {
     auto& shown = out.emplace_back();
+    if (lacks_majority(scene, key) || is_beyond_repair(scene, key)) continue;
     client::ReadResult result;
     for (int i = 0; i < kAsksMost && result.outcome != client::Outcome::Ok; ++i) {
       result = scene.door(scene.witness()).read(key, level);
@@ -336,14 +362,15 @@ void judge_values(Scene& scene) {
   const std::vector<std::string> keys(all.begin(), all.end());
   std::vector<std::optional<FinalState>> states;
   std::vector<std::optional<std::set<WriteNumber>>> shown;
-  std::optional<std::set<std::string>> listed;
+  std::map<std::uint32_t, std::optional<std::set<std::string>>> lists;
   Instant begun;
   for (int i = 0; i < kReadingsMost && (i == 0 || scene.ledger.last_mint() >= begun); ++i) {
     wait_for_quiet(scene);
     begun = scene.world.now();
     states = scene.truth.judge_end(keys);
     shown = read_all(scene, keys);
-    listed = list_all(scene);
+    for (const auto& [number, replicas] : scene.history.replicas)
+      lists[number] = list_all(scene, number);
   }
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (!states[i] || !shown[i]) continue;
@@ -353,6 +380,7 @@ void judge_values(Scene& scene) {
                  "a read shows other siblings " + sim::text_of(*shown[i]) +
                      " than the disks hold, " + sim::text_of(live));
     }
+    const auto& listed = lists[keyspace_of(keys[i])];
     if (listed && listed->contains(keys[i]) == live.empty()) {
       scene.fail("shown", keys[i],
                  std::string("a listing ") + (live.empty() ? "has" : "lacks") +
@@ -360,9 +388,11 @@ void judge_values(Scene& scene) {
     }
     scene.history.judge_final(keys[i], *states[i]);
   }
-  for (const std::string& key : listed.value_or(std::set<std::string>())) {
-    if (all.contains(key) || scene.listings.others().contains(key)) continue;
-    scene.fail("phantom", key, "a listing has it, and nobody wrote it");
+  for (const auto& [number, listed] : lists) {
+    for (const std::string& key : listed.value_or(std::set<std::string>())) {
+      if (all.contains(key) || scene.listings.others().contains(key)) continue;
+      scene.fail("phantom", key, "a listing has it, and nobody wrote it");
+    }
   }
   scene.truth.judge_refused();
 }

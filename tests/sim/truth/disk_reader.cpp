@@ -23,9 +23,11 @@ storage::Found checked_copy(ByteView key, std::uint64_t digest, ByteView value) 
 }
 
 // Empty: the stored key is that of the record. nullopt: it belongs to another key.
-std::optional<Bytes> hint_target(std::int64_t keyspace, ByteView stored, ByteView key) {
-  if (keyspace == 1 && stored == key) return Bytes();
+std::optional<Bytes> hint_target(std::int64_t keyspace, ByteView stored, std::uint32_t wanted,
+                                 ByteView key) {
+  if (keyspace == wanted && stored == key) return Bytes();
   if (keyspace >= 0 || stored.size() < 20 || stored.substr(20) != key) return std::nullopt;
+  if (ByteReader(stored.substr(16)).number<std::uint32_t>() != wanted) return std::nullopt;
   return Bytes(stored.substr(0, 16));
 }
 
@@ -50,7 +52,7 @@ Bytes DiskReader::blob_at(ByteReader& reference) {
   return out;
 }
 
-DiskReader::Copies DiskReader::in_table(ByteView key) {
+DiskReader::Copies DiskReader::in_table(std::uint32_t wanted, ByteView key) {
   // The store's own checkpoints must not meet a snapshot left open here.
   const storage::StatementReset end(rows_);
   Copies out;
@@ -66,14 +68,14 @@ DiskReader::Copies DiskReader::in_table(ByteView key) {
       value = blob_at(reference);
       if (value.empty()) value = in.raw(in.left());
     }
-    if (const auto target = hint_target(rows_.number(0), stored, key)) {
+    if (const auto target = hint_target(rows_.number(0), stored, wanted, key)) {
       out[*target] = checked_copy(stored, static_cast<std::uint64_t>(rows_.number(2)), value);
     }
   }
   return out;
 }
 
-DiskReader::Copies DiskReader::in_journal(ByteView key) {
+DiskReader::Copies DiskReader::in_journal(std::uint32_t wanted, ByteView key) {
   const storage::StatementReset end(journal_);
   const storage::FoldMarks folded = marks();
   Copies out;
@@ -86,7 +88,7 @@ DiskReader::Copies DiskReader::in_journal(ByteView key) {
       in.number<std::uint32_t>();  // checksum of these
       const ByteView stored = in.raw(key_bytes), value = in.raw(value_bytes);
       if (!in.ok()) break;
-      const auto target = hint_target(keyspace, stored, key);
+      const auto target = hint_target(keyspace, stored, wanted, key);
       if (!target || out.contains(*target)) continue;
       if (folded.covers(token, static_cast<std::uint64_t>(journal_.number(1)))) return out;
       of_row[*target] = digest == 0 ? storage::Found{} : checked_copy(stored, digest, value);
@@ -98,8 +100,8 @@ DiskReader::Copies DiskReader::in_journal(ByteView key) {
 
 Result<DurableCopy> DiskReader::read(const std::string& key) {
   using storage::Condition;
-  Copies copies = in_table(key);
-  for (auto& [target, entry] : in_journal(key)) {
+  Copies copies = in_table(keyspace_of(key), bare_key(key));
+  for (auto& [target, entry] : in_journal(keyspace_of(key), bare_key(key))) {
     // A rotten entry does no harm where the table has the same.
     storage::Found& copy = copies[target];
     if (copy.condition != Condition::Sound || copy.digest != entry.digest) copy = std::move(entry);

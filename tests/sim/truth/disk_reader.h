@@ -24,8 +24,8 @@ class DiskReader {
  private:
   // By the target of the hint; empty: the record. A damaged one keeps its digest.
   using Copies = std::map<Bytes, storage::Found>;
-  Copies in_table(ByteView key);
-  Copies in_journal(ByteView key);
+  Copies in_table(std::uint32_t wanted, ByteView key);
+  Copies in_journal(std::uint32_t wanted, ByteView key);
   Bytes blob_at(ByteReader& reference);
   storage::FoldMarks marks();
 

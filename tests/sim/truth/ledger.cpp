@@ -52,15 +52,15 @@ void Ledger::judge_stamps(const Held& held) {
     history_.fail(rule, held.key, held.node + " " + what);
   };
   for (const auto& sibling : held.after.siblings()) {
-    if ((sibling.stamp != 0) != history_.last_writer_wins) {
+    if ((sibling.stamp != 0) != history_.is_lww(held.key)) {
       return wrong("stamp", "stores a write whose stamp is " + std::to_string(sibling.stamp));
     }
-    if (!history_.last_writer_wins) continue;
+    if (!history_.is_lww(held.key)) continue;
     if (!history_.stamps.knows(held.key, sibling.dot)) judge_first_stamp(held, sibling);
     if (history_.stamps.add(held.key, sibling, held.mints(sibling.dot))) continue;
     wrong("dot", "has " + to_text(sibling.dot) + " with another stamp than others");
   }
-  if (!history_.last_writer_wins) return;
+  if (!history_.is_lww(held.key)) return;
   if (held.after.stamp() < held.before.stamp()) wrong("stamp", "stores an earlier write");
   if (history_.stamps.shows_latest(held.key, held.after)) return;
   const auto* latest = history_.stamps.latest(held.key, held.after.context());
@@ -86,7 +86,7 @@ void Ledger::judge_first_stamp(const Held& held, const replication::Sibling& min
 // writes the one that began after the other's end is the last one, whoever minted it.
 void Ledger::judge_time(const Change& change, const replication::Sibling& minted,
                         const WriteRecord& write, Instant now) {
-  if (!history_.last_writer_wins || !history_.clocks_were_wrong || history_.clocks_were_wrong()) {
+  if (!history_.is_lww(change.key) || !history_.clocks_were_wrong || history_.clocks_were_wrong()) {
     return;
   }
   const auto at = replication::wall_of(minted.stamp).millis;
@@ -104,7 +104,7 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
   const WriteRecord& write = history_.write(*number);
   judge_time(change, minted, write, now);
   // docs/internals/versions.md: whose clock is off stamps nothing.
-  if (history_.last_writer_wins && clock_off_for &&
+  if (history_.is_lww(change.key) && clock_off_for &&
       clock_off_for(change.node) > kClockKnownOffMost) {
     history_.fail("clock", change.key,
                   change.node + " stamps " + name_of(*number) + " and has known for " +
@@ -169,7 +169,7 @@ void Ledger::judge_erased(const std::string& node, const std::string& key,
       const bool counts = place.second == key && place.first != node && !there_.contains(place);
       others += counts && now - what.second < kHearsayMost && what.first.covers(last) ? 1 : 0;
     }
-    if (others >= kReplicas) continue;
+    if (others >= history_.replicas_of(key).min) continue;
     history_.fail("erased", key,
                   node + " erases " + to_text(last) + ", which not all owners have had");
   }
@@ -213,7 +213,9 @@ void Ledger::hint_erased(const std::string& holder, const storage::HintKey& key)
   const auto& there = stored_[{target->second, key.record.key}];
   for (const auto& [actor, counter] : hint.mapped().entries()) {
     const replication::Dot last{actor, counter};
-    if (there.covers(last) || holders(key.record.key, last) >= kReplicas) continue;
+    if (there.covers(last) ||
+        holders(key.record.key, last) >= history_.replicas_of(key.record.key).min)
+      continue;
     history_.fail(
         "hint", key.record.key,
         holder + " erases a hint of which " + target->second + " has not had " + to_text(last));

@@ -85,6 +85,8 @@ class Ledger {
   std::function<void(const std::string& node, const std::string& key,
                      const replication::VersionVector& context)>
       on_commit;
+  // A node saves the state of its membership.
+  std::function<void(const std::string& node, ByteView state)> on_membership;
   std::function<void(const std::string& holder, const std::string& name)> on_hint_gone;
   std::function<void(const std::string& node, const std::string& key)> on_erased;
   void hint_kept(const std::string& holder, const storage::HintKey& key,

@@ -25,6 +25,11 @@ VersionSet set_of(const storage::Found& found) {
   return set.ok() ? std::move(*set) : VersionSet{};
 }
 
+storage::HintKey with_full_key(storage::HintKey key) {
+  key.record.key = full_key(key.record.keyspace, key.record.key);
+  return key;
+}
+
 class LedgerTap final : public storage::ForwardingStore {
  public:
   LedgerTap(std::unique_ptr<storage::Store> store, TappedNode node, Ledger& ledger)
@@ -36,7 +41,8 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
-    const auto change = std::make_shared<Change>(Change{key.key, durability});
+    const auto change =
+        std::make_shared<Change>(Change{full_key(key.keyspace, key.key), durability});
     const auto purpose = storage::HoldingDecide::purpose_of(decide);
     auto judged = [this, change, decide = std::move(decide)](const storage::Found& current) {
       auto next = decide(current);
@@ -52,8 +58,9 @@ class LedgerTap final : public storage::ForwardingStore {
   void replace(storage::RecordKey key, std::uint64_t digest, Bytes value,
                storage::Durability durability,
                storage::Completion<storage::Updated> done) override {
-    const auto change = std::make_shared<Change>(Change{key.key, durability});
-    const std::shared_ptr<const Change> last = last_[key.key];
+    const auto change =
+        std::make_shared<Change>(Change{full_key(key.keyspace, key.key), durability});
+    const std::shared_ptr<const Change> last = last_[change->key];
     const VersionSet before =
         last && last->is_durable ? last->after : ledger_.set_with(known_digest(key));
     storage::ForwardingStore::replace(key, digest, value, durability,
@@ -64,14 +71,17 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void update_hint(storage::HintKey key, bool sole, WallTime now, storage::Decide decide,
                    storage::Completion<storage::Updated> done) override {
+    if (key.record.key == kScratchKey)
+      return storage::ForwardingStore::update_hint(std::move(key), sole, now, std::move(decide),
+                                                   std::move(done));
     const auto totals = hint_totals().find(key.target);
     const auto bytes = totals == hint_totals().end() ? 0 : totals->second.bytes;
-    ledger_.hint_begun(node_.address, key, bytes, node_.hint_bytes_most);
+    ledger_.hint_begun(node_.address, with_full_key(key), bytes, node_.hint_bytes_most);
     auto after = std::make_shared<std::optional<VersionSet>>();
     // A hint of an earlier life is as old as it is, which nobody here has seen: it may expire.
     auto since = std::make_shared<WallTime>(now);
     const auto purpose = storage::HoldingDecide::purpose_of(decide);
-    auto judged = [this, key, after, since,
+    auto judged = [this, key = with_full_key(key), after, since,
                    decide = std::move(decide)](const storage::Found& current) {
       if (current.condition != storage::Condition::Missing) *since = WallTime{};
       auto next = decide(current);
@@ -81,7 +91,7 @@ class LedgerTap final : public storage::ForwardingStore {
       }
       return next;
     };
-    auto told = [this, key, sole, after, since,
+    auto told = [this, key = with_full_key(key), sole, after, since,
                  done = std::move(done)](Result<storage::Updated> result) {
       if (result.ok() && *after) {
         if (sole) sole_.insert(key);
@@ -97,13 +107,14 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void erase_hint(storage::HintKey key, std::uint64_t digest,
                   storage::Completion<bool> done) override {
-    const auto since = kept_.find(key);
+    const auto since = kept_.find(with_full_key(key));
     const bool young = since != kept_.end() &&
                        node_.wall().millis - since->second.millis < to_millis(node_.hint_age_most);
     // An `any` write may have nothing else: age takes no such hint.
     const bool can_be_read = digest != 0;  // one that has rotted goes with a node that leaves
-    const bool stays = can_be_read && (young || sole_.contains(key));
-    auto told = [this, key, stays, done = std::move(done)](Result<bool> erased) {
+    const bool stays = can_be_read && (young || sole_.contains(with_full_key(key)));
+    auto told = [this, key = with_full_key(key), stays,
+                 done = std::move(done)](Result<bool> erased) {
       if (erased.ok() && *erased) {
         kept_.erase(key);
         sole_.erase(key);
@@ -116,6 +127,7 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void put_named(Bytes name, Bytes value, storage::Completion<Done> done) override {
     if (name == kIdentity) learn(value);
+    if (name == "membership" && ledger_.on_membership) ledger_.on_membership(node_.address, value);
     storage::ForwardingStore::put_named(std::move(name), std::move(value), std::move(done));
   }
 
@@ -130,6 +142,7 @@ class LedgerTap final : public storage::ForwardingStore {
   void judge(const std::shared_ptr<Change>& decided, const VersionSet& before,
              const std::optional<Bytes>& next) {
     Change& change = *decided;
+    if (change.key.starts_with(kScratchKey)) return;
     if (is_session(change.key)) {
       if (!next) return;
       return ledger_.judge_session({node_.address, change.key, own(), before, decoded(*next)},
@@ -143,7 +156,7 @@ class LedgerTap final : public storage::ForwardingStore {
     ledger_.came(node_.address, change.key, change.after.context());
     if (!next) return;
     ledger_.judge({node_.address, change.key, own(), before, change.after}, node_.now());
-    ledger_.has_digest(change.after, storage::record_digest(change.key, *next));
+    ledger_.has_digest(change.after, storage::record_digest(bare_key(change.key), *next));
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {

@@ -111,7 +111,7 @@ std::size_t Liveness::kept_at_any(const std::string& key) const {
 // whoever was asked.
 bool Liveness::must_be_stamped(SimProcess& asked, const std::string& key,
                                const std::string& level) const {
-  if (!scene_.history.last_writer_wins) return true;
+  if (!scene_.history.is_lww(key)) return true;
   std::vector<WallTime> core;
   for (SimProcess* node : inside_) core.push_back(node->wall());
   const auto is_sound = [&](SimProcess& node) {

@@ -125,7 +125,7 @@ bool Truth::bears_out(const std::string& address, const Claim& claim) {
 }
 
 bool Truth::shows_latest(const std::string& key, const VersionSet& set) const {
-  return !history_.last_writer_wins || history_.stamps.shows_latest(key, set);
+  return !history_.is_lww(key) || history_.stamps.shows_latest(key, set);
 }
 
 bool Truth::hints(const std::string& address, const std::string& target, const Claim& claim) {
@@ -172,7 +172,7 @@ void Truth::judge(const WriteRecord& write, const client::WriteResult& result) {
 
 // A read whose count is a majority: as many replicas hold durably what it shows.
 void Truth::judge(const ReadRecord& read) {
-  if (!level_counts(read.level)) return;
+  if (!level_counts(read.level, read.replicas)) return;
   if (read.context.empty()) return;
   const auto& owners = history_.owners(read.key);
   const bool look = random_.below(sampling_) == 0;
@@ -209,6 +209,7 @@ std::optional<FinalState> Truth::judge_end(const std::string& key, const Copies&
     if (!nodes_.contains(owner)) continue;
     const auto& copy = copies.at(owner);
     const bool sound = copy.ok() && copy->condition != storage::Condition::Damaged;
+    if (!sound && history_.has_lost_only_copy(key)) return std::nullopt;
     if (!sound || (first && *first != copy->record)) {
       history_.fail("converge", key, "the disk of " + owner + " is unlike that of other owners");
       return std::nullopt;

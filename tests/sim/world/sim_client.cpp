@@ -126,8 +126,9 @@ void SimClient::get(const std::string& key, const std::string& level, AfterRead 
   const std::size_t number = history_.begin_read(number_, key, level, now());
   client::ReadOptions options;
   options.level = level;
+  options.keyspace = keyspace_name(key);
   core_->run(client::read_call(
-      key, options, call.timeout,
+      bare_key(key), options, call.timeout,
       alive_.guard([this, number, call, then = std::move(then)](client::ReadResult result) {
         --under_way_;
         history_.end_read(number, as_lived(call), std::move(result), now());
@@ -193,6 +194,7 @@ void SimClient::list() {
   options.wants = std::array{client::ScanWants::Keys, client::ScanWants::Values,
                              client::ScanWants::Count}[random_.below(3)];
   options.limit = static_cast<std::uint32_t>(random_.below(4));
+  options.keyspace = keyspace_name(options_.draw_keyspace(random_));
   list_on(options, kAsksMost);
 }
 
@@ -234,7 +236,8 @@ SimClient::Sending SimClient::compose(const std::string& key, const Known& known
   record.replaces = known.writes;
   Sending out;
   out.number = record.number;
-  out.item = {key, std::nullopt, known.context};
+  out.item = {bare_key(key), std::nullopt, known.context};
+  out.options.keyspace = keyspace_name(key);
   if (!is_delete && key.starts_with("set")) {
     record.elements = known.elements;
     record.elements.insert(record.number);
@@ -276,7 +279,9 @@ void SimClient::ended(const Sending& sending, const Call& call, client::WriteRes
 std::vector<std::string> SimClient::draw_keys() {
   std::vector<std::string> keys;
   const std::size_t most = options_.cut_batches ? options_.keys.size() : kBatchMost;
+  const std::uint32_t keyspace = options_.draw_keyspace(random_);
   for (const std::string& key : options_.keys) {
+    if (keyspace_of(key) != keyspace) continue;
     if (keys.size() < most && random_.below(2) == 0) keys.push_back(key);
   }
   if (keys.empty()) keys.push_back(options_.draw_key(random_));
@@ -308,14 +313,16 @@ void SimClient::send(std::vector<std::string> keys, client::ReadOptions options,
 
 void SimClient::get_many() {
   const Call call = begin_call();
-  const std::vector<std::string> keys = draw_keys();
+  std::vector<std::string> keys = draw_keys();
   calls_ += keys.size() - 1;
   client::ReadOptions options;
   options.level = draw_level();
+  options.keyspace = keyspace_name(keys.front());
   std::vector<std::size_t> numbers;
   numbers.reserve(keys.size());
-  for (const auto& key : keys) {
+  for (auto& key : keys) {
     numbers.push_back(history_.begin_read(number_, key, options.level, now()));
+    key = bare_key(key);
   }
   send(keys, options, call.timeout,
        alive_.guard([this, numbers, call](std::vector<client::ReadResult> results) {
@@ -347,6 +354,7 @@ void SimClient::put_many() {
   calls_ += all.size() - 1;
   client::WriteOptions options;
   options.level = level;
+  options.keyspace = all.front().options.keyspace;
   send(std::move(items), std::move(ops), options, call.timeout,
        alive_.guard([this, all, call](std::vector<client::WriteResult> results) {
          --under_way_;

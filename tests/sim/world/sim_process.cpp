@@ -173,6 +173,18 @@ void SimProcess::heed(api::RingOrder order) {
   host_->loop().post([this, order = std::move(order)] { node_->heed(order, [](const auto&) {}); });
 }
 
+void SimProcess::propose(membership::LayoutEdit edit, membership::LayoutProposer::Chosen done) {
+  if (!takes_orders()) return;
+  host_->loop().post([this, edit = std::move(edit), done = std::move(done)] {
+    if (auto* layouts = node_->layouts()) layouts->propose({edit}, done);
+  });
+}
+
+membership::LayoutPtr SimProcess::layout() const {
+  const membership::ViewPtr view = node_ ? node_->view() : nullptr;
+  return view ? view->layout : nullptr;
+}
+
 void SimProcess::leave(std::function<void()> left) {
   left_ = std::move(left);
   heed({api::RingWord::Leave, {}, {}});

@@ -9,6 +9,7 @@
 
 #include "api/node/node.h"
 #include "base/lifetime.h"
+#include "membership/layout/proposer.h"
 #include "runtime/kj/kj_port.h"
 #include "storage/salvage/salvage.h"
 #include "tests/fake/fake_world.h"
@@ -62,6 +63,12 @@ class SimProcess {
   bool has_member(const std::string& address) const;
   // One line; empty: it neither leaves nor shifts.
   std::string leaves() const;
+
+  // Does nothing unless it takes orders. `done` does not come if this life ends first.
+  void propose(membership::LayoutEdit edit, membership::LayoutProposer::Chosen done);
+  // Null: it has none, or does not run.
+  membership::LayoutPtr layout() const;
+  bool takes_orders() const { return ready_ && !failed_ && !stopping_ && !host_->paused(); }
 
   bool running() const { return node_ != nullptr; }
   bool ready() const { return ready_; }

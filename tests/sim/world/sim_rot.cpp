@@ -46,8 +46,8 @@ bool rot_record(const std::string& directory, Random& random) {
   sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
   const Statement find = prepare(
       connection,
-      "SELECT token, key, value FROM records WHERE digest<>0 AND keyspace=1 ORDER BY token, key "
-      "LIMIT 1 OFFSET ?1 % (SELECT max(1, count(*)) FROM records WHERE digest<>0 AND keyspace=1)");
+      "SELECT token, key, value FROM records WHERE digest<>0 AND keyspace>0 ORDER BY token, key "
+      "LIMIT 1 OFFSET ?1 % (SELECT max(1, count(*)) FROM records WHERE digest<>0 AND keyspace>0)");
   if (!find) return false;
   sqlite3_bind_int64(find.get(), 1, static_cast<sqlite3_int64>(random.below(1024)));
   if (sqlite3_step(find.get()) != SQLITE_ROW) return false;
@@ -57,16 +57,18 @@ bool rot_record(const std::string& directory, Random& random) {
                  static_cast<std::size_t>(sqlite3_column_bytes(find.get(), column)));
   };
   const Bytes key = blob(1);
-  Bytes value = blob(2);
+  const Bytes sound = blob(2);
+  Bytes value = sound;
   sqlite3_reset(find.get());
   if (value.empty()) return false;
   if (!flip_a_bit(value, random)) return false;
   const Statement put =
-      prepare(connection, "UPDATE records SET value=?3 WHERE token=?1 AND key=?2");
+      prepare(connection, "UPDATE records SET value=?3 WHERE token=?1 AND key=?2 AND value=?4");
   if (!put) return false;
   sqlite3_bind_int64(put.get(), 1, token);
   sqlite3_bind_blob(put.get(), 2, key.data(), static_cast<int>(key.size()), SQLITE_STATIC);
   sqlite3_bind_blob(put.get(), 3, value.data(), static_cast<int>(value.size()), SQLITE_STATIC);
+  sqlite3_bind_blob(put.get(), 4, sound.data(), static_cast<int>(sound.size()), SQLITE_STATIC);
   return sqlite3_step(put.get()) == SQLITE_DONE;
 }
 

@@ -49,7 +49,7 @@ class StoreTap final : public storage::ForwardingStore {
 
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
-    if (key.key == key_) {
+    if (is_watched(key)) {
       decide = listen(std::move(decide), "record");
       done = listen(std::move(done), "record " + text_of(durability));
     }
@@ -59,7 +59,7 @@ class StoreTap final : public storage::ForwardingStore {
   void replace(storage::RecordKey key, std::uint64_t digest, Bytes value,
                storage::Durability durability,
                storage::Completion<storage::Updated> done) override {
-    if (key.key == key_) {
+    if (is_watched(key)) {
       tell_(node_ + " record: unread -> " + text_of_set(value));
       done = listen(std::move(done), "record " + text_of(durability));
     }
@@ -68,7 +68,7 @@ class StoreTap final : public storage::ForwardingStore {
   }
   void update_hint(storage::HintKey key, bool sole, WallTime now, storage::Decide decide,
                    storage::Completion<storage::Updated> done) override {
-    if (key.record.key == key_) {
+    if (is_watched(key.record)) {
       const std::string what = (sole ? "sole hint for " : "hint for ") + to_text(key.target);
       decide = listen(std::move(decide), what);
       done = listen(std::move(done), what + " durable");
@@ -78,11 +78,14 @@ class StoreTap final : public storage::ForwardingStore {
   }
   void erase_hint(storage::HintKey key, std::uint64_t digest,
                   storage::Completion<bool> done) override {
-    if (key.record.key == key_) tell_(node_ + " erases its hint for " + to_text(key.target));
+    if (is_watched(key.record)) tell_(node_ + " erases its hint for " + to_text(key.target));
     storage::ForwardingStore::erase_hint(std::move(key), digest, std::move(done));
   }
 
  private:
+  bool is_watched(const storage::RecordKey& key) const {
+    return full_key(key.keyspace, key.key) == key_;
+  }
   storage::Decide listen(storage::Decide decide, std::string what) const {
     const auto purpose = storage::HoldingDecide::purpose_of(decide);
     auto heard = [decide = std::move(decide), what = std::move(what), node = node_,

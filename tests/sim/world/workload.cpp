@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 #include "base/check.h"
 #include "ring/ring.h"
+#include "tests/sim/history/key_names.h"
 
 namespace parley::sim {
 namespace {
@@ -70,6 +72,20 @@ void WorkloadOptions::use_all_sizes(Random random) {
   all_sizes = true;
   large = one_in(random, 4) ? 0.2 : 0.02;
   for (std::string& key : keys) key.resize(std::max(key.size(), draw_size(random, 12)), '-');
+}
+
+void WorkloadOptions::use_keyspaces(std::uint32_t count, Random random) {
+  keyspaces = count;
+  keys.resize((keys.size() + 1) / 2);
+  for (const std::string& key : std::exchange(keys, {})) {
+    for (std::uint32_t number = 1; number <= count; ++number) keys.push_back(full_key(number, key));
+  }
+  for (std::string& key : sets) key = full_key(draw_keyspace(random), key);
+  if (levels.size() > 1 && one_in(random, 2)) levels.emplace_back("4");
+}
+
+std::uint32_t WorkloadOptions::draw_keyspace(Random& random) const {
+  return keyspaces == 1 ? 1 : 1 + static_cast<std::uint32_t>(random.below(keyspaces));
 }
 
 std::size_t WorkloadOptions::draw_value_bytes(Random& random) const {

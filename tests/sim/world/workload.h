@@ -44,9 +44,13 @@ struct WorkloadOptions {
   double list = 0;                         // of all acts list every key, page by page
   bool cut_batches = false;                // of all keys at times, by the library's sender
   bool all_sizes = false;
+  std::uint32_t keyspaces = 1;
 
   // Makes some keys long. Sizes are then drawn evenly by their logarithm, and at the limits.
   void use_all_sizes(Random random);
+  // Each of so many keyspaces gets the same few of the keys (history/key_names.h).
+  void use_keyspaces(std::uint32_t count, Random random);
+  std::uint32_t draw_keyspace(Random& random) const;
   std::size_t draw_value_bytes(Random& random) const;
   Act draw_act(Random& random) const;
   const std::string& draw_key(Random& random) const;

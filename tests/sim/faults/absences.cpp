@@ -1,0 +1,119 @@
+#include "tests/sim/faults/absences.h"
+
+#include <algorithm>
+
+#include "tests/sim/run/scene.h"
+
+namespace parley::sim {
+namespace {
+
+constexpr Duration kAbsentChangeTimeout = 120s, kBlockedSpan = 5s;
+
+class Absences {
+ public:
+  explicit Absences(Scene& scene)
+      : scene_(scene),
+        nemesis_(*scene.nemesis),
+        ledger_(scene.layouts->ledger()),
+        random_(scene.draw("absences")) {}
+
+  void run() {
+    for (auto spells = 1 + random_.below(2); spells > 0; --spells) {
+      take_away();
+      scene_.pass(std::chrono::milliseconds(random_.below(6000)));
+      for (auto left = 1 + random_.below(3); left > 0 && ledger_.can_go_on_without(ids_); --left) {
+        order_change();
+        if (!must_end()) break;
+      }
+      for (SimProcess* node : std::exchange(absent_, {})) nemesis_.bring_back(*node, random_);
+      ids_.clear();
+      if (spells == 1 || !scene_.report.violations.empty()) return;
+      scene_.pass(kDownMost);
+      if (!must_end() || !scene_.layouts->must_settle()) return;
+    }
+  }
+
+ private:
+  SimProcess& any_member() {
+    for (;;) {
+      SimProcess& node = *scene_.nodes[random_.below(scene_.nodes.size())];
+      if (node.ready() && std::ranges::count(absent_, &node) == 0) return node;
+    }
+  }
+
+  // A rack, if that is a minority.
+  void take_away() {
+    auto members = ledger_.newest()->members;
+    std::erase_if(members, [](const auto& member) { return !member.votes(); });
+    const auto first = members[random_.below(members.size())].record.ring;
+    const auto is_beside = [&](const auto& member) {
+      return member.record.ring.rack == first.rack;
+    };
+    const bool whole_rack = 2 * std::ranges::count_if(members, is_beside) < std::ssize(members);
+    for (const auto& member : members) {
+      if (whole_rack ? !is_beside(member) : member.record.node != first.node) continue;
+      ids_.insert(member.record.node);
+      for (const auto& node : scene_.nodes) {
+        if (node->name() != scene_.ledger.address_of(member.record.node)) continue;
+        absent_.push_back(node.get());
+        nemesis_.take_away(*node, random_);
+      }
+    }
+  }
+
+  void order_change() {
+    SimProcess& at = any_member();
+    const auto what = random_.below(6);
+    // The founders stay: they are the seeds.
+    const bool may_leave = at.name() > scene_.nodes[kReplicas - 1]->name();
+    if (what < 3 && may_leave) return nemesis_.leave_and_wait(at);
+    if (what < 4 && nemesis_.join_together(1 + random_.below(4))) return;
+    if (what == 4 && scene_.has(Fault::Factor)) {
+      scene_.layouts->change_factor(at, random_);
+    } else if (random_.below(3) == 0) {
+      at.shift("r" + std::to_string(random_.below(4)), 0);
+    } else {
+      at.shift("", static_cast<std::uint32_t>(1 + random_.below(96)));
+    }
+  }
+
+  // Empty: nothing is.
+  std::string under_way() const {
+    for (const auto& node : scene_.nodes) {
+      if (nemesis_.is_held_back(*node) || std::ranges::count(absent_, node.get()) > 0) continue;
+      if (!node->ready() || node->stopping()) return node->name() + " does not serve";
+      if (!node->leaves().empty()) return node->name() + ": " + node->leaves();
+    }
+    return ledger_.newest()->is_changing() ? "the layout changes" : "";
+  }
+
+  // False: it goes on, rightly or not.
+  bool must_end() {
+    const Instant limit = scene_.world.now() + kAbsentChangeTimeout;
+    for (scene_.pass(1s); !under_way().empty(); scene_.pass(1s)) {
+      if (!ledger_.can_go_on_without(ids_)) {
+        scene_.pass(kBlockedSpan);
+        return false;
+      }
+      if (scene_.world.now() < limit) continue;
+      scene_.fail("absent", "",
+                  "a change that keeps all majorities does not end: " + under_way() + "; " +
+                      text_of(*ledger_.newest()));
+      return false;
+    }
+    return true;
+  }
+
+  Scene& scene_;
+  Nemesis& nemesis_;
+  const LayoutLedger& ledger_;
+  Random random_;
+  std::vector<SimProcess*> absent_;
+  std::set<NodeId> ids_;  // of these
+};
+
+}  // namespace
+
+void change_amid_absences(Scene& scene) { Absences(scene).run(); }
+
+}  // namespace parley::sim

@@ -1,0 +1,183 @@
+#include "tests/sim/run/layouts.h"
+
+#include <algorithm>
+
+#include "membership/layout/keyspace_edits.h"
+#include "membership/records/record_codec.h"
+#include "tests/sim/run/scene.h"
+
+namespace parley::sim {
+namespace {
+
+using membership::ConflictRule;
+using membership::Layout;
+using membership::LayoutPtr;
+
+constexpr Duration kLayoutTimeout = 180s;
+
+}  // namespace
+
+Layouts::Layouts(Scene& scene) : scene_(scene) {
+  draw_keyspaces();
+  scene.ledger.on_membership = [this](const auto& node, ByteView state) { saved(node, state); };
+  scene.history.may_own = [this](const auto& node, const auto& key) {
+    return scene_.has(Fault::Upgrade) || has_owned(node, key, kMaxReplicas);
+  };
+  scene.history.owned_alone = [this](const std::string& node) {
+    auto keys = scene_.all_keys();
+    std::erase_if(keys, [&](const std::string& key) {
+      return scene_.history.replicas_of(key).min > 1 || !has_owned(node, key, 1);
+    });
+    return keys;
+  };
+}
+
+void Layouts::draw_keyspaces() {
+  Random random = scene_.draw("keyspaces");
+  // With fewer than three replicas, hardly any change can end while a member is absent.
+  const std::size_t min = scene_.has(Fault::Absent) && random.below(4) != 0 ? kReplicas : 1;
+  const auto draw_factor = [&] {
+    return static_cast<std::uint32_t>(min + random.below(kMaxReplicas - min + 1));
+  };
+  History& history = scene_.history;
+  const std::size_t nodes = scene_.report.nodes;
+  drawn_.resize(2 + random.below(3));
+  for (std::uint32_t number = 1; number <= keyspaces(); ++number) {
+    Drawn& one = drawn_[number - 1];
+    one = {random.id<KeyspaceId>(), draw_factor(), draw_factor(),
+           scene_.options.rule.value_or(random.below(4) == 0 ? ConflictRule::LastWriterWins
+                                                             : ConflictRule::Siblings)};
+    if (number == 1) one = {{}, kReplicas, one.other_factor, scene_.rule()};
+    if (!scene_.has(Fault::Factor)) one.other_factor = one.factor;
+    if (one.rule != scene_.rule()) history.other_rule.insert(number);
+    const std::size_t low = std::min(one.factor, one.other_factor),
+                      high = std::max(one.factor, one.other_factor);
+    history.replicas[number] = {std::min(low, history.owners_changed ? kReplicas : nodes),
+                                std::min(high, nodes)};
+  }
+}
+
+bool Layouts::has_owned(const std::string& node, const std::string& key,
+                        std::size_t max_owners) const {
+  return std::ranges::any_of(ledger_.owners_ever(key, max_owners), [&](const NodeId& owner) {
+    return scene_.ledger.address_of(owner) == node;
+  });
+}
+
+void Layouts::saved(const std::string& node, ByteView state) {
+  const auto decoded = membership::decode_state(state);
+  if (!decoded || !decoded->layout || decoded->cluster_name != api::NodeConfig{}.cluster) return;
+  // A founder may lose its power before anybody has heard of its cluster.
+  if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = {};
+  note(node, decoded->layout);
+}
+
+void Layouts::note(const std::string& node, const LayoutPtr& layout) {
+  const LayoutPtr last = ledger_.newest();
+  const auto news = ledger_.add(layout);
+  if (news == LayoutLedger::News::Fork && scene_.report.violations.empty())
+    scene_.fail("fork", "", node + " has another layout of a known version: " + text_of(*layout));
+  if (news != LayoutLedger::News::New) return;
+  scene_.changes.push_back({scene_.world.now(), node + " has " + text_of(*layout)});
+  for (const auto& member : layout->members) {
+    if (member.record.ring.status != ring::RingStatus::Dropped) continue;
+    scene_.history.lone_copies_last = false;
+    scene_.history.lost_only_copies(scene_.ledger.address_of(member.record.node), Instant::max());
+  }
+  if (last && last->epoch < layout->epoch && scene_.nemesis) scene_.nemesis->aim_at_hand_over();
+}
+
+Status Layouts::provide(Layout& layout) const {
+  for (std::uint32_t number = 2; number <= keyspaces(); ++number) {
+    const std::string name = keyspace_name(number);
+    if (find_keyspace(layout, name) != nullptr || undrop_keyspace(layout, name, name)) continue;
+    if (layout.next_keyspace_number != number) return invalid(name + " is gone");
+    const Drawn& one = drawn_[number - 1];
+    if (Status made = create_keyspace(layout, name, one.id, {one.factor, one.rule}); !made)
+      return made;
+  }
+  return Done{};
+}
+
+bool Layouts::must_choose(const membership::LayoutEdit& edit) {
+  const Instant limit = scene_.world.now() + kLayoutTimeout;
+  const auto answer = std::make_shared<Result<LayoutPtr>>(invalid("nobody answers"));
+  const auto knows = [&](const auto& node) {
+    if (!node->ready() || scene_.is_lost(*node)) return true;
+    return node->layout() && node->layout()->version >= (**answer)->version;
+  };
+  for (std::size_t turn = 0; scene_.world.now() < limit; ++turn) {
+    SimProcess& at = *scene_.nodes[turn / 10 % scene_.nodes.size()];
+    if (turn % 10 == 0 && !answer->ok() && !scene_.is_lost(at)) {
+      at.propose(edit, [answer](Result<LayoutPtr> result) {
+        if (!answer->ok()) *answer = std::move(result);
+      });
+    }
+    scene_.pass(200ms);
+    if (answer->ok() && std::ranges::all_of(scene_.nodes, knows)) return true;
+  }
+  scene_.fail("layout", "",
+              "an edit fails although nothing is broken: " +
+                  (answer->ok() ? unsettled() : answer->error().message));
+  return false;
+}
+
+// During a change of this factor, that aborts it.
+std::string Layouts::change_factor(SimProcess& at, Random& random) {
+  const auto number = static_cast<std::uint32_t>(1 + random.below(keyspaces()));
+  at.propose(
+      [name = keyspace_name(number), one = drawn_[number - 1]](Layout& layout) {
+        const auto* now = find_keyspace(layout, name);
+        const bool is_first = now != nullptr && now->factor_after() == one.factor;
+        return alter_keyspace(layout, name, {is_first ? one.other_factor : one.factor});
+      },
+      [](const auto&) {});
+  return "of " + keyspace_name(number) + " at " + at.name();
+}
+
+std::string Layouts::drop_or_provide(SimProcess& at, Random& random) {
+  // A core has to serve all keys.
+  if (random.below(6) != 0 || scene_.report.mode == Mode::Liveness) {
+    at.propose([this](Layout& layout) { return provide(layout); }, [](const auto&) {});
+    return "provides all at " + at.name();
+  }
+  const auto name = keyspace_name(static_cast<std::uint32_t>(2 + random.below(keyspaces() - 1)));
+  at.propose([name, now = at.wall()](Layout& layout) { return drop_keyspace(layout, name, now); },
+             [](const auto&) {});
+  return "drops " + name + " at " + at.name();
+}
+
+void Layouts::judge(const WriteRecord& write, const client::WriteResult& result) {
+  // Its coordinator may have had no layout yet.
+  if (scene_.has(Fault::Upgrade) && keyspace_of(write.key) == 1) return;
+  if (ledger_.bears_out(write, result)) return;
+  for (const auto& node : scene_.nodes) {
+    if (node->layout() && !scene_.is_lost(*node)) note(node->name(), node->layout());
+  }
+  if (ledger_.bears_out(write, result)) return;
+  scene_.fail("receipt", write.key, name_of(write.number) + ": its owners and acks fit no layout");
+}
+
+// Empty: all is settled.
+std::string Layouts::unsettled() const {
+  const LayoutPtr newest = ledger_.newest();
+  for (const auto& node : scene_.nodes) {
+    if (scene_.is_lost(*node) || (scene_.nemesis && scene_.nemesis->is_held_back(*node))) continue;
+    const LayoutPtr own = node->layout();
+    if (!own || !newest) return node->name() + " has no layout";
+    if (own->version != newest->version || !is_settled(*own))
+      return node->name() + " has " + text_of(*own) + "; the newest is number " +
+             std::to_string(newest->version.number);
+  }
+  return {};
+}
+
+bool Layouts::must_settle() {
+  const Instant limit = scene_.world.now() + kLayoutTimeout;
+  while (!unsettled().empty() && scene_.world.now() < limit) scene_.pass(200ms);
+  if (unsettled().empty()) return true;
+  scene_.fail("layout", "", "long after everything was healed, " + unsettled());
+  return false;
+}
+
+}  // namespace parley::sim

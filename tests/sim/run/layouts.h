@@ -1,0 +1,58 @@
+// The part of a run that needs a layout: the clients' keyspaces, an operator who alters them, and
+// the checks of all layouts that nodes save.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/sim/run/run.h"
+#include "tests/sim/truth/layout_ledger.h"
+
+namespace parley::sim {
+
+class Scene;
+
+class Layouts {
+ public:
+  static constexpr std::uint64_t kFirstSeed = 4'000'001;
+  static bool are_in(const RunOptions& run) { return run.layout.value_or(run.seed >= kFirstSeed); }
+
+  // Draws the keyspaces, and tells the history of them.
+  explicit Layouts(Scene& scene);
+
+  std::uint32_t keyspaces() const { return static_cast<std::uint32_t>(drawn_.size()); }
+  const LayoutLedger& ledger() const { return ledger_; }
+
+  // Creates the clients' keyspaces, or takes them out of the trash.
+  Status provide(membership::Layout& layout) const;
+  // Lets time pass until the edit is made, and all that serve know it. Fails as `layout`.
+  bool must_choose(const membership::LayoutEdit& edit);
+  // Orders of the operator; each returns a line for the story.
+  std::string change_factor(SimProcess& at, Random& random);
+  std::string drop_or_provide(SimProcess& at, Random& random);
+
+  // Fails as `receipt`.
+  void judge(const WriteRecord& write, const client::WriteResult& result);
+  // Soon all have one layout, without a change that is under way or missed. Fails as `layout`.
+  bool must_settle();
+
+ private:
+  struct Drawn {
+    KeyspaceId id;
+    std::uint32_t factor = 0, other_factor = 0;
+    membership::ConflictRule rule{};
+  };
+  void draw_keyspaces();
+  void saved(const std::string& node, ByteView state);
+  void note(const std::string& node, const membership::LayoutPtr& layout);
+  bool has_owned(const std::string& node, const std::string& key, std::size_t max_owners) const;
+  std::string unsettled() const;
+
+  Scene& scene_;
+  std::vector<Drawn> drawn_;  // by number, from 1 on
+  ClusterId cluster_;
+  LayoutLedger ledger_;
+};
+
+}  // namespace parley::sim

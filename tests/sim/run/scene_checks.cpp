@@ -1,0 +1,55 @@
+// What a scene looks at while time passes: the clocks and the bounds of its nodes.
+#include <algorithm>
+#include <cmath>
+
+#include "tests/sim/run/scene.h"
+#include "tests/sim/truth/node_metrics.h"
+#include "tests/sim/truth/verdicts.h"
+
+namespace parley::sim {
+namespace {
+
+constexpr Duration kStopSlack = 1s;  // beyond serve.drain
+
+}  // namespace
+
+// Further than clocks drift.
+bool Scene::clocks_were_wrong() {
+  const WallTime right = world.node("kj").loop().wall();
+  clocks_were_wrong_ =
+      clocks_were_wrong_ || std::any_of(nodes.begin(), nodes.end(), [&](auto& node) {
+        return !is_clock_sound(node->wall(), {right}, 1);
+      });
+  return clocks_were_wrong_;
+}
+
+void Scene::look_at_clocks() {
+  for (const auto& node : nodes) {
+    const auto off = node->ready() ? node->metrics().total("membership_clock_off_milliseconds")
+                                   : std::optional<double>();
+    // Not at the very edge, where it may be right between two looks.
+    const Duration most = node->config().membership.clock_off_most() + 100ms;
+    if (!off || std::abs(*off) <= static_cast<double>(to_millis(most))) {
+      clock_off_.erase(node->name());
+      continue;
+    }
+    ClockOff& known = clock_off_[node->name()];
+    if (known.life != node->lives()) known = {node->lives(), world.now()};
+  }
+}
+
+void Scene::check_bounds(SimProcess& node) {
+  const auto since = node.stopping();
+  const Duration most = node.config().serve.drain() + kStopSlack;
+  if (since && !node.host().paused_since(*since) && world.now() > *since + most) {
+    fail("stop", "",
+         node.address() + " is still stopping, " + std::to_string(to_millis(world.now() - *since)) +
+             " ms after the signal");
+  }
+  if (!node.ready()) return;  // its floors may not be built yet
+  for (const auto& line : past_bounds(node.metrics(), node.config(), nodes.size())) {
+    fail("bounds", "", node.address() + ": " + line);
+  }
+}
+
+}  // namespace parley::sim

@@ -1,0 +1,97 @@
+// The checkers of layouts and factors, each with a false story beside the true one.
+#include "tests/sim/truth/layout_ledger.h"
+
+#include "membership/layout/ring_edits.h"
+#include "tests/catch.h"
+#include "tests/sim/history/story.h"
+
+namespace parley::sim {
+namespace {
+
+using membership::Layout;
+using News = LayoutLedger::News;
+
+NodeId id_of(char name) {
+  NodeId id;
+  id.octets[0] = static_cast<std::uint8_t>(name);
+  return id;
+}
+
+// A leaves, and hands nearly all slots over from ABC to BCD.
+Layout handing_over() {
+  std::vector<membership::NodeRecord> nodes;
+  for (const char name : std::string("ABCDE")) {
+    auto& record = nodes.emplace_back();
+    record.node = id_of(name);
+    record.ring = {record.node, 1, ring::RingStatus::Normal, "", {static_cast<Slot>(name - 'A')}};
+  }
+  Layout layout = membership::first_layout(nodes, {});
+  REQUIRE(begin_leave(layout, id_of('A')).ok());
+  hand_over(layout);
+  return layout;
+}
+
+struct Leave {
+  Leave() { add(handing_over()); }
+  News add(const Layout& layout) { return ledger.add(std::make_shared<Layout>(layout)); }
+  bool bears_out(const std::string& named, const std::string& acked) const {
+    WriteRecord write;
+    write.key = "key";
+    write.level = "quorum";
+    client::WriteResult result = ok_write(dot_of(1, 1), {});
+    result.replicas.clear();
+    for (const char name : named) {
+      const bool has = acked.find(name) != std::string::npos;
+      result.replicas.push_back({to_text(id_of(name)), "", has ? "durable" : "pending", ""});
+    }
+    return ledger.bears_out(write, result);
+  }
+  LayoutLedger ledger;
+};
+
+TEST_CASE_METHOD(Leave, "layout ledger: two layouts of one version are a fork") {
+  Layout layout = handing_over();
+  CHECK(add(layout) == News::Known);
+  step_back(layout);
+  CHECK(add(layout) == News::Fork);
+  ++layout.version.series;
+  CHECK(add(layout) == News::New);
+}
+
+TEST_CASE_METHOD(Leave, "layout ledger: a write needs both majorities (hand-over)") {
+  CHECK(bears_out("BCDA", "BC"));
+  CHECK(bears_out("BCDA", "ACD"));
+  CHECK_FALSE(bears_out("BCDA", "CD"));
+  CHECK_FALSE(bears_out("BCDA", "AB"));
+  CHECK_FALSE(bears_out("BCD", "BCD"));
+}
+
+TEST_CASE_METHOD(Leave, "layout ledger: a change must end only with both majorities") {
+  CHECK(ledger.can_go_on_without({id_of('B')}));
+  CHECK_FALSE(ledger.can_go_on_without({id_of('C'), id_of('D')}));
+}
+
+TEST_CASE("layout ledger: a change that is under way or missed is not settled") {
+  Layout layout = handing_over();
+  CHECK_FALSE(is_settled(layout));
+  end_change(layout, {});
+  CHECK(is_settled(layout));
+  layout.find(id_of('D'))->missed.gained.add(1, 2);
+  CHECK_FALSE(is_settled(layout));
+}
+
+TEST_CASE("key model: a read must meet a write just if both ask more than all (five replicas)") {
+  WriteRecord write;
+  ReadRecord read;
+  write.replicas = read.replicas = {5, 5};
+  write.level = "2";
+  KeyModel model;
+  model.acked(write, dot_of(1, 1));
+  read.level = "3";
+  CHECK(KeyModel::judge_sum(read, model.now()).empty());
+  read.level = "4";
+  CHECK(KeyModel::judge_sum(read, model.now()).size() == 1);
+}
+
+}  // namespace
+}  // namespace parley::sim
