@@ -6,6 +6,7 @@
 #include <map>
 
 #include "api/client.h"
+#include "tools/cli/backup/verbs_backup.h"
 #include "tools/cli/line/command_line.h"
 #include "tools/cli/line/completion.h"
 #include "tools/cli/print/output.h"
@@ -36,6 +37,8 @@ int play_demo(const CommandLine& line) {
   return kUnavailable;
 }
 
+ExitCode verify_in_shell(client::Client&, const CommandLine& line) { return verify_backup(line); }
+
 const Verbs& cluster_verbs() {
   static const Verbs kVerbs = {{"put", put_or_del},
                                {"del", put_or_del},
@@ -47,6 +50,9 @@ const Verbs& cluster_verbs() {
                                {"count", count},
                                {"export", export_keys},
                                {"import", import_keys},
+                               {"backup", make_backup},
+                               {"backup verify", verify_in_shell},
+                               {"restore", restore_backup},
                                {"inspect", inspect},
                                {"endpoints", endpoints},
                                {"status", status},
@@ -85,6 +91,7 @@ int run(const CommandLine& line) {
   if (line.verb == "demo") return play_demo(line);
   if (line.verb == "completion") return completion(line);
   if (line.verb == "compact") return compact(line);
+  if (line.verb == "backup verify") return verify_backup(line);
   if (!line.scan.data_dir.empty()) return export_directory(line);
   static const std::map<std::string, std::function<ExitCode(const CommandLine&)>> kLocalVerbs = {
       {"cluster up", cluster_up},
@@ -108,7 +115,7 @@ int run(const CommandLine& line) {
   if (verb == nullptr) return kInternal;
   client::ClientOptions options = client_options(line);
   // A person who names a node wants that node to coordinate. What takes long goes on without it.
-  options.learn_ring = is_scan_verb(line.verb);
+  options.learn_ring = is_scan_verb(line.verb) || is_backup_verb(line.verb);
   auto client = client::Client::make(std::move(options));
   if (!client.ok()) return fail(line, client.error());
   return (*verb)(**client, line);

@@ -10,6 +10,7 @@
 #include "base/address.h"
 #include "base/option.h"
 #include "base/text.h"
+#include "tools/cli/backup/verbs_backup.h"
 #include "tools/cli/line/command_tree.h"
 #include "tools/cli/line/level_word.h"
 #include "tools/cli/line/parse_words.h"
@@ -286,6 +287,7 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   declare_globals(app, typed, line);
   declare_data_verbs(app, typed, line);
   declare_scan_verbs(app, typed.scan, typed.level, line);
+  declare_backup_verbs(app, line);
   declare_expiry(app, typed.expiry);
   declare_cluster_verbs(app, typed, line);
   declare_security(app, typed.security, line);
@@ -399,6 +401,7 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
     return wrong ? usage_error(typed, *wrong) : -1;
   }
   if (const auto wrong = understand_fault(typed.fault, line)) return usage_error(typed, *wrong);
+  if (const auto wrong = understand_backup(line)) return usage_error(typed, *wrong);
   if (const auto wrong = understand_change(line)) return usage_error(typed, *wrong);
   if (line.verb == "hints drop" && !line.yes) {
     return usage_error(typed, "hints drop is destructive: repeat it with --yes");

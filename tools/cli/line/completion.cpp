@@ -83,6 +83,13 @@ struct Cases {
     if (!node.positionals.empty() && node.positionals.front() == "FILE") {
       words += "; case \"${typed[last]}\" in -*) ;; *) " + offer_of("FILE") + "; return ;; esac";
     }
+    if (!node.positionals.empty() && node.positionals.front() == "DIRECTORY") {
+      // Unless the word may become an option or a verb.
+      std::string others = "-*";
+      for (const CommandNode& verb : node.verbs) others += "|''|" + verb.name.substr(0, 1) + "*";
+      words += "; case \"${typed[last]}\" in " + others + ") ;; *) " + offer_of("DIRECTORY") +
+               "; return ;; esac";
+    }
     words += " ;;\n";
   }
 };

@@ -71,7 +71,9 @@ class Teller {
 
   void take_word(const std::string& word) {
     const CommandNode& node = *path_.back();
-    if (!node.texts.empty()) {
+    const auto verb = std::find_if(node.verbs.begin(), node.verbs.end(),
+                                   [&word](const CommandNode& one) { return one.name == word; });
+    if (!node.texts.empty() && (verb == node.verbs.end() || !out_.texts.empty())) {
       out_.texts.push_back(word);
       if (out_.texts.size() == node.texts_most + 1) {
         refuse("'" + word + "' is one word too many for `" + usage() +
@@ -79,8 +81,6 @@ class Teller {
       }
       return;
     }
-    const auto verb = std::find_if(node.verbs.begin(), node.verbs.end(),
-                                   [&word](const CommandNode& one) { return one.name == word; });
     if (verb != node.verbs.end()) {
       path_.push_back(&*verb);
       out_.verbs.push_back(word);

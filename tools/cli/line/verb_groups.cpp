@@ -19,6 +19,8 @@ void group_verbs(CLI::App& app) {
       {"count", "All keys"},
       {"export", "All keys"},
       {"import", "All keys"},
+      {"backup", "All keys"},
+      {"restore", "All keys"},
       {"compact", "All keys"},
       {"inspect", "Replicas and consistency"},
       {"endpoints", "Replicas and consistency"},

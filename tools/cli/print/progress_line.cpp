@@ -26,14 +26,15 @@ std::string progress_text(std::uint64_t keys, double share, std::chrono::duratio
   return text;
 }
 
-ProgressLine::ProgressLine(bool wanted) : shown_(wanted && isatty(STDERR_FILENO) == 1) {}
+ProgressLine::ProgressLine(bool wanted, const char* label)
+    : shown_(wanted && isatty(STDERR_FILENO) == 1), label_(label) {}
 
 void ProgressLine::show(std::uint64_t keys, double share) {
   const auto now = Clock::now();
   if (!shown_ || now - last_ < std::chrono::milliseconds(200)) return;
   last_ = now;
   is_there_ = true;
-  std::fprintf(stderr, "\r\x1b[K%s", progress_text(keys, share, now - begun_).c_str());
+  std::fprintf(stderr, "\r\x1b[K%s%s", label_, progress_text(keys, share, now - begun_).c_str());
 }
 
 void ProgressLine::clear() {

@@ -13,7 +13,7 @@ std::string progress_text(std::uint64_t keys, double share, std::chrono::duratio
 
 class ProgressLine {
  public:
-  explicit ProgressLine(bool wanted);
+  explicit ProgressLine(bool wanted, const char* label = "");
   ~ProgressLine() { clear(); }
   ProgressLine(const ProgressLine&) = delete;
   ProgressLine& operator=(const ProgressLine&) = delete;
@@ -25,6 +25,7 @@ class ProgressLine {
  private:
   using Clock = std::chrono::steady_clock;
   const bool shown_;
+  const char* const label_;
   const Clock::time_point begun_ = Clock::now();
   Clock::time_point last_ = begun_;
   bool is_there_ = false;

@@ -29,8 +29,8 @@ bool changes_something(const CommandLine& line) {
                             verb == "weight" || verb == "rack";
   if (changes_ring) return line.yes || line.change.aborts;
   if (verb == "topology abort") return true;
-  return verb == "put" || verb == "import" || verb == "del" || verb == "expire" ||
-         verb == "hints drop" || verb == "consistency set";
+  return verb == "put" || verb == "import" || verb == "restore" || verb == "del" ||
+         verb == "expire" || verb == "hints drop" || verb == "consistency set";
 }
 
 // `parley ring | head -1`: whoever reads has what he wanted.

@@ -1,0 +1,44 @@
+// KeyspaceLoader: writes rows into one keyspace at quorum, in batches. Driver of plan_row().
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "tools/cli/backup/cluster_calls.h"
+#include "tools/cli/backup/restore_plan.h"
+
+namespace parley::cli::backup {
+
+struct RestoredKeys {
+  std::uint64_t written = 0, unchanged = 0, kept = 0, refused = 0;
+};
+
+class KeyspaceLoader {
+ public:
+  struct World {
+    client::Client& client;
+    Patience& patience;
+    std::string keyspace;
+    ImportTerms terms;
+    Bytes restore_id;
+    RestoredKeys& counts;
+    // For a key that the cluster will not take, such as one over its limits.
+    std::function<void(const Bytes& key, const Error&)> refused;
+  };
+  explicit KeyspaceLoader(World world) : world_(std::move(world)) {}
+
+  // After an error, the rows since the last flush may or may not be written.
+  Status add(Row row);
+  Status flush();
+
+ private:
+  // The rows that have failed stay, and the error is that of one of them.
+  Status attempt();
+  std::vector<client::ReadResult> read_keys() const;
+
+  const World world_;
+  std::vector<Row> rows_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace parley::cli::backup

@@ -1,0 +1,70 @@
+// What a backup consists of, and the JSON that says so. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "api/schema/admin_rows.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "base/units.h"
+
+namespace parley::cli::backup {
+
+inline constexpr std::uint32_t kPartSlots = 1024;
+inline constexpr std::uint32_t kParts = kSlotCount / kPartSlots;
+
+struct SavedSlot {
+  std::uint64_t sum = 0;
+  std::uint32_t keys = 0;
+  bool has_sum = true;  // the rows are those of the records with that sum (reuse.h)
+  bool operator==(const SavedSlot&) const = default;
+};
+
+// One file, with a line for each key in the order of their tokens. An empty part has no file.
+struct Part {
+  std::vector<SavedSlot> slots = std::vector<SavedSlot>(kPartSlots);
+  std::uint64_t bytes = 0;
+  std::uint64_t checksum = 0;  // hash64 of each line, seeded with the result of the line before
+  bool operator==(const Part&) const = default;
+
+  std::uint64_t keys() const;
+};
+
+struct SavedKeyspace {
+  std::string name, id;
+  client::KeyspaceSettings settings;
+  std::vector<Part> parts = {};
+  bool operator==(const SavedKeyspace&) const = default;
+};
+
+struct Manifest {
+  std::string cluster_id, cluster_name;
+  std::string only_keyspace;  // empty: the backup is of all
+  std::string began_at;       // RFC 3339, for people
+  bool redis_compat = false;
+  std::vector<SavedKeyspace> keyspaces = {};
+  bool operator==(const Manifest&) const = default;
+
+  const SavedKeyspace* find(const std::string& name) const;
+  std::uint64_t keys() const;
+  std::uint64_t bytes() const;
+};
+
+// A factor that is changing counts as changed.
+client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace);
+
+// "carts.07.0123456789abcdef.jsonl". Other contents get another name, so no backup overwrites what
+// the one before it needs.
+std::string part_name(const std::string& keyspace, std::size_t number, const Part& part);
+bool is_part_name(std::string_view name);
+
+// The errors are InvalidArgument, and their messages go on from the name of the file.
+std::string encode_manifest(const Manifest& manifest);
+Result<Manifest> decode_manifest(std::string_view text);
+// A note keeps a part of an unfinished backup. It is valid only for the same `origin`.
+std::string encode_note(const Part& part, const std::string& origin);
+Result<Part> decode_note(std::string_view text, const std::string& origin);
+
+}  // namespace parley::cli::backup

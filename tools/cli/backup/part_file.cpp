@@ -1,0 +1,117 @@
+#include "tools/cli/backup/part_file.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "api/rows/json_rows.h"
+#include "base/hash.h"
+
+namespace parley::cli::backup {
+namespace {
+
+constexpr std::size_t kReadBytes = 64_KiB, kMaxRowBytes = 256_MiB;
+
+}  // namespace
+
+PartWriter::~PartWriter() {
+  if (file_) unlink(draft_.c_str());
+}
+
+Error PartWriter::failure() const {
+  const std::string why = std::strerror(errno);
+  return {ErrorCode::Internal, "cannot write " + draft_.string() + ": " + why};
+}
+
+Status PartWriter::add(std::size_t slot, ByteView line) {
+  if (!file_) {
+    unlink(draft_.c_str());
+    file_.reset(std::fopen(draft_.c_str(), "wbxe"));
+  }
+  if (!file_ || std::fwrite(line.data(), 1, line.size(), file_.get()) != line.size())
+    return failure();
+  ++part_.slots[slot].keys;
+  part_.bytes += line.size();
+  part_.checksum = hash64(line, part_.checksum);
+  return Done{};
+}
+
+Status PartWriter::keep(const std::filesystem::path& path) {
+  if (!file_) return Done{};
+  if (std::fflush(file_.get()) != 0 || fsync(fileno(file_.get())) != 0 ||
+      std::rename(draft_.c_str(), path.c_str()) != 0)
+    return failure();
+  file_.reset();
+  return Done{};
+}
+
+PartReader::PartReader(std::filesystem::path path, const Part& part)
+    : path_(std::move(path)), part_(part) {
+  if (part.bytes == 0) return;
+  std::error_code error;
+  const std::uint64_t size = std::filesystem::file_size(path_, error);
+  if (error == std::errc::no_such_file_or_directory) {
+    fail("is missing");
+  } else if (error) {
+    fail("cannot be read: " + error.message());
+  } else if (size != part.bytes) {
+    fail(fmt::format("is {}: it has {} bytes, not {}", size < part.bytes ? "cut short" : "too long",
+                     size, part.bytes));
+  } else {
+    file_.reset(std::fopen(path_.c_str(), "rbe"));
+    if (!file_) fail(std::string("cannot be read: ") + std::strerror(errno));
+  }
+}
+
+void PartReader::fail(const std::string& why) {
+  if (status_) status_ = invalid(path_.string() + " " + why);
+  file_.reset();
+}
+
+ByteView PartReader::next_line() {
+  for (std::size_t searched = at_; file_;) {
+    if (const std::size_t end = buffer_.find('\n', searched); end != Bytes::npos) {
+      const ByteView line = ByteView(buffer_).substr(at_, end + 1 - at_);
+      at_ = end + 1;
+      ++lines_;
+      checksum_ = hash64(line, checksum_);
+      return line;
+    }
+    buffer_.erase(0, std::exchange(at_, 0));
+    searched = buffer_.size();
+    buffer_.resize(searched + kReadBytes);
+    buffer_.resize(searched + std::fread(&buffer_[searched], 1, kReadBytes, file_.get()));
+    if (std::ferror(file_.get()) != 0) fail(std::string("cannot be read: ") + std::strerror(errno));
+    if (searched > kMaxRowBytes) fail("is damaged: a line is too long");
+    if (buffer_.size() == searched) file_.reset();
+  }
+  return {};
+}
+
+Status PartReader::finish() {
+  while (file_) next_line();
+  if (checksum_ != part_.checksum || lines_ != part_.keys())
+    fail("is damaged: its checksum is wrong");
+  return status_;
+}
+
+Status PartReader::read_rows(const std::function<Status(api::Row)>& take) {
+  const auto rows = api::read_json_rows("", {});
+  if (!rows) return rows.error();
+  for (ByteView line = next_line(); !line.empty(); line = next_line()) {
+    (*rows)->add(line);
+    while (auto row = (*rows)->next()) {
+      if (!row->wrong.empty()) {
+        fail("is damaged in line " + std::to_string(row->line));
+      } else if (Status taken = take(std::move(*row)); !taken) {
+        return taken;
+      }
+    }
+  }
+  return finish();
+}
+
+}  // namespace parley::cli::backup
