@@ -58,6 +58,18 @@ std::vector<Bytes> write_keys(Cluster& cluster, int count, const char* level = "
   return sorted(std::move(keys));
 }
 
+TEST_CASE("scan: a page ends at the last token that is asked for", "[replication][scan][cluster]") {
+  Cluster cluster;
+  write_keys(cluster, 30);
+  const auto keys = scan(cluster, "quorum");
+  ScanRequest request;
+  request.from = ring::token_of(keys[10]);
+  request.last = ring::token_of(keys[12]);
+  const ScanReply reply = page(cluster, 0, request, "quorum");
+  CHECK(reply.count == 3);
+  CHECK(reply.next == request.last + 1);
+}
+
 TEST_CASE("scan: lists each key once, in the order of tokens, whatever the page's size",
           "[replication][scan][cluster]") {
   Cluster cluster;
