@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "membership/placement.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -38,9 +39,78 @@ std::size_t owners_with_leaver(const membership::View& view, std::size_t n, std:
   return std::max(n, std::min(factor, view.change->before().nodes().size()));
 }
 
+// It gets hints, and is not asked.
+void leave_out(PlannedOwner& owner) {
+  owner.rebuilding = owner.rebuilding || owner.up;
+  owner.up = owner.self = false;
+}
+
+// Without a layout only the owners that stay count in a hand-over. Any two such majorities share an
+// owner, and a lone node serves on while a second one joins it.
+void count_those_that_stay(const membership::View& view, Slot slot, std::size_t factor,
+                           ReplicaPlan& plan) {
+  const std::size_t n = plan.owners.size();
+  std::size_t entering = 0;
+  for (PlannedOwner& owner : plan.owners) {
+    if (!is_entering(view, owner.node, slot, factor)) continue;
+    owner.entering = true;
+    leave_out(owner);
+    ++entering;
+  }
+  plan.majority = majority_of(n - entering);
+  const bool quorum = plan.level.kind == Level::Kind::Quorum;
+  plan.required =
+      required_replicas(plan.level, quorum ? n - entering : owners_with_leaver(view, n, factor));
+}
+
+void count_both(const membership::View& view, const membership::Owners& owners, ReplicaPlan& plan) {
+  if (!owners.is_handed_over()) return;
+  const auto size = [](Quorum::Mask group) {
+    return static_cast<std::size_t>(std::popcount(group));
+  };
+  const auto group = [&](Quorum::Mask members) {
+    return Quorum::Group{members,
+                         static_cast<std::uint32_t>(required_replicas(plan.level, size(members)))};
+  };
+  const Quorum both(group(owners.earlier), group(owners.later));
+  plan.hand_over = both;
+  plan.required = both.max_required();
+  plan.majority = majority_of(std::max(size(owners.earlier), size(owners.later)));
+  for (std::size_t i = 0; i < owners.nodes.size(); ++i) {
+    if (i == plan.owners.size()) plan.owners.push_back(planned_owner(view, owners.nodes[i]));
+    plan.owners[i].gains = (owners.earlier & Quorum::bit(i)) == 0;
+    // A write at `any` may end on one disk, which has to keep the key however the change ends.
+    const bool stays = (owners.earlier & owners.later & Quorum::bit(i)) != 0;
+    if (plan.level.kind == Level::Kind::Any && !stays) leave_out(plan.owners[i]);
+  }
+}
+
+// Majorities meet whoever has missed a change. Other pairs of levels, such as `one` and `all`, rely
+// on each single owner.
+void heed_missed_changes(const membership::View& view, Slot slot, ReplicaPlan& plan) {
+  const membership::Member* absent = who_missed(view, slot);
+  if (absent == nullptr) return;
+  if (plan.required > plan.majority || plan.level.kind == Level::Kind::All) {
+    plan.refusal = Error{ErrorCode::Unavailable,
+                         "level " + to_text(plan.level) + " is refused for this key until " +
+                             absent->record.address +
+                             " has caught up with a change of the ring, or is removed"};
+  }
+  for (PlannedOwner& owner : plan.owners) {
+    if (plan.required < plan.majority && lacks_slot(view, owner.node, slot)) leave_out(owner);
+  }
+}
+
 std::optional<Error> refusal_of(const ReplicaPlan& plan) {
+  const auto up = Quorum::where(plan.owners, [](const PlannedOwner& owner) { return owner.up; });
   // `any` needs no replica: a hint on this very node will do, or be found.
-  if (plan.level.kind == Level::Kind::Any || plan.up_count() >= plan.required) return std::nullopt;
+  if (plan.level.kind == Level::Kind::Any || plan.quorum().is_met(up)) return std::nullopt;
+  if (plan.hand_over) {
+    return Error{ErrorCode::Unavailable,
+                 "the key is being handed over, and too few of its earlier or later replicas are "
+                 "up for level " +
+                     to_text(plan.level) + failed_owners(plan, {})};
+  }
   if (plan.level.kind == Level::Kind::All && plan.required > plan.owners.size()) {
     return Error{ErrorCode::Unavailable,
                  "level all is refused for this key until a change of the ring has ended"};
@@ -69,7 +139,7 @@ std::vector<std::size_t> ReplicaPlan::asking_order() const {
   std::vector<std::size_t> order;
   order.reserve(owners.size());
   const auto rank = [](const PlannedOwner& owner) {
-    return owner.self ? 0 : owner.suspect ? 2 : 1;
+    return owner.self ? 0 : owner.suspect || owner.gains ? 2 : 1;
   };
   for (const int wanted : {0, 1, 2}) {
     for (std::size_t i = 0; i < owners.size(); ++i) {
@@ -82,12 +152,17 @@ std::vector<std::size_t> ReplicaPlan::asking_order() const {
 std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& view,
                                                        const KeyspaceId& id) {
   const auto* record = view.keyspace(id);
-  if (record == nullptr || record->name != "default") return std::nullopt;
-  return storage::kDefaultKeyspace;
+  if (record == nullptr) return std::nullopt;
+  return record->number;
+}
+
+Error unknown_keyspace(const membership::View& view) {
+  return {view.layout != nullptr ? ErrorCode::WrongRing : ErrorCode::NotFound,
+          "no such keyspace here"};
 }
 
 bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, std::size_t factor) {
-  const bool changed = view.change != nullptr && view.change->is_made();
+  const bool changed = view.layout == nullptr && view.change != nullptr && view.change->is_made();
   return changed && view.change->gains(owner, slot, factor);
 }
 
@@ -98,6 +173,17 @@ Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId
   if (plan) {
     plan->key.token = token;
     plan->key.key = key;
+  }
+  return plan;
+}
+
+Result<ReplicaPlan> plan_read(const membership::View& view, const KeyspaceId& keyspace,
+                              ByteView key, const Level& level) {
+  if (level.kind != Level::Kind::Any) return plan_replicas(view, keyspace, key, level);
+  auto plan = plan_replicas(view, keyspace, key, {Level::Kind::One, 0});
+  if (plan) {
+    plan->level = level;
+    plan->refusal.reset();
   }
   return plan;
 }
@@ -121,37 +207,28 @@ Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& ke
   plan.level = level;
   plan.conflict_rule = record.conflict_rule;
   plan.key.keyspace = *number;
-  plan.ring_digest = view.ring->digest();
+  plan.ring_digest = placement_tag(view);
   // The whole walk takes the longer the more nodes there are. So two more than the owners: one of
   // these may be this node, which is no stand-in.
   const auto walk = view.ring->preference_list(slot, factor + 2);
   const std::size_t n = std::min(factor, walk.size());
   plan.owners.reserve(n);
-  for (std::size_t i = 0; i < n; ++i) {
-    PlannedOwner owner = planned_owner(view, walk[i]);
-    if (is_entering(view, walk[i], slot, factor)) {
-      owner.entering = true;
-      owner.rebuilding = owner.rebuilding || owner.up;
-      owner.up = owner.self = false;
-    }
-    if (owner.self) plan.self = i;
-    plan.owners.push_back(std::move(owner));
+  for (std::size_t i = 0; i < n; ++i) plan.owners.push_back(planned_owner(view, walk[i]));
+  plan.majority = majority_of(n);
+  plan.required = required_replicas(level, n);
+  if (hands_over(view)) count_both(view, owners_of(view, record, slot), plan);
+  if (view.layout == nullptr) count_those_that_stay(view, slot, factor, plan);
+  if (view.has_missed_changes) heed_missed_changes(view, slot, plan);
+  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
+    if (plan.owners[i].self) plan.self = i;
   }
-  // Any two such majorities share an owner, and one that has none of its data yet never counts: a
-  // lone node serves on while a second one joins it.
-  const auto entering = static_cast<std::size_t>(std::count_if(
-      plan.owners.begin(), plan.owners.end(), [](const auto& owner) { return owner.entering; }));
-  plan.majority = majority_of(n - entering);
-  const bool quorum = level.kind == Level::Kind::Quorum;
-  plan.required =
-      required_replicas(level, quorum ? n - entering : owners_with_leaver(view, n, factor));
   plan.stand_in = first_stand_in(view, walk, n);
   if (!plan.stand_in && walk.size() < view.ring->nodes().size()) {
     plan.stand_in = first_stand_in(view, view.ring->walk(slot), n);
   }
   plan.self_node = view.self;
   if (const auto* self = view.find(view.self)) plan.self_address = self->record.address;
-  plan.refusal = refusal_of(plan);
+  if (!plan.refusal) plan.refusal = refusal_of(plan);
   return plan;
 }
 
@@ -175,9 +252,10 @@ bool same_owners(const membership::View& view, const KeyspaceId& keyspace, ByteV
                  std::uint64_t ring_digest, const std::vector<NodeId>& planned) {
   const auto* record = view.keyspace(keyspace);
   if (record == nullptr || view.ring == nullptr) return false;
-  if (ring_digest != 0 && ring_digest == view.ring->digest()) return true;
-  return view.ring->preference_list(slot_of(ring::token_of(key)), record->replication_factor) ==
-         planned;
+  if (ring_digest != 0 && ring_digest == placement_tag(view)) return true;
+  const Slot slot = slot_of(ring::token_of(key));
+  if (view.layout == nullptr && owners_of(view, *record, slot).nodes != planned) return false;
+  return is_same_placement(view, *record, slot, ring_digest, planned);
 }
 
 }  // namespace parley::replication

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "membership/view.h"
 #include "replication/level.h"
+#include "replication/quorum.h"
 #include "storage/store.h"
 
 namespace parley::replication {
@@ -24,6 +25,7 @@ struct PlannedOwner {
   bool suspect = false;     // up, but asked after those that are not suspected
   bool entering = false;    // new here, and `rebuilding`: nobody has ever counted on its copies
   bool self = false;
+  bool gains = false;  // in the hand-over of a layout: it counts among the later owners only
 };
 
 struct LiveNode {
@@ -36,35 +38,44 @@ struct ReplicaPlan {
   storage::RecordKey key;
   Level level;
   membership::ConflictRule conflict_rule = membership::ConflictRule::Siblings;
-  std::vector<PlannedOwner> owners;  // the N owners, in preference order
-  std::size_t required = 0;
-  std::size_t majority = 0;  // of the owners, without one that still fetches its first data
-  std::uint64_t ring_digest = 0;
+  std::vector<PlannedOwner> owners;  // as membership::Owners lists them
+  std::size_t required = 0;          // in a hand-over, of the group that needs more
+  std::size_t majority = 0;          // of the owners, without one that still fetches its first data
+  std::uint64_t ring_digest = 0;     // membership::placement_tag()
   std::optional<std::size_t> self;   // the coordinator's place among the owners
   std::optional<LiveNode> stand_in;  // first up node after the owners, never the coordinator
   NodeId self_node;                  // the coordinator, owner or not
   std::string self_address;
   // Set when the level cannot be met with the owners that are up. Nothing may be sent then.
   std::optional<Error> refusal;
+  std::optional<Quorum> hand_over;  // the level among the earlier and the later owners
 
+  Quorum quorum() const { return hand_over.value_or(Quorum(required)); }
   std::size_t up_count() const;
   std::vector<NodeId> owner_ids() const;
   // Owners that are up, self first, then alive before suspect, otherwise in preference order.
   std::vector<std::size_t> asking_order() const;
 };
 
-// The local number of a keyspace that this node can serve (only `default` for now).
+// The local number of a keyspace.
 std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& view,
                                                        const KeyspaceId& id);
 
-// Is this owner of the slot new there? It has none of the slot's data yet, and nobody has ever
-// counted on its copies.
+// What a replica answers that does not know a keyspace. Under a layout it may be about to.
+Error unknown_keyspace(const membership::View& view);
+
+// Without a layout: is this owner of the slot new there? It has none of the slot's data yet, and
+// nobody has ever counted on its copies.
 bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, std::size_t factor);
 
 // Errors: NotFound (no such keyspace), InvalidArgument (a number above the replication factor or
 // 0), NotReady (no node is on the ring yet).
 Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
                                   ByteView key, const Level& level);
+
+// The same for a read. At `any` it asks replicas as at `one`, before it looks for hints.
+Result<ReplicaPlan> plan_read(const membership::View& view, const KeyspaceId& keyspace,
+                              ByteView key, const Level& level);
 
 // The same for whatever key of the slot: the plan names none.
 Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& keyspace, Slot slot,

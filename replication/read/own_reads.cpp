@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "membership/placement.h"
 #include "replication/read/read_reply.h"
 #include "ring/ring.h"
 
@@ -19,6 +20,7 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
   const std::size_t factor = view.keyspace(request.keyspace)->replication_factor;
   if (!view.ring->owns(view.self, slot_of(token), factor)) return std::nullopt;
   if (is_entering(view, view.self, slot_of(token), factor)) return std::nullopt;
+  if (hands_over(view) || lacks_slot(view, view.self, slot_of(token))) return std::nullopt;
   return storage::RecordKey{*number, token, request.key};
 }
 

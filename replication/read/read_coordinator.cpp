@@ -36,7 +36,7 @@ void ReadOperation::start() {
 void ReadOperation::plan_and_ask() {
   view_ = parts_.world.view();
   if (view_ == nullptr) return refuse(not_ready());
-  auto plan = plan_replicas(*view_, request_.keyspace, request_.key, request_.level);
+  auto plan = plan_read(*view_, request_.keyspace, request_.key, request_.level);
   if (!plan) return refuse(plan.error());
   plan_ = std::move(*plan);
   parts_.replica.expect(plan_.key.token);
@@ -48,7 +48,7 @@ void ReadOperation::plan_and_ask() {
   asked_at_ = parts_.world.loop.now();
   merge_.emplace(request_.key, plan_.owners.size(),
                  full_owners_.reordered(parts_.slow_owners.reading_order(plan_, asked_at_)),
-                 plan_.required, plan_.majority);
+                 plan_.quorum(), plan_.majority);
   // An early hedge would bring back what the full owners cannot store.
   const Duration pause = full_owners_.come_first() ? parts_.world.options.replica_patience()
                                                    : parts_.world.options.read_hedge();
@@ -199,6 +199,8 @@ std::string ReadOperation::shortfall(const std::string& when) const {
                      " required replicas answered";
   if (answers < plan_.required) {
     text += when.empty() ? ", and too few are left" : when;
+  } else if (plan_.hand_over) {
+    text += ", but a hand-over needs so many to agree among earlier and later owners" + when;
   } else {
     text += ", but they differ, and only " + std::to_string(merge_->holders()) +
             " could be made to hold all that was read" + when;

@@ -4,8 +4,8 @@
 
 namespace parley::replication {
 
-ReadMerge::ReadMerge(Bytes key, std::size_t owners, std::vector<std::size_t> order,
-                     std::size_t required, std::size_t majority)
+ReadMerge::ReadMerge(Bytes key, std::size_t owners, std::vector<std::size_t> order, Quorum required,
+                     std::size_t majority)
     : key_(std::move(key)),
       slots_(owners),
       order_(std::move(order)),
@@ -33,34 +33,49 @@ std::size_t ReadMerge::agreed() const {
 
 std::size_t ReadMerge::holders() const { return agreed() + repaired_count(); }
 
+Quorum::Mask ReadMerge::those(State state) const {
+  return Quorum::where(slots_, [state](const Slot& s) { return s.state == state; });
+}
+
+Quorum::Mask ReadMerge::those(Mend mend) const {
+  return Quorum::where(slots_, [mend](const Slot& s) { return s.mend == mend; });
+}
+
+Quorum::Mask ReadMerge::holding() const {
+  return Quorum::where(slots_, [this](const Slot& s) { return agrees(s) || s.mend == Mend::Done; });
+}
+
 ReadMerge::Step ReadMerge::step() const {
-  if (answer_count() < required_) {
-    const auto unasked =
-        static_cast<std::size_t>(std::count_if(order_.begin(), order_.end(), [this](std::size_t i) {
-          return slots_[i].state == State::Unasked;
-        }));
-    const bool possible = answer_count() + count(State::Asked) + unasked >= required_;
-    return possible ? Step::Ask : Step::Unavailable;
+  if (!required_.is_met(those(State::Answered))) {
+    Quorum::Mask possible = 0;
+    for (const std::size_t i : order_) {
+      if (slots_[i].state != State::Failed) possible |= Quorum::bit(i);
+    }
+    return required_.is_met(possible) ? Step::Ask : Step::Unavailable;
   }
   // A key that nobody has ever seen needs no copy anywhere.
-  if (!repairs() || merged_.empty() || holders() >= required_) return Step::Answer;
-  const auto mendable = static_cast<std::size_t>(std::count_if(
-      order_.begin(), order_.end(), [this](std::size_t i) { return may_mend(slots_[i]); }));
-  const bool possible = holders() + count(Mend::Sent) + count(Mend::Late) + mendable >= required_;
-  return possible ? Step::Repair : Step::Unavailable;
+  if (!repairs() || merged_.empty() || required_.is_met(holding())) return Step::Answer;
+  Quorum::Mask possible = holding() | those(Mend::Sent) | those(Mend::Late);
+  for (const std::size_t i : order_) {
+    if (may_mend(slots_[i])) possible |= Quorum::bit(i);
+  }
+  return required_.is_met(possible) ? Step::Repair : Step::Unavailable;
 }
 
 std::vector<std::size_t> ReadMerge::to_ask(std::size_t extra) {
-  const std::size_t coming = answer_count() + count(State::Asked);
-  std::size_t wanted = (required_ > coming ? required_ - coming : 0) + extra;
+  Quorum::Mask coming = those(State::Answered) | those(State::Asked);
   std::vector<std::size_t> next;
-  next.reserve(std::min(wanted, order_.size()));
+  if (extra == 0 && required_.is_met(coming)) return next;
+  next.reserve(order_.size());
   for (const std::size_t i : order_) {
-    if (wanted == 0) break;
     if (slots_[i].state != State::Unasked) continue;
+    if (!required_.needs(i, coming)) {
+      if (extra == 0) continue;
+      --extra;
+    }
     slots_[i].state = State::Asked;
     next.push_back(i);
-    --wanted;
+    coming |= Quorum::bit(i);
   }
   return next;
 }
@@ -148,16 +163,15 @@ void ReadMerge::failed(std::size_t owner) {
 
 std::vector<std::size_t> ReadMerge::to_repair() {
   mending_ = true;
-  const std::size_t coming = holders() + count(Mend::Sent);
-  std::size_t wanted = required_ > coming ? required_ - coming : 0;
+  Quorum::Mask coming = holding() | those(Mend::Sent);
   std::vector<std::size_t> next;
   const auto take = [&](auto test) {
     for (const std::size_t i : order_) {
-      if (wanted == 0) return;
+      if (!required_.needs(i, coming)) continue;
       if (!may_mend(slots_[i]) || !test(slots_[i].state)) continue;
       slots_[i].mend = Mend::Sent;
       next.push_back(i);
-      --wanted;
+      coming |= Quorum::bit(i);
     }
   };
   take([](State s) { return s == State::Answered; });

@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "replication/quorum.h"
 #include "replication/read/read_answer.h"
 #include "replication/version/version.h"
 
@@ -26,7 +27,7 @@ class ReadMerge {
   // `order`: the owners that are up, in the order they are to be asked. `majority` is that of all
   // owners: a read that requires as many answers only when that many durably hold what it returns,
   // so that such reads never go backwards.
-  ReadMerge(Bytes key, std::size_t owners, std::vector<std::size_t> order, std::size_t required,
+  ReadMerge(Bytes key, std::size_t owners, std::vector<std::size_t> order, Quorum required,
             std::size_t majority);
 
   Step step() const;
@@ -88,14 +89,18 @@ class ReadMerge {
   }
   Status take(ReadAnswer& answer);
   void settle_claims(std::uint64_t answered);
-  bool repairs() const { return required_ >= majority_; }
+  bool repairs() const { return required_.max_required() >= majority_; }
+  Quorum::Mask those(State state) const;
+  Quorum::Mask those(Mend mend) const;
+  Quorum::Mask holding() const;
   std::size_t count(State state) const;
   std::size_t count(Mend mend) const;
 
   Bytes key_;
   std::vector<Slot> slots_;
   std::vector<std::size_t> order_;
-  std::size_t required_, majority_;
+  Quorum required_;
+  std::size_t majority_;
   bool mending_ = false;  // the merged set is final
   Guess guessed_ = Guess::Open;
   std::uint64_t guess_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/prefetch.h"
+#include "membership/placement.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -58,13 +59,12 @@ Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uin
     return Error{ErrorCode::TooLarge, "the key is too long"};
   }
   const auto number = keyspace_number(*view, copy.keyspace);
-  if (!number) return Error{ErrorCode::NotFound, "no such keyspace here"};
+  if (!number) return unknown_keyspace(*view);
   const Token token = ring::token_of(copy.key);
   replica_.expect(token);
   if (owners_only) {
-    const auto factor = view->keyspace(copy.keyspace)->replication_factor;
     if (!same_owners(*view, copy.keyspace, copy.key, ring_digest, copy.owners) ||
-        !view->ring->owns(view->self, slot_of(token), factor)) {
+        !is_owner(*view, *view->keyspace(copy.keyspace), view->self, slot_of(token))) {
       return Error{ErrorCode::WrongRing, "the owners of the key differ here"};
     }
   }

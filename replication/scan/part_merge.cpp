@@ -9,7 +9,7 @@
 
 namespace parley::replication {
 
-SpanAnswers::SpanAnswers(const std::vector<std::size_t>& order, std::size_t required)
+SpanAnswers::SpanAnswers(const std::vector<std::size_t>& order, Quorum required)
     : required_(required) {
   for (const std::size_t owner : order) places_.push_back({owner});
 }
@@ -18,6 +18,14 @@ std::size_t SpanAnswers::count(State state) const {
   return static_cast<std::size_t>(
       std::count_if(places_.begin(), places_.end(),
                     [state](const Place& place) { return place.state == state; }));
+}
+
+Quorum::Mask SpanAnswers::those(State state) const {
+  Quorum::Mask mask = 0;
+  for (const Place& place : places_) {
+    if (place.state == state) mask |= Quorum::bit(place.owner);
+  }
+  return mask;
 }
 
 bool SpanAnswers::has(State state) const {
@@ -33,23 +41,33 @@ SpanAnswers::Place& SpanAnswers::place_of(std::size_t owner) {
 }
 
 SpanAnswers::Step SpanAnswers::step() const {
-  if (answer_count() >= required_ && has(State::Answered)) return Step::Merge;
-  const std::size_t possible = places_.size() - count(State::Failed);
-  return possible >= required_ ? Step::Ask : Step::Unavailable;
+  if (required_.is_met(those(State::Answered)) && has(State::Answered)) return Step::Merge;
+  const auto possible = those(State::Answered) | those(State::Asked) | those(State::Unasked);
+  return required_.is_met(possible) ? Step::Ask : Step::Unavailable;
 }
 
 std::vector<SpanAnswers::Question> SpanAnswers::to_ask(std::size_t extra) {
-  const std::size_t coming = answer_count() + count(State::Asked);
-  std::size_t wanted = (required_ > coming ? required_ - coming : 0) + extra;
+  // In a hand-over the others may be enough without the one that was asked what its records hold.
+  if (required_.is_met(those(State::Answered)) && !has(State::Answered) &&
+      (extra > 0 || !has(State::Asked))) {
+    Place& again = *std::ranges::find(places_, State::Answered, &Place::state);
+    again = {again.owner, State::Asked, true};
+    return {{again.owner, true}};
+  }
+  Quorum::Mask coming = those(State::Answered) | those(State::Asked);
+  std::size_t spare = extra;
   std::vector<Question> next;
   for (Place& place : places_) {
-    if (wanted == 0) break;
     if (place.state != State::Unasked) continue;
+    if (!required_.needs(place.owner, coming)) {
+      if (spare == 0) continue;
+      --spare;
+    }
     // Whoever is silent may be the one that was asked for more.
     place.holds = !has(State::Answered) && (extra > 0 || !has(State::Asked));
     place.state = State::Asked;
     next.push_back({place.owner, place.holds});
-    --wanted;
+    coming |= Quorum::bit(place.owner);
   }
   return next;
 }

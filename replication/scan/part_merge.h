@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "replication/quorum.h"
 #include "replication/scan/copy_part.h"
 
 namespace parley::replication {
@@ -14,7 +15,7 @@ namespace parley::replication {
 class SpanAnswers {
  public:
   // `order`: the owners that are up, in the order in which they are to be asked.
-  SpanAnswers(const std::vector<std::size_t>& order, std::size_t required);
+  SpanAnswers(const std::vector<std::size_t>& order, Quorum required);
 
   enum class Step : std::uint8_t { Ask, Merge, Unavailable };
   // Ask also where the answers that are still to come may be enough: then to_ask() is empty.
@@ -41,11 +42,12 @@ class SpanAnswers {
     CopyPart part = {};
   };
   std::size_t count(State state) const;
+  Quorum::Mask those(State state) const;
   bool has(State state) const;  // an owner that was asked what its records hold
   Place& place_of(std::size_t owner);
 
   std::vector<Place> places_;
-  const std::size_t required_;
+  const Quorum required_;
 };
 
 struct MergedKey {

@@ -83,7 +83,7 @@ void ScanOperation::next_span() {
   failures_.clear();
   result_.required = span_.plan.required;
   if (span_.plan.refusal) return stop(*span_.plan.refusal);
-  answers_.emplace(span_.plan.asking_order(), span_.plan.required);
+  answers_.emplace(span_.plan.asking_order(), span_.plan.quorum());
   hedge_timer_.after(parts_.world.options.replica_patience(), [this] { hedge(); });
   advance();
 }
@@ -110,7 +110,7 @@ PartQuestion ScanOperation::question(bool holds) const {
   out.filter = request_.filter;
   const bool whole = request_.wants == ScanWants::Values;
   if (holds) out.detail = whole ? CopyDetail::Whole : CopyDetail::State;
-  out.lone = span_.plan.required == 1;
+  out.lone = span_.plan.required == 1 && !span_.plan.hand_over;
   out.rows_most = std::clamp<std::size_t>(request_.rows_most - result_.count, 1, kRowsAtOnce);
   const Instant now = parts_.world.loop.now();
   out.time_most = std::clamp<Duration>(reply_by_ - now, 1ms, kPartTimeMost);

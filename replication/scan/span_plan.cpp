@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "membership/placement.h"
 
 namespace parley::replication {
 namespace {
@@ -9,17 +10,28 @@ namespace {
 // A question about more would keep its node busy for long when it finds little.
 constexpr std::size_t kSlotsMost = 4096;
 
-struct Owner {
+// All that a plan makes of an owner.
+struct Role {
   NodeId node;
-  bool entering = false;  // it has none of the slot's data yet, and nobody counts on it
-  auto operator<=>(const Owner&) const = default;
+  bool is_earlier = false, is_later = false;
+  bool lacks_data = false;
+  bool is_missed = false;  // the slot, by any member
+  auto operator<=>(const Role&) const = default;
 };
 
 // Sorted.
-std::vector<Owner> owners_of(const membership::View& view, Slot slot, std::size_t factor) {
-  std::vector<Owner> out;
-  for (const NodeId& node : view.ring->preference_list(slot, factor)) {
-    out.push_back({node, is_entering(view, node, slot, factor)});
+std::vector<Role> roles_of(const membership::View& view, Slot slot,
+                           const membership::KeyspaceRecord& keyspace) {
+  const membership::Owners owners = owners_of(view, keyspace, slot);
+  const bool is_missed = who_missed(view, slot) != nullptr;
+  std::vector<Role> out;
+  out.reserve(owners.nodes.size());
+  for (const NodeId& node : owners.nodes) {
+    const Quorum::Mask bit = Quorum::bit(out.size());
+    const bool lacks_data =
+        is_entering(view, node, slot, keyspace.replication_factor) || lacks_slot(view, node, slot);
+    out.push_back(
+        {node, (owners.earlier & bit) != 0, (owners.later & bit) != 0, lacks_data, is_missed});
   }
   std::sort(out.begin(), out.end());
   return out;
@@ -28,20 +40,21 @@ std::vector<Owner> owners_of(const membership::View& view, Slot slot, std::size_
 // The last slot that has the owners of `slot` for certain, since a virtual node ends there. While a
 // node comes or goes, those of the other ring end elsewhere.
 Slot certain_end(const membership::View& view, Slot slot) {
-  if (view.change != nullptr && view.change->is_made()) return slot;
+  if (view.has_missed_changes || (view.change != nullptr && view.change->is_made())) return slot;
   const auto& vnodes = view.ring->vnodes();
   const auto next = std::lower_bound(vnodes.begin(), vnodes.end(), slot,
                                      [](const auto& vnode, Slot s) { return vnode.slot < s; });
   return next == vnodes.end() ? kSlotCount - 1 : next->slot;
 }
 
-Slot span_end(const membership::View& view, Slot first, std::size_t factor) {
-  const auto owners = owners_of(view, first, factor);
+Slot span_end(const membership::View& view, Slot first,
+              const membership::KeyspaceRecord& keyspace) {
+  const auto owners = roles_of(view, first, keyspace);
   const std::size_t end = std::min(first + kSlotsMost, kSlotCount) - 1;
   std::size_t last = certain_end(view, first);
   while (last < end) {
     const auto next = static_cast<Slot>(last + 1);
-    if (owners_of(view, next, factor) != owners) break;
+    if (roles_of(view, next, keyspace) != owners) break;
     last = certain_end(view, next);
   }
   return static_cast<Slot>(std::min(last, end));
@@ -59,7 +72,7 @@ Result<Span> plan_span(const membership::View& view, const KeyspaceId& keyspace,
                        const Level& level) {
   auto plan = plan_slot(view, keyspace, first, level);
   if (!plan) return plan.error();
-  const Slot last = span_end(view, first, view.keyspace(keyspace)->replication_factor);
+  const Slot last = span_end(view, first, *view.keyspace(keyspace));
   return Span{last, std::move(*plan)};
 }
 
@@ -67,11 +80,10 @@ bool owns_span(const membership::View& view, const KeyspaceId& keyspace, Slot fi
                std::uint64_t ring_digest, const std::vector<NodeId>& owners) {
   const auto* record = view.keyspace(keyspace);
   if (record == nullptr || view.ring == nullptr || last < first) return false;
-  if (ring_digest != 0 && ring_digest == view.ring->digest()) return true;
+  if (ring_digest != 0 && ring_digest == placement_tag(view)) return true;
   for (std::size_t slot = first; slot <= last; ++slot) {
-    auto here = view.ring->preference_list(static_cast<Slot>(slot), record->replication_factor);
-    std::sort(here.begin(), here.end());
-    if (here != owners) return false;
+    if (!is_same_placement(view, *record, static_cast<Slot>(slot), ring_digest, owners))
+      return false;
   }
   return true;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/prefetch.h"
+#include "membership/placement.h"
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
 
@@ -16,7 +17,7 @@ OwnerWrite::OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& p
       alive_(alive),
       events_(std::move(events)),
       here_(parts_),
-      quorum_(plan_.owners.size(), plan_.required, plan_.level.kind == Level::Kind::Any),
+      quorum_(plan_.owners.size(), plan_.quorum(), plan_.level.kind == Level::Kind::Any),
       deadline_timer_(parts.world.loop),
       patience_timer_(parts.world.loop),
       ring_timer_(parts.world.loop) {}
@@ -60,7 +61,7 @@ void OwnerWrite::start_touch(const VersionSet& set) {
                        }),
                        [this_ring = plan_.ring_digest, &world = parts_.world] {
                          const auto view = world.view();
-                         return view != nullptr && view->ring->digest() == this_ring;
+                         return view != nullptr && placement_tag(*view) == this_ring;
                        });
   fan_out();
 }
@@ -164,11 +165,12 @@ void OwnerWrite::ask_again() {
   auto plan = view == nullptr ? Result<ReplicaPlan>(not_ready())
                               : plan_replicas(*view, write_.request.keyspace, write_.request.key,
                                               write_.request.level);
-  if (!plan) {
+  // The present owners may be enough for a level that a missed change rules out.
+  if (!plan || (plan->refusal && view->has_missed_changes)) {
     for (const std::size_t owner : refused) on_failed(owner, ErrorCode::WrongRing);
     return evaluate();
   }
-  const bool same = plan->owner_ids() == plan_.owner_ids();
+  const bool same = plan->owner_ids() == plan_.owner_ids() && plan->hand_over == plan_.hand_over;
   plan_ = std::move(*plan);
   if (same) {
     OutgoingCopy copy(plan_, minted_->set, write_.request.durability);
@@ -177,7 +179,7 @@ void OwnerWrite::ask_again() {
     return;
   }
   ++round_;
-  quorum_ = WriteQuorum(plan_.owners.size(), plan_.required, plan_.level.kind == Level::Kind::Any);
+  quorum_ = WriteQuorum(plan_.owners.size(), plan_.quorum(), plan_.level.kind == Level::Kind::Any);
   fan_out();
 }
 
@@ -295,6 +297,8 @@ Error OwnerWrite::shortfall() const {
   return {ErrorCode::Unknown,
           std::to_string(quorum_.ack_count()) + " of " + std::to_string(plan_.required) +
               " required replicas acked in time" + (acked.empty() ? "" : " (" + acked + ")") +
+              (plan_.hand_over ? ", and a hand-over needs so many among earlier and later owners"
+                               : "") +
               "; the write may appear later"};
 }
 

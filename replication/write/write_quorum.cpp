@@ -4,7 +4,7 @@
 
 namespace parley::replication {
 
-WriteQuorum::WriteQuorum(std::size_t owners, std::size_t required, bool hint_counts)
+WriteQuorum::WriteQuorum(std::size_t owners, Quorum required, bool hint_counts)
     : slots_(owners), required_(required), hint_counts_(hint_counts) {}
 
 void WriteQuorum::asked(std::size_t owner) {
@@ -48,8 +48,8 @@ std::size_t WriteQuorum::ack_count() const {
 }
 
 Verdict WriteQuorum::verdict() const {
-  const std::size_t acks = ack_count();
-  if (acks >= required_) return Verdict::Reached;
+  const auto acks = Quorum::where(slots_, [this](const Slot& s) { return is_acked(s); });
+  if (required_.is_met(acks)) return Verdict::Reached;
   const auto has = [this](auto test) { return std::any_of(slots_.begin(), slots_.end(), test); };
   if (hint_counts_) {
     // The replicas come first: a hint decides only once none of them can.
@@ -58,9 +58,9 @@ Verdict WriteQuorum::verdict() const {
     if (has([](const Slot& s) { return s.hint == Hint::Writing; })) return Verdict::Pending;
     return Verdict::Unreachable;
   }
-  const auto awaited = static_cast<std::size_t>(std::count_if(
-      slots_.begin(), slots_.end(), [](const Slot& s) { return s.answer == Answer::Awaited; }));
-  return acks + awaited >= required_ ? Verdict::Pending : Verdict::Unreachable;
+  const auto awaited =
+      Quorum::where(slots_, [](const Slot& s) { return s.answer == Answer::Awaited; });
+  return required_.is_met(acks | awaited) ? Verdict::Pending : Verdict::Unreachable;
 }
 
 bool WriteQuorum::settled() const {

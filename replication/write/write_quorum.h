@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "replication/quorum.h"
 #include "replication/requests.h"
 
 namespace parley::replication {
@@ -22,7 +23,7 @@ class WriteQuorum {
   enum class Hint : std::uint8_t { None, Writing, Kept, Lost };
 
   // `hint_counts`: level `any`, where one kept hint does when no replica acked.
-  WriteQuorum(std::size_t owners, std::size_t required, bool hint_counts);
+  WriteQuorum(std::size_t owners, Quorum required, bool hint_counts);
 
   void asked(std::size_t owner);
   void acked(std::size_t owner, storage::Durability durability);
@@ -58,7 +59,7 @@ class WriteQuorum {
   void end(std::size_t owner, Answer answer);
 
   std::vector<Slot> slots_;
-  std::size_t required_;
+  Quorum required_;
   bool hint_counts_;
 };
 
