@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "membership/placement.h"
 #include "repair/ownership.h"
 
 namespace parley::repair {
@@ -41,15 +42,17 @@ int steps_to(const membership::View& view, const NodeId& node) {
   return self->record.rack == member->record.rack ? 0 : 1;
 }
 
-// Whoever gains a slot takes it from all earlier owners, so no write has fewer copies afterwards.
-// The other owners need not catch up for that, unless too few nodes remain and nobody gains it.
-std::function<bool(Slot)> needed_slots(const membership::View& view, std::size_t factor) {
-  if (view.change == nullptr || view.change->is_join() || is_rebuilding(view)) return nullptr;
-  const std::size_t copies = std::min(factor, view.change->before().nodes().size());
-  if (view.change->after().nodes().size() < copies) return nullptr;
-  return [change = view.change, self = view.self, factor](Slot slot) {
-    return change->gains(self, slot, factor);
-  };
+bool is_joining(const membership::View& view, const NodeId& node) {
+  const auto* member = view.find(node);
+  return member != nullptr && member->record.ring.status == ring::RingStatus::Joining;
+}
+
+// Nobody has counted on a node that only copies for its join, so it has forgotten nothing, and
+// neither waits for absent members nor is waited for. An old disk may wrongly think that it is one.
+bool can_do_without(const membership::View& view, const NodeId& peer) {
+  if (view.layout == nullptr || view.is_up(peer)) return false;
+  return is_joining(view, peer) ||
+         (is_joining(view, view.self) && is_rebuilding(view) && view.layout_names_disk);
 }
 
 // Nothing can be had from it.
@@ -124,7 +127,12 @@ std::vector<NodeId> AntiEntropy::peers_of(const membership::View& view, bool reb
   const ring::Change* change = view.change.get();
   // Whoever leaves or shifts may be off the ring by now, and still has what the others are to have.
   const bool is_off = change != nullptr && !change->is_join() && !change->is_removal();
-  if (is_off) peers.push_back(change->node());
+  if (view.layout != nullptr) {
+    peers.clear();
+    for (const membership::Member& member : view.members) peers.push_back(member.record.node);
+  } else if (is_off) {
+    peers.push_back(change->node());
+  }
   // Nobody waits for those that are lost, but for a node that rebuilds itself: they may yet come
   // back and count, and some of what this one had may be there alone.
   if (change != nullptr && change->is_removal() && !rebuilds) {
@@ -149,7 +157,9 @@ void AntiEntropy::view_changed() {
     schedule_.set_peers(peers, now);
     // Clients wait for a node that fetches what it lacks, and all wait for one that leaves or
     // shifts.
-    const bool fetches = all_gain || rebuilds;
+    const auto* self = view->find(view->self);
+    const bool joins = view->layout != nullptr && self != nullptr && self->record.ring.comes();
+    const bool fetches = all_gain || rebuilds || joins;
     for (const NodeId& peer : fetches ? peers : std::vector<NodeId>()) {
       schedule_.want(peer, now);
     }
@@ -177,6 +187,7 @@ void AntiEntropy::schedule_next() {
   // stays due: the next view goes on.
   const auto view = world_.view();
   if (view == nullptr || all_begun(*view)) return timer_.cancel();
+  if (view->layout != nullptr && !view->ring_saved) return timer_.cancel();
   timer_.at(schedule_.wake(is_free()), [this] { begin_next(); });
 }
 
@@ -190,29 +201,27 @@ void AntiEntropy::begin_next() {
 }
 
 void AntiEntropy::begin_with(const NodeId& peer, const membership::View& view) {
-  const auto shared = cache_.get(view, storage::kDefaultKeyspace, peer);
   const auto* member = view.find(peer);
-  const auto* record = keyspace_record(view, storage::kDefaultKeyspace);
   // Not known yet, or not on disk (SyncService::compare): try again later.
   const std::uint64_t digest = SharedCache::digest(view, peer);
   const bool early = digest != view.ring->digest() && !view.ring_saved;
-  if (member == nullptr || record == nullptr || early) {
+  if (member == nullptr || view.keyspaces.empty() || early) {
     return schedule_.failed(peer, world_.loop.now());
   }
-  if (shared->empty()) {
+  if (!cache_.shares_any(view, peer)) {
     schedule_.drop_peer(peer);
     return leave_rounds(peer, UINT64_MAX, 0);  // nothing to compare: whoever waits need not
   }
   const bool eager = is_rebuilding(view);
   const SyncOrder order = eager ? kOrders.at(runs_begun_ % kTogetherMost) : SyncOrder{};
-  SyncPeer with{peer, member->record.peer(), record->id, digest, eager, order};
-  with.is_needed = needed_slots(view, record->replication_factor);
+  SyncPeer with{peer, member->record.peer(), {}, SharedCache::question_tag(view, peer, peer), eager,
+                order};
   if (owe_deletes_.contains(peer)) with.purge_mark = purge_mark_;
   Run& run = runs_[peer];
   run.number = ++runs_begun_;
   run.stages = stages_;
-  run.sync = std::make_unique<SyncRun>(
-      world_, index_, shared, with,
+  run.sync = std::make_unique<PeerSync>(
+      world_, index_, cache_, view, with,
       [this, peer](const SyncOutcome& outcome) { on_ended(peer, outcome); });
   run.sync->start();
 }
@@ -224,7 +233,12 @@ void AntiEntropy::on_ended(const NodeId& peer, const SyncOutcome& outcome) {
   keys_total_.with({"pulled"}).add(outcome.pulled);
   keys_total_.with({"pushed"}).add(outcome.pushed);
   if (outcome.took_all && run.stages == stages_) schedule_.took_all(peer, outcome.damaged_there);
-  if (outcome.took_needed && run.stages == stages_) took_needed_.insert(peer);
+  if (outcome.took_needed && run.stages == stages_) {
+    const membership::Source now_taken{!outcome.is_incomplete && outcome.damaged_there == 0,
+                                       !outcome.took_all};
+    membership::Source& best = took_needed_.try_emplace(peer, now_taken).first->second;
+    if (best != membership::Source{}) best = now_taken;
+  }
   if (outcome.took_deletes && outcome.damaged_there == 0 && run.number >= first_run_of_purge_)
     owe_deletes_.erase(peer);
   if (outcome.error) {
@@ -308,10 +322,9 @@ bool AntiEntropy::is_known(const membership::ViewPtr& view) const {
   if (!started_ || view == nullptr || view->ring == nullptr) return false;
   // While another node enters, what it was given for this one's keys may not be with it yet.
   const ring::Change* change = view->change.get();
-  const bool another_enters =
-      change != nullptr && change->is_made() && change->is_join() && change->node() != view->self;
-  return SharedCache::stage(*view) == stage_ && !another_enters &&
-         keyspace_record(*view, storage::kDefaultKeyspace) != nullptr;
+  const bool another_enters = view->layout == nullptr && change != nullptr && change->is_made() &&
+                              change->is_join() && change->node() != view->self;
+  return SharedCache::stage(*view) == stage_ && !another_enters && !view->keyspaces.empty();
 }
 
 Comparisons AntiEntropy::comparisons() const {
@@ -319,8 +332,11 @@ Comparisons AntiEntropy::comparisons() const {
   const auto view = world_.view();
   out.known = is_known(view);
   if (!out.known) return out;
+  out.has_absent_holder = view->has_missed_changes;
   for (const auto& [node, peer] : schedule_.peers()) {
-    if (cache_.get(*view, storage::kDefaultKeyspace, node)->empty()) continue;
+    if (!cache_.shares_any(*view, node)) continue;
+    if (!peer.took_all && is_joining(*view, node) && can_do_without(*view, node))
+      out.has_absent_holder = true;
     ++out.co_owners;
     if (!peer.took_all) out.missing.push_back(node);
     out.damaged_there += peer.damaged_there;
@@ -337,8 +353,26 @@ bool AntiEntropy::has_all() const {
          SharedCache::stage(*view) == stage_ &&
          std::all_of(peers.begin(), peers.end(), [&](const auto& peer) {
            return peer.second.took_all || took_needed_.contains(peer.first) ||
-                  is_lost(*view, peer.first);
+                  is_lost(*view, peer.first) ||
+                  (view->layout != nullptr && view->change != nullptr && !view->is_up(peer.first));
          });
+}
+
+std::map<NodeId, membership::Source> AntiEntropy::sources(bool hurry) {
+  const auto view = world_.view();
+  if (view == nullptr || SharedCache::stage(*view) != stage_) return {};
+  if (!hurry) return took_needed_;
+  for (const auto& [node, peer] : schedule_.peers()) {
+    if (peer.soon || runs_.contains(node)) continue;
+    const auto taken = took_needed_.find(node);
+    if (taken == took_needed_.end()) {
+      schedule_.want(node, world_.loop.now());
+    } else if (taken->second != membership::Source{}) {
+      schedule_.want(node, world_.loop.now() + kPeerMends);
+    }
+  }
+  schedule_next();
+  return took_needed_;
 }
 
 void AntiEntropy::when_compared(std::function<void()> done) {
@@ -377,11 +411,12 @@ void AntiEntropy::tell_compared() {
   if (!is_known(view)) return;
   // Until the others have dropped a lost node it may come back, with what only it has.
   const ring::Change* change = view->change.get();
-  if (change != nullptr && change->is_removal() && !change->is_made()) return;
+  if (change != nullptr && change->is_removal() && (!change->is_made() || view->layout != nullptr))
+    return;
   // Working out what two nodes share takes its time: the first one that is missing will do.
   for (const auto& [node, peer] : schedule_.peers()) {
     const bool missing = !peer.took_all;
-    if (missing && !cache_.get(*view, storage::kDefaultKeyspace, node)->empty()) return;
+    if (missing && !can_do_without(*view, node) && cache_.shares_any(*view, node)) return;
   }
   world_.loop.post(alive_.guard(std::exchange(compared_, nullptr)));
 }

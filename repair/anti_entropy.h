@@ -14,9 +14,10 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "membership/layout/source.h"
 #include "repair/comparisons.h"
+#include "repair/peer_sync.h"
 #include "repair/shared_cache.h"
-#include "repair/sync_run.h"
 #include "repair/sync_schedule.h"
 #include "repair/world.h"
 
@@ -35,6 +36,7 @@ class AntiEntropy {
   std::vector<SyncRow> status() const;
   Comparisons comparisons() const;
   bool has_all() const;
+  std::map<NodeId, membership::Source> sources(bool hurry);
   void when_compared(std::function<void()> done);
   void when_compared_anew(std::function<void()> done);
   // For a purge: takes the deletes up to `mark` from every co-owner, in comparisons that begin now.
@@ -58,7 +60,7 @@ class AntiEntropy {
   struct Run {
     std::uint64_t number = 0;
     std::uint64_t stages = 0;  // what it takes counts for this one
-    std::unique_ptr<SyncRun> sync;
+    std::unique_ptr<PeerSync> sync;
   };
 
   bool is_known(const membership::ViewPtr& view) const;
@@ -87,8 +89,8 @@ class AntiEntropy {
   bool started_ = false;
   SyncSchedule schedule_;
   std::uint64_t runs_begun_ = 0;
-  std::uint64_t stages_ = 0;      // how many there were
-  std::set<NodeId> took_needed_;  // as in SyncOutcome, in this stage
+  std::uint64_t stages_ = 0;                          // how many there were
+  std::map<NodeId, membership::Source> took_needed_;  // as in SyncOutcome, in this stage
   WallTime purge_mark_{};
   std::set<NodeId> owe_deletes_;
   std::uint64_t first_run_of_purge_ = 0;

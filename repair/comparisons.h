@@ -31,10 +31,12 @@ struct Comparisons {
   // Of those compared, the copies that the last comparison met and could not take, as they are
   // damaged there. One of a key that this node does not hold may go unmet.
   std::uint64_t damaged_there = 0;
+  // A node that is no owner may have copies that no owner has: it missed a change, or is joining.
+  bool has_absent_holder = false;
 
   // A damaged copy may have had a dot that an earlier life of this node gave and lost. Continuing
   // that life's epoch would cover the dot, and so erase its write (docs/decisions/0027, rule 2).
-  bool vouch_for_earlier_lives() const { return known && damaged_there == 0; }
+  bool vouch_for_earlier_lives() const { return known && damaged_there == 0 && !has_absent_holder; }
 };
 
 }  // namespace parley::repair

@@ -90,15 +90,18 @@ void DamageMender::begin(EntryAt at) {
       replication::plan_replicas(*view, record->id, key.key, {replication::Level::Kind::All, 0});
   if (!plan) return try_later(at);
   if (!plan->self) return end(at);  // its owners are others now, and none of them asks for it
-  at->second.asking = std::make_unique<Asking>(plan->owners.size());
+  // Until a change has ended, the earlier owners have every acknowledged write.
+  auto owners = plan->owners;
+  std::erase_if(owners, [](const auto& owner) { return owner.gains && !owner.self; });
+  at->second.asking = std::make_unique<Asking>(owners.size());
   at->second.asking->work = world_.rpc.fence().token();
   DamageMending& mending = at->second.asking->mending;
-  for (const replication::PlannedOwner& owner : plan->owners) {
+  for (const replication::PlannedOwner& owner : owners) {
     if (!owner.self && !owner.up) mending.silent();
   }
   // Whole sets must not travel in vain: nobody is asked while too few are up.
   if (mending.step() != DamageMending::Step::TryAgain) {
-    for (const replication::PlannedOwner& owner : plan->owners) {
+    for (const replication::PlannedOwner& owner : owners) {
       if (!owner.self && owner.up) ask(at, owner, *plan);
     }
   }

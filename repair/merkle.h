@@ -59,6 +59,7 @@ struct CompareRequest {
 struct CompareReply {
   bool equal = false;               // the roots agree; nothing else is set
   std::vector<std::uint64_t> sums;  // 256 group digests, or the sums of the asked groups' slots
+  bool is_incomplete = false;       // the node rebuilds itself, or has damaged records
   bool operator==(const CompareReply&) const = default;
 };
 

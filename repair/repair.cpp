@@ -43,6 +43,7 @@ class RepairFloor final : public Repair {
   }
 
   void start() override {
+    service_.has_damage = [this] { return has_damage(); };
     service_.start();
     anti_entropy_.start();
     hint_delivery_.start();
@@ -56,6 +57,9 @@ class RepairFloor final : public Repair {
   }
   std::vector<SyncRow> status() const override { return anti_entropy_.status(); }
   Comparisons comparisons() const override { return anti_entropy_.comparisons(); }
+  std::map<NodeId, membership::Source> sources(bool hurry) override {
+    return anti_entropy_.sources(hurry);
+  }
   bool has_all() const override { return anti_entropy_.has_all(); }
   const SlotIndex* slot_index() const override { return index_.is_complete() ? &index_ : nullptr; }
   Copied copied() const override {

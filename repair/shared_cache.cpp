@@ -1,5 +1,7 @@
 #include "repair/shared_cache.h"
 
+#include <utility>
+#include "membership/placement.h"
 #include "repair/ownership.h"
 
 namespace parley::repair {
@@ -7,12 +9,22 @@ namespace parley::repair {
 using membership::View;
 
 std::uint64_t SharedCache::digest(const View& view, const NodeId& peer) {
+  if (view.layout != nullptr) return stage(view);
   const bool plain = view.change == nullptr || !view.change->concerns(view.self, peer);
   return view.ring->digest() ^ (plain ? 0 : view.change->id());
 }
 
-std::uint64_t SharedCache::stage(const View& view) {
-  return view.ring->digest() ^ (view.change == nullptr ? 0 : view.change->id());
+std::uint64_t SharedCache::stage(const View& view) { return stage_of(view); }
+
+std::uint64_t SharedCache::question_tag(const View& view, const NodeId& peer, const NodeId& asked) {
+  const auto* member = view.layout != nullptr ? view.find(asked) : nullptr;
+  return digest(view, peer) + (member != nullptr ? member->record.generation : 0);
+}
+
+bool SharedCache::shares_any(const View& view, const NodeId& peer) {
+  return std::ranges::any_of(view.keyspaces, [&](const auto& keyspace) {
+    return !get(view, keyspace.number, peer)->empty();
+  });
 }
 
 std::shared_ptr<SharedSlots> SharedCache::get(const View& view, storage::KeyspaceNumber keyspace,
@@ -22,7 +34,13 @@ std::shared_ptr<SharedSlots> SharedCache::get(const View& view, storage::Keyspac
     return std::make_shared<SharedSlots>(keyspace, SlotSet{});
   }
   const std::uint64_t now = digest(view, peer);
+  if (view.layout != nullptr && std::exchange(stage_, now) != now) by_peer_.clear();
   Shared& shared = by_peer_[{keyspace, peer}];
+  if (view.layout != nullptr && !shared.slots) {
+    SlotSet common = held_slots(view, *record, view.self);
+    common &= held_slots(view, *record, peer);
+    shared = {now, std::make_shared<SharedSlots>(keyspace, common)};
+  }
   if (!shared.slots || shared.digest != now) {
     const std::size_t factor = record->replication_factor;
     const bool plain = now == view.ring->digest();

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/placement.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
+#include "repair/shared_cache.h"
 #include "ring/ring.h"
 
 namespace parley::repair {
@@ -38,18 +40,21 @@ void Surplus::start() {
 
 bool Surplus::is_quiet(const membership::View& view) const {
   const auto* self = view.find(view.self);
-  return view.ring != nullptr && view.change == nullptr && view.ring->digest() == ring_ &&
-         view.others_serve() && self != nullptr && self->serves() && self->record.ring.owns();
+  return view.ring != nullptr && view.change == nullptr && stage_of(view) == ring_ &&
+         (view.layout != nullptr ? view.ring_saved : view.others_serve()) && self != nullptr &&
+         self->serves() && self->record.ring.owns();
 }
 
 void Surplus::view_changed() {
   const auto view = world_.view();
   if (!started_ || view == nullptr || view->ring == nullptr) return;
   if (page_ != nullptr && !is_quiet(*view)) give_up();
-  const auto* keyspace = keyspace_record(*view, storage::kDefaultKeyspace);
-  if (view->ring->digest() == ring_ || view->change != nullptr || keyspace == nullptr) return;
-  ring_ = view->ring->digest();
-  owned_ = view->ring->common_slots(view->self, view->self, keyspace->replication_factor);
+  if (stage_of(*view) == ring_ || view->change != nullptr || view->keyspaces.empty()) return;
+  ring_ = stage_of(*view);
+  page_.reset();
+  owned_.clear();
+  for (const auto& keyspace : view->keyspaces)
+    owned_.emplace_back(keyspace.number, owned_slots(*view, keyspace, view->self));
   at_ = 0;
   timer_.after(kSettle, [this] { look(); });
 }
@@ -57,20 +62,23 @@ void Surplus::view_changed() {
 bool Surplus::hurry() {
   if (!index_.is_complete()) return true;
   if (!next_slot(0)) return false;
+  // The level `all` waits for a node that has missed a change.
+  const auto view = world_.view();
+  is_hurried_ = is_hurried_ || (view != nullptr && view->has_missed_changes);
   if (page_ == nullptr) look();
   return true;
 }
 
-std::optional<Slot> Surplus::next_slot(std::size_t from) const {
-  for (std::size_t slot = from; slot < kSlotCount; ++slot) {
-    const auto sums =
-        index_.group_sums(storage::kDefaultKeyspace, group_of(static_cast<Slot>(slot)));
+std::optional<std::size_t> Surplus::next_slot(std::size_t from) const {
+  for (std::size_t at = from; at < owned_.size() * kSlotCount; ++at) {
+    const auto& [keyspace, owned] = owned_[at / kSlotCount];
+    const auto slot = static_cast<Slot>(at);
+    const auto sums = index_.group_sums(keyspace, group_of(slot));
     if (sums.empty()) {
-      slot |= kGroupSlots - 1;  // the last one of the group
+      at |= kGroupSlots - 1;  // the last one of the group
       continue;
     }
-    if (sums[slot % kGroupSlots] == 0 || owned_.contains(static_cast<Slot>(slot))) continue;
-    return static_cast<Slot>(slot);
+    if (sums[slot % kGroupSlots] != 0 && !owned.contains(slot)) return at;
   }
   return std::nullopt;
 }
@@ -88,26 +96,26 @@ void Surplus::look() {
     at_ = 0;
     return timer_.after(comes_back_soon ? kSettle : kRest, [this] { look(); });
   }
-  at_ = std::size_t{*slot} + 1;
-  list(*slot, {});
+  at_ = *slot + 1;
+  list(owned_[*slot / kSlotCount].first, static_cast<Slot>(*slot), {});
 }
 
-void Surplus::list(Slot slot, Bytes after) {
+void Surplus::list(storage::KeyspaceNumber keyspace, Slot slot, Bytes after) {
   begun_ = world_.loop.now();
   page_ = std::make_unique<Page>();
+  page_->keyspace = keyspace;
   page_->slot = slot;
   page_->work = world_.rpc.fence().token();
   page_->from = after;
   ListOrder order{
-      storage::kDefaultKeyspace, {slot}, std::move(after), kKeysMost, world_.options.batch_bytes()};
+      page_->keyspace, {slot}, std::move(after), kKeysMost, world_.options.batch_bytes()};
   list_slots(world_.store, index_, page_->alive, std::move(order), [this](Result<ListReply> mine) {
     const auto view = world_.view();
     if (!mine || mine->keys.empty() || view == nullptr) return next_page();
     page_->keys = std::move(mine->keys);
     page_->last = mine->last;
     page_->stays.assign(page_->keys.size(), false);
-    page_->owners =
-        owners(*view, storage::kDefaultKeyspace, ring::token_of(page_->keys.front().key));
+    page_->owners = owners(*view, page_->keyspace, ring::token_of(page_->keys.front().key));
     begin_owner();
   });
 }
@@ -122,16 +130,16 @@ void Surplus::begin_owner() {
 void Surplus::ask_owner() {
   const auto view = world_.view();
   const auto* owner = view == nullptr ? nullptr : view->find(page_->owners.back());
-  const auto* keyspace =
-      view == nullptr ? nullptr : keyspace_record(*view, storage::kDefaultKeyspace);
+  const auto* keyspace = view == nullptr ? nullptr : keyspace_record(*view, page_->keyspace);
   if (owner == nullptr || !owner->serves() || keyspace == nullptr) return give_up();
   const ListRequest request{keyspace->id,
                             {page_->slot},
                             page_->after,
                             static_cast<std::uint32_t>(world_.options.list_keys()),
                             static_cast<std::uint32_t>(world_.options.batch_bytes())};
-  const runtime::CallOptions options{world_.options.call_timeout(), runtime::Channel::Bulk, ring_,
-                                     owner->record.node};
+  const runtime::CallOptions options{
+      world_.options.call_timeout(), runtime::Channel::Bulk,
+      SharedCache::question_tag(*view, owner->record.node, owner->record.node), owner->record.node};
   call_ =
       world_.rpc.call(owner->record.peer(), runtime::Verb::SyncList, encode_list_request(request),
                       options, page_->alive.guard([this](const Result<Bytes>& answer) {
@@ -167,7 +175,7 @@ void Surplus::give() {
     page_->owners.pop_back();
     return begin_owner();
   }
-  ReadOrder order{storage::kDefaultKeyspace, {}, world_.options.batch_bytes()};
+  ReadOrder order{page_->keyspace, {}, world_.options.batch_bytes()};
   for (const std::size_t i : page_->lacks) order.keys.push_back(page_->keys[i].key);
   read_copies(world_.store, page_->alive, std::move(order),
               [this](Result<std::vector<FetchedCopy>> copies) {
@@ -189,8 +197,8 @@ void Surplus::send(std::vector<FetchedCopy> copies) {
   page_->lacks.erase(page_->lacks.begin(),
                      page_->lacks.begin() + static_cast<std::ptrdiff_t>(copies.size()));
   if (sets.empty()) return give();
-  sender_.send(page_->owners.back(), runtime::Verb::SyncStore, storage::kDefaultKeyspace,
-               std::move(sets), page_->alive.guard([this, sent](const Result<StoreReply>& reply) {
+  sender_.send(page_->owners.back(), runtime::Verb::SyncStore, page_->keyspace, std::move(sets),
+               page_->alive.guard([this, sent](const Result<StoreReply>& reply) {
                  if (!reply) return give_up();
                  for (std::size_t n = 0; n < sent.size(); ++n) {
                    page_->stays[sent[n]] = reply->outcomes[n] != StoreOutcome::Stored;
@@ -208,7 +216,7 @@ void Surplus::erase() {
     const storage::ListedKey& mine = page_->keys[i];
     if (page_->stays[i]) continue;
     ++*left;
-    world_.store.update({storage::kDefaultKeyspace, ring::token_of(mine.key), mine.key},
+    world_.store.update({page_->keyspace, ring::token_of(mine.key), mine.key},
                         storage::EraseIf{mine.digest}, storage::Durability::Fsync,
                         page_->alive.guard([this, one_done](const Result<storage::Updated>& gone) {
                           if (gone && gone->changed) {
@@ -228,11 +236,11 @@ void Surplus::next_page() {
   Bytes after = more ? page_->keys.back().key : Bytes();
   const Duration took = world_.loop.now() - begun_;
   const Duration pause = is_hurried_ ? Duration{0} : std::max(took, kPauseLeast);
-  timer_.after(pause, [this, more, slot, after = std::move(after)] {
+  timer_.after(pause, [this, more, keyspace = page_->keyspace, slot, after = std::move(after)] {
     page_.reset();
     const auto view = world_.view();
     if (!more || view == nullptr || !is_quiet(*view)) return look();
-    list(slot, after);
+    list(keyspace, slot, after);
   });
 }
 

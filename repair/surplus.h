@@ -32,6 +32,7 @@ class Surplus {
  private:
   // The records under way. Whoever answers after its end finds nobody.
   struct Page {
+    storage::KeyspaceNumber keyspace = 0;
     Slot slot = 0;
     Bytes from;  // the last key before it; empty: it is the slot's first page
     std::vector<storage::ListedKey> keys;
@@ -48,8 +49,9 @@ class Surplus {
   // May records be erased now?
   bool is_quiet(const membership::View& view) const;
   void look();
-  std::optional<Slot> next_slot(std::size_t from) const;
-  void list(Slot slot, Bytes after);
+  // Slots are counted through all keyspaces.
+  std::optional<std::size_t> next_slot(std::size_t from) const;
+  void list(storage::KeyspaceNumber keyspace, Slot slot, Bytes after);
   void begin_owner();
   void ask_owner();
   void on_listed(const Result<ListReply>& theirs);
@@ -63,8 +65,8 @@ class Surplus {
   SlotIndex& index_;
   CopySender& sender_;
   bool started_ = false;
-  std::uint64_t ring_ = 0;   // digest
-  SlotSet owned_;            // under it
+  std::uint64_t ring_ = 0;                                          // membership::stage_of()
+  std::vector<std::pair<storage::KeyspaceNumber, SlotSet>> owned_;  // under it
   std::size_t at_ = 0;       // the first slot that this pass has not seen
   bool is_hurried_ = false;  // the disk was short of room during this pass
   bool has_erased_ = false;  // in this pass

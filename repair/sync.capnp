@@ -15,6 +15,7 @@ struct CompareRequest {
 struct CompareReply {
   equal @0 :Bool;
   sums @1 :List(UInt64);
+  incomplete @2 :Bool;       # the node rebuilds itself, or has damaged records
 }
 
 struct ListRequest {

@@ -61,6 +61,7 @@ void SyncRun::step() {
     case SyncSession::Step::Ended:
       if (!is_settled()) return;  // the last answer goes on
       outcome_.damaged_there += damaged_there_.size();
+      outcome_.went_through = true;
       outcome_.took_needed = !merge_failed_;
       outcome_.took_all = !merge_failed_ && !left_out_;
       outcome_.took_deletes = !missed_delete_ && !left_out_;
@@ -79,6 +80,7 @@ void SyncRun::ask_compare() {
       [this](Result<CompareReply> reply) {
         asking_theirs_ = false;
         if (!reply) return finish(reply.error());
+        outcome_.is_incomplete = outcome_.is_incomplete || reply->is_incomplete;
         const Status taken = session_.on_reply(*reply);
         if (!taken) return finish(taken.error());
         step();

@@ -37,6 +37,8 @@ struct SyncOutcome {
   bool took_deletes = false;  // as took_all, but for what a purge does not need of a full disk
   std::uint64_t damaged_there = 0;  // keys met whose copies are damaged at the peer
   std::optional<Error> error;       // it ended early; what was moved stays moved
+  bool is_incomplete = false;       // the peer said that of itself
+  bool went_through = false;        // all slots were compared, whatever became of single keys
 };
 
 class SyncRun {

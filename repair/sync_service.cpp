@@ -18,6 +18,12 @@ constexpr std::array kVerbs = {runtime::Verb::SyncCompare, runtime::Verb::SyncLi
                                runtime::Verb::DeliverHints};
 
 Error not_yet() { return {ErrorCode::NotReady, "not a member yet", 1000}; }
+Error other_ring() { return {ErrorCode::WrongRing, "the rings differ; compare later"}; }
+// Of a comparison that began in another stage, or with another life of this node.
+bool is_outdated(const runtime::RpcRequest& request, const membership::View& view) {
+  return view.layout != nullptr &&
+         request.ring_digest != SharedCache::question_tag(view, request.from, view.self);
+}
 Error no_keyspace() { return {ErrorCode::NotFound, "no such keyspace here"}; }
 
 }  // namespace
@@ -123,18 +129,21 @@ void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::u
   const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (!keyspace) return respond(no_keyspace());
   const std::uint64_t digest = SharedCache::digest(*view, from);
-  if (ring_digest != digest) {
-    return respond(Error{ErrorCode::WrongRing, "the rings differ; compare later"});
-  }
+  if (ring_digest != SharedCache::question_tag(*view, from, view->self))
+    return respond(other_ring());
   // Whoever joins takes all that this node acknowledged under the earlier ring. So that must be
   // over for good, also after a crash.
   if (digest != view->ring->digest() && !view->ring_saved) {
     return respond(Error{ErrorCode::WrongRing, "the ring is not on disk yet; compare later"});
   }
   const auto shared = cache_.get(*view, *keyspace, from);
-  const auto reply = answer_compare(asked, *shared, index_);
+  auto reply = answer_compare(asked, *shared, index_);
   if (!reply) return respond(reply.error());
-  if (asked.groups.empty()) compared_(from, reply->equal);
+  const auto* self = view->find(view->self);
+  reply->is_incomplete = (self != nullptr && !self->record.serves) || has_damage();
+  // One equal keyspace says nothing of the others.
+  if (asked.groups.empty() && (!reply->equal || view->keyspaces.size() == 1))
+    compared_(from, reply->equal);
   respond(encode_compare_reply(*reply));
 }
 
@@ -144,6 +153,7 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
   if (!asked) return respond(asked.error());
   const auto keyspace = keyspace_number(*view, asked->keyspace);
   if (!keyspace) return respond(no_keyspace());
+  if (is_outdated(request, *view)) return respond(other_ring());
   ListOrder order{*keyspace, std::move(asked->slots), std::move(asked->after),
                   std::min<std::size_t>(asked->keys_most, kListEntriesMost),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
@@ -164,6 +174,7 @@ void SyncService::fetch(const runtime::RpcRequest& request, const membership::Vi
   if (!asked) return respond(asked.error());
   const auto keyspace = keyspace_number(*view, asked->keyspace);
   if (!keyspace) return respond(no_keyspace());
+  if (is_outdated(request, *view)) return respond(other_ring());
   ReadOrder order{*keyspace, std::move(asked->keys),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {

@@ -25,6 +25,8 @@ class SyncService {
 
   void start();
 
+  std::function<bool()> has_damage = [] { return false; };
+
  private:
   using Handler = void (SyncService::*)(const runtime::RpcRequest&, const membership::ViewPtr&,
                                         const runtime::Responder&);
