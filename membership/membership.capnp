@@ -29,6 +29,7 @@ struct JoinAskReply {
   place @8 :UInt16;
   placeGeneration @9 :UInt64;  # with 1: the highest one that is known of it
   holdsData @10 :Bool;      # who joins copies its share before it owns anything
+  layout @11 :Data;         # LayoutNews (layout/layout_codec.h); empty: the cluster has no layout
 }
 
 struct JoinGrant {
@@ -74,6 +75,7 @@ struct MemberSync {
   keyspaceRecords @5 :List(Data);
   nodesWanted @6 :List(Data);
   keyspacesWanted @7 :List(Data);
+  layout @8 :Data;          # as in JoinAskReply
 
   struct NodeSummary {
     claim @0 :Claim;

@@ -1,6 +1,7 @@
 #include "membership/membership_codec.h"
 
 #include "membership/flat_codec.h"
+#include "membership/layout/layout_codec.h"
 #include "membership/membership.capnp.h"
 #include "membership/records/record_codec.h"
 
@@ -46,6 +47,13 @@ std::optional<Id> id_of(const Bytes& bytes) {
 }
 
 unsigned size_of(const auto& list) { return static_cast<unsigned>(list.size()); }
+
+bool read_layout(capnp::Data::Reader data, LayoutNews& news) {
+  if (data.size() == 0) return true;
+  const auto read = decode<LayoutNews>(bytes_of(data));
+  if (read) news = *read;
+  return read.ok();
+}
 
 void write_claim(wire::Claim::Builder out, const Claim& claim) {
   out.setNode(data_of(claim.node.view()));
@@ -112,6 +120,7 @@ Bytes encode_join_ask_reply(const JoinAskReply& m) {
   write_all(out.initKeyspaces(size_of(m.keyspaces)), m.keyspaces, encode_keyspace);
   out.setPlace(static_cast<std::uint16_t>(m.place));
   out.setPlaceGeneration(m.place_generation);
+  if (m.layout.exists()) out.setLayout(data_of(encode(m.layout)));
   out.setHoldsData(m.holds_data);
   return flat_bytes(message);
 }
@@ -120,6 +129,7 @@ Result<JoinAskReply> decode_join_ask_reply(ByteView bytes) {
   return or_malformed(read_flat<wire::JoinAskReply>(
       bytes, [](wire::JoinAskReply::Reader in) -> std::optional<JoinAskReply> {
         JoinAskReply m;
+        if (!read_layout(in.getLayout(), m.layout)) return std::nullopt;
         const auto node = read_id<NodeId>(in.getNode());
         const auto cluster = ClusterId::from_bytes(bytes_of(in.getCluster()));
         if (!node || !cluster || in.getHasCluster() == cluster->is_nil()) return std::nullopt;
@@ -217,6 +227,7 @@ Bytes encode_member_sync(const MemberSync& m) {
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::MemberSync>();
   out.setSender(data_of(m.sender.view()));
+  if (m.layout.exists()) out.setLayout(data_of(encode(m.layout)));
   out.setAsks(m.asks);
   auto nodes = out.initNodes(size_of(m.nodes));
   for (unsigned i = 0; i < nodes.size(); ++i) {
@@ -245,7 +256,7 @@ Result<MemberSync> decode_member_sync(ByteView bytes) {
       bytes, [](wire::MemberSync::Reader in) -> std::optional<MemberSync> {
         MemberSync m;
         const auto sender = read_id<NodeId>(in.getSender());
-        if (!sender) return std::nullopt;
+        if (!sender || !read_layout(in.getLayout(), m.layout)) return std::nullopt;
         m.sender = *sender;
         m.asks = in.getAsks();
         for (const auto node : in.getNodes()) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "membership/layout/layout_news.h"
 #include "membership/member.h"
 #include "membership/records/held_keyspace.h"
 #include "membership/topology/replacement.h"
@@ -37,6 +38,7 @@ struct JoinAskReply {
   PlaceVerdict place = PlaceVerdict::None;
   Generation place_generation = 0;  // with Free: the highest one known of that member
   bool holds_data = false;          // who joins copies its share before it owns anything
+  LayoutNews layout = {};
   bool operator==(const JoinAskReply&) const = default;
 };
 
@@ -97,6 +99,7 @@ struct MemberSync {
   std::vector<HeldKeyspace> keyspace_records;
   std::vector<NodeId> nodes_wanted;
   std::vector<KeyspaceId> keyspaces_wanted;
+  LayoutNews layout = {};
   bool operator==(const MemberSync&) const = default;
 };
 

@@ -48,6 +48,14 @@ SlotSet held_slots(const View& view, const KeyspaceRecord& keyspace, const NodeI
   return slots;
 }
 
+bool share_keys(const View& view, const NodeId& one, const NodeId& other) {
+  return std::ranges::any_of(view.keyspaces, [&](const KeyspaceRecord& keyspace) {
+    SlotSet common = held_slots(view, keyspace, one);
+    common &= held_slots(view, keyspace, other);
+    return !common.empty();
+  });
+}
+
 bool lacks_slot(const View& view, const NodeId& node, Slot slot) {
   const LayoutMember* member = view.has_missed_changes ? view.layout->find(node) : nullptr;
   return member != nullptr && member->missed.gained.contains(slot);

@@ -28,6 +28,8 @@ SlotSet owned_slots(const View& view, const KeyspaceRecord& keyspace, const Node
 // With those that it copies for the change under way.
 SlotSet held_slots(const View& view, const KeyspaceRecord& keyspace, const NodeId& node);
 
+bool share_keys(const View& view, const NodeId& one, const NodeId& other);
+
 // The node gained the slot while it was away, and has not fetched it yet.
 bool lacks_slot(const View& view, const NodeId& node, Slot slot);
 // A member that gained or lost the slot while it was away, and has not caught up.

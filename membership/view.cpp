@@ -66,6 +66,7 @@ bool View::others_serve() const {
 
 std::vector<const Member*> View::lacking(Feature feature) const {
   std::vector<const Member*> out;
+  if (layout != nullptr && feature <= Feature::Layout) return out;
   for (const Member& member : members) {
     if (!member.record.has(feature)) out.push_back(&member);
   }

@@ -3,18 +3,15 @@
 #include <algorithm>
 
 #include "api/kv/keyspace_editor.h"
+#include "api/node/changes/ring_changes.h"
 #include "api/node/earlier_place.h"
 #include "api/node/listeners.h"
 #include "api/node/node_identity.h"
-#include "api/node/own_change.h"
 #include "api/node/rebuild_mark.h"
 #include "api/node/ring_entry.h"
-#include "api/node/ring_history.h"
-#include "api/node/ring_removal.h"
 #include "api/node/seed_book.h"
 #include "api/node/self_description.h"
 #include "api/node/store_state_keeper.h"
-#include "api/server/change_plan.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/cluster_admin_service.h"
 #include "api/server/fault_desk.h"
@@ -75,13 +72,14 @@ class WiredNode final : public Node, public membership::MembershipObserver {
     if (rpc_) rpc_->reconnect();
     if (users_) users_->set_secrets(config_.keys.secrets);
   }
+  membership::ViewPtr view() const override { return gossiper_ ? gossiper_->view() : nullptr; }
+  membership::LayoutProposer* layouts() override {
+    return gossiper_ ? gossiper_->layouts() : nullptr;
+  }
   FaultDesk* fault_desk() override { return faults_.get(); }
   void heed(const RingOrder& order, std::function<void(Result<std::string>)> done) override {
     if (!change_) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
-    if (order.nodes.empty()) return change_->heed(order, std::move(done));
-    if (!view()) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
-    const auto lost = find_lost(*view(), order.nodes);
-    lost.ok() ? removal_->heed(*lost, order.word, std::move(done)) : done(lost.error());
+    change_->heed(order, std::move(done));
   }
 
   void view_changed(const membership::ViewPtr& view) override;
@@ -104,7 +102,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void begin_entry();
   void begin_serving();
   void count();
-  membership::ViewPtr view() const { return gossiper_ ? gossiper_->view() : nullptr; }
   // What clients and coordinators go by: nullptr while this node's copies must count for nothing.
   membership::ViewPtr serving_view() const {
     const bool is_old = identity_.rebuilding || (purge_ && purge_->has_old_disk());
@@ -148,11 +145,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<repair::Purge> purge_;
   std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
   std::unique_ptr<EarlierPlace> earlier_;  // null: no other process can have this disk
-  std::unique_ptr<Takers> takers_;
-  std::unique_ptr<OwnChange> change_;
-  std::unique_ptr<RingRemoval> removal_;
-  std::unique_ptr<RingHistory> history_;
-  std::unique_ptr<kv::KeyspaceEditor> editor_;
+  std::unique_ptr<RingChanges> change_;
   std::unique_ptr<UserService> users_;  // null, as is the next: there is no secret
   std::unique_ptr<UserAdmin> user_admin_;
   std::unique_ptr<SlotSumService> slot_sums_;
@@ -318,16 +311,13 @@ Status WiredNode::build_floors() {
   replication_->observe(repair_.get());
   gossiper_->observe(repair_.get());
   gossiper_->observe(this);
-  takers_ = std::make_unique<Takers>(loop_, *rpc_, *gossiper_, *repair_, *store_);
-  removal_ = std::make_unique<RingRemoval>(RingRemovalWorld{loop_, *gossiper_, *takers_, log_});
-  history_ = std::make_unique<RingHistory>(*store_, loop_, *rpc_, *gossiper_);
   // Its process ends as if it had been told to, once the others know.
   const auto leave_for_good = [this] {
     if (!stopping_ && events_.left) events_.left();
   };
-  change_ = std::make_unique<OwnChange>(OwnChangeWorld{
-      loop_, *rpc_, *gossiper_, *takers_, replication_->hints(), log_,
-      [this] { return replication_->coordinator().writes_here() > 0; }, leave_for_good});
+  change_ = std::make_unique<RingChanges>(ChangeWorld{config_.membership, loop_, *rpc_, *store_,
+                                                      *gossiper_, *replication_, *repair_, log_,
+                                                      leave_for_good});
   return build_purge();
 }
 
@@ -376,22 +366,8 @@ Status WiredNode::build_face() {
   slot_sums_ = std::make_unique<SlotSumService>(
       SlotSumService::World{loop_, *rpc_, *store_, *repair_, [this] { return serving_view(); }});
   admin_ = std::make_unique<ClusterAdminService>(ClusterAdminWorld{
-      loop_,
-      *rpc_,
-      *store_,
-      *gossiper_,
-      *replication_,
-      *repair_,
-      [this] { return info(); },
-      faults_.get(),
-      {[this](const RingOrder& order, auto done) { change_->heed(order, std::move(done)); },
-       [this](const std::vector<NodeId>& lost, RingWord word, auto done) {
-         removal_->heed(lost, word, std::move(done));
-       },
-       [this] { return takers_->taken(0); }, [this] { return history_->events(); }},
-      purge_.get(),
-      user_admin_.get(),
-      slot_sums_.get()});
+      loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, [this] { return info(); },
+      faults_.get(), change_->for_admin(), purge_.get(), user_admin_.get(), slot_sums_.get()});
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), *admin_, security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});
@@ -402,7 +378,7 @@ KvWorld WiredNode::kv_world() const {
   return {config_.serve,
           loop_,
           replication_->coordinator(),
-          [this] { return serving_view(); },
+          [this] { return change_->joins() ? nullptr : serving_view(); },
           [this] { return not_ready().value_or("this node has failed"); },
           security_.authenticator(),
           editor_.get()};
@@ -433,6 +409,7 @@ std::optional<std::string> WiredNode::not_ready() const {
   if (purge_->has_old_disk()) return purge_->old_disk_state();
   if (identity_.rebuilding) return entry_ ? entry_->state() : "this node is starting";
   if (gossiper_->may_run_twice()) return earlier_ ? earlier_->state() : "this node is starting";
+  if (change_->joins()) return change_->join_state();
   if (users_ && !users_->is_ready()) return "it asks the other members for their users";
   return std::nullopt;
 }
@@ -449,10 +426,7 @@ client::NodeInfo WiredNode::info() const {
 }
 
 void WiredNode::view_changed(const membership::ViewPtr&) {
-  takers_->view_changed();
-  history_->view_changed();
   change_->view_changed();
-  removal_->view_changed();
   purge_->view_changed();
   if (users_) users_->catch_up();
   announce();
@@ -460,7 +434,8 @@ void WiredNode::view_changed(const membership::ViewPtr&) {
 
 void WiredNode::announce() {
   const auto view = serving_view();
-  if (announced_ || stopping_ || !view || (users_ && !users_->is_ready())) return;
+  if (announced_ || stopping_ || !view || change_->joins() || (users_ && !users_->is_ready()))
+    return;
   announced_ = true;
   listeners_->open_usual(*view);
   log_.info(

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "base/random.h"
+#include "membership/layout/proposer.h"
 #include "runtime/kj/kj_port.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
@@ -47,6 +48,9 @@ class Node {
   // What an operator wants of this node, or if the order names some, of members that are lost.
   // `done`: the state then, one line for people. May be called at once.
   virtual void heed(const RingOrder& order, std::function<void(Result<std::string>)> done) = 0;
+  // Null while this node is starting.
+  virtual membership::ViewPtr view() const = 0;
+  virtual membership::LayoutProposer* layouts() = 0;
   // NodeConfig::keys has new contents. A node that began without a secret cannot get one.
   virtual void keys_changed() = 0;
   // For whoever runs the node, beside those who ask over RPC; null without allow_faults.

@@ -47,7 +47,8 @@ bool OwnChange::shifts() const {
 
 void OwnChange::heed(const RingOrder& order, Heeded done) {
   const auto view = world_.gossiper.view();
-  if (!leaves() && !view) return done(Error{ErrorCode::NotReady, "the node is starting", 500});
+  if (!view && (!leaves() || order.word == RingWord::Stay || order.word == RingWord::Undo))
+    return done(Error{ErrorCode::NotReady, "the node is starting", 500});
   if (order.word == RingWord::Leave && !leaves()) return begin(order, std::move(done));
   if (order.word == RingWord::Shift) {
     const auto* self = view ? view->find(view->self) : nullptr;
@@ -127,7 +128,8 @@ void OwnChange::view_changed() {
 }
 
 void OwnChange::look() {
-  if (!leaves() && !shifts()) {
+  const auto view = world_.gossiper.view();
+  if ((!leaves() && !shifts()) || (view && view->layout)) {
     closed_ = false;  // it stays after all, or has what was asked for
     return timer_.cancel();
   }

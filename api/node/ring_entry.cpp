@@ -47,6 +47,8 @@ std::function<void()> RingEntry::after_copying(Duration took_before) {
 void RingEntry::advance(bool has_all) {
   if (stopping_) return;  // the next life rebuilds anew
   const auto view = world_.gossiper.view();
+  // Under a layout it serves first, and then the change goes on.
+  if (view && view->layout && has_all) return end();
   const Arrival arrival{world_.gossiper.ring_status(), view && view->others_serve(), has_all};
   switch (arrival.next()) {
     case Arrival::Step::Wait: return look_again(has_all);

@@ -15,7 +15,7 @@ constexpr Duration kAgreeMost = 1s;
 constexpr Duration kAgreePoll = 20ms;
 
 const ring::Change* removal_in(const membership::ViewPtr& view) {
-  const bool removes = view && view->change && view->change->is_removal();
+  const bool removes = view && !view->layout && view->change && view->change->is_removal();
   return removes ? view->change.get() : nullptr;
 }
 

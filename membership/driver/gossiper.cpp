@@ -58,11 +58,13 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
       start_(std::move(start)),
       random_(std::move(random)),
       lacks_data_(!start_.self.serves),
+      voter_state_(saved ? saved->voter : VoterState{}),
+      saved_votes_(voter_state_.votes),
       self_(start_.self),
       lineage_(first_lineage(saved)),
       own_life_(lineage_, exclusive_place(start_), options.copy_patience()),
       swim_(swim_options(options), start_.self.node, lineage_, random_.fork("swim")),
-      exchange_(self_, records_, swim_, [&keeper] { return keeper.commits(); }),
+      exchange_(self_, records_, swim_, [this] { return commits(); }),
       desk_(options.join_lease(), options.join_retry()),
       waiting_joiners_(options.join_retry()),
       timer_(loop),
@@ -70,7 +72,8 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
       life_timer_(loop),
       marks_timer_(loop),
       seed_timer_(loop) {
-  self_.version = NodeRecord::kFirstVersion;
+  self_.version = std::uint64_t{start_.features} << NodeRecord::kFeaturesAt | 1U;
+  if (knows_layouts() && (!saved || lacks_data_)) voter_state_.disk = lineage_.nonce;
   self_.ring = {self_.node, 0, ring::RingStatus::Joining, self_.rack, {}};
   cluster_.name_hash = hash64(start_.cluster_name);
   if (saved) take_up(std::move(*saved));
@@ -125,7 +128,7 @@ void GossiperDriver::start(std::function<void(const Refusal&)> refused) {
   serve_all();
   rpc_.on_peer_broken(
       lifetime_.guard([this](const NodeId& node, const Endpoint&) { suspect_evidence(node); }));
-  rpc_.exchange_commits([this] { return keeper_.commits(); },
+  rpc_.exchange_commits([this] { return commits(); },
                         [this](const runtime::PeerLife& peer, std::uint64_t commits) {
                           Claim life = life_of(peer);
                           life.commits = commits;
@@ -162,24 +165,12 @@ void GossiperDriver::refuse(const Refusal& refusal) {
 
 void GossiperDriver::call(const Endpoint& to, runtime::Verb verb, Bytes body, Duration timeout,
                           Answer done) {
-  const std::uint64_t id = ++next_call_;
-  runtime::CallOptions options;
-  options.timeout = timeout;
-  calls_[id] = rpc_.call(
-      to, verb, std::move(body), options,
-      lifetime_.guard([this, id, done = std::move(done)](Result<Bytes> answer) {
-        const auto at = calls_.find(id);
-        if (at != calls_.end()) {
-          // It is still on the stack: it dies in a later turn.
-          loop_.post([over = std::shared_ptr<runtime::PendingCall>(std::move(at->second))] {});
-          calls_.erase(at);
-        }
-        done(std::move(answer));
-      }));
+  calls_.call(to, verb, std::move(body), {.timeout = timeout}, lifetime_.guard(std::move(done)));
 }
 
 // Two steps of one change can have the same ring, with another one between them.
 std::uint64_t GossiperDriver::ring_step() const {
+  if (has_layout()) return stage_id(*records_.layout());
   const auto& change = records_.change();
   return records_.ring()->digest() ^ (change == nullptr ? 0 : change->id());
 }
@@ -195,12 +186,14 @@ void GossiperDriver::save_now() {
   saving_ = std::exchange(to_save_, {});
   const SavedState now = state();
   saved_marks_ = now.marks;
-  keeper_.save(encode_state(now), lifetime_.guard([this, ring = ring_step()] {
-    saved_ring_ = ring;
-    const auto saved = std::exchange(saving_, {});
-    if (!to_save_.empty()) save_now();
-    for (const auto& done : saved) done();
-  }));
+  keeper_.save(encode_state(now),
+               lifetime_.guard([this, ring = ring_step(), votes = now.voter.votes] {
+                 saved_votes_ = votes;
+                 saved_ring_ = ring;
+                 const auto saved = std::exchange(saving_, {});
+                 if (!to_save_.empty()) save_now();
+                 for (const auto& done : saved) done();
+               }));
 }
 
 // Every change is saved in the turn that makes it, so the last save asked for holds all of them.
@@ -274,14 +267,14 @@ void GossiperDriver::received(const Endpoint& from, ByteView bytes) {
   const bool accepted = out.held_with_by || (out.round_trip && out.other_lives.empty());
   const Instant asked = now - out.round_trip.value_or(Duration(0));
   carry_out(std::move(out));
-  if (commits_known > keeper_.commits()) return go_back(commits_known);
+  if (commits_known > commits()) return go_back(commits_known);
   if (accepted) held_with_by(datagram->sender, asked);
 }
 
 bool GossiperDriver::send(const SwimOutbox::Send& send) {
   Datagram datagram = send.datagram;
   datagram.wall = loop_.wall();
-  datagram.commits = keeper_.commits();
+  datagram.commits = commits();
   return socket_->send(send.to, encode_datagram(cluster_, datagram));
 }
 
@@ -326,6 +319,7 @@ void GossiperDriver::publish(const std::vector<NodeId>& returned) {
   view->change = records_.change();
   view->ring_saved = saved_ring_ == ring_step();
   view->view_digest = records_.view_digest();
+  show_layout(*view);
   members_by_state_ = {};
   for (const auto& [node, record] : records_.nodes()) {
     if (record.ring.has_left() && node != self_.node) {
@@ -351,8 +345,8 @@ void GossiperDriver::publish(const std::vector<NodeId>& returned) {
   for (const NodeId& node : returned) {
     if (const NodeRecord* record = records_.find(node)) rpc_.peer_recovered(record->peer());
   }
-  if (view->change && !view->ring_saved) {
-    save([this] {
+  if ((view->change || view->layout) && !view->ring_saved) {
+    save_if(!has_layout() || saving_.empty(), [this] {
       if (view_ && !view_->ring_saved) publish({});
     });
   }

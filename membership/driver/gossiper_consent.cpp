@@ -10,6 +10,7 @@ namespace parley::membership {
 
 namespace {
 constexpr Duration kConsentTimeout = 1s;
+constexpr Duration kUpgradeInterval = 500ms;
 }  // namespace
 
 struct GossiperDriver::Asking {
@@ -50,6 +51,28 @@ void GossiperDriver::ask_consents(const std::vector<NodeId>& lost,
          });
   }
   if (members.empty()) end_asking(*asking);
+}
+
+// The last change by consent. Whoever has a layout consents to nothing more.
+void GossiperDriver::make_first_layout() {
+  if (!knows_layouts() || has_layout() || leaving_) return;
+  upgrade_timer_.after(kUpgradeInterval, [this] { make_first_layout(); });
+  const auto is_quiet = [this] {
+    return view() != nullptr && !has_layout() && self_.serves && view_->change == nullptr &&
+           view_->lacking(Feature::Layout).empty() && views_agree();
+  };
+  if (!is_quiet() || view_->members.front().record.node != self_.node || desk_.leased(loop_.now()))
+    return;
+  const auto members = members_to_ask({});
+  if (!members.ok()) return;
+  const auto begin = [this, is_quiet](const Status& consent) {
+    if (!consent.ok() || !is_quiet()) return consent;
+    learn(std::make_shared<const Layout>(
+        first_layout(records_.all_nodes(), view_->keyspaces.front())));
+    proposer_.spread([](bool) {});
+    return consent;
+  };
+  ask_consents({}, *members, begin, [](const Status&) {});
 }
 
 void GossiperDriver::end_asking(const Asking& asking) {

@@ -13,6 +13,8 @@
 #include "membership/identity/former_cluster.h"
 #include "membership/identity/inquiry.h"
 #include "membership/identity/own_life.h"
+#include "membership/layout/admissions.h"
+#include "membership/layout/paxos_proposer.h"
 #include "membership/peer_clocks.h"
 #include "membership/records/keyspace_plan.h"
 #include "membership/records/record_codec.h"
@@ -48,6 +50,7 @@ class GossiperDriver final : public Gossiper {
   ViewPtr view() const override { return former_ ? nullptr : view_; }
   std::string waiting_for() const override;
   bool accepts_writes() const override { return !desk_.stops_writes(loop_.now()); }
+  LayoutProposer* layouts() override { return &proposer_; }
   void observe(MembershipObserver* observer) override { observers_.push_back(observer); }
   std::vector<GossipRow> gossip() const override;
   std::vector<WaitingJoiner> waiting_joiners() const override;
@@ -120,6 +123,20 @@ class GossiperDriver final : public Gossiper {
   Lineage first_lineage(const std::optional<SavedState>& last);
   void save_marks_later();
 
+  // gossiper_layout.cpp
+  LayoutWorld layout_world();
+  bool knows_layouts() const { return has_feature(start_.features, Feature::Layout); }
+  bool has_layout() const { return records_.layout() != nullptr; }
+  // Of this disk: those of the store, and the votes.
+  std::uint64_t commits() const { return keeper_.commits() + saved_votes_; }
+  void learn(const LayoutPtr& layout);
+  void follow_layout(SwimOutbox& out);
+  void show_layout(View& view) const;
+  bool is_dismissed_by(const Layout& layout);
+  void apply_to(const Endpoint& member);
+  void propose_levels(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
+                      std::function<void(Result<KeyspaceRecord>)> done);
+
   // gossiper_seeds.cpp
   void begin_alone();
   void meet(const Result<MemberSync>& members);
@@ -187,6 +204,7 @@ class GossiperDriver final : public Gossiper {
   void ask_consents(const std::vector<NodeId>& lost, const std::vector<Endpoint>& members,
                     std::function<Status(const Status&)> begin, Told done);
   void end_asking(const Asking& asking);
+  void make_first_layout();
 
   // gossiper_leave.cpp
   void leave_ring(Told done) override;
@@ -209,6 +227,7 @@ class GossiperDriver final : public Gossiper {
   void write_ring_of(const NodeId& node, ring::RingStatus status);
   void object_to_removal(const MemberSync& message);
   bool is_dismissed(const MemberSync& message);
+  void dismiss(ring::RingStatus status, bool has_joined);
 
   // gossiper_sync.cpp
   void sync_with(const NodeId& node, const Endpoint& at);
@@ -266,6 +285,9 @@ class GossiperDriver final : public Gossiper {
   std::map<NodeId, LifeMark> saved_marks_;  // what the last save knew
   std::uint64_t saved_ring_ = 0;            // ring_step() of what is on disk
   std::vector<NodeId> returned_early_;      // what the first view's observers are told too
+  VoterState voter_state_;
+  std::uint64_t saved_votes_;
+  LayoutPtr followed_;  // see follow_layout()
   NodeRecord self_;
   Lineage lineage_;
   OwnLife own_life_;
@@ -294,8 +316,12 @@ class GossiperDriver final : public Gossiper {
 
   // Who waits for the save under way, whose state is not durable yet, and for the one after it.
   std::vector<std::function<void()>> saving_, to_save_;
-  std::uint64_t next_call_ = 0;
-  std::map<std::uint64_t, runtime::CallHandle> calls_;
+  runtime::OpenCalls calls_{loop_, rpc_};
+  const LayoutWorld layout_world_ = layout_world();
+  Voter voter_{layout_world_, voter_state_};
+  PaxosProposer proposer_{layout_world_, voter_, Random(lineage_.nonce)};
+  Admissions admissions_{layout_world_, proposer_};
+  runtime::Timer upgrade_timer_{loop_};
   std::unique_ptr<runtime::DatagramSocket> socket_;
   runtime::Timer timer_, goodbye_timer_, life_timer_, marks_timer_, seed_timer_;
   Instant armed_for_{};  // what timer_ waits for, while it does

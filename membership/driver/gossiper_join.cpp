@@ -59,6 +59,7 @@ void GossiperDriver::begin_joining() {
 
 void GossiperDriver::carry_out(JoinOutbox out) {
   for (const Endpoint& seed : out.asks) ask_seed(seed);
+  if (out.applies_to) apply_to(*out.applies_to);
   if (!out.grants.empty()) ask_grants(out.grants);
   for (const auto& granter : out.releases) tell_done(granter, true);
   for (const auto& granter : out.dones) tell_done(granter, false);
@@ -108,7 +109,7 @@ std::string GossiperDriver::waiting_for() const {
 void GossiperDriver::ask_seed(const Endpoint& seed) {
   const JoinAsk ask{
       self_.node,      start_.cluster_name, join_->would_found(), to_text(self_.peer()),
-      start_.replaces, kFeatures,           join_->waiting_for()};
+      start_.replaces, start_.features,     join_->waiting_for()};
   call(seed, runtime::Verb::JoinAsk, encode_join_ask(ask), kJoinCallTimeout,
        [this, seed](const Result<Bytes>& answer) {
          JoinOutbox out;
@@ -192,6 +193,12 @@ void GossiperDriver::found_cluster() {
   records_.merge(self_);
   records_.merge(
       default_keyspace(cluster_.id, start_.conflict_rule.value_or(ConflictRule::Siblings)));
+  if (knows_layouts()) {
+    Layout first = first_layout({self_}, records_.all_keyspaces().front().record);
+    first.members.front().disk = voter_state_.disk;
+    first.redis_compat = start_.redis_compat;
+    records_.merge(std::make_shared<const Layout>(std::move(first)));
+  }
   SavedState founded = state();
   founded.joined = true;
   // Nobody hears of the cluster before it would survive a crash.
@@ -207,6 +214,7 @@ void GossiperDriver::take_slots() {
   const JoinAskReply& shown = join_->shown();
   cluster_.id = shown.cluster;
   if (!shown.cluster_key.empty()) cluster_key_ = shown.cluster_key;
+  records_.merge(shown.layout.layout);
   std::vector<ring::RingRecord> rings;
   const NodeRecord* own = nullptr;
   for (const NodeRecord& record : shown.nodes) {
@@ -218,14 +226,17 @@ void GossiperDriver::take_slots() {
     }
   }
   for (const HeldKeyspace& keyspace : shown.keyspaces) records_.merge(keyspace);
-  if (own != nullptr && own->ring.is_out()) return join_anew();
-  const bool known = own != nullptr && own->ring.has_place();
+  if (own != nullptr && (has_layout() ? own->ring.has_left() : own->ring.is_out()))
+    return join_anew();
+  const bool known = own != nullptr && (has_layout() || own->ring.has_place());
   if (own != nullptr) {
-    resumes_ = known;
+    const LayoutMember* named = has_layout() ? records_.layout()->find(self_.node) : nullptr;
+    const bool was_admitted_now = named != nullptr && named->disk == lineage_.nonce;
+    resumes_ = known && !was_admitted_now;
     self_.ring = own->ring;
     keep_rack();
     // The lost disk may have told somebody that this step was over.
-    ends_for_good_ = self_.ring.status == ring::RingStatus::Shifted;
+    ends_for_good_ = !has_layout() && self_.ring.status == ring::RingStatus::Shifted;
     was_at_ = own->peer();
     if (own->generation > self_.generation) return disown(*own);
   }
@@ -284,6 +295,10 @@ void GossiperDriver::become_member() {
                                                  {"is", to_text(keyspace.conflict_rule)},
                                                  {"asked", to_text(*start_.conflict_rule)}});
   }
+  if (start_.redis_compat && !(has_layout() && records_.layout()->redis_compat)) {
+    log_.warn("membership.redis_compat_stays", {{"is", "off"}});
+  }
+  follow_layout(out);
   publish({});
   announce();
   carry_out(std::move(out));
@@ -291,6 +306,7 @@ void GossiperDriver::become_member() {
   if (self_.ring.is_removed()) change_own_ring(ring::RingStatus::Normal);
   look_for_members();
   save_marks_later();
+  make_first_layout();
 }
 
 }  // namespace parley::membership

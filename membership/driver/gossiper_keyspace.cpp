@@ -18,6 +18,7 @@ struct GossiperDriver::KeyspaceSetting {
 void GossiperDriver::change_keyspace(const KeyspaceId& id, const KeyspaceChange& change,
                                      Duration timeout,
                                      std::function<void(Result<KeyspaceRecord>)> done) {
+  if (has_layout()) return propose_levels(id, change, timeout, std::move(done));
   const Instant deadline = loop_.now() + timeout;
   const auto setting = std::make_shared<KeyspaceSetting>(
       KeyspaceSetting{id, KeyspacePlan(change), deadline, std::move(done)});

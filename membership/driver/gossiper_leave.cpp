@@ -83,7 +83,7 @@ void GossiperDriver::shift_on_ring(const ring::ShiftWish& wish, Told done) {
 }
 
 void GossiperDriver::take_step(const ring::RingRecord& next) {
-  if (self_.ring == next || !member_ || leaving_) return;
+  if (self_.ring == next || has_layout() || !member_ || leaving_) return;
   self_.ring = next;
   tell_own_ring();
 }

@@ -40,13 +40,13 @@ Lineage GossiperDriver::first_lineage(const std::optional<SavedState>& last) {
   // may only be restarting: this disk waits for it, unless it had less.
   lives.rebuilding = lacks_data_ && !(last && other_place(*last));
   const bool settles_now = !saved || start_.settled > saved->settled;
-  lives.settled_commits = settles_now ? keeper_.commits() : saved->settled_commits;
+  lives.settled_commits = settles_now ? commits() : saved->settled_commits;
   // An empty disk that takes a lost one's place lacks nothing of that one's lives once it serves.
   if (!saved && lacks_data_) lives.settled_commits = std::numeric_limits<std::uint64_t>::max();
   if (!saved) return lives;
   lives.told = saved->told;
   // The others may know of every commit that the last life made.
-  lives.add(saved->last.first, {saved->last.second, keeper_.commits()});
+  lives.add(saved->last.first, {saved->last.second, commits()});
   return lives;
 }
 
@@ -64,7 +64,7 @@ void GossiperDriver::take_up(SavedState saved) {
   for (NodeRecord& record : saved.nodes) {
     if (record.node == self_.node) {
       if (was_member_ && earlier_place() && !start_.ended_well) self_.serves = false;
-      take_up_ring(record.ring);
+      if (saved.layout == nullptr) take_up_ring(record.ring);
       continue;
     }
     // Perhaps a copy wrote it, whose life had the member's number: what that one says is newer.
@@ -73,6 +73,9 @@ void GossiperDriver::take_up(SavedState saved) {
   }
   for (const HeldKeyspace& keyspace : saved.keyspaces) records_.merge(keyspace);
   if (was_member_) records_.merge(self_);
+  records_.merge(saved.layout);
+  SwimOutbox unused;
+  follow_layout(unused);
 }
 
 // Where racks count, another one would move data that nobody has copied.
@@ -94,6 +97,7 @@ void GossiperDriver::take_up_ring(const ring::RingRecord& last) {
 
 // This disk was put back to an earlier day, and the others know better where its node stands.
 void GossiperDriver::recall_ring(const MemberSync& message) {
+  if (has_layout() || message.layout.exists()) return;
   for (const NodeRecord& record : message.node_records) {
     const bool is_own = record.node == self_.node && !record.ring.is_out();
     if (!is_own || !lacks_data_ || record.ring.version <= self_.ring.version) continue;
@@ -274,9 +278,11 @@ SavedState GossiperDriver::state() const {
     if (ends_for_good_) record.ring.status = status_at_end(record.ring);
   }
   state.keyspaces = records_.all_keyspaces();
+  state.layout = records_.layout();
+  state.voter = voter_state_;
   state.marks = marks();
   Lineage lives = lineage_;
-  lives.add(lives.generation, {lives.nonce, keeper_.commits()});
+  lives.add(lives.generation, {lives.nonce, commits()});
   state.lives = {
       lives.settled, lives.settled_commits, {lives.generation, lives.nonce}, std::move(lives.told)};
   if (gives_way_) prepare_next_life(state);

@@ -58,7 +58,7 @@ void GossiperDriver::go_on_removing(const NodeId& node, RingStatus status) {
 // Whoever does the same at the same time writes the same.
 void GossiperDriver::write_ring_of(const NodeId& node, RingStatus status) {
   NodeRecord record = *records_.find(node);
-  if (record.ring.status == status || !member_ || leaving_) return;
+  if (record.ring.status == status || has_layout() || !member_ || leaving_) return;
   // Of one that was Shifted the others need both stands (ring/change.h).
   record.ring.way.resize(status == RingStatus::Dropped && !record.ring.way.empty() ? 1 : 0);
   record.ring.status = status;
@@ -74,6 +74,7 @@ void GossiperDriver::write_ring_of(const NodeId& node, RingStatus status) {
 // The others took this node for lost, and it was only cut off: its own word is the newer one. Once
 // its slots are others' it is too late (is_dismissed).
 void GossiperDriver::object_to_removal(const MemberSync& message) {
+  if (has_layout() || message.layout.exists()) return;
   for (const NodeRecord& record : message.node_records) {
     const bool is_own = record.node == self_.node && record.generation == self_.generation;
     const bool is_news = record.ring.status == RingStatus::Removing &&
@@ -91,6 +92,12 @@ void GossiperDriver::object_to_removal(const MemberSync& message) {
 // The others remember that this node is no member any more: its directory is older than that, or
 // nobody had told it.
 bool GossiperDriver::is_dismissed(const MemberSync& message) {
+  if (message.layout.exists()) {
+    const LayoutPtr& layout =
+        message.layout.layout != nullptr ? message.layout.layout : records_.layout();
+    return layout != nullptr && message.layout.version >= records_.layout_news().version &&
+           is_dismissed_by(*layout);
+  }
   const auto told = std::find_if(message.node_records.begin(), message.node_records.end(),
                                  [this](const NodeRecord& record) {
                                    return record.node == self_.node && record.ring.is_out();
@@ -101,20 +108,21 @@ bool GossiperDriver::is_dismissed(const MemberSync& message) {
     join_anew();
     return true;
   }
-  if (self_.ring.comes()) {
-    refuse(
+  dismiss(told->ring.status, !self_.ring.comes());
+  return true;
+}
+
+void GossiperDriver::dismiss(RingStatus status, bool has_joined) {
+  if (!has_joined) {
+    return refuse(
         {{ErrorCode::Refused,
           "this node was removed from its cluster before it had joined: to join, start it again"}});
-    return true;
   }
-  const bool has_left = told->ring.status == RingStatus::Left;
-  refuse(
-      {{ErrorCode::Refused,
-        std::string(has_left ? "this node has left its cluster, and the other nodes have its data"
-                             : "this node was removed from its cluster while it was away, and what "
-                               "it alone had is in its --data-dir only") +
-            ": to join again, start with an empty --data-dir"}});
-  return true;
+  const std::string what = status == RingStatus::Left
+                               ? "this node has left its cluster, and the other nodes have its data"
+                               : "this node was removed from its cluster while it was away, and "
+                                 "what it alone had is in its --data-dir only";
+  refuse({{ErrorCode::Refused, what + ": to join again, start with an empty --data-dir"}});
 }
 
 }  // namespace parley::membership

@@ -69,6 +69,9 @@ void GossiperDriver::begin_alone() {
 // A seed that is in this very cluster: this disk is from before the others joined.
 void GossiperDriver::meet(const Result<MemberSync>& members) {
   if (!members.ok()) return;
+  records_.merge(members->layout.layout);
+  SwimOutbox unused;
+  follow_layout(unused);
   for (const NodeRecord& record : members->node_records) {
     if (record.node != self_.node) records_.merge(record);
   }

@@ -3,6 +3,7 @@
 
 #include "membership/driver/gossiper_internal.h"
 #include "membership/membership_codec.h"
+#include "membership/placement.h"
 #include "membership/topology/consent.h"
 
 namespace parley::membership {
@@ -10,6 +11,16 @@ namespace parley::membership {
 namespace {
 
 constexpr Duration kQuietPoll = 10ms;
+
+Error uses_layout() {
+  return {ErrorCode::NotReady, "the cluster has a layout now: try again", 100};
+}
+
+Error lacks_layout(const std::string& at) {
+  return {ErrorCode::Refused,
+          "the cluster agrees on its ring and keyspaces in a way that the earlier version at " +
+              at + " does not know: start a newer version"};
+}
 
 }  // namespace
 
@@ -53,6 +64,9 @@ void GossiperDriver::serve_join_ask(const runtime::RpcRequest& request,
     return respond(Error{ErrorCode::NotReady, "this node is about to be in a cluster", 100});
   }
   if (const auto refusal = lacks_expiry(*ask)) return respond(*refusal);
+  if (member_ && has_layout() && !has_feature(ask->features, Feature::Layout)) {
+    return respond(lacks_layout(ask->at.empty() ? request.remote.address : ask->at));
+  }
   if (member_) waiting_joiners_.heard(loop_.now(), *ask);
   const NodeRecord* known = records_.find(ask->node);
   const bool has_place = known != nullptr && known->ring.has_place();
@@ -78,6 +92,7 @@ void GossiperDriver::serve_join_ask(const runtime::RpcRequest& request,
     reply.nodes = records_.all_nodes();
     reply.keyspaces = records_.all_keyspaces();
     reply.holds_data = holds;
+    reply.layout = records_.layout_news();
   }
   respond(encode_join_ask_reply(reply));
 }
@@ -98,7 +113,10 @@ Result<JoinAskReply> GossiperDriver::place_for(const JoinAsk& ask, const std::st
     return !view_ || (member != nullptr && (member->is_up() || moves(*member)));
   };
   const auto found =
-      find_place(records_.nodes(), at.address == from ? at : Endpoint{}, ask.replaces, is_up);
+      find_place(records_.nodes(), at.address == from ? at : Endpoint{}, ask.replaces, is_up,
+                 [this](const NodeId& one, const NodeId& other) {
+                   return !view_ || share_keys(*view_, one, other);
+                 });
   if (!found.ok()) return found.error();
   reply.place = found->verdict;
   if (reply.place == PlaceVerdict::None) return reply;
@@ -128,6 +146,7 @@ void GossiperDriver::serve_join_grant(const runtime::RpcRequest& request,
   if (grant->cluster != cluster_.id) {
     return respond(Error{ErrorCode::WrongCluster, "another cluster of the same name"});
   }
+  if (has_layout()) return respond(uses_layout());
   const NodeRecord* known = records_.find(grant->node);
   if (known != nullptr && known->ring.has_place() && !grant->leaves) {
     return respond(encode_join_grant_reply({GrantVerdict::Already, {}}));
@@ -210,6 +229,7 @@ void GossiperDriver::serve_join_done(const runtime::RpcRequest& request,
     return respond(Error{ErrorCode::WrongCluster, "another cluster of the same name"});
   }
   if (!done->record.empty()) {
+    if (has_layout()) return respond(uses_layout());
     const NodeRecord& record = done->record.front();
     // Anybody may call this: it adds a node, and changes none. What a known one has to say about
     // itself comes from itself, as a member.
@@ -249,6 +269,10 @@ void GossiperDriver::serve_sync(const runtime::RpcRequest& request,
   const auto message = decode_member_sync(request.body);
   if (!message.ok()) return respond(message.error());
   if (!member_) return respond(Error{ErrorCode::NotReady, "no member of a cluster yet", 100});
+  for (const NodeRecord& record : message->node_records) {
+    const bool is_older = record.node == message->sender && !record.has(Feature::Layout);
+    if (is_older && has_layout()) return respond(lacks_layout(to_text(record.peer())));
+  }
   SwimOutbox out;
   // The port of a connection's far end is one of chance: the sender's own is in its record.
   const NodeRecord* sender = records_.find(message->sender);
@@ -290,6 +314,10 @@ void GossiperDriver::serve_keyspace(const runtime::RpcRequest& request,
   const auto keyspace = decode_keyspace_set(request.body);
   if (!keyspace.ok()) return respond(keyspace.error());
   if (!member_) return respond(Error{ErrorCode::NotReady, "no member of a cluster yet", 100});
+  if (has_layout()) return respond(uses_layout());
+  // The lease may be for the first layout, which would not have this change.
+  if (view_ && view_->lacking(Feature::Layout).empty() && desk_.leased(loop_.now()))
+    return respond(uses_layout());
   SwimOutbox out;
   out.changed = records_.merge(*keyspace);
   save_if(out.changed, [this, respond, keyspace = *keyspace] {

@@ -44,7 +44,8 @@ void GossiperDriver::begin_sync(const NodeId& slot, const Endpoint& at) {
          take(*message, at, out);
          const bool accepted = out.other_lives.empty() && message->sender != self_.node;
          carry_out(std::move(out));
-         const bool wanted = !message->nodes_wanted.empty() || !message->keyspaces_wanted.empty();
+         const bool wanted = !message->nodes_wanted.empty() || !message->keyspaces_wanted.empty() ||
+                             message->layout.version < records_.layout_news().version;
          if (wanted && !leaving_ && !own_life_.doubted()) {
            call(at, runtime::Verb::MemberSync, encode_member_sync(exchange_.answer_to(*message)),
                 kSyncTimeout, [](const Result<Bytes>&) {});
@@ -88,7 +89,7 @@ void GossiperDriver::begin_serving() {
   own_life_.set_lineage(lineage_);
   swim_.set_lineage(lineage_);
   self_.serves = true;
-  const bool enters = self_.ring.comes();
+  const bool enters = self_.ring.comes() && !has_layout();
   if (enters) {
     self_.ring.status = ring::RingStatus::Normal;
     ++self_.ring.version;
@@ -102,7 +103,7 @@ void GossiperDriver::begin_serving() {
 }
 
 void GossiperDriver::change_own_ring(ring::RingStatus status) {
-  if (self_.ring.status == status || !member_ || leaving_) return;
+  if (self_.ring.status == status || has_layout() || !member_ || leaving_) return;
   self_.ring.status = status;
   tell_own_ring();
 }
@@ -122,7 +123,10 @@ void GossiperDriver::take(const MemberSync& message, const Endpoint& from, SwimO
   if (is_dismissed(message)) return;
   object_to_removal(message);
   recall_ring(message);
-  if (heed(exchange_.take(loop_.now(), message, from, out))) save([] {});
+  const RecordNews news = exchange_.take(loop_.now(), message, from, out);
+  follow_layout(out);
+  if (news.is_of_member) voter_.hear(message.sender, message.layout.brief());
+  if (heed(news)) save([] {});
 }
 
 bool GossiperDriver::heed(const RecordNews& news) {

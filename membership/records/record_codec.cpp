@@ -5,6 +5,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "base/items.h"
+#include "membership/layout/layout_codec.h"
 
 namespace parley::membership {
 
@@ -21,7 +22,8 @@ constexpr std::uint8_t kShifts = 0x20;          // the same: stands follow behin
 constexpr std::size_t kStandsMost = 2;
 constexpr std::uint32_t kStateMagic = 0x4d594c50;  // "PLYM"
 constexpr std::uint16_t kStateForm = 2;
-constexpr std::uint16_t kStateFormFirst = 1;  // had no nonces; still read
+constexpr std::uint16_t kStateFormLayout = 3;  // the layout and the votes follow
+constexpr std::uint16_t kStateFormFirst = 1;   // had no nonces; still read
 constexpr std::size_t kTextMost = 255;
 constexpr std::size_t kNodesMost = 65536;
 constexpr std::size_t kKeyspacesMost = 1024;
@@ -265,7 +267,8 @@ std::optional<HeldKeyspace> decode_keyspace(ByteView bytes) {
 Bytes encode_state(const SavedState& state) {
   ByteWriter out;
   out.number(kStateMagic);
-  out.number(kStateForm);
+  const bool has_layout = state.layout != nullptr || state.voter != VoterState{};
+  out.number(has_layout ? kStateFormLayout : kStateForm);
   out.raw(state.cluster.view());
   out.sized(state.cluster_name);
   out.sized(state.cluster_key);
@@ -275,6 +278,10 @@ Bytes encode_state(const SavedState& state) {
   out.number(static_cast<std::uint32_t>(state.keyspaces.size()));
   for (const HeldKeyspace& keyspace : state.keyspaces) out.sized(encode_keyspace(keyspace));
   write_marks(out, state);
+  if (has_layout) {
+    out.sized(encode(LayoutNews{.layout = state.layout}));
+    out.sized(encode(state.voter));
+  }
   out.number(hash64(out.bytes()));
   return out.take();
 }
@@ -284,7 +291,7 @@ Result<SavedState> decode_state(ByteView bytes) {
   ByteReader in(bytes);
   if (in.number<std::uint32_t>() != kStateMagic) return damaged;
   const auto form = in.number<std::uint16_t>();
-  if (form < kStateFormFirst || form > kStateForm) {
+  if (form < kStateFormFirst || form > kStateFormLayout) {
     return Error{ErrorCode::InvalidArgument,
                  "the saved membership state has a format that this version does not know"};
   }
@@ -315,6 +322,13 @@ Result<SavedState> decode_state(ByteView bytes) {
   const auto marks = form == kStateFormFirst ? 0 : in.number<std::uint32_t>();
   if (marks > kNodesMost) return damaged;
   read_marks(in, marks, state);
+  if (form == kStateFormLayout) {
+    const auto news = decode<LayoutNews>(in.sized());
+    const auto voter = decode<VoterState>(in.sized());
+    if (!news || !voter) return damaged;
+    state.layout = news->layout;
+    state.voter = *voter;
+  }
   in.number<std::uint64_t>();
   if (!in.complete() || state.cluster.is_nil()) return damaged;
   return state;

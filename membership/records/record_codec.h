@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "membership/identity/lineage.h"
+#include "membership/layout/paxos.h"
 #include "membership/records/held_keyspace.h"
 #include "membership/view.h"
 
@@ -46,6 +47,8 @@ struct SavedState {
   std::optional<Lives> lives;
   // Where the life that saved this was in doubt. `nodes` then names the place that it doubted.
   std::optional<Endpoint> tried_at = std::nullopt;
+  LayoutPtr layout = nullptr;
+  VoterState voter = {};
   bool operator==(const SavedState&) const = default;
 };
 Bytes encode_state(const SavedState& state);

@@ -54,6 +54,7 @@ MemberSync RecordExchange::question() const {
   MemberSync message;
   message.sender = self_.node;
   message.asks = true;
+  message.layout = records_.layout_news().brief();
   return message;
 }
 
@@ -72,6 +73,7 @@ MemberSync RecordExchange::summary(bool accepted) const {
 MemberSync RecordExchange::answer_to(const MemberSync& message) const {
   MemberSync answer;
   answer.sender = self_.node;
+  answer.layout = records_.layout_news().for_holder_of(message.layout);
   answer_wanted(message, answer);
   if (!message.asks) return answer;
   NodeSummaries theirs;
@@ -156,6 +158,12 @@ RecordNews RecordExchange::take(Instant now, const MemberSync& message, const En
   const bool by_member = is_word_of_member(now, message, from, out);
   if (message.sender != self_.node) take_own(message, by_member, out);
   if (!by_member) return news;
+  // The first layout may be from a node that the others have removed without hearing of it.
+  const NodeRecord* sender = records_.find(message.sender);
+  news.is_of_member = records_.layout() != nullptr || sender == nullptr || !sender->ring.is_out();
+  news.changed = news.is_of_member && records_.merge(message.layout.layout);
+  // Without the layout, the steps in the sender's records would be misunderstood.
+  if (message.layout.exists() && records_.layout() == nullptr) return news;
   std::map<NodeId, Claim> claims;
   std::vector<Claim> known;
   for (const auto& summary : message.nodes) {

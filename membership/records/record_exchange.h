@@ -20,6 +20,7 @@ namespace parley::membership {
 // What a message has changed. If anything, the records must be saved.
 struct RecordNews {
   bool changed = false;
+  bool is_of_member = false;       // its sender is in the life that is held with
   std::vector<NodeId> written;     // whose records are new, or newer than before
   std::vector<NodeRecord> joined;  // of members that nobody here had heard of
 };

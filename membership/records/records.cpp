@@ -2,7 +2,9 @@
 
 #include <tuple>
 
+#include <utility>
 #include "base/hash.h"
+#include "membership/layout/layout_codec.h"
 #include "membership/records/record_codec.h"
 
 namespace parley::membership {
@@ -23,7 +25,32 @@ bool is_outdated(const NodeRecord& told, const ring::RingRecord& held) {
 
 }  // namespace
 
-bool Records::merge(const NodeRecord& told) {
+bool Records::merge(const LayoutPtr& layout) {
+  if (layout == nullptr || layout->version <= layout_.version) return false;
+  digest_sum_ -= layout_.digest;
+  layout_ = {layout->version, hash64(encode(*layout)), layout};
+  digest_sum_ += layout_.digest;
+  const auto held = std::exchange(nodes_, {});
+  for (const auto& [node, record] : held) digest_sum_ -= hash64(encode_record(record));
+  left_ = 0;
+  for (const LayoutMember& member : layout->members) {
+    const auto at = held.find(member.record.node);
+    merge(at == held.end() ? member.record : at->second);
+  }
+  return true;
+}
+
+bool Records::merge(const NodeRecord& record) {
+  if (layout() == nullptr) return merge_placed(record);
+  const LayoutMember* member = layout()->find(record.node);
+  if (member == nullptr) return false;
+  NodeRecord placed = record;
+  placed.ring = member->record.ring;
+  if (placed.ring.spreads) placed.rack = placed.ring.rack;
+  return merge_placed(placed);
+}
+
+bool Records::merge_placed(const NodeRecord& told) {
   const auto at = nodes_.find(told.node);
   const int step = at == nodes_.end() ? 0 : step_out(told.ring) - step_out(at->second.ring);
   if (step < 0) return false;
@@ -103,9 +130,17 @@ void Records::build_ring() const {
   rings.reserve(nodes_.size());
   for (const auto& [id, record] : nodes_) rings.push_back(record.ring);
   ring_ = shelf_.get(rings);
-  change_ = ring::Change::find(
-      rings, [this](const NodeId& id) { return nodes_.at(id).generation; },
-      [this](std::span<const ring::RingRecord> records) { return shelf_.get(records); });
+  const auto build = [this](std::span<const ring::RingRecord> records) {
+    return shelf_.get(records);
+  };
+  if (layout() == nullptr) {
+    change_ = ring::Change::find(
+        rings, [this](const NodeId& id) { return nodes_.at(id).generation; }, build);
+  } else {
+    change_ = layout()->is_changing()
+                  ? ring::Change::of_all(rings, layout()->hands_over, stage_id(*layout()), build)
+                  : nullptr;
+  }
   ring_is_old_ = false;
 }
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "membership/layout/layout_news.h"
 #include "membership/records/held_keyspace.h"
 #include "membership/view.h"
 #include "ring/ring_shelf.h"
@@ -21,6 +22,11 @@ class Records {
   bool merge(const NodeRecord& record);
   bool merge(const HeldKeyspace& keyspace);
 
+  // True when it is newer. From the first one on, the layout alone says who is a member, and every
+  // record has the layout's place on the ring.
+  bool merge(const LayoutPtr& layout);
+  const LayoutNews& layout_news() const { return layout_; }
+  const LayoutPtr& layout() const { return layout_.layout; }
   // Whatever comes of this node next is newer.
   void forget_age(const NodeId& node);
 
@@ -38,8 +44,11 @@ class Records {
   std::vector<HeldKeyspace> all_keyspaces() const;
 
  private:
+  bool merge_placed(const NodeRecord& told);
+
   std::map<NodeId, NodeRecord> nodes_;
   std::map<KeyspaceId, HeldKeyspace> keyspaces_;
+  LayoutNews layout_;
   std::size_t left_ = 0;  // of nodes_
   std::uint64_t digest_sum_ = 0;
   // Made when first asked for: a thousand records that come together need one ring.

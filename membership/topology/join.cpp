@@ -101,11 +101,25 @@ void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAsk
       out.copies_first = true;
       return;
     }
+    if (answer->layout.layout != nullptr) return heed_layout(seed, *answer, out);
     return begin_grants(now, *answer, out);
   }
   const bool all = std::all_of(answers_.begin(), answers_.end(),
                                [](const auto& a) { return a.second.has_value(); });
   if (all) judge_answers(now, out);
+}
+
+void Join::heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out) {
+  shown_ = shown;
+  out.allocate = shown.layout.layout->find(options_.self) != nullptr;
+  phase_ = out.allocate ? Phase::Saving : Phase::Applying;
+  if (!out.allocate) out.applies_to = seed;
+}
+
+void Join::on_admission(Instant now, const Status& answer, JoinOutbox& out) {
+  if (phase_ != Phase::Applying) return;
+  if (answer.ok()) return begin(now, out);
+  rest(now, "its admission: " + answer.error().message);
 }
 
 void Join::heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out) {
@@ -252,6 +266,12 @@ void Join::judge_grants(Instant now, JoinOutbox& out) {
 
 void Join::on_saved(Instant now, JoinOutbox& out) {
   PARLEY_CHECK(phase_ == Phase::Saving);
+  if (shown().layout.exists()) {
+    phase_ = Phase::Over;
+    waiting_for_.clear();
+    out.member = true;
+    return;
+  }
   // A slow disk: the consent may end before the news of us arrives. Ask again.
   const bool consented = !(options_.copies && has_place_);
   if (consented && now - grants_begun_ > options_.lease / 2) {

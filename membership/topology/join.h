@@ -44,12 +44,13 @@ struct JoinOutbox {
     Generation generation = 0;
   };
   std::vector<Endpoint> asks;
-  std::vector<Grant> grants;    // ask for consent, with the digest of the shown ring
-  std::vector<Grant> releases;  // give consent back
-  std::vector<Grant> dones;     // announce our record
-  bool found = false;           // mint a cluster, save it, become its first member
-  bool allocate = false;        // take slots on the shown ring, save durably, then on_saved()
-  bool member = false;          // done: publish
+  std::optional<Endpoint> applies_to;  // ask this member to put us into the layout
+  std::vector<Grant> grants;           // ask for consent, with the digest of the shown ring
+  std::vector<Grant> releases;         // give consent back
+  std::vector<Grant> dones;            // announce our record
+  bool found = false;                  // mint a cluster, save it, become its first member
+  bool allocate = false;  // take slots on the shown ring, save durably, then on_saved()
+  bool member = false;    // done: publish
   std::optional<Place> place;
   bool copies_first = false;  // there is data: join anew in a life that copies its share first
   std::optional<Error> refused;
@@ -65,6 +66,7 @@ class Join {
                      JoinOutbox& out);
   void on_grant_answer(Instant now, const NodeId& node, const Result<JoinGrantReply>& answer,
                        JoinOutbox& out);
+  void on_admission(Instant now, const Status& answer, JoinOutbox& out);
   void on_saved(Instant now, JoinOutbox& out);
   void on_done_answer(Instant now, const NodeId& node, const Status& answer, JoinOutbox& out);
   void on_tick(Instant now, JoinOutbox& out);
@@ -82,7 +84,7 @@ class Join {
   const std::string& waiting_for() const { return waiting_for_; }
 
  private:
-  enum class Phase : std::uint8_t { Resting, Asking, Granting, Saving, Announcing, Over };
+  enum class Phase : std::uint8_t { Resting, Asking, Applying, Granting, Saving, Announcing, Over };
 
   // Of nodes that gave up their clusters for each other's, none need be the first seed.
   bool may_found() const { return first_seed_ || options_.gave_up; }
@@ -92,6 +94,7 @@ class Join {
   void rest(Instant now, std::string why);
   void judge_answers(Instant now, JoinOutbox& out);
   void heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out);
+  void heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
   void begin_grants(Instant now, const JoinAskReply& shown, JoinOutbox& out);
   std::string joins_first(const NodeId& node) const;
   void judge_grants(Instant now, JoinOutbox& out);

@@ -44,7 +44,8 @@ Status check_member_name(std::string_view text) {
 }
 
 Result<PlaceFound> find_place(const Members& members, const Endpoint& at, std::string_view replaces,
-                              const std::function<bool(const NodeId&)>& is_up) {
+                              const std::function<bool(const NodeId&)>& is_up,
+                              const ShareKeys& share_keys) {
   const auto id = parse_uuid(replaces);
   const auto place = parse_place(replaces, 0);
   const auto host = parse_host(replaces);
@@ -67,7 +68,8 @@ Result<PlaceFound> find_place(const Members& members, const Endpoint& at, std::s
   if (is_named) return PlaceFound{PlaceVerdict::Free, member};
   const NodeRecord* other = find(members, is_up, [&](const NodeRecord& record) {
     const bool had_data = record.ring.owns() && !record.ring.comes();
-    return record.node != member->node && had_data && (!record.serves || !is_up(record.node));
+    return record.node != member->node && had_data && (!record.serves || !is_up(record.node)) &&
+           (!share_keys || share_keys(member->node, record.node));
   });
   if (other != nullptr) return PlaceFound{PlaceVerdict::Another, other};
   return PlaceFound{PlaceVerdict::Free, member};

@@ -10,7 +10,7 @@
 //   disk too, as far as that machine is concerned. It is replaced without a word.
 // - Elsewhere the operator says whose machine is lost. A name that no member has any more says
 //   nothing: the words that once started a node are used again when its own disk is lost.
-// - Writes may be on two lost disks alone. So while another member is down or rebuilds itself, a
+// - Writes may be on two lost disks alone. So while a co-owner is down or rebuilds itself, a
 //   lost disk is replaced only if the operator says so: the rebuild would need that member anyway.
 //   (One that joins for the first time has lost nothing.)
 #pragma once
@@ -40,10 +40,14 @@ struct PlaceFound {
 // A node id, an address, or an address with its peer port. InvalidArgument: none of these.
 Status check_member_name(std::string_view text);
 
+// Do two members own some key together? Empty: all do.
+using ShareKeys = std::function<bool(const NodeId&, const NodeId&)>;
+
 // `at`: where the empty node is; `replaces`: as its operator named the member, or empty.
 // Errors: Refused (no member has that name).
 Result<PlaceFound> find_place(const std::map<NodeId, NodeRecord>& members, const Endpoint& at,
                               std::string_view replaces,
-                              const std::function<bool(const NodeId&)>& is_up);
+                              const std::function<bool(const NodeId&)>& is_up,
+                              const ShareKeys& share_keys = nullptr);
 
 }  // namespace parley::membership

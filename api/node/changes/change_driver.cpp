@@ -1,0 +1,151 @@
+#include "api/node/changes/change_driver.h"
+
+#include <algorithm>
+
+#include "api/server/change_report.h"
+#include "membership/layout/keyspace_edits.h"
+#include "membership/placement.h"
+
+namespace parley::api {
+namespace {
+
+using membership::Layout;
+using membership::View;
+
+// Without data a stage takes a few milliseconds. The longer it has lasted, the rarer the looks.
+constexpr Duration kMinInterval = 10ms, kMaxInterval = 200ms;
+constexpr Duration kTrashInterval = 1s;
+constexpr Duration kWatchTime = 10s;
+constexpr Duration kReportTimeout = 2s;
+// After this, a hand-over that waits for a full disk or a silent node steps back.
+constexpr Duration kHandOverTimeout = 30s;
+
+bool leads(const View& view) {
+  const auto first = std::ranges::find_if(view.members, [&view](const auto& member) {
+    return is_present(view, member.record.node) && view.layout->find(member.record.node)->votes();
+  });
+  return first != view.members.end() && first->record.node == view.self;
+}
+
+}  // namespace
+
+ChangeDriver::ChangeDriver(const ChangeWorld& world, OwnPart& own)
+    : world_(world), own_(own), steps_(world), calls_(world.loop, world.rpc), timer_(world.loop) {}
+
+void ChangeDriver::view_changed() {
+  if (world_.view() != nullptr) timer_.after(Duration{0}, [this] { look(); });
+}
+
+void ChangeDriver::look() {
+  const auto view = world_.view();
+  const Instant now = world_.loop.now();
+  if (view == nullptr || (!leads(*view) && now >= watched_until_)) return;
+  empty_trash(*view);
+  if (view->change == nullptr) return;
+  enter_stage(*view);
+  timer_.after(std::clamp((now - begun_) / 4, kMinInterval, kMaxInterval), [this] { look(); });
+  step(*view);
+  ask(*view);
+}
+
+void ChangeDriver::enter_stage(const View& view) {
+  if (std::exchange(stage_, stage_of(view)) == stage_of(view)) return;
+  begun_ = world_.loop.now();
+  ranges_ = moved_ranges(view);
+  reports_.clear();
+  asked_.clear();
+  stage_lifetime_.reset();
+}
+
+void ChangeDriver::ask(const View& view) {
+  for (const membership::Member& member : view.members) {
+    const NodeId node = member.record.node;
+    const membership::ProgressRequest request{stage_, awaited_.contains(node)};
+    if (!is_present(view, node)) reports_.erase(node);
+    // Whoever hears a lost node again takes its word back.
+    const bool is_asked =
+        is_present(view, node) && (request.is_awaited || view.change->is_removal());
+    if (!is_asked || !asked_.insert(node).second) continue;
+    const auto heard = [this, node](const Result<membership::Progress>& report) {
+      asked_.erase(node);
+      reports_.erase(node);
+      if (report) reports_[node] = *report;
+    };
+    if (node == view.self) {
+      heard(own_.progress(request));
+      continue;
+    }
+    calls_.call(
+        member.record.peer(), runtime::Verb::PeerProgress, encode(request),
+        {.timeout = kReportTimeout, .callee = node},
+        stage_lifetime_.guard([heard](const Result<Bytes>& answer) {
+          heard(answer ? membership::decode<membership::Progress>(*answer) : answer.error());
+        }));
+  }
+}
+
+void ChangeDriver::step(const View& view) {
+  const bool is_blocked = !blocked_by(view, ranges_).empty();
+  auto verdict = judge_change(view, ranges_, reports_);
+  awaited_ = std::move(verdict.awaited);
+  const bool is_due = !is_blocked && awaited_.empty();
+  if (!hands_over(view)) {
+    if (is_due) steps_.propose(view, membership::hand_over);
+    return;
+  }
+  if (is_due) {
+    return steps_.propose(
+        view, [missed = std::move(verdict.missed)](Layout& layout) { end_change(layout, missed); });
+  }
+  const auto is_stuck = [this](const NodeId& node) {
+    return !reports_.contains(node) || reports_.at(node).is_full;
+  };
+  const bool is_overdue =
+      world_.loop.now() - begun_ > kHandOverTimeout && std::ranges::any_of(awaited_, is_stuck);
+  if (is_blocked || is_overdue) steps_.propose(view, membership::step_back);
+}
+
+void ChangeDriver::empty_trash(const View& view) {
+  if (std::ranges::none_of(view.keyspaces, &membership::KeyspaceRecord::is_dropped)) return;
+  timer_.after(kTrashInterval, [this] { look(); });
+  const membership::ClusterTime time = world_.gossiper.cluster_time();
+  if (time.source == membership::ClusterTime::Source::Unconfirmed) return;
+  const WallTime limit{time.now.millis - to_millis(world_.options.trash_time())};
+  const auto is_due = [limit](const auto& one) {
+    return one.is_dropped() && one.dropped_at < limit;
+  };
+  if (std::ranges::none_of(view.keyspaces, is_due)) return;
+  steps_.propose(view, [limit](Layout& layout) { erase_dropped_before(layout, limit); });
+}
+
+std::string ChangeDriver::state() {
+  const auto view = world_.view();
+  if (view == nullptr || view->change == nullptr) return {};
+  watched_until_ = world_.loop.now() + kWatchTime;
+  if (!timer_.pending()) view_changed();
+  enter_stage(*view);
+  if (std::string blocked = blocked_by(*view, ranges_); !blocked.empty()) return blocked;
+  std::string copying, other;
+  std::vector<std::string> full;
+  for (const NodeId& node : judge_change(*view, ranges_, reports_).awaited) {
+    const membership::NodeRecord& record = view->find(node)->record;
+    const membership::Progress report =
+        reports_.contains(node) ? reports_.at(node) : membership::Progress{};
+    if (report.reaches_lost) return record.address + " still reaches a node that is to be removed";
+    if (record.ring.goes()) {
+      other = report.holds_hints ? "it delivers the hints that it keeps for others"
+                                 : "it waits for " + record.address;
+      continue;
+    }
+    copying += (copying.empty() ? "" : ", ") + record.address;
+    if (report.is_full) full.push_back(record.address);
+  }
+  if (!copying.empty()) {
+    return (hands_over(*view) ? "the last changes are still to come to " : "data is copied to ") +
+           copying + full_disks_text(full);
+  }
+  if (!other.empty()) return other;
+  return steps_.trouble().empty() ? "all data is copied" : steps_.trouble();
+}
+
+}  // namespace parley::api

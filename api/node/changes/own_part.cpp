@@ -1,0 +1,126 @@
+#include "api/node/changes/own_part.h"
+
+#include <algorithm>
+
+#include "membership/placement.h"
+
+namespace parley::api {
+namespace {
+
+using membership::Layout;
+using membership::View;
+using ring::RingStatus;
+
+constexpr Duration kLookInterval = 200ms;
+// A full disk gets about so much back from each flush, until the next copies come.
+constexpr std::uint64_t kMinRoom = 4_MiB;
+
+}  // namespace
+
+OwnPart::OwnPart(const ChangeWorld& world) : world_(world), steps_(world), timer_(world.loop) {
+  world_.rpc.serve(runtime::Verb::PeerProgress, runtime::Admission::Members,
+                   [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
+                     const auto request = membership::decode<membership::ProgressRequest>(in.body);
+                     const auto own = request ? progress(*request) : request.error();
+                     respond(own ? Result<Bytes>(encode(*own)) : own.error());
+                   });
+}
+
+OwnPart::~OwnPart() {
+  world_.rpc.serve(runtime::Verb::PeerProgress, runtime::Admission::Members, nullptr);
+}
+
+void OwnPart::view_changed() {
+  const auto view = world_.view();
+  if (view == nullptr) return;
+  const RingStatus before = std::exchange(status_, view->find(view->self)->record.ring.status);
+  if (before != status_) log_step(before);
+  // Writes that began before may still leave a hint.
+  if (before != status_ && status_ == RingStatus::Emptying) world_.rpc.fence().renew_token();
+  if (!timer_.pending()) look();
+}
+
+void OwnPart::log_step(RingStatus before) const {
+  const Logger& log = world_.log;
+  switch (status_) {
+    case RingStatus::Entering: return log.info("node.enters_ring", {{"node", world_.view()->self}});
+    case RingStatus::Emptying: return log.info("node.empties");
+    case RingStatus::Shifted: return log.info("node.hands_over");
+    case RingStatus::Joining:
+    case RingStatus::Leaving:
+    case RingStatus::Shifting:
+      if (before != RingStatus::Normal)
+        log.warn("node.steps_back", {{"state", blocked_by(*world_.view())}});
+      return;
+    default: return;
+  }
+}
+
+Result<membership::Progress> OwnPart::progress(const membership::ProgressRequest& request) {
+  const auto view = world_.view();
+  // Another process with this node's id may still make quorums under an earlier layout.
+  if (view == nullptr || world_.gossiper.may_run_twice())
+    return Error{ErrorCode::NotReady, "this node does not count yet", 500};
+  if (stage_of(*view) != request.stage || !view->ring_saved)
+    return Error{ErrorCode::WrongRing, "this node has saved another layout"};
+  membership::Progress own{world_.repair.sources(request.is_awaited)};
+  own.is_whole = view->find(view->self)->record.serves && !world_.repair.has_damage();
+  own.is_full = world_.store.room().free_bytes < kMinRoom;
+  own.holds_hints = status_ == RingStatus::Emptying && holds_hints(*view);
+  own.reaches_lost = std::ranges::any_of(view->members, [](const auto& member) {
+    return member.record.ring.is_removed() && member.is_up();
+  });
+  return own;
+}
+
+// Anti-entropy brings an absent target what the other owners have.
+bool OwnPart::holds_hints(const View& view) const {
+  return world_.rpc.fence().has_earlier_work() ||
+         std::ranges::any_of(world_.replication.hints().totals(), [&view](const auto& one) {
+           return one.second.sole_hints > 0 || (one.second.hints > 0 && view.is_up(one.first));
+         });
+}
+
+void OwnPart::look() {
+  const auto view = world_.view();
+  if (view == nullptr) return;
+  const membership::LayoutMember& own = *view->layout->find(view->self);
+  if (own.record.ring.has_left()) {
+    say_goodbye();
+  } else if (own.record.ring.is_removed()) {
+    steps_.propose(*view,
+                   [self = view->self](Layout& layout) { (void)abort_change(layout, self); });
+  } else if (!own.missed.empty()) {
+    catch_up(*view, own.missed);
+  } else {
+    return;
+  }
+  timer_.after(kLookInterval, [this] { look(); });
+}
+
+void OwnPart::catch_up(const View& view, const membership::Missed& missed) {
+  const auto own = progress({stage_of(view), !missed.gained.empty()});
+  if (!own || hands_over(view)) return;
+  const bool has_fetched = !missed.gained.empty() && has_fetched_missed(view, *own);
+  const bool has_given =
+      !missed.lost.empty() && view.change == nullptr && !world_.repair.hurry_cleanup();
+  if (!has_fetched && !has_given) return;
+  steps_.propose(view, [self = view.self, has_fetched, has_given](Layout& layout) {
+    membership::Missed& left = layout.find(self)->missed;
+    if (has_fetched) left.gained = {};
+    if (has_given) left.lost = {};
+  });
+}
+
+// Until most of the others have this layout, they may need this node's vote to learn of it.
+void OwnPart::say_goodbye() {
+  if (std::exchange(says_goodbye_, true)) return;
+  world_.gossiper.layouts()->spread(lifetime_.guard([this](bool is_known) {
+    says_goodbye_ = is_known;
+    if (!is_known) return;
+    world_.log.info("node.left");
+    world_.left();
+  }));
+}
+
+}  // namespace parley::api

@@ -1,0 +1,42 @@
+// OwnPart: what the layout asks of this node. It reports how far it has copied, catches up with
+// changes that it missed, objects to its own removal, and ends once it has left.
+#pragma once
+
+#include "api/node/changes/world.h"
+#include "membership/layout/layout_codec.h"
+
+namespace parley::api {
+
+class OwnPart {
+ public:
+  explicit OwnPart(const ChangeWorld& world);
+  ~OwnPart();
+
+  void view_changed();
+  Result<membership::Progress> progress(const membership::ProgressRequest& request);
+
+  // Its copies count, but clients should not come yet: the join may still be aborted.
+  bool joins() const {
+    return status_ == ring::RingStatus::Joining || status_ == ring::RingStatus::Entering;
+  }
+  // False at the end of a leave: the only copy of a write would go with this node.
+  bool keeps_hints() const {
+    return status_ != ring::RingStatus::Emptying && status_ != ring::RingStatus::Left;
+  }
+
+ private:
+  void log_step(ring::RingStatus before) const;
+  void look();
+  void catch_up(const membership::View& view, const membership::Missed& missed);
+  void say_goodbye();
+  bool holds_hints(const membership::View& view) const;
+
+  const ChangeWorld& world_;
+  ring::RingStatus status_ = ring::RingStatus::Normal;
+  bool says_goodbye_ = false;
+  StepProposer steps_;
+  runtime::Timer timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace parley::api

@@ -1,0 +1,161 @@
+#include "api/node/changes/ring_changes.h"
+
+#include "api/server/change_plan.h"
+#include "membership/topology/removal.h"
+
+namespace parley::api {
+namespace {
+
+using membership::Layout;
+
+Status abort_as_told(Layout& layout, const NodeId& node, RingWord word) {
+  const auto* member = layout.find(node);
+  if (member == nullptr || member->record.ring.has_left()) return abort_change(layout, node);
+  const ring::RingRecord& ring = member->record.ring;
+  if (word == RingWord::Undo && !ring.moves())
+    return Error{ErrorCode::Refused, "its change is over already"};
+  if (word == RingWord::Stay && ring.shifts())
+    return Error{ErrorCode::Refused, "it does not leave: parley topology abort ends its change"};
+  const bool is_meant =
+      word == RingWord::Undo || (word == RingWord::Stay ? ring.goes() : ring.is_removed());
+  return is_meant ? abort_change(layout, node) : Done{};
+}
+
+}  // namespace
+
+RingChanges::RingChanges(ChangeWorld world)
+    : world_(std::move(world)),
+      takers_(world_.loop, world_.rpc, world_.gossiper, world_.repair, world_.store),
+      removal_({world_.loop, world_.gossiper, takers_, world_.log}),
+      history_(world_.store, world_.loop, world_.rpc, world_.gossiper),
+      own_change_({world_.loop, world_.rpc, world_.gossiper, takers_, world_.replication.hints(),
+                   world_.log,
+                   [this] { return world_.replication.coordinator().writes_here() > 0; },
+                   world_.left}),
+      own_(world_),
+      driver_(world_, own_) {
+  world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members,
+                   [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
+                     const auto order = decode_change_request(in.body);
+                     if (!order) return respond(order.error());
+                     heed_own(*order, [respond](const Result<std::string>& state) {
+                       respond(state ? Result<Bytes>(encode_change_reply(*state)) : state.error());
+                     });
+                   });
+}
+
+RingChanges::~RingChanges() {
+  world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members, nullptr);
+}
+
+void RingChanges::view_changed() {
+  takers_.view_changed();
+  history_.view_changed();
+  if (world_.view() == nullptr) {
+    own_change_.view_changed();
+    removal_.view_changed();
+  }
+  own_.view_changed();
+  driver_.view_changed();
+}
+
+RingWorld RingChanges::for_admin() {
+  return {std::bind_front(&RingChanges::heed_own, this),
+          std::bind_front(&RingChanges::heed_absent, this), [this] { return takers_.taken(0); },
+          [this] { return history_.events(); }};
+}
+
+std::string RingChanges::join_state() const {
+  const auto view = world_.view();
+  const std::string blocked = view != nullptr ? blocked_by(*view) : "";
+  return "it joins the ring" + (blocked.empty() ? "" : ", and " + blocked);
+}
+
+void RingChanges::heed(const RingOrder& order, Heeded done) {
+  if (order.nodes.empty()) return heed_own(order, std::move(done));
+  const auto view = world_.gossiper.view();
+  if (view == nullptr) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
+  const auto absent = find_lost(*view, order.nodes);
+  absent ? heed_absent(*absent, order.word, std::move(done)) : done(absent.error());
+}
+
+void RingChanges::heed_own(const RingOrder& order, Heeded done) {
+  const auto view = world_.view();
+  if (view == nullptr) return own_change_.heed(order, std::move(done));
+  const NodeId self = view->self;
+  switch (order.word) {
+    case RingWord::Leave:
+      return propose({[self](Layout& layout) { return begin_leave(layout, self); }}, {self},
+                     "node.leaves", std::move(done));
+    case RingWord::Shift:
+      return propose({[self, order](Layout& layout) {
+                       return begin_shift(layout, self, {order.rack, order.vnodes});
+                     }},
+                     {self}, "node.shifts", std::move(done));
+    case RingWord::Stay:
+    case RingWord::Undo: return heed_absent({self}, order.word, std::move(done));
+    default: return done(state_of({self}));
+  }
+}
+
+void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, Heeded done) {
+  const auto view = world_.view();
+  if (view == nullptr) return removal_.heed(nodes, word, std::move(done));
+  if (word == RingWord::Keep || word == RingWord::Stay || word == RingWord::Undo) {
+    // Also if nothing moves, so that no earlier order with an unknown outcome takes effect later.
+    const auto abort = [nodes, word](Layout& layout) -> Status {
+      for (const NodeId& node : nodes) {
+        if (Status kept = abort_as_told(layout, node, word); !kept) return kept;
+      }
+      return Done{};
+    };
+    return propose({abort}, nodes, "node.stays", std::move(done));
+  }
+  if (word != RingWord::Remove && word != RingWord::Recover) {
+    const auto is_removed = [&view](const NodeId& node) {
+      return view->find(node)->record.ring.is_removed();
+    };
+    return done(word != RingWord::TellRemoval || std::ranges::any_of(nodes, is_removed)
+                    ? state_of(nodes)
+                    : "");
+  }
+  for (const NodeId& node : nodes) {
+    if (const Status is_down = may_remove(*view->find(node), true); !is_down)
+      return done(is_down.error());
+  }
+  membership::Proposal proposal{[nodes](Layout& layout) { return begin_removal(layout, nodes); }};
+  if (word == RingWord::Recover) {
+    proposal.lost = nodes;
+    for (const auto& member : view->members) {
+      if (member.record.ring.is_removed()) proposal.lost.push_back(member.record.node);
+    }
+  } else if (const Status majority = check_majority(*view, nodes); !majority) {
+    return done(majority.error());
+  }
+  propose(std::move(proposal), nodes, "removal.begun", std::move(done));
+}
+
+void RingChanges::propose(membership::Proposal proposal, const std::vector<NodeId>& nodes,
+                          const char* event, Heeded done) {
+  world_.gossiper.layouts()->propose(
+      std::move(proposal),
+      lifetime_.guard([this, nodes, event, done = std::move(done)](const auto& chosen) {
+        if (!chosen) return done(chosen.error());
+        for (const NodeId& node : nodes) world_.log.info(event, {{"node", node}});
+        done(state_of(nodes));
+      }));
+}
+
+std::string RingChanges::state_of(const std::vector<NodeId>& nodes) {
+  const auto view = world_.view();
+  for (const NodeId& node : nodes) {
+    const auto* member = view != nullptr ? view->find(node) : nullptr;
+    if (member == nullptr) continue;
+    const ring::RingRecord& ring = member->record.ring;
+    if (ring.has_left()) return "it has left";
+    if (ring.goes() || ring.shifts()) return driver_.state();
+  }
+  return {};
+}
+
+}  // namespace parley::api

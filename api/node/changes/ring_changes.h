@@ -1,0 +1,49 @@
+// RingChanges: this node's part in changes of the ring, and the operator's orders about them. Under
+// a layout an order becomes a proposal. Until there is one, the drivers of the released protocol
+// get it.
+#pragma once
+
+#include "api/node/changes/change_driver.h"
+#include "api/node/own_change.h"
+#include "api/node/ring_history.h"
+#include "api/node/ring_removal.h"
+#include "api/server/change_desk.h"
+
+namespace parley::api {
+
+class RingChanges {
+ public:
+  // The state then, one line for people; empty: the nodes do not change. May be called at once.
+  using Heeded = RingWorld::Heeded;
+
+  explicit RingChanges(ChangeWorld world);
+  ~RingChanges();
+
+  void view_changed();
+  // Of this node, or of the absent ones that the order names.
+  void heed(const RingOrder& order, Heeded done);
+  RingWorld for_admin();
+
+  bool joins() const { return own_.joins(); }
+  // Why it has not joined yet, for people.
+  std::string join_state() const;
+  bool keeps_hints() const { return own_.keeps_hints() && own_change_.keeps_hints(); }
+
+ private:
+  void heed_own(const RingOrder& order, Heeded done);
+  void heed_absent(const std::vector<NodeId>& nodes, RingWord word, Heeded done);
+  void propose(membership::Proposal proposal, const std::vector<NodeId>& nodes, const char* event,
+               Heeded done);
+  std::string state_of(const std::vector<NodeId>& nodes);
+
+  const ChangeWorld world_;
+  Takers takers_;
+  RingRemoval removal_;
+  RingHistory history_;
+  OwnChange own_change_;
+  OwnPart own_;
+  ChangeDriver driver_;
+  Lifetime lifetime_;
+};
+
+}  // namespace parley::api

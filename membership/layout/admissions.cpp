@@ -1,0 +1,65 @@
+#include "membership/layout/admissions.h"
+
+#include "membership/layout/layout_codec.h"
+
+namespace parley::membership {
+namespace {
+
+// Finding slots for them keeps the loop busy.
+constexpr std::size_t kMaxWaiting = 32;
+
+}  // namespace
+
+Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer)
+    : world_(world), proposer_(proposer) {
+  world_.rpc.serve(runtime::Verb::LayoutJoin, runtime::Admission::Strangers,
+                   std::bind_front(&Admissions::serve, this));
+}
+
+Admissions::~Admissions() {
+  world_.rpc.serve(runtime::Verb::LayoutJoin, runtime::Admission::Strangers, nullptr);
+}
+
+void Admissions::serve(const runtime::RpcRequest& request, const runtime::Responder& respond) {
+  const auto join = decode<JoinRequest>(request.body);
+  if (!join) return respond(join.error());
+  const auto view = world_.view();
+  if (view == nullptr || view->layout == nullptr || view->cluster != join->cluster) {
+    return respond(Error{ErrorCode::NotReady, "the seed is no member of that cluster now", 100});
+  }
+  const NodeId& node = join->applicant.record.node;
+  if (node != request.from) return respond(invalid("a node can only ask for itself"));
+  if (view->layout->find(node) != nullptr) return respond(Bytes());
+  if (const Status free = check_may_join(*view->layout); !free) return respond(free.error());
+  if (waiting_.size() >= kMaxWaiting)
+    return respond(Error{ErrorCode::Overloaded, "other nodes join first", 200});
+  const bool is_first = waiting_.empty();
+  waiting_[node] = {join->applicant, request.deadline, respond};
+  if (is_first) propose();
+}
+
+void Admissions::propose() {
+  proposer_.propose({[this](Layout& layout) { return admit(layout); }},
+                    lifetime_.guard([this](const Result<LayoutPtr>& chosen) { answer(chosen); }));
+}
+
+// One that has stopped asking may be gone, and the change would wait for it.
+Status Admissions::admit(Layout& layout) const {
+  for (const auto& [node, waiting] : waiting_) {
+    if (world_.loop.now() >= waiting.deadline) continue;
+    if (Status begun = begin_join(layout, waiting.applicant); !begun) return begun;
+  }
+  return Done{};
+}
+
+void Admissions::answer(const Result<LayoutPtr>& chosen) {
+  std::erase_if(waiting_, [&](const auto& one) {
+    const auto& [node, waiting] = one;
+    if (chosen && (*chosen)->find(node) == nullptr) return world_.loop.now() >= waiting.deadline;
+    waiting.respond(chosen ? Result<Bytes>(Bytes()) : chosen.error());
+    return true;
+  });
+  if (!waiting_.empty()) propose();
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,184 @@
+#include "membership/layout/change_progress.h"
+
+#include <algorithm>
+
+namespace parley::membership {
+namespace {
+
+bool has(const std::vector<NodeId>& nodes, const NodeId& node) {
+  return std::ranges::find(nodes, node) != nodes.end();
+}
+
+bool is_lost(const View& view, const NodeId& node) {
+  const Member* member = view.find(node);
+  return member != nullptr && member->record.ring.is_removed();
+}
+
+// Visits stretches of slots within which neither ring changes its owners.
+template <typename Visit>
+void for_each_stretch(const ring::Ring& one, const ring::Ring& other, Visit visit) {
+  std::set<Slot> ends = {kSlotCount - 1};
+  for (const ring::Ring* ring : {&one, &other}) {
+    for (const auto& vnode : ring->vnodes()) ends.insert(vnode.slot);
+  }
+  Slot first = 0;
+  for (const Slot last : ends) {
+    visit(first, last);
+    first = static_cast<Slot>(last + 1);
+  }
+}
+
+// What one later owner has of one range.
+struct Intake {
+  bool is_filled = false;
+  bool asked_all = false;  // that are present
+};
+
+std::optional<Source> source_for(const MovedRange& range, const NodeId& owner,
+                                 const Progress& progress, const NodeId& from) {
+  if (from == owner) return Source{progress.is_whole};
+  const auto found = progress.sources.find(from);
+  if (found == progress.sources.end()) return std::nullopt;
+  if (found->second.gained_only && has(range.earlier, owner)) return std::nullopt;
+  return found->second;
+}
+
+Intake intake_of(const View& view, const MovedRange& range, const NodeId& owner,
+                 const Progress& progress) {
+  std::size_t whole = 0;
+  bool took_all = true, asked_all = true;
+  for (const NodeId& from : range.earlier) {
+    if (const auto source = source_for(range, owner, progress, from)) {
+      if (source->is_whole) ++whole;
+      continue;
+    }
+    took_all = took_all && is_lost(view, from);
+    asked_all = asked_all && !is_present(view, from);
+  }
+  return {2 * whole >= range.earlier.size() || took_all, asked_all};
+}
+
+void judge_range(const View& view, const MovedRange& range, const ProgressReports& reports,
+                 ChangeVerdict& verdict) {
+  const auto gains = [&range](const NodeId& node) { return !has(range.earlier, node); };
+  const bool shrinks = range.later.size() < range.earlier.size();
+  const bool gainers_suffice =
+      !shrinks && std::ranges::all_of(range.later, [&](const NodeId& node) {
+        return !gains(node) || is_present(view, node);
+      });
+  // Each receiver has to be filled, and blocked_by() saw to it that they are enough.
+  for (const NodeId& owner : range.later) {
+    if (!is_present(view, owner)) {
+      if (gains(owner)) verdict.missed[owner].gained.add(range.first, range.last);
+      continue;
+    }
+    if (gainers_suffice && !gains(owner)) continue;
+    const auto report = reports.find(owner);
+    const Intake intake =
+        report == reports.end() ? Intake{} : intake_of(view, range, owner, report->second);
+    if (!intake.is_filled || !intake.asked_all) verdict.awaited.insert(owner);
+  }
+  for (const NodeId& owner : range.earlier) {
+    if (!has(range.later, owner) && !is_present(view, owner))
+      verdict.missed[owner].lost.add(range.first, range.last);
+  }
+}
+
+// Those whose absence costs these owners their majority. Nobody waits for a lost node.
+std::vector<NodeId> missing_majority(const View& view, const std::vector<NodeId>& owners) {
+  std::vector<NodeId> absent = owners;
+  std::erase_if(absent, [&view](const NodeId& node) { return is_present(view, node); });
+  if (2 * absent.size() < owners.size()) return {};
+  std::erase_if(absent, [&view](const NodeId& node) { return is_lost(view, node); });
+  return absent;
+}
+
+}  // namespace
+
+std::vector<MovedRange> moved_ranges(const View& view) {
+  std::vector<MovedRange> ranges;
+  if (view.change == nullptr) return ranges;
+  const ring::Ring &before = view.change->before(), &after = view.change->after();
+  std::vector<KeyspaceRecord> keyspaces = view.keyspaces;
+  std::ranges::stable_sort(keyspaces, {}, &KeyspaceRecord::is_dropped);
+  std::set<std::pair<std::uint32_t, std::uint32_t>> factors;
+  for (const KeyspaceRecord& keyspace : keyspaces) {
+    if (!factors.emplace(keyspace.factor_before(), keyspace.factor_after()).second) continue;
+    for_each_stretch(before, after, [&](Slot first, Slot last) {
+      MovedRange range{keyspace.name, first, last,
+                       before.preference_list(last, keyspace.factor_before()),
+                       after.preference_list(last, keyspace.factor_after())};
+      if (!std::ranges::is_permutation(range.earlier, range.later))
+        ranges.push_back(std::move(range));
+    });
+  }
+  return ranges;
+}
+
+bool is_present(const View& view, const NodeId& node) {
+  const Member* member = view.find(node);
+  if (member == nullptr || !member->is_up() || member->record.ring.is_removed()) return false;
+  return member->record.serves || (view.change != nullptr && view.change->is_removal());
+}
+
+std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) {
+  for (const Member& member : view.members) {
+    const NodeRecord& record = member.record;
+    if (!record.ring.moves() || record.ring.is_removed() || is_present(view, record.node)) continue;
+    if (member.is_up()) return "data is copied to " + record.address;
+    return "it waits for " + record.address +
+           ", which is down: start it, remove it, or abort its change";
+  }
+  std::set<std::string> absent;
+  std::string keyspace;
+  for (const MovedRange& range : ranges) {
+    if (!absent.empty() && range.keyspace != keyspace) break;
+    keyspace = range.keyspace;
+    for (const auto* owners : {&range.earlier, &range.later}) {
+      for (const NodeId& node : missing_majority(view, *owners))
+        absent.insert(view.find(node)->record.address);
+    }
+  }
+  if (absent.empty()) return {};
+  std::string text = "the keyspace '" + keyspace +
+                     (view.keyspace(keyspace) == nullptr ? "' in the trash" : "'") + " waits for ";
+  for (const std::string& address : absent)
+    text += (address == *absent.begin() ? "" : ", ") + address;
+  return text;
+}
+
+std::string blocked_by(const View& view) { return blocked_by(view, moved_ranges(view)); }
+
+ChangeVerdict judge_change(const View& view, const std::vector<MovedRange>& ranges,
+                           const ProgressReports& reports) {
+  ChangeVerdict verdict;
+  for (const MovedRange& range : ranges) judge_range(view, range, reports, verdict);
+  for (const Member& member : view.members) {
+    const NodeId& node = member.record.node;
+    const bool has_a_say = member.record.ring.moves() || view.change->is_removal();
+    if (!has_a_say || !is_present(view, node)) continue;
+    const auto report = reports.find(node);
+    if (report == reports.end() || report->second.holds_hints || report->second.reaches_lost)
+      verdict.awaited.insert(node);
+  }
+  return verdict;
+}
+
+bool has_fetched_missed(const View& view, const Progress& own) {
+  const SlotRanges& gained = view.layout->find(view.self)->missed.gained;
+  std::set<std::uint32_t> factors;
+  for (const KeyspaceRecord& keyspace : view.keyspaces) factors.insert(keyspace.replication_factor);
+  bool has_all = true;
+  for_each_stretch(*view.ring, *view.ring, [&](Slot first, Slot last) {
+    if (!gained.overlaps(first, last)) return;
+    for (const std::uint32_t factor : factors) {
+      const auto owners = view.ring->preference_list(last, factor);
+      if (!has(owners, view.self)) continue;
+      const Intake intake = intake_of(view, {{}, first, last, owners, owners}, view.self, own);
+      has_all = has_all && intake.is_filled && intake.asked_all;
+    }
+  });
+  return has_all;
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,197 @@
+#include "membership/layout/layout_codec.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/codec.h"
+#include "membership/layout/keyspace_edits.h"
+#include "membership/records/record_codec.h"
+
+namespace parley::membership {
+namespace {
+
+constexpr std::uint8_t kForm = 1;
+constexpr std::uint32_t kMaxVnodes = kSlotCount;
+
+template <typename T, typename Plain>
+concept Is = std::same_as<std::remove_const_t<T>, Plain>;
+
+// The fields of each value in their order, for writing and reading alike.
+auto fields(Is<LayoutVersion> auto& v) { return std::tie(v.series, v.number); }
+auto fields(Is<SlotRanges::Range> auto& v) { return std::tie(v.first, v.second); }
+auto fields(Is<LayoutMember> auto& v) {
+  return std::tie(v.record, v.disk, v.has_joined, v.is_lost, v.missed.gained, v.missed.lost);
+}
+auto fields(Is<KeyspaceRecord> auto& v) {
+  return std::tie(v.id, v.name, v.version, v.replication_factor, v.conflict_rule, v.read_level,
+                  v.write_level, v.number, v.ttl_ms, v.first_id, v.earlier_factor, v.later_factor,
+                  v.dropped_at.millis, v.is_truncated);
+}
+auto fields(Is<Layout> auto& v) {
+  return std::tie(v.version, v.epoch, v.stage, v.hands_over, v.members, v.keyspaces,
+                  v.next_keyspace_number, v.redis_compat, v.proposals);
+}
+auto fields(Is<LayoutNews> auto& v) { return std::tie(v.version, v.digest, v.layout); }
+auto fields(Is<Ballot> auto& v) { return std::tie(v.round, v.nonce); }
+auto fields(Is<Vote> auto& v) { return std::tie(v.instance, v.promised, v.accepted, v.value); }
+auto fields(Is<VoterState> auto& v) { return std::tie(v.disk, v.votes, v.last); }
+auto fields(Is<VoteRequest> auto& v) { return std::tie(v.base, v.ballot, v.value); }
+auto fields(Is<VoteReply> auto& v) {
+  return std::tie(v.base, v.is_granted, v.counts, v.vote, v.life.generation, v.life.nonce,
+                  v.life.commits);
+}
+auto fields(Is<JoinRequest> auto& v) {
+  return std::tie(v.cluster, v.applicant.record, v.applicant.vnodes, v.applicant.disk);
+}
+auto fields(Is<ProgressRequest> auto& v) { return std::tie(v.stage, v.is_awaited); }
+auto fields(Is<std::pair<NodeId, Source>> auto& v) {
+  return std::tie(v.first, v.second.is_whole, v.second.gained_only);
+}
+auto fields(Is<Progress> auto& v) {
+  return std::tie(v.sources, v.is_whole, v.is_full, v.holds_hints, v.reaches_lost);
+}
+
+bool is_valid(const auto&) { return true; }
+bool is_valid(const SlotRanges::Range& range) { return range.first <= range.second; }
+bool is_valid(const JoinRequest& join) {
+  return join.applicant.vnodes >= 1 && join.applicant.vnodes <= kMaxVnodes;
+}
+bool is_valid(const KeyspaceRecord& keyspace) {
+  const auto [min, max] =
+      std::minmax({keyspace.replication_factor, keyspace.factor_before(), keyspace.factor_after()});
+  return min >= 1 && max <= kMaxFactor && !keyspace.id.is_nil() && !keyspace.name.empty() &&
+         keyspace.conflict_rule <= ConflictRule::LastWriterWins;
+}
+bool is_valid(const Layout& layout) {
+  const auto is_unsorted = [](const auto& a, const auto& b) {
+    return a.record.node >= b.record.node;
+  };
+  return layout.version.number > 0 && find_keyspace(layout, "default") != nullptr &&
+         std::ranges::adjacent_find(layout.members, is_unsorted) == layout.members.end();
+}
+
+struct Writer {
+  ByteWriter out;
+
+  template <typename T>
+  void put(const T& value) {
+    if constexpr (std::is_scalar_v<T>) {
+      out.number(static_cast<std::make_unsigned_t<T>>(value));
+    } else {
+      std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
+    }
+  }
+  template <typename T>
+  void put(const std::vector<T>& list) {
+    put(static_cast<std::uint32_t>(list.size()));
+    for (const T& one : list) put(one);
+  }
+  template <typename Tag>
+  void put(const Id128<Tag>& id) {
+    out.raw(id.view());
+  }
+  void put(bool flag) { out.number(std::uint8_t{flag}); }
+  void put(const std::string& text) { out.sized(text); }
+  void put(const NodeRecord& record) { out.sized(encode_record(record)); }
+  void put(const SlotRanges& slots) { put(slots.ranges()); }
+  void put(const std::map<NodeId, Source>& sources) {
+    put(std::vector<std::pair<NodeId, Source>>(sources.begin(), sources.end()));
+  }
+  void put(const LayoutPtr& layout) {
+    put(layout != nullptr);
+    if (layout != nullptr) put(*layout);
+  }
+};
+
+struct Reader {
+  ByteReader in;
+  bool is_sound = true;
+
+  template <typename T>
+  T next() {
+    T value{};
+    get(value);
+    return value;
+  }
+  template <typename T>
+  void get(T& value) {
+    if constexpr (std::is_scalar_v<T>) {
+      value = static_cast<T>(in.number<std::make_unsigned_t<T>>());
+    } else {
+      std::apply([this](auto&... field) { (this->get(field), ...); }, fields(value));
+      is_sound = is_sound && is_valid(value);
+    }
+  }
+  template <typename T>
+  void get(std::vector<T>& list) {
+    for (auto left = next<std::uint32_t>(); left > 0 && in.ok() && is_sound; --left)
+      get(list.emplace_back());
+  }
+  template <typename Tag>
+  void get(Id128<Tag>& id) {
+    id = Id128<Tag>::from_bytes(in.raw(id.octets.size())).value_or(id);
+  }
+  void get(bool& flag) {
+    const auto byte = next<std::uint8_t>();
+    is_sound = is_sound && byte <= 1;
+    flag = byte == 1;
+  }
+  void get(std::string& text) { text = in.sized(); }
+  void get(NodeRecord& record) {
+    auto read = decode_record(in.sized());
+    is_sound = is_sound && read;
+    if (read) record = std::move(*read);
+  }
+  void get(SlotRanges& slots) {
+    const auto ranges = next<std::vector<SlotRanges::Range>>();
+    is_sound = is_sound && std::ranges::is_sorted(ranges);
+    if (!is_sound) return;
+    for (const auto& [first, last] : ranges) slots.add(first, last);
+    is_sound = slots.ranges() == ranges;
+  }
+  void get(std::map<NodeId, Source>& sources) {
+    const auto list = next<std::vector<std::pair<NodeId, Source>>>();
+    sources.insert(list.begin(), list.end());
+  }
+  void get(LayoutPtr& layout) {
+    if (next<bool>()) layout = std::make_shared<const Layout>(next<Layout>());
+  }
+};
+
+}  // namespace
+
+template <typename Message>
+Bytes encode(const Message& message) {
+  Writer writer{ByteWriter()};
+  writer.put(kForm);
+  writer.put(message);
+  return writer.out.take();
+}
+
+template <typename Message>
+Result<Message> decode(ByteView bytes) {
+  Reader reader{ByteReader(bytes)};
+  if (reader.next<std::uint8_t>() != kForm) return invalid("a layout message of an unknown form");
+  auto message = reader.next<Message>();
+  if (!reader.is_sound || !reader.in.complete()) return invalid("malformed layout message");
+  return message;
+}
+
+template Bytes encode(const Layout&);
+template Result<Layout> decode(ByteView);
+template Bytes encode(const LayoutNews&);
+template Result<LayoutNews> decode(ByteView);
+template Bytes encode(const VoterState&);
+template Result<VoterState> decode(ByteView);
+template Bytes encode(const VoteRequest&);
+template Result<VoteRequest> decode(ByteView);
+template Bytes encode(const VoteReply&);
+template Result<VoteReply> decode(ByteView);
+template Bytes encode(const JoinRequest&);
+template Result<JoinRequest> decode(ByteView);
+template Bytes encode(const ProgressRequest&);
+template Result<ProgressRequest> decode(ByteView);
+template Bytes encode(const Progress&);
+template Result<Progress> decode(ByteView);
+
+}  // namespace parley::membership

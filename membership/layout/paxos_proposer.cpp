@@ -1,0 +1,257 @@
+#include "membership/layout/paxos_proposer.h"
+
+#include <algorithm>
+
+namespace parley::membership {
+namespace {
+
+constexpr std::size_t kMaxPending = 64;
+constexpr unsigned kMaxFailures = 3;
+constexpr Duration kVoteTimeout = 5s, kLearnTimeout = 500ms;
+constexpr Duration kBackoff = 10ms;
+constexpr unsigned kMaxDoublings = 6;
+constexpr Duration kLookInterval = 500ms;
+
+Error no_layout(const View& view) {
+  const auto older = view.lacking(Feature::Layout);
+  if (!older.empty()) return too_old(older.front()->record);
+  return {
+      ErrorCode::NotReady,
+      "the upgrade is not complete: all members have to serve once, while the ring does not change",
+      1000};
+}
+
+Error no_majority(const View& view, std::size_t needed) {
+  std::string down;
+  for (const Member& member : view.members) {
+    if (!member.is_up()) down += " " + member.record.address;
+  }
+  const std::string advice =
+      down.empty() ? "too few answer: try again"
+                   : "these are down:" + down +
+                         ". Start them, or if they are lost, use parley recover" + down;
+  return {ErrorCode::Unavailable,
+          "a majority of " + std::to_string(needed) + " members has to agree, and " + advice};
+}
+
+}  // namespace
+
+PaxosProposer::PaxosProposer(const LayoutWorld& world, Voter& voter, Random random)
+    : world_(world),
+      voter_(voter),
+      random_(std::move(random)),
+      calls_(world.loop, world.rpc),
+      attempt_timer_(world.loop),
+      look_timer_(world.loop) {}
+
+void PaxosProposer::propose(Proposal proposal, Chosen done) {
+  const auto at = pending_.emplace(pending_.end(), world_.loop);
+  at->proposal = std::move(proposal);
+  at->done = std::move(done);
+  at->id = random_.next();
+  if (pending_.size() > kMaxPending)
+    return fail(at,
+                {ErrorCode::Overloaded, "too many changes of the layout wait on this node", 500});
+  at->timeout.after(at->proposal.timeout, [this, at] {
+    fail(at, {ErrorCode::Unavailable, "no majority of the members agreed in time"});
+  });
+  if (pending_.size() == 1) attempt_timer_.after(Duration{0}, [this] { attempt(); });
+}
+
+void PaxosProposer::layout_changed() {
+  if (!look_timer_.pending()) look_timer_.after(Duration{0}, [this] { look(); });
+  if (phase_ != nullptr) retry();
+}
+
+void PaxosProposer::attempt() {
+  if (pending_.empty()) return;
+  if (const Status ready = voter_.check_ready(); !ready)
+    return fail(pending_.begin(), ready.error());
+  const LayoutPtr layout = world_.newest().layout;
+  if (layout == nullptr) return fail(pending_.begin(), no_layout(*world_.view()));
+  if (ends_by_layout(*layout)) return;
+  round_ = std::max(round_, voter_.state().last.promised.round) + 1;
+  begin_phase({round_, random_.next()}, nullptr, pending_.front().proposal.lost);
+}
+
+bool PaxosProposer::ends_by_layout(const Layout& layout) {
+  Pending& first = pending_.front();
+  if (!first.sent || *first.sent == layout.version) return false;
+  if (std::ranges::count(layout.proposals, first.id) > 0) {
+    on_chosen(LayoutPtr(world_.newest().layout));
+    return true;
+  }
+  if (layout.version.number - first.sent->number > kRememberedProposals) {
+    fail(pending_.begin(), {ErrorCode::Unknown, "many other changes were made meanwhile"});
+    return true;
+  }
+  first.sent.reset();
+  return false;
+}
+
+void PaxosProposer::begin_phase(const Ballot& ballot, LayoutPtr value,
+                                const std::vector<NodeId>& lost) {
+  end_phase();
+  const LayoutNews& base = world_.newest();
+  phase_ = std::make_unique<Phase>(
+      Phase{{base.brief(), ballot, std::move(value)}, {*base.layout, lost}});
+  const auto view = world_.view();
+  for (const NodeId& voter : std::set(phase_->tally.awaited())) {
+    if (!view->is_up(voter)) phase_->tally.failed(voter);
+  }
+  if (phase_->tally.verdict() == Tally::Verdict::Failed) {
+    return fail(pending_.begin(), no_majority(*view, phase_->tally.majority()));
+  }
+  for (const NodeId& voter : phase_->tally.awaited()) ask(voter, phase_->request);
+}
+
+void PaxosProposer::ask(const NodeId& voter, const VoteRequest& request) {
+  const auto view = world_.view();
+  const std::function<void(Result<VoteReply>)> done = phase_lifetime_.guard(
+      [this, life = world_.life_of(voter), had_layout = request.base.layout != nullptr](
+          const Result<VoteReply>& reply) { on_reply(life, had_layout, reply); });
+  if (voter == view->self) {
+    return world_.loop.post(
+        phase_lifetime_.guard([this, request, done] { voter_.vote(request, done); }));
+  }
+  calls_.call(view->find(voter)->record.peer(), runtime::Verb::LayoutVote, encode(request),
+              {.timeout = kVoteTimeout, .callee = voter}, [done](const Result<Bytes>& answer) {
+                done(answer ? decode<VoteReply>(*answer) : answer.error());
+              });
+}
+
+// `voter`: as it was known when it was asked. An old copy may not have noticed yet that it is one.
+void PaxosProposer::on_reply(const Claim& voter, bool had_layout, const Result<VoteReply>& reply) {
+  if (!voter_.check_ready()) return retry();
+  const bool is_member = reply && reply->life.generation == voter.generation &&
+                         !other_life(reply->life, voter) && reply->life.commits >= voter.commits;
+  const LayoutNews base = world_.newest();
+  if (!is_member || (had_layout && reply->base.version < base.version)) {
+    phase_->tally.failed(voter.node);
+    return advance();
+  }
+  if (reply->base.version < base.version)
+    return ask(voter.node, {base, phase_->request.ballot, phase_->request.value});
+  if (!reply->is_granted) {
+    round_ = std::max(round_, reply->vote.promised.round);
+    retry();
+    return voter_.hear(voter.node, reply->base);
+  }
+  phase_->tally.granted(voter.node, reply->counts, reply->vote);
+  advance();
+}
+
+void PaxosProposer::advance() {
+  const Tally::Verdict verdict = phase_->tally.verdict();
+  if (verdict == Tally::Verdict::Pending) return;
+  if (verdict == Tally::Verdict::Failed) return on_failed();
+  if (const LayoutPtr value = phase_->request.value) return on_chosen(value);
+  on_promised(verdict == Tally::Verdict::Survivors);
+}
+
+void PaxosProposer::on_promised(bool by_survivors) {
+  Pending& first = pending_.front();
+  const Ballot ballot = phase_->request.ballot;
+  const LayoutPtr base = world_.newest().layout, accepted = phase_->tally.accepted();
+  if (accepted != nullptr && !by_survivors) return begin_phase(ballot, accepted, {});
+  const auto lost = by_survivors ? first.proposal.lost : std::vector<NodeId>();
+  const auto edit = [&](Layout& layout) {
+    Status edited = first.proposal.edit(layout);
+    if (by_survivors) begin_series(layout, lost);
+    return edited;
+  };
+  // The lost voters may have helped to choose what a survivor has accepted.
+  auto next = next_layout(accepted != nullptr ? *accepted : *base, edit, first.id);
+  if (!next) return fail(pending_.begin(), next.error());
+  first.sent = base->version;
+  begin_phase(ballot, std::make_shared<const Layout>(std::move(*next)), lost);
+}
+
+void PaxosProposer::on_chosen(const LayoutPtr& layout) {
+  const ViewPtr members = world_.view();  // with those that this layout lets go
+  const bool is_own = std::ranges::count(layout->proposals, pending_.front().id) > 0;
+  const Chosen done = is_own ? take(pending_.begin()) : nullptr;
+  if (!is_own) retry();
+  world_.learn(layout);
+  tell(members, kLearnTimeout, [done, layout](bool) {
+    if (done) done(layout);
+  });
+}
+
+void PaxosProposer::on_failed() {
+  Pending& first = pending_.front();
+  if (first.sent || ++first.failures < kMaxFailures) return retry();
+  fail(pending_.begin(), no_majority(*world_.view(), phase_->tally.majority()));
+}
+
+void PaxosProposer::retry() {
+  end_phase();
+  const Duration max = kBackoff * (1U << std::min(pending_.front().attempts++, kMaxDoublings));
+  const auto pause = random_.below(static_cast<std::uint64_t>(max.count()));
+  attempt_timer_.after(kBackoff + Duration(static_cast<std::int64_t>(pause)),
+                       [this] { attempt(); });
+}
+
+void PaxosProposer::end_phase() {
+  phase_lifetime_.reset();
+  phase_.reset();
+}
+
+void PaxosProposer::fail(PendingAt pending, Error error) {
+  if (pending->sent)
+    error = {ErrorCode::Unknown, error.message + "; the change may still take effect"};
+  world_.loop.post(
+      lifetime_.guard([done = take(pending), error = std::move(error)] { done(error); }));
+}
+
+LayoutProposer::Chosen PaxosProposer::take(PendingAt pending) {
+  if (pending == pending_.begin()) {
+    end_phase();
+    attempt_timer_.after(Duration{0}, [this] { attempt(); });
+  }
+  Chosen done = std::move(pending->done);
+  pending_.erase(pending);
+  return done;
+}
+
+void PaxosProposer::spread(std::function<void(bool)> done) {
+  tell(world_.view(), kVoteTimeout, std::move(done));
+}
+
+void PaxosProposer::tell(const ViewPtr& members, Duration timeout, std::function<void(bool)> done) {
+  const LayoutNews news = world_.newest();
+  if (members == nullptr || !news.exists())
+    return world_.loop.post(lifetime_.guard([done] { done(false); }));
+  const auto tally = std::make_shared<Tally>(*news.layout, std::vector<NodeId>());
+  const auto open = std::make_shared<std::size_t>(1);
+  const auto heard = [tally, open, done = std::move(done)](const NodeId& node, bool has_it) {
+    if (has_it) tally->granted(node, true, {});
+    if (--*open == 0) done(tally->verdict() == Tally::Verdict::Reached);
+  };
+  const Bytes body = encode(news);
+  for (const Member& member : members->members) {
+    const NodeId node = member.record.node;
+    if (node == members->self || !member.is_up()) continue;
+    ++*open;
+    calls_.call(member.record.peer(), runtime::Verb::LayoutLearn, body,
+                {.timeout = timeout, .callee = node},
+                [heard, node](const Result<Bytes>& answer) { heard(node, answer.ok()); });
+  }
+  world_.loop.post(
+      lifetime_.guard([heard, members] { heard(members->self, members->ring_saved); }));
+}
+
+void PaxosProposer::look() {
+  look_timer_.after(kLookInterval, [this] { look(); });
+  const std::uint64_t votes = voter_.state().votes;
+  const bool is_quiet = std::exchange(undecided_, votes) == votes;
+  if (!pending_.empty() || !voter_.check_ready()) return;
+  if (!voter_.has_forgotten() && !(is_quiet && voter_.is_undecided())) return;
+  const auto name_disk = [self = world_.view()->self, disk = voter_.state().disk](Layout& layout) {
+    if (LayoutMember* own = layout.find(self)) own->disk = disk;
+    return Status(Done{});
+  };
+  propose({name_disk}, [](const Result<LayoutPtr>&) {});
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,93 @@
+#include "membership/layout/voter.h"
+
+namespace parley::membership {
+namespace {
+
+// Members whose layouts differ exchange them again and again, so this ends soon after one stops.
+constexpr Duration kForkTimeout = 30s;
+
+using runtime::Admission;
+using runtime::Verb;
+
+}  // namespace
+
+Voter::Voter(const LayoutWorld& world, VoterState& state) : world_(world), state_(state) {
+  world_.rpc.serve(Verb::LayoutVote, Admission::Members, std::bind_front(&Voter::serve_vote, this));
+  world_.rpc.serve(Verb::LayoutLearn, Admission::Members,
+                   std::bind_front(&Voter::serve_learn, this));
+}
+
+Voter::~Voter() {
+  for (const Verb verb : {Verb::LayoutVote, Verb::LayoutLearn})
+    world_.rpc.serve(verb, Admission::Members, nullptr);
+}
+
+Status Voter::check_ready() const {
+  const auto view = world_.view();
+  if (view == nullptr) return Error{ErrorCode::NotReady, "this node takes no part now", 500};
+  if (world_.loop.now() >= forked_until_) return Done{};
+  const Member* other = view->find(forked_with_);
+  return Error{ErrorCode::Refused,
+               "nothing can change, as this node and " +
+                   (other != nullptr ? other->record.address : to_text(forked_with_)) +
+                   " have different layouts of one number: stop the nodes that ran on old copies "
+                   "of their disks, and replace them"};
+}
+
+bool Voter::has_forgotten() const {
+  const auto view = world_.view();
+  return view != nullptr && view->layout != nullptr && !view->layout_names_disk;
+}
+
+bool Voter::is_undecided() const {
+  return state_.last.value != nullptr && state_.last.instance == world_.newest().digest;
+}
+
+void Voter::hear(const NodeId& member, const LayoutNews& theirs) {
+  if (theirs.layout != nullptr) world_.learn(theirs.layout);
+  if (!theirs.contradicts(world_.newest())) return;
+  const Instant now = world_.loop.now();
+  if (now >= forked_until_)
+    world_.log.error("layout.forked", {{"number", theirs.version.number}, {"node", member}});
+  forked_with_ = member;
+  forked_until_ = now + kForkTimeout;
+}
+
+void Voter::vote(const VoteRequest& request, const std::function<void(Result<VoteReply>)>& done) {
+  if (const Status ready = check_ready(); !ready) return done(ready.error());
+  VoteReply reply{world_.newest().for_holder_of(request.base)};
+  reply.life = world_.life_of(world_.view()->self);
+  if (reply.base.digest != request.base.digest) return done(reply);
+  reply.is_granted = state_.last.cast(request.base.digest, request.ballot, request.value);
+  reply.counts = !has_forgotten() && !world_.may_run_twice();
+  reply.vote = state_.last;
+  if (!reply.is_granted || request.value != nullptr) reply.vote.value = nullptr;
+  if (!reply.is_granted) return done(reply);
+  ++state_.votes;
+  world_.save(true, lifetime_.guard([done, reply] { done(reply); }));
+}
+
+void Voter::serve_vote(const runtime::RpcRequest& request, const runtime::Responder& respond) {
+  const auto asked = decode<VoteRequest>(request.body);
+  if (!asked) return respond(asked.error());
+  if (world_.view() != nullptr) hear(request.from, asked->base);
+  vote(*asked, [respond](const Result<VoteReply>& reply) {
+    respond(reply ? Result<Bytes>(encode(*reply)) : reply.error());
+  });
+}
+
+void Voter::serve_learn(const runtime::RpcRequest& request, const runtime::Responder& respond) {
+  const auto theirs = decode<LayoutNews>(request.body);
+  if (!theirs) return respond(theirs.error());
+  const auto view = world_.view();
+  if (view == nullptr) return respond(check_ready().error());
+  // The first layout may be from a node that the others have removed without hearing of it.
+  const Member* sender = view->find(request.from);
+  if (view->layout == nullptr && (sender == nullptr || sender->record.ring.is_out())) {
+    return respond(Error{ErrorCode::Refused, "the sender is no member"});
+  }
+  hear(request.from, *theirs);
+  world_.save(false, [respond] { respond(Bytes()); });
+}
+
+}  // namespace parley::membership
