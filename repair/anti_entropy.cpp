@@ -49,10 +49,13 @@ bool is_joining(const membership::View& view, const NodeId& node) {
 
 // Nobody has counted on a node that only copies for its join, so it has forgotten nothing, and
 // neither waits for absent members nor is waited for. An old disk may wrongly think that it is one.
+bool only_joins(const membership::View& view) {
+  return is_joining(view, view.self) && is_rebuilding(view) && view.layout_names_disk;
+}
+
 bool can_do_without(const membership::View& view, const NodeId& peer) {
   if (view.layout == nullptr || view.is_up(peer)) return false;
-  return is_joining(view, peer) ||
-         (is_joining(view, view.self) && is_rebuilding(view) && view.layout_names_disk);
+  return is_joining(view, peer) || only_joins(view);
 }
 
 // Nothing can be had from it.
@@ -411,7 +414,8 @@ void AntiEntropy::tell_compared() {
   if (!is_known(view)) return;
   // Until the others have dropped a lost node it may come back, with what only it has.
   const ring::Change* change = view->change.get();
-  if (change != nullptr && change->is_removal() && (!change->is_made() || view->layout != nullptr))
+  if (change != nullptr && change->is_removal() &&
+      (view->layout != nullptr ? !only_joins(*view) : !change->is_made()))
     return;
   // Working out what two nodes share takes its time: the first one that is missing will do.
   for (const auto& [node, peer] : schedule_.peers()) {

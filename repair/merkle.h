@@ -60,6 +60,7 @@ struct CompareReply {
   bool equal = false;               // the roots agree; nothing else is set
   std::vector<std::uint64_t> sums;  // 256 group digests, or the sums of the asked groups' slots
   bool is_incomplete = false;       // the node rebuilds itself, or has damaged records
+  std::uint32_t next_keyspace = 0;  // it knows the keyspaces below this number
   bool operator==(const CompareReply&) const = default;
 };
 

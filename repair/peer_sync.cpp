@@ -1,6 +1,7 @@
 #include "repair/peer_sync.h"
 
 #include <utility>
+#include "membership/layout/layout.h"
 
 namespace parley::repair {
 namespace {
@@ -29,7 +30,10 @@ std::function<bool(Slot)> needed_slots(const membership::View& view,
 PeerSync::PeerSync(const RepairWorld& world, SlotIndex& index, SharedCache& cache,
                    const membership::View& view, const SyncPeer& peer,
                    std::function<void(SyncOutcome)> done)
-    : world_(world), index_(index), done_(std::move(done)) {
+    : world_(world),
+      index_(index),
+      next_keyspace_(view.layout != nullptr ? view.layout->next_keyspace_number : 0),
+      done_(std::move(done)) {
   total_.equal = total_.took_all = total_.took_needed = total_.took_deletes = true;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
     Part part{cache.get(view, keyspace.number, peer.node), peer};
@@ -47,7 +51,7 @@ void PeerSync::start() {
   run_->start();
 }
 
-void PeerSync::on_ended(const SyncOutcome& outcome) {
+void PeerSync::add(const SyncOutcome& outcome) {
   total_.equal = total_.equal && outcome.equal;
   total_.took_all = total_.took_all && outcome.took_all;
   total_.took_needed = total_.took_needed && outcome.took_needed;
@@ -57,7 +61,17 @@ void PeerSync::on_ended(const SyncOutcome& outcome) {
   total_.pushed += outcome.pushed;
   total_.damaged_there += outcome.damaged_there;
   if (outcome.error) total_.error = outcome.error;
-  if (outcome.went_through && next_ < parts_.size()) return start();
+}
+
+void PeerSync::on_ended(const SyncOutcome& outcome) {
+  const auto view = world_.view();
+  const bool is_erased =
+      next_ > 1 && view != nullptr && view->keyspace(parts_[next_ - 1].peer.keyspace) == nullptr;
+  if (!is_erased) add(outcome);
+  if (next_ == 1 && outcome.next_keyspace > next_keyspace_) {
+    add({.error = Error{ErrorCode::WrongRing, "the peer knows a newer keyspace"}});
+  }
+  if ((outcome.went_through || is_erased) && next_ < parts_.size()) return start();
   std::exchange(done_, nullptr)(total_);
 }
 

@@ -1,4 +1,5 @@
 // PeerSync: one comparison with one peer over all keyspaces, a SyncRun after the other.
+// It counts only if this node knew every keyspace that the peer knew when it began.
 #pragma once
 
 #include "repair/shared_cache.h"
@@ -19,12 +20,14 @@ class PeerSync {
     std::shared_ptr<SharedSlots> shared;
     SyncPeer peer;
   };
+  void add(const SyncOutcome& outcome);
   void on_ended(const SyncOutcome& outcome);
 
   const RepairWorld& world_;
   SlotIndex& index_;
   std::vector<Part> parts_;
   std::size_t next_ = 0;
+  const std::uint32_t next_keyspace_;
   std::function<void(SyncOutcome)> done_;
   SyncOutcome total_;
   std::unique_ptr<SyncRun> run_;

@@ -1,6 +1,7 @@
 #include "repair/shared_cache.h"
 
 #include <utility>
+#include "membership/layout/catalog.h"
 #include "membership/placement.h"
 #include "repair/ownership.h"
 
@@ -34,11 +35,25 @@ std::shared_ptr<SharedSlots> SharedCache::get(const View& view, storage::Keyspac
     return std::make_shared<SharedSlots>(keyspace, SlotSet{});
   }
   const std::uint64_t now = digest(view, peer);
-  if (view.layout != nullptr && std::exchange(stage_, now) != now) by_peer_.clear();
+  if (view.layout != nullptr && std::exchange(stage_, now) != now) {
+    by_peer_.clear();
+    held_.clear();
+  }
+  if (std::exchange(catalog_, catalog_id(view.layout)) != catalog_id(view.layout)) {
+    std::erase_if(by_peer_, [&view](const auto& one) {
+      return keyspace_record(view, one.first.first) == nullptr;
+    });
+  }
+  const auto held = [&](const NodeId& node) -> const SlotSet& {
+    const auto [at, is_new] =
+        held_.try_emplace({node, record->factor_before(), record->factor_after()});
+    if (is_new) at->second = held_slots(view, *record, node);
+    return at->second;
+  };
   Shared& shared = by_peer_[{keyspace, peer}];
   if (view.layout != nullptr && !shared.slots) {
-    SlotSet common = held_slots(view, *record, view.self);
-    common &= held_slots(view, *record, peer);
+    SlotSet common = held(view.self);
+    common &= held(peer);
     shared = {now, std::make_shared<SharedSlots>(keyspace, common)};
   }
   if (!shared.slots || shared.digest != now) {

@@ -34,7 +34,9 @@ class SharedCache {
     std::shared_ptr<SharedSlots> slots;
   };
   std::map<std::pair<storage::KeyspaceNumber, NodeId>, Shared> by_peer_;
-  std::uint64_t stage_ = 0;
+  // Under a layout, by the factors before and after the change.
+  std::map<std::tuple<NodeId, std::uint32_t, std::uint32_t>, SlotSet> held_;
+  std::uint64_t stage_ = 0, catalog_ = 0;
 };
 
 }  // namespace parley::repair

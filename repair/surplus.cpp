@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/layout/catalog.h"
 #include "membership/placement.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
@@ -49,12 +50,15 @@ void Surplus::view_changed() {
   const auto view = world_.view();
   if (!started_ || view == nullptr || view->ring == nullptr) return;
   if (page_ != nullptr && !is_quiet(*view)) give_up();
-  if (stage_of(*view) == ring_ || view->change != nullptr || view->keyspaces.empty()) return;
-  ring_ = stage_of(*view);
-  page_.reset();
+  if (view->change != nullptr || view->keyspaces.empty()) return;
+  if (stage_of(*view) == ring_ && catalog_id(view->layout) == catalog_) return;
+  catalog_ = catalog_id(view->layout);
   owned_.clear();
   for (const auto& keyspace : view->keyspaces)
     owned_.emplace_back(keyspace.number, owned_slots(*view, keyspace, view->self));
+  if (stage_of(*view) == ring_) return;
+  ring_ = stage_of(*view);
+  page_.reset();
   at_ = 0;
   timer_.after(kSettle, [this] { look(); });
 }

@@ -65,6 +65,7 @@ class Surplus {
   SlotIndex& index_;
   CopySender& sender_;
   bool started_ = false;
+  std::uint64_t catalog_ = 0;
   std::uint64_t ring_ = 0;                                          // membership::stage_of()
   std::vector<std::pair<storage::KeyspaceNumber, SlotSet>> owned_;  // under it
   std::size_t at_ = 0;       // the first slot that this pass has not seen

@@ -97,6 +97,7 @@ Bytes encode_compare_reply(const CompareReply& message) {
   return build<wire::CompareReply>(message.sums.size() * 8, [&](auto root) {
     root.setEqual(message.equal);
     root.setIncomplete(message.is_incomplete);
+    root.setNextKeyspace(message.next_keyspace);
     auto sums = root.initSums(count_of(message.sums.size()));
     for (std::uint32_t i = 0; i < sums.size(); ++i) sums.set(i, message.sums[i]);
   });
@@ -109,6 +110,7 @@ Result<CompareReply> decode_compare_reply(ByteView bytes) {
     CompareReply reply;
     reply.equal = root.getEqual();
     reply.is_incomplete = root.getIncomplete();
+    reply.next_keyspace = root.getNextKeyspace();
     reply.sums.reserve(sums.size());
     for (const std::uint64_t sum : sums) reply.sums.push_back(sum);
     return reply;

@@ -81,6 +81,7 @@ void SyncRun::ask_compare() {
         asking_theirs_ = false;
         if (!reply) return finish(reply.error());
         outcome_.is_incomplete = outcome_.is_incomplete || reply->is_incomplete;
+        if (outcome_.next_keyspace == 0) outcome_.next_keyspace = reply->next_keyspace;
         const Status taken = session_.on_reply(*reply);
         if (!taken) return finish(taken.error());
         step();

@@ -38,6 +38,7 @@ struct SyncOutcome {
   std::uint64_t damaged_there = 0;  // keys met whose copies are damaged at the peer
   std::optional<Error> error;       // it ended early; what was moved stays moved
   bool is_incomplete = false;       // the peer said that of itself
+  std::uint32_t next_keyspace = 0;  // of its first answer
   bool went_through = false;        // all slots were compared, whatever became of single keys
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "membership/layout/layout.h"
 #include "repair/hint_route.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
@@ -141,6 +142,7 @@ void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::u
   if (!reply) return respond(reply.error());
   const auto* self = view->find(view->self);
   reply->is_incomplete = (self != nullptr && !self->record.serves) || has_damage();
+  if (view->layout != nullptr) reply->next_keyspace = view->layout->next_keyspace_number;
   // One equal keyspace says nothing of the others.
   if (asked.groups.empty() && (!reply->equal || view->keyspaces.size() == 1))
     compared_(from, reply->equal);

@@ -27,6 +27,7 @@ std::optional<LiveNode> first_stand_in(const membership::View& view,
   for (std::size_t i = owners; i < walk.size(); ++i) {
     const auto* member = view.find(walk[i]);
     if (walk[i] == view.self || member == nullptr || !member->serves()) continue;
+    if (member->record.ring.comes()) continue;  // its hints would go if its join were aborted
     return LiveNode{member->record.node, member->record.peer()};
   }
   return std::nullopt;

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "membership/driver/gossiper_internal.h"
+#include "membership/layout/catalog.h"
 
 namespace parley::membership {
 
@@ -170,7 +171,7 @@ void GossiperDriver::call(const Endpoint& to, runtime::Verb verb, Bytes body, Du
 
 // Two steps of one change can have the same ring, with another one between them.
 std::uint64_t GossiperDriver::ring_step() const {
-  if (has_layout()) return stage_id(*records_.layout());
+  if (has_layout()) return stage_id(*records_.layout()) ^ catalog_id(records_.layout());
   const auto& change = records_.change();
   return records_.ring()->digest() ^ (change == nullptr ? 0 : change->id());
 }

@@ -58,6 +58,15 @@ Intake intake_of(const View& view, const MovedRange& range, const NodeId& owner,
   return {2 * whole >= range.earlier.size() || took_all, asked_all};
 }
 
+std::string lack_of_sources(const View& view, const MovedRange& range) {
+  std::string text = "the keyspace '" + range.keyspace + "' waits for";
+  for (const NodeId& node : range.earlier) {
+    if (!is_present(view, node) && !is_lost(view, node))
+      text += " " + view.find(node)->record.address + ",";
+  }
+  return text + " as another owner has damaged records or rebuilds itself";
+}
+
 void judge_range(const View& view, const MovedRange& range, const ProgressReports& reports,
                  ChangeVerdict& verdict) {
   const auto gains = [&range](const NodeId& node) { return !has(range.earlier, node); };
@@ -77,6 +86,7 @@ void judge_range(const View& view, const MovedRange& range, const ProgressReport
     const Intake intake =
         report == reports.end() ? Intake{} : intake_of(view, range, owner, report->second);
     if (!intake.is_filled || !intake.asked_all) verdict.awaited.insert(owner);
+    if (!intake.is_filled && intake.asked_all) verdict.lacks_sources = lack_of_sources(view, range);
   }
   for (const NodeId& owner : range.earlier) {
     if (!has(range.later, owner) && !is_present(view, owner))
@@ -118,7 +128,8 @@ std::vector<MovedRange> moved_ranges(const View& view) {
 bool is_present(const View& view, const NodeId& node) {
   const Member* member = view.find(node);
   if (member == nullptr || !member->is_up() || member->record.ring.is_removed()) return false;
-  return member->record.serves || (view.change != nullptr && view.change->is_removal());
+  const bool removes = view.change != nullptr && view.change->is_removal();
+  return member->record.serves || (removes && !member->record.ring.comes());
 }
 
 std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) {

@@ -51,6 +51,7 @@ std::string blocked_by(const View& view);
 struct ChangeVerdict {
   std::set<NodeId> awaited;         // none: the next step may be taken
   std::map<NodeId, Missed> missed;  // if that step is the end
+  std::string lacks_sources = {};  // for people: all that are present were asked, and too few count
 };
 // Of a change that is not blocked.
 ChangeVerdict judge_change(const View& view, const std::vector<MovedRange>& ranges,

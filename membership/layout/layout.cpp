@@ -1,7 +1,7 @@
 #include "membership/layout/layout.h"
 
 #include <algorithm>
-#include <tuple>
+#include <set>
 #include <utility>
 
 #include "base/codec.h"
@@ -10,9 +10,12 @@
 namespace parley::membership {
 namespace {
 
-bool has_same_copies(const KeyspaceRecord& a, const KeyspaceRecord& b) {
-  return std::tuple(a.id, a.factor_before(), a.factor_after()) ==
-         std::tuple(b.id, b.factor_before(), b.factor_after());
+// Keyspaces with the same factors have the same owners.
+auto factors_of(const Layout& layout) {
+  std::set<std::pair<std::uint32_t, std::uint32_t>> factors;
+  for (const KeyspaceRecord& one : layout.keyspaces)
+    factors.emplace(one.factor_before(), one.factor_after());
+  return factors;
 }
 
 }  // namespace
@@ -78,7 +81,7 @@ Result<Layout> next_layout(const Layout& base, const LayoutEdit& edit, std::uint
   next.hands_over = next.hands_over && next.is_changing();
   if (next.hands_over != base.hands_over) ++next.epoch;
   if (next.epoch != base.epoch || next.ring_records() != base.ring_records() ||
-      !std::ranges::equal(next.keyspaces, base.keyspaces, has_same_copies)) {
+      factors_of(next) != factors_of(base)) {
     next.stage = next.version.number;
   }
   if (next.proposals.size() >= kRememberedProposals) next.proposals.erase(next.proposals.begin());

@@ -76,6 +76,10 @@ void PaxosProposer::attempt() {
 
 bool PaxosProposer::ends_by_layout(const Layout& layout) {
   Pending& first = pending_.front();
+  if (first.closes && *first.closes != layout.version) {
+    take(pending_.begin());
+    return true;
+  }
   if (!first.sent || *first.sent == layout.version) return false;
   if (std::ranges::count(layout.proposals, first.id) > 0) {
     on_chosen(LayoutPtr(world_.newest().layout));
@@ -244,14 +248,19 @@ void PaxosProposer::tell(const ViewPtr& members, Duration timeout, std::function
 void PaxosProposer::look() {
   look_timer_.after(kLookInterval, [this] { look(); });
   const std::uint64_t votes = voter_.state().votes;
-  const bool is_quiet = std::exchange(undecided_, votes) == votes;
+  const Instant now = world_.loop.now();
+  if (std::exchange(undecided_, votes) != votes) {
+    const auto jitter = random_.below(static_cast<std::uint64_t>(kVoteTimeout.count()));
+    closes_at_ = now + kVoteTimeout + Duration(static_cast<std::int64_t>(jitter));
+  }
   if (!pending_.empty() || !voter_.check_ready()) return;
-  if (!voter_.has_forgotten() && !(is_quiet && voter_.is_undecided())) return;
+  if (!voter_.has_forgotten() && !(now >= closes_at_ && voter_.is_undecided())) return;
   const auto name_disk = [self = world_.view()->self, disk = voter_.state().disk](Layout& layout) {
     if (LayoutMember* own = layout.find(self)) own->disk = disk;
     return Status(Done{});
   };
-  propose({name_disk}, [](const Result<LayoutPtr>&) {});
+  propose({name_disk, 3 * kVoteTimeout}, [](const Result<LayoutPtr>&) {});
+  pending_.back().closes = world_.newest().version;
 }
 
 }  // namespace parley::membership

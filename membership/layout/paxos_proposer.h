@@ -3,8 +3,8 @@
 //
 // A proposal that lost is made again of the winning layout. Each layout lists the last proposals,
 // so one that another proposer has completed is not applied twice. This node also proposes by
-// itself: to get its vote back, and to decide a value that it has accepted, which so cannot lie in
-// wait for a later day.
+// itself: to get its vote back, and to close an instance that another proposer has left open. So a
+// value that only a cut-off node has accepted cannot take effect on a later day.
 #pragma once
 
 #include <list>
@@ -32,7 +32,8 @@ class PaxosProposer final : public LayoutProposer {
     Proposal proposal;
     Chosen done;
     std::uint64_t id = 0;
-    std::optional<LayoutVersion> sent;  // it may have been accepted as the successor of this one
+    std::optional<LayoutVersion> sent;    // it may have been accepted as the successor of this one
+    std::optional<LayoutVersion> closes;  // it is needless once this one has a successor
     unsigned attempts = 0, failures = 0;
     runtime::Timer timeout;
   };
@@ -65,6 +66,7 @@ class PaxosProposer final : public LayoutProposer {
   std::unique_ptr<Phase> phase_;
   std::uint64_t round_ = 0;      // the highest that was seen
   std::uint64_t undecided_ = 0;  // the voter's count of votes at the last look
+  Instant closes_at_{};
   runtime::OpenCalls calls_;
   runtime::Timer attempt_timer_, look_timer_;
   Lifetime phase_lifetime_, lifetime_;

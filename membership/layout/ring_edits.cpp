@@ -115,6 +115,12 @@ Status begin_leave(Layout& layout, const NodeId& node) {
   if (ring.has_left() || (ring.goes() && !ring.is_removed())) return Done{};
   if (ring.comes()) return abort_change(layout, node);
   if (Status idle = check_no_change(layout); !idle) return idle;
+  if (!member->missed.lost.empty()) {
+    return Error{ErrorCode::NotReady,
+                 "it was away during an earlier change, and first has to hand those keys to their "
+                 "owners, which have to be up: try again when parley status no longer names it",
+                 1000};
+  }
   set_status(*member, RingStatus::Leaving);
   if (!somebody_stays(layout)) return Error{ErrorCode::Refused, "it is the only node"};
   return Done{};

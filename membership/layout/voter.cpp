@@ -40,12 +40,15 @@ bool Voter::has_forgotten() const {
 }
 
 bool Voter::is_undecided() const {
-  return state_.last.value != nullptr && state_.last.instance == world_.newest().digest;
+  return world_.newest().exists() && state_.last.instance == world_.newest().digest;
 }
 
 void Voter::hear(const NodeId& member, const LayoutNews& theirs) {
   if (theirs.layout != nullptr) world_.learn(theirs.layout);
   if (!theirs.contradicts(world_.newest())) return;
+  const LayoutMember* sender =
+      world_.newest().layout != nullptr ? world_.newest().layout->find(member) : nullptr;
+  if (sender == nullptr || sender->record.ring.has_left()) return;
   const Instant now = world_.loop.now();
   if (now >= forked_until_)
     world_.log.error("layout.forked", {{"number", theirs.version.number}, {"node", member}});

@@ -22,7 +22,7 @@ class Voter {
   Status check_ready() const;
   // The layout names another disk for this member.
   bool has_forgotten() const;
-  // It has accepted a layout, and has not heard what was chosen.
+  // It has voted, and has not heard what was chosen.
   bool is_undecided() const;
   const VoterState& state() const { return state_; }
 

@@ -267,7 +267,7 @@ std::optional<HeldKeyspace> decode_keyspace(ByteView bytes) {
 Bytes encode_state(const SavedState& state) {
   ByteWriter out;
   out.number(kStateMagic);
-  const bool has_layout = state.layout != nullptr || state.voter != VoterState{};
+  const bool has_layout = state.layout != nullptr;
   out.number(has_layout ? kStateFormLayout : kStateForm);
   out.raw(state.cluster.view());
   out.sized(state.cluster_name);

@@ -74,13 +74,25 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
                                std::function<void(Status)> done) {
   const ReplicaPlan& plan = copy.plan();
   if (to.self) {
+    // A hand-over may have begun since the plan was made, and this disk have been copied already.
+    const auto still_owned = [&world = world_, tag = plan.ring_digest, planned = copy_of(plan)] {
+      const auto view = world.view();
+      return view == nullptr || view->layout == nullptr ||
+             same_owners(*view, planned.keyspace, planned.key, tag, planned.owners);
+    };
+    if (!still_owned()) {
+      return world_.loop.post([done = std::move(done)] {
+        done(Error{ErrorCode::WrongRing, "the owners of the key have changed"});
+      });
+    }
     auto merged = [done = std::move(done)](const Result<storage::Updated>& result) {
       done(as_status(result));
     };
     if (copy.is_urgent()) {
-      return replica_.merge_urgent(plan.key, copy.set(), copy.durability(), std::move(merged), {});
+      return replica_.merge_urgent(plan.key, copy.set(), copy.durability(), std::move(merged),
+                                   still_owned);
     }
-    return replica_.merge(plan.key, copy.set(), copy.durability(), std::move(merged));
+    return replica_.merge(plan.key, copy.set(), copy.durability(), std::move(merged), still_owned);
   }
   const Instant sent = world_.loop.now();
   call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline - sent,

@@ -17,7 +17,7 @@ constexpr Duration kMinInterval = 10ms, kMaxInterval = 200ms;
 constexpr Duration kTrashInterval = 1s;
 constexpr Duration kWatchTime = 10s;
 constexpr Duration kReportTimeout = 2s;
-// After this, a hand-over that waits for a full disk or a silent node steps back.
+// After this, a hand-over that waits for a full disk, a silent node or a source steps back.
 constexpr Duration kHandOverTimeout = 30s;
 
 bool leads(const View& view) {
@@ -101,7 +101,8 @@ void ChangeDriver::step(const View& view) {
     return !reports_.contains(node) || reports_.at(node).is_full;
   };
   const bool is_overdue =
-      world_.loop.now() - begun_ > kHandOverTimeout && std::ranges::any_of(awaited_, is_stuck);
+      world_.loop.now() - begun_ > kHandOverTimeout &&
+      (std::ranges::any_of(awaited_, is_stuck) || !verdict.lacks_sources.empty());
   if (is_blocked || is_overdue) steps_.propose(view, membership::step_back);
 }
 
@@ -125,9 +126,11 @@ std::string ChangeDriver::state() {
   if (!timer_.pending()) view_changed();
   enter_stage(*view);
   if (std::string blocked = blocked_by(*view, ranges_); !blocked.empty()) return blocked;
+  const auto verdict = judge_change(*view, ranges_, reports_);
+  if (!verdict.lacks_sources.empty()) return verdict.lacks_sources;
   std::string copying, other;
   std::vector<std::string> full;
-  for (const NodeId& node : judge_change(*view, ranges_, reports_).awaited) {
+  for (const NodeId& node : verdict.awaited) {
     const membership::NodeRecord& record = view->find(node)->record;
     const membership::Progress report =
         reports_.contains(node) ? reports_.at(node) : membership::Progress{};
