@@ -6,6 +6,7 @@
 #include "api/node/changes/ring_changes.h"
 #include "api/node/earlier_place.h"
 #include "api/node/listeners.h"
+#include "api/node/next_life.h"
 #include "api/node/node_identity.h"
 #include "api/node/rebuild_mark.h"
 #include "api/node/ring_entry.h"
@@ -96,9 +97,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   KvWorld kv_world() const;
   void fail(const Error& error);
   void refused(const membership::Refusal& refusal);
-  void doubt(Generation later);
-  void give_way(const membership::Refusal& refusal);
-  void take_place(const membership::Refusal& refusal);
   void begin_entry();
   void begin_serving();
   void count();
@@ -137,6 +135,8 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<storage::Store> store_;
   StoreStateKeeper keeper_;
   RebuildMark rebuild_mark_;
+  NextLife next_life_{{*store_, rebuild_mark_, identity_, log_, events_.begin_again,
+                       [this](const Error& error) { fail(error); }}};
   SeedBook seeds_;
   std::unique_ptr<runtime::Rpc> rpc_;
   std::unique_ptr<membership::Gossiper> gossiper_;
@@ -146,6 +146,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
   std::unique_ptr<EarlierPlace> earlier_;  // null: no other process can have this disk
   std::unique_ptr<RingChanges> change_;
+  std::unique_ptr<kv::KeyspaceEditor> editor_;
   std::unique_ptr<UserService> users_;  // null, as is the next: there is no secret
   std::unique_ptr<UserAdmin> user_admin_;
   std::unique_ptr<SlotSumService> slot_sums_;
@@ -164,34 +165,7 @@ void WiredNode::fail(const Error& error) {
 void WiredNode::refused(const membership::Refusal& refusal) {
   stopping_ = failed_ = true;
   if (entry_) entry_->stop();
-  if (!refusal.becomes.is_nil()) return take_place(refusal);
-  if (refusal.later > 0) return give_way(refusal);
-  if (refusal.begins_again && events_.begin_again) return events_.begin_again(refusal.error);
-  fail(refusal.error);
-}
-
-// Whatever becomes of this process: the next life rebuilds.
-void WiredNode::doubt(Generation later) {
-  rebuild_mark_.begin(later, [] {});
-}
-
-void WiredNode::give_way(const membership::Refusal& refusal) {
-  rebuild_mark_.begin(refusal.later, [this, refusal] {
-    log_.warn(
-        "node.old_copy",
-        {{"node", identity_.node}, {"generation", identity_.generation}, {"later", refusal.later}});
-    if (events_.begin_again) events_.begin_again(refusal.error);
-  });
-}
-
-// In this order: the directory must never be the member's without the mark that it lacks its data.
-void WiredNode::take_place(const membership::Refusal& refusal) {
-  rebuild_mark_.begin(refusal.later, [this, refusal] {
-    become_node(*store_, refusal.becomes, lifetime_.guard([this, refusal](const Status& became) {
-      if (!became.ok()) return fail(became.error());
-      if (events_.begin_again) events_.begin_again(refusal.error);
-    }));
-  });
+  next_life_.prepare(refusal);
 }
 
 void WiredNode::begin_serving() {
@@ -263,25 +237,13 @@ Status WiredNode::build_floors() {
                         config_.reached_at(), room_for_strangers(config_.files_most));
   if (!rpc.ok()) return rpc.error();
   rpc_ = std::move(*rpc);
-  membership::GossiperStart start;
-  start.self = own_record(config_, identity_);
+  membership::GossiperStart start = own_start(config_, identity_);
   start.state = keeper_.stored();
-  start.cluster_name = config_.cluster;
   start.seeds_now = [this] { return seeds_.now(); };
-  start.bind_address = config_.listen;
-  start.bind_port = config_.peer_port;
-  start.found = config_.found;
-  start.replaces = config_.replace;
-  start.vnodes = config_.vnodes;
-  start.conflict_rule = config_.conflict_rule;
-  start.ended_well = identity_.ended_well;
-  start.features = config_.features;
-  start.redis_compat = config_.redis_compat;
-  start.settled = identity_.settled;
   start.has_records = [this] {
     return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;
   };
-  start.in_doubt = lifetime_.guard([this](Generation later) { doubt(later); });
+  start.in_doubt = lifetime_.guard([this](Generation later) { next_life_.doubt(later); });
   start.writes_under_way = [this] {
     return replication_ && replication_->coordinator().writes_in_flight() > 0;
   };

@@ -1,6 +1,7 @@
 #include "api/node/ring_entry.h"
 
-#include "api/node/arrival.h"
+#include "api/node/consent/arrival.h"
+#include "membership/consent/steps.h"
 
 namespace parley::api {
 namespace {
@@ -66,7 +67,7 @@ void RingEntry::look_again(bool has_all) {
 }
 
 void RingEntry::enter() {
-  world_.gossiper.enter_ring();
+  world_.gossiper.consent().enter_ring();
   if (world_.gossiper.ring_status() != ring::RingStatus::Entering) return look_again(true);
   world_.log.info("node.enters_ring", {{"node", world_.self}});
   await_copies();
@@ -74,7 +75,7 @@ void RingEntry::enter() {
 }
 
 void RingEntry::step_back() {
-  world_.gossiper.step_back();
+  world_.gossiper.consent().step_back();
   world_.log.warn("node.steps_back", {{"node", world_.self}, {"state", state()}});
   await_copies();
 }
@@ -95,7 +96,7 @@ void RingEntry::end() {
 void RingEntry::stop() {
   stopping_ = true;
   const bool enters = world_.gossiper.ring_status() == ring::RingStatus::Entering;
-  if (enters && !has_all_) world_.gossiper.step_back();
+  if (enters && !has_all_) world_.gossiper.consent().step_back();
 }
 
 void RingEntry::log_state() {

@@ -16,6 +16,23 @@ membership::NodeRecord own_record(const NodeConfig& config, const NodeIdentity& 
   return self;
 }
 
+membership::GossiperStart own_start(const NodeConfig& config, const NodeIdentity& identity) {
+  membership::GossiperStart start;
+  start.self = own_record(config, identity);
+  start.cluster_name = config.cluster;
+  start.bind_address = config.listen;
+  start.bind_port = config.peer_port;
+  start.found = config.found;
+  start.replaces = config.replace;
+  start.vnodes = config.vnodes;
+  start.conflict_rule = config.conflict_rule;
+  start.ended_well = identity.ended_well;
+  start.features = config.features;
+  start.redis_compat = config.redis_compat;
+  start.settled = identity.settled;
+  return start;
+}
+
 client::NodeInfo own_info(const NodeConfig& config, const NodeIdentity& identity,
                           const membership::ViewPtr& view) {
   client::NodeInfo info;

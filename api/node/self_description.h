@@ -5,11 +5,13 @@
 #include "api/node/node_config.h"
 #include "api/node/node_identity.h"
 #include "api/schema/admin_rows.h"
-#include "membership/view.h"
+#include "membership/driver/gossiper.h"
 
 namespace parley::api {
 
 membership::NodeRecord own_record(const NodeConfig& config, const NodeIdentity& identity);
+// Without the saved state and the callbacks.
+membership::GossiperStart own_start(const NodeConfig& config, const NodeIdentity& identity);
 // `view` may be null.
 client::NodeInfo own_info(const NodeConfig& config, const NodeIdentity& identity,
                           const membership::ViewPtr& view);

@@ -104,11 +104,7 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
 }
 
 GossiperDriver::~GossiperDriver() {
-  using runtime::Verb;
-  for (const Verb verb : {Verb::JoinAsk, Verb::JoinGrant, Verb::JoinDone, Verb::MemberSync,
-                          Verb::TcpProbe, Verb::KeyspaceSet}) {
-    rpc_.serve(verb, runtime::Admission::Members, nullptr);
-  }
+  for (const runtime::Verb verb : served_) rpc_.serve(verb, runtime::Admission::Members, nullptr);
 }
 
 std::string GossiperDriver::bind_address() const {

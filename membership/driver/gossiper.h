@@ -87,6 +87,7 @@ struct Refusal {
   NodeId becomes = {};
 };
 
+class ConsentSteps;
 class LayoutProposer;
 
 class Gossiper {
@@ -123,37 +124,9 @@ class Gossiper {
   // This node has rebuilt itself (GossiperStart::self.serves was false), or is the only one with
   // its id: tells the others.
   virtual void begin_serving() = 0;
-  // A node that joins a cluster with data is first Joining, then Entering (ring/ring.h). With
-  // enter_ring() it owns its slots, beside those who serve them; with step_back() no more.
   virtual ring::RingStatus ring_status() const = 0;
-  virtual void enter_ring() = 0;
-  virtual void step_back() = 0;
-  // A node that leaves for good is first Leaving, with the consent of all members; with hand_over()
-  // Emptying, which step_back() undoes; and with end_change() Left. One that joins has nothing to
-  // hand over, and is Left at once. `done`: may be called at once. Errors: NotReady and Unavailable
-  // (try again), Refused.
-  virtual void leave_ring(std::function<void(const Status&)> done) = 0;
-  // The same of one that serves on with another stand: Shifting, Shifted, and Normal or, if it goes
-  // further, Shifting again. Refused too if it has what is wished.
-  virtual void shift_on_ring(const ring::ShiftWish& wish,
-                             std::function<void(const Status&)> done) = 0;
-  virtual void hand_over() = 0;
-  virtual void end_change() = 0;
-  // Back to where it was before all that.
-  virtual void stay_on_ring() = 0;
-  // Not once the others have all that it had.
-  virtual bool may_stay() const = 0;
-  // `done`: a crash undoes none of these steps that were taken so far. May be called at once.
-  virtual void when_saved(std::function<void()> done) = 0;
-  // Not after end_change(), also in a later life: somebody may have heard that the step is over.
-  virtual bool may_step_back() const = 0;
-  // Other members, which are down and will not come back, leave for good: with the consent of all
-  // others they are Removing. `vouched`: the operator knows that they are lost and not cut off, and
-  // the others need be no majority. `done`: may be called at once. Errors as above.
-  virtual void remove_members(const std::vector<NodeId>& lost, bool vouched,
-                              std::function<void(const Status&)> done) = 0;
-  // Of one that is being removed: Dropped and then Removed, or Normal, which Dropped rules out.
-  virtual void go_on_removing(const NodeId& node, ring::RingStatus status) = 0;
+  // How the ring changes until the cluster has a layout (consent/steps.h).
+  virtual ConsentSteps& consent() = 0;
   // How far this node's wall clock is ahead of the median of the members' clocks, its own among
   // them; nullopt until a majority of the members has answered in this life.
   virtual std::optional<Duration> clock_off() const = 0;

@@ -1,5 +1,6 @@
 // The driver behind Gossiper. It moves bytes and time between the deciders (Swim, Join, GrantDesk,
-// OwnLife, RecordExchange, KeyspacePlan) and the runtime, and remembers how far this life has come.
+// OwnLife, RecordExchange) and the runtime, and remembers how far this life has come.
+// The ring and the keyspaces are changed by layout/, or until there is a layout by consent/.
 // Split over gossiper*.cpp by what drives it.
 #pragma once
 
@@ -8,6 +9,7 @@
 #include <set>
 
 #include "base/lifetime.h"
+#include "membership/consent/driver.h"
 #include "membership/driver/gossiper.h"
 #include "membership/driver/recent_lines.h"
 #include "membership/identity/former_cluster.h"
@@ -16,7 +18,6 @@
 #include "membership/layout/admissions.h"
 #include "membership/layout/paxos_proposer.h"
 #include "membership/peer_clocks.h"
-#include "membership/records/keyspace_plan.h"
 #include "membership/records/record_codec.h"
 #include "membership/records/record_exchange.h"
 #include "membership/records/records.h"
@@ -37,7 +38,7 @@ inline Claim life_of(const runtime::PeerLife& peer) {
   return {peer.node, peer.generation, 0, Liveness::Alive, {}, peer.nonce};
 }
 
-class GossiperDriver final : public Gossiper {
+class GossiperDriver final : public Gossiper, private ConsentHost {
  public:
   GossiperDriver(const MembershipOptions& options, GossiperStart start,
                  std::optional<SavedState> saved, runtime::Loop& loop, runtime::Network& network,
@@ -51,6 +52,7 @@ class GossiperDriver final : public Gossiper {
   std::string waiting_for() const override;
   bool accepts_writes() const override { return !desk_.stops_writes(loop_.now()); }
   LayoutProposer* layouts() override { return &proposer_; }
+  ConsentSteps& consent() override { return consent_; }
   void observe(MembershipObserver* observer) override { observers_.push_back(observer); }
   std::vector<GossipRow> gossip() const override;
   std::vector<WaitingJoiner> waiting_joiners() const override;
@@ -69,8 +71,6 @@ class GossiperDriver final : public Gossiper {
   void leave(Duration patience, std::function<void()> done) override;
 
  private:
-  using Answer = std::function<void(Result<Bytes>)>;
-
   // gossiper.cpp
   Seeds seeds() const { return start_.seeds_now ? start_.seeds_now() : Seeds(); }
   // What this node's sockets are bound to.
@@ -78,11 +78,12 @@ class GossiperDriver final : public Gossiper {
   runtime::RpcIdentity identity() const;
   void stop_timers();
   void refuse(const Refusal& refusal);
-  void call(const Endpoint& to, runtime::Verb verb, Bytes body, Duration timeout, Answer done);
-  void save(std::function<void()> done);
+  void call(const Endpoint& to, runtime::Verb verb, Bytes body, Duration timeout,
+            Answer done) override;
+  void save(std::function<void()> done) override;
   void save_now();
   // The same, when the disk may hold all that is known here already.
-  void save_if(bool changed, const std::function<void()>& done);
+  void save_if(bool changed, const std::function<void()>& done) override;
   // Which ring it is, and which step of a change to it.
   std::uint64_t ring_step() const;
   void arm();
@@ -92,14 +93,12 @@ class GossiperDriver final : public Gossiper {
   // False: the kernel refused it.
   bool send(const SwimOutbox::Send& send);
   // Carries out what a decider wants, publishes what changed, sets the next wake-up.
-  void carry_out(SwimOutbox out);
-  void publish(const std::vector<NodeId>& returned);
+  void carry_out(SwimOutbox out) override;
+  void publish(const std::vector<NodeId>& returned) override;
 
   // gossiper_life.cpp
   void take_up(SavedState saved);
-  void take_up_ring(const ring::RingRecord& last);
-  void recall_ring(const MemberSync& message);
-  void keep_rack();
+  void keep_rack() override;
   void rejoin();
   void ask_first();
   void hear_first(const Result<MemberSync>& message);
@@ -130,12 +129,14 @@ class GossiperDriver final : public Gossiper {
   // Of this disk: those of the store, and the votes.
   std::uint64_t commits() const { return keeper_.commits() + saved_votes_; }
   void learn(const LayoutPtr& layout);
+  void begin_layout(const LayoutPtr& first) override;
   void follow_layout(SwimOutbox& out);
   void show_layout(View& view) const;
+  // What another member knows of this node. False: it is no member any more.
+  bool hear_of_self(const MemberSync& message);
   bool is_dismissed_by(const Layout& layout);
+  void dismiss(ring::RingStatus status, bool has_joined) override;
   void apply_to(const Endpoint& member);
-  void propose_levels(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
-                      std::function<void(Result<KeyspaceRecord>)> done);
 
   // gossiper_seeds.cpp
   void begin_alone();
@@ -155,18 +156,16 @@ class GossiperDriver final : public Gossiper {
 
   // gossiper_former.cpp
   void greet_stranger(const Endpoint& at);
-  void ask_former(const NodeId& caller, const Endpoint& at);
+  void ask_former(const NodeId& caller, const Endpoint& at) override;
   void heed_former(FormerCluster former);
 
   // gossiper_join.cpp
   void begin_joining();
-  void carry_out(JoinOutbox out);
+  void carry_out(JoinOutbox out) override;
   void ask_seed(const Endpoint& seed);
-  void ask_grants(const std::vector<JoinOutbox::Grant>& granters);
-  void tell_done(const JoinOutbox::Grant& granter, bool gave_up);
   void take_place(const JoinOutbox::Place& place);
   void copy_first();
-  void join_anew();
+  void join_anew() override;
   void found_cluster();
   void take_slots();
   void disown(const NodeRecord& later);
@@ -174,76 +173,32 @@ class GossiperDriver final : public Gossiper {
   void log_waiting();
 
   // gossiper_serve.cpp
+  void serve(runtime::Verb verb, runtime::Admission admission, Handler handler) override;
   void serve_all();
   void serve_join_ask(const runtime::RpcRequest& request, const runtime::Responder& respond);
-  void serve_join_grant(const runtime::RpcRequest& request, const runtime::Responder& respond);
-  void grant_when_quiet(const NodeId& joiner, Instant until, const runtime::Responder& respond);
-  void serve_join_done(const runtime::RpcRequest& request, const runtime::Responder& respond);
+  void grant_when_quiet(const NodeId& joiner, Instant until,
+                        const runtime::Responder& respond) override;
   void serve_sync(const runtime::RpcRequest& request, const runtime::Responder& respond);
   void serve_stream_probe(const runtime::RpcRequest& request, const runtime::Responder& respond);
-  void serve_keyspace(const runtime::RpcRequest& request, const runtime::Responder& respond);
-  Error holds_data() const;
+  Error holds_data() const override;
   Error spreads() const;
   std::optional<Error> lacks_expiry(const JoinAsk& ask) const;
   Result<JoinAskReply> place_for(const JoinAsk& ask, const std::string& from) const;
   Error other_cluster(const std::string& theirs) const;
 
-  // gossiper_keyspace.cpp
-  struct KeyspaceSetting;
-  void try_keyspace(const std::shared_ptr<KeyspaceSetting>& setting);
-  void ask_keyspace(const std::shared_ptr<KeyspaceSetting>& setting, const Endpoint& other,
-                    const HeldKeyspace& record);
-  void keyspace_next(const std::shared_ptr<KeyspaceSetting>& setting, KeyspacePlan::Next next);
-  void end_keyspace(const std::shared_ptr<KeyspaceSetting>& setting, ErrorCode code,
-                    std::string why);
-
-  // gossiper_consent.cpp
-  using Told = std::function<void(const Status&)>;
-  struct Asking;
-  Result<std::vector<Endpoint>> members_to_ask(const std::vector<NodeId>& lost) const;
-  void ask_consents(const std::vector<NodeId>& lost, const std::vector<Endpoint>& members,
-                    std::function<Status(const Status&)> begin, Told done);
-  void end_asking(const Asking& asking);
-  void make_first_layout();
-
-  // gossiper_leave.cpp
-  void leave_ring(Told done) override;
-  void shift_on_ring(const ring::ShiftWish& wish, Told done) override;
-  void change_with_consent(std::function<void()> begin, Told done);
-  // Tells this record of itself, if it is another one.
-  void take_step(const ring::RingRecord& next);
-  void hand_over() override;
-  void step_back() override;
-  void end_change() override;
-  void stay_on_ring() override;
-  bool may_stay() const override;
-  void when_saved(std::function<void()> done) override { save_if(false, done); }
-  bool may_step_back() const override { return !ends_for_good_; }
-
-  // gossiper_remove.cpp
-  void remove_members(const std::vector<NodeId>& lost, bool vouched, Told done) override;
-  void go_on_removing(const NodeId& node, ring::RingStatus status) override;
-  Status begin_removal(const std::vector<NodeId>& lost, const Status& consent);
-  void write_ring_of(const NodeId& node, ring::RingStatus status);
-  void object_to_removal(const MemberSync& message);
-  bool is_dismissed(const MemberSync& message);
-  void dismiss(ring::RingStatus status, bool has_joined);
-
   // gossiper_sync.cpp
   void sync_with(const NodeId& node, const Endpoint& at);
   bool can_sync_with(const NodeId& slot) const;
   void begin_sync(const NodeId& slot, const Endpoint& at);
-  void announce();
-  void announce_ring();
+  void announce() override;
+  void announce_ring() override;
   void tell_of_ring();
   void begin_serving() override;
   ring::RingStatus ring_status() const override { return self_.ring.status; }
-  void enter_ring() override {
-    if (self_.ring.comes() && !ends_for_good_) change_own_ring(ring::RingStatus::Entering);
-  }
-  void change_own_ring(ring::RingStatus status);
-  void tell_own_ring();
   void take(const MemberSync& message, const Endpoint& from, SwimOutbox& out);
+  bool take_joiner(const NodeRecord& record, SwimOutbox& out) override {
+    return heed(exchange_.take(loop_.now(), record, {}, out));
+  }
   // True if anything must be saved.
   bool heed(const RecordNews& news);
   void probe_over_stream(const SwimOutbox::StreamProbe& probe);
@@ -281,7 +236,6 @@ class GossiperDriver final : public Gossiper {
   bool resumes_ = false;            // a join that an earlier life ended without knowing it
   std::optional<Endpoint> was_at_;  // in that life, or in one that it doubted
   bool lacks_data_;                 // and rebuilds itself
-  bool ends_for_good_ = false;      // the disk says, or is about to, that a step is over
   std::map<NodeId, LifeMark> saved_marks_;  // what the last save knew
   std::uint64_t saved_ring_ = 0;            // ring_step() of what is on disk
   std::vector<NodeId> returned_early_;      // what the first view's observers are told too
@@ -316,12 +270,15 @@ class GossiperDriver final : public Gossiper {
 
   // Who waits for the save under way, whose state is not durable yet, and for the one after it.
   std::vector<std::function<void()>> saving_, to_save_;
+  std::vector<runtime::Verb> served_;
   runtime::OpenCalls calls_{loop_, rpc_};
   const LayoutWorld layout_world_ = layout_world();
   Voter voter_{layout_world_, voter_state_};
   PaxosProposer proposer_{layout_world_, voter_, Random(lineage_.nonce)};
   Admissions admissions_{layout_world_, proposer_};
-  runtime::Timer upgrade_timer_{loop_};
+  ConsentDriver consent_{*this,
+                         {options_, start_, *this, cluster_.id, view_, member_, leaving_,
+                          lacks_data_, loop_, random_, self_, records_, clocks_, desk_}};
   std::unique_ptr<runtime::DatagramSocket> socket_;
   runtime::Timer timer_, goodbye_timer_, life_timer_, marks_timer_, seed_timer_;
   Instant armed_for_{};  // what timer_ waits for, while it does

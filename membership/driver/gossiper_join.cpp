@@ -14,12 +14,6 @@ namespace {
 constexpr Duration kJoinCallTimeout = 1s;
 constexpr Duration kWaitingLogInterval = 10s;
 
-template <typename T>
-Result<T> decoded(const Result<Bytes>& answer, Result<T> (*decode)(ByteView)) {
-  if (!answer.ok()) return answer.error();
-  return decode(*answer);
-}
-
 // Every member derives the same id, so the keyspace is one even if two founders' clusters differ.
 HeldKeyspace default_keyspace(const ClusterId& cluster, ConflictRule rule) {
   KeyspaceRecord record;
@@ -60,9 +54,7 @@ void GossiperDriver::begin_joining() {
 void GossiperDriver::carry_out(JoinOutbox out) {
   for (const Endpoint& seed : out.asks) ask_seed(seed);
   if (out.applies_to) apply_to(*out.applies_to);
-  if (!out.grants.empty()) ask_grants(out.grants);
-  for (const auto& granter : out.releases) tell_done(granter, true);
-  for (const auto& granter : out.dones) tell_done(granter, false);
+  if (join_) consent_.carry_out(*join_, out);
   if (out.found) found_cluster();
   if (out.allocate) take_slots();
   if (out.member) {
@@ -113,36 +105,8 @@ void GossiperDriver::ask_seed(const Endpoint& seed) {
   call(seed, runtime::Verb::JoinAsk, encode_join_ask(ask), kJoinCallTimeout,
        [this, seed](const Result<Bytes>& answer) {
          JoinOutbox out;
-         join_->on_ask_answer(loop_.now(), seed, decoded(answer, decode_join_ask_reply), out);
-         carry_out(std::move(out));
-       });
-}
-
-void GossiperDriver::ask_grants(const std::vector<JoinOutbox::Grant>& granters) {
-  std::vector<ring::RingRecord> rings;
-  for (const NodeRecord& record : join_->shown().nodes) rings.push_back(record.ring);
-  const JoinGrant grant{self_.node, join_->shown().cluster, ring::Ring::build(rings)->digest(),
-                        !self_.serves};
-  const Bytes body = encode_join_grant(grant);
-  for (const auto& granter : granters) {
-    call(granter.at, runtime::Verb::JoinGrant, body, kJoinCallTimeout,
-         [this, node = granter.node](const Result<Bytes>& answer) {
-           JoinOutbox out;
-           join_->on_grant_answer(loop_.now(), node, decoded(answer, decode_join_grant_reply), out);
-           carry_out(std::move(out));
-         });
-  }
-}
-
-void GossiperDriver::tell_done(const JoinOutbox::Grant& granter, bool gave_up) {
-  JoinDone done{self_.node, join_->shown().cluster, {}};
-  if (!gave_up) done.record.push_back(self_);
-  call(granter.at, runtime::Verb::JoinDone, encode_join_done(done), kJoinCallTimeout,
-       [this, gave_up, node = granter.node](const Result<Bytes>& answer) {
-         if (gave_up) return;
-         const Status status = answer.ok() ? Status(Done{}) : Status(answer.error());
-         JoinOutbox out;
-         join_->on_done_answer(loop_.now(), node, status, out);
+         join_->on_ask_answer(loop_.now(), seed,
+                              answer ? decode_join_ask_reply(*answer) : answer.error(), out);
          carry_out(std::move(out));
        });
 }
@@ -215,10 +179,8 @@ void GossiperDriver::take_slots() {
   cluster_.id = shown.cluster;
   if (!shown.cluster_key.empty()) cluster_key_ = shown.cluster_key;
   records_.merge(shown.layout.layout);
-  std::vector<ring::RingRecord> rings;
   const NodeRecord* own = nullptr;
   for (const NodeRecord& record : shown.nodes) {
-    rings.push_back(record.ring);
     if (record.node == self_.node) {
       own = &record;
     } else {
@@ -235,20 +197,11 @@ void GossiperDriver::take_slots() {
     resumes_ = known && !was_admitted_now;
     self_.ring = own->ring;
     keep_rack();
-    // The lost disk may have told somebody that this step was over.
-    ends_for_good_ = !has_layout() && self_.ring.status == ring::RingStatus::Shifted;
+    consent_.resume_slots();
     was_at_ = own->peer();
     if (own->generation > self_.generation) return disown(*own);
   }
-  if (!known) {
-    const auto ring = ring::Ring::build(rings);
-    self_.ring.status = self_.serves ? ring::RingStatus::Normal : ring::RingStatus::Joining;
-    ++self_.ring.version;
-    ++self_.version;
-    self_.rack = self_.ring.rack = start_.self.rack;  // an earlier attempt may have had another
-    self_.ring.spreads = ring->spreads();
-    self_.ring.slots = ring::allocate_slots(*ring, self_.node, start_.vnodes, self_.rack);
-  }
+  if (!known) consent_.allocate_slots(shown.nodes);
   records_.merge(self_);
   // Saved as not joined yet: after a crash here the members are asked again.
   save([this] {
@@ -302,11 +255,9 @@ void GossiperDriver::become_member() {
   publish({});
   announce();
   carry_out(std::move(out));
-  // Whose place it took was being removed, and is lost no more.
-  if (self_.ring.is_removed()) change_own_ring(ring::RingStatus::Normal);
+  consent_.become_member();
   look_for_members();
   save_marks_later();
-  make_first_layout();
 }
 
 }  // namespace parley::membership

@@ -32,10 +32,14 @@ void GossiperDriver::learn(const LayoutPtr& layout) {
   carry_out(std::move(out));
 }
 
+void GossiperDriver::begin_layout(const LayoutPtr& first) {
+  learn(first);
+  proposer_.spread([](bool) {});
+}
+
 // After the records have taken another layout.
 void GossiperDriver::follow_layout(SwimOutbox& out) {
   if (!has_layout() || std::exchange(followed_, records_.layout()) == records_.layout()) return;
-  ends_for_good_ = false;
   if (const LayoutMember* own = followed_->find(self_.node)) {
     self_.ring = own->record.ring;
     if (self_.ring.spreads) self_.rack = self_.ring.rack;
@@ -69,6 +73,14 @@ void GossiperDriver::show_layout(View& view) const {
   view.epoch_tag = epoch_tag(layout, *view.ring);
 }
 
+bool GossiperDriver::hear_of_self(const MemberSync& message) {
+  if (!message.layout.exists()) return consent_.hear(message);
+  const LayoutPtr& layout =
+      message.layout.layout != nullptr ? message.layout.layout : records_.layout();
+  return layout == nullptr || message.layout.version < records_.layout_news().version ||
+         !is_dismissed_by(*layout);
+}
+
 // A node that has seen its own leave through ends in order, once the others know.
 bool GossiperDriver::is_dismissed_by(const Layout& layout) {
   const LayoutMember* own = layout.find(self_.node);
@@ -84,6 +96,19 @@ bool GossiperDriver::is_dismissed_by(const Layout& layout) {
   return true;
 }
 
+void GossiperDriver::dismiss(ring::RingStatus status, bool has_joined) {
+  if (!has_joined) {
+    return refuse(
+        {{ErrorCode::Refused,
+          "this node was removed from its cluster before it had joined: to join, start it again"}});
+  }
+  const std::string what = status == ring::RingStatus::Left
+                               ? "this node has left its cluster, and the other nodes have its data"
+                               : "this node was removed from its cluster while it was away, and "
+                                 "what it alone had is in its --data-dir only";
+  refuse({{ErrorCode::Refused, what + ": to join again, start with an empty --data-dir"}});
+}
+
 void GossiperDriver::apply_to(const Endpoint& member) {
   JoinRequest request{join_->shown().cluster,
                       {self_, static_cast<std::uint32_t>(start_.vnodes), voter_state_.disk}};
@@ -95,9 +120,10 @@ void GossiperDriver::apply_to(const Endpoint& member) {
        });
 }
 
-void GossiperDriver::propose_levels(const KeyspaceId& id, const KeyspaceChange& change,
-                                    Duration timeout,
-                                    std::function<void(Result<KeyspaceRecord>)> done) {
+void GossiperDriver::change_keyspace(const KeyspaceId& id, const KeyspaceChange& change,
+                                     Duration timeout,
+                                     std::function<void(Result<KeyspaceRecord>)> done) {
+  if (!has_layout()) return consent_.change_keyspace(id, change, timeout, std::move(done));
   const auto altered = std::make_shared<KeyspaceRecord>();
   const auto edit = [id, change, altered](Layout& layout) -> Status {
     const auto at = std::ranges::find(layout.keyspaces, id, &KeyspaceRecord::id);

@@ -5,7 +5,6 @@
 
 #include "membership/driver/gossiper_internal.h"
 #include "membership/membership_codec.h"
-#include "membership/topology/own_ring.h"
 
 namespace parley::membership {
 
@@ -64,7 +63,7 @@ void GossiperDriver::take_up(SavedState saved) {
   for (NodeRecord& record : saved.nodes) {
     if (record.node == self_.node) {
       if (was_member_ && earlier_place() && !start_.ended_well) self_.serves = false;
-      if (saved.layout == nullptr) take_up_ring(record.ring);
+      if (saved.layout == nullptr) consent_.take_up_ring(record.ring);
       continue;
     }
     // Perhaps a copy wrote it, whose life had the member's number: what that one says is newer.
@@ -84,26 +83,6 @@ void GossiperDriver::keep_rack() {
     self_.rack = self_.ring.rack;
   } else {
     self_.ring.rack = self_.rack;
-  }
-}
-
-void GossiperDriver::take_up_ring(const ring::RingRecord& last) {
-  const ResumedRing resumed = resume(last, lacks_data_);
-  self_.ring = resumed.record;
-  ends_for_good_ = resumed.ends;
-  keep_rack();
-  if (self_.ring != last) ++self_.ring.version;
-}
-
-// This disk was put back to an earlier day, and the others know better where its node stands.
-void GossiperDriver::recall_ring(const MemberSync& message) {
-  if (has_layout() || message.layout.exists()) return;
-  for (const NodeRecord& record : message.node_records) {
-    const bool is_own = record.node == self_.node && !record.ring.is_out();
-    if (!is_own || !lacks_data_ || record.ring.version <= self_.ring.version) continue;
-    take_up_ring(record.ring);
-    if (self_.ring.is_removed()) self_.ring.status = ring::RingStatus::Normal;
-    tell_own_ring();
   }
 }
 
@@ -142,8 +121,7 @@ void GossiperDriver::ask_first() {
 }
 
 void GossiperDriver::hear_first(const Result<MemberSync>& message) {
-  if (!message.ok() || is_dismissed(*message)) return;
-  recall_ring(*message);
+  if (!message.ok() || !hear_of_self(*message)) return;
   SwimOutbox out;
   exchange_.take_own(*message, true, out);
   for (const OtherLife& other : out.other_lives) consider(other);
@@ -275,7 +253,7 @@ SavedState GossiperDriver::state() const {
       record.peer_port = was_at_->port;
       state.tried_at = self_.peer();
     }
-    if (ends_for_good_) record.ring.status = status_at_end(record.ring);
+    record.ring.status = consent_.status_to_save(record.ring);
   }
   state.keyspaces = records_.all_keyspaces();
   state.layout = records_.layout();

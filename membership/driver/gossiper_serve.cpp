@@ -4,17 +4,12 @@
 #include "membership/driver/gossiper_internal.h"
 #include "membership/membership_codec.h"
 #include "membership/placement.h"
-#include "membership/topology/consent.h"
 
 namespace parley::membership {
 
 namespace {
 
 constexpr Duration kQuietPoll = 10ms;
-
-Error uses_layout() {
-  return {ErrorCode::NotReady, "the cluster has a layout now: try again", 100};
-}
 
 Error lacks_layout(const std::string& at) {
   return {ErrorCode::Refused,
@@ -24,27 +19,28 @@ Error lacks_layout(const std::string& at) {
 
 }  // namespace
 
+void GossiperDriver::serve(runtime::Verb verb, runtime::Admission admission, Handler handler) {
+  served_.push_back(verb);
+  rpc_.serve(
+      verb, admission,
+      lifetime_.guard([this, handler = std::move(handler)](const runtime::RpcRequest& request,
+                                                           const runtime::Responder& respond) {
+        if (leaving_ || own_life_.doubted()) {
+          return respond(Error{ErrorCode::NotReady, "the node takes no part now", 100});
+        }
+        handler(request, respond);
+      }));
+}
+
 void GossiperDriver::serve_all() {
   using runtime::Admission;
   using runtime::Verb;
-  const auto serve = [this](Verb verb, Admission admission,
-                            void (GossiperDriver::*handler)(const runtime::RpcRequest&,
-                                                            const runtime::Responder&)) {
-    rpc_.serve(verb, admission,
-               lifetime_.guard([this, handler](const runtime::RpcRequest& request,
-                                               const runtime::Responder& respond) {
-                 if (leaving_ || own_life_.doubted()) {
-                   return respond(Error{ErrorCode::NotReady, "the node takes no part now", 100});
-                 }
-                 (this->*handler)(request, respond);
-               }));
-  };
-  serve(Verb::JoinAsk, Admission::Strangers, &GossiperDriver::serve_join_ask);
-  serve(Verb::JoinGrant, Admission::Strangers, &GossiperDriver::serve_join_grant);
-  serve(Verb::JoinDone, Admission::Strangers, &GossiperDriver::serve_join_done);
-  serve(Verb::MemberSync, Admission::Cluster, &GossiperDriver::serve_sync);
-  serve(Verb::TcpProbe, Admission::Cluster, &GossiperDriver::serve_stream_probe);
-  serve(Verb::KeyspaceSet, Admission::Members, &GossiperDriver::serve_keyspace);
+  serve(Verb::JoinAsk, Admission::Strangers,
+        std::bind_front(&GossiperDriver::serve_join_ask, this));
+  serve(Verb::MemberSync, Admission::Cluster, std::bind_front(&GossiperDriver::serve_sync, this));
+  serve(Verb::TcpProbe, Admission::Cluster,
+        std::bind_front(&GossiperDriver::serve_stream_probe, this));
+  consent_.serve_all();
 }
 
 Error GossiperDriver::other_cluster(const std::string& theirs) const {
@@ -138,35 +134,6 @@ Result<JoinAskReply> GossiperDriver::place_for(const JoinAsk& ask, const std::st
   return reply;
 }
 
-void GossiperDriver::serve_join_grant(const runtime::RpcRequest& request,
-                                      const runtime::Responder& respond) {
-  const auto grant = decode_join_grant(request.body);
-  if (!grant.ok()) return respond(grant.error());
-  if (!member_) return respond(Error{ErrorCode::NotReady, "no member of a cluster yet", 100});
-  if (grant->cluster != cluster_.id) {
-    return respond(Error{ErrorCode::WrongCluster, "another cluster of the same name"});
-  }
-  if (has_layout()) return respond(uses_layout());
-  const NodeRecord* known = records_.find(grant->node);
-  if (known != nullptr && known->ring.has_place() && !grant->leaves) {
-    return respond(encode_join_grant_reply({GrantVerdict::Already, {}}));
-  }
-  if (const auto objection = objection_to(*grant, records_.nodes(), view_.get())) {
-    return respond(encode_join_grant_reply(*objection));
-  }
-  const bool moves_no_data = !grant->copies && !grant->leaves;
-  if (moves_no_data && start_.has_records && start_.has_records()) {
-    if (!grant->can_copy) return respond(holds_data());
-    return respond(encode_join_grant_reply({GrantVerdict::CopyFirst, {}}));
-  }
-  const auto reply = desk_.ask(loop_.now(), grant->node, grant->ring_digest,
-                               records_.ring()->digest(), !moves_no_data);
-  if (reply.verdict != GrantVerdict::Granted || !moves_no_data) {
-    return respond(encode_join_grant_reply(reply));
-  }
-  grant_when_quiet(grant->node, request.deadline, respond);
-}
-
 // The lease keeps new writes away from here on; one that began before may still leave data, so the
 // question whether there is any comes after its end.
 void GossiperDriver::grant_when_quiet(const NodeId& joiner, Instant until,
@@ -219,51 +186,6 @@ Error GossiperDriver::spreads() const {
                                   "version does not know: start a newer version"};
 }
 
-void GossiperDriver::serve_join_done(const runtime::RpcRequest& request,
-                                     const runtime::Responder& respond) {
-  const auto done = decode_join_done(request.body);
-  if (!done.ok()) return respond(done.error());
-  if (!member_) return respond(Error{ErrorCode::NotReady, "no member of a cluster yet", 100});
-  if (done->cluster != cluster_.id) {
-    if (!done->record.empty()) ask_former(done->node, done->record.front().peer());
-    return respond(Error{ErrorCode::WrongCluster, "another cluster of the same name"});
-  }
-  if (!done->record.empty()) {
-    if (has_layout()) return respond(uses_layout());
-    const NodeRecord& record = done->record.front();
-    // Anybody may call this: it adds a node, and changes none. What a known one has to say about
-    // itself comes from itself, as a member.
-    const NodeRecord* held = records_.find(record.node);
-    const bool on_ring = held != nullptr && held->ring.has_place();
-    const bool foreign = record.node != done->node || record.node == self_.node;
-    if (foreign || (on_ring && record.ring != held->ring)) {
-      return respond(Error{ErrorCode::Refused, "no announcement of a new node"});
-    }
-    // It crashed before it heard that we know it.
-    if (on_ring) return save_if(false, [respond] { respond(Bytes()); });
-  }
-  const bool consented = desk_.leased_to(loop_.now(), done->node);
-  if (done->record.empty()) {
-    desk_.release(done->node);
-    return respond(Bytes());
-  }
-  const bool known = records_.find(done->node) != nullptr;
-  const bool copies = done->record.front().ring.status == ring::RingStatus::Joining;
-  // Two that copy at once would each reckon with another ring.
-  if (!consented && !known && copies) {
-    return respond(Error{ErrorCode::NotReady, "the consent to join ran out", 100});
-  }
-  if (!consented && !known && start_.has_records && start_.has_records()) {
-    return respond(Error{ErrorCode::Refused, "the consent to join ran out, and cluster '" +
-                                                 start_.cluster_name + "' now holds data"});
-  }
-  SwimOutbox out;
-  const bool changed = heed(exchange_.take(loop_.now(), done->record.front(), {}, out));
-  desk_.release(done->node);
-  save_if(changed, [respond] { respond(Bytes()); });
-  carry_out(std::move(out));
-}
-
 void GossiperDriver::serve_sync(const runtime::RpcRequest& request,
                                 const runtime::Responder& respond) {
   const auto message = decode_member_sync(request.body);
@@ -307,24 +229,6 @@ void GossiperDriver::serve_stream_probe(const runtime::RpcRequest& request,
   }
   carry_out(std::move(out));
   if (ours) held_with_by(request.from, loop_.now());
-}
-
-void GossiperDriver::serve_keyspace(const runtime::RpcRequest& request,
-                                    const runtime::Responder& respond) {
-  const auto keyspace = decode_keyspace_set(request.body);
-  if (!keyspace.ok()) return respond(keyspace.error());
-  if (!member_) return respond(Error{ErrorCode::NotReady, "no member of a cluster yet", 100});
-  if (has_layout()) return respond(uses_layout());
-  // The lease may be for the first layout, which would not have this change.
-  if (view_ && view_->lacking(Feature::Layout).empty() && desk_.leased(loop_.now()))
-    return respond(uses_layout());
-  SwimOutbox out;
-  out.changed = records_.merge(*keyspace);
-  save_if(out.changed, [this, respond, keyspace = *keyspace] {
-    const HeldKeyspace& now = records_.keyspaces().at(keyspace.record.id);
-    respond(now == keyspace ? Bytes() : encode_keyspace_set(now));
-  });
-  carry_out(std::move(out));
 }
 
 }  // namespace parley::membership

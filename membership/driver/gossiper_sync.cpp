@@ -83,17 +83,12 @@ void GossiperDriver::tell_of_ring() {
 }
 
 void GossiperDriver::begin_serving() {
-  // Its join may have been taken back, and that be on its way to the disk.
-  if (self_.serves || (self_.ring.comes() && ends_for_good_)) return;
+  if (self_.serves || consent_.is_join_aborted()) return;
   lacks_data_ = lineage_.rebuilding = false;
   own_life_.set_lineage(lineage_);
   swim_.set_lineage(lineage_);
   self_.serves = true;
-  const bool enters = self_.ring.comes() && !has_layout();
-  if (enters) {
-    self_.ring.status = ring::RingStatus::Normal;
-    ++self_.ring.version;
-  }
+  const bool enters = consent_.end_join();
   ++self_.version;
   if (member_ || was_member_) records_.merge(self_);
   if (!member_) return;  // it is told with the rest
@@ -102,27 +97,8 @@ void GossiperDriver::begin_serving() {
   enters ? announce_ring() : announce();
 }
 
-void GossiperDriver::change_own_ring(ring::RingStatus status) {
-  if (self_.ring.status == status || has_layout() || !member_ || leaving_) return;
-  self_.ring.status = status;
-  tell_own_ring();
-}
-
-void GossiperDriver::tell_own_ring() {
-  keep_rack();
-  ++self_.ring.version;
-  ++self_.version;
-  records_.merge(self_);
-  if (!member_) return;  // it is told with the rest
-  save([] {});
-  publish({});
-  announce_ring();
-}
-
 void GossiperDriver::take(const MemberSync& message, const Endpoint& from, SwimOutbox& out) {
-  if (is_dismissed(message)) return;
-  object_to_removal(message);
-  recall_ring(message);
+  if (!hear_of_self(message)) return;
   const RecordNews news = exchange_.take(loop_.now(), message, from, out);
   follow_layout(out);
   if (news.is_of_member) voter_.hear(message.sender, message.layout.brief());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/node/changes/copy_progress.h"
 #include "membership/placement.h"
 
 namespace parley::api {
@@ -12,8 +13,6 @@ using membership::View;
 using ring::RingStatus;
 
 constexpr Duration kLookInterval = 200ms;
-// A full disk gets about so much back from each flush, until the next copies come.
-constexpr std::uint64_t kMinRoom = 4_MiB;
 
 }  // namespace
 
@@ -65,7 +64,7 @@ Result<membership::Progress> OwnPart::progress(const membership::ProgressRequest
     return Error{ErrorCode::WrongRing, "this node has saved another layout"};
   membership::Progress own{world_.repair.sources(request.is_awaited)};
   own.is_whole = view->find(view->self)->record.serves && !world_.repair.has_damage();
-  own.is_full = world_.store.room().free_bytes < kMinRoom;
+  own.is_full = world_.store.room().free_bytes < kMinRoomToCopy;
   own.holds_hints = status_ == RingStatus::Emptying && holds_hints(*view);
   own.reaches_lost = std::ranges::any_of(view->members, [](const auto& member) {
     return member.record.ring.is_removed() && member.is_up();

@@ -25,11 +25,11 @@ Status abort_as_told(Layout& layout, const NodeId& node, RingWord word) {
 
 RingChanges::RingChanges(ChangeWorld world)
     : world_(std::move(world)),
-      takers_(world_.loop, world_.rpc, world_.gossiper, world_.repair, world_.store),
+      progress_(world_.loop, world_.gossiper, world_.repair, world_.store),
+      takers_(world_.loop, world_.rpc, world_.gossiper, progress_),
       removal_({world_.loop, world_.gossiper, takers_, world_.log}),
       history_(world_.store, world_.loop, world_.rpc, world_.gossiper),
-      own_change_({world_.loop, world_.rpc, world_.gossiper, takers_, world_.replication.hints(),
-                   world_.log,
+      own_change_({world_.loop, world_.gossiper, takers_, world_.replication.hints(), world_.log,
                    [this] { return world_.replication.coordinator().writes_here() > 0; },
                    world_.left}),
       own_(world_),
@@ -42,13 +42,22 @@ RingChanges::RingChanges(ChangeWorld world)
                        respond(state ? Result<Bytes>(encode_change_reply(*state)) : state.error());
                      });
                    });
+  world_.rpc.serve(
+      runtime::Verb::PeerTaken, runtime::Admission::Members,
+      [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
+        const auto step = decode_taken_request(in.body);
+        if (!step) return respond(step.error());
+        respond(encode_taken_reply(*step == 0 ? progress_.report() : takers_.taken(*step)));
+      });
 }
 
 RingChanges::~RingChanges() {
+  world_.rpc.serve(runtime::Verb::PeerTaken, runtime::Admission::Members, nullptr);
   world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members, nullptr);
 }
 
 void RingChanges::view_changed() {
+  progress_.view_changed();
   takers_.view_changed();
   history_.view_changed();
   if (world_.view() == nullptr) {
@@ -61,7 +70,7 @@ void RingChanges::view_changed() {
 
 RingWorld RingChanges::for_admin() {
   return {std::bind_front(&RingChanges::heed_own, this),
-          std::bind_front(&RingChanges::heed_absent, this), [this] { return takers_.taken(0); },
+          std::bind_front(&RingChanges::heed_absent, this), [this] { return progress_.report(); },
           [this] { return history_.events(); }};
 }
 

@@ -1,12 +1,12 @@
 // RingChanges: this node's part in changes of the ring, and the operator's orders about them. Under
-// a layout an order becomes a proposal. Until there is one, the drivers of the released protocol
-// get it.
+// a layout an order becomes a proposal. Until there is one, the drivers in consent/ get it.
 #pragma once
 
 #include "api/node/changes/change_driver.h"
-#include "api/node/own_change.h"
+#include "api/node/changes/copy_progress.h"
+#include "api/node/consent/own_change.h"
+#include "api/node/consent/ring_removal.h"
 #include "api/node/ring_history.h"
-#include "api/node/ring_removal.h"
 #include "api/server/change_desk.h"
 
 namespace parley::api {
@@ -37,6 +37,7 @@ class RingChanges {
   std::string state_of(const std::vector<NodeId>& nodes);
 
   const ChangeWorld world_;
+  CopyProgress progress_;
   Takers takers_;
   RingRemoval removal_;
   RingHistory history_;

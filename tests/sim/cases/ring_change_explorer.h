@@ -25,9 +25,9 @@
 #include <utility>
 #include <vector>
 
-#include "api/node/arrival.h"
-#include "api/node/departure.h"
-#include "membership/topology/removal.h"
+#include "api/node/consent/arrival.h"
+#include "api/node/consent/departure.h"
+#include "membership/consent/removal_steps.h"
 #include "tests/sim/cases/ring_change_state.h"
 #include "tests/sim/cases/seen_prints.h"
 

@@ -1,4 +1,4 @@
-#include "api/node/arrival.h"
+#include "api/node/consent/arrival.h"
 
 #include "tests/catch.h"
 

@@ -1,5 +1,5 @@
 // When a node that leaves takes its next step: the table of departure.h.
-#include "api/node/departure.h"
+#include "api/node/consent/departure.h"
 
 #include "tests/catch.h"
 

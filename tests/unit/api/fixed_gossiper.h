@@ -1,12 +1,14 @@
 // A member's view of the cluster that does not change by itself.
 #pragma once
 
+#include "membership/consent/steps.h"
 #include "membership/driver/gossiper.h"
 
 namespace parley::api {
 
-class FixedGossiper : public membership::Gossiper {
+class FixedGossiper : public membership::Gossiper, public membership::ConsentSteps {
  public:
+  membership::ConsentSteps& consent() override { return *this; }
   void begin_serving() override {}
   ring::RingStatus ring_status() const override { return ring::RingStatus::Normal; }
   void enter_ring() override {}

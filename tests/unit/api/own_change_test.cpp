@@ -1,5 +1,5 @@
 // What an operator's word means to a node, whatever it is at when the word comes.
-#include "api/node/own_change.h"
+#include "api/node/consent/own_change.h"
 
 #include <optional>
 
@@ -41,10 +41,11 @@ struct Asked : Floors {
   }
 
   Acting gossiper;
-  Takers takers{cluster.loop(0), *cluster.nodes[0].rpc, gossiper, *cluster.nodes[0].repair,
-                *cluster.nodes[0].store};
-  OwnChange change{{cluster.loop(0), *cluster.nodes[0].rpc, gossiper, takers,
-                    *cluster.nodes[0].hints, Logger(), [] { return false; }, [] {}}};
+  CopyProgress progress{cluster.loop(0), gossiper, *cluster.nodes[0].repair,
+                        *cluster.nodes[0].store};
+  Takers takers{cluster.loop(0), *cluster.nodes[0].rpc, gossiper, progress};
+  OwnChange change{{cluster.loop(0), gossiper, takers, *cluster.nodes[0].hints, Logger(),
+                    [] { return false; }, [] {}}};
   std::optional<Result<std::string>> answer;
 };
 

@@ -1,5 +1,5 @@
 // An operator wants to keep nodes that are being removed.
-#include "api/node/ring_removal.h"
+#include "api/node/consent/ring_removal.h"
 
 #include "tests/catch.h"
 #include "tests/unit/api/fixed_gossiper.h"
@@ -27,8 +27,9 @@ TEST_CASE("ring removal: of several nodes none is kept if it is too late for one
   view->members[3].record.ring.status = RingStatus::Removing;
   Writing gossiper;
   gossiper.shown = view;
-  Takers takers(cluster.loop(0), *cluster.nodes[0].rpc, gossiper, *cluster.nodes[0].repair,
-                *cluster.nodes[0].store);
+  CopyProgress progress{cluster.loop(0), gossiper, *cluster.nodes[0].repair,
+                        *cluster.nodes[0].store};
+  Takers takers{cluster.loop(0), *cluster.nodes[0].rpc, gossiper, progress};
   RingRemoval removal({cluster.loop(0), gossiper, takers, Logger()});
   std::optional<Result<std::string>> answer;
   const auto keep = [&](const std::vector<NodeId>& nodes) {

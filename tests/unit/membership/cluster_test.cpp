@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "membership/consent/steps.h"
 #include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
@@ -272,12 +273,12 @@ TEST_CASE("join: with data there a node copies first, then owns, then serves",
   CHECK(owners(0) == 1);
   CHECK(cluster[0].gossiper->accepts_writes());
   CHECK(cluster[1].gossiper->ring_status() == ring::RingStatus::Joining);
-  cluster[1].gossiper->enter_ring();
+  cluster[1].gossiper->consent().enter_ring();
   REQUIRE(cluster.world.run_until([&] { return owners(0) == 2 && settled(); }, 3s));
   CHECK(cluster.world.run_until([&] { return cluster[0].gossiper->view()->ring_saved; }, 1s));
-  cluster[1].gossiper->step_back();
+  cluster[1].gossiper->consent().step_back();
   REQUIRE(cluster.world.run_until([&] { return owners(0) == 1 && settled(); }, 3s));
-  cluster[1].gossiper->enter_ring();
+  cluster[1].gossiper->consent().enter_ring();
   cluster[1].gossiper->begin_serving();
   const auto serves = [&] {
     const auto& record = cluster[0].gossiper->view()->find(cluster[1].id)->record;
@@ -305,7 +306,7 @@ TEST_CASE("join: nobody else is let in while a node copies its share", "[members
   REQUIRE(cluster.world.run_until([&] { return cluster[1].up(); }, 10s));
   CHECK(cluster[1].gossiper->ring_status() == ring::RingStatus::Joining);
   CHECK_FALSE(cluster[2].up());
-  cluster[1].gossiper->enter_ring();
+  cluster[1].gossiper->consent().enter_ring();
   cluster.world.run_for(2s);
   CHECK_FALSE(cluster[2].up());
   // The old owners count again as soon as it is back.
@@ -315,7 +316,7 @@ TEST_CASE("join: nobody else is let in while a node copies its share", "[members
   CHECK(cluster[1].gossiper->ring_status() == ring::RingStatus::Joining);
   const auto owners = [&] { return cluster[0].gossiper->view()->ring->nodes().size(); };
   CHECK(cluster.world.run_until([&] { return owners() == 1; }, 5s));
-  cluster[1].gossiper->enter_ring();
+  cluster[1].gossiper->consent().enter_ring();
   cluster[1].gossiper->begin_serving();
   CHECK(cluster.world.run_until([&] { return cluster[2].up(); }, 5s));
 }

@@ -1,4 +1,4 @@
-#include "membership/topology/consent.h"
+#include "membership/consent/consent.h"
 
 #include "tests/catch.h"
 #include "tests/unit/membership/swim_bench.h"

@@ -1,4 +1,4 @@
-#include "membership/records/keyspace_plan.h"
+#include "membership/consent/keyspace_plan.h"
 
 #include "tests/catch.h"
 

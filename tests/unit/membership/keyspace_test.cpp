@@ -1,4 +1,5 @@
 // Changes of a keyspace, which any member may be asked for at any time.
+#include "membership/consent/steps.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 
@@ -159,9 +160,9 @@ TEST_CASE("keyspace: a member that owns no keys any more counts for no majority"
   Five cluster(4);
   for (auto& node : cluster.nodes) node->holds_data = true;
   bool leaves = false;
-  cluster[3].gossiper->leave_ring([&](const Status& status) { leaves = status.ok(); });
+  cluster[3].gossiper->consent().leave_ring([&](const Status& status) { leaves = status.ok(); });
   REQUIRE(cluster.world.run_until([&] { return leaves; }, 3s));
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 10s));
   REQUIRE(cluster[0].gossiper->view()->ring->nodes().size() == 3);
   CHECK(cluster.set(3, 2).ok());

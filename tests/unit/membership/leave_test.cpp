@@ -1,4 +1,5 @@
 // A member leaves the ring for good.
+#include "membership/consent/steps.h"
 #include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
@@ -15,7 +16,7 @@ struct Asked {
 
 std::shared_ptr<Asked> ask_to_leave(TestNode& node) {
   auto asked = std::make_shared<Asked>();
-  node.gossiper->leave_ring([asked](const Status& answer) { asked->answer = answer; });
+  node.gossiper->consent().leave_ring([asked](const Status& answer) { asked->answer = answer; });
   return asked;
 }
 
@@ -33,9 +34,9 @@ struct Four : TestCluster {
   }
   void go(std::size_t i) {
     begin(i);
-    nodes[i]->gossiper->hand_over();
+    nodes[i]->gossiper->consent().hand_over();
     world.run_for(1s);
-    nodes[i]->gossiper->end_change();
+    nodes[i]->gossiper->consent().end_change();
     REQUIRE(world.run_until([&] { return nodes[0]->members() == 3; }, 5s));
   }
   std::size_t owners() const { return nodes[0]->gossiper->view()->ring->nodes().size(); }
@@ -52,12 +53,12 @@ TEST_CASE("leave: a member owns its slots until it empties itself, and then is n
   };
   REQUIRE(
       cluster.world.run_until([&] { return cluster[0].gossiper->view()->change != nullptr; }, 5s));
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   CHECK(step(3));
-  cluster[3].gossiper->step_back();
+  cluster[3].gossiper->consent().step_back();
   CHECK(step(4));
   CHECK(cluster[3].gossiper->ring_status() == RingStatus::Leaving);
-  cluster[3].gossiper->stay_on_ring();
+  cluster[3].gossiper->consent().stay_on_ring();
   CHECK(cluster[3].gossiper->ring_status() == RingStatus::Normal);
   cluster.go(3);
   CHECK(step(3));
@@ -128,8 +129,8 @@ TEST_CASE("leave: not before all members know how to, but for one that is lost",
       "first");
   REQUIRE(cluster.world.run_until([&] { return all_see_it(true); }, 60s));
   std::optional<bool> removes;
-  cluster[3].gossiper->remove_members({first.node}, false,
-                                      [&](const Status& status) { removes = status.ok(); });
+  cluster[3].gossiper->consent().remove_members(
+      {first.node}, false, [&](const Status& status) { removes = status.ok(); });
   REQUIRE(cluster.world.run_until([&] { return removes.has_value(); }, 3s));
   CHECK(*removes);
 }
@@ -168,9 +169,9 @@ TEST_CASE("leave: a step is told to be saved when it is on disk", "[membership][
     return own->ring.status;
   };
   for (const auto status : {RingStatus::Leaving, RingStatus::Normal}) {
-    if (status == RingStatus::Normal) cluster[3].gossiper->stay_on_ring();
+    if (status == RingStatus::Normal) cluster[3].gossiper->consent().stay_on_ring();
     std::optional<RingStatus> saved;
-    cluster[3].gossiper->when_saved([&] { saved = on_disk(); });
+    cluster[3].gossiper->consent().when_saved([&] { saved = on_disk(); });
     REQUIRE(cluster.world.run_until([&] { return saved.has_value(); }, 1s));
     CHECK(*saved == status);
   }
@@ -195,18 +196,18 @@ TEST_CASE("leave: one that nobody heard leaving goes on with it after a restart"
           "[membership][cluster]") {
   Four cluster;
   cluster.begin(3);
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   cluster.world.run_for(1s);
   for (std::size_t i = 0; i < 3; ++i) cluster.world.cut(cluster[i].address, cluster[3].address);
-  cluster[3].gossiper->end_change();
+  cluster[3].gossiper->consent().end_change();
   cluster.world.run_for(50ms);
   cluster[3].kill();
   cluster.world.heal_all();
   REQUIRE(cluster[3].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[3].up(); }, 30s));
   CHECK(cluster[3].gossiper->ring_status() == RingStatus::Emptying);
-  CHECK_FALSE(cluster[3].gossiper->may_stay());
-  cluster[3].gossiper->stay_on_ring();
+  CHECK_FALSE(cluster[3].gossiper->consent().may_stay());
+  cluster[3].gossiper->consent().stay_on_ring();
   CHECK(cluster[3].gossiper->ring_status() == RingStatus::Emptying);
 }
 
@@ -228,9 +229,9 @@ TEST_CASE("leave: a member that is restored from an earlier backup hears of it t
   cluster.world.run_for(3s);
   const auto asked = ask_to_leave(cluster[4]);
   REQUIRE(cluster.world.run_until([&] { return asked->answer && asked->answer->ok(); }, 3s));
-  cluster[4].gossiper->hand_over();
+  cluster[4].gossiper->consent().hand_over();
   cluster.world.run_for(1s);
-  cluster[4].gossiper->end_change();
+  cluster[4].gossiper->consent().end_change();
   REQUIRE(cluster.world.run_until([&] { return cluster[0].members() == 4; }, 5s));
   cluster[4].kill();
   cluster.world.run_for(2s);

@@ -1,4 +1,4 @@
-#include "membership/topology/own_ring.h"
+#include "membership/consent/own_ring.h"
 
 #include "tests/catch.h"
 

@@ -1,4 +1,4 @@
-#include "membership/topology/removal.h"
+#include "membership/consent/removal_steps.h"
 
 #include "tests/catch.h"
 #include "tests/unit/membership/swim_bench.h"

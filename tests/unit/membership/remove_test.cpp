@@ -1,4 +1,5 @@
 // A member that is lost is removed by the others.
+#include "membership/consent/steps.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 
@@ -36,8 +37,8 @@ struct Five : TestCluster {
   // Empty: it has begun.
   std::string remove(std::size_t by, std::size_t lost) {
     std::optional<Status> answer;
-    nodes[by]->gossiper->remove_members({nodes[lost]->id}, false,
-                                        [&](const Status& status) { answer = status; });
+    nodes[by]->gossiper->consent().remove_members({nodes[lost]->id}, false,
+                                                  [&](const Status& status) { answer = status; });
     REQUIRE(world.run_until([&] { return answer.has_value(); }, 5s));
     return answer->ok() ? "" : answer->error().message;
   }
@@ -69,15 +70,15 @@ TEST_CASE("remove: the others write what the lost node would", "[membership][clu
   CHECK(cluster.owners(1) == 5);
   CHECK(cluster[1].gossiper->view()->others_serve());
   // Any member may go on, and two at once do no harm.
-  cluster[1].gossiper->go_on_removing(cluster[4].id, RingStatus::Dropped);
-  cluster[2].gossiper->go_on_removing(cluster[4].id, RingStatus::Dropped);
+  cluster[1].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Dropped);
+  cluster[2].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Dropped);
   REQUIRE(cluster.come_to(4, RingStatus::Dropped));
   REQUIRE(cluster.world.run_until([&] { return cluster[0].gossiper->views_agree(); }, 5s));
   CHECK(cluster.owners(0) == 4);
   // There is no way back from here.
-  cluster[3].gossiper->go_on_removing(cluster[4].id, RingStatus::Normal);
+  cluster[3].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Normal);
   CHECK(cluster.status(3, 4) == RingStatus::Dropped);
-  cluster[3].gossiper->go_on_removing(cluster[4].id, RingStatus::Removed);
+  cluster[3].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Removed);
   CHECK(cluster.come_to(4, std::nullopt));
   CHECK(cluster[0].gossiper->view()->change == nullptr);
 }
@@ -93,10 +94,10 @@ TEST_CASE("remove: the others hear of the end from one that remembers an earlier
   }
   cluster.lose(4);
   REQUIRE(cluster.remove(0, 4).empty());
-  cluster[0].gossiper->go_on_removing(cluster[4].id, RingStatus::Dropped);
+  cluster[0].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Dropped);
   REQUIRE(cluster.come_to(4, RingStatus::Dropped));
   for (std::size_t i = 1; i < 4; ++i) cluster.world.cut(cluster[0].address, cluster[i].address);
-  cluster[0].gossiper->go_on_removing(cluster[4].id, RingStatus::Removed);
+  cluster[0].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Removed);
   cluster.world.run_for(100ms);
   cluster.world.heal_all();
   CHECK(cluster.come_to(4, std::nullopt));
@@ -117,7 +118,7 @@ TEST_CASE("remove: says why it cannot begin", "[membership][cluster]") {
     REQUIRE(cluster.remove(0, 4).empty());
     REQUIRE(cluster.come_to(4, RingStatus::Removing));
     std::optional<Status> answer;
-    cluster[3].gossiper->leave_ring([&](const Status& status) { answer = status; });
+    cluster[3].gossiper->consent().leave_ring([&](const Status& status) { answer = status; });
     REQUIRE(cluster.world.run_until([&] { return answer.has_value(); }, 5s));
     REQUIRE_FALSE(answer->ok());
     CHECK(answer->error().message ==
@@ -151,14 +152,14 @@ TEST_CASE("remove: begins while another node waits to join", "[membership][clust
     INFO("moment " << moment);
     cluster.world.run_for(230ms);
     CHECK(cluster.remove(0, 4).empty());
-    cluster[0].gossiper->go_on_removing(cluster[4].id, RingStatus::Normal);
+    cluster[0].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Normal);
     REQUIRE(cluster.come_to(4, RingStatus::Normal));
   }
   // It joins once nobody is missing.
   REQUIRE(cluster.remove(0, 4).empty());
   REQUIRE(cluster.come_to(4, RingStatus::Removing));
   for (const auto status : {RingStatus::Dropped, RingStatus::Removed}) {
-    cluster[0].gossiper->go_on_removing(cluster[4].id, status);
+    cluster[0].gossiper->consent().go_on_removing(cluster[4].id, status);
   }
   CHECK(cluster.world.run_until([&] { return next.up(); }, 10s));
   next.kill();
@@ -170,7 +171,8 @@ TEST_CASE("remove: several that are lost go one after the other", "[membership][
   cluster.lose(3);
   cluster.lose(4);
   std::optional<Status> answer;
-  cluster[0].gossiper->remove_members(lost, false, [&](const Status& status) { answer = status; });
+  cluster[0].gossiper->consent().remove_members(lost, false,
+                                                [&](const Status& status) { answer = status; });
   REQUIRE(cluster.world.run_until([&] { return answer.has_value(); }, 5s));
   INFO((answer->ok() ? "" : answer->error().message));
   REQUIRE(answer->ok());
@@ -182,7 +184,7 @@ TEST_CASE("remove: several that are lost go one after the other", "[membership][
     const NodeId next = view->change->node();
     const std::size_t node = next == cluster[3].id ? 3 : 4;
     for (const auto status : {RingStatus::Dropped, RingStatus::Removed}) {
-      cluster[1].gossiper->go_on_removing(next, status);
+      cluster[1].gossiper->consent().go_on_removing(next, status);
       const bool is_out = status == RingStatus::Removed;
       REQUIRE(cluster.come_to(node, is_out ? std::nullopt : std::optional(status), 3));
     }
@@ -200,8 +202,8 @@ TEST_CASE("remove: of more than half only who vouches for it", "[membership][clu
   }
   for (const bool vouched : {false, true}) {
     std::optional<Status> answer;
-    cluster[0].gossiper->remove_members(lost, vouched,
-                                        [&](const Status& status) { answer = status; });
+    cluster[0].gossiper->consent().remove_members(lost, vouched,
+                                                  [&](const Status& status) { answer = status; });
     REQUIRE(cluster.world.run_until([&] { return answer.has_value(); }, 5s));
     CHECK(answer->ok() == vouched);
     if (!vouched) CHECK(answer->error().message.find("are no majority") != std::string::npos);
@@ -214,8 +216,8 @@ TEST_CASE("remove: two operators at the same moment", "[membership][cluster]") {
   cluster.lose(4);
   std::vector<Status> answers;
   for (const std::size_t by : {0U, 3U}) {
-    cluster[by].gossiper->remove_members({cluster[4].id}, false,
-                                         [&](const Status& status) { answers.push_back(status); });
+    cluster[by].gossiper->consent().remove_members(
+        {cluster[4].id}, false, [&](const Status& status) { answers.push_back(status); });
   }
   REQUIRE(cluster.world.run_until([&] { return answers.size() == 2; }, 5s));
   CHECK((answers[0].ok() || answers[1].ok()));
@@ -231,9 +233,9 @@ TEST_CASE("remove: of two nodes neither removes the other one", "[membership][cl
       cluster.world.run_until([&] { return cluster[0].sees(cluster[1]) == Liveness::Dead; }, 60s));
   std::string why;
   const auto remove = [&](bool vouched) {
-    cluster[0].gossiper->remove_members({cluster[1].id}, vouched, [&](const Status& status) {
-      why = status.ok() ? "" : status.error().message;
-    });
+    cluster[0].gossiper->consent().remove_members(
+        {cluster[1].id}, vouched,
+        [&](const Status& status) { why = status.ok() ? "" : status.error().message; });
   };
   remove(false);
   CHECK(why.find("replace it (parleyd --replace 127.0.0.2)") != std::string::npos);
@@ -253,7 +255,7 @@ TEST_CASE("remove: a node that comes back early stays, and is refused later",
   REQUIRE(cluster.remove(0, 4).empty());
   REQUIRE(cluster.come_to(4, RingStatus::Removing));
   if (!is_early) {
-    cluster[0].gossiper->go_on_removing(cluster[4].id, RingStatus::Dropped);
+    cluster[0].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Dropped);
     REQUIRE(cluster.come_to(4, RingStatus::Dropped));
   }
   cluster.world.heal_all();
@@ -284,7 +286,7 @@ TEST_CASE("remove: an empty node takes the lost one's place while that is possib
     CHECK(cluster.come_to(4, RingStatus::Normal));
   }
   SECTION("it is out") {
-    cluster[0].gossiper->go_on_removing(cluster[4].id, RingStatus::Dropped);
+    cluster[0].gossiper->consent().go_on_removing(cluster[4].id, RingStatus::Dropped);
     REQUIRE(cluster.come_to(4, RingStatus::Dropped));
     REQUIRE(next.boot(cluster.seeds(2)).ok());
     REQUIRE(cluster.world.run_until([&] { return !next.refused.empty(); }, 10s));

@@ -1,4 +1,5 @@
 // What a view says of the ring on disk, while a node that joins goes to and fro.
+#include "membership/consent/steps.h"
 #include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
@@ -33,8 +34,8 @@ TEST_CASE("ring saved: once the disk has this very step (a slow disk, a joiner t
   bool enters = false;
   // Every 100 ms a step, as far as it is heard of.
   for (int i = 0; i < 40; ++i) {
-    if (i == 0 || i == 6) cluster[1].gossiper->enter_ring();
-    if (i == 1) cluster[1].gossiper->step_back();
+    if (i == 0 || i == 6) cluster[1].gossiper->consent().enter_ring();
+    if (i == 1) cluster[1].gossiper->consent().step_back();
     cluster.world.run_for(100ms);
     const auto view = cluster[0].gossiper->view();
     const ring::RingStatus known = view->find(joiner)->record.ring.status;

@@ -1,4 +1,5 @@
 // A member takes another stand on the ring, and serves on.
+#include "membership/consent/steps.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 
@@ -17,7 +18,8 @@ struct Five : TestCluster {
   // Empty: it has begun.
   std::string shift(std::size_t i, const ring::ShiftWish& wish) {
     std::optional<Status> answer;
-    nodes[i]->gossiper->shift_on_ring(wish, [&](const Status& status) { answer = status; });
+    nodes[i]->gossiper->consent().shift_on_ring(wish,
+                                                [&](const Status& status) { answer = status; });
     REQUIRE(world.run_until([&] { return answer.has_value(); }, 5s));
     return answer->ok() ? "" : answer->error().message;
   }
@@ -44,24 +46,24 @@ TEST_CASE("shift: a member gets another weight in two steps", "[membership][clus
   REQUIRE(cluster.come_to(3, RingStatus::Shifting));
   CHECK(cluster.vnodes(1, 3) == had);
   CHECK(cluster[1].gossiper->view()->change->is_shift());
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   REQUIRE(cluster.come_to(3, RingStatus::Shifted));
   CHECK(cluster.vnodes(1, 3) == had / 2);
-  cluster[3].gossiper->step_back();
+  cluster[3].gossiper->consent().step_back();
   REQUIRE(cluster.come_to(3, RingStatus::Shifting));
   CHECK(cluster.vnodes(1, 3) == had);
   SECTION("it goes on") {
-    cluster[3].gossiper->hand_over();
+    cluster[3].gossiper->consent().hand_over();
     REQUIRE(cluster.come_to(3, RingStatus::Shifted));
-    cluster[3].gossiper->end_change();
+    cluster[3].gossiper->consent().end_change();
     REQUIRE(cluster.come_to(3, RingStatus::Normal));
     CHECK(cluster.vnodes(1, 3) == had / 2);
     CHECK(cluster[1].gossiper->view()->change == nullptr);
   }
   SECTION("it is taken back, amid either step") {
-    if (GENERATE(false, true)) cluster[3].gossiper->hand_over();
-    REQUIRE(cluster[3].gossiper->may_stay());
-    cluster[3].gossiper->stay_on_ring();
+    if (GENERATE(false, true)) cluster[3].gossiper->consent().hand_over();
+    REQUIRE(cluster[3].gossiper->consent().may_stay());
+    cluster[3].gossiper->consent().stay_on_ring();
     REQUIRE(cluster.come_to(3, RingStatus::Normal));
     CHECK(cluster.vnodes(1, 3) == had);
     CHECK(cluster.ring_of(1, 3).way.empty());
@@ -78,9 +80,9 @@ TEST_CASE("shift: all hear of a step at once (the last exchange was just before)
     return cluster.world.run_until([&] { return sees(0) && sees(1) && sees(2) && sees(4); }, 50ms);
   };
   REQUIRE(all_see(RingStatus::Shifting));
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   CHECK(all_see(RingStatus::Shifted));
-  cluster[3].gossiper->step_back();
+  cluster[3].gossiper->consent().step_back();
   CHECK(all_see(RingStatus::Shifting));
 }
 
@@ -88,17 +90,17 @@ TEST_CASE("shift: to another rack a member gives all away first", "[membership][
   Five cluster(true);
   REQUIRE(cluster.shift(3, {"r2", 0}).empty());
   REQUIRE(cluster.come_to(3, RingStatus::Shifting));
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   REQUIRE(cluster.come_to(3, RingStatus::Shifted));
   CHECK(cluster.vnodes(1, 3) == 0);
   CHECK(cluster[1].gossiper->view()->ring->nodes().size() == 4);
-  cluster[3].gossiper->end_change();
+  cluster[3].gossiper->consent().end_change();
   REQUIRE(cluster.come_to(3, RingStatus::Shifting));
-  CHECK_FALSE(cluster[3].gossiper->may_stay());
-  cluster[3].gossiper->hand_over();
+  CHECK_FALSE(cluster[3].gossiper->consent().may_stay());
+  cluster[3].gossiper->consent().hand_over();
   REQUIRE(cluster.come_to(3, RingStatus::Shifted));
   CHECK(cluster[1].gossiper->view()->ring->nodes().size() == 5);
-  cluster[3].gossiper->end_change();
+  cluster[3].gossiper->consent().end_change();
   REQUIRE(cluster.come_to(3, RingStatus::Normal));
   CHECK(cluster.ring_of(0, 3).rack == "r2");
   CHECK(cluster[0].gossiper->view()->find(cluster[3].id)->record.rack == "r2");
@@ -113,9 +115,9 @@ struct Resting : Five {
   // Node 3 has given all its keys away, and waits for all others.
   Resting() : Five(true) {
     REQUIRE(shift(3, {"r2", 0}).empty());
-    nodes[3]->gossiper->hand_over();
+    nodes[3]->gossiper->consent().hand_over();
     REQUIRE(come_to(3, RingStatus::Shifted));
-    nodes[3]->gossiper->end_change();
+    nodes[3]->gossiper->consent().end_change();
     REQUIRE(come_to(3, RingStatus::Shifting));
     REQUIRE(ring::rests(ring_of(0, 3)));
   }
@@ -128,7 +130,8 @@ struct Resting : Five {
     ids.reserve(lost.size());
     for (const std::size_t node : lost) ids.push_back(nodes[node]->id);
     std::optional<Status> answer;
-    nodes[by]->gossiper->remove_members(ids, true, [&](const Status& told) { answer = told; });
+    nodes[by]->gossiper->consent().remove_members(ids, true,
+                                                  [&](const Status& told) { answer = told; });
     REQUIRE(world.run_until([&] { return answer.has_value(); }, 5s));
     return answer->ok() ? "" : answer->error().message;
   }
@@ -155,13 +158,13 @@ TEST_CASE("shift: another node that is lost is removed while one is half-way to 
   };
   REQUIRE(changes(4));
   for (const auto status : {RingStatus::Dropped, RingStatus::Removed}) {
-    cluster[0].gossiper->go_on_removing(cluster[4].id, status);
+    cluster[0].gossiper->consent().go_on_removing(cluster[4].id, status);
   }
   REQUIRE(changes(3));
   CHECK_FALSE(cluster.is_member(4));
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   cluster.world.run_for(1s);
-  cluster[3].gossiper->end_change();
+  cluster[3].gossiper->consent().end_change();
   REQUIRE(cluster.world.run_until([&] { return !cluster[0].gossiper->view()->change; }, 10s));
   CHECK(cluster.ring_of(0, 3).rack == "r2");
   CHECK(cluster[0].gossiper->view()->ring->nodes().size() == 4);
@@ -201,14 +204,14 @@ TEST_CASE("shift: after a crash it goes on, and never back once the step was ove
           "[membership][cluster]") {
   Five cluster;
   REQUIRE(cluster.shift(3, {"", 8}).empty());
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   REQUIRE(cluster.come_to(3, RingStatus::Shifted));
   const bool is_over = GENERATE(false, true);
   if (is_over) {
     for (const std::size_t i : {0U, 1U, 2U, 4U}) {
       cluster.world.cut(cluster[i].address, cluster[3].address);
     }
-    cluster[3].gossiper->end_change();
+    cluster[3].gossiper->consent().end_change();
   }
   cluster.world.run_for(is_over ? 3ms : 50ms);  // until that alone is on disk
   cluster[3].kill();
@@ -216,8 +219,8 @@ TEST_CASE("shift: after a crash it goes on, and never back once the step was ove
   REQUIRE(cluster[3].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[3].up(); }, 30s));
   CHECK(cluster[3].gossiper->ring_status() == RingStatus::Shifted);
-  CHECK(cluster[3].gossiper->may_step_back() == !is_over);
-  cluster[3].gossiper->end_change();
+  CHECK(cluster[3].gossiper->consent().may_step_back() == !is_over);
+  cluster[3].gossiper->consent().end_change();
   CHECK(cluster.come_to(3, RingStatus::Normal));
   CHECK(cluster.vnodes(0, 3) == 8);
 }
@@ -236,9 +239,9 @@ TEST_CASE("shift: a member that is restored from an earlier backup stands where 
   for (int i = 0; i < 3; ++i) restart(3);  // in lives that the backup does not know
   cluster.world.run_for(3s);
   REQUIRE(cluster.shift(3, {"", 8}).empty());
-  cluster[3].gossiper->hand_over();
+  cluster[3].gossiper->consent().hand_over();
   REQUIRE(cluster.come_to(3, RingStatus::Shifted));
-  cluster[3].gossiper->end_change();
+  cluster[3].gossiper->consent().end_change();
   REQUIRE(cluster.come_to(3, RingStatus::Normal));
   TestNode& restored = cluster[3];
   restored.kill();

@@ -1,4 +1,4 @@
-#include "api/node/departure.h"
+#include "api/node/consent/departure.h"
 
 namespace parley::api {
 

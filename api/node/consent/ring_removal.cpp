@@ -1,9 +1,10 @@
-#include "api/node/ring_removal.h"
+#include "api/node/consent/ring_removal.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "membership/topology/removal.h"
+#include "membership/consent/removal_steps.h"
+#include "membership/consent/steps.h"
 
 namespace parley::api {
 namespace {
@@ -50,7 +51,7 @@ void RingRemoval::step(const membership::View& view) {
   const bool is_last = *next == ring::RingStatus::Removed;
   world_.log.info(is_last ? "removal.ended" : "removal.drops",
                   {{"node", lost}, {"address", member->record.address}});
-  world_.gossiper.go_on_removing(lost, *next);
+  world_.gossiper.consent().go_on_removing(lost, *next);
 }
 
 void RingRemoval::heed(const std::vector<NodeId>& lost, RingWord word, Heeded done) {
@@ -62,7 +63,7 @@ void RingRemoval::heed(const std::vector<NodeId>& lost, RingWord word, Heeded do
     const Instant from = world_.loop.now() + (is_known ? Duration{0} : kAgreeMost);
     return answer_when_agreed(lost, from, std::move(done));
   }
-  world_.gossiper.remove_members(
+  world_.gossiper.consent().remove_members(
       lost, word == RingWord::Recover,
       lifetime_.guard([this, lost, done = std::move(done)](const Status& begun) {
         if (!begun.ok()) return done(begun.error());
@@ -73,7 +74,7 @@ void RingRemoval::heed(const std::vector<NodeId>& lost, RingWord word, Heeded do
 
 // When a crash does not change it any more.
 void RingRemoval::answer(const std::vector<NodeId>& lost, Heeded done) {
-  world_.gossiper.when_saved(
+  world_.gossiper.consent().when_saved(
       lifetime_.guard([this, lost, done = std::move(done)] { done(state(lost)); }));
 }
 
@@ -89,7 +90,7 @@ void RingRemoval::answer_when_agreed(const std::vector<NodeId>& lost, Instant fr
                           (lost.size() == 1 ? "" : ". To keep the others, name them alone")});
   }
   for (const NodeId& node : lost) {
-    world_.gossiper.go_on_removing(node, ring::RingStatus::Normal);
+    world_.gossiper.consent().go_on_removing(node, ring::RingStatus::Normal);
   }
   const Instant now = world_.loop.now();
   if (now >= from && world_.gossiper.views_agree()) return answer(lost, std::move(done));

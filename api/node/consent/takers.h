@@ -3,25 +3,23 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "api/node/changes/copy_progress.h"
 #include "api/schema/peer_admin.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
-#include "repair/repair.h"
 #include "runtime/loop.h"
 #include "runtime/rpc/rpc.h"
-#include "storage/store.h"
 
 namespace parley::api {
 
 class Takers {
  public:
   Takers(runtime::Loop& loop, runtime::Rpc& rpc, membership::Gossiper& gossiper,
-         repair::Repair& repair, storage::Store& store);
-  ~Takers();
+         const CopyProgress& progress)
+      : loop_(loop), rpc_(rpc), gossiper_(gossiper), progress_(progress) {}
 
   void view_changed();
   // Asks whoever has not said yet that it needs nothing more of the change under way.
@@ -32,24 +30,18 @@ class Takers {
   std::string state() const;
   // The end of such a line, which names those of these nodes whose disks are full.
   std::string full_disks(const std::vector<NodeId>& nodes) const;
-  // Of this node. 0: whatever changes at the moment, be it that this node rebuilds itself.
+  // This node's answer about that step.
   PeerTaken taken(std::uint64_t change) const;
 
  private:
   bool has_taken(std::uint64_t change) const;
   bool is_full(const NodeId& node) const;
-  bool lacks_room() const;
   std::vector<NodeId> missing() const;
 
   runtime::Loop& loop_;
   runtime::Rpc& rpc_;
   const membership::Gossiper& gossiper_;
-  const repair::Repair& repair_;
-  storage::Store& store_;
-  // Whose change it is, since when, and what was here then.
-  std::optional<NodeId> mover_;  // nil: nobody's
-  Instant begun_;
-  std::uint32_t filled_first_ = 0;
+  const CopyProgress& progress_;
   std::uint64_t change_ = 0;  // what the answers are about
   std::map<NodeId, bool> has_all_;
   std::map<NodeId, bool> is_full_;  // as each said last

@@ -1,37 +1,16 @@
-#include "api/node/takers.h"
+#include "api/node/consent/takers.h"
 
 #include <utility>
 
 #include "api/server/change_report.h"
-#include "membership/topology/removal.h"
+#include "membership/consent/removal_steps.h"
 
 namespace parley::api {
 namespace {
 
 constexpr Duration kQuestionTimeout = 2s;
-// A full disk gets about so much back from each flush, until the next copies come.
-constexpr std::uint64_t kMinRoomToCopy = 4_MiB;
 
 }  // namespace
-
-Takers::Takers(runtime::Loop& loop, runtime::Rpc& rpc, membership::Gossiper& gossiper,
-               repair::Repair& repair, storage::Store& store)
-    : loop_(loop),
-      rpc_(rpc),
-      gossiper_(gossiper),
-      repair_(repair),
-      store_(store),
-      begun_(loop.now()) {
-  rpc_.serve(
-      runtime::Verb::PeerTaken, runtime::Admission::Members,
-      lifetime_.guard([this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-        const auto change = decode_taken_request(in.body);
-        if (!change) return respond(change.error());
-        respond(encode_taken_reply(taken(*change)));
-      }));
-}
-
-Takers::~Takers() { rpc_.serve(runtime::Verb::PeerTaken, runtime::Admission::Members, nullptr); }
 
 void Takers::view_changed() {
   const auto view = gossiper_.view();
@@ -42,25 +21,12 @@ void Takers::view_changed() {
     is_full_.clear();
     change_ = 0;
   }
-  const NodeId mover = view->change ? view->change->node() : NodeId{};
-  if (mover_ == mover) return;
-  mover_ = mover;
-  begun_ = loop_.now();
-  filled_first_ = repair_.copied().filled;
 }
 
 PeerTaken Takers::taken(std::uint64_t change) const {
   PeerTaken out;
-  out.has_all = change == 0 ? repair_.has_all() : has_taken(change);
-  out.is_full = lacks_room();
-  if (change != 0) return out;  // asked again and again
-  const auto copied = repair_.copied();
-  out.gains = copied.gains;
-  out.filled = copied.filled;
-  out.keeps = copied.keeps;
-  out.kept_filled = copied.kept_filled;
-  out.since = loop_.now() - begun_;
-  out.filled_first = filled_first_;
+  out.has_all = has_taken(change);
+  out.is_full = progress_.lacks_room();
   return out;
 }
 
@@ -72,7 +38,7 @@ bool Takers::has_taken(std::uint64_t change) const {
   if (is_back && !view->change->is_made()) return false;
   // Another process with this node's id may still make quorums with the lost one.
   if (view->change->is_removal() && gossiper_.may_run_twice()) return false;
-  return repair_.has_all();
+  return progress_.has_all();
 }
 
 std::vector<NodeId> Takers::missing() const {
@@ -116,13 +82,6 @@ std::string Takers::state() const {
   return text + full_disks(left);
 }
 
-bool Takers::lacks_room() const {
-  if (store_.room().free_bytes >= kMinRoomToCopy) return false;
-  const auto view = gossiper_.view();
-  const bool moves = view && view->change && view->change->node() == view->self;
-  return !moves || repair_.copied().gains > 0;  // giving keys away takes no room
-}
-
 bool Takers::is_full(const NodeId& node) const {
   const auto said = is_full_.find(node);
   return said != is_full_.end() && said->second;
@@ -134,7 +93,8 @@ std::string Takers::full_disks(const std::vector<NodeId>& nodes) const {
   for (const NodeId& node : nodes) {
     const auto* member = view ? view->find(node) : nullptr;
     if (member == nullptr) continue;
-    if (node == view->self ? lacks_room() : is_full(node)) full.push_back(member->record.address);
+    if (node == view->self ? progress_.lacks_room() : is_full(node))
+      full.push_back(member->record.address);
   }
   return full_disks_text(full);
 }

@@ -1,4 +1,4 @@
-#include "membership/topology/consent.h"
+#include "membership/consent/consent.h"
 
 #include <algorithm>
 #include <string>

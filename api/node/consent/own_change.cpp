@@ -1,7 +1,8 @@
-#include "api/node/own_change.h"
+#include "api/node/consent/own_change.h"
 
 #include <algorithm>
 #include <utility>
+#include "membership/consent/steps.h"
 
 namespace parley::api {
 namespace {
@@ -13,21 +14,7 @@ constexpr Duration kGoodbyeMost = 10s;
 
 }  // namespace
 
-OwnChange::OwnChange(OwnChangeWorld world) : world_(std::move(world)), timer_(world_.loop) {
-  world_.rpc.serve(
-      runtime::Verb::PeerChange, runtime::Admission::Members,
-      lifetime_.guard([this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-        const auto order = decode_change_request(in.body);
-        if (!order) return respond(order.error());
-        heed(*order, [respond](const Result<std::string>& state) {
-          respond(state ? Result<Bytes>(encode_change_reply(*state)) : state.error());
-        });
-      }));
-}
-
-OwnChange::~OwnChange() {
-  world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members, nullptr);
-}
+OwnChange::OwnChange(OwnChangeWorld world) : world_(std::move(world)), timer_(world_.loop) {}
 
 bool OwnChange::joins() const {
   const RingStatus status = world_.gossiper.ring_status();
@@ -73,16 +60,17 @@ void OwnChange::undo(Heeded done) {
 }
 
 void OwnChange::stay(Heeded done) {
-  if (!world_.gossiper.may_stay()) {
+  if (!world_.gossiper.consent().may_stay()) {
     return done(Error{ErrorCode::Refused, "it is too late: the others own its data"});
   }
-  world_.gossiper.stay_on_ring();
+  world_.gossiper.consent().stay_on_ring();
   world_.log.info("node.stays");
   answer(std::move(done));
 }
 
 void OwnChange::answer(Heeded done) {
-  world_.gossiper.when_saved(lifetime_.guard([this, done = std::move(done)] { done(state()); }));
+  world_.gossiper.consent().when_saved(
+      lifetime_.guard([this, done = std::move(done)] { done(state()); }));
 }
 
 void OwnChange::begin(const RingOrder& order, Heeded done) {
@@ -94,8 +82,8 @@ void OwnChange::begin(const RingOrder& order, Heeded done) {
     look();
     answer(done);
   });
-  if (is_leave) return world_.gossiper.leave_ring(std::move(begun));
-  world_.gossiper.shift_on_ring({order.rack, order.vnodes}, std::move(begun));
+  if (is_leave) return world_.gossiper.consent().leave_ring(std::move(begun));
+  world_.gossiper.consent().shift_on_ring({order.rack, order.vnodes}, std::move(begun));
 }
 
 std::string OwnChange::state() const {
@@ -148,19 +136,19 @@ void OwnChange::step() {
   seen.others_serve = view->others_serve();
   seen.others_have_all = world_.takers.have_all();
   seen.holds_hints = !is_shift && holds_hints();
-  seen.may_stay = world_.gossiper.may_step_back();
+  seen.may_stay = world_.gossiper.consent().may_step_back();
   closed_ = closed_ && seen.status == RingStatus::Emptying;
   seen.is_closed = is_shift || (closed_ && !world_.has_writes());
   switch (departure_.next(world_.loop.now(), seen)) {
     case Departure::Step::Wait: return;
     case Departure::Step::HandOver:
       world_.log.info(is_shift ? "node.hands_over" : "node.empties");
-      return world_.gossiper.hand_over();
+      return world_.gossiper.consent().hand_over();
     case Departure::Step::StepBack:
       world_.log.warn("node.steps_back", {{"state", state()}});
-      return world_.gossiper.step_back();
+      return world_.gossiper.consent().step_back();
     case Departure::Step::Close: closed_ = true; return;
-    case Departure::Step::End: return world_.gossiper.end_change();
+    case Departure::Step::End: return world_.gossiper.consent().end_change();
   }
 }
 

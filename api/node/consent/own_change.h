@@ -6,21 +6,19 @@
 #include <optional>
 #include <string>
 
-#include "api/node/departure.h"
-#include "api/node/takers.h"
+#include "api/node/consent/departure.h"
+#include "api/node/consent/takers.h"
 #include "api/schema/peer_admin.h"
 #include "base/lifetime.h"
 #include "base/log.h"
 #include "membership/driver/gossiper.h"
 #include "replication/hints/hint_log.h"
 #include "runtime/loop.h"
-#include "runtime/rpc/rpc.h"
 
 namespace parley::api {
 
 struct OwnChangeWorld {
   runtime::Loop& loop;
-  runtime::Rpc& rpc;
   membership::Gossiper& gossiper;
   Takers& takers;
   replication::HintLog& hints;
@@ -34,7 +32,6 @@ class OwnChange {
   using Heeded = std::function<void(Result<std::string>)>;
 
   explicit OwnChange(OwnChangeWorld world);
-  ~OwnChange();
 
   // Goes on with what an earlier life began, or the one whose place this node took.
   void view_changed();

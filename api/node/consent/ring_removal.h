@@ -1,5 +1,5 @@
 // RingRemoval: removes members that are lost, when an operator says so here, or when another member
-// has begun and this one is to go on. The driver of removal.h.
+// has begun and this one is to go on. The driver of removal_steps.h.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "api/node/takers.h"
+#include "api/node/consent/takers.h"
 #include "api/schema/peer_admin.h"
 #include "base/lifetime.h"
 #include "base/log.h"

@@ -1,0 +1,36 @@
+#include "api/node/changes/copy_progress.h"
+
+namespace parley::api {
+
+void CopyProgress::view_changed() {
+  const auto view = gossiper_.view();
+  if (!view) return;
+  const NodeId mover = view->change ? view->change->node() : NodeId{};
+  if (mover_ == mover) return;
+  mover_ = mover;
+  begun_ = loop_.now();
+  filled_first_ = repair_.copied().filled;
+}
+
+PeerTaken CopyProgress::report() const {
+  PeerTaken out;
+  out.has_all = has_all();
+  out.is_full = lacks_room();
+  const auto copied = repair_.copied();
+  out.gains = copied.gains;
+  out.filled = copied.filled;
+  out.keeps = copied.keeps;
+  out.kept_filled = copied.kept_filled;
+  out.since = loop_.now() - begun_;
+  out.filled_first = filled_first_;
+  return out;
+}
+
+bool CopyProgress::lacks_room() const {
+  if (store_.room().free_bytes >= kMinRoomToCopy) return false;
+  const auto view = gossiper_.view();
+  const bool moves = view && view->change && view->change->node() == view->self;
+  return !moves || repair_.copied().gains > 0;  // giving keys away takes no room
+}
+
+}  // namespace parley::api

@@ -1,0 +1,39 @@
+// NextLife: when a node can be no member as it is, this writes down what its next life has to know,
+// and then has that one begin.
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "api/node/node_identity.h"
+#include "api/node/rebuild_mark.h"
+#include "membership/driver/gossiper.h"
+
+namespace parley::api {
+
+class NextLife {
+ public:
+  struct World {
+    storage::Store& store;
+    RebuildMark& mark;
+    const NodeIdentity& identity;
+    Logger log;
+    std::function<void(const Error&)> begin_again;  // may be null
+    std::function<void(const Error&)> fail;         // another life would not help
+  };
+
+  explicit NextLife(World world) : world_(std::move(world)) {}
+
+  void prepare(const membership::Refusal& refusal);
+  // Whatever becomes of this process: the next life rebuilds, above that generation.
+  void doubt(Generation later);
+
+ private:
+  void give_way(const membership::Refusal& refusal);
+  void take_place(const membership::Refusal& refusal);
+
+  const World world_;
+  Lifetime lifetime_;
+};
+
+}  // namespace parley::api
