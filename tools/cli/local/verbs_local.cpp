@@ -68,7 +68,7 @@ Result<ClusterPlan> plan_of(const LocalWords& words, const ClusterDirectory& dir
   if (!directory.is_new() && words.redis_compat && !plan.redis_compat) {
     return invalid(directory.path() +
                    " holds a cluster that was made without --redis-compat: choose another --dir, "
-                   "or use parley keyspace redis-compat on");
+                   "or use parley redis-compat on");
   }
   plan.redis_compat = plan.redis_compat || words.redis_compat;
   plan.nodes = nodes;
