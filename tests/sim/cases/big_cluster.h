@@ -116,6 +116,7 @@ class BigNode final : public membership::MembershipObserver {
     start.state = state;
     start.cluster_name = "big";
     start.seeds_now = [seeds] { return membership::fixed_seeds(seeds); };
+    start.features = membership::kFeaturesBeforeLayout;  // there is no driver of changes
     start.vnodes = vnodes;
     auto made = membership::make_gossiper(options_, std::move(start), host_.loop(), network_, *rpc_,
                                           keeper_, Random(number_ * 1000 + generation), Logger(),

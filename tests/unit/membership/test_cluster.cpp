@@ -48,6 +48,7 @@ Status TestNode::boot(std::vector<Endpoint> seeds, bool found, std::string clust
   start.replaces = replaces;
   start.self.serves = !rebuilding;
   start.ended_well = ended_well;
+  start.features = features;
   start.vnodes = 16;
   start.conflict_rule = conflict_rule;
   start.has_records = [this] { return holds_data; };

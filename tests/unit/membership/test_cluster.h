@@ -54,6 +54,8 @@ struct TestNode : MembershipObserver {
   bool holds_data = false, writes = false;
   std::optional<ConflictRule> conflict_rule;
   std::string rack = "default";  // --rack
+  // Under a layout a join ends only with a driver of changes, which these nodes lack.
+  Features features = kFeaturesBeforeLayout;
   MembershipOptions options;
   runtime::RpcOptions rpc_options;
   Logger log;  // its gossiper's
