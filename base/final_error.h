@@ -13,6 +13,7 @@ constexpr bool is_final(ErrorCode code) {
     case ErrorCode::BadContext:
     case ErrorCode::SiblingCap:
     case ErrorCode::NotFound:
+    case ErrorCode::Exists:
     case ErrorCode::WrongCluster:
     case ErrorCode::PermissionDenied:
     case ErrorCode::Refused: return true;

@@ -18,6 +18,16 @@ kj::Promise<Result<T>> ask(Request request, Read read) {
 
 using AdminClient = api::schema::Admin::Client;
 
+constexpr auto kReadKeyspace = [](auto& in) { return read_struct(in.getKeyspace()); };
+constexpr auto kReadNothing = [](auto&) { return Done{}; };
+
+// What could not be sent. The node judges the rest.
+Status check_settings(const KeyspaceSettings& settings) {
+  if (settings.ttl_ms.value_or(0) < 0) return invalid("a time to live cannot be negative");
+  if (Status valid = check_level_text(settings.read_level); !valid) return valid;
+  return check_level_text(settings.write_level);
+}
+
 bool only_tells(RingWord word) {
   return word == RingWord::Tell || word == RingWord::TellRemoval || word == RingWord::TellShift ||
          word == RingWord::TellJoin;
@@ -25,13 +35,15 @@ bool only_tells(RingWord word) {
 
 }  // namespace
 
-Result<ClusterStatus> Client::status() {
-  return thread_->admin<ClusterStatus>([](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.statusRequest();
-    request.setTimeoutMs(timeout_ms);
-    return ask<ClusterStatus>(std::move(request),
-                              [](auto& in) { return read_struct(in.getStatus()); });
-  });
+Result<ClusterStatus> Client::status(std::string keyspace) {
+  return thread_->admin<ClusterStatus>(
+      [keyspace = std::move(keyspace)](AdminClient admin, std::uint32_t timeout_ms) {
+        auto request = admin.statusRequest();
+        if (keyspace != "default") request.setKeyspace(text_for(keyspace));
+        request.setTimeoutMs(timeout_ms);
+        return ask<ClusterStatus>(std::move(request),
+                                  [](auto& in) { return read_struct(in.getStatus()); });
+      });
 }
 
 Result<RingInfo> Client::ring() {
@@ -188,6 +200,91 @@ Result<KeyspaceInfo> Client::set_consistency(std::string name, std::string read_
                                  [](auto& in) { return read_struct(in.getKeyspace()); });
       },
       std::nullopt, true, Purpose::Change);
+}
+
+Result<KeyspaceList> Client::keyspaces() {
+  return thread_->admin<KeyspaceList>([](AdminClient admin, std::uint32_t) {
+    return ask<KeyspaceList>(admin.keyspacesRequest(),
+                             [](auto& in) { return read_struct(in.getList()); });
+  });
+}
+
+Result<KeyspaceInfo> Client::create_keyspace(std::string name, KeyspaceSettings settings) {
+  if (const Status valid = check_settings(settings); !valid) return valid.error();
+  const auto send = [name = std::move(name), settings = std::move(settings)](
+                        AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.createKeyspaceRequest();
+    request.setName(text_for(name));
+    write_struct(settings, request.initSettings());
+    request.setTimeoutMs(timeout_ms);
+    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
+  };
+  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::Change);
+}
+
+Result<KeyspaceInfo> Client::alter_keyspace(std::string name, KeyspaceSettings settings) {
+  if (const Status valid = check_settings(settings); !valid) return valid.error();
+  const auto send = [name = std::move(name), settings = std::move(settings)](
+                        AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.alterKeyspaceRequest();
+    request.setName(text_for(name));
+    write_struct(settings, request.initSettings());
+    request.setTimeoutMs(timeout_ms);
+    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
+  };
+  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::Change);
+}
+
+Result<KeyspaceInfo> Client::truncate_keyspace(std::string name) {
+  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.truncateKeyspaceRequest();
+    request.setName(text_for(name));
+    request.setTimeoutMs(timeout_ms);
+    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
+  };
+  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::ChangeOnce);
+}
+
+Status Client::drop_keyspace(std::string name) {
+  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.dropKeyspaceRequest();
+    request.setName(text_for(name));
+    request.setTimeoutMs(timeout_ms);
+    return ask<Done>(std::move(request), kReadNothing);
+  };
+  return thread_->admin<Done>(send, std::nullopt, false, Purpose::ChangeOnce);
+}
+
+Result<KeyspaceInfo> Client::undrop_keyspace(std::string name, std::string new_name) {
+  const auto send = [name = std::move(name), new_name = std::move(new_name)](
+                        AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.undropKeyspaceRequest();
+    request.setName(text_for(name));
+    request.setNewName(text_for(new_name));
+    request.setTimeoutMs(timeout_ms);
+    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
+  };
+  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::ChangeOnce);
+}
+
+Status Client::erase_keyspace(std::string name) {
+  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.eraseKeyspaceRequest();
+    request.setName(text_for(name));
+    request.setTimeoutMs(timeout_ms);
+    return ask<Done>(std::move(request), kReadNothing);
+  };
+  return thread_->admin<Done>(send, std::nullopt, false, Purpose::ChangeOnce);
+}
+
+Status Client::set_redis_compat(bool enabled) {
+  const auto send = [enabled](AdminClient admin, std::uint32_t timeout_ms) {
+    auto request = admin.setRedisCompatRequest();
+    request.setEnabled(enabled);
+    request.setTimeoutMs(timeout_ms);
+    return ask<Done>(std::move(request), kReadNothing);
+  };
+  return thread_->admin<Done>(send, std::nullopt, false, Purpose::Change);
 }
 
 Result<RingPlan> Client::change_ring(RingOrder order) {

@@ -24,7 +24,7 @@ CallPlan::CallPlan(Purpose purpose, Instant start, Duration timeout, bool hedgin
       deadline_(start + timeout),
       timeout_(timeout),
       patience_(std::max<Duration>(kPatienceLeast, timeout / 4)),
-      hedging_(hedging) {}
+      hedging_(hedging && purpose != Purpose::ChangeOnce) {}
 
 CallPlan::Step CallPlan::step(Instant now) {
   if (!ending_) {
@@ -107,7 +107,7 @@ void CallPlan::broke(std::size_t attempt, Error error) {
   attempts_[attempt].phase = Phase::Broken;
   attempts_[attempt].verdict = Verdict{Outcome::Unknown, std::move(error)};
   ask_ = true;
-  if (purpose_ == Purpose::Write && !hedging_) settled_ = true;
+  if (purpose_ == Purpose::ChangeOnce || (purpose_ == Purpose::Write && !hedging_)) settled_ = true;
   // The connection that broke may be tried anew even though every endpoint was asked once.
   exhausted_ = false;
 }

@@ -85,7 +85,7 @@ class CallPlan {
   Duration patience() const { return patience_; }
 
  private:
-  bool changes() const { return purpose_ == Purpose::Write || purpose_ == Purpose::Change; }
+  bool changes() const { return purpose_ != Purpose::Read && purpose_ != Purpose::Admin; }
 
   enum class Phase : std::uint8_t { Dialling, Sent, NotSent, Broken, Answered };
   struct Attempt {

@@ -86,7 +86,8 @@ void ClientCore::ask(Running& running, Instant now) {
     note_wait(running, i);
   }
   const auto& terms = running.call->terms();
-  const auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed);
+  const auto order =
+      router_.order(terms.purpose, terms.slot, now, terms.is_timed, running.call->keyspace());
   const auto endpoint = running.plan.pick(order);
   if (!endpoint) return running.plan.exhausted();
   if (running.plan.adds_load()) {
@@ -127,6 +128,7 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
                 })
           .eagerlyEvaluate(nullptr);
   learn_from(to);
+  learn_factor(to, running.call->keyspace());
 }
 
 void ClientCore::note_wait(const Running& running, std::size_t attempt) {
@@ -203,6 +205,18 @@ void ClientCore::learn_from(ClientConnection& connection) {
                       },
                       [](kj::Exception&&) {})  // the next call asks again
                   .eagerlyEvaluate(nullptr);
+}
+
+void ClientCore::learn_factor(ClientConnection& connection, std::string_view keyspace) {
+  if (!router_.should_learn_factor(keyspace, loop_.now())) return;
+  std::string name(keyspace);
+  auto request = connection.admin().keyspaceRequest();
+  request.setName(text_for(name));
+  auto learn = [this, name = std::move(name)](auto&& response) {
+    router_.learned_factor(name, response.getKeyspace().getReplicationFactor(), loop_.now());
+  };
+  learning_factor_ =
+      request.send().then(std::move(learn), [](kj::Exception&&) {}).eagerlyEvaluate(nullptr);
 }
 
 ClientConnection& ClientCore::connection(const Endpoint& endpoint) {

@@ -44,6 +44,8 @@ class ClientCall {
   virtual kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                                     std::uint32_t timeout_ms) = 0;
   virtual void finish(const CallPlan::Ending& ending) = 0;
+  // Empty: it is about no key.
+  virtual std::string_view keyspace() const { return {}; }
 
   const Terms& terms() const { return terms_; }
   // Of the attempt that is sent next.
@@ -86,6 +88,7 @@ class ClientCore {
   void lost(Running& running, std::size_t attempt, const kj::Exception& exception);
   void end(Running& running);
   void learn_from(ClientConnection& connection);
+  void learn_factor(ClientConnection& connection, std::string_view keyspace);
   ClientConnection& connection(const Endpoint& endpoint);
 
   runtime::Loop& loop_;
@@ -95,7 +98,7 @@ class ClientCore {
   ClientRouter router_;
   RetryBudget budget_;
   std::map<Endpoint, std::unique_ptr<ClientConnection>> connections_;
-  kj::Promise<void> learning_ = nullptr;
+  kj::Promise<void> learning_ = nullptr, learning_factor_ = nullptr;
   RunningList running_;
   RunningList ended_;  // destroyed in a later turn: a promise cannot destroy itself
   bool clearing_ = false;

@@ -62,6 +62,7 @@ class WriteCall final : public ClientCall {
         options_(std::move(options)),
         done_(std::move(done)) {}
 
+  std::string_view keyspace() const override { return options_.keyspace; }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     const auto room = room_for(1, write_bytes(item_));
@@ -115,6 +116,7 @@ class ReadCall final : public ClientCall {
         options_(std::move(options)),
         done_(std::move(done)) {}
 
+  std::string_view keyspace() const override { return options_.keyspace; }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     auto request = to.key_value().getRequest(room_for(1, key_.size()));
@@ -147,6 +149,7 @@ class ScanCall final : public ClientCall {
         options_(std::move(options)),
         done_(std::move(done)) {}
 
+  std::string_view keyspace() const override { return options_.keyspace; }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     auto request =
@@ -241,6 +244,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
     PARLEY_CHECK(ops_.size() == items_.size());
   }
 
+  std::string_view keyspace() const override { return options_.keyspace; }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     std::size_t bytes = 0;
@@ -279,6 +283,7 @@ class ReadManyCall final : public ManyCall<ReadResult> {
         keys_(std::move(keys)),
         options_(std::move(options)) {}
 
+  std::string_view keyspace() const override { return options_.keyspace; }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     std::size_t bytes = 0;

@@ -58,7 +58,10 @@ class AdminCall final : public ClientCall {
     return ask_(to.admin(), timeout_ms).then([this, attempt](Result<T>&& result) {
       Verdict verdict{Outcome::Ok, std::nullopt};
       if (!result) {
-        const bool unknown = result.error().code == ErrorCode::Unknown;
+        const ErrorCode code = result.error().code;
+        const bool is_open = code == ErrorCode::Internal || code == ErrorCode::NoAnswer;
+        const bool unknown =
+            code == ErrorCode::Unknown || (is_open && terms().purpose == Purpose::ChangeOnce);
         verdict = {unknown ? Outcome::Unknown : Outcome::NotWritten, result.error()};
       }
       results_.insert_or_assign(attempt, std::move(result));

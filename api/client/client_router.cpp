@@ -15,21 +15,24 @@ void append_new(std::vector<Endpoint>& to, const std::vector<Endpoint>& from) {
 
 }  // namespace
 
-std::vector<Endpoint> ClientRouter::replicas(Slot slot, bool up) const {
+std::vector<Endpoint> ClientRouter::up_replicas(Slot slot, std::string_view keyspace) const {
+  const auto known = factors_.find(keyspace);
+  const bool is_known = known != factors_.end() && known->second.factor > 0;
+  const std::uint32_t factor = is_known ? known->second.factor : replication_factor_;
   std::vector<Endpoint> out;
-  for (const NodeId& node : ring_->preference_list(slot, replication_factor_)) {
+  for (const NodeId& node : ring_->preference_list(slot, factor)) {
     const auto found = nodes_.find(node);
-    if (found != nodes_.end() && found->second.up == up) out.push_back(found->second.client);
+    if (found != nodes_.end() && found->second.up) out.push_back(found->second.client);
   }
   return out;
 }
 
 std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> slot, Instant now,
-                                          bool is_timed) {
+                                          bool is_timed, std::string_view keyspace) {
   std::vector<Endpoint> wanted;
   if (learn_ && ring_ != nullptr && (purpose == Purpose::Read || purpose == Purpose::Write)) {
     if (slot) {
-      wanted = replicas(*slot, true);
+      wanted = up_replicas(*slot, keyspace);
       if (purpose == Purpose::Read && !wanted.empty()) {
         const auto shift = static_cast<std::ptrdiff_t>(turn_++ % wanted.size());
         std::rotate(wanted.begin(), wanted.begin() + shift, wanted.end());
@@ -74,7 +77,7 @@ std::vector<Endpoint> ClientRouter::healthy_first(std::vector<Endpoint> wanted, 
 
 std::optional<Endpoint> ClientRouter::home(Slot slot, Instant now) const {
   if (!learn_ || ring_ == nullptr) return std::nullopt;
-  for (const Endpoint& endpoint : replicas(slot, true)) {
+  for (const Endpoint& endpoint : up_replicas(slot, {})) {
     const auto penalty = penalties_.find(endpoint);
     if (penalty == penalties_.end() || now >= penalty->second.until) return endpoint;
   }
@@ -118,6 +121,22 @@ void ClientRouter::learned(const Topology& topology, Instant now) {
   nodes_ = std::move(nodes);
   learned_at_ = now;
   doubted_ = false;
+}
+
+bool ClientRouter::should_learn_factor(std::string_view keyspace, Instant now) {
+  if (!learn_ || keyspace.empty() || keyspace == "default") return false;
+  if (keyspace.size() > kMaxNameBytes) return false;
+  if (factor_asked_at_ && now < *factor_asked_at_ + kLearnPause) return false;
+  const auto known = factors_.find(keyspace);
+  if (known != factors_.end() && now < known->second.learned_at + kTopologyAge) return false;
+  factor_asked_at_ = now;
+  return true;
+}
+
+void ClientRouter::learned_factor(const std::string& keyspace, std::uint32_t factor, Instant now) {
+  if (factors_.size() >= kMaxFactors) factors_.clear();
+  factors_[keyspace] = {factor, now};
+  factor_asked_at_.reset();
 }
 
 void ClientRouter::answered(const Endpoint& endpoint) { penalties_.erase(endpoint); }

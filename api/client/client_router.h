@@ -6,6 +6,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "api/schema/topology.h"
@@ -19,8 +21,9 @@ namespace parley::client {
 enum class Purpose : std::uint8_t {
   Read,
   Write,
-  Admin,   // asks something
-  Change,  // an admin call after which something may be otherwise
+  Admin,       // asks something
+  Change,      // an admin call after which something may be otherwise
+  ChangeOnce,  // one that would do harm if it were carried out twice
 };
 
 class ClientRouter {
@@ -35,7 +38,7 @@ class ClientRouter {
   // `is_timed` may go there first, to find out whether that is still so.
   // Admin: the given ones, in the order given.
   std::vector<Endpoint> order(Purpose purpose, std::optional<Slot> slot, Instant now,
-                              bool is_timed = true);
+                              bool is_timed = true, std::string_view keyspace = {});
   // The first healthy replica: items with equal homes can share one message.
   std::optional<Endpoint> home(Slot slot, Instant now) const;
 
@@ -43,6 +46,11 @@ class ClientRouter {
   bool should_learn(Instant now);
   void learned(const Topology& topology, Instant now);
   bool has_ring() const { return ring_ != nullptr; }
+  // The topology tells the factor of "default", which other keyspaces are taken to have until
+  // theirs is known. It is asked for one keyspace at a time, and again when it is old.
+  bool should_learn_factor(std::string_view keyspace, Instant now);
+  // 0: there is no such keyspace.
+  void learned_factor(const std::string& keyspace, std::uint32_t factor, Instant now);
 
   void answered(const Endpoint& endpoint);
   // How long a request for a key has waited there: until it went well, or in vain.
@@ -59,11 +67,16 @@ class ClientRouter {
     Endpoint client;
     bool up = false;
   };
+  struct KnownFactor {
+    std::uint32_t factor = 0;
+    Instant learned_at{};
+  };
+  static constexpr std::size_t kMaxFactors = 256, kMaxNameBytes = 64;
   static constexpr Duration kPenaltyLeast = 1s, kPenaltyMost = 8s;
   static constexpr Duration kTopologyAge = 5s, kLearnPause = 1s;
 
   std::vector<Endpoint> healthy_first(std::vector<Endpoint> wanted, Instant now);
-  std::vector<Endpoint> replicas(Slot slot, bool up) const;
+  std::vector<Endpoint> up_replicas(Slot slot, std::string_view keyspace) const;
   Laggards<Endpoint>& laggards(Purpose purpose) {
     return purpose == Purpose::Read ? slow_readers_ : slow_writers_;
   }
@@ -73,6 +86,8 @@ class ClientRouter {
   std::shared_ptr<const ring::Ring> ring_;
   std::uint64_t ring_digest_ = 0;  // as the topology said
   std::uint32_t replication_factor_ = 0;
+  std::map<std::string, KnownFactor, std::less<>> factors_;
+  std::optional<Instant> factor_asked_at_;  // and not answered yet
   std::map<NodeId, KnownNode> nodes_;
   std::map<Endpoint, Penalty> penalties_;
   Laggards<Endpoint> slow_readers_, slow_writers_;

@@ -21,11 +21,17 @@ Json status_json(const client::ClusterStatus& status) {
                      {"free_bytes", knows_room ? Json(node.free_bytes) : Json()},
                      {"capacity_bytes", knows_room ? Json(node.capacity_bytes) : Json()}});
   }
-  return {{"nodes", std::move(nodes)},         {"ring_digest", status.ring_digest},
-          {"views_agree", status.views_agree}, {"cluster", status.cluster_name},
-          {"cluster_id", status.cluster_id},   {"spreads_over_racks", status.spreads_over_racks},
-          {"no_answer", status.no_answer},     {"waiting", waiting_json(status.waiting)},
-          {"purge", purge_json(status.purge)}};
+  return {{"nodes", std::move(nodes)},
+          {"ring_digest", status.ring_digest},
+          {"views_agree", status.views_agree},
+          {"cluster", status.cluster_name},
+          {"cluster_id", status.cluster_id},
+          {"spreads_over_racks", status.spreads_over_racks},
+          {"no_answer", status.no_answer},
+          {"waiting", waiting_json(status.waiting)},
+          {"purge", purge_json(status.purge)},
+          {"layout", status.layout},
+          {"missed_change", status.missed_change}};
 }
 
 Json purge_json(const client::PurgeStatus& status) {

@@ -16,6 +16,7 @@
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/cluster_admin_service.h"
 #include "api/server/fault_desk.h"
+#include "api/server/keyspace_admin.h"
 #include "api/server/slot_sums.h"
 #include "api/server/user_admin.h"
 #include "base/lifetime.h"
@@ -150,6 +151,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<UserService> users_;  // null, as is the next: there is no secret
   std::unique_ptr<UserAdmin> user_admin_;
   std::unique_ptr<SlotSumService> slot_sums_;
+  std::unique_ptr<KeyspaceAdmin> keyspaces_;
   std::unique_ptr<ClusterAdminService> admin_;
   std::unique_ptr<Listeners> listeners_;
   runtime::Timer drain_timer_;
@@ -325,11 +327,13 @@ Status WiredNode::build_users() {
 }
 
 Status WiredNode::build_face() {
+  keyspaces_ = std::make_unique<KeyspaceAdmin>(*gossiper_, Random(random_.secret("keyspaces")));
   slot_sums_ = std::make_unique<SlotSumService>(
       SlotSumService::World{loop_, *rpc_, *store_, *repair_, [this] { return serving_view(); }});
-  admin_ = std::make_unique<ClusterAdminService>(ClusterAdminWorld{
-      loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, [this] { return info(); },
-      faults_.get(), change_->for_admin(), purge_.get(), user_admin_.get(), slot_sums_.get()});
+  admin_ = std::make_unique<ClusterAdminService>(
+      ClusterAdminWorld{loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_,
+                        [this] { return info(); }, faults_.get(), change_->for_admin(),
+                        purge_.get(), user_admin_.get(), keyspaces_.get(), slot_sums_.get()});
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), *admin_, security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});

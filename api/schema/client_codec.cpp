@@ -28,7 +28,7 @@ schema::ErrorCode to_schema(ErrorCode code) {
 
 ErrorCode from_schema(schema::ErrorCode code) {
   const auto number = static_cast<std::uint16_t>(code);
-  if (number == 0 || number > static_cast<std::uint16_t>(ErrorCode::PermissionDenied)) {
+  if (number == 0 || number > static_cast<std::uint16_t>(ErrorCode::Exists)) {
     return ErrorCode::Internal;
   }
   return static_cast<ErrorCode>(number);
@@ -154,6 +154,7 @@ void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
   write_level(options.level, out.initLevel());
   out.setDurability(options.memory_durability ? schema::Durability::MEMORY
                                               : schema::Durability::FSYNC);
+  out.setIgnoresDefaultTtl(options.ignores_default_ttl);
   out.setTimeoutMs(timeout_ms);
   out.setTrace(options.trace);
 }

@@ -128,6 +128,8 @@ void write_struct(const ClusterStatus& in, schema::ClusterStatus::Builder out) {
   write_texts(in.no_answer, out.initNoAnswer(static_cast<unsigned>(in.no_answer.size())));
   out.setSpreadsOverRacks(in.spreads_over_racks);
   write_rows(in.waiting, out.initWaiting(static_cast<unsigned>(in.waiting.size())));
+  out.setLayout(in.layout);
+  write_texts(in.missed_change, out.initMissedChange(count(in.missed_change.size())));
 }
 
 ClusterStatus read_struct(schema::ClusterStatus::Reader in) {
@@ -141,6 +143,8 @@ ClusterStatus read_struct(schema::ClusterStatus::Reader in) {
   out.no_answer = read_texts(in.getNoAnswer());
   out.spreads_over_racks = in.getSpreadsOverRacks();
   out.waiting = read_rows<WaitingRow>(in.getWaiting());
+  out.layout = in.getLayout();
+  out.missed_change = read_texts(in.getMissedChange());
   return out;
 }
 
@@ -335,6 +339,10 @@ void write_struct(const KeyspaceInfo& in, schema::KeyspaceInfo::Builder out) {
   write_level(in.write_level, out.initWriteLevel());
   out.setReplicationFactor(in.replication_factor);
   out.setVersion(in.version);
+  out.setTtlMs(in.ttl_ms);
+  out.setLaterFactor(in.later_factor);
+  out.setDroppedAtMs(in.dropped_at_ms);
+  out.setIsTruncated(in.is_truncated);
 }
 
 KeyspaceInfo read_struct(schema::KeyspaceInfo::Reader in) {
@@ -346,6 +354,36 @@ KeyspaceInfo read_struct(schema::KeyspaceInfo::Reader in) {
   out.write_level = parley::client::read_level(in.getWriteLevel());
   out.replication_factor = in.getReplicationFactor();
   out.version = in.getVersion();
+  out.ttl_ms = in.getTtlMs();
+  out.later_factor = in.getLaterFactor();
+  out.dropped_at_ms = in.getDroppedAtMs();
+  out.is_truncated = in.getIsTruncated();
+  return out;
+}
+
+void write_struct(const KeyspaceList& in, schema::KeyspaceList::Builder out) {
+  write_rows(in.keyspaces, out.initKeyspaces(count(in.keyspaces.size())));
+  write_rows(in.trash, out.initTrash(count(in.trash.size())));
+  out.setRedisCompat(in.redis_compat);
+}
+
+KeyspaceList read_struct(schema::KeyspaceList::Reader in) {
+  return {read_rows<KeyspaceInfo>(in.getKeyspaces()), read_rows<KeyspaceInfo>(in.getTrash()),
+          in.getRedisCompat()};
+}
+
+void write_struct(const KeyspaceSettings& in, schema::KeyspaceSettings::Builder out) {
+  out.setReplicationFactor(in.replication_factor);
+  out.setConflictRule(text_for(in.conflict_rule));
+  write_level(in.read_level, out.initReadLevel());
+  write_level(in.write_level, out.initWriteLevel());
+  if (in.ttl_ms) out.setTtlMs(*in.ttl_ms);
+}
+
+KeyspaceSettings read_struct(schema::KeyspaceSettings::Reader in) {
+  KeyspaceSettings out{in.getReplicationFactor(), text_of(in.getConflictRule()),
+                       read_level(in.getReadLevel()), read_level(in.getWriteLevel())};
+  if (in.getTtlMs() != -1) out.ttl_ms = in.getTtlMs();
   return out;
 }
 

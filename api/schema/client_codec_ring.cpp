@@ -33,6 +33,19 @@ RingPlanRow read_struct(schema::RingPlan::Row::Reader in) {
           in.getOwnsAfter(),        in.getGainsBytes(),    in.getLosesBytes()};
 }
 
+void write_struct(const RingPlanKeyspace& in, schema::RingPlan::Keyspace::Builder out) {
+  out.setName(text_for(in.name));
+  out.setCopies(in.copies);
+  out.setCopiesAfter(in.copies_after);
+  out.setLostMost(in.lost_most);
+  out.setLostAll(in.lost_all);
+}
+
+RingPlanKeyspace read_struct(schema::RingPlan::Keyspace::Reader in) {
+  return {text_of(in.getName()), in.getCopies(), in.getCopiesAfter(), in.getLostMost(),
+          in.getLostAll()};
+}
+
 void write_struct(const RingPlan& in, schema::RingPlan::Builder out) {
   out.setAddress(text_for(in.address));
   out.setNode(text_for(in.node));
@@ -50,6 +63,8 @@ void write_struct(const RingPlan& in, schema::RingPlan::Builder out) {
   out.setObstacle(text_for(in.obstacle));
   out.setRacks(in.racks);
   out.setRacksAfter(in.racks_after);
+  out.setHasLayout(in.has_layout);
+  write_rows(in.keyspaces, out.initKeyspaces(count(in.keyspaces.size())));
 }
 
 RingPlan read_struct(schema::RingPlan::Reader in) {
@@ -70,6 +85,8 @@ RingPlan read_struct(schema::RingPlan::Reader in) {
   out.obstacle = text_of(in.getObstacle());
   out.racks = in.getRacks();
   out.racks_after = in.getRacksAfter();
+  out.has_layout = in.getHasLayout();
+  out.keyspaces = read_rows<RingPlanKeyspace>(in.getKeyspaces());
   return out;
 }
 
@@ -97,12 +114,17 @@ void write_struct(const RingChange& in, schema::RingChange::Builder out) {
   out.setLeftMs(in.left_ms);
   out.setCanEnd(in.can_end);
   write_rows(in.rows, out.initRows(static_cast<unsigned>(in.rows.size())));
+  write_rows(in.nodes, out.initNodes(count(in.nodes.size())));
+  out.setKeyspace(text_for(in.keyspace));
+  out.setFactor(in.factor);
+  out.setFactorAfter(in.factor_after);
+  out.setHasLayout(in.has_layout);
 }
 
 RingChange read_struct(schema::RingChange::Reader in) {
   RingChange out;
   const auto kind = static_cast<std::uint16_t>(in.getKind());
-  if (kind <= static_cast<std::uint16_t>(RingChangeKind::Rebuild)) {
+  if (kind <= static_cast<std::uint16_t>(RingChangeKind::Factor)) {
     out.kind = RingChangeKind{static_cast<std::uint8_t>(kind)};
   }
   out.address = text_of(in.getAddress());
@@ -113,6 +135,11 @@ RingChange read_struct(schema::RingChange::Reader in) {
   out.left_ms = in.getLeftMs();
   out.can_end = in.getCanEnd();
   out.rows = read_rows<RingChangeRow>(in.getRows());
+  out.nodes = read_rows<ReplicaAddress>(in.getNodes());
+  out.keyspace = text_of(in.getKeyspace());
+  out.factor = in.getFactor();
+  out.factor_after = in.getFactorAfter();
+  out.has_layout = in.getHasLayout();
   return out;
 }
 

@@ -2,10 +2,12 @@
 
 #include <functional>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "api/schema/client_codec.h"
 #include "api/server/cluster_admin_rows.h"
+#include "api/server/keyspace_admin.h"
 #include "api/server/later.h"
 #include "api/server/slot_sums.h"
 #include "api/server/user_admin.h"
@@ -34,6 +36,8 @@ constexpr auto kWriteGathered = [](const auto& gathered, auto out) {
   write_rows(gathered.rows, out.initRows(count(gathered.rows.size())));
   client::write_texts(gathered.no_answer, out.initNoAnswer(count(gathered.no_answer.size())));
 };
+
+Error no_keyspace_admin() { return {ErrorCode::Unsupported, "this node manages no keyspaces"}; }
 
 }  // namespace
 
@@ -65,7 +69,14 @@ kj::Promise<void> AdminService::answer_later(Context context, Begin begin, Write
 kj::Promise<void> AdminService::status(StatusContext context) {
   return answer_later<client::ClusterStatus>(
       context,
-      [this](auto in, auto done) { admin_.status(timeout(in.getTimeoutMs()), std::move(done)); },
+      [this](auto in, auto done) {
+        const auto then = [keyspaces = admin_.keyspace_admin(), name = text_of(in.getKeyspace()),
+                           done](Result<client::ClusterStatus> status) {
+          if (!status || name.empty() || keyspaces == nullptr) return done(std::move(status));
+          done(keyspaces->with_shares_of(name, std::move(*status)));
+        };
+        admin_.status(timeout(in.getTimeoutMs()), then);
+      },
       [](const auto& value, auto out) { write_struct(value, out.initStatus()); });
 }
 
@@ -194,6 +205,75 @@ kj::Promise<void> AdminService::setConsistency(SetConsistencyContext context) {
                                std::move(done));
       },
       [](const auto& value, auto out) { write_struct(value, out.initKeyspace()); });
+}
+
+kj::Promise<void> AdminService::keyspaces(KeyspacesContext context) {
+  state_->require_open();
+  const KeyspaceAdmin* admin = admin_.keyspace_admin();
+  return answer_now(context, admin != nullptr ? admin->list() : no_keyspace_admin(),
+                    [](const auto& value, auto out) { write_struct(value, out.initList()); });
+}
+
+template <typename T, typename Context, typename Begin>
+kj::Promise<void> AdminService::change_keyspaces(Context context, Begin begin) {
+  return answer_later<T>(
+      context,
+      [this, begin](auto in, auto done) {
+        if (admin_.keyspace_admin() == nullptr) return done(no_keyspace_admin());
+        begin(*admin_.keyspace_admin(), in, timeout(in.getTimeoutMs()), done);
+      },
+      []([[maybe_unused]] const auto& value, [[maybe_unused]] auto out) {
+        if constexpr (!std::is_same_v<T, Done>) write_struct(value, out.initKeyspace());
+      });
+}
+
+kj::Promise<void> AdminService::createKeyspace(CreateKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.create(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::alterKeyspace(AlterKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.alter(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::truncateKeyspace(TruncateKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.truncate(text_of(in.getName()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::dropKeyspace(DropKeyspaceContext context) {
+  return change_keyspaces<Done>(context,
+                                [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+                                  admin.drop(text_of(in.getName()), time, done);
+                                });
+}
+
+kj::Promise<void> AdminService::undropKeyspace(UndropKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.undrop(text_of(in.getName()), text_of(in.getNewName()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::eraseKeyspace(EraseKeyspaceContext context) {
+  return change_keyspaces<Done>(context,
+                                [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+                                  admin.erase(text_of(in.getName()), time, done);
+                                });
+}
+
+kj::Promise<void> AdminService::setRedisCompat(SetRedisCompatContext context) {
+  return change_keyspaces<Done>(context,
+                                [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+                                  admin.set_redis_compat(in.getEnabled(), time, done);
+                                });
 }
 
 kj::Promise<void> AdminService::faults(FaultsContext context) {

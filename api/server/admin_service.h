@@ -42,12 +42,22 @@ class AdminService final : public Guarded<schema::Admin> {
   kj::Promise<void> addUser(AddUserContext context) override;
   kj::Promise<void> removeUser(RemoveUserContext context) override;
   kj::Promise<void> security(SecurityContext context) override;
+  kj::Promise<void> keyspaces(KeyspacesContext context) override;
+  kj::Promise<void> createKeyspace(CreateKeyspaceContext context) override;
+  kj::Promise<void> alterKeyspace(AlterKeyspaceContext context) override;
+  kj::Promise<void> truncateKeyspace(TruncateKeyspaceContext context) override;
+  kj::Promise<void> dropKeyspace(DropKeyspaceContext context) override;
+  kj::Promise<void> undropKeyspace(UndropKeyspaceContext context) override;
+  kj::Promise<void> eraseKeyspace(EraseKeyspaceContext context) override;
+  kj::Promise<void> setRedisCompat(SetRedisCompatContext context) override;
 
  private:
   Result<UserAdmin*> user_admin() const;
   Duration timeout(std::uint32_t timeout_ms) const;
   template <typename T, typename Context, typename Begin, typename Write>
   kj::Promise<void> answer_later(Context context, Begin begin, Write write);
+  template <typename T, typename Context, typename Begin>
+  kj::Promise<void> change_keyspaces(Context context, Begin begin);
 
   ClusterAdmin& admin_;
   const ServeStatePtr state_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/server/cluster_admin_rows.h"
+#include "membership/layout/ring_edits.h"
 #include "membership/member.h"
 #include "membership/topology/removal.h"
 
@@ -22,6 +23,25 @@ ring::ShiftWish wish_of(const RingOrder& order) { return {order.rack, order.vnod
 bool begins(RingWord word) {
   return word == RingWord::Leave || word == RingWord::Shift || word == RingWord::Remove ||
          word == RingWord::Recover;
+}
+
+// With a layout, any member can abort the change of a node that is down.
+bool aborts_for(const membership::View& view, RingWord word, const NodeId& node) {
+  const bool aborts = word == RingWord::Undo || word == RingWord::Stay;
+  return aborts && view.layout != nullptr && !view.is_up(node);
+}
+
+Status check_layout(const membership::View& view) {
+  if (view.layout == nullptr) return Done{};
+  if (view.change && view.change->is_of_factor()) return membership::check_no_change(*view.layout);
+  std::size_t voters = 0, up = 0;
+  for (const membership::LayoutMember& member : view.layout->members) {
+    if (!member.votes()) continue;
+    ++voters;
+    if (view.is_up(member.record.node)) ++up;
+  }
+  if (2 * up > voters) return Done{};
+  return Error{ErrorCode::Unavailable, "a majority of the members has to be up"};
 }
 
 // An order may be repeated: then the ring may have changed by that very order.
@@ -50,7 +70,7 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
   if (is_shift(order.word) && !order.rack.empty() && !view.ring->spreads()) {
     return Error{ErrorCode::Refused, membership::kRacksDoNotCount};
   }
-  return Done{};
+  return check_layout(view);
 }
 
 }  // namespace
@@ -82,6 +102,7 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
     if (!record.has(membership::Feature::Changes)) return too_old(record);
     return std::vector{*node};
   }
+  if (aborts_for(view, order.word, *node)) return std::vector{*node};
   const std::string& address = record.address;
   const char* what = is_shift(order.word)           ? "take another place"
                      : order.word == RingWord::Undo ? "take its change back"
@@ -106,7 +127,8 @@ void ChangeDesk::bring(const membership::ViewPtr& view, const RingOrder& order, 
   }
   const Place errand =
       errands_.insert(errands_.end(), {view, order, *nodes, std::move(done), {}, {}, {}});
-  if (nodes->empty() || is_of_lost(order.word) || nodes->front() == view->self) {
+  if (nodes->empty() || is_of_lost(order.word) || nodes->front() == view->self ||
+      aborts_for(*view, order.word, nodes->front())) {
     return ask_here(errand);
   }
   ask_there(errand, view->find(nodes->front())->record.peer(), timeout);
@@ -114,13 +136,16 @@ void ChangeDesk::bring(const membership::ViewPtr& view, const RingOrder& order, 
 
 void ChangeDesk::ask_here(Place errand) {
   const std::uint64_t bytes = world_.bytes_on_disk();
-  const bool are_lost = is_of_lost(errand->order.word);
+  const RingWord word = errand->order.word;
+  const bool are_lost =
+      is_of_lost(word) ||
+      (!errand->nodes.empty() && aborts_for(*errand->view, word, errand->nodes.front()));
   errand->bytes = are_lost ? planner_.likely_bytes(*errand->view, errand->nodes, bytes) : bytes;
   auto heeded = lifetime_.guard([this, errand](Result<std::string> state) {
     errand->state = std::move(state);
     finish(errand);
   });
-  if (are_lost) return world_.ring.heed_lost(errand->nodes, errand->order.word, std::move(heeded));
+  if (are_lost) return world_.ring.heed_lost(errand->nodes, word, std::move(heeded));
   const bool tells = errand->order.word == RingWord::TellJoin;
   if (tells) return heeded(std::string());
   RingOrder order = errand->order;

@@ -98,9 +98,42 @@ const ring::Shares& at(const std::map<NodeId, ring::Shares>& shares, const NodeI
 }
 
 void count_copies(client::RingPlan& plan, const ring::Ring& before, const ring::Ring& after,
-                  std::size_t factor) {
-  plan.copies = static_cast<std::uint32_t>(std::min(factor, before.nodes().size()));
-  plan.copies_after = static_cast<std::uint32_t>(std::min(factor, after.nodes().size()));
+                  const View& view) {
+  const auto copies = [](const ring::Ring& ring, std::size_t factor) {
+    return static_cast<std::uint32_t>(std::min(factor, ring.nodes().size()));
+  };
+  plan.copies = copies(before, factor_of(view));
+  plan.copies_after = copies(after, factor_of(view));
+  plan.has_layout = view.layout != nullptr;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (keyspace.is_dropped()) continue;
+    plan.keyspaces.push_back({keyspace.name, copies(before, keyspace.factor_before()),
+                              copies(after, keyspace.factor_after())});
+  }
+  std::ranges::sort(plan.keyspaces, {}, &client::RingPlanKeyspace::name);
+}
+
+void count_losses(client::RingPlan& plan, const View& view, const ring::Ring& ring,
+                  const std::vector<NodeId>& gone, bool are_lost) {
+  // A node that rebuilds itself may have forgotten what it acknowledged together with a lost one.
+  std::vector<NodeId> unsure = gone;
+  for (const Member& member : view.members) {
+    const membership::NodeRecord& record = member.record;
+    if (are_lost && !record.serves && !has(gone, record.node)) unsure.push_back(record.node);
+  }
+  std::map<std::size_t, ring::LostShares> by_factor;
+  for (client::RingPlanKeyspace& keyspace : plan.keyspaces) {
+    const std::size_t factor = view.keyspace(keyspace.name)->factor_before();
+    const bool is_new = !by_factor.contains(factor);
+    ring::LostShares& lost = by_factor[factor];
+    if (is_new) lost = ring::shares_without(ring, gone, factor);
+    if (is_new && unsure != gone) lost.most = ring::shares_without(ring, unsure, factor).most;
+    keyspace.lost_most = lost.most;
+    keyspace.lost_all = lost.all;
+    plan.lost_some = std::max(plan.lost_some, lost.some);
+    plan.lost_most = std::max(plan.lost_most, lost.most);
+    plan.lost_all = std::max(plan.lost_all, lost.all);
+  }
 }
 
 // With nodes that own keys, where replicas are spread over racks.
@@ -123,12 +156,21 @@ bool is_named(const membership::NodeRecord& record, const std::string& text) {
 const ChangePlanner::ByNode& ChangePlanner::shares(const Ring& before, const Ring& after,
                                                    std::size_t factor) {
   const std::pair both(before, after);
-  if (compared_ != both || compared_factor_ != factor) {
-    shares_ = ring::compare_shares(*before, *after, factor);
-    compared_ = both;
-    compared_factor_ = factor;
+  if (std::exchange(compared_, both) != both) shares_.clear();
+  if (!shares_.contains(factor)) shares_[factor] = ring::compare_shares(*before, *after, factor);
+  return shares_[factor];
+}
+
+ChangePlanner::ByNode ChangePlanner::data_shares(const View& view, const Ring& before,
+                                                 const Ring& after) {
+  ByNode out;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    for (const auto& [node, one] : shares(before, after, keyspace.replication_factor)) {
+      ring::Shares& sum = out[node];
+      sum = {sum.before + one.before, sum.after + one.after, sum.gains + one.gains};
+    }
   }
-  return shares_;
+  return out;
 }
 
 client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId>& leavers,
@@ -144,40 +186,32 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   const std::uint32_t racks = count_racks(records, *before),
                       racks_after = count_racks(records, *after);
   const ByNode& by_node = shares(before, after, factor);
+  const ByNode data = data_shares(view, before, after);
   double share = 0;
-  for (const NodeId& leaver : leavers) share += at(by_node, leaver).before;
+  for (const NodeId& leaver : leavers) share += at(data, leaver).before;
   client::RingPlan plan;
   plan.node = to_text(leavers.front());
   if (const Member* member = view.find(leavers.front())) plan.address = member->record.address;
-  count_copies(plan, *before, *after, factor);
+  count_copies(plan, *before, *after, view);
   plan.racks = racks;
   plan.racks_after = racks_after;
   const bool are_lost = !view.is_up(leavers.front());  // several can be removed
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     if (has(leavers, record.node)) continue;
-    const bool waits = are_lost && (record.ring.is_removed() || ring::rests(record.ring));
+    const bool waits =
+        are_lost && (plan.has_layout || record.ring.is_removed() || ring::rests(record.ring));
     if (record.ring.moves() && !waits) plan.moving = record.address;
     if (!record.ring.owns() || record.ring.is_removed()) continue;
     auto row = row_of(view, member, at(by_node, record.node));
-    row.gains_bytes = bytes_of(at(by_node, record.node).gains, share, bytes_on_disk);
-    row.loses_bytes = bytes_of(losses(at(by_node, record.node)), share, bytes_on_disk);
+    row.gains_bytes = bytes_of(at(data, record.node).gains, share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses(at(data, record.node)), share, bytes_on_disk);
     plan.others.push_back(std::move(row));
   }
   sort_by_address(plan.others);
   std::vector<NodeId> gone = leavers;
   gone.insert(gone.end(), removed.begin(), removed.end());
-  const auto lost = ring::shares_without(*at_first, gone, factor);
-  plan.lost_some = lost.some;
-  plan.lost_most = lost.most;
-  plan.lost_all = lost.all;
-  // A node that rebuilds itself may have forgotten what it acknowledged together with a lost one.
-  const std::size_t gone_count = gone.size();
-  for (const Member& member : view.members) {
-    const membership::NodeRecord& record = member.record;
-    if (are_lost && !record.serves && !has(gone, record.node)) gone.push_back(record.node);
-  }
-  if (gone.size() > gone_count) plan.lost_most = ring::shares_without(*at_first, gone, factor).most;
+  count_losses(plan, view, *at_first, gone, are_lost);
   return plan;
 }
 
@@ -200,6 +234,8 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
   plan.node = to_text(node);
   plan.is_over = !record.shifts() && ring::has_wish(record, wish);
   if (!record.shifts()) record.way = ring::plan_shift(records_of(view), node, wish, factor);
+  // Requests count among earlier and later owners, so one pass is enough.
+  if (view.layout != nullptr && record.way.size() > 1) record.way.erase(record.way.begin());
   // Where it comes from, where it goes, and whether it has to give all away between.
   if (record.status == RingStatus::Shifted) record.swap_stand();
   const bool gives_all = record.way.size() > 1;
@@ -209,19 +245,21 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
   ByNode first;
   if (gives_all) first = shares(before, shelf_.get(records_with(view, {node}, false)), factor);
   const ByNode& by_node = shares(before, after, factor);
-  count_copies(plan, *before, *after, factor);
+  const ByNode data = data_shares(view, before, after);
+  count_copies(plan, *before, *after, view);
   plan.racks = count_racks(now, *before);
   plan.racks_after = count_racks(then, *after);
-  const ring::Shares& own = at(by_node, node);
+  const ring::Shares& own = at(data, node);
   for (const Member& member : view.members) {
     const NodeId& other = member.record.node;
     if (other != node && member.record.ring.moves()) plan.moving = member.record.address;
     if (!member.record.ring.owns()) continue;
     auto row = row_of(view, member, at(by_node, other));
-    const double gains = at(gives_all && other != node ? first : by_node, other).gains;
+    const double gains = at(gives_all && other != node ? first : data, other).gains;
+    const ring::Shares& held = at(data, other);
     const double share = std::max(own.before, own.after);
     row.gains_bytes = bytes_of(gains, share, bytes_on_disk);
-    row.loses_bytes = bytes_of(losses({row.owns, row.owns_after, gains}), share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses({held.before, held.after, gains}), share, bytes_on_disk);
     if (other == node) {
       plan.own = std::move(row);
     } else {
@@ -247,20 +285,23 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
   records.push_back(joiner);
   const Ring after = shelf_.get(records);
   const ByNode& by_node = shares(before, after, factor);
+  const ByNode data = data_shares(view, before, after);
   client::RingPlan plan;
-  count_copies(plan, *before, *after, factor);
+  count_copies(plan, *before, *after, view);
   for (const Member& member : view.members) {
-    if (member.record.ring.moves()) plan.moving = member.record.address;
+    const bool joins_too = plan.has_layout && member.record.ring.comes();
+    if (member.record.ring.moves() && !joins_too) plan.moving = member.record.address;
     if (!member.record.ring.owns()) continue;
-    const ring::Shares owned = at(by_node, member.record.node);
-    auto row = row_of(view, member, owned);
-    row.loses_bytes = bytes_of(losses(owned), at(by_node, view.self).before, bytes_here);
+    const ring::Shares owned = at(data, member.record.node);
+    auto row = row_of(view, member, at(by_node, member.record.node));
+    row.loses_bytes = bytes_of(losses(owned), at(data, view.self).before, bytes_here);
     plan.others.push_back(std::move(row));
   }
   sort_by_address(plan.others);
   plan.own.serves = true;
   plan.own.owns_after = at(by_node, joiner.node).after;
-  plan.own.gains_bytes = bytes_of(plan.own.owns_after, at(by_node, view.self).before, bytes_here);
+  plan.own.gains_bytes =
+      bytes_of(at(data, joiner.node).after, at(data, view.self).before, bytes_here);
   return plan;
 }
 

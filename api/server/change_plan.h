@@ -37,11 +37,12 @@ class ChangePlanner {
   using Ring = std::shared_ptr<const ring::Ring>;
 
   const ByNode& shares(const Ring& before, const Ring& after, std::size_t factor);
+  // Summed over all keyspaces, which are taken to be of equal size.
+  ByNode data_shares(const membership::View& view, const Ring& before, const Ring& after);
 
   ring::RingShelf shelf_;
   std::pair<Ring, Ring> compared_;
-  std::size_t compared_factor_ = 0;
-  ByNode shares_;
+  std::map<std::size_t, ByNode> shares_;  // by factor
 };
 
 // By its address, with the port of clients or of peers where several nodes share it, or by its id.

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "api/server/cluster_admin_rows.h"
+#include "membership/layout/change_progress.h"
 #include "ring/shares.h"
 
 namespace parley::api {
@@ -29,6 +30,7 @@ const Member* find_mover(const View& view) {
 
 RingChangeKind kind_of(const View& view) {
   if (!view.change) return RingChangeKind::Rebuild;
+  if (view.change->is_of_factor()) return RingChangeKind::Factor;
   if (view.change->is_shift()) return RingChangeKind::Shift;
   if (view.change->is_removal()) return RingChangeKind::Removal;
   return view.change->is_leave() ? RingChangeKind::Leave : RingChangeKind::Join;
@@ -39,6 +41,24 @@ bool can_end(const ring::RingRecord& record) {
   // One that had to give all away first has no earlier place any more.
   const bool is_made = record.status == ring::RingStatus::Shifted;
   return !record.shifts() || !(is_made ? record.way.front().slots : record.slots).empty();
+}
+
+// While lost nodes are removed, the change that they held up is not named.
+void name_movers(const View& view, RingChange& change) {
+  if (!view.change) return;
+  for (const Member& member : view.members) {
+    const membership::NodeRecord& record = member.record;
+    if (!record.ring.moves() || record.ring.is_removed() != view.change->is_removal()) continue;
+    if (view.layout == nullptr && record.node != view.change->node()) continue;
+    change.nodes.push_back({record.address, to_text(record.node)});
+  }
+  sort_by_address(change.nodes);
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (keyspace.later_factor == 0) continue;
+    change.keyspace = keyspace.name;
+    change.factor = keyspace.factor_before();
+    change.factor_after = keyspace.factor_after();
+  }
 }
 
 void add(std::string& list, const std::string& one) { list += (list.empty() ? "" : ", ") + one; }
@@ -63,9 +83,8 @@ std::vector<std::string> awaited_full_disks(const View& view,
 }
 
 // Whom all wait for. A node that rebuilds itself or joins is not waited for, but works.
-std::string state_of(const View& view, const Member& mover, const RingChange& change,
-                     const PeerAnswers<PeerTaken>& answers) {
-  std::string down, left;
+std::string absent_text(const View& view, const Member& mover) {
+  std::string down;
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     const bool is_up = view.is_up(record.node);
@@ -76,7 +95,12 @@ std::string state_of(const View& view, const Member& mover, const RingChange& ch
     const bool must_serve = record.node != mover.record.node && !mover.record.ring.is_removed();
     if (!is_up || (must_serve && !record.serves)) add(down, record.address);
   }
-  if (!down.empty()) return "it waits until all nodes serve: " + down;
+  return down.empty() ? "" : "it waits until all nodes serve: " + down;
+}
+
+std::string copying_text(const View& view, const RingChange& change,
+                         const PeerAnswers<PeerTaken>& answers) {
+  std::string left;
   for (const auto& [node, taken] : answers) {
     const Member& member = *view.find(node);
     const bool lacks = taken && !taken->has_all && is_waited_for(view, member, *taken);
@@ -121,12 +145,19 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
   RingChange out;
   const Member* mover = find_mover(view);
   out.no_answer = silent_of(view, answers);
-  if (mover == nullptr) return out;
+  out.has_layout = view.layout != nullptr;
+  const bool is_of_layout = out.has_layout && view.change != nullptr;
+  if (mover == nullptr && !is_of_layout) return out;
   out.kind = kind_of(view);
-  out.address = mover->record.address;
-  out.node = to_text(mover->record.node);
+  if (mover != nullptr) {
+    out.address = mover->record.address;
+    out.node = to_text(mover->record.node);
+  }
+  name_movers(view, out);
   out.is_last = view.change && view.change->is_made();
-  out.can_end = view.change && can_end(mover->record.ring);
+  out.can_end = is_of_layout || (view.change && can_end(mover->record.ring));
+  const std::string blocked =
+      is_of_layout ? membership::blocked_by(view) : absent_text(view, *mover);
   // Where few keys are, most slots have none.
   double keeps = 0, kept_filled = 0;
   for (const auto& [node, taken] : answers) {
@@ -135,7 +166,8 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
     kept_filled += taken->kept_filled;
   }
   const double density = keeps > 0 ? kept_filled / keeps : 1;
-  double wanted = gains_of_down(view, out.no_answer) * density, there = 0;
+  const bool leaves_down_behind = is_of_layout && blocked.empty();
+  double wanted = leaves_down_behind ? 0 : gains_of_down(view, out.no_answer) * density, there = 0;
   for (const auto& [node, taken] : answers) {
     if (!taken || taken->gains == 0) continue;
     const double expected = taken->gains * density;
@@ -154,7 +186,8 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
   sort_by_address(out.rows);
   const auto full = awaited_full_disks(view, answers);
   if (!full.empty()) out.left_ms = -1;
-  out.state = state_of(view, *mover, out, answers) + full_disks_text(full);
+  out.state =
+      (blocked.empty() ? copying_text(view, out, answers) : blocked) + full_disks_text(full);
   return out;
 }
 

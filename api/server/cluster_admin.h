@@ -15,6 +15,7 @@
 namespace parley::api {
 
 class SlotSumService;
+class KeyspaceAdmin;
 class UserAdmin;
 
 class ClusterAdmin {
@@ -63,6 +64,8 @@ class ClusterAdmin {
   virtual Result<client::NodeLatencies> latencies() = 0;
   // Null: this node has no secret.
   virtual UserAdmin* user_admin() { return nullptr; }
+  // Null: it cannot list or change keyspaces.
+  virtual KeyspaceAdmin* keyspace_admin() { return nullptr; }
 };
 
 }  // namespace parley::api

@@ -5,6 +5,8 @@
 
 #include "base/address.h"
 #include "base/codec.h"
+#include "membership/layout/layout.h"
+#include "membership/placement.h"
 #include "replication/level.h"
 
 namespace parley::api {
@@ -38,6 +40,21 @@ std::string digest_text(std::uint64_t digest) {
   return to_hex(big_endian);
 }
 
+client::ClusterStatus status_head(const View& view) {
+  client::ClusterStatus out;
+  out.ring_digest = digest_text(view.ring->digest());
+  out.cluster_name = view.cluster_name;
+  out.cluster_id = to_text(view.cluster);
+  out.spreads_over_racks = view.ring->spreads();
+  if (view.layout == nullptr) return out;
+  out.layout = view.layout->version.number;
+  for (const membership::LayoutMember& member : view.layout->members) {
+    if (!member.missed.empty()) out.missed_change.push_back(address_of(view, member.record.node));
+  }
+  std::ranges::sort(out.missed_change, {}, address_order);
+  return out;
+}
+
 client::StatusRow status_row(const View& view, const membership::Member& member) {
   const membership::NodeRecord& record = member.record;
   client::StatusRow row;
@@ -52,6 +69,8 @@ client::StatusRow status_row(const View& view, const membership::Member& member)
   switch (record.ring.status) {
     case ring::RingStatus::Joining: row.status += "J"; break;
     case ring::RingStatus::Entering:
+      row.status += view.layout || (up && !record.serves) ? "J" : "N";
+      break;
     case ring::RingStatus::Normal: row.status += up && !record.serves ? "J" : "N"; break;
     case ring::RingStatus::Shifting:
     case ring::RingStatus::Shifted: row.status += up && !record.serves ? "J" : "M"; break;
@@ -121,7 +140,7 @@ Result<std::vector<client::ReplicaAddress>> replicas_of(const View& view,
   if (key.empty()) return Error{ErrorCode::InvalidArgument, "the key is empty", 0};
   std::vector<client::ReplicaAddress> out;
   const Slot slot = slot_of(ring::token_of(key));
-  for (const NodeId& node : view.ring->preference_list(slot, (*found)->replication_factor)) {
+  for (const NodeId& node : membership::owners_of(view, **found, slot).nodes) {
     out.push_back({address_of(view, node), to_text(node)});
   }
   return out;
@@ -202,7 +221,11 @@ client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record) {
   out.conflict_rule = membership::to_text(record.conflict_rule);
   out.read_level = level_text(record.read_level);
   out.write_level = level_text(record.write_level);
-  out.replication_factor = record.replication_factor;
+  out.replication_factor = record.factor_before();
+  out.later_factor = record.later_factor;
+  out.ttl_ms = record.ttl_ms;
+  out.dropped_at_ms = record.dropped_at.millis;
+  out.is_truncated = record.is_truncated;
   out.version = record.version;
   return out;
 }

@@ -23,6 +23,8 @@ namespace parley::api {
 // 16 hexadecimal digits.
 std::string digest_text(std::uint64_t digest);
 
+// What the view alone tells of the whole cluster.
+client::ClusterStatus status_head(const membership::View& view);
 // Without load and hints. A node that left cleanly stays on the ring and is down: DN.
 client::StatusRow status_row(const membership::View& view, const membership::Member& member);
 client::RingInfo ring_info(const membership::View& view);

@@ -9,6 +9,7 @@
 #include "api/server/conflict_scan.h"
 #include "api/server/purge_status.h"
 #include "base/check.h"
+#include "membership/placement.h"
 #include "repair/purge/purge.h"
 #include "replication/replica_plan.h"
 
@@ -186,7 +187,7 @@ client::ClusterStatus ClusterAdminService::status_of(
     if (!totals) continue;
     for (const auto& total : *totals) hints_for[total.target] += total.hints;
   }
-  client::ClusterStatus out;
+  client::ClusterStatus out = status_head(view);
   for (const membership::Member& member : view.members) {
     client::StatusRow row = status_row(view, member);
     const auto said = loads_.find(member.record.node);
@@ -201,11 +202,7 @@ client::ClusterStatus ClusterAdminService::status_of(
     out.nodes.push_back(std::move(row));
   }
   sort_by_address(out.nodes);
-  out.ring_digest = digest_text(view.ring->digest());
   out.views_agree = world_.gossiper.views_agree();
-  out.cluster_name = view.cluster_name;
-  out.cluster_id = to_text(view.cluster);
-  out.spreads_over_racks = view.ring->spreads();
   return out;
 }
 
@@ -387,10 +384,9 @@ void ClusterAdminService::own_conflicts(ConflictQuestion question,
   if (!view) return done(view.error());
   const auto number = replication::keyspace_number(**view, question.keyspace);
   if (!number) return done(Error{ErrorCode::NotFound, "no such keyspace"});
-  const NodeId& self = (*view)->self;
-  const std::size_t factor = (*view)->keyspace(question.keyspace)->replication_factor;
+  const auto& record = *(*view)->keyspace(question.keyspace);
   scan_conflicts(world_.store, world_.loop, lifetime_, *number,
-                 (*view)->ring->common_slots(self, self, factor), std::move(question),
+                 membership::owned_slots(**view, record, (*view)->self), std::move(question),
                  std::move(done));
 }
 

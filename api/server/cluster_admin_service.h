@@ -40,6 +40,7 @@ struct ClusterAdminWorld {
   RingWorld ring = {};
   repair::Purge* purge = nullptr;  // null: the status leaves it out
   UserAdmin* users = nullptr;      // null: there is no secret
+  KeyspaceAdmin* keyspaces = nullptr;
   SlotSumService* slot_sums = nullptr;
 };
 
@@ -76,6 +77,7 @@ class ClusterAdminService final : public ClusterAdmin {
   void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) override;
   SlotSumService* slot_sums() override { return world_.slot_sums; }
   UserAdmin* user_admin() override { return world_.users; }
+  KeyspaceAdmin* keyspace_admin() override { return world_.keyspaces; }
 
  private:
   void serve_peers();

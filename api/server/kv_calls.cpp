@@ -43,7 +43,8 @@ KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options) const {
   const bool in_memory = options.getDurability() == schema::Durability::MEMORY;
   Planned out =
       plan(options, kv::Operation::Write,
-           {.durability = in_memory ? storage::Durability::Memory : storage::Durability::Fsync});
+           {.durability = in_memory ? storage::Durability::Memory : storage::Durability::Fsync,
+            .ignores_default_ttl = options.getIgnoresDefaultTtl()});
   if (out.plan && !in_memory && options.getDurability() != schema::Durability::FSYNC) {
     out.plan = Error{ErrorCode::Unsupported, "unknown durability", 0};
   }

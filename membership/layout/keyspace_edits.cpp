@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/expiry.h"
 #include "base/text.h"
 #include "membership/layout/ring_edits.h"
 
@@ -63,12 +64,27 @@ Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings
   keyspace.write_level = settings.write_level.value_or(keyspace.write_level);
   keyspace.ttl_ms = settings.ttl_ms.value_or(keyspace.ttl_ms);
   ++keyspace.version;
-  if (keyspace.ttl_ms < 0) return invalid("a time to live cannot be negative");
+  if (keyspace.ttl_ms != 0) {
+    if (Status valid = check_expiry({Expiry::Kind::After, keyspace.ttl_ms}); !valid) return valid;
+  }
   const std::uint32_t level = std::max(keyspace.read_level, keyspace.write_level);
   const std::uint32_t copies = std::min(factor, keyspace.factor_before());
   if (level <= kNumberBase + copies) return Done{};
   return invalid("the default level " + std::to_string(level - kNumberBase) +
-                 " is above the replication factor " + std::to_string(copies));
+                 " is above the replication factor " + std::to_string(copies) +
+                 (level <= kNumberBase + factor ? ": set it when the factor has changed"
+                                                : ": name a lower one"));
+}
+
+// Nobody could name it there to abort a change of its factor, so that ends now. Keyspaces of one
+// name get rising times, whatever the clocks say.
+void put_in_trash(Layout& layout, KeyspaceRecord& keyspace, WallTime now) {
+  if (keyspace.later_factor != 0) step_back(layout);
+  keyspace.earlier_factor = keyspace.later_factor = 0;
+  for (const KeyspaceRecord& one : layout.keyspaces) {
+    if (one.name == keyspace.name) now.millis = std::max(now.millis, one.dropped_at.millis + 1);
+  }
+  keyspace.dropped_at = now;
 }
 
 // Leftovers of truncations give way, the oldest first.
@@ -141,7 +157,6 @@ Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId
   KeyspaceRecord* keyspace = find_live(layout, name);
   if (keyspace == nullptr) return not_found(name);
   KeyspaceRecord old = *keyspace;
-  old.dropped_at = now;
   old.is_truncated = true;
   // If it comes back, it must not share the rights of the keyspace that goes on.
   old.first_id = id;
@@ -149,7 +164,8 @@ Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId
   keyspace->first_id = keyspace->rights_id();
   keyspace->id = id;
   if (Status given = give_number(layout, *keyspace); !given) return given;
-  layout.keyspaces.push_back(std::move(old));
+  ++keyspace->version;
+  put_in_trash(layout, layout.keyspaces.emplace_back(std::move(old)), now);
   make_room_in_trash(layout);
   return Done{};
 }
@@ -158,7 +174,7 @@ Status drop_keyspace(Layout& layout, std::string_view name, WallTime now) {
   if (name == "default") return invalid("the keyspace 'default' cannot be dropped: truncate it");
   KeyspaceRecord* keyspace = find_live(layout, name);
   if (keyspace == nullptr) return not_found(name);
-  keyspace->dropped_at = now;
+  put_in_trash(layout, *keyspace, now);
   if (make_room_in_trash(layout)) return Done{};
   return Error{ErrorCode::Refused, "the trash holds " + std::to_string(kMaxTrash) +
                                        " keyspaces: make room with parley keyspace erase"};
@@ -167,8 +183,8 @@ Status drop_keyspace(Layout& layout, std::string_view name, WallTime now) {
 Status undrop_keyspace(Layout& layout, std::string_view name, const std::string& new_name) {
   KeyspaceRecord* newest = nullptr;
   for (KeyspaceRecord& one : layout.keyspaces) {
-    if (one.name == name && one.is_dropped() && (newest == nullptr || one.number > newest->number))
-      newest = &one;
+    if (one.name != name || !one.is_dropped()) continue;
+    if (newest == nullptr || newest->dropped_at < one.dropped_at) newest = &one;
   }
   if (newest == nullptr) return not_in_trash(name);
   if (find_keyspace(layout, new_name) != nullptr) {
@@ -179,6 +195,7 @@ Status undrop_keyspace(Layout& layout, std::string_view name, const std::string&
   newest->name = new_name;
   newest->dropped_at = {};
   newest->is_truncated = false;
+  ++newest->version;
   return Done{};
 }
 

@@ -17,6 +17,7 @@
 #include "tools/cli/verbs/scan_options.h"
 #include "tools/cli/verbs/verbs.h"
 #include "tools/cli/verbs/verbs_conflicts.h"
+#include "tools/cli/verbs/verbs_keyspace.h"
 #include "tools/local/process.h"
 
 namespace parley::cli {
@@ -53,6 +54,15 @@ const Verbs& cluster_verbs() {
                                {"backup", make_backup},
                                {"backup verify", verify_in_shell},
                                {"restore", restore_backup},
+                               {"keyspace", keyspace_list},
+                               {"keyspace list", keyspace_list},
+                               {"keyspace create", keyspace_create},
+                               {"keyspace alter", keyspace_alter},
+                               {"keyspace truncate", keyspace_truncate},
+                               {"keyspace drop", keyspace_drop},
+                               {"keyspace undrop", keyspace_undrop},
+                               {"keyspace erase", keyspace_erase},
+                               {"redis-compat", redis_compat},
                                {"inspect", inspect},
                                {"endpoints", endpoints},
                                {"status", status},

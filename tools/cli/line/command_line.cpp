@@ -26,6 +26,7 @@
 #include "tools/cli/verbs/conflict_options.h"
 #include "tools/cli/verbs/expiry_options.h"
 #include "tools/cli/verbs/fault_options.h"
+#include "tools/cli/verbs/keyspace_options.h"
 #include "tools/cli/verbs/scan_options.h"
 #include "tools/help/help_format.h"
 
@@ -43,6 +44,7 @@ struct Typed {
   TypedConflicts conflicts;
   TypedScan scan;
   TypedExpiry expiry;
+  TypedKeyspace keyspace;
   TypedSecurity security;
   std::vector<std::string> help;
 };
@@ -137,6 +139,11 @@ void declare_data_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
 void declare_cluster_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
   app.add_subcommand("status", "Show the state of all nodes, as one node sees it");
   app.add_subcommand("ring", "List the virtual nodes and their owners");
+  for (const char* verb : {"status", "ring"}) {
+    app.get_subcommand(verb)
+        ->add_option("-k,--keyspace", line.keyspace, "Show the shares of this keyspace [default]")
+        ->type_name("KEYSPACE");
+  }
   app.add_subcommand("info", "Show a node's identity, options and counters");
   app.add_subcommand("gossip", "Show the state of a node's failure detector");
   CLI::App* hints =
@@ -181,6 +188,7 @@ int understand_globals(const Typed& typed, CommandLine& line) {
   else
     return usage_error(typed, "-o must be table, json or raw, not '" + typed.output + "'");
   std::string usual = usual_local_timeout(line.verb);
+  if (changes_keyspaces(line.verb)) usual = "10s";
   // A round compares everything with everyone: unless told otherwise it may take its time.
   if (usual.empty()) usual = line.verb == "repair" && line.wait ? "60s" : "2s";
   const auto timeout = parse_duration(typed.timeout.empty() ? usual : typed.timeout);
@@ -289,6 +297,7 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   declare_scan_verbs(app, typed.scan, typed.level, line);
   declare_backup_verbs(app, line);
   declare_expiry(app, typed.expiry);
+  declare_keyspace_verbs(app, typed.keyspace, line);
   declare_cluster_verbs(app, typed, line);
   declare_security(app, typed.security, line);
   declare_fault_verbs(app, typed.fault, line);
@@ -402,6 +411,7 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
   }
   if (const auto wrong = understand_fault(typed.fault, line)) return usage_error(typed, *wrong);
   if (const auto wrong = understand_backup(line)) return usage_error(typed, *wrong);
+  if (const auto why = understand_keyspace(typed.keyspace, line)) return usage_error(typed, *why);
   if (const auto wrong = understand_change(line)) return usage_error(typed, *wrong);
   if (line.verb == "hints drop" && !line.yes) {
     return usage_error(typed, "hints drop is destructive: repeat it with --yes");

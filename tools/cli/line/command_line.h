@@ -52,6 +52,14 @@ struct ChangeWords {
   bool aborts = false, no_wait = false;
 };
 
+// keyspace, redis-compat
+struct KeyspaceWords {
+  client::KeyspaceSettings settings;
+  std::string new_name;  // undrop
+  bool no_wait = false;
+  std::optional<bool> redis_compat;  // nullopt: it is only shown
+};
+
 // scan, count, export, import, compact
 struct ScanWords {
   Bytes prefix, pattern;
@@ -108,6 +116,7 @@ struct CommandLine {
   LocalWords local;  // cluster
   ConflictWords conflicts;
   ChangeWords change;
+  KeyspaceWords keyspaces;
   ScanWords scan;
   BackupWords backup;
   client::User user;         // user add, user remove

@@ -8,8 +8,14 @@
 namespace parley::cli {
 namespace {
 
-// No node lists its keyspaces yet, and only this one is always there.
-const std::vector<std::string> kKeyspaces = {"default"};
+// Only a cluster that the environment names is asked. Bash expands what it is to offer, so nothing
+// but plain names may pass.
+constexpr const char* kListKeyspaces =
+    "_parley_keyspaces() {\n"
+    "  [ -n \"${PARLEY_ENDPOINTS-}\" ] &&\n"
+    "    \"$1\" keyspace list -o raw --timeout 500ms 2>/dev/null | grep -x '[a-z0-9_-]*' ||\n"
+    "    echo default\n"
+    "}\n";
 
 struct Dialect {
   const char* head;
@@ -54,7 +60,8 @@ struct Cases {
   std::string offer_of(const std::string& type) const {
     if (type == "FILE") return dialect.files;
     if (type == "DIRECTORY") return dialect.folders;
-    const std::string said = joined(words_of_type(type, kKeyspaces));
+    if (type == "KEYSPACE") return R"sh(_parley_offer "$(_parley_keyspaces "${typed[0]}")")sh";
+    const std::string said = joined(words_of_type(type, {}));
     return said.empty() ? ":" : "_parley_offer '" + said + "'";
   }
 
@@ -75,13 +82,14 @@ struct Cases {
       add(verb, place + "/" + verb.name, options);
     }
     if (!node.positionals.empty()) {
-      const std::string more = joined(words_of_type(node.positionals.front(), kKeyspaces));
+      const std::string more = joined(words_of_type(node.positionals.front(), {}));
       if (!more.empty()) plain += (plain.empty() ? "" : " ") + more;
     }
     words += "    " + (place.empty() ? "''" : place) + ") plain='" + plain + "' options='" +
              options + "'";
-    if (!node.positionals.empty() && node.positionals.front() == "FILE") {
-      words += "; case \"${typed[last]}\" in -*) ;; *) " + offer_of("FILE") + "; return ;; esac";
+    const std::string first = node.positionals.empty() ? "" : node.positionals.front();
+    if (first == "FILE" || first == "KEYSPACE") {
+      words += "; case \"${typed[last]}\" in -*) ;; *) " + offer_of(first) + "; return ;; esac";
     }
     if (!node.positionals.empty() && node.positionals.front() == "DIRECTORY") {
       // Unless the word may become an option or a verb.
@@ -97,7 +105,8 @@ struct Cases {
 std::string script(const Dialect& dialect) {
   Cases cases{dialect, {}, {}, {}};
   cases.add(command_tree(), "", "");
-  return std::string(dialect.head) + dialect.offer + "_parley() {\n" + dialect.words +
+  return std::string(dialect.head) + dialect.offer + kListKeyspaces + "_parley() {\n" +
+         dialect.words +
          "  local place='' i plain='' options=''\n"
          "  for ((i = 1; i < last; i++)); do\n"
          "    case \"$place/${typed[i]}\" in\n"

@@ -76,6 +76,10 @@ const std::map<std::string_view, std::string_view> kVerbs = {
     {"settraceprobability", "get KEY --trace"},
     {"tracing", "get KEY --trace"},
     {"use", "shell -k KEYSPACE"},
+    {"flushall", "keyspace truncate NAME"},
+    {"flushdb", "keyspace truncate NAME"},
+    {"truncate", "keyspace truncate NAME"},
+    {"keyspaces", "keyspace list"},
     {"source", "shell < FILE"},
     {"cli", "shell"},
     {"repl", "shell"}};
@@ -83,9 +87,6 @@ const std::map<std::string_view, std::string_view> kVerbs = {
 const std::map<std::string_view, std::string_view> kNothing = {
     {"incr", "there are no counters; `put` with the --context of a `get` replaces what that saw"},
     {"decr", "there are no counters; `put` with the --context of a `get` replaces what that saw"},
-    {"flushall", "nothing deletes all keys; `del` deletes one"},
-    {"flushdb", "nothing deletes all keys; `del` deletes one"},
-    {"truncate", "nothing deletes all keys; `del` deletes one"},
     {"flush", "nothing to flush: what is acknowledged is on disk"},
     {"save", "nothing to save: what is acknowledged is on disk"},
     {"bgsave", "nothing to save: what is acknowledged is on disk"}};
@@ -165,6 +166,7 @@ std::string option_hint(const Words& known, const std::string& option) {
       {"--level", "-c LEVEL"},
       {"-cl", "-c LEVEL"},
       {"--format", "-o FORM"},
+      {"--replication-factor", "--rf N"},
       {"--force", "--yes"},
       {"--ex", "--ttl TIME"},
       {"--expire", "--ttl TIME"},

@@ -22,6 +22,8 @@ void group_verbs(CLI::App& app) {
       {"backup", "All keys"},
       {"restore", "All keys"},
       {"compact", "All keys"},
+      {"keyspace", "Keyspaces"},
+      {"redis-compat", "Keyspaces"},
       {"inspect", "Replicas and consistency"},
       {"endpoints", "Replicas and consistency"},
       {"conflicts", "Replicas and consistency"},

@@ -12,7 +12,7 @@ enum ExitCode : int {
   kCannotConnect = 3,
   kUnavailable = 4,  // nothing was written
   kUnknown = 5,      // below level or timeout: may have been written
-  kConflict = 6,     // siblings where one value was asked for, sibling cap
+  kConflict = 6,     // siblings where one value was asked for, sibling cap, a name that is taken
   kOverloaded = 7,   // nothing was written
   kNotAuthorised = 8,
   kInternal = 9,  // or: the output could not be printed
@@ -39,6 +39,7 @@ inline ExitCode exit_code_of(ErrorCode code) {
     case ErrorCode::NoAnswer: return kUnknown;
     case ErrorCode::Unreachable: return kCannotConnect;
     case ErrorCode::Overloaded: return kOverloaded;
+    case ErrorCode::Exists:
     case ErrorCode::SiblingCap: return kConflict;
     case ErrorCode::WrongCluster:
     case ErrorCode::Unauthenticated:

@@ -42,6 +42,19 @@ std::string span_text(std::int64_t millis) {
   return fmt::format("{:.1f} h", static_cast<double>(seconds) / 3600);
 }
 
+std::string ttl_text(std::int64_t millis) {
+  if (millis < 1000) return std::to_string(millis) + "ms";
+  std::int64_t seconds = (millis + 500) / 1000;
+  std::string text;
+  for (const auto& [unit, length] : {std::pair('d', 86400), {'h', 3600}, {'m', 60}, {'s', 1}}) {
+    if (seconds >= length) text += std::to_string(seconds / length) + unit;
+    seconds %= length;
+  }
+  return text;
+}
+
+void print_note(const std::string& text) { std::fprintf(stderr, "%s\n", text.c_str()); }
+
 void print_line(const std::string& text) {
   std::fwrite(text.data(), 1, text.size(), stdout);
   std::fputc('\n', stdout);

@@ -26,8 +26,12 @@ bool is_worth_telling(const client::WriteResult& result);
 std::string bytes_text(std::uint64_t bytes);  // "61.2 MiB"
 std::string age_text(std::int64_t millis);    // "12 s ago", "never"
 std::string span_text(std::int64_t millis);   // "a moment", "12 s", "1.5 h"
+// "1d2h30s", which --ttl takes. From a second on it is rounded to seconds.
+std::string ttl_text(std::int64_t millis);
 
 void print_line(const std::string& text);
+// Prose, on standard error.
+void print_note(const std::string& text);
 // Prose: of each what it waits for.
 void name_waiting(const std::vector<client::WaitingRow>& waiting);
 void print_json(const Json& json);

@@ -33,6 +33,10 @@ class ContextMemory {
     entries_.erase(found->second);
     places_.erase(found);
   }
+  void forget_keyspace(const std::string& keyspace) {
+    std::erase_if(places_, [&](const auto& place) { return place.first.first == keyspace; });
+    std::erase_if(entries_, [&](const Entry& entry) { return entry.keyspace == keyspace; });
+  }
   void clear() {
     entries_.clear();
     places_.clear();

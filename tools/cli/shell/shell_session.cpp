@@ -91,7 +91,16 @@ int ShellSession::greet() {
                                 [](const auto& node) { return node.status.starts_with("U"); });
   std::fprintf(stderr, "cluster %s: %td of %zu nodes up. help lists what there is, exit ends.\n",
                status->cluster_name.c_str(), up, status->nodes.size());
+  learn_keyspaces(**client);
   return kOk;
+}
+
+// For completion only, so it is no error if the node or the user cannot list them.
+void ShellSession::learn_keyspaces(client::Client& client) {
+  const auto list = client.keyspaces();
+  if (!list) return;
+  keyspaces_.clear();
+  for (const auto& keyspace : list->keyspaces) keyspaces_.insert(keyspace.name);
 }
 
 CommandNode ShellSession::tree() const {
@@ -113,7 +122,7 @@ CommandNode ShellSession::tree() const {
       node.verbs.push_back(std::move(more));
     }
     if (node.name == "HELP") node.verbs = verbs;
-    // `consistency` is both: what follows says which.
+    // `consistency` and `keyspace` are both: what follows says which.
     for (CommandNode& verb : tree.verbs) {
       if (upper(verb.name) != node.name) continue;
       verb.verbs.insert(verb.verbs.end(), node.verbs.begin(), node.verbs.end());
@@ -138,10 +147,10 @@ int ShellSession::run(const std::string& line) {
   if (!words) return refuse(words.error().message);
   if (words->empty()) return kOk;
   const std::string name = upper(words->front());
-  const bool of_keyspace = name == "CONSISTENCY" && words->size() > 1 &&
-                           find_verb(verbs_, "consistency " + (*words)[1]) != nullptr;
+  const bool names_verb =
+      words->size() > 1 && verbs_.contains(lower_case(name) + " " + (*words)[1]);
   for (const Command& command : commands()) {
-    if (name == command.name && !of_keyspace) return (this->*command.run)(*words);
+    if (name == command.name && !names_verb) return (this->*command.run)(*words);
   }
   words->front() = lower_case(words->front());
   if (words->front() == "explain") words->insert(words->begin(), "consistency");
@@ -190,6 +199,9 @@ int ShellSession::run_verb(Words words) {
   const bool data = line.verb == "get" || line.verb == "put" || line.verb == "del" ||
                     (line.verb == "conflicts" && !line.key.empty());
   const int code = data ? run_data_verb(**client, line) : (*verb)(**client, line);
+  if (code == kOk && line.verb.starts_with("keyspace")) learn_keyspaces(**client);
+  if (code == kOk && (line.verb == "keyspace truncate" || line.verb == "keyspace drop"))
+    contexts_.forget_keyspace(line.keyspace);
   once_.reset();
   return exit_code_when_printed(line, code);
 }
@@ -217,6 +229,10 @@ int ShellSession::run_data_verb(client::Client& client, CommandLine& line) {
   // A context after a blind write covers next to nothing: better to look again.
   if (line.blind && written.outcome != client::Outcome::NotWritten) {
     contexts_.forget(line.keyspace, line.key);
+  } else if (kept != nullptr && line.context == *kept && written.error &&
+             written.error->code == ErrorCode::BadContext) {
+    contexts_.forget(line.keyspace, line.key);
+    say("the keyspace was emptied since: the context is forgotten, so repeat the line");
   } else if (!written.context.empty()) {
     contexts_.keep(line.keyspace, line.key, written.context);
   }

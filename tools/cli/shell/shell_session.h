@@ -46,6 +46,7 @@ class ShellSession {
   int tracing(const Words& words);
   int use(const Words& words);
 
+  void learn_keyspaces(client::Client& client);
   bool is_verb(const std::string& word) const;
   int run_verb(Words words);
   int run_data_verb(client::Client& client, CommandLine& line);

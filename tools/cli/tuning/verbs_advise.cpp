@@ -11,6 +11,7 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/tuning/figures.h"
 #include "tools/cli/tuning/latency_survey.h"
+#include "tools/cli/verbs/keyspace_options.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -18,8 +19,6 @@ namespace {
 
 using replication::Staleness;
 
-// More owners a key than this are nobody's need, and a prediction of them takes long.
-constexpr std::size_t kOwnersMost = 9;
 // So many trials cannot tell a share above this from all: then only what holds by design will do.
 constexpr double kTrialsTell = 0.9999;
 constexpr std::size_t kAdviceRowsMost = 12;
@@ -61,7 +60,8 @@ void sort_by_cost(std::vector<Choice>& choices) {
 
 std::vector<Choice> choices_of(const LatencySurvey& survey, const TuningWords& need) {
   std::vector<Choice> out;
-  for (std::size_t n = 1; n <= std::min(survey.nodes.size(), kOwnersMost); ++n) {
+  for (std::size_t n = 1; n <= std::min<std::size_t>(survey.nodes.size(), kMaxReplicationFactor);
+       ++n) {
     const Staleness predicted = predict(survey, n);
     for (std::size_t r = 1; r <= n; ++r) {
       for (std::size_t w = 1; w <= n; ++w) {
@@ -98,14 +98,34 @@ struct Advice {
   }
 };
 
-Json advice_json(const Advice& advice, const TuningWords& need) {
+// What applies the choice.
+std::string command_for(const Choice& choice, const Advice& advice, const CommandLine& line) {
+  const std::string levels = fmt::format(" --read {} --write {}", level_name(choice.read, choice.n),
+                                         level_name(choice.write, choice.n));
+  if (choice.n == advice.n) {
+    return "parley consistency set" + (line.keyspace == "default" ? "" : " -k " + line.keyspace) +
+           levels;
+  }
+  const std::string alter = "parley keyspace alter " + line.keyspace;
+  // A number above the present factor can be set only when the factor has changed.
+  const auto is_too_high = [&](std::size_t level) {
+    return level > advice.n && level_name(level, choice.n) == std::to_string(level);
+  };
+  const bool takes_two = is_too_high(choice.read) || is_too_high(choice.write);
+  return fmt::format("{} --rf {}{}{}", alter, choice.n, takes_two ? " && " + alter : "", levels);
+}
+
+Json advice_json(const Advice& advice, const CommandLine& line) {
+  const TuningWords& need = line.tuning;
+  const auto best = advice.best();
   Json all = Json::array();
   for (const Choice& choice : advice.meeting) all.push_back(choice_json(choice));
   Json needed = {{"within_ms", millis(need.within)}, {"share", need.share}};
   needed["survive"] = need.survive;
   return {{"need", std::move(needed)},
           {"n", advice.n},
-          {"best", choice_json(advice.best())},
+          {"best", choice_json(best)},
+          {"command", best ? Json(command_for(*best, advice, line)) : Json()},
           {"best_with_n", choice_json(advice.best_with_n())},
           {"meets", std::move(all)}};
 }
@@ -122,17 +142,14 @@ void print_advice(const Advice& advice, const CommandLine& line) {
   print_table(rows);
   const auto best = advice.best(), here = advice.best_with_n();
   if (here) {
-    const std::string keyspace = line.keyspace == "default" ? "" : " -k " + line.keyspace;
-    std::fprintf(stderr,
-                 "with this keyspace's N = %zu: parley consistency set%s --read %s --write %s\n",
-                 advice.n, keyspace.c_str(), level_name(here->read, here->n).c_str(),
-                 level_name(here->write, here->n).c_str());
+    print_note(
+        fmt::format("with this keyspace's N = {}: {}", advice.n, command_for(*here, advice, line)));
   } else {
     std::fprintf(stderr, "nothing with this keyspace's N = %zu meets it\n", advice.n);
   }
   if (best && best->n != advice.n) {
-    std::fprintf(stderr, "cheapest of all with N = %zu; a keyspace's N is fixed when it is made\n",
-                 best->n);
+    print_note(
+        fmt::format("cheapest of all with N = {}: {}", best->n, command_for(*best, advice, line)));
   }
 }
 
@@ -167,7 +184,7 @@ ExitCode consistency_advise(client::Client& client, const CommandLine& line) {
     if (meets(one, need)) advice.meeting.push_back(one);
   }
   sort_by_cost(advice.meeting);
-  if (line.output == OutputForm::Json) print_json(advice_json(advice, need));
+  if (line.output == OutputForm::Json) print_json(advice_json(advice, line));
   if (advice.meeting.empty()) {
     std::fprintf(stderr, "parley: %s\n", shortfall(choices, need).c_str());
     return kNegative;

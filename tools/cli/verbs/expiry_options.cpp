@@ -13,9 +13,11 @@ void declare_expiry(CLI::App& app, TypedExpiry& typed) {
             name, [&text](const std::string& word) { text = word; }, help)
         ->type_name(name[0] == '-' ? "TIME" : "");
   };
-  add("put", "--ttl", typed.ttl, "Let the value expire after this time, such as 30m [never]");
+  add("put", "--ttl", typed.ttl,
+      "Let the value expire after this time, such as 30m or never [the keyspace's TTL]");
   add("expire", "TTL", typed.ttl, "The time from now, such as 30m, or never");
-  add("import", "--ttl", typed.ttl, "Give this TTL to rows that have no expiry [never]");
+  add("import", "--ttl", typed.ttl,
+      "Give this TTL to rows that have no expiry [the keyspace's TTL]");
   add("conflicts", "--ttl", typed.ttl,
       "Give this TTL to the result [that of the value taken, or the longest of those merged]");
   for (const char* verb : {"put", "expire"}) {

@@ -1,15 +1,11 @@
 // The verbs that change the ring: each tells what it would mean, begins it with --yes, and waits.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <csignal>
-#include <cstdio>
-#include <thread>
 
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/room_text.h"
-#include "tools/cli/verbs/one_node.h"
+#include "tools/cli/verbs/change_wait.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -17,14 +13,10 @@ namespace {
 
 using client::RingEventKind;
 using client::RingPlan;
+using client::RingPlanKeyspace;
 using client::RingWord;
 
-constexpr auto kChangeLook = std::chrono::milliseconds(300);
-constexpr auto kSilenceMost = std::chrono::seconds(30);
 constexpr std::string_view kPlan = "topology plan ";
-using Clock = std::chrono::steady_clock;
-
-volatile std::sig_atomic_t wait_interrupted = 0;
 
 // In what the verbs differ.
 struct Way {
@@ -82,14 +74,6 @@ std::string to_type(const CommandLine& line, const Way& way, const char* flag,
   return begins && !plan.ring.empty() ? out + " --ring " + plan.ring : out;
 }
 
-// The cluster says no: that is an answer, and no question of rights.
-ExitCode refused(const CommandLine& line, const Error& error) {
-  const ExitCode code = fail(line, error, error.code != ErrorCode::Unreachable);
-  return error.code == ErrorCode::Refused ? kNegative : code;
-}
-
-void say(const std::string& text) { std::fprintf(stderr, "%s\n", text.c_str()); }
-
 Json row_json(const client::RingPlanRow& row) {
   return {{"address", row.address},        {"node", row.node},
           {"serves", row.serves},          {"owns", row.owns},
@@ -114,6 +98,13 @@ Json plan_json(const Way& way, const char* outcome, const RingPlan& plan) {
       {"others", std::move(others)}, {"moving", plan.moving},   {"ring", plan.ring},
       {"obstacle", plan.obstacle},   {"racks", plan.racks},     {"racks_after", plan.racks_after}};
   out["copying_ms"] = copying_ms(plan);
+  out["keyspaces"] = Json::array();
+  for (const auto& one : plan.keyspaces) {
+    Json row = {{"keyspace", one.name}, {"copies", one.copies}, {"copies_after", one.copies_after}};
+    if (is_removal(way))
+      row["lost"] = {{"most_copies", one.lost_most}, {"all_copies", one.lost_all}};
+    out["keyspaces"].push_back(std::move(row));
+  }
   if (is_shift(way) || way.tell == RingWord::TellJoin) out["own"] = row_json(plan.own);
   if (is_removal(way)) {
     out["lost"] = {{"some_copies", plan.lost_some},
@@ -139,48 +130,79 @@ std::string absent_of(const RingPlan& plan) {
   return out;
 }
 
+// Keyspaces that fare alike share a row, whose name is what a warning begins with. It is empty if
+// there is only "default".
+std::vector<RingPlanKeyspace> keyspace_groups(const RingPlan& plan) {
+  if (plan.keyspaces.size() < 2)
+    return {{"", plan.copies, plan.copies_after, plan.lost_most, plan.lost_all}};
+  std::vector<RingPlanKeyspace> groups;
+  for (const RingPlanKeyspace& one : plan.keyspaces) {
+    const auto alike = std::ranges::find_if(groups, [&one](RingPlanKeyspace group) {
+      group.name = one.name;
+      return group == one;
+    });
+    if (alike == groups.end())
+      groups.push_back(one);
+    else
+      alike->name += "', '" + one.name;
+  }
+  for (RingPlanKeyspace& group : groups) group.name = "in '" + group.name + "': ";
+  return groups;
+}
+
 // What gets weaker.
-void warn_of_copies(const RingPlan& plan) {
-  if (plan.copies_after == 0 || plan.copies_after >= plan.copies) return;
+void warn_of_copies(const RingPlanKeyspace& group) {
+  if (group.copies_after == 0 || group.copies_after >= group.copies) return;
   std::string text = fmt::format("too few nodes remain: each key will have {} instead of {} copies",
-                                 plan.copies_after, plan.copies);
-  if (plan.copies_after == 2) text += ", and at quorum no node may be down";
-  if (plan.copies_after == 1) text += ", which is lost with its disk";
-  say(text);
+                                 group.copies_after, group.copies);
+  if (group.copies_after == 2) text += ", and at quorum no node may be down";
+  if (group.copies_after == 1) text += ", which is lost with its disk";
+  print_note(group.name + text);
 }
 
 // With several copies of a key in one rack.
-void warn_of_racks(const RingPlan& plan) {
-  if (plan.racks_after == 0 || plan.racks_after >= std::min(plan.racks, plan.copies_after)) return;
-  const std::uint32_t together = (plan.copies_after + plan.racks_after - 1) / plan.racks_after;
-  const bool counts = plan.copies_after - together < plan.copies_after / 2 + 1;
-  say(fmt::format("too few racks remain: of some keys one rack will have {} of the {} copies{}",
-                  together, plan.copies_after,
-                  counts ? ", and without that rack there is no quorum for them" : ""));
+void warn_of_racks(const RingPlan& plan, const RingPlanKeyspace& group) {
+  const std::uint32_t copies = group.copies_after;
+  if (plan.racks_after == 0 || plan.racks_after >= std::min(plan.racks, copies)) return;
+  const std::uint32_t together = (copies + plan.racks_after - 1) / plan.racks_after;
+  const bool counts = copies - together < copies / 2 + 1;
+  print_note(fmt::format(
+      "{}too few racks remain: of some keys one rack will have {} of the {} copies{}", group.name,
+      together, copies, counts ? ", and without that rack there is no quorum for them" : ""));
+}
+
+void warn_of_lost_copies(const RingPlanKeyspace& group) {
+  const auto keys = [](double share) { return fmt::format("{:.1f}% of the keys", share * 100); };
+  if (group.lost_all > 0)
+    print_note(group.name + "lost are " + keys(group.lost_all) + ": no copy of them is left");
+  if (group.lost_most > group.lost_all) {
+    print_note(group.name + "of " + keys(group.lost_most - group.lost_all) +
+               (group.copies < 5 ? " at most one copy" : " only a minority of the copies") +
+               " is left, which may lack writes that were acknowledged at quorum");
+  }
+  if (group.copies == 2)
+    print_note(group.name + "keys that have lost one of two copies have no quorum meanwhile");
 }
 
 void tell_time(const RingPlan& plan) {
   const std::int64_t millis = copying_ms(plan);
   if (millis == 0) return;
   const std::string span = span_text(millis);
-  say("copying takes " + std::string(span[0] == 'a' ? "" : "about ") + span +
-      ", and longer where nodes are busy");
+  print_note("copying takes " + std::string(span[0] == 'a' ? "" : "about ") + span +
+             ", and longer where nodes are busy");
 }
 
 void warn_of_loss(const CommandLine& line, const RingPlan& plan) {
   if (plan.lost_some == 0) {
-    return say("no key loses a copy that counts; hints that were kept there are lost");
+    return print_note("no key loses a copy that counts; hints that were kept there are lost");
   }
-  const auto keys = [](double share) { return fmt::format("{:.1f}% of the keys", share * 100); };
-  if (plan.lost_all > 0) say("lost are " + keys(plan.lost_all) + ": no copy of them is left");
-  if (plan.lost_most > plan.lost_all) {
-    say("of " + keys(plan.lost_most - plan.lost_all) +
-        " at most one copy is left, which may lack writes that were acknowledged at quorum");
-  }
-  say("until the removal is over, requests at level all are refused for their keys, and at quorum "
+  std::ranges::for_each(keyspace_groups(plan), warn_of_lost_copies);
+  print_note(
+      "until the removal is over, requests at level all are refused for their keys, and at quorum "
       "none of the other replicas may be down");
   const bool several = line.change.lost.size() > 1;
-  say((several ? "lost with their disks is what only these nodes"
+  print_note(
+      (several ? "lost with their disks is what only these nodes"
                : "lost with its disk is what only " + plan.address) +
       " had acknowledged: writes at one that had reached no other replica yet, and hints that were "
       "kept there");
@@ -200,12 +222,17 @@ void print_rows(const Way& way, const RingPlan& plan) {
 }
 
 void tell_effects(const CommandLine& line, const Way& way, const RingPlan& plan) {
-  warn_of_copies(plan);
-  warn_of_racks(plan);
+  for (const RingPlanKeyspace& group : keyspace_groups(plan)) {
+    warn_of_copies(group);
+    warn_of_racks(plan, group);
+  }
   if (is_removal(way) && !plan.others.empty()) {
     warn_of_loss(line, plan);
+  } else if (!plan.others.empty() && plan.has_layout) {
+    print_note("all levels are served as ever");
   } else if (!plan.others.empty()) {
-    say("all levels are served as ever, but for a moment near the end a key whose replicas change "
+    print_note(
+        "all levels are served as ever, but for a moment near the end a key whose replicas change "
         "is refused at level all, and needs all its other replicas for quorum");
   }
 }
@@ -224,50 +251,45 @@ void print_plan(const CommandLine& line, const Way& way, const RingPlan& plan,
     return print_json(json);
   }
   print_rows(way, plan);
-  if (plan.is_over) return say(plan.address + way.over);
-  std::ranges::for_each(warnings, say);
+  if (plan.is_over) return print_note(plan.address + way.over);
+  std::ranges::for_each(warnings, print_note);
   if (plan.state.empty() && warnings.empty()) tell_time(plan);
   tell_effects(line, way, plan);
-  if (!plan.state.empty()) say(plan.address + way.begun + ": " + plan.state);
+  if (!plan.state.empty()) print_note(plan.address + way.begun + ": " + plan.state);
   const std::string absent = absent_of(plan);
   if (plan.others.empty()) {
-    return say(plan.address + (is_shift(way) ? " has all keys" : " cannot leave") +
-               ": it is the only node");
+    return print_note(plan.address + (is_shift(way) ? " has all keys" : " cannot leave") +
+                      ": it is the only node");
   }
-  if (!absent.empty()) {
-    say("it has to wait for " + absent + ", as all others have to " +
-        (is_removal(way) ? "be up and fetch each other's data" : "serve"));
+  if (!absent.empty() && plan.has_layout) {
+    print_note("it goes on without " + absent +
+               ", as long as all keys that move keep a majority of their replicas");
+  } else if (!absent.empty()) {
+    print_note("it has to wait for " + absent + ", as all others have to " +
+               (is_removal(way) ? "be up and fetch each other's data" : "serve"));
   }
   if (!plan.moving.empty()) {
-    say("it has to wait for " + plan.moving + ", which joins, leaves or shifts at the moment" +
+    print_note(
+        "it has to wait for " + plan.moving + ", which joins, leaves or shifts at the moment" +
         (is_removal(way) ? ": take that back first (parley topology abort), or if it is lost too, "
                            "name both"
                          : ""));
   }
-  if (way.tell == RingWord::TellJoin) return say("to begin: start parleyd there with a --seed");
-  if (!plan.state.empty()) return say("to end that: " + to_type(line, way, "--abort", plan));
+  if (way.tell == RingWord::TellJoin) {
+    if (plan.has_layout && !plan.obstacle.empty()) print_note("it has to wait: " + plan.obstacle);
+    return print_note("to begin: start parleyd there with a --seed");
+  }
+  if (!plan.state.empty()) return print_note("to end that: " + to_type(line, way, "--abort", plan));
   // The way past a missing majority is `recover` itself.
   if (!plan.obstacle.empty() && way.begin != RingWord::Recover) {
-    return say("it cannot begin: " + plan.obstacle);
+    return print_note("it cannot begin: " + plan.obstacle);
   }
-  say("nothing has begun; to begin: " + to_type(line, way, "--yes", plan));
+  print_note("nothing has begun; to begin: " + to_type(line, way, "--yes", plan));
 }
 
-// The node that was asked first may be the one that leaves.
-std::unique_ptr<client::Client> client_of_all(client::Client& client, const CommandLine& line) {
-  client::ClientOptions options = client_options(line);
-  options.timeout = std::min<Duration>(line.timeout, 2s);
-  if (const auto status = client.status()) {
-    for (const auto& node : status->nodes) {
-      options.endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
-    }
-  }
-  auto made = client::Client::make(std::move(options));
-  return made.ok() ? std::move(*made) : nullptr;
-}
-
-std::string progress_of(const Result<RingPlan>& plan) {
-  if (!plan) return plan.error().message;
+Result<std::string> progress_of(const Result<RingPlan>& plan) {
+  if (!plan) return plan.error();
+  if (plan->has_layout) return plan->state;
   const std::string absent = absent_of(*plan);
   return absent.empty() ? plan->state : "it waits until all other nodes serve: " + absent;
 }
@@ -276,16 +298,14 @@ std::string progress_of(const Result<RingPlan>& plan) {
 ExitCode wait_until_over(client::Client& client, const CommandLine& line, const Way& way,
                          const RingPlan& begun) {
   const std::string& address = begun.address;
-  const auto began = Clock::now();
-  auto heard = began;
-  std::string said;
+  ChangeWait wait(line, address, address + way.goes_on);
   client::RingOrder question = order_of(line, way.tell);
   question.nodes = {begun.node};
-  while (wait_interrupted == 0) {
+  while (!ChangeWait::is_interrupted()) {
     const auto plan = client.change_ring(question);
     const bool is_no_member = !plan && plan.error().code == ErrorCode::NotFound;
     if (is_no_member && is_shift(way)) {
-      return refused(line, {ErrorCode::NotFound, address + " is no member any more"});
+      return fail_change(line, {ErrorCode::NotFound, address + " is no member any more"});
     }
     const bool is_gone = is_no_member;
     if (is_gone || (plan && plan->is_over)) {
@@ -296,22 +316,13 @@ ExitCode wait_until_over(client::Client& client, const CommandLine& line, const 
     }
     const bool is_back = !plan && plan.error().code == ErrorCode::Refused;
     if (is_back || (plan && plan->state.empty())) {
-      return refused(line, {ErrorCode::Refused, address + way.stays});
+      return fail_change(line, {ErrorCode::Refused, address + way.stays});
     }
-    if (const std::string now = progress_of(plan); now != said) say(address + ": " + (said = now));
-    if (plan || plan.error().code != ErrorCode::Unreachable) heard = Clock::now();
-    const std::string goes_on = "; " + address + way.goes_on;
-    if (Clock::now() - heard > kSilenceMost) {
-      return fail(line, {ErrorCode::Unreachable, plan.error().message + goes_on}, false);
-    }
-    if (line.timeout_given && Clock::now() - began > line.timeout) {
-      return fail(line, {ErrorCode::Unknown, "it is not over in time" + goes_on});
-    }
-    std::this_thread::sleep_for(kChangeLook);
+    if (const auto ended = wait.pause(progress_of(plan))) return *ended;
   }
-  say("parley: interrupted; " + address + way.goes_on +
-      ". To watch it: " + to_type(line, way, "--yes", begun) +
-      "; to end that: " + to_type(line, way, "--abort", begun));
+  print_note("parley: interrupted; " + address + way.goes_on +
+             ". To watch it: " + to_type(line, way, "--yes", begun) +
+             "; to end that: " + to_type(line, way, "--abort", begun));
   return kInterrupted;
 }
 
@@ -321,7 +332,7 @@ ExitCode stay(client::Client& client, const CommandLine& line, const Way& way) {
     return fail(line,
                 {ErrorCode::NotFound, plan.error().message + ": perhaps it has left already"});
   }
-  if (!plan) return refused(line, plan.error());
+  if (!plan) return fail_change(line, plan.error());
   print_outcome(line, way, "stays", *plan, plan->address + " stays in the cluster");
   return kOk;
 }
@@ -382,7 +393,7 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const W
 ExitCode not_found(client::Client& client, const CommandLine& line, const Way& way,
                    const Error& error) {
   const auto rest = without_gone(client, line, way);
-  if (!rest) return refused(line, error);
+  if (!rest) return fail_change(line, error);
   const bool all_gone = rest->change.lost.empty() && rest->change.node.empty();
   return all_gone ? kOk : change_members(client, *rest, way);
 }
@@ -393,7 +404,7 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const W
     if (!plan && plan.error().code == ErrorCode::NotFound) {
       return not_found(client, line, way, plan.error());
     }
-    if (!plan && plan.error().code == ErrorCode::Refused) return refused(line, plan.error());
+    if (!plan && plan.error().code == ErrorCode::Refused) return fail_change(line, plan.error());
     if (!plan) return fail_read(line, plan.error(), plan.error().code != ErrorCode::Unreachable);
     print_plan(line, way, *plan, warnings_of(client, *plan));
     return kOk;
@@ -404,14 +415,14 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const W
   if (!nodes && nodes.error().code == ErrorCode::NotFound) {
     return not_found(client, line, way, nodes.error());
   }
-  if (!nodes) return refused(line, nodes.error());
+  if (!nodes) return fail_change(line, nodes.error());
   const auto begun = client.change_ring(order_of(line, way.begin));
   if (!begun && begun.error().code == ErrorCode::NotFound) {
     return not_found(client, line, way, begun.error());
   }
-  if (!begun) return refused(line, begun.error());
+  if (!begun) return fail_change(line, begun.error());
   const auto warnings = warnings_of(everybody == nullptr ? client : *everybody, *begun);
-  std::ranges::for_each(warnings, say);
+  std::ranges::for_each(warnings, print_note);
   if (warnings.empty()) tell_time(*begun);
   tell_effects(line, way, *begun);
   if (line.change.no_wait || everybody == nullptr) {
@@ -419,11 +430,6 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const W
     print_outcome(line, way, outcome, *begun, begun->address + way.begun);
     return kOk;
   }
-  wait_interrupted = 0;  // in a shell, an earlier line may have been
-  std::signal(SIGINT, [](int) {
-    if (wait_interrupted != 0) _exit(kInterrupted);
-    wait_interrupted = 1;
-  });
   if (nodes->empty()) nodes->push_back(*begun);
   for (const RingPlan& node : *nodes) {
     const ExitCode ended = wait_until_over(*everybody, line, way, node);

@@ -72,11 +72,17 @@ void name_idle_racks(const CommandLine& line, const client::ClusterStatus& statu
                "--rack, or ran an earlier version\n");
 }
 
+bool changes_factor(client::Client& client, const client::ClusterStatus& status) {
+  if (status.layout == 0) return false;
+  const auto list = client.keyspaces();
+  return list && std::ranges::any_of(list->keyspaces, &client::KeyspaceInfo::later_factor);
+}
+
 // The table stands without this, so a node that cannot tell (one of the first release) is no error.
 void name_progress(client::Client& client, const client::ClusterStatus& status) {
   const bool changes = std::any_of(status.nodes.begin(), status.nodes.end(),
                                    [](const auto& node) { return !node.status.ends_with('N'); });
-  if (!changes) return;
+  if (!changes && !changes_factor(client, status)) return;
   const auto change = client.ring_change();
   if (!change || change->kind == client::RingChangeKind::None) return;
   std::fprintf(stderr, "%s; %s\n", progress_text(*change).c_str(), change->state.c_str());
@@ -113,7 +119,7 @@ void tell_balance(const Json& balance) {
 }  // namespace
 
 ExitCode status(client::Client& client, const CommandLine& line) {
-  const auto result = client.status();
+  const auto result = client.status(line.keyspace);
   if (!result.ok()) return failed(line, result);
   Rows rows = {{"--", "Address", "Load", "Tokens", "Owns", "Hints-for", "Host ID", "Rack", "Free"}};
   for (const auto& node : result->nodes) {
@@ -124,8 +130,11 @@ ExitCode status(client::Client& client, const CommandLine& line) {
   constexpr std::size_t kIdColumn = 6;
   shorten_ids(rows, kIdColumn);
   if (line.output != OutputForm::Json) {
-    std::fprintf(stderr, "cluster %s  ring %s  views %s\n", result->cluster_name.c_str(),
-                 result->ring_digest.c_str(), result->views_agree ? "agree" : "differ");
+    const std::string layout =
+        result->layout == 0 ? "" : fmt::format("  layout {}", result->layout);
+    std::fprintf(stderr, "cluster %s  ring %s  views %s%s\n", result->cluster_name.c_str(),
+                 result->ring_digest.c_str(), result->views_agree ? "agree" : "differ",
+                 layout.c_str());
   }
   name_faults(line, *result);
   if (line.output != OutputForm::Json && !result->nodes.empty()) {
@@ -142,6 +151,9 @@ ExitCode status(client::Client& client, const CommandLine& line) {
     for (const auto& text : room_warnings(*result)) std::fprintf(stderr, "%s\n", text.c_str());
     name_progress(client, *result);
     name_waiting(result->waiting);
+    for (const std::string& address : result->missed_change) {
+      print_note(address + " has missed a change, and has yet to catch up");
+    }
     warn_of_purge(result->purge);
     if (secrets) name_secrets(*secrets);
   }
@@ -163,7 +175,8 @@ ExitCode ring(client::Client& client, const CommandLine& line) {
                       {"rack", vnode.rack}});
     rows.push_back({std::to_string(vnode.slot), token, vnode.address, vnode.node, vnode.rack});
   }
-  const auto nodes = client.status();
+  const auto nodes = client.status(line.keyspace);
+  if (!nodes && nodes.error().code == ErrorCode::NotFound) return failed(line, nodes);
   const Json balance = nodes ? balance_json(*nodes) : Json::array();
   print(line, {{"digest", result->digest}, {"vnodes", std::move(vnodes)}, {"balance", balance}},
         rows);

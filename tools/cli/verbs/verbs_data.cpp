@@ -34,6 +34,7 @@ client::WriteOptions write_options(const CommandLine& line) {
   options.memory_durability = line.memory_durability;
   options.trace = line.trace;
   options.expiry = line.expiry.value_or(Expiry::never());
+  options.ignores_default_ttl = line.expiry.has_value();
   return options;
 }
 
@@ -261,18 +262,6 @@ ExitCode expire(client::Client& client, const CommandLine& line) {
 }
 
 namespace {
-
-// "1d2h30s", which --ttl takes. From a second on it is rounded to seconds.
-std::string ttl_text(std::int64_t millis) {
-  if (millis < 1000) return std::to_string(millis) + "ms";
-  std::int64_t seconds = (millis + 500) / 1000;
-  std::string text;
-  for (const auto& [unit, length] : {std::pair('d', 86400), {'h', 3600}, {'m', 60}, {'s', 1}}) {
-    if (seconds >= length) text += std::to_string(seconds / length) + unit;
-    seconds %= length;
-  }
-  return text;
-}
 
 // One value by itself is its bytes and no more. Several are parted by line ends, and so is a value
 // from other lines: of a terminal, a log, a shell, or where a table was asked for.

@@ -214,6 +214,7 @@ class Import {
   void write(std::vector<client::PutItem> items, const std::vector<std::size_t>& ends,
              std::vector<bool>& stays, std::optional<Error>& why) {
     client::WriteOptions options;
+    options.ignores_default_ttl = true;  // the plan has applied it
     options.level = line_.level;
     options.keyspace = line_.keyspace;
     options.timeout = patience_.question();
@@ -284,6 +285,8 @@ ExitCode import_keys(client::Client& client, const CommandLine& given) {
     return fail_read(line, keyspace.error(), keyspace.error().code != ErrorCode::Unreachable);
   }
   if (line.level.empty()) line.level = keyspace->write_level;
+  if (!line.expiry && keyspace->ttl_ms > 0)
+    line.expiry = Expiry::after(std::chrono::milliseconds(keyspace->ttl_ms));
   Import run(
       client, line,
       {line.replace, keyspace->conflict_rule == "lww", line.expiry.value_or(Expiry::never())});

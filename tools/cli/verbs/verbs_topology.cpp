@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/change_wait.h"
 #include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
@@ -29,12 +30,14 @@ const char* to_text(RingChangeKind kind) {
     case RingChangeKind::Removal: return "removal";
     case RingChangeKind::Shift: return "shift";
     case RingChangeKind::Rebuild: return "rebuild";
+    case RingChangeKind::Factor: return "factor";
   }
   return "?";
 }
 
 const char* what_happens(RingChangeKind kind) {
   switch (kind) {
+    case RingChangeKind::Factor:
     case RingChangeKind::None: return "";
     case RingChangeKind::Join: return " joins the cluster";
     case RingChangeKind::Leave: return " leaves the cluster";
@@ -43,6 +46,34 @@ const char* what_happens(RingChangeKind kind) {
     case RingChangeKind::Rebuild: return " fetches what its disk lacks";
   }
   return "";
+}
+
+std::string addresses_of(const RingChange& change) {
+  std::string text;
+  for (const auto& node : change.nodes) text += (text.empty() ? "" : ", ") + node.address;
+  return text;
+}
+
+std::string headline(const RingChange& change) {
+  if (change.kind == RingChangeKind::Factor) {
+    return fmt::format("the keyspace '{}' changes its factor from {} to {}", change.keyspace,
+                       change.factor, change.factor_after);
+  }
+  if (change.nodes.size() < 2) return change.address + what_happens(change.kind);
+  return addresses_of(change) +
+         (change.kind == RingChangeKind::Join ? " join the cluster" : " are being removed");
+}
+
+Json factor_json(const RingChange& change) {
+  if (change.keyspace.empty()) return nullptr;
+  return {{"keyspace", change.keyspace}, {"before", change.factor}, {"after", change.factor_after}};
+}
+
+Json changing_json(const RingChange& change) {
+  Json rows = Json::array();
+  for (const auto& one : change.nodes)
+    rows.push_back({{"address", one.address}, {"node", one.node}});
+  return rows;
 }
 
 const char* to_text(RingEventKind what) {
@@ -73,7 +104,9 @@ Json change_json(const RingChange& change) {
           {"left_ms", change.left_ms},
           {"can_be_taken_back", change.can_end},
           {"nodes", std::move(rows)},
-          {"no_answer", change.no_answer}};
+          {"no_answer", change.no_answer},
+          {"changing", changing_json(change)},
+          {"factor", factor_json(change)}};
 }
 
 std::string percent_of(double share) { return fmt::format("{:.1f}%", share * 100); }
@@ -101,10 +134,34 @@ void print_change(const RingChange& change) {
   if (change.can_end) std::fprintf(stderr, "to take it back: parley topology abort\n");
 }
 
+ExitCode print_taken_back(const CommandLine& line, const RingChange& change,
+                          const std::string& text) {
+  if (line.output == OutputForm::Json) {
+    print_json({{"outcome", "taken back"},
+                {"kind", to_text(change.kind)},
+                {"address", change.address},
+                {"node", change.node},
+                {"changing", changing_json(change)},
+                {"factor", factor_json(change)}});
+  } else {
+    print_line(text);
+  }
+  return kOk;
+}
+
+ExitCode abort_factor(client::Client& client, const CommandLine& line, const RingChange& change) {
+  const auto back = client.alter_keyspace(change.keyspace, {change.factor});
+  if (!back) return fail_change(line, back.error());
+  const char* does = back->later_factor == 0 ? "keeps" : "had just changed, and goes back to";
+  return print_taken_back(
+      line, change,
+      fmt::format("the keyspace '{}' {} the factor {}", change.keyspace, does, change.factor));
+}
+
 }  // namespace
 
 std::string progress_text(const RingChange& change) {
-  std::string text = change.address + what_happens(change.kind) +
+  std::string text = headline(change) +
                      (change.knows_progress() ? ": " + percent_of(change.copied) + " copied" : "");
   if (change.left_ms >= 0) text += ", about " + span_text(change.left_ms) + " left";
   return text;
@@ -148,7 +205,6 @@ Result<client::RingPlan> order(client::Client& client, const CommandLine& line,
   }
 }
 
-// Whoever is about to join, and is lost, can only be removed.
 ExitCode topology_abort(client::Client& client, const CommandLine& line) {
   const auto change = client.ring_change();
   if (!change) return fail(line, change.error(), change.error().code != ErrorCode::Unreachable);
@@ -157,11 +213,17 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line) {
     fail(line, {ErrorCode::NotFound, "nothing changes at the moment that could be taken back"});
     return kNegative;
   }
+  if (kind == RingChangeKind::Factor) return abort_factor(client, line, *change);
   const bool joins = kind == RingChangeKind::Join;
   client::RingOrder back{RingWord::Undo, {change->node}, {}};
   if (kind == RingChangeKind::Removal) back.word = RingWord::Keep;
   auto plan = order(client, line, back);
-  if (!plan && joins && plan.error().code == ErrorCode::Unavailable) {
+  for (const auto& other : change->nodes) {
+    if (plan && joins && other.node != change->node)
+      plan = order(client, line, {RingWord::Undo, {other.node}, {}});
+  }
+  // Without a layout, a joiner that is lost can only be removed.
+  if (!plan && joins && !change->has_layout && plan.error().code == ErrorCode::Unavailable) {
     back.word = RingWord::Remove;
     plan = order(client, line, back);
   }
@@ -182,18 +244,14 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line) {
     if (kind == RingChangeKind::Removal && error.code == ErrorCode::Refused) {
       error.message += ". To keep others that are to be removed: parley remove NODE --abort";
     }
-    const ExitCode code = fail(line, error, plan.error().code != ErrorCode::Unreachable);
-    return plan.error().code == ErrorCode::Refused ? kNegative : code;
+    return fail_change(line, error);
   }
-  if (line.output == OutputForm::Json) {
-    print_json({{"outcome", "taken back"},
-                {"kind", to_text(kind)},
-                {"address", change->address},
-                {"node", change->node}});
-  } else {
-    print_line(change->address + (joins ? " does not join; its process ends" : " stays as it was"));
+  if (change->nodes.size() > 1) {
+    const char* what = joins ? " do not join; their processes end" : " stay as they were";
+    return print_taken_back(line, *change, addresses_of(*change) + what);
   }
-  return kOk;
+  const char* what = joins ? " does not join; its process ends" : " stays as it was";
+  return print_taken_back(line, *change, change->address + what);
 }
 
 ExitCode topology_history(client::Client& client, const CommandLine& line) {

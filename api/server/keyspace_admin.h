@@ -1,0 +1,48 @@
+// KeyspaceAdmin: what an operator can do to keyspaces, in the words of the client library. Each
+// change is one proposal for the layout. `done` may come inside the call. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "api/schema/admin_rows.h"
+#include "base/random.h"
+#include "membership/driver/gossiper.h"
+#include "membership/layout/layout.h"
+
+namespace parley::api {
+
+class KeyspaceAdmin {
+ public:
+  using Changed = std::function<void(Result<client::KeyspaceInfo>)>;
+  using Finished = std::function<void(Status)>;
+
+  KeyspaceAdmin(membership::Gossiper& gossiper, Random random)
+      : gossiper_(gossiper), random_(std::move(random)) {}
+
+  Result<client::KeyspaceList> list() const;
+  // The same status, with each node's share of this keyspace.
+  Result<client::ClusterStatus> with_shares_of(const std::string& name,
+                                               client::ClusterStatus status) const;
+
+  void create(const std::string& name, const client::KeyspaceSettings& settings, Duration timeout,
+              const Changed& done);
+  void alter(const std::string& name, const client::KeyspaceSettings& settings, Duration timeout,
+             const Changed& done);
+  void truncate(const std::string& name, Duration timeout, const Changed& done);
+  void drop(const std::string& name, Duration timeout, const Finished& done);
+  // An empty `new_name` keeps the name.
+  void undrop(const std::string& name, const std::string& new_name, Duration timeout,
+              const Changed& done);
+  void erase(const std::string& name, Duration timeout, const Finished& done);
+  void set_redis_compat(bool enabled, Duration timeout, const Finished& done);
+
+ private:
+  void propose(membership::LayoutEdit edit, Duration timeout,
+               std::function<void(Result<membership::LayoutPtr>)> done);
+
+  membership::Gossiper& gossiper_;
+  Random random_;
+};
+
+}  // namespace parley::api
