@@ -13,7 +13,7 @@ const std::string kParley = local::program_folder() + "/parley";
 
 // What bash offers for the last word, one a line.
 std::string bash_offers(const std::string& typed) {
-  const std::string text = "source <(" + kParley +
+  const std::string text = "unset PARLEY_ENDPOINTS; source <(" + kParley +
                            " completion bash) || exit 9\n"
                            "COMP_WORDS=(" +
                            typed +
@@ -31,7 +31,7 @@ std::string bash_offers(const std::string& typed) {
 std::string zsh_offers(const std::string& typed) {
   const std::string text =
       "compdef() { :; }; compadd() { eval \"print -rl -- \\${$2[@]}\"; }\n"
-      "source <(" +
+      "unset PARLEY_ENDPOINTS; source <(" +
       kParley +
       " completion zsh) || exit 9\n"
       "words=(" +

@@ -17,8 +17,8 @@ bool shows(const client::ReadResult& get, const std::string& value) {
 Load::Load(LocalCluster& cluster, const std::vector<std::size_t>& nodes)
     : Load(cluster.client(nodes, 20s), "") {}
 
-Load::Load(std::unique_ptr<client::Client> client, std::string prefix)
-    : client_(std::move(client)), prefix_(std::move(prefix)) {
+Load::Load(std::unique_ptr<client::Client> client, std::string prefix, std::string keyspace)
+    : client_(std::move(client)), prefix_(std::move(prefix)), keyspace_(std::move(keyspace)) {
   for (int i = 0; i < 4; ++i) {
     threads_.emplace_back([this, i](const std::stop_token& stop) { work_at_quorum(stop, i); });
   }
@@ -29,10 +29,10 @@ void Load::work_at_quorum(const std::stop_token& stop, int thread) {
   for (int number = 0; !stop.stop_requested(); ++number) {
     const std::string key =
         prefix_ + "load-" + std::to_string(thread) + "-" + std::to_string(number);
-    auto options = write_at("quorum");
+    auto options = write_at("quorum", keyspace_);
     options.trace = true;
     const auto put = client_->put(key, key, options);
-    const auto get = client_->get(key, read_at("quorum"));
+    const auto get = client_->get(key, read_at("quorum", keyspace_));
     const bool written = put.outcome == client::Outcome::Ok;
     ++done_;
     judge(key, put, get, written && shows(get, key));
@@ -42,8 +42,8 @@ void Load::work_at_quorum(const std::stop_token& stop, int thread) {
 }
 
 void Load::work_beside_quorum(const std::stop_token& stop) {
-  auto read_all = read_at("all");
-  auto write_all = write_at("all");
+  auto read_all = read_at("all", keyspace_);
+  auto write_all = write_at("all", keyspace_);
   read_all.timeout = write_all.timeout = kAllMost;
   for (int number = 0; !stop.stop_requested(); ++number) {
     const bool at_one = number % 2 == 0;
@@ -51,8 +51,8 @@ void Load::work_beside_quorum(const std::stop_token& stop) {
     const bool at_any = number % 4 >= 2;
     const char* const weak = at_any ? "any" : "one";
     const std::string key = prefix_ + (at_one ? weak : "all") + ("-" + std::to_string(number));
-    const auto put = client_->put(key, key, at_one ? write_at(weak) : write_all);
-    const auto get = client_->get(key, at_one ? read_all : read_at(weak));
+    const auto put = client_->put(key, key, at_one ? write_at(weak, keyspace_) : write_all);
+    const auto get = client_->get(key, at_one ? read_all : read_at(weak, keyspace_));
     const bool written = put.outcome == client::Outcome::Ok;
     const bool answered = get.outcome == client::Outcome::Ok;
     const bool only_hinted =
@@ -95,9 +95,10 @@ Expected Load::stop(const std::set<std::string>& lost_disks) {
     if (is_left) at_one[key] = key;
   }
   // The other replicas get it by themselves. What a majority returned, every later one does.
-  if (!eventually(20s, [&] { return count_wrong(*client_, at_one) == 0; })) {
+  if (!eventually(20s, [&] { return count_wrong(*client_, at_one, "quorum", keyspace_) == 0; })) {
     ++failed_;
-    why_ += "\nwrites at `one` are missing: " + std::to_string(count_wrong(*client_, at_one));
+    why_ += "\nwrites at `one` are missing: " +
+            std::to_string(count_wrong(*client_, at_one, "quorum", keyspace_));
   }
   acked_.merge(at_one);
   judge_refused();
@@ -108,7 +109,7 @@ void Load::judge_refused() {
   const auto is_told = [](const client::ReadResult& get) { return !get.error; };
   std::vector<client::ReadResult> gets;
   if (!eventually(20s, [&] {
-        gets = client_->get_batch(refused_, read_at("quorum"));
+        gets = client_->get_batch(refused_, read_at("quorum", keyspace_));
         return std::all_of(gets.begin(), gets.end(), is_told);
       })) {
     ++failed_;

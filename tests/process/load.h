@@ -25,7 +25,8 @@ class Load {
  public:
   explicit Load(LocalCluster& cluster, const std::vector<std::size_t>& nodes = {});
   // Each Load on one cluster needs a `prefix` of its own for its keys.
-  Load(std::unique_ptr<client::Client> client, std::string prefix);
+  Load(std::unique_ptr<client::Client> client, std::string prefix,
+       std::string keyspace = "default");
 
   // What must be there; `lost_disks`: the addresses of nodes that have lost theirs meanwhile.
   Expected stop(const std::set<std::string>& lost_disks = {});
@@ -41,7 +42,7 @@ class Load {
   void judge_refused();
 
   const std::unique_ptr<client::Client> client_;
-  const std::string prefix_;
+  const std::string prefix_, keyspace_;
   std::mutex mutex_;
   Expected acked_;
   std::map<std::string, std::set<std::string>> acked_at_one_;  // the addresses that had it

@@ -69,6 +69,18 @@ TEST_CASE("leave plan: the others share what one node owns", "[api][leave]") {
   }
 }
 
+TEST_CASE("leave plan: each keyspace has its own copies and losses", "[api][leave]") {
+  auto view = view_of(3);
+  view.keyspaces.push_back({.id = {}, .name = "cache", .replication_factor = 1});
+  view.keyspaces.push_back({.id = {}, .name = "dropped", .dropped_at = {1}});
+  const auto plan = ChangePlanner().leave(view, {node(2)}, 1000);
+  const double alone = view.ring->owned_share(node(2), 1);
+  CHECK(plan.keyspaces == std::vector<client::RingPlanKeyspace>{{"cache", 1, 1, alone, alone},
+                                                                {"default", 3, 2, 0, 0}});
+  CHECK(plan.lost_all == alone);
+  CHECK(plan.others.at(0).gains_bytes > 0);
+}
+
 TEST_CASE("leave plan: with fewer nodes than copies, each key loses one", "[api][leave]") {
   const auto plan = ChangePlanner().leave(view_of(3), {node(1)}, 1000);
   CHECK(plan.copies == 3);

@@ -45,6 +45,8 @@ TEST_CASE("client codec: status goes through whole", "[api][golden]") {
   in.cluster_id = "id";
   in.no_answer = {"127.0.0.8", "127.0.0.9"};
   in.spreads_over_racks = true;
+  in.layout = 12;
+  in.missed_change = {"127.0.0.4"};
   in.waiting = {{"127.0.0.7", "n7", "its turn"}};
   const auto out = through<schema::ClusterStatus>(in, {440, 0x970830e012666b4e});
   REQUIRE(out.nodes.size() == 1);
@@ -66,6 +68,8 @@ TEST_CASE("client codec: status goes through whole", "[api][golden]") {
   CHECK(out.cluster_id == "id");
   CHECK(out.no_answer == in.no_answer);
   CHECK(out.spreads_over_racks);
+  CHECK(out.layout == 12);
+  CHECK(out.missed_change == in.missed_change);
   CHECK(out.waiting == in.waiting);
 }
 
@@ -395,7 +399,7 @@ TEST_CASE("client codec: latencies go through whole", "[api][golden]") {
 }
 
 TEST_CASE("codec: every error code has one number at both ends", "[api]") {
-  const auto last = static_cast<std::uint16_t>(ErrorCode::PermissionDenied);
+  const auto last = static_cast<std::uint16_t>(ErrorCode::Exists);
   for (std::uint16_t n = 1; n <= last; ++n) {
     const auto code = static_cast<ErrorCode>(n);
     capnp::MallocMessageBuilder message;

@@ -51,6 +51,29 @@ TEST_CASE("router: up replicas first; writes to the first, reads in turn", "[api
   CHECK(router.order(Purpose::Admin, std::nullopt, kNow) == Order{node_at(1)});
 }
 
+TEST_CASE("router: reads are spread over the replicas of their own keyspace", "[api][router]") {
+  ClientRouter router({node_at(1)}, true);
+  router.learned(five_nodes(), kNow);
+  const auto readers = [&router](std::string_view keyspace) {
+    std::set<Endpoint> firsts;
+    for (int i = 0; i < 5; ++i)
+      firsts.insert(router.order(Purpose::Read, Slot{1500}, kNow, true, keyspace).front());
+    return firsts.size();
+  };
+  CHECK(readers("wide") == 3);
+  CHECK_FALSE(router.should_learn_factor("default", kNow));
+  CHECK(router.should_learn_factor("wide", kNow));
+  CHECK_FALSE(router.should_learn_factor("narrow", kNow));
+  router.learned_factor("wide", 5, kNow);
+  CHECK(router.should_learn_factor("narrow", kNow));
+  router.learned_factor("narrow", 1, kNow);
+  CHECK(readers("wide") == 5);
+  CHECK(readers("narrow") == 1);
+  CHECK(readers("default") == 3);
+  CHECK_FALSE(router.should_learn_factor("wide", kNow + 4s));
+  CHECK(router.should_learn_factor("wide", kNow + 5s));
+}
+
 TEST_CASE("router: a replica that is much slower than another is asked last", "[api][router]") {
   ClientRouter router({node_at(1)}, true);
   router.learned(five_nodes(), kNow);

@@ -95,9 +95,11 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
            split_list("get getMany scan endpoints inspect conflicts slotSums")},
           {kUsers, {"topology", "keyspace"}, false},
           {kObservers, split_list("status ring info gossip hints repairStatus faults latencies "
-                                  "ringChange ringHistory security")},
+                                  "ringChange ringHistory security keyspaces")},
           {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
-                               "purge users addUser removeUser")}};
+                               "purge users addUser removeUser createKeyspace alterKeyspace "
+                               "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "
+                               "setRedisCompat")}};
 }
 
 // Empty: the question got no results.
