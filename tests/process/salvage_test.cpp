@@ -238,3 +238,23 @@ TEST_CASE("export: a directory gives the writes that are only in its hints") {
   const RunResult exported = cluster.cli(0, {"export", "-", "--data-dir", cluster.data_dir(0)});
   CHECK(rows_of(exported.out) == Rows{{key, "v"}});
 }
+
+TEST_CASE("export: a directory gives one keyspace (also after a truncation)") {
+  LocalCluster cluster({.nodes = 1});
+  REQUIRE(cluster.start());
+  REQUIRE(cluster.cli(0, {"put", "k", "old"}).exit_code == 0);
+  REQUIRE(cluster.cli(0, {"keyspace", "truncate", "default"}).exit_code == 0);
+  REQUIRE(cluster.cli(0, {"keyspace", "create", "carts"}).exit_code == 0);
+  for (const char* name : {"default", "carts"})
+    REQUIRE(cluster.cli(0, {"put", "k", name, "-k", name}).exit_code == 0);
+  cluster.kill9(0);
+  const auto exported = [&](const std::string& name) {
+    return cluster.cli(0, {"export", "-", "-k", name, "--data-dir", cluster.data_dir(0)});
+  };
+  for (const char* name : {"default", "carts"})
+    CHECK(rows_of(exported(name).out) == Rows{{"k", name}});
+  CHECK(rows_of(exported("#1").out) == Rows{{"k", "old"}});
+  const RunResult unknown = exported("cart");
+  CHECK(unknown.exit_code == 2);
+  CHECK(unknown.err.find("'#1' (default in the trash)") != std::string::npos);
+}

@@ -1,59 +1,18 @@
 // Purges between nodes with real stores and real rpc, on virtual time. Each case hides a deleted
 // value in one place that the proof has to cover (purge_plan.h), so each finds a planted bug.
-#include "repair/purge/purge.h"
 #include "repair/sync_codec.h"
-#include "tests/unit/replication/test_cluster.h"
+#include "tests/unit/repair/repairing_cluster.h"
 
 namespace parley::repair {
 namespace {
 
-// The key "k" was written and then deleted on all its owners. Anti-entropy sleeps.
-struct PurgingCluster : replication::test::Cluster {
-  explicit PurgingCluster(bool last_writer_wins) {
-    REQUIRE(repair_options.sync_interval.set(3600s).ok());
-    for (std::size_t i = 0; i < nodes.size(); ++i) base.members[i].record.ring = records[i];
-    last_writer_wins ? let_the_last_writer_win() : publish();
-    for (std::size_t i = 0; i < nodes.size(); ++i) begin(i);
+// The key "k" was written and then deleted on all its owners.
+struct PurgingCluster : RepairingCluster {
+  explicit PurgingCluster(bool last_writer_wins) : RepairingCluster(last_writer_wins) {
     first_context = put(owner, "k", "old", "all").context;
     old_set = record(owner, "k").value;
     last_context = erase("k", first_context, "all");
     world.run_for(10s);
-  }
-  ~PurgingCluster() {
-    for (std::size_t i = 0; i < nodes.size(); ++i) end(i);
-  }
-  PurgingCluster(const PurgingCluster&) = delete;
-  PurgingCluster& operator=(const PurgingCluster&) = delete;
-
-  void begin(std::size_t i, const PurgeState& state = {}) {
-    auto& node = nodes[i];
-    const auto view = [&node] { return node.view; };
-    repairs[i] = make_repair({repair_options, node.host->loop(), *node.rpc, node.store->get(),
-                              node.replication->replica(), node.replication->hints(), view,
-                              Logger{}, *node.metrics, [] { return std::uint64_t{0}; }},
-                             Random(std::uint64_t{200 + i}));
-    node.replication->observe(repairs[i].get());
-    node.store->get().observe(repairs[i].get());
-    repairs[i]->start();
-    purges[i] = std::make_unique<Purge>(
-        PurgeWorld{purge_options, node.host->loop(), *node.rpc, node.store->get(),
-                   *node.replication, *repairs[i], view, [] { return true; },
-                   [](const std::function<void()>& done) { done(); },
-                   [this, i](const Error&) { restarts.insert(i); }, Logger{}, *node.metrics},
-        state);
-  }
-  void end(std::size_t i) {
-    nodes[i].replication->observe(nullptr);
-    nodes[i].store->get().observe(nullptr);
-    purges[i].reset();
-    repairs[i].reset();
-  }
-  void restart(std::size_t i, const PurgeState& state) {
-    end(i);
-    kill(i);
-    nodes[i].store->reopen();
-    start(i);
-    begin(i, state);
   }
 
   Bytes erase(const std::string& key, const Bytes& context, const std::string& level) {
@@ -102,11 +61,6 @@ struct PurgingCluster : replication::test::Cluster {
     REQUIRE(rows_after(10s) == 0);
   }
 
-  RepairOptions repair_options;
-  PurgeOptions purge_options;
-  std::vector<std::unique_ptr<Repair>> repairs{5};
-  std::vector<std::unique_ptr<Purge>> purges{5};
-  std::set<std::size_t> restarts;  // that nodes have asked for
   const std::size_t owner = owners("k")[0], other = others("k")[0];
   Bytes old_set, first_context, last_context;
 };
@@ -218,6 +172,37 @@ TEST_CASE("purge: a row whose key has rotted holds up no comparison", "[purge]")
       rotted, [&](const storage::Found&) { return std::optional(cluster.old_set); },
       storage::Durability::Fsync, [](const auto&) {});
   cluster.purge();
+}
+
+TEST_CASE("purge: a damaged record is mended for it (a full disk)", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.hold(cluster.owner, "k", "x");
+  cluster.leave_only_reserve(cluster.owner);
+  cluster.ask_for_purge();
+  CHECK(cluster.rows_after(30s) == 0);
+}
+
+TEST_CASE("purge: a hint that was an only copy holds it up no more once it has rotted", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.use_the_table(cluster.other);
+  cluster.refuse_everywhere(runtime::Verb::DeliverHints);
+  cluster.hint_old_set(true);
+  cluster.rot(cluster.other, "value=x'00' WHERE keyspace<0");
+  cluster.ask_for_purge();
+  CHECK(cluster.rows_after(30s) == 0);
+}
+
+TEST_CASE("purge: an old disk waits for a co-owner that is in doubt", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.purge();
+  cluster.hold(cluster.owner, "k", cluster.old_set);
+  cluster.in_doubt = {cluster.owners("k")[1]};
+  cluster.restart(cluster.owner, {});
+  cluster.world.run_for(10s);
+  CHECK(cluster.restarts.empty());
+  cluster.in_doubt.clear();
+  cluster.world.run_for(5s);
+  CHECK(cluster.stored(cluster.owner).sets_aside);
 }
 
 TEST_CASE("purge: it begins again after all members have refused a step", "[purge]") {

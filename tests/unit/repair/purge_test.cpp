@@ -274,6 +274,19 @@ TEST_CASE("old disk: is kept (nobody shares its keys)", "[purge]") {
   CHECK(all.verdict().what == What::Keep);
 }
 
+TEST_CASE("old disk: every keyspace counts", "[purge]") {
+  Members all(6);
+  membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
+  other = {.id = {}, .name = "cache", .replication_factor = 1, .number = 7};
+  CHECK(all.verdict().what == What::SetAside);  // the disk has nothing of it
+  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, {{7}, {}, {}});
+  CHECK(verdict.what == What::Keep);
+  CHECK(verdict.keyspace == "cache");
+  other.replication_factor = 4;
+  all.silence(3);
+  CHECK(all.verdict().what == What::Wait);
+}
+
 TEST_CASE("old disk: waits for the word of every co-owner", "[purge]") {
   Members all(3);
   SECTION("one is silent") { all.silence(2); }

@@ -1,0 +1,372 @@
+// What nodes do with their disks under a layout: erasing, sweeping, hints, purges and damage.
+#include "membership/layout/keyspace_edits.h"
+#include "membership/layout/ring_edits.h"
+#include "membership/placement.h"
+#include "repair/slot_index.h"
+#include "replication/expiry/sweeper.h"
+#include "replication/version/epoch_range.h"
+#include "tests/unit/repair/repairing_cluster.h"
+
+namespace parley::repair {
+namespace {
+
+using membership::Layout;
+using runtime::Verb;
+using storage::KeyspaceNumber;
+using storage::RecordKey;
+
+// A value, which expires unless `expires` is 0.
+Bytes set_until(WallTime expires = {}) {
+  replication::Sibling one{{{{}, replication::make_epoch(1, false)}, 1}, false, {}, "value"};
+  one.dot.actor.storage.octets[0] = 1;
+  if (expires.millis != 0) set_expiry_item(one, {replication::next_stamp({1000}, 0), expires});
+  replication::VersionSet set;
+  set.write({}, one);
+  return set.encode();
+}
+
+// The test edits the layout, and says who hears of it.
+struct DiskCluster : RepairingCluster {
+  DiskCluster() {
+    std::vector<membership::NodeRecord> all(nodes.size());
+    std::ranges::transform(base.members, all.begin(), &membership::Member::record);
+    base.layout = std::make_shared<Layout>(first_layout(all, base.keyspaces[0]));
+    base.ring_saved = true;
+    tell();
+  }
+
+  void tell() {
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      if (deaf.contains(i)) continue;
+      publish_to(i, base.ring);
+      repairs[i]->view_changed(nodes[i].view);
+      purges[i]->view_changed();
+    }
+  }
+  void edit(const std::function<void(Layout&)>& change) {
+    const auto next = next_layout(
+        *base.layout,
+        [&](Layout& layout) -> Status {
+          change(layout);
+          return Done{};
+        },
+        1);
+    base.layout = std::make_shared<Layout>(*next);
+    base.keyspaces = next->keyspaces;
+    records = next->ring_records();
+    for (std::size_t i = 0; i < nodes.size(); ++i) base.members[i].record.ring = records[i];
+    base.ring = ring::Ring::build(records);
+    base.change = next->is_changing()
+                      ? ring::Change::of_all(records, next->hands_over, stage_id(*next))
+                      : nullptr;
+    base.epoch_tag = epoch_tag(*next, *base.ring);
+    base.has_missed_changes =
+        std::ranges::any_of(next->members, [](const auto& one) { return !one.missed.empty(); });
+    tell();
+  }
+  // It is named by its number.
+  KeyspaceNumber create(std::uint32_t factor) {
+    const KeyspaceNumber number = base.layout->next_keyspace_number;
+    edit([&](Layout& layout) {
+      REQUIRE(create_keyspace(layout, std::to_string(number), ids.id<KeyspaceId>(), {factor}).ok());
+    });
+    return number;
+  }
+  void drop(KeyspaceNumber number, bool erases) {
+    edit([&](Layout& layout) {
+      REQUIRE(drop_keyspace(layout, std::to_string(number), {1}).ok());
+      if (erases) REQUIRE(erase_keyspace(layout, std::to_string(number)).ok());
+    });
+  }
+  void hand_over_leave(std::size_t i) {
+    edit([&](Layout& layout) {
+      REQUIRE(begin_leave(layout, id(i)).ok());
+      hand_over(layout);
+    });
+  }
+  void set_down(const std::set<std::size_t>& down) {
+    dead = down;
+    tell();
+  }
+  void forbid_comparisons() {
+    for (std::size_t i = 0; i < nodes.size(); ++i)
+      refuse(i, Verb::SyncCompare, ErrorCode::NotReady);
+  }
+
+  // Keys whose first owner is that node.
+  std::vector<RecordKey> keys_of(std::size_t i, KeyspaceNumber number, std::size_t count) const {
+    std::vector<RecordKey> out;
+    for (int n = 0; out.size() < count; ++n) {
+      const Bytes key = std::to_string(n);
+      if (owners(key)[0] == i) out.push_back({number, ring::token_of(key), key});
+    }
+    return out;
+  }
+  void fill(std::size_t i, const std::vector<RecordKey>& keys, const Bytes& set = set_until()) {
+    for (const RecordKey& key : keys) {
+      nodes[i].replication->replica().merge(key, set, storage::Durability::Fsync,
+                                            [](const auto& merged) { REQUIRE(merged.ok()); });
+    }
+    world.run_for(0ms);
+  }
+  void hint(std::size_t i, std::size_t target, const std::vector<RecordKey>& keys, bool sole) {
+    for (const RecordKey& key : keys) {
+      nodes[i].replication->hints().add(id(target), key, set_until(), sole,
+                                        [](const Status& kept) { REQUIRE(kept.ok()); });
+    }
+    world.run_for(0ms);
+  }
+  // With at least so many bytes.
+  std::ptrdiff_t rows(std::size_t i, KeyspaceNumber number, std::size_t bytes = 0) {
+    std::ptrdiff_t count = 0;
+    for (std::optional<RecordKey> after = RecordKey{number, 0, {}}; after; world.run_for(0ms)) {
+      nodes[i].store->get().list_records(number, after, 1000, 1_MiB, [&](const auto& page) {
+        count += std::ranges::count_if(
+            *page, [&](const auto& one) { return one.found.value.size() >= bytes; });
+        after = page->empty() ? std::nullopt : std::optional(page->back().key);
+      });
+    }
+    return count;
+  }
+  WallTime wall() { return nodes[0].host->loop().wall(); }
+  void purge() {
+    REQUIRE(purge_options.after.set(1s).ok());
+    purges[0]->ask_for({wall().millis - 1000});
+    world.run_for(20s);
+  }
+
+  Random ids{3};
+  std::set<std::size_t> deaf;
+};
+
+TEST_CASE("eraser: erases all of a keyspace that is gone, and nothing else", "[keyspace]") {
+  DiskCluster c;
+  c.use_the_table(0);
+  c.edit([](Layout& layout) { layout.next_keyspace_number = 2'000'000'000; });
+  const KeyspaceNumber trash = c.create(1), gone = c.create(1), unheard = gone + 1;
+  c.set_down({1, 2, 3, 4});
+  for (const KeyspaceNumber number : {1U, trash, gone, unheard}) {
+    c.fill(0, c.keys_of(0, number, 300));
+    for (const std::size_t target : {1U, 2U})
+      c.hint(0, target, c.keys_of(target, number, 100), target == 1);
+  }
+  c.rot(0, "value=x'00' WHERE token%7=0");
+  c.drop(trash, false);
+  c.base.ring_saved = false;
+  c.drop(gone, true);
+  c.world.run_for(3s);
+  REQUIRE(c.rows(0, gone) == 300);
+  c.base.ring_saved = true;
+  c.tell();
+  SECTION("on a full disk") { c.leave_only_reserve(0); }
+  SECTION("once a disk without any room has some") {
+    c.fill_disk(0);
+    c.world.run_for(3s);
+    REQUIRE(c.rows(0, gone) == 300);
+    c.leave_only_reserve(0);
+  }
+  SECTION("across a restart") {
+    REQUIRE(c.world.run_until([&] { return c.hints_at(0) < 800; }, 3s));
+    c.restart(0);
+  }
+  SECTION("also what is written late") {
+    c.world.run_for(3s);
+    c.fill(0, c.keys_of(0, gone, 1));
+    c.hint(0, 3, c.keys_of(3, gone, 1), true);
+  }
+  c.world.run_for(3s);
+  CHECK(c.rows(0, gone) == 0);
+  for (const KeyspaceNumber number : {1U, trash, unheard}) {
+    CHECK(c.rows(0, number) == 300);
+    CHECK(c.repairs[0]->slot_index()->changes(number) > 0);
+  }
+  CHECK(c.hints_at(0) == 600);
+  CHECK(c.repairs[0]->slot_index()->group_changes(gone).empty());
+  CHECK(c.nodes[0].store->get().inventory().with_records == std::set{1U, trash, unheard});
+  CHECK(c.nodes[0].metrics->render().find("parley_keyspaces_erasing 0\n") != std::string::npos);
+}
+
+TEST_CASE("sweeper: covers every keyspace (the trash, and one that is heard of late)",
+          "[keyspace]") {
+  DiskCluster c;
+  const KeyspaceNumber live = c.create(1), trash = c.create(1), late = trash + 1;
+  c.drop(trash, false);
+  const Bytes set = set_until({c.wall().millis + 1000});
+  for (const KeyspaceNumber number : {live, trash, late}) c.fill(0, c.keys_of(0, number, 20), set);
+  if (GENERATE(false, true)) c.restart(0);
+  c.world.run_for(90s);
+  c.create(1);
+  for (const KeyspaceNumber number : {live, trash, late}) {
+    CHECK(c.rows(0, number) == 20);
+    CHECK(c.rows(0, number, set.size()) == 0);
+  }
+  if (GENERATE(false, true)) c.restart(0);
+  c.purge();
+  for (const KeyspaceNumber number : {live, trash, late}) CHECK(c.rows(0, number) == 0);
+}
+
+TEST_CASE("sweeper: forgets a keyspace that is gone", "[keyspace]") {
+  DiskCluster c;
+  const KeyspaceNumber gone = c.create(1);
+  replication::Sweeper& sweeper = c.nodes[0].replication->sweeper();
+  sweeper.stored(gone, 0, {.purge = {1000}});
+  c.drop(gone, true);
+  sweeper.stored(1, 0, {.purge = {5000}});
+  CHECK(sweeper.oldest_tombstone().millis == 5000);
+}
+
+TEST_CASE("purge: it waits for a layout that all have, and in which all is settled", "[keyspace]") {
+  DiskCluster c;
+  const KeyspaceNumber number = c.create(1);
+  c.fill(0, c.keys_of(0, number, 1), set_until({2000}));
+  const Layout settled = *c.base.layout;
+  std::string expected, holdup;
+  SECTION("a member has missed a change") {
+    c.edit([](Layout& layout) { layout.members[3].missed.lost.add(1, 2); });
+    expected = "127.0.0.4: it catches up on a change that it has missed";
+  }
+  SECTION("a factor changes") {
+    c.edit([](Layout& layout) { REQUIRE(alter_keyspace(layout, "default", {4}).ok()); });
+    expected = "127.0.0.1: it changes the replication factor of the keyspace 'default'";
+  }
+  SECTION("a member lacks a keyspace") {
+    c.deaf = {2};
+    c.create(3);
+    expected = "127.0.0.3: it knows another ring";
+  }
+  c.purges[0]->survey(c.nodes[0].view, 1s, [&](const PurgeSurvey& survey) {
+    if (survey.holdup) holdup = survey.holdup->address + ": " + survey.holdup->reason;
+  });
+  c.purge();
+  CHECK(holdup == expected);
+  CHECK(c.rows(0, number) == 1);
+  c.deaf.clear();
+  c.edit([&](Layout& layout) {
+    layout.members = settled.members;
+    layout.keyspaces = settled.keyspaces;
+  });
+  c.purge();
+  CHECK(c.rows(0, number) == 0);
+}
+
+TEST_CASE("hints: those of many keyspaces go in one pass of large batches", "[keyspace]") {
+  DiskCluster c;
+  REQUIRE(c.repair_options.batch_bytes.set(32 * set_until().size()).ok());
+  REQUIRE(c.repair_options.hint_retry.set(600s).ok());
+  c.set_down({1});
+  for (int i = 0; i < 8; ++i) c.hint(0, 1, c.keys_of(1, c.create(1), 200), false);
+  c.set_down({});
+  c.world.run_for(5s);
+  CHECK(c.hints_at(0) == 0);
+  CHECK(c.nodes[0].rpc->calls[Verb::DeliverHints] <= 1600 / 32 * 3 / 2);
+  for (KeyspaceNumber number = 2; number < 10; ++number) CHECK(c.rows(1, number) == 200);
+}
+
+TEST_CASE("read repair: one batch for each keyspace (they come mixed)", "[keyspace]") {
+  DiskCluster c;
+  c.forbid_comparisons();
+  const KeyspaceNumber other = c.create(3);
+  for (const RecordKey& key : c.keys_of(1, 1, 20)) {
+    for (const KeyspaceNumber number : {1U, other})
+      c.repairs[0]->replicas_stale({number, key.token, key.key}, set_until(), {c.id(1)});
+  }
+  c.world.run_for(1s);
+  CHECK(c.nodes[0].rpc->calls[Verb::SyncStore] == 2);
+  CHECK(c.rows(1, 1) + c.rows(1, other) == 40);
+}
+
+TEST_CASE("hints: a leaver gives only copies to another owner (their target is down)",
+          "[keyspace]") {
+  DiskCluster c;
+  c.forbid_comparisons();
+  c.use_the_table(0);
+  const KeyspaceNumber other = c.create(3);
+  c.set_down({1, 2, 3, 4});
+  const auto keys = c.keys_of(1, 1, 30);
+  c.hint(0, 1, keys, true);
+  c.hint(0, 1, c.keys_of(1, other, 5), false);
+  c.hand_over_leave(0);
+  c.world.run_for(3s);
+  REQUIRE(c.hints_at(0) == 35);
+  SECTION("one that is up will do") {
+    c.set_down({1, 2});
+    c.world.run_for(3s);
+    CHECK(c.hints_at(0) == 5);
+    for (const RecordKey& key : keys)
+      CHECK(std::max(c.record(3, key.key).value, c.record(4, key.key).value) == set_until());
+  }
+  SECTION("those that have rotted hold it up no more") {
+    c.rot(0, "value=x'00' WHERE keyspace<0 AND substr(value, 9, 1)=x'01'");
+    c.world.run_for(3s);
+    CHECK(c.hints_at(0) == 0);
+  }
+}
+
+TEST_CASE("hints: in a hand-over an earlier and a later owner must have them", "[keyspace]") {
+  DiskCluster c;
+  c.forbid_comparisons();
+  const auto keys = c.keys_of(0, c.create(1), 1);
+  const std::size_t gainer = c.owners(keys[0].key)[1], holder = c.owners(keys[0].key)[2];
+  const std::size_t target = GENERATE(false, true) ? gainer : 0, second = gainer - target;
+  SECTION("the second one refuses") { c.refuse(second, Verb::DeliverHints, ErrorCode::NotReady); }
+  SECTION("their holder has not heard of it") { c.deaf = {holder}; }
+  c.hand_over_leave(0);
+  c.hint(holder, target, keys, true);
+  c.world.run_for(3s);
+  CHECK(c.hints_at(holder) == 1);
+  c.delay(second, Verb::DeliverHints, 0s);
+  c.deaf.clear();
+  c.tell();
+  c.world.run_for(3s);
+  CHECK(c.hints_at(holder) == 0);
+  CHECK(c.rows(0, keys[0].keyspace) + c.rows(gainer, keys[0].keyspace) == 2);
+}
+
+TEST_CASE("damage: it is known until it is mended, without any comparison", "[keyspace]") {
+  DiskCluster c;
+  c.use_the_table(0);
+  c.forbid_comparisons();
+  const KeyspaceNumber number = c.create(5);
+  const auto keys = c.keys_of(0, number, 300);
+  for (std::size_t i = 0; i < c.nodes.size(); ++i) c.fill(i, keys);
+  c.set_down({1, 2, 3});
+  c.rot(0, "value=x'00'");
+  CHECK_FALSE(c.repairs[0]->has_damage());
+  SECTION("a listing has met it") { c.rows(0, number); }
+  SECTION("reads have met it") {
+    for (const RecordKey& key : keys) c.nodes[0].store->get().get(key, [](const auto&) {});
+    c.world.run_for(0ms);
+  }
+  SECTION("the survey has met it") {
+    c.rot(0, "digest=0");
+    c.restart(0);
+    c.forbid_comparisons();
+  }
+  const auto is_whole = [&] { return !c.repairs[0]->has_damage(); };
+  CHECK_FALSE(c.world.run_until(is_whole, 1s));
+  c.set_down({});
+  CHECK(c.world.run_until(is_whole, 20s));
+  CHECK(c.rows(0, number, 1) == 300);
+}
+
+TEST_CASE("damage: it counts while the node owns it, until it is written off", "[keyspace]") {
+  DiskCluster c;
+  c.use_the_table(0);
+  c.forbid_comparisons();
+  const KeyspaceNumber number = c.create(1);
+  c.fill(0, c.keys_of(0, number, 3));
+  c.fill(0, c.keys_of(1, number, 3));
+  c.rot(0, "value=x'00'");
+  c.rows(0, number);
+  CHECK(c.repairs[0]->has_damage());
+  c.world.run_for(2s);
+  CHECK(c.rows(0, number) == 6);
+  CHECK_FALSE(c.repairs[0]->has_damage());
+  c.edit([](Layout& layout) { layout.keyspaces.back().replication_factor = 5; });
+  CHECK(c.repairs[0]->has_damage());
+  c.world.run_for(2s);
+  CHECK_FALSE(c.repairs[0]->has_damage());
+}
+
+}  // namespace
+}  // namespace parley::repair
