@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "membership/layout/erased.h"
 #include "repair/ownership.h"
 #include "replication/replica/replica_codec.h"
 
@@ -85,6 +86,7 @@ void DamageMender::begin(EntryAt at) {
   ++under_way_;
   const auto view = world_.view();
   const auto* record = view == nullptr ? nullptr : keyspace_record(*view, key.keyspace);
+  if (view != nullptr && is_erased(*view, key.keyspace)) return end(at);
   if (record == nullptr) return try_later(at);
   const auto plan =
       replication::plan_replicas(*view, record->id, key.key, {replication::Level::Kind::All, 0});

@@ -25,7 +25,7 @@
 
 namespace parley::repair {
 
-// What orders and reports call `ring`. Under a layout it also covers keyspaces and their factors.
+// What orders and reports call `ring`. Under a layout it also covers the factors.
 std::uint64_t purge_ring(const membership::View& view);
 
 struct PurgeHoldup {

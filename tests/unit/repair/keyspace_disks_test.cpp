@@ -4,7 +4,7 @@
 #include "membership/placement.h"
 #include "repair/slot_index.h"
 #include "replication/expiry/sweeper.h"
-#include "replication/version/epoch_range.h"
+#include "replication/version/mint.h"
 #include "tests/unit/repair/repairing_cluster.h"
 
 namespace parley::repair {
@@ -229,9 +229,9 @@ TEST_CASE("purge: it waits for a layout that all have, and in which all is settl
     c.edit([](Layout& layout) { REQUIRE(alter_keyspace(layout, "default", {4}).ok()); });
     expected = "127.0.0.1: it changes the replication factor of the keyspace 'default'";
   }
-  SECTION("a member lacks a keyspace") {
+  SECTION("a member lacks a keyspace with a new factor") {
     c.deaf = {2};
-    c.create(3);
+    c.create(4);
     expected = "127.0.0.3: it knows another ring";
   }
   c.purges[0]->survey(c.nodes[0].view, 1s, [&](const PurgeSurvey& survey) {
@@ -247,6 +247,21 @@ TEST_CASE("purge: it waits for a layout that all have, and in which all is settl
   });
   c.purge();
   CHECK(c.rows(0, number) == 0);
+}
+
+TEST_CASE("purge: it waits for an owner that has not heard of a keyspace", "[keyspace]") {
+  DiskCluster c;
+  c.deaf = {2};
+  const KeyspaceNumber number = c.create(3);
+  const auto keys = c.keys_of(2, number, 1);
+  const auto owners = c.owners(keys[0].key);
+  for (const std::size_t i : owners) c.fill(i, keys, i == 2 ? set_until() : set_until({2000}));
+  c.purge();
+  CHECK(c.rows(owners[1], number) == 1);
+  c.deaf.clear();
+  c.tell();
+  c.purge();
+  for (const std::size_t i : owners) CHECK(c.rows(i, number) == 0);
 }
 
 TEST_CASE("hints: those of many keyspaces go in one pass of large batches", "[keyspace]") {
@@ -347,6 +362,17 @@ TEST_CASE("damage: it is known until it is mended, without any comparison", "[ke
   c.set_down({});
   CHECK(c.world.run_until(is_whole, 20s));
   CHECK(c.rows(0, number, 1) == 300);
+}
+
+TEST_CASE("damage: it ends with its keyspace", "[keyspace]") {
+  DiskCluster c;
+  const KeyspaceNumber number = c.create(3);
+  c.set_down({1, 2, 3, 4});
+  c.repairs[0]->record_damaged(c.keys_of(0, number, 1)[0]);
+  c.drop(number, true);
+  CHECK_FALSE(c.repairs[0]->has_damage());
+  c.world.run_for(1s);
+  CHECK(c.nodes[0].metrics->render().find("damaged_records_waiting 0\n") != std::string::npos);
 }
 
 TEST_CASE("damage: it counts while the node owns it, until it is written off", "[keyspace]") {
