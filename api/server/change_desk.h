@@ -26,6 +26,8 @@ struct RingWorld {
   std::function<void(const std::vector<NodeId>& lost, RingWord, Heeded)> heed_lost = nullptr;
   std::function<PeerTaken()> taken = nullptr;
   std::function<std::vector<PeerRingEvent>()> events = nullptr;
+  // Of the change of a layout, as its driver sees it. Empty if there is none.
+  std::function<std::string()> state = [] { return std::string(); };
 };
 
 struct ChangeDeskWorld {

@@ -17,6 +17,7 @@ using client::RingChangeKind;
 using membership::Member;
 using membership::View;
 
+constexpr const char* kFullDisk = "; the disk is full on ";
 constexpr Duration kJudgedLeast = 1s;  // before that, nobody can say how quick it is
 
 // Who changes, or who rebuilds itself while nobody does.
@@ -138,10 +139,11 @@ std::string full_disks_text(const std::vector<std::string>& addresses) {
   if (addresses.empty()) return {};
   std::string list;
   for (const std::string& address : addresses) add(list, address);
-  return "; the disk is full on " + list + ": it goes on when there is room";
+  return kFullDisk + list + ": it goes on when there is room";
 }
 
-RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers) {
+RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers,
+                         std::string state) {
   RingChange out;
   const Member* mover = find_mover(view);
   out.no_answer = silent_of(view, answers);
@@ -186,8 +188,9 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
   sort_by_address(out.rows);
   const auto full = awaited_full_disks(view, answers);
   if (!full.empty()) out.left_ms = -1;
-  out.state =
-      (blocked.empty() ? copying_text(view, out, answers) : blocked) + full_disks_text(full);
+  if (state.empty()) state = blocked.empty() ? copying_text(view, out, answers) : blocked;
+  if (state.find(kFullDisk) == std::string::npos) state += full_disks_text(full);
+  out.state = std::move(state);
   return out;
 }
 

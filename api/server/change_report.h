@@ -14,8 +14,9 @@ namespace parley::api {
 // To be appended to the state of a change that waits for these nodes. Empty for none.
 std::string full_disks_text(const std::vector<std::string>& addresses);
 
+// `state`: what the driver of a layout's change says. If it is empty, the answers tell.
 client::RingChange change_report(const membership::View& view,
-                                 const PeerAnswers<PeerTaken>& answers);
+                                 const PeerAnswers<PeerTaken>& answers, std::string state = {});
 
 // Each event once, as the first one that saw it tells it; oldest first.
 std::vector<client::RingEvent> history_report(

@@ -460,11 +460,12 @@ void ClusterAdminService::change_ring(const client::RingOrder& order, Duration t
 void ClusterAdminService::ring_change(Duration timeout, Done<client::RingChange> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
+  world_.ring.state();  // has the driver ask the members meanwhile
   rounds_.ask<PeerTaken>(**view, Verb::PeerTaken, encode_taken_request(0), short_question(timeout),
                          decode_taken_reply,
                          [this, view = *view, done = std::move(done)](auto answers) {
                            answers.emplace(view->self, world_.ring.taken());
-                           done(change_report(*view, answers));
+                           done(change_report(*view, answers, world_.ring.state()));
                          });
 }
 

@@ -5,7 +5,9 @@ namespace parley::api {
 void CopyProgress::view_changed() {
   const auto view = gossiper_.view();
   if (!view) return;
-  const NodeId mover = view->change ? view->change->node() : NodeId{};
+  // A change of a factor names no node.
+  NodeId mover = view->change ? view->change->node() : NodeId{};
+  if (view->change && view->change->is_of_factor()) mover = view->self;
   if (mover_ == mover) return;
   mover_ = mover;
   begun_ = loop_.now();

@@ -71,7 +71,7 @@ void RingChanges::view_changed() {
 RingWorld RingChanges::for_admin() {
   return {std::bind_front(&RingChanges::heed_own, this),
           std::bind_front(&RingChanges::heed_absent, this), [this] { return progress_.report(); },
-          [this] { return history_.events(); }};
+          [this] { return history_.events(); }, [this] { return driver_.state(); }};
 }
 
 std::string RingChanges::join_state() const {
