@@ -73,7 +73,10 @@ void read_more(RedisSession& session, const std::shared_ptr<KeyReads>& reads) {
   const std::size_t i = reads->begun++;
   auto then = [&session, reads, i](ReadReply&& reply) {
     if (reads->failed) return;
-    const Status taken = take_read(session, reads->needs, std::move(reply), reads->seen[i]);
+    const bool is_gone = reply.error && session.was_flushed(reads->plan);
+    const Status taken = is_gone
+                             ? Status(Done{})
+                             : take_read(session, reads->needs, std::move(reply), reads->seen[i]);
     reads->failed = !taken;
     if (!taken) return session.refuse(reads->call, error_line(taken.error(), ""));
     if (++reads->ended == reads->seen.size()) return answer_reads(*reads);

@@ -88,6 +88,11 @@ struct Listing {
 
 void list_all(RedisSession& session, const std::shared_ptr<Listing>& listing) {
   auto then = [&session, listing](ScanReply page) {
+    if (page.error && session.was_flushed(listing->plan)) {
+      page = {};
+      listing->keys.clear();
+      listing->count = 0;
+    }
     if (page.error && listing->failed) return listing->failed(*page.error);
     if (page.error) return session.refuse(listing->call, error_line(*page.error, ""));
     listing->count += page.count;

@@ -116,6 +116,11 @@ std::optional<kv::Plan> RedisSession::plan_in(std::string_view keyspace, const R
   return std::nullopt;
 }
 
+bool RedisSession::was_flushed(const kv::Plan& planned) const {
+  const auto view = access.view();
+  return view && (*view)->keyspace(planned.keyspace) == nullptr;
+}
+
 void RedisSession::keep_receipt(std::uint64_t write, const Bytes& key, const WriteReply& reply,
                                 std::string_view trouble) {
   const bool is_next = !last_write || last_write->number < write;

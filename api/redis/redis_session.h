@@ -75,6 +75,9 @@ struct RedisSession {
   }
   std::optional<kv::Plan> plan_in(std::string_view keyspace, const RedisCall& call,
                                   kv::Operation operation, kv::Options options = {});
+  // Its keyspace was erased after it was made, as by two flushes. So the database was empty at some
+  // moment of the command, and a read that failed can answer that.
+  bool was_flushed(const kv::Plan& planned) const;
   // Of a write that was sent: for WAIT and the receipt. The numbers are those of its RedisCall.
   void note(std::uint64_t write, unsigned database, const Bytes& key,
             const replication::WriteReply& reply);

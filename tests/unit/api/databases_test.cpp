@@ -79,6 +79,24 @@ TEST_CASE("databases: errors say what may have changed (no majority answers)", "
   CHECK(node.say("SELECT 1\nSET k v") == "+OK +OK ");
 }
 
+TEST_CASE("databases: a read finds nothing (flushes erase its keyspace meanwhile)",
+          "[api][databases]") {
+  Databases node;
+  const auto erase = [&node] {
+    ++node.view->keyspaces[0].id.octets[1];
+    return Error{ErrorCode::NotFound, "no such keyspace"};
+  };
+  node.coordinator.store.on_read = [&](const auto&, const auto& done) {
+    node.node.loop().post([&erase, done] { done(api::kv::refused_read(erase(), {})); });
+  };
+  node.coordinator.store.on_scan = [&](const auto&) {
+    replication::ScanReply page;
+    page.error = erase();
+    return page;
+  };
+  CHECK(node.say("GET k\nDBSIZE\nSCAN 7") == "$-1 :0 *2 $1 0 *0 ");
+}
+
 TEST_CASE("databases: open connections follow the setting", "[api][databases]") {
   Databases node;
   const auto low = node.connect(), high = node.connect();
