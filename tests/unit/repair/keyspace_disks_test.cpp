@@ -337,6 +337,23 @@ TEST_CASE("hints: in a hand-over an earlier and a later owner must have them", "
   CHECK(c.rows(0, keys[0].keyspace) + c.rows(gainer, keys[0].keyspace) == 2);
 }
 
+TEST_CASE("replica: who waits for merges finds an earlier mint committed", "[keyspace]") {
+  DiskCluster c;
+  const auto keys = c.keys_of(0, c.create(1), 1);
+  c.fill(0, keys);
+  c.use_the_table(0);
+  const auto changes = [&] { return c.repairs[0]->slot_index()->changes(keys[0].keyspace); };
+  const std::uint64_t before = changes();
+  const auto durability = GENERATE(storage::Durability::Fsync, storage::Durability::Memory);
+  replication::Replica& replica = c.nodes[0].replication->replica();
+  replica.mint(
+      {keys[0], "v", {}, c.ids.id<OpId>(), durability}, [](const auto&) {}, [](const Status&) {});
+  std::vector<std::uint64_t> seen;
+  for (int i = 0; i < 2; ++i) replica.after_merges([&] { seen.push_back(changes()); });
+  c.world.run_for(1s);
+  CHECK(seen == std::vector{before + 1, before + 1});
+}
+
 TEST_CASE("damage: it is known until it is mended, without any comparison", "[keyspace]") {
   DiskCluster c;
   c.use_the_table(0);

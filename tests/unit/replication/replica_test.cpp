@@ -294,22 +294,6 @@ TEST_CASE("replica: who waits for merges waits for those that were under way", "
   CHECK(over == 4);
 }
 
-TEST_CASE("replica: who waits for merges waits for earlier mints too", "[replica]") {
-  Fixture f;
-  int stored = 0;
-  std::vector<int> seen;
-  const auto mint = [&] {
-    f.replica->mint(
-        {f.key, "v", {}, f.random.id<OpId>()}, [](const Minted&) {},
-        [&](const Status&) { ++stored; });
-  };
-  mint();
-  for (int i = 0; i < 2; ++i) f.replica->after_merges([&] { seen.push_back(stored); });
-  mint();
-  f.store.run();
-  CHECK(seen == std::vector{1, 1});
-}
-
 TEST_CASE("replica: a retry and a refused mint write nothing", "[replica]") {
   Fixture f;
   OpId op;
