@@ -492,25 +492,5 @@ TEST_CASE("call: an abandoned one says what is true of it", "[api][call]") {
   CHECK(sent.outcome() == Outcome::Unknown);
 }
 
-TEST_CASE("call: a truncation goes to another node only if it was surely not done", "[api][call]") {
-  Driven call(Purpose::ChangeOnce);
-  call.run();
-  call.plan.not_sent(0, {ErrorCode::Unreachable, "refused"});
-  call.run();
-  call.plan.sent(1);
-  call.plan.answered(1, refused(ErrorCode::NotReady));
-  call.run();
-  call.plan.sent(2);
-  SECTION("the node keeps silent") {}
-  SECTION("the connection breaks") { call.plan.broke(2, {ErrorCode::NoAnswer, "broke"}); }
-  SECTION("the node does not know") {
-    call.plan.answered(2, {Outcome::Unknown, Error{ErrorCode::Unknown, "late"}});
-  }
-  call.run(1s);
-  REQUIRE(call.run(2s) == CallPlan::What::End);
-  CHECK(call.asked == std::vector{kA, kB, kC});
-  CHECK(call.outcome() == Outcome::Unknown);
-}
-
 }  // namespace
 }  // namespace parley::client

@@ -77,6 +77,22 @@ Result<OneView> ask_one(const CommandLine& line, const std::string& endpoint) {
   return OneView{std::move(*keyspace), std::move(*status), std::move(*inspected)};
 }
 
+void warn_of_changes(const OneView& view, const std::vector<std::string>& changing) {
+  const std::string effect =
+      std::string(": if the replicas of this key change, ") +
+      (view.status.layout == 0
+           ? "one of them does not count near the end, and level all is refused then"
+           : "near the end a level has to be met among both the earlier and the later ones") +
+      ", whatever this table says";
+  if (!changing.empty()) print_note(changing.front() + " joins, leaves or shifts" + effect);
+  if (view.keyspace.later_factor != 0) print_note("the factor is changing" + effect);
+  for (const std::string& address : view.status.missed_change) {
+    print_note(address +
+               " has missed a change: until it has caught up, level all may be refused for the "
+               "keys that it has gained or lost");
+  }
+}
+
 // The first endpoint that answers.
 Result<OneView> ask_first(const CommandLine& line, std::string& asked) {
   Result<OneView> view = Error{ErrorCode::Unreachable, "no endpoint"};
@@ -121,13 +137,7 @@ ExitCode consistency_explain(client::Client&, const CommandLine& line) {
   print_table(table);
   std::fprintf(stderr, "as %s sees it now; the default levels are get %s, put %s\n", asked.c_str(),
                view->keyspace.read_level.c_str(), view->keyspace.write_level.c_str());
-  if (!changing.empty()) {
-    std::fprintf(
-        stderr,
-        "%s joins, leaves or shifts: if the replicas of this key change, one of them does "
-        "not count near the end, and level all is refused then, whatever this table says\n",
-        changing.front().c_str());
-  }
+  warn_of_changes(*view, changing);
   return kOk;
 }
 
