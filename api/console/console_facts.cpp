@@ -11,7 +11,6 @@
 #include "api/schema/console.capnp.h"
 #include "api/server/cluster_admin_rows.h"
 #include "base/metric.h"
-#include "replication/level.h"
 #include "ring/ring.h"
 
 namespace parley::api {
@@ -208,18 +207,16 @@ void write_keyspaces(std::vector<membership::KeyspaceRecord> rows,
   std::ranges::stable_sort(rows, {}, [](const auto& one) {
     return std::pair(one.is_dropped(), std::string_view(one.name));
   });
-  const auto level_name = [](membership::LevelCode code) {
-    return to_text(replication::level_from_code(code).value_or(replication::Level{}));
-  };
   auto out = cluster.initKeyspaces(count(rows.size()));
   for (unsigned i = 0; i < rows.size(); ++i) {
     const membership::KeyspaceRecord& row = rows[i];
+    const client::KeyspaceInfo info = keyspace_info(row);
     out[i].setName(text_for(row.name));
     out[i].setFactor(row.factor_before());
     out[i].setLaterFactor(row.factor_after());
     out[i].setConflicts(to_text(row.conflict_rule));
-    out[i].setReadLevel(text_for(level_name(row.read_level)));
-    out[i].setWriteLevel(text_for(level_name(row.write_level)));
+    out[i].setReadLevel(text_for(info.read_level));
+    out[i].setWriteLevel(text_for(info.write_level));
     out[i].setTtlMs(real(row.ttl_ms));
     out[i].setState(row.is_truncated ? "truncated" : row.is_dropped() ? "dropped" : "live");
   }

@@ -38,4 +38,9 @@ std::string keyspace_metrics(const membership::View& view,
   return out.render();
 }
 
+std::string keyspace_metrics(const membership::View& view, const KvWorld& world) {
+  const auto* counts = world.coordinator.keyspace_counts();
+  return counts != nullptr ? keyspace_metrics(view, *counts) : "";
+}
+
 }  // namespace parley::api::kv

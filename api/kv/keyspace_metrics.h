@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "api/kv/access.h"
 #include "replication/keyspace_counts.h"
 
 namespace parley::api::kv {
@@ -10,5 +11,6 @@ namespace parley::api::kv {
 // As MetricRegistry::render() writes them.
 std::string keyspace_metrics(const membership::View& view,
                              const replication::KeyspaceCounts& counts);
+std::string keyspace_metrics(const membership::View& view, const KvWorld& world);
 
 }  // namespace parley::api::kv

@@ -43,11 +43,8 @@ Status Listeners::open() {
 }
 
 std::string Listeners::metrics_text() const {
-  std::string text = world_.metrics.render();
   const auto view = world_.view();
-  const auto* counts = world_.kv.coordinator.keyspace_counts();
-  if (view && counts != nullptr) text += kv::keyspace_metrics(*view, *counts);
-  return text;
+  return world_.metrics.render() + (view ? kv::keyspace_metrics(*view, world_.kv) : "");
 }
 
 ConnectionRoom Listeners::room() const {
