@@ -18,7 +18,11 @@ std::int64_t epoch_of(std::uint64_t tag) {
 }  // namespace
 
 Owners owners_of(const View& view, const KeyspaceRecord& keyspace, Slot slot) {
-  Owners out{view.ring->preference_list(slot, keyspace.replication_factor)};
+  const std::size_t factor = keyspace.replication_factor;
+  Owners out;
+  out.nodes = view.ring->preference_list(slot, factor + out.next.size());
+  for (; out.nodes.size() > factor; out.nodes.pop_back())
+    out.next[out.nodes.size() - factor - 1] = out.nodes.back();
   out.earlier = out.later = (OwnerMask{1} << out.nodes.size()) - 1;
   if (!hands_over(view)) return out;
   out.earlier = 0;

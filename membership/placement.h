@@ -1,6 +1,7 @@
 // Who owns a slot of a keyspace. Requests and repair ask here, and not the ring. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <vector>
 
@@ -14,6 +15,7 @@ struct Owners {
   // In preference order. In a hand-over those follow that give the slot up.
   std::vector<NodeId> nodes;
   OwnerMask earlier = 0, later = 0;  // equal unless the slot is being handed over
+  std::array<NodeId, 2> next = {};   // on the ring after the later owners; nil if there are no more
   bool is_handed_over() const { return earlier != later; }
 };
 

@@ -22,8 +22,8 @@ PlannedOwner planned_owner(const membership::View& view, const NodeId& node) {
   return owner;
 }
 
-std::optional<LiveNode> first_stand_in(const membership::View& view,
-                                       const std::vector<NodeId>& walk, std::size_t owners) {
+std::optional<LiveNode> first_stand_in(const membership::View& view, std::span<const NodeId> walk,
+                                       std::size_t owners) {
   for (std::size_t i = owners; i < walk.size(); ++i) {
     const auto* member = view.find(walk[i]);
     if (walk[i] == view.self || member == nullptr || !member->serves()) continue;
@@ -64,8 +64,7 @@ void count_those_that_stay(const membership::View& view, Slot slot, std::size_t 
       required_replicas(plan.level, quorum ? n - entering : owners_with_leaver(view, n, factor));
 }
 
-void count_both(const membership::View& view, const membership::Owners& owners, ReplicaPlan& plan) {
-  if (!owners.is_handed_over()) return;
+void count_both(const membership::Owners& owners, ReplicaPlan& plan) {
   const auto size = [](Quorum::Mask group) {
     return static_cast<std::size_t>(std::popcount(group));
   };
@@ -78,7 +77,6 @@ void count_both(const membership::View& view, const membership::Owners& owners, 
   plan.required = both.max_required();
   plan.majority = majority_of(std::max(size(owners.earlier), size(owners.later)));
   for (std::size_t i = 0; i < owners.nodes.size(); ++i) {
-    if (i == plan.owners.size()) plan.owners.push_back(planned_owner(view, owners.nodes[i]));
     plan.owners[i].gains = (owners.earlier & Quorum::bit(i)) == 0;
     // A write at `any` may end on one disk, which has to keep the key however the change ends.
     const bool stays = (owners.earlier & owners.later & Quorum::bit(i)) != 0;
@@ -209,22 +207,21 @@ Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& ke
   plan.conflict_rule = record.conflict_rule;
   plan.key.keyspace = *number;
   plan.ring_digest = placement_tag(view);
-  // The whole walk takes the longer the more nodes there are. So two more than the owners: one of
-  // these may be this node, which is no stand-in.
-  const auto walk = view.ring->preference_list(slot, factor + 2);
-  const std::size_t n = std::min(factor, walk.size());
-  plan.owners.reserve(n);
-  for (std::size_t i = 0; i < n; ++i) plan.owners.push_back(planned_owner(view, walk[i]));
+  const membership::Owners owners = owners_of(view, record, slot);
+  const std::size_t n = std::min(factor, view.ring->nodes().size());
+  plan.owners.reserve(owners.nodes.size());
+  for (const NodeId& node : owners.nodes) plan.owners.push_back(planned_owner(view, node));
   plan.majority = majority_of(n);
   plan.required = required_replicas(level, n);
-  if (hands_over(view)) count_both(view, owners_of(view, record, slot), plan);
+  if (owners.is_handed_over()) count_both(owners, plan);
   if (view.layout == nullptr) count_those_that_stay(view, slot, factor, plan);
   if (view.has_missed_changes) heed_missed_changes(view, slot, plan);
   for (std::size_t i = 0; i < plan.owners.size(); ++i) {
     if (plan.owners[i].self) plan.self = i;
   }
-  plan.stand_in = first_stand_in(view, walk, n);
-  if (!plan.stand_in && walk.size() < view.ring->nodes().size()) {
+  plan.stand_in = first_stand_in(view, owners.next, 0);
+  // The whole walk takes the longer the more nodes there are.
+  if (!plan.stand_in && n + owners.next.size() < view.ring->nodes().size()) {
     plan.stand_in = first_stand_in(view, view.ring->walk(slot), n);
   }
   plan.self_node = view.self;
