@@ -30,8 +30,7 @@ RingChanges::RingChanges(ChangeWorld world)
       removal_({world_.loop, world_.gossiper, takers_, world_.log}),
       history_(world_.store, world_.loop, world_.rpc, world_.gossiper),
       own_change_({world_.loop, world_.gossiper, takers_, world_.replication.hints(), world_.log,
-                   [this] { return world_.replication.coordinator().writes_here() > 0; },
-                   world_.left}),
+                   world_.has_writes, world_.left}),
       own_(world_),
       driver_(world_, own_) {
   world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members,

@@ -21,6 +21,7 @@ struct ChangeWorld {
   repair::Repair& repair;
   Logger log;
   std::function<void()> left;  // once: the others know, and this process has nothing more to do
+  std::function<bool()> has_writes;  // that may still leave something on this disk
 
   // Null also while the cluster has no layout.
   membership::ViewPtr view() const {
