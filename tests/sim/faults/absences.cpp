@@ -7,7 +7,7 @@
 namespace parley::sim {
 namespace {
 
-constexpr Duration kAbsentChangeTimeout = 120s, kBlockedSpan = 5s;
+constexpr Duration kAbsentChangeTimeout = 120s, kAbsentServeTimeout = 15s, kBlockedSpan = 5s;
 
 class Absences {
  public:
@@ -24,6 +24,7 @@ class Absences {
       for (auto left = 1 + random_.below(3); left > 0 && ledger_.can_go_on_without(ids_); --left) {
         order_change();
         if (!must_end()) break;
+        must_serve();
       }
       for (SimProcess* node : std::exchange(absent_, {})) nemesis_.bring_back(*node, random_);
       ids_.clear();
@@ -82,7 +83,7 @@ class Absences {
     for (const auto& node : scene_.nodes) {
       if (nemesis_.is_held_back(*node) || std::ranges::count(absent_, node.get()) > 0) continue;
       if (!node->ready() || node->stopping()) return node->name() + " does not serve";
-      if (!node->leaves().empty()) return node->name() + ": " + node->leaves();
+      if (node->is_moving()) return node->name() + " leaves or shifts";
     }
     return ledger_.newest()->is_changing() ? "the layout changes" : "";
   }
@@ -102,6 +103,20 @@ class Absences {
       return false;
     }
     return true;
+  }
+
+  // With three replicas or more, one absent member costs no key its majority.
+  void must_serve() {
+    const std::string& key = scene_.workload.draw_key(random_);
+    if (absent_.size() > 1 || scene_.history.replicas_of(key).min < kReplicas) return;
+    const SimProcess& at = any_member();
+    const Instant limit = scene_.world.now() + kAbsentServeTimeout;
+    while (const auto error = scene_.door(at).read(key, "quorum").error) {
+      if (scene_.world.now() >= limit)
+        return scene_.fail("serves", key,
+                           at.name() + " refuses a read at quorum: " + error->message);
+      scene_.pass(500ms);
+    }
   }
 
   Scene& scene_;

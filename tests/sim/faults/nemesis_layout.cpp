@@ -78,6 +78,12 @@ void Nemesis::aim_at_hand_over() {
   if (!aims_) return;
   const std::size_t number = kAiming + aimed_++;
   const auto word = hash64("aim " + std::to_string(number), options_.seed);
+  // Most hand-overs are shorter than the pause between two calls.
+  after(0ms, [this, word] {
+    for (std::size_t i = 0; i < clients_.size(); ++i) {
+      if ((word >> (32 + i % 32) & 1U) != 0) clients_[i]->rush();
+    }
+  });
   if (word % 3 != 0) return;
   auto stroke = begin(number, kAimed[word / 3 % std::size(kAimed)]);
   if (!stroke) return;
@@ -88,7 +94,7 @@ void Nemesis::aim_at_hand_over() {
 void Nemesis::abort_changes(Stroke& stroke) {
   tell(stroke, "aborts");
   for (const auto& node : nodes_) {
-    if (node->takes_orders() && !node->leaves().empty()) take_back_after(0ms, *node);
+    if (node->takes_orders() && node->is_moving()) take_back_after(0ms, *node);
   }
 }
 

@@ -181,7 +181,7 @@ void Nemesis::let_leave(Stroke& stroke, SimProcess& victim) {
   const auto members = std::count_if(nodes_.begin(), nodes_.end(), [this](const auto& node) {
     const auto lost = lost_until_.find(node.get());
     const bool is_told = lost == lost_until_.end() || world_.now() >= lost->second;
-    return node->ready() && node->leaves().empty() && is_told;
+    return node->ready() && !node->is_moving() && is_told;
   });
   if (members <= 3) return;
   if (stroke.random.below(3) == 0) return lose(stroke, victim);
@@ -203,7 +203,7 @@ void Nemesis::let_shift(Stroke& stroke, SimProcess& victim) {
   const Duration until = stroke.up_to(kLeaveMost);
   if (!victim.ready() || victim.stopping() || victim.host().paused()) return;
   tell(stroke, victim.name() + (to_rack ? " to " + rack : " to " + std::to_string(vnodes)));
-  if (victim.leaves().empty()) told_to_shift_.insert(&victim);
+  if (!victim.is_moving()) told_to_shift_.insert(&victim);
   victim.shift(rack, to_rack ? 0 : vnodes);
   if (!stays) return;
   take_back_after(until, victim);
@@ -254,7 +254,7 @@ void Nemesis::begin_anew(SimProcess& victim, bool was_lost) {
 void Nemesis::count_changes(SimProcess& node) {
   if (!node.ready()) return;
   changes_.joined += joining_.erase(&node);
-  if (!node.leaves().empty()) {
+  if (node.is_moving()) {
     changing_.insert(&node);
   } else if (changing_.erase(&node) != 0) {
     changes_.moved += told_to_shift_.erase(&node);

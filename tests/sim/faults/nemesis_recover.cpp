@@ -16,7 +16,7 @@ constexpr std::size_t kLeftLeast = 3;  // what receipts are judged by needs as m
 void Nemesis::lose_most(Stroke& stroke) {
   const std::size_t all = nodes_.size(), least = (all + 1) / 2;
   const bool is_whole = std::all_of(nodes_.begin(), nodes_.end(), [](const auto& node) {
-    return node->ready() && !node->stopping() && !node->host().paused() && node->leaves().empty();
+    return node->ready() && !node->stopping() && !node->host().paused() && !node->is_moving();
   });
   if (!is_whole || !lost_for_ever_.empty() || all < least + kLeftLeast) return;
   const std::size_t count = least + stroke.random.below(all - least - kLeftLeast + 1);

@@ -69,6 +69,10 @@ void Layouts::saved(const std::string& node, ByteView state) {
   if (!decoded || !decoded->layout || decoded->cluster_name != api::NodeConfig{}.cluster) return;
   // A founder may lose its power before anybody has heard of its cluster.
   if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = {};
+  for (const auto& member : decoded->layout->members) {
+    if (scene_.ledger.address_of(member.record.node) == node)
+      ledger_.add_vote(member.record.node, decoded->voter);
+  }
   note(node, decoded->layout);
 }
 
@@ -78,6 +82,8 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
   if (news == LayoutLedger::News::Fork && scene_.report.violations.empty())
     scene_.fail("fork", "", node + " has another layout of a known version: " + text_of(*layout));
   if (news != LayoutLedger::News::New) return;
+  if (!scene_.copies && !ledger_.was_chosen(*layout))  // the votes of copies are not seen
+    scene_.fail("votes", "", "too few votes that count were saved for " + text_of(*layout));
   scene_.changes.push_back({scene_.world.now(), node + " has " + text_of(*layout)});
   for (const auto& member : layout->members) {
     if (member.record.ring.status != ring::RingStatus::Dropped) continue;

@@ -282,7 +282,7 @@ void Scene::finish_joining() {
   const Instant limit = world.now() + kJoinedMost;
   const auto out = [this] {
     return std::find_if(nodes.begin(), nodes.end(),
-                        [](auto& node) { return !node->ready() || !node->leaves().empty(); });
+                        [](auto& node) { return !node->ready() || node->is_moving(); });
   };
   // One may have been asked to leave just before everything was healed, and begin with it now.
   for (Instant since = world.now(); world.now() - since < kNewsMost; pass(200ms)) {

@@ -36,6 +36,27 @@ LayoutLedger::News LayoutLedger::add(const membership::LayoutPtr& layout) {
   return News::New;
 }
 
+void LayoutLedger::add_vote(const NodeId& voter, const membership::VoterState& state) {
+  if (state.last.value && !seen_.contains(state.last.value->version))
+    votes_.emplace(state.last.value->version, std::pair(voter, state));
+}
+
+bool LayoutLedger::was_chosen(const membership::Layout& layout) const {
+  const auto base = seen_.find({layout.version.series, layout.version.number - 1});
+  if (base == seen_.end()) return true;  // the first of a series
+  std::set<NodeId> all, counted;
+  for (auto [at, end] = votes_.equal_range(layout.version); at != end; ++at) {
+    const auto& [voter, state] = at->second;
+    const auto* member = base->second.layout->find(voter);
+    if (member == nullptr || !member->votes() || *state.last.value != layout) continue;
+    all.insert(voter);
+    if (member->disk == state.disk) counted.insert(voter);
+  }
+  const auto voters =
+      std::ranges::count_if(base->second.layout->members, &membership::LayoutMember::votes);
+  return 2 * std::ssize(counted) > voters || std::ssize(all) == voters;
+}
+
 LayoutLedger::Groups LayoutLedger::groups_of(const Seen& seen, std::uint32_t keyspace, Slot slot) {
   for (const auto& one : seen.layout->keyspaces) {
     if (one.number != keyspace) continue;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "membership/layout/layout.h"
+#include "membership/layout/paxos.h"
 #include "tests/sim/history/records.h"
 
 namespace parley::sim {
@@ -21,6 +22,11 @@ class LayoutLedger {
   membership::LayoutPtr newest() const {
     return seen_.empty() ? nullptr : seen_.rbegin()->second.layout;
   }
+
+  // As this node saves it.
+  void add_vote(const NodeId& voter, const membership::VoterState& state);
+  // Most voters of the layout before have accepted it with the disks named there, or all have.
+  bool was_chosen(const membership::Layout& layout) const;
 
   // By some layout the receipt names the owners, and is ok just if both groups have their level.
   bool bears_out(const WriteRecord& write, const client::WriteResult& result) const;
@@ -42,6 +48,7 @@ class LayoutLedger {
   static Groups groups_of(const Seen& seen, std::uint32_t keyspace, Slot slot);
 
   std::map<membership::LayoutVersion, Seen> seen_;
+  std::multimap<membership::LayoutVersion, std::pair<NodeId, membership::VoterState>> votes_;
 };
 
 // One line, with what is under way and who has missed something.

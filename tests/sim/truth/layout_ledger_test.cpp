@@ -71,6 +71,20 @@ TEST_CASE_METHOD(Leave, "layout ledger: a change must end only with both majorit
   CHECK_FALSE(ledger.can_go_on_without({id_of('C'), id_of('D')}));
 }
 
+TEST_CASE_METHOD(Leave, "layout ledger: a disk that has forgotten makes no majority") {
+  const auto next = std::make_shared<Layout>(handing_over());
+  ++next->version.number;
+  const auto accept = [&](char name, std::uint64_t disk) {
+    ledger.add_vote(id_of(name), {disk, 1, {.value = next}});
+  };
+  accept('A', 0);
+  accept('B', 0);
+  accept('C', 7);
+  CHECK_FALSE(ledger.was_chosen(*next));
+  accept('D', 0);
+  CHECK(ledger.was_chosen(*next));
+}
+
 TEST_CASE("layout ledger: a change that is under way or missed is not settled") {
   Layout layout = handing_over();
   CHECK_FALSE(is_settled(layout));

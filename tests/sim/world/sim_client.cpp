@@ -56,8 +56,15 @@ bool SimClient::may_ask(const std::string& node) const {
   return options_.learn_ring || asked_.contains(node);
 }
 
+void SimClient::rush() {
+  rushed_ = 4;
+  if (pause_.pending()) later();
+}
+
 void SimClient::later() {
-  const auto most = static_cast<std::uint64_t>(options_.pause_most.count());
+  const Duration max = rushed_ > 0 ? Duration(20ms) : options_.pause_most;
+  if (rushed_ > 0) --rushed_;
+  const auto most = static_cast<std::uint64_t>(max.count());
   pause_.after(Duration(static_cast<std::int64_t>(random_.below(most + 1))), [this] { next(); });
 }
 

@@ -29,6 +29,8 @@ class SimClient {
   SimClient& operator=(const SimClient&) = delete;
 
   void start() { next(); }
+  // Its next few acts follow each other at once.
+  void rush();
   // Begins no further call.
   void stop() { stopping_ = true; }
   // Its process ends, amid whatever it does, and never comes back: nobody will know what became of
@@ -116,6 +118,7 @@ class SimClient {
   std::unique_ptr<client::ClientCore> other_;  // begins with other nodes: retries go there
   runtime::Timer pause_;
   bool stopping_ = false;
+  unsigned rushed_ = 0;  // pauses that are still to be short
   std::size_t under_way_ = 0;
   std::uint64_t calls_ = 0;
   std::map<std::string, Known> read_;   // what the last get of a key knew

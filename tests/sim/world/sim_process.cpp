@@ -223,6 +223,13 @@ std::string SimProcess::leaves() const {
   return said;
 }
 
+bool SimProcess::is_moving() const {
+  if (!layout()) return !leaves().empty();
+  const membership::ViewPtr view = node_->view();
+  const ring::RingRecord& ring = view->find(view->self)->record.ring;
+  return ring.has_left() || ring.goes() || ring.shifts();
+}
+
 void SimProcess::bury() {
   commits_ = commits();
   store_ = nullptr;

@@ -63,6 +63,8 @@ class SimProcess {
   bool has_member(const std::string& address) const;
   // One line; empty: it neither leaves nor shifts.
   std::string leaves() const;
+  // The same without asking it, since a node that is asked helps to drive its change.
+  bool is_moving() const;
 
   // Does nothing unless it takes orders. `done` does not come if this life ends first.
   void propose(membership::LayoutEdit edit, membership::LayoutProposer::Chosen done);
