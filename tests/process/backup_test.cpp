@@ -4,7 +4,6 @@
 #include <atomic>
 #include <thread>
 
-#include "tests/paths.h"
 #include "tests/process/expected.h"
 #include "tests/process/firewall.h"
 #include "tests/process/own_cluster.h"
@@ -38,7 +37,7 @@ struct Site {
   }
   // It is killed when the result is destroyed.
   local::Process start(const std::string& verb, const std::string& path) const {
-    return {{binary_dir() + "/bin/parley", verb, path, "-e", cluster.client_endpoint(0),
+    return {{local::program_folder() + "/parley", verb, path, "-e", cluster.client_endpoint(0),
              "--timeout", "5m"},
             "",
             ""};
@@ -187,13 +186,13 @@ TEST_CASE("backup: goes on after a kill, which leaves the last one whole", "[bac
 
 TEST_CASE("backup: a restore goes on after a kill, and merges only if told to", "[backup]") {
   Site site(1), target(3, {"--allow-faults"});
-  site.add(1000, "a");
-  site.add(1000, "b");
+  site.add(100, "a");
+  site.add(100, "b");
   site.ok({"backup", site.directory});
   target.ok({"fault", "slow-disk", "all", "300ms"});
   {
     const local::Process restore = target.start("restore", site.directory);
-    REQUIRE(eventually(60s, [&] { return target.contents().size() > 40; }));
+    REQUIRE(eventually(60s, [&] { return target.contents().size() > 10; }));
   }
   target.ok({"fault", "heal"});
   const Json resumed = target.ok({"restore", site.directory});

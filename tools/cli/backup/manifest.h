@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "api/schema/admin_rows.h"
+#include "api/client.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"

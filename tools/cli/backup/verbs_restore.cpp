@@ -149,10 +149,6 @@ class Restore {
       target.keyspace = std::move(*made);
     }
     if (!merges() || target.step == TargetStep::Create) warn_of_levels(target);
-    target.mark = mark_of(target);
-    if (!target.mark.restore_id.empty()) return Done{};
-    target.mark.restore_id = runtime::os_entropy32();
-    if (!save_mark(target)) target.mark.restore_id.clear();
     return Done{};
   }
 
@@ -179,7 +175,21 @@ class Restore {
     return can_mark_;
   }
 
+  // A mark lets the next run into a keyspace that has keys, so an untouched keyspace gets none.
   Status load(Target& target) {
+    target.mark = mark_of(target);
+    if (!target.mark.restore_id.empty()) return load_parts(target);
+    target.mark.restore_id = runtime::os_entropy32();
+    if (!save_mark(target)) target.mark.restore_id.clear();
+    const std::uint64_t written = counts_.written;
+    Status loaded = load_parts(target);
+    std::error_code ignored;
+    if (!loaded && loaded.error().code == ErrorCode::PermissionDenied && counts_.written == written)
+      std::filesystem::remove(target.mark.path, ignored);
+    return loaded;
+  }
+
+  Status load_parts(Target& target) {
     const auto refused = [&](const Bytes& key, const Error& error) {
       if (counts_.refused > kMaxNamedKeys) return;
       warn("the key " + key_text(key) + " of " + target.name + " is refused: " + error.message);
