@@ -376,7 +376,11 @@ void judge_values(Scene& scene) {
   std::vector<std::optional<std::set<WriteNumber>>> shown;
   std::map<std::uint32_t, std::optional<std::set<std::string>>> lists;
   Instant begun;
-  for (int i = 0; i < kReadingsMost && (i == 0 || scene.ledger.last_mint() >= begun); ++i) {
+  // After a loss, the cleanup of an earlier owner may bring what no present owner has.
+  const auto last_news = [&scene] {
+    return scene.history.losses().none() ? scene.ledger.last_mint() : scene.ledger.last_change();
+  };
+  for (int i = 0; i < kReadingsMost && (i == 0 || last_news() >= begun); ++i) {
     wait_for_quiet(scene);
     begun = scene.world.now();
     states = scene.truth.judge_end(keys);
