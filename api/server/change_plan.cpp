@@ -108,7 +108,7 @@ void count_copies(client::RingPlan& plan, const ring::Ring& before, const ring::
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
     if (keyspace.is_dropped()) continue;
     plan.keyspaces.push_back({keyspace.name, copies(before, keyspace.factor_before()),
-                              copies(after, keyspace.factor_after())});
+                              copies(after, keyspace.factor_before())});
   }
   std::ranges::sort(plan.keyspaces, {}, &client::RingPlanKeyspace::name);
 }

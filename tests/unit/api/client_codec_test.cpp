@@ -48,7 +48,7 @@ TEST_CASE("client codec: status goes through whole", "[api][golden]") {
   in.layout = 12;
   in.missed_change = {"127.0.0.4"};
   in.waiting = {{"127.0.0.7", "n7", "its turn"}};
-  const auto out = through<schema::ClusterStatus>(in, {440, 0x970830e012666b4e});
+  const auto out = through<schema::ClusterStatus>(in, {480, 0x3178e247b90ca042});
   REQUIRE(out.nodes.size() == 1);
   const StatusRow& row = out.nodes[0];
   CHECK(row.address == "127.0.0.1");
@@ -86,7 +86,7 @@ TEST_CASE("client codec: ring, addresses and keyspaces go through whole", "[api]
   CHECK(address.address == "127.0.0.1");
   CHECK(address.node == "n1");
   const auto keyspace = through<schema::KeyspaceInfo>(
-      KeyspaceInfo{"default", "id", "siblings", "quorum", "2", 3, 9}, {120, 0xb78294fdd56ee05b});
+      KeyspaceInfo{"default", "id", "siblings", "quorum", "2", 3, 9}, {144, 0xd3b851bb6269b702});
   CHECK(keyspace.name == "default");
   CHECK(keyspace.id == "id");
   CHECK(keyspace.conflict_rule == "siblings");
