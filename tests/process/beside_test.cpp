@@ -13,9 +13,94 @@ using namespace parley::process_test;
 
 namespace {
 
+// Their folder. Empty: there are none, and the test is skipped.
+std::string released_programs() {
+  const char* const folder = std::getenv("PARLEY_RELEASED");
+  if (folder != nullptr) return folder;
+  report_skip("./dev test --beside COMMIT runs it");
+  return "";
+}
+
 // Of a stopped node: the lowest byte of SQLite's `user_version`.
 int format_of(const std::string& data_dir) {
   return static_cast<unsigned char>(local::read_file(data_dir + "/parley.db").at(63));
+}
+
+// The first `count` nodes are started, and run the release.
+struct Upgrading : Shrinking {
+  Upgrading(const std::string& released, std::size_t all, std::size_t count) : Shrinking(all, 0) {
+    members.reserve(all);
+    for (std::size_t i = 0; i < count; ++i) {
+      members.push_back(i);
+      use_program(i, released + "/parleyd");
+      launch(i);
+    }
+    for (const std::size_t i : members) REQUIRE(wait_ready(i));
+    await_members();
+  }
+  void await_members() {
+    REQUIRE(eventually(20s, [&] { return consists_of(members); }));
+  }
+  // Returns the format that the release had written.
+  int upgrade(std::size_t i) {
+    CHECK(terminate(i) == 0);
+    const int format = format_of(data_dir(i));
+    use_program(i, "");
+    take_part(i);
+    return format;
+  }
+  void add(std::size_t i) {
+    members.push_back(i);
+    take_part(i);
+  }
+  void take_part(std::size_t i) {
+    launch(i);
+    const bool is_ready = wait_ready(i, 60s);
+    INFO(log(i));
+    REQUIRE(is_ready);
+    await_members();
+  }
+  void order(std::size_t ask, const std::vector<std::string>& words) {
+    const auto result = cli(ask, words);
+    CAPTURE(words, result.out, result.err);
+    REQUIRE(result.exit_code == 0);
+  }
+
+  std::vector<std::size_t> members;
+};
+
+void await_work(const Load& load) {
+  const std::size_t then = load.done();
+  REQUIRE(eventually(20s, [&] { return load.done() > then + 100; }));
+}
+
+Expected stop_unharmed(Load& load, const std::set<std::string>& lost_disks = {}) {
+  await_work(load);
+  Expected acked = load.stop(lost_disks);
+  INFO(load.why());
+  CHECK(load.failed() == 0);
+  return acked;
+}
+
+// Only the node `old` still runs the release.
+void check_keyspaces_are_refused(LocalCluster& cluster, std::size_t old) {
+  for (const std::size_t ask : {std::size_t{0}, old}) {
+    const auto create = cluster.cli(ask, {"keyspace", "create", "carts"});
+    CAPTURE(ask, create.err);
+    CHECK(create.exit_code == 2);
+    CHECK(says(create.err, cluster.address(old)));
+  }
+}
+
+// It is possible as soon as the cluster has its first layout.
+void create_carts(LocalCluster& cluster) {
+  RunResult create;
+  eventually(20s, [&] {
+    create = cluster.cli(0, {"keyspace", "create", "carts"});
+    return create.exit_code == 0;
+  });
+  INFO(create.err);
+  REQUIRE(create.exit_code == 0);
 }
 
 // The nodes after this one, up to the third, still run the release.
@@ -43,41 +128,21 @@ void check_purge_is_refused(LocalCluster& cluster, std::size_t upgraded) {
 
 TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
           "[beside]") {
-  const char* const folder = std::getenv("PARLEY_RELEASED");
-  if (folder == nullptr) {
-    report_skip("./dev test --beside COMMIT runs it");
-    return;
-  }
-  const std::string released = folder;
-  Shrinking cluster(6, 0);
-  for (const std::size_t i : {0U, 1U, 2U}) {
-    cluster.use_program(i, released + "/parleyd");
-    cluster.launch(i);
-  }
-  for (const std::size_t i : {0U, 1U, 2U}) REQUIRE(cluster.wait_ready(i));
-  REQUIRE(eventually(10s, [&] { return cluster.consists_of({0, 1, 2}); }));
+  const std::string released = released_programs();
+  if (released.empty()) return;
+  Upgrading cluster(released, 6, 3);
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 1000, "value ", expected);
   Load load(cluster, {0, 1, 2});
-  std::vector<std::size_t> members = {0, 1, 2};
   int released_format = 0;
   for (const std::size_t i : {0U, 1U, 2U}) {
-    const std::size_t then = load.done();
-    REQUIRE(eventually(20s, [&] { return load.done() > then + 100; }));
-    CHECK(cluster.terminate(i) == 0);
-    released_format = format_of(cluster.data_dir(i));
-    cluster.use_program(i, "");
-    cluster.launch(i);
-    REQUIRE(cluster.wait_ready(i));
-    REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
+    await_work(load);
+    released_format = cluster.upgrade(i);
     if (i == 2) break;
     check_expiry_is_refused(cluster, i);
     check_purge_is_refused(cluster, i);
     if (released_format > 1) {  // the cluster grows while it has both versions
-      members.push_back(members.size());
-      cluster.launch(members.back());
-      REQUIRE(cluster.wait_ready(members.back(), 60s));
-      REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
+      cluster.add(cluster.members.size());
       continue;
     }
     // A member of the first release lets nobody in where there is data.
@@ -85,27 +150,18 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
     CHECK(cluster.process(3)->wait(20s) == 1);
     CHECK(says(cluster.log(3), "joining a cluster with data is not supported yet"));
   }
-  for (std::size_t i = members.size(); i < 6; ++i) {
-    members.push_back(i);
-    cluster.launch(i);
-    REQUIRE(cluster.wait_ready(i, 60s));
-  }
-  REQUIRE(eventually(20s, [&] { return cluster.consists_of({0, 1, 2, 3, 4, 5}); }));
+  while (cluster.members.size() < 6) cluster.add(cluster.members.size());
   cluster.kill9(1);
   std::filesystem::remove_all(cluster.data_dir(1));
   cluster.launch(1);
   REQUIRE(cluster.wait_ready(1, 60s));
   for (const std::size_t i : {0U, 2U, 5U}) {
-    REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
+    cluster.await_members();
     REQUIRE(cluster.decommission(3, i, {"--yes"}).exit_code == 0);
-    std::erase(members, i);
+    std::erase(cluster.members, i);
   }
-  const std::size_t then = load.done();
-  REQUIRE(eventually(20s, [&] { return load.done() > then + 100; }));
-  expected.merge(load.stop({cluster.address(1)}));
-  INFO(load.why());
-  CHECK(load.failed() == 0);
-  REQUIRE(eventually(10s, [&] { return cluster.consists_of(members); }));
+  expected.merge(stop_unharmed(load, {cluster.address(1)}));
+  cluster.await_members();
   CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
 
   CHECK(cluster.cli(3, {"put", "session", "x", "--ttl", "1h"}).exit_code == 0);
@@ -126,7 +182,7 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
     cluster.use_program(3, released + "/parleyd");
     cluster.launch(3);
     REQUIRE(cluster.wait_ready(3));
-    REQUIRE(eventually(20s, [&] { return cluster.consists_of(members); }));
+    cluster.await_members();
     CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
     return;
   }
@@ -143,13 +199,89 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK((local::read_file(database) == before));
 }
 
-TEST_CASE("beside: a released cluster is secured in the restart that upgrades it", "[beside]") {
-  const char* const folder = std::getenv("PARLEY_RELEASED");
-  if (folder == nullptr) {
-    report_skip("./dev test --beside COMMIT runs it");
-    return;
+TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member down",
+          "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty()) return;
+  Upgrading cluster(released, 6, 4);
+  Expected expected, carts;
+  write_all(*cluster.client({0}, 20s), "before-", 300, "value ", expected);
+  REQUIRE(cluster.client({0}, 20s)->set_consistency("default", "one", "").ok());
+  Load load(cluster, {0, 1, 2});
+  for (const std::size_t i : {0U, 1U, 2U}) cluster.upgrade(i);
+  check_keyspaces_are_refused(cluster, 3);
+  cluster.upgrade(3);
+  create_carts(cluster);
+  const auto kept = cluster.client({3}, 20s)->keyspace("default");
+  REQUIRE(kept.ok());
+  CHECK(kept->read_level == "one");
+
+  write_all(*cluster.client({0}, 20s), "before-", 300, "cart ", carts, "carts");
+  Load carts_load(cluster.client({0, 1, 2}, 20s), "", "carts");
+  cluster.order(1, {"keyspace", "alter", "carts", "--rf", "4"});
+  cluster.add(4);
+  cluster.kill9(2);
+  REQUIRE(eventually(20s, [&] { return cluster.status_of(0, 2) == "DN"; }));
+  cluster.order(0, {"decommission", cluster.address(3), "--yes"});
+  CHECK(cluster.process(3)->wait(20s) == 0);
+  std::erase(cluster.members, 3U);
+  await_work(carts_load);
+  cluster.take_part(2);
+  carts.merge(stop_unharmed(carts_load));
+  expected.merge(stop_unharmed(load));
+  CHECK(count_wrong(*cluster.client({2}, 20s, false), expected) == 0);
+  CHECK(count_wrong(*cluster.client({2}, 20s, false), carts, "quorum", "carts") == 0);
+
+  cluster.use_program(5, released + "/parleyd");
+  cluster.launch(5);
+  CHECK(cluster.process(5)->wait(20s) == 1);
+  INFO(cluster.log(5));
+  CHECK(says(cluster.log(5), "version at " + cluster.address(5)));
+  CHECK(says(cluster.log(5), "start a newer version"));
+  cluster.await_members();
+}
+
+TEST_CASE("beside: a cluster of both versions changes, until its last old member is gone",
+          "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty()) return;
+  Upgrading cluster(released, 6, 4);
+  if (cluster.upgrade(0) == 1) return;  // the first release consents to no change
+  cluster.upgrade(1);
+  cluster.upgrade(2);
+  Expected expected;
+  write_all(*cluster.client({0}, 20s), "before-", 300, "value ", expected);
+  Load load(cluster, {0, 1, 2});
+  REQUIRE(cluster.client({0}, 20s, false)->set_consistency("default", "one", "").ok());
+  CHECK(eventually(10s, [&] {
+    const auto keyspace = cluster.client({3}, 2s, false)->keyspace("default");
+    return keyspace.ok() && keyspace->read_level == "one";
+  }));
+  cluster.use_program(4, released + "/parleyd");
+  cluster.add(4);
+  cluster.add(5);
+  cluster.order(3, {"weight", cluster.address(0), "128", "--yes"});
+  for (const std::size_t i : {5U, 4U}) {
+    cluster.await_members();
+    cluster.order(i == 5 ? 3 : 0, {"decommission", cluster.address(i), "--yes"});
+    std::erase(cluster.members, i);
   }
-  const std::string released = folder;
+  cluster.await_members();
+  check_keyspaces_are_refused(cluster, 3);
+  cluster.kill9(3);
+  std::erase(cluster.members, 3U);
+  for (const std::size_t i : cluster.members) {
+    REQUIRE(eventually(20s, [&] { return cluster.status_of(i, 3) == "DN"; }));
+  }
+  cluster.order(0, {"remove", cluster.address(3), "--yes"});
+  create_carts(cluster);
+  expected.merge(stop_unharmed(load, {cluster.address(3)}));
+  CHECK(count_wrong(*cluster.client({1}, 20s, false), expected) == 0);
+}
+
+TEST_CASE("beside: a released cluster is secured in the restart that upgrades it", "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty()) return;
   OperatedCluster cluster(3);
   for (const std::size_t i : cluster.members) cluster.use_program(i, released + "/parleyd");
   cluster.start_members(Security::Plain);

@@ -36,6 +36,13 @@ TEST_CASE("released: data written by each release opens whole, and takes new wri
     CHECK(values_of(cli_json(cluster, 0, {"get", "new0"}).json) == std::set<std::string>{"two"});
     CHECK(eventually(10s,
                      [&] { return cluster.log(0).find("store.migrated") != std::string::npos; }));
+    // The first life makes the layout that keyspaces need.
+    REQUIRE(eventually(10s, [&] {
+      return cluster.cli(0, {"keyspace", "create", key}).exit_code == 0;
+    }));
+    CHECK(cluster.cli(0, {"get", "plain", "-k", key}).exit_code == 1);
+    CHECK(cluster.cli(0, {"put", "plain", "apart", "-k", key}).exit_code == 0);
+    CHECK(cluster.cli(0, {"get", "plain", "-k", "new0"}).out == "apart");
     CHECK(cluster.log(0).find("old_copy") == std::string::npos);
     REQUIRE(cluster.terminate(0) == 0);
   }

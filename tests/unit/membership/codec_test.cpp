@@ -92,6 +92,11 @@ MemberSync some_sync() {
           {some_record()},           {some_keyspace()},
           {some<NodeId>(7)},         {some<KeyspaceId>(8)}};
 }
+template <typename Message>
+Message with_layout(Message message) {
+  message.layout = {{1, 12}, 99};
+  return message;
+}
 SavedState some_state() {
   return {some<ClusterId>(2),
           "c",
@@ -147,6 +152,10 @@ std::vector<Form> forms() {
        same(grant_reply, decode_join_grant_reply)},
       {"join done", encode_join_done(done), same(done, decode_join_done)},
       {"member sync", encode_member_sync(some_sync()), same(some_sync(), decode_member_sync)},
+      {"join ask reply, with a layout", encode_join_ask_reply(with_layout(some_reply())),
+       same(with_layout(some_reply()), decode_join_ask_reply)},
+      {"member sync, with a layout", encode_member_sync(with_layout(some_sync())),
+       same(with_layout(some_sync()), decode_member_sync)},
       {"stream probe", encode_stream_probe(some_claim()), same(some_claim(), decode_stream_probe)},
       {"keyspace set", encode_keyspace_set(some_keyspace()),
        same(some_keyspace(), decode_keyspace_set)},
@@ -192,7 +201,7 @@ TEST_CASE("codec: a node that rebuilds itself says so in its record", "[membersh
 TEST_CASE("codec: every message reads back, and its bytes are frozen",
           "[membership][golden][gossip.capnp][membership.capnp]") {
   auto golden = golden_forms();
-  CHECK(golden.size() == forms().size() + 8);  // and earlier forms
+  CHECK(golden.size() == forms().size() + 10);  // and earlier forms
   for (const Form& form : forms()) {
     INFO("GOLDEN " << form.name << ": " << to_hex(form.bytes));
     CHECK(form.reads(form.bytes));
@@ -249,6 +258,8 @@ TEST_CASE("codec: messages of an earlier version are read", "[membership][golden
   const auto sync = decode_member_sync(golden_forms()["member sync, first"]);
   REQUIRE(sync.ok());
   CHECK(*sync == expected);
+  CHECK(same(some_reply(), decode_join_ask_reply)(golden_forms()["join ask reply, second"]));
+  CHECK(same(some_sync(), decode_member_sync)(golden_forms()["member sync, second"]));
 }
 
 TEST_CASE("codec: what later versions say of a node is kept as it is", "[membership]") {
