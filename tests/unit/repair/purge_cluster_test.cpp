@@ -176,8 +176,10 @@ TEST_CASE("purge: a row whose key has rotted holds up no comparison", "[purge]")
 
 TEST_CASE("purge: a damaged record is mended for it (a full disk)", "[purge]") {
   PurgingCluster cluster(false);
-  cluster.hold(cluster.owner, "k", "x");
-  cluster.leave_only_reserve(cluster.owner);
+  const std::size_t full = cluster.owners("live")[0];
+  cluster.put(full, "live", "v", "all");
+  cluster.hold(full, "live", "x");  // no version set, and smaller than the one that mends it
+  cluster.leave_only_reserve(full);
   cluster.ask_for_purge();
   CHECK(cluster.rows_after(30s) == 0);
 }
