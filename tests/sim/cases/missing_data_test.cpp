@@ -1,5 +1,5 @@
 // A node that lacks an acknowledged write must not answer as if it had everything.
-#include "tests/sim/run/quiet.h"
+#include "tests/sim/cases/both_protocols.h"
 
 namespace parley::sim {
 namespace {
@@ -10,7 +10,7 @@ bool acknowledges_put(Door& door, const std::string& level) {
 }
 
 TEST_CASE("missing data: a restored disk counts for no quorum before it is rebuilt") {
-  Quiet quiet;
+  Quiet quiet(with_and_without_layout());
   Scene& scene = quiet.scene;
   SimProcess &restored = *scene.nodes[0], &holder = *scene.nodes[1], &behind = *scene.nodes[2];
   const DiskImage backup = restored.disk().durable_image();
@@ -37,15 +37,17 @@ TEST_CASE("missing data: a restored disk counts for no quorum before it is rebui
 // A node that joins an empty cluster copies nothing. Its slow disk widens the gap between the
 // founder's consent and the new ring, and the write comes before, within and after that gap.
 TEST_CASE("missing data: a joiner has the cluster's first write (at any moment of the join)") {
+  const RunOptions options = with_and_without_layout();
   int acknowledged = 0;
   for (Duration delay{0}; delay < 3s; delay += 100ms) {
     INFO("the write comes after " << to_millis(delay) << " ms");
-    Scene scene(three_nodes());
+    Scene scene(options);
     const auto make_node = [&scene](const std::string& address) {
       return SimProcess(scene.world, scene.kj, scene.vfs, address, {{"127.0.8.1", 7401}},
                         scene.draw("node " + address), scene.log());
     };
     SimProcess founder = make_node("127.0.8.1"), joiner = make_node("127.0.8.2");
+    founder.config().features = joiner.config().features = scene.first_features();
     founder.start();
     REQUIRE(scene.world.run_until([&] { return founder.ready(); }, 10s));
     joiner.disk_delay = [] { return Duration(300ms); };

@@ -1,5 +1,5 @@
 // Whole nodes after two mishaps at once, or after a join that was taken back: there is a way on.
-#include "tests/sim/run/quiet.h"
+#include "tests/sim/cases/both_protocols.h"
 
 namespace parley::sim {
 namespace {
@@ -8,7 +8,8 @@ constexpr int kKeys = 40;
 
 // Nodes with keys. Node 0 has no seeds, and is the seed of all others.
 struct Site {
-  explicit Site(std::size_t count) : scene(three_nodes()) {
+  explicit Site(std::size_t count, const RunOptions& options = with_and_without_layout())
+      : scene(options) {
     for (std::size_t i = 0; i < count; ++i) REQUIRE(serves(add()));
     scene.world.run_for(5s);
     Door& door = scene.door(*nodes[0]);
@@ -25,6 +26,7 @@ struct Site {
     nodes.push_back(std::make_unique<SimProcess>(scene.world, scene.kj, scene.vfs, address, seeds,
                                                  scene.draw("node " + address), scene.log()));
     SimProcess& node = *nodes.back();
+    node.config().features = scene.first_features();
     node.config().replace = replaces;
     node.disk_delay = [disk_delay] { return disk_delay; };
     node.start();
@@ -114,10 +116,11 @@ TEST_CASE("way back: recover works where no node serves (all that remain are old
 }
 
 TEST_CASE("way back: a node joins after its aborted join (power cuts amid that start)") {
+  const RunOptions options = with_and_without_layout();
   const bool was_down = GENERATE(false, true);
   for (Duration cut = 0ms; cut < 1500ms; cut += 100ms) {
     INFO("the power fails after " << to_millis(cut) << " ms");
-    Site site(3);
+    Site site(3, options);
     SimProcess& joiner = site.add("", 100ms);
     REQUIRE(site.soon([&] { return site[0].has_member(joiner.address()); }));
     if (was_down) {
@@ -125,12 +128,16 @@ TEST_CASE("way back: a node joins after its aborted join (power cuts amid that s
       site.lose(3);
       site[0].remove(joiner.address(), false);
     } else {
+      REQUIRE(site.soon([&] { return !site.scene.layouts || joiner.layout(); }));
       site.scene.world.run_for(50ms);
       joiner.leave([] {});
       REQUIRE(site.soon([&] { return !joiner.running(); }));
     }
     REQUIRE(site.forgets(joiner));
-    joiner.config().seeds.clear();  // with its part of the data it must not found a cluster
+    // With its part of the data it must not found a cluster. But a layout names it one write before
+    // its disk knows of the cluster, and until then it has nothing but its seeds.
+    const bool is_blank = site.scene.layouts && was_down && cut / 5 <= 100ms;
+    if (!is_blank) joiner.config().seeds.clear();
     joiner.start();
     site.scene.world.run_for(cut);
     joiner.die(Death::PowerCut);
