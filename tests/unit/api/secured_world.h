@@ -89,6 +89,7 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
   void ring_history(Duration, Rows<client::RingEvent> done) override { done(count()); }
   void purge(WallTime, Duration, Done<client::PurgeStatus> done) override { done(count()); }
   Result<client::NodeLatencies> latencies() override { return count(); }
+  api::SlotSumService* slot_sums() override { return count(nullptr); }
   api::KeyspaceAdmin* keyspace_admin() override { return count(nullptr); }
   api::UserAdmin* user_admin() override { return count(nullptr); }
 };
