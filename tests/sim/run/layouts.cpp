@@ -90,7 +90,31 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
     scene_.history.lone_copies_last = false;
     scene_.history.lost_only_copies(scene_.ledger.address_of(member.record.node), Instant::max());
   }
-  if (last && last->epoch < layout->epoch && scene_.nemesis) scene_.nemesis->aim_at_hand_over();
+  if (!last || last->epoch >= layout->epoch) return;
+  if (!layout->hands_over) judge_holders();
+  if (scene_.nemesis) scene_.nemesis->aim_at_hand_over();
+}
+
+// membership/layout/change_progress.h: what a majority acknowledged is on a majority of the owners.
+// Repair is so quick that reads seldom show a change that has ended too early.
+void Layouts::judge_holders() {
+  const History& history = scene_.history;
+  for (const auto& [key, model] : history.models()) {
+    if (model.may_go_back("one", {}, scene_.world.now())) continue;
+    const auto owners = ledger_.owners(key);
+    for (const auto& [actor, counter] : model.now().floor.entries()) {
+      const replication::Dot dot{actor, counter};
+      std::size_t holders = 0;
+      for (const NodeId& owner : owners) {
+        const std::string name = scene_.ledger.address_of(owner);
+        if (scene_.ledger.has(name, key, dot) || history.losses().is_lost(name, {})) ++holders;
+      }
+      if (2 * holders > owners.size()) continue;
+      return scene_.fail(
+          "holders", key,
+          "too few owners have " + to_text(dot) + " under " + text_of(*ledger_.newest()));
+    }
+  }
 }
 
 Status Layouts::provide(Layout& layout) const {

@@ -46,6 +46,7 @@ class Layouts {
   void draw_keyspaces();
   void saved(const std::string& node, ByteView state);
   void note(const std::string& node, const membership::LayoutPtr& layout);
+  void judge_holders();
   bool has_owned(const std::string& node, const std::string& key, std::size_t max_owners) const;
   std::string unsettled() const;
 

@@ -88,6 +88,10 @@ bool LayoutLedger::bears_out(const WriteRecord& write, const client::WriteResult
   });
 }
 
+std::vector<NodeId> LayoutLedger::owners(const std::string& key) const {
+  return groups_of(seen_.rbegin()->second, keyspace_of(key), slot_of_key(key)).earlier;
+}
+
 std::set<NodeId> LayoutLedger::owners_ever(const std::string& key, std::size_t max_owners) const {
   std::set<NodeId> out;
   for (const auto& [version, seen] : seen_) {

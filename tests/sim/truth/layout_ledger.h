@@ -30,6 +30,8 @@ class LayoutLedger {
 
   // By some layout the receipt names the owners, and is ok just if both groups have their level.
   bool bears_out(const WriteRecord& write, const client::WriteResult& result) const;
+  // By the newest layout; during a change, the earlier ones.
+  std::vector<NodeId> owners(const std::string& key) const;
   // Who has owned the key among `max_owners` at most, or was about to.
   std::set<NodeId> owners_ever(const std::string& key, std::size_t max_owners) const;
   // Without these nodes the newest layout has most of its voters, and each range that it moves has

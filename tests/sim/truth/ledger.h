@@ -52,6 +52,10 @@ class Ledger {
             const replication::VersionVector& context) {
     there_[{node, key}].merge(context);
   }
+  bool has(const std::string& node, const std::string& key, const replication::Dot& dot) const {
+    const auto found = there_.find({node, key});
+    return found != there_.end() && found->second.covers(dot);
+  }
   // Of each record that some store was given; an empty set for any other digest.
   void has_digest(const replication::VersionSet& set, std::uint64_t digest) {
     sets_.try_emplace(digest, set);
