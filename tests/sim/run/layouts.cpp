@@ -69,9 +69,11 @@ void Layouts::saved(const std::string& node, ByteView state) {
   if (!decoded || !decoded->layout || decoded->cluster_name != api::NodeConfig{}.cluster) return;
   // A founder may lose its power before anybody has heard of its cluster.
   if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = {};
+  scene_.ledger.leavers.erase(node);
   for (const auto& member : decoded->layout->members) {
-    if (scene_.ledger.address_of(member.record.node) == node)
-      ledger_.add_vote(member.record.node, decoded->voter);
+    if (scene_.ledger.address_of(member.record.node) != node) continue;
+    ledger_.add_vote(member.record.node, decoded->voter);
+    if (member.record.ring.goes()) scene_.ledger.leavers.insert(node);
   }
   note(node, decoded->layout);
 }

@@ -216,6 +216,11 @@ void Ledger::hint_erased(const std::string& holder, const storage::HintKey& key)
     if (there.covers(last) ||
         holders(key.record.key, last) >= history_.replicas_of(key.record.key).min)
       continue;
+    // A leaver waits for no particular owner (repair/hint_route.h), but another node must have it.
+    const auto has_it = [&](const auto& node) {
+      return node.second != holder && stored_[{node.second, key.record.key}].covers(last);
+    };
+    if (leavers.contains(holder) && std::ranges::any_of(addresses_, has_it)) continue;
     history_.fail(
         "hint", key.record.key,
         holder + " erases a hint of which " + target->second + " has not had " + to_text(last));

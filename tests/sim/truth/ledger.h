@@ -105,6 +105,8 @@ class Ledger {
   // Keys of sessions have only this rule. `after` is empty for an erasure.
   void judge_session(const Change& change, const repair::PurgeState& state, Instant now);
   PurgeLedger purges;
+  // Nodes that leave, by the layouts that they have saved last.
+  std::set<std::string> leavers;
 
   // Has this write come to this node from another one, to which it came without delay?
   std::function<bool(const WriteRecord& write, const std::string& node)> passed_on;
