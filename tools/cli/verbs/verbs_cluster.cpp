@@ -130,11 +130,8 @@ ExitCode status(client::Client& client, const CommandLine& line) {
   constexpr std::size_t kIdColumn = 6;
   shorten_ids(rows, kIdColumn);
   if (line.output != OutputForm::Json) {
-    const std::string layout =
-        result->layout == 0 ? "" : fmt::format("  layout {}", result->layout);
-    std::fprintf(stderr, "cluster %s  ring %s  views %s%s\n", result->cluster_name.c_str(),
-                 result->ring_digest.c_str(), result->views_agree ? "agree" : "differ",
-                 layout.c_str());
+    std::fprintf(stderr, "cluster %s  ring %s  views %s\n", result->cluster_name.c_str(),
+                 result->ring_digest.c_str(), result->views_agree ? "agree" : "differ");
   }
   name_faults(line, *result);
   if (line.output != OutputForm::Json && !result->nodes.empty()) {
