@@ -165,15 +165,6 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   const std::vector<std::string> explain = {"consistency", "explain", "key"};
   CHECK(says(cluster.cli(0, explain).err, cluster.address(3) + " joins, leaves or shifts"));
   CHECK(cli_json(cluster, 0, explain).json.at("changing") == Json::array({cluster.address(3)}));
-  // Whoever wants to join meanwhile waits for that one.
-  cluster.launch(5);
-  const std::string waits =
-      cluster.address(5) + " is to join, and waits for the node at " + cluster.peer_endpoint(3);
-  REQUIRE(eventually(20s, [&] { return says(cluster.cli(1, {"topology", "status"}).err, waits); }));
-  CHECK(says(cluster.cli(2, {"status"}).err, waits));
-  const Json waiting = cli_json(cluster, 0, {"topology", "status"}).json.at("waiting");
-  CHECK(waiting.at(0).at("address") == cluster.address(5));
-  cluster.kill9(5);
   const auto back = cluster.cli(1, {"topology", "abort", "--timeout", "20s"});
   INFO(back.err << cluster.log(3));
   CHECK(back.out == cluster.address(3) + " does not join; its process ends\n");
@@ -182,7 +173,8 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   REQUIRE(copies(4));
   cluster.kill9(4);
   REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 4) == "DJ"; }));
-  CHECK(says(cluster.cli(0, {"status"}).err, "joins the cluster; it waits until all nodes serve"));
+  CHECK(says(cluster.cli(0, {"status"}).err,
+             "joins the cluster; it waits for " + cluster.address(4)));
   const auto removed = cluster.cli(1, {"remove", cluster.address(4), "--yes"});
   INFO(removed.err);
   CHECK(removed.out == cluster.address(4) + " is removed from the cluster\n");
@@ -198,6 +190,22 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   for (const std::size_t node : {3U, 4U}) REQUIRE(cluster.wait_ready(node, 60s));
   CHECK(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 3, 4, 5}); }));
   CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
+}
+
+TEST_CASE("grow: a new node waits for another change, and the members say so", "[grow]") {
+  Shrinking cluster(5, 4);
+  cluster.hold_changes(2);
+  REQUIRE(cluster.decommission(0, 3, {"--yes", "--no-wait"}).exit_code == 0);
+  cluster.launch(4);
+  const std::string waits = cluster.address(4) +
+                            " is to join, and waits for its admission: the node at " +
+                            cluster.peer_endpoint(3);
+  REQUIRE(eventually(20s, [&] { return says(cluster.cli(1, {"topology", "status"}).err, waits); }));
+  CHECK(says(cluster.cli(0, {"status"}).err, waits));
+  const Json waiting = cli_json(cluster, 0, {"topology", "status"}).json.at("waiting");
+  CHECK(waiting.at(0).at("address") == cluster.address(4));
+  cluster.launch(2);
+  CHECK(eventually(60s, [&] { return cluster.consists_of({0, 1, 2, 4}); }));
 }
 
 TEST_CASE("grow: a new node says whom it waits for, and joins later (a majority is down)",

@@ -78,12 +78,13 @@ TEST_CASE("remove: others go on when the one that was told to is killed", "[remo
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 5000, "value ", expected);
   cluster.lose(4);
+  cluster.lose(3);  // all other owners of the lost node's keys have to be there
   REQUIRE(cluster.remove(0, 4, {"--yes", "--no-wait"}).exit_code == 0);
-  // Before it can have taken what it gains: all others have to be there.
   cluster.kill9(0);
+  cluster.launch(3);
   REQUIRE(eventually(15s, [&] { return cluster.status_of(1, 0) == "DN"; }));
   CHECK(cluster.status_of(1, 4) == "DL");
-  CHECK(says(cluster.remove(1, 4), "it has to wait for " + cluster.address(0)));
+  CHECK(says(cluster.remove(1, 4), "the keyspace 'default' waits for " + cluster.address(0)));
   const std::string err = cluster.data_dir(1) + ".err";
   local::Process watching({local::program_folder() + "/parley", "remove", cluster.address(4),
                            "--yes", "-e", cluster.client_endpoint(1)},
@@ -104,22 +105,18 @@ TEST_CASE("remove: a node that comes back stays, and so does one that its operat
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 500, "value ", expected);
   cluster.lose(4);
   // Nobody can be without the third: so nothing ends before the test wants it.
-  const auto begin = [&] {
-    REQUIRE(cluster.remove(0, 4, {"--yes", "--no-wait"}).exit_code == 0);
-    cluster.kill9(3);
-    REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 3) == "DN"; }));
-    REQUIRE(cluster.status_of(0, 4) == "DL");
-  };
-  begin();
+  cluster.lose(3);
+  REQUIRE(cluster.remove(0, 4, {"--yes", "--no-wait"}).exit_code == 0);
+  REQUIRE(cluster.status_of(0, 4) == "DL");
   SECTION("it comes back") {
     cluster.launch(4);
     REQUIRE(cluster.wait_ready(4, 60s));
+    CHECK(eventually(20s, [&] { return cluster.status_of(0, 4) == "UN"; }));
   }
   SECTION("its operator keeps it") {
     const auto kept = cluster.remove(1, 4, {"--abort"});
     CHECK(kept.out == cluster.address(4) + " stays in the cluster\n");
     CHECK(cluster.status_of(1, 4) == "DN");
-    check_refused(cluster.remove(0, 4, {"--yes"}), 4, cluster.address(3));
     cluster.launch(4);
     REQUIRE(cluster.wait_ready(4, 60s));
   }

@@ -82,18 +82,10 @@ TEST_CASE("shift: a change is watched and taken back through any node, and outli
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 2000, "value ", expected);
   Load load(cluster, {0, 1, 2});
-  // Without one of the others nothing ends before the test wants it.
-  cluster.kill9(4);
-  REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 4) == "DN"; }));
-  check_refused(cluster.cli(0, {"weight", cluster.address(3), "128", "--yes"}), 4,
-                cluster.address(4));
-  cluster.launch(4);
-  REQUIRE(cluster.wait_ready(4, 60s));
-  REQUIRE(eventually(20s, [&] { return cluster.consists_of({0, 1, 2, 3, 4}); }));
+  cluster.hold_changes(4);
   REQUIRE(cluster.cli(0, {"weight", cluster.address(3), "128", "--yes", "--no-wait"}).exit_code ==
           0);
-  cluster.kill9(4);
-  REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 4) == "DN"; }));
+  REQUIRE(eventually(15s, [&] { return cluster.status_of(2, 4) == "DN"; }));
   REQUIRE(cluster.status_of(1, 3) == "UM");
   const Json status = cluster.topology(2, "status");
   CHECK(status.at("kind") == "shift");

@@ -69,7 +69,7 @@ TEST_CASE("shrink: six nodes become three while clients go on at quorum", "[shri
   CHECK(eventually(10s, [&] { return cluster.consists_of(left); }));
 }
 
-TEST_CASE("shrink: one node leaves at a time, and waits for those that are down", "[shrink]") {
+TEST_CASE("shrink: one node leaves at a time, and waits for a missing majority", "[shrink]") {
   Shrinking cluster(5, 5);
   Expected expected;
   write_all(*cluster.client({0}, 20s), "before-", 500, "value ", expected);
@@ -84,11 +84,12 @@ TEST_CASE("shrink: one node leaves at a time, and waits for those that are down"
   CHECK(told.at("copying_ms") > 0);
   CHECK(cluster.status_of(0, 3) == "UN");
 
+  cluster.hold_changes(4);
   REQUIRE(cluster.decommission(0, 3, {"--yes", "--no-wait"}).exit_code == 0);
-  cluster.kill9(4);  // before it can have taken what it gains
-  REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 4) == "DN"; }));
   CHECK(cluster.status_of(0, 3) == "UL");
-  CHECK(says(cluster.decommission(0, 3), "it has to wait for " + cluster.address(4)));
+  CHECK(eventually(10s, [&] {
+    return says(cluster.decommission(0, 3), "the keyspace 'pairs' waits for " + cluster.address(4));
+  }));
   CHECK(says(cluster.cli(0, {"status"}).err, "% copied"));
   CHECK(cli_json(cluster, 0, {"topology", "status"}).json.at("copied") < 1);
 
@@ -101,14 +102,15 @@ TEST_CASE("shrink: one node leaves at a time, and waits for those that are down"
 
   CHECK(cluster.decommission(0, 3, {"--abort"}).exit_code == 0);
   CHECK(eventually(5s, [&] { return cluster.status_of(0, 3) == "UN"; }));
-  check_refused(cluster.decommission(0, 3, {"--yes"}), 4, cluster.address(4));
   cluster.launch(4);
   REQUIRE(cluster.wait_ready(4, 60s));
   REQUIRE(eventually(20s, [&] { return cluster.consists_of({0, 1, 2, 3, 4}); }));
   CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
 
+  cluster.hold_changes(4);
   REQUIRE(cluster.decommission(0, 3, {"--yes", "--no-wait"}).exit_code == 0);
   check_refused(cluster.decommission(1, 2, {"--yes"}), 4, "leave");
+  cluster.launch(4);
   CHECK(cluster.process(3)->wait(30s) == 0);
   CHECK(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 4}); }));
 }

@@ -36,6 +36,12 @@ struct Shrinking : LocalCluster {
     }
     return "";
   }
+  // No change ends until this node is back: a keyspace of factor 2 has no majority without it.
+  void hold_changes(std::size_t node) {
+    REQUIRE(cli(0, {"keyspace", "create", "pairs", "--rf", "2"}).exit_code == 0);
+    kill9(node);
+    REQUIRE(eventually(15s, [&] { return status_of(0, node) == "DN"; }));
+  }
   // Everybody in `nodes` sees exactly them, all normal.
   bool consists_of(const std::vector<std::size_t>& nodes) {
     return std::all_of(nodes.begin(), nodes.end(), [&](std::size_t ask) {
