@@ -209,7 +209,7 @@ TEST_CASE("console json: the cluster, in golden bytes", "[api][console][golden][
             R"("work":[{"op":"get","level":"quorum","ok":3,"refused":1,"unknown":2,)"
             R"("buckets":[1,2]}],"noAnswer":["127.0.0.2"],"notAsked":0,"bounds":[5e-05,)"
             R"(0.0001,0.00025,0.0005,0.001,0.0025,0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,10],)"
-            R"("waiting":[{"address":"127.0.0.3","waitsFor":"its turn"}]})");
+            R"("waiting":[{"address":"127.0.0.3","waitsFor":"its turn"}],"keyspaces":[]})");
 }
 
 TEST_CASE("console json: in a large cluster an answer stays small", "[api][console]") {

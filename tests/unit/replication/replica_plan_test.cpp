@@ -191,7 +191,8 @@ TEST_CASE("replica plan: what cannot be planned", "[replication][plan]") {
   CHECK(plan_replicas(view, other, "k", {}).error().code == ErrorCode::NotFound);
   auto foreign = make_view();
   foreign.keyspaces[0].name = "other";
-  CHECK(plan_of(foreign, "one").error().code == ErrorCode::NotFound);
+  foreign.keyspaces[0].number = 7;
+  CHECK(plan_of(foreign, "one")->key.keyspace == 7);
   view.ring = ring::Ring::build({});
   CHECK(plan_of(view, "one").error().code == ErrorCode::NotReady);
   view.ring = nullptr;
