@@ -158,7 +158,8 @@ std::vector<WaitingJoiner> GossiperDriver::waiting_joiners() const {
   auto joiners = waiting_joiners_.list(loop_.now());
   std::erase_if(joiners, [this](const WaitingJoiner& joiner) {
     const Member* member = view_ ? view_->find_peer(joiner.at) : nullptr;
-    return member != nullptr && member->is_up();
+    return member != nullptr &&
+           (member->is_up() || (has_layout() && member->record.node == joiner.node));
   });
   return joiners;
 }

@@ -119,10 +119,12 @@ void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, H
     };
     return propose({abort}, nodes, "node.stays", std::move(done));
   }
-  if (word != RingWord::Remove && word != RingWord::Recover) {
-    const auto is_removed = [&view](const NodeId& node) {
-      return view->find(node)->record.ring.is_removed();
-    };
+  const auto is_removed = [&view](const NodeId& node) {
+    return view->find(node)->record.ring.is_removed();
+  };
+  // Whoever repeats the order only wants to watch, which needs no majority.
+  const bool is_repeated = word == RingWord::Remove && std::ranges::all_of(nodes, is_removed);
+  if (is_repeated || (word != RingWord::Remove && word != RingWord::Recover)) {
     return done(word != RingWord::TellRemoval || std::ranges::any_of(nodes, is_removed)
                     ? state_of(nodes)
                     : "");
