@@ -241,8 +241,17 @@ void PaxosProposer::tell(const ViewPtr& members, Duration timeout, std::function
                 {.timeout = timeout, .callee = node},
                 [heard, node](const Result<Bytes>& answer) { heard(node, answer.ok()); });
   }
-  world_.loop.post(
-      lifetime_.guard([heard, members] { heard(members->self, members->ring_saved); }));
+  // The own disk is waited for too: after a crash this node would serve by the layout before.
+  const auto own = lifetime_.guard(
+      [heard, self = members->self, is_told = std::make_shared<bool>(false)](bool has_it) {
+        if (!std::exchange(*is_told, true)) heard(self, has_it);
+      });
+  const auto late =
+      world_.loop.start_timer(world_.loop.now() + kVoteTimeout, std::bind_front(own, false));
+  world_.save(false, lifetime_.guard([this, own, late] {
+    world_.loop.cancel_timer(late);
+    world_.loop.post(std::bind_front(own, true));
+  }));
 }
 
 void PaxosProposer::look() {
