@@ -22,7 +22,8 @@ class LayoutProposer {
   virtual ~LayoutProposer() = default;
 
   // The edit takes effect once at most. `done` comes in a later turn, with a layout that has it,
-  // when the members that are up have heard of it or were given half a second to.
+  // when the members that are up have heard of it or were given half a second to, and the own disk
+  // has it or was given five seconds.
   // Errors: Unknown (it may still take effect). After all others nothing has changed: the edit's
   // own, Unavailable (no majority), Unsupported (a member has to be upgraded), NotReady,
   // Overloaded.
