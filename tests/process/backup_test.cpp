@@ -167,6 +167,20 @@ TEST_CASE("backup: a repeat reads what has changed, and follows a truncation", "
   CHECK(site.ok({"backup", "verify", site.directory})["keys"] == 0);
 }
 
+TEST_CASE("backup: has a keyspace that the given node has not heard of (cut off)", "[backup]") {
+  Site site(3, {"--allow-faults"});
+  site.ok({"fault", "partition", "1", "/", "2,3"});
+  const auto other = site.cluster.client({1}, 30s);
+  REQUIRE(eventually(60s, [&] { return other->create_keyspace("late", {}).ok(); }));
+  REQUIRE(site.cluster.cli(1, {"put", "k", "v", "-k", "late", "--timeout", "30s"}).exit_code == 0);
+  REQUIRE_FALSE(site.client->keyspace("late").ok());
+  REQUIRE(eventually(60s, [&] {
+    const auto status = other->status();
+    return status && status->nodes.at(0).status == "DN";
+  }));
+  CHECK(site.ok({"backup", site.directory})["keys"] == 1);
+}
+
 TEST_CASE("backup: goes on after a kill, which leaves the last one whole", "[backup]") {
   Site site(1);
   site.add(1000, "a");

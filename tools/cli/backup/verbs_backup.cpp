@@ -6,12 +6,14 @@
 #include <algorithm>
 #include <map>
 
+#include "base/address.h"
 #include "base/text.h"
 #include "tools/cli/backup/keyspace_saver.h"
 #include "tools/cli/backup/verify.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
 #include "tools/cli/transfer/machine_time.h"
+#include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -36,10 +38,46 @@ Status check_succession(const Directory& directory, const Manifest& next) {
                  ", or name another directory");
 }
 
+// These two are about the node that gave the status.
+bool reaches(const client::ClusterStatus& status, const client::StatusRow& node) {
+  return node.status.starts_with('U') && std::ranges::count(status.no_answer, node.address) == 0;
+}
+
+bool reaches_majority(const client::ClusterStatus& status) {
+  int lead = 0;
+  for (const client::StatusRow& node : status.nodes) {
+    if (node.tokens > 0) lead += reaches(status, node) ? 1 : -1;
+  }
+  return lead > 0;
+}
+
+// Asks a majority of the members, and returns the endpoint of the one with the newest layout among
+// those that reach a majority. Empty: none is better than the node that gave `status`.
+std::string better_endpoint(const client::ClusterStatus& status, const CommandLine& line,
+                            const Patience& patience) {
+  const bool is_cut_off = !reaches_majority(status);
+  std::uint64_t min_layout = is_cut_off ? 0 : status.layout + 1;
+  std::string best;
+  std::size_t asked = 0;
+  for (const client::StatusRow& node : status.nodes) {
+    if (patience.is_over() || (!is_cut_off && 2 * asked > status.nodes.size())) break;
+    if (!is_cut_off && !reaches(status, node)) continue;
+    ++asked;
+    const std::string endpoint = to_text(Endpoint{node.address, node.client_port});
+    const auto one = client_of_one(line, endpoint);
+    const auto seen = one ? (*one)->status() : one.error();
+    if (!seen || seen->cluster_id != status.cluster_id) continue;
+    if (!reaches_majority(*seen) || seen->layout < min_layout) continue;
+    min_layout = seen->layout + 1;
+    best = endpoint;
+  }
+  return best;
+}
+
 class Backup {
  public:
   Backup(client::Client& client, const CommandLine& line)
-      : client_(client), line_(line), patience_(line) {}
+      : client_(&client), line_(line), patience_(line) {}
 
   ExitCode run() {
     if (const Status ready = prepare(); !ready)
@@ -56,7 +94,7 @@ class Backup {
  private:
   Status prepare() {
     const std::string now = rfc3339_text(machine_time());
-    const auto member = ask_a_member(client_, patience_);
+    const auto member = ask_a_member(*client_, patience_);
     if (!member) return member.error();
     manifest_ = {member->cluster_id, member->cluster_name, line_.backup.keyspace, now};
     if (Status listed = list(); !listed) return listed;
@@ -67,8 +105,49 @@ class Backup {
     return follows ? directory_->begin() : follows;
   }
 
+  // A node that is or was cut off lists outdated keyspaces, while the scans succeed through other
+  // nodes. So this turns to a node that reaches a majority. False: there is none.
+  Result<bool> turn_to_majority() {
+    const auto status = patiently(patience_, [this] { return client_->status(); });
+    if (!status) return status.error();
+    // Layouts that are chosen after the first list are newer than the backup.
+    if (has_majority_ && reaches_majority(*status)) return true;
+    const std::string endpoint = better_endpoint(*status, line_, patience_);
+    patience_.moved();
+    if (endpoint.empty()) return reaches_majority(*status);
+    client::ClientOptions options = client_options(line_);
+    options.endpoints.insert(options.endpoints.begin(), endpoint);
+    options.learn_ring = true;
+    auto made = client::Client::make(std::move(options));
+    if (!made) return made.error();
+    other_client_ = std::move(*made);
+    client_ = other_client_.get();
+    return true;
+  }
+
+  // Each key may have its majority although most nodes are down, such as those of a large rack. A
+  // backup is welcome then, but it must not take a keyspace from the one before it.
+  Status accept_list_of_minority() {
+    const std::string why = "no node reaches a majority of the members";
+    for (const SavedKeyspace& last : directory_->finished().keyspaces) {
+      if (is_kept(last)) continue;
+      return Error{ErrorCode::Unavailable,
+                   why + " to confirm that " + last.name + " was dropped or truncated"};
+    }
+    warn(why + ", so the newest keyspaces may be missing");
+    return Done{};
+  }
+
+  bool is_kept(const SavedKeyspace& last) const {
+    const SavedKeyspace* now = manifest_.find(last.name);
+    return now != nullptr && now->id == last.id;
+  }
+
   Status list() {
-    auto all = list_keyspaces(client_, patience_);
+    const Result<bool> turned = turn_to_majority();
+    if (!turned) return turned.error();
+    has_majority_ = *turned;
+    auto all = list_keyspaces(*client_, patience_);
     if (!all) return all.error();
     manifest_.redis_compat = all->redis_compat;
     wanted_ = std::move(all->keyspaces);
@@ -96,7 +175,8 @@ class Backup {
                      "keyspace " + keyspace.name + ": " + saved.error().message};
       }
     }
-    return directory_->finish(manifest_);
+    const Status accepted = has_majority_ ? Status(Done{}) : accept_list_of_minority();
+    return accepted ? directory_->finish(manifest_) : accepted;
   }
 
   Status save_keyspace(const client::KeyspaceInfo& keyspace) {
@@ -104,7 +184,7 @@ class Backup {
       const auto done = static_cast<double>(manifest_.keyspaces.size());
       progress_.show(before + keys, (done + share) / static_cast<double>(wanted_.size()));
     };
-    KeyspaceSaver saver({client_, patience_, *directory_, line_.backup.full, show,
+    KeyspaceSaver saver({*client_, patience_, *directory_, line_.backup.full, show,
                          [this](const std::string& text) { warn(text); }},
                         keyspace);
     auto saved = saver.save();
@@ -122,8 +202,7 @@ class Backup {
 
   ExitCode report() {
     for (const SavedKeyspace& last : directory_->finished().keyspaces) {
-      const SavedKeyspace* now = manifest_.find(last.name);
-      if (now != nullptr && now->id == last.id) continue;
+      if (is_kept(last)) continue;
       warn("the keyspace " + last.name +
            " was dropped or truncated, so its former keys have left the backup");
     }
@@ -144,7 +223,9 @@ class Backup {
     return kOk;
   }
 
-  client::Client& client_;
+  client::Client* client_;  // the given one, or the next
+  std::unique_ptr<client::Client> other_client_;
+  bool has_majority_ = false;  // the node that listed `wanted_`
   const CommandLine& line_;
   Patience patience_;
   ProgressLine progress_{true};
