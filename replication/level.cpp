@@ -2,12 +2,14 @@
 
 #include <charconv>
 
+#include "membership/level_code.h"
+
 namespace parley::replication {
 namespace {
 
-// Level codes from here on are 16 + number (membership/view.h).
-constexpr std::uint32_t kNumberBase = 16;
-constexpr std::uint32_t kNumberMost = 0xffff - kNumberBase;
+using membership::kLevelNumberBase;
+
+constexpr std::uint32_t kNumberMost = 0xffff - kLevelNumberBase;
 
 }  // namespace
 
@@ -58,7 +60,7 @@ membership::LevelCode level_code(const Level& level) {
     case Level::Kind::Any: return 3;
     case Level::Kind::Number:
       PARLEY_CHECK(level.number >= 1 && level.number <= kNumberMost);
-      return static_cast<membership::LevelCode>(kNumberBase + level.number);
+      return static_cast<membership::LevelCode>(kLevelNumberBase + level.number);
   }
   PARLEY_UNREACHABLE();
 }
@@ -71,8 +73,8 @@ std::optional<Level> level_from_code(membership::LevelCode code) {
     case 3: return Level{Level::Kind::Any, 0};
     default: break;
   }
-  if (code <= kNumberBase) return std::nullopt;
-  return Level{Level::Kind::Number, code - kNumberBase};
+  if (code <= kLevelNumberBase) return std::nullopt;
+  return Level{Level::Kind::Number, std::uint32_t{code} - kLevelNumberBase};
 }
 
 }  // namespace parley::replication

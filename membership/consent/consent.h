@@ -25,6 +25,9 @@ std::optional<JoinGrantReply> objection_to(const JoinGrant& grant,
                                            const std::map<NodeId, NodeRecord>& nodes,
                                            const View* view);
 
+// The first layout may be from a node that the others have removed without hearing of it.
+inline bool may_send_first_layout(const NodeRecord& sender) { return !sender.ring.is_out(); }
+
 // What they answered; all are asked at once, as none of them waits for another one.
 class Consents {
  public:

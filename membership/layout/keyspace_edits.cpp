@@ -5,12 +5,12 @@
 #include "base/expiry.h"
 #include "base/text.h"
 #include "membership/layout/ring_edits.h"
+#include "membership/level_code.h"
 
 namespace parley::membership {
 namespace {
 
 constexpr std::size_t kMaxNameBytes = 48;
-constexpr LevelCode kNumberBase = 16;
 
 std::string in_quotes(std::string_view name) { return "'" + key_text(name.substr(0, 64)) + "'"; }
 Error not_found(std::string_view name) {
@@ -69,11 +69,11 @@ Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings
   }
   const std::uint32_t level = std::max(keyspace.read_level, keyspace.write_level);
   const std::uint32_t copies = std::min(factor, keyspace.factor_before());
-  if (level <= kNumberBase + copies) return Done{};
-  return invalid("the default level " + std::to_string(level - kNumberBase) +
+  if (level <= kLevelNumberBase + copies) return Done{};
+  return invalid("the default level " + std::to_string(level - kLevelNumberBase) +
                  " is above the replication factor " + std::to_string(copies) +
-                 (level <= kNumberBase + factor ? ": set it when the factor has changed"
-                                                : ": name a lower one"));
+                 (level <= kLevelNumberBase + factor ? ": set it when the factor has changed"
+                                                     : ": name a lower one"));
 }
 
 // Nobody could name it there to abort a change of its factor, so that ends now. Keyspaces of one

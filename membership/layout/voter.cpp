@@ -1,5 +1,7 @@
 #include "membership/layout/voter.h"
 
+#include "membership/consent/consent.h"
+
 namespace parley::membership {
 namespace {
 
@@ -84,9 +86,8 @@ void Voter::serve_learn(const runtime::RpcRequest& request, const runtime::Respo
   if (!theirs) return respond(theirs.error());
   const auto view = world_.view();
   if (view == nullptr) return respond(check_ready().error());
-  // The first layout may be from a node that the others have removed without hearing of it.
   const Member* sender = view->find(request.from);
-  if (view->layout == nullptr && (sender == nullptr || sender->record.ring.is_out())) {
+  if (view->layout == nullptr && (sender == nullptr || !may_send_first_layout(sender->record))) {
     return respond(Error{ErrorCode::Refused, "the sender is no member"});
   }
   hear(request.from, *theirs);

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/hash.h"
+#include "membership/consent/consent.h"
 #include "membership/records/record_codec.h"
 
 namespace parley::membership {
@@ -158,9 +159,9 @@ RecordNews RecordExchange::take(Instant now, const MemberSync& message, const En
   const bool by_member = is_word_of_member(now, message, from, out);
   if (message.sender != self_.node) take_own(message, by_member, out);
   if (!by_member) return news;
-  // The first layout may be from a node that the others have removed without hearing of it.
   const NodeRecord* sender = records_.find(message.sender);
-  news.is_of_member = records_.layout() != nullptr || sender == nullptr || !sender->ring.is_out();
+  news.is_of_member =
+      records_.layout() != nullptr || sender == nullptr || may_send_first_layout(*sender);
   news.changed = news.is_of_member && records_.merge(message.layout.layout);
   // Without the layout, the steps in the sender's records would be misunderstood.
   if (message.layout.exists() && records_.layout() == nullptr) return news;
