@@ -2,12 +2,14 @@
 // knows no layouts. All members consent to a change, and its steps spread as gossiped records.
 //
 // Once upgrades from such versions end, this folder and api/node/consent/ can be deleted, together
-// with each use of `consent_` in GossiperDriver and the phases of Join that ask for grants.
+// with each use of `consent_` in GossiperDriver and RingEntry, and the hooks that Join and
+// JoinOutbox have for ConsentJoin.
 #pragma once
 
 #include <memory>
 
 #include "base/lifetime.h"
+#include "membership/consent/consent_join.h"
 #include "membership/consent/keyspace_plan.h"
 #include "membership/consent/steps.h"
 #include "membership/consent/world.h"
@@ -22,7 +24,7 @@ class ConsentDriver final : public ConsentSteps {
   // The hooks of GossiperDriver, in the order of a node's life.
   void take_up_ring(const ring::RingRecord& last);  // from the disk
   void serve_all();
-  void carry_out(Join& join, const JoinOutbox& out);
+  void carry_out(ConsentJoin& join, const JoinOutbox& out);
   // A joiner stands where a lost disk stood, or in a new place on the ring of these records.
   void resume_slots();
   void allocate_slots(const std::vector<NodeRecord>& shown);
@@ -53,8 +55,8 @@ class ConsentDriver final : public ConsentSteps {
   void make_first_layout();
 
   // driver_join.cpp
-  void ask_grants(Join& join, const std::vector<JoinOutbox::Grant>& granters);
-  void tell_done(Join& join, const JoinOutbox::Grant& granter, bool gave_up);
+  void ask_grants(ConsentJoin& join, const std::vector<JoinOutbox::Grant>& granters);
+  void tell_done(ConsentJoin& join, const JoinOutbox::Grant& granter, bool gave_up);
   void enter_ring() override;
 
   // driver_leave.cpp

@@ -18,13 +18,13 @@ auto ring_of(const std::vector<NodeRecord>& nodes) {
 
 }  // namespace
 
-void ConsentDriver::carry_out(Join& join, const JoinOutbox& out) {
+void ConsentDriver::carry_out(ConsentJoin& join, const JoinOutbox& out) {
   if (!out.grants.empty()) ask_grants(join, out.grants);
   for (const auto& granter : out.releases) tell_done(join, granter, true);
   for (const auto& granter : out.dones) tell_done(join, granter, false);
 }
 
-void ConsentDriver::ask_grants(Join& join, const std::vector<JoinOutbox::Grant>& granters) {
+void ConsentDriver::ask_grants(ConsentJoin& join, const std::vector<JoinOutbox::Grant>& granters) {
   const JoinGrant grant{world_.self.node, join.shown().cluster,
                         ring_of(join.shown().nodes)->digest(), !world_.self.serves};
   const Bytes body = encode_join_grant(grant);
@@ -40,7 +40,7 @@ void ConsentDriver::ask_grants(Join& join, const std::vector<JoinOutbox::Grant>&
   }
 }
 
-void ConsentDriver::tell_done(Join& join, const JoinOutbox::Grant& granter, bool gave_up) {
+void ConsentDriver::tell_done(ConsentJoin& join, const JoinOutbox::Grant& granter, bool gave_up) {
   JoinDone done{world_.self.node, join.shown().cluster, {}};
   if (!gave_up) done.record.push_back(world_.self);
   host_.call(granter.at, runtime::Verb::JoinDone, encode_join_done(done), kGrantTimeout,

@@ -251,7 +251,7 @@ class GossiperDriver final : public Gossiper, private ConsentHost {
   Instant next_clock_probes_{};
   PeerClocks clocks_;
   bool clock_is_off_ = false;  // as last logged
-  std::optional<Join> join_;
+  std::optional<ConsentJoin> join_;
   GrantDesk desk_;
   WaitingJoiners waiting_joiners_;
   ViewPtr view_;

@@ -6,21 +6,16 @@
 
 namespace parley::membership {
 
-namespace {
-
-// Errors that time does not mend.
-bool is_final(const Error& error) {
+bool Join::is_final(const Error& error) {
   return error.code == ErrorCode::Refused || error.code == ErrorCode::WrongCluster ||
          error.code == ErrorCode::StaleCopy;
 }
 
-std::string listed(const std::vector<std::string>& names) {
+std::string Join::listed(const std::vector<std::string>& names) {
   std::string out;
   for (const std::string& name : names) out += (out.empty() ? "" : ", ") + name;
   return out;
 }
-
-}  // namespace
 
 Join::Join(JoinOptions options) : options_(std::move(options)) {
   set_seeds(std::move(options_.seeds));
@@ -102,7 +97,8 @@ void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAsk
       return;
     }
     if (answer->layout.layout != nullptr) return heed_layout(seed, *answer, out);
-    return begin_grants(now, *answer, out);
+    shown_ = *answer;
+    return begin_without_layout(now, out);
   }
   const bool all = std::all_of(answers_.begin(), answers_.end(),
                                [](const auto& a) { return a.second.has_value(); });
@@ -164,147 +160,16 @@ void Join::judge_answers(Instant now, JoinOutbox& out) {
   out.found = true;
 }
 
-void Join::begin_grants(Instant now, const JoinAskReply& shown, JoinOutbox& out) {
-  shown_ = shown;
-  granters_.clear();
-  grants_.clear();
-  announced_.clear();
-  has_place_ = false;
-  for (const NodeRecord& record : shown_->nodes) {
-    if (record.node == options_.self) {
-      has_place_ = record.ring.has_place();
-    } else if (record.ring.owns()) {
-      granters_.push_back({record.node, record.peer()});
-    }
-  }
-  std::sort(granters_.begin(), granters_.end(),
-            [](const auto& a, const auto& b) { return a.node < b.node; });
-  if (granters_.empty()) return rest(now, "a member with a place on the ring");
-  if (options_.copies && has_place_) {  // the ring stays as it is
-    phase_ = Phase::Saving;
-    out.allocate = true;
-    return;
-  }
-  phase_ = Phase::Granting;
-  grants_begun_ = now;
-  asked_ = 1;
-  out.grants.push_back(granters_.front());
-}
-
-void Join::on_grant_answer(Instant now, const NodeId& node, const Result<JoinGrantReply>& answer,
-                           JoinOutbox& out) {
-  if (phase_ != Phase::Granting) return;
-  grants_.insert_or_assign(node, answer);
-  const bool yes = answer.ok() && (answer->verdict == GrantVerdict::Granted ||
-                                   answer->verdict == GrantVerdict::Already);
-  if (asked_ == 1 && yes && granters_.size() > 1) {
-    asked_ = granters_.size();
-    out.grants.assign(granters_.begin() + 1, granters_.end());
-    return;
-  }
-  if (grants_.size() == asked_) judge_grants(now, out);
-}
-
-// One that has its place already can be gone for good, and whoever comes next takes that place.
-std::string Join::joins_first(const NodeId& node) const {
-  for (const NodeRecord& record : shown_->nodes) {
-    if (record.node != node) continue;
-    const std::string at = to_text(record.peer());
-    if (!record.ring.moves()) {
-      return "the node at " + at +
-             ", which is down or about to change (if it is lost: " + "parley remove " +
-             record.address + ")";
-    }
-    if (record.ring.goes()) return "the node at " + at + ", which leaves first";
-    return "the node at " + at + ", which joins first (if it is lost, start this node with " +
-           "--replace " + at + ")";
-  }
-  return "another node that joins first: " + to_text(node);
-}
-
-void Join::judge_grants(Instant now, JoinOutbox& out) {
-  std::vector<std::string> missing;
-  std::optional<Error> refusal;
-  std::string wait;
-  bool already = false, copy_first = false;
-  for (const auto& granter : granters_) {
-    const auto found = grants_.find(granter.node);
-    if (found == grants_.end()) continue;
-    const Result<JoinGrantReply>& grant = found->second;
-    if (!grant.ok()) {
-      if (is_final(grant.error())) refusal = grant.error();
-      missing.push_back(to_text(granter.at) + " (" + grant.error().message + ")");
-    } else if (grant->verdict == GrantVerdict::Already) {
-      already = true;
-    } else if (grant->verdict == GrantVerdict::Wait) {
-      wait = joins_first(grant->first);
-    } else if (grant->verdict == GrantVerdict::StaleRing) {
-      wait = "the members to agree on the ring";
-    } else if (grant->verdict == GrantVerdict::CopyFirst) {
-      copy_first = true;
-    }
-  }
-  if (copy_first) {
-    release(out);
-    phase_ = Phase::Over;
-    out.copies_first = true;
-    return;
-  }
-  if (refusal && !already) {
-    release(out);
-    phase_ = Phase::Over;
-    out.refused = refusal;
-    return;
-  }
-  if (!missing.empty() || !wait.empty()) {
-    release(out);
-    return rest(now, missing.empty() ? wait : "consent of " + listed(missing));
-  }
-  phase_ = Phase::Saving;
-  out.allocate = true;
-}
-
 void Join::on_saved(Instant now, JoinOutbox& out) {
   PARLEY_CHECK(phase_ == Phase::Saving);
-  if (shown().layout.exists()) {
-    phase_ = Phase::Over;
-    waiting_for_.clear();
-    out.member = true;
-    return;
-  }
-  // A slow disk: the consent may end before the news of us arrives. Ask again.
-  const bool consented = !(options_.copies && has_place_);
-  if (consented && now - grants_begun_ > options_.lease / 2) {
-    release(out);
-    return rest(now, "consent, because saving took too long");
-  }
-  options_.known = shown_->cluster;  // from here on this data directory belongs to it
-  phase_ = Phase::Announcing;
-  out.dones = granters_;
+  if (!shown().layout.exists()) return on_saved_without_layout(now, out);
+  become_member(out);
 }
 
-// One member that knows us is enough to be a member: the others learn it from that one.
-void Join::on_done_answer(Instant now, const NodeId& node, const Status& answer, JoinOutbox& out) {
-  if (phase_ != Phase::Announcing) return;
-  announced_.insert(node);
-  if (answer.ok()) {
-    phase_ = Phase::Over;
-    waiting_for_.clear();
-    out.member = true;
-    return;
-  }
-  if (announced_.size() == granters_.size()) rest(now, "a member to take note of this node");
-}
-
-void Join::release(JoinOutbox& out) {
-  for (const auto& granter : granters_) {
-    const auto found = grants_.find(granter.node);
-    if (found == grants_.end()) continue;
-    // No answer may hide a consent.
-    const bool may_hold = found->second.ok() ? found->second->verdict == GrantVerdict::Granted
-                                             : found->second.error().code == ErrorCode::NoAnswer;
-    if (may_hold) out.releases.push_back(granter);
-  }
+void Join::become_member(JoinOutbox& out) {
+  phase_ = Phase::Over;
+  waiting_for_.clear();
+  out.member = true;
 }
 
 JoinGrantReply GrantDesk::ask(Instant now, const NodeId& joiner, std::uint64_t shown,

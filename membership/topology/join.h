@@ -1,14 +1,9 @@
 // How a node that is on no ring comes to be on one, as two deciders: the joiner's side (Join) and
-// the side of each member that must consent (GrantDesk).
-//
-// Consent of every member on the ring makes joins one at a time, so each joiner allocates its slots
-// against the ring as it then is. Members are asked in order of their ids, the lowest alone first:
-// ordered acquisition cannot deadlock.
+// a member's lease for one join at a time (GrantDesk), also for its own move to a seed's cluster.
 #pragma once
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -45,30 +40,30 @@ struct JoinOutbox {
   };
   std::vector<Endpoint> asks;
   std::optional<Endpoint> applies_to;  // ask this member to put us into the layout
-  std::vector<Grant> grants;           // ask for consent, with the digest of the shown ring
-  std::vector<Grant> releases;         // give consent back
-  std::vector<Grant> dones;            // announce our record
   bool found = false;                  // mint a cluster, save it, become its first member
   bool allocate = false;  // take slots on the shown ring, save durably, then on_saved()
   bool member = false;    // done: publish
   std::optional<Place> place;
   bool copies_first = false;  // there is data: join anew in a life that copies its share first
   std::optional<Error> refused;
+
+  // Only ConsentJoin fills these.
+  std::vector<Grant> grants;    // ask for consent, with the digest of the shown ring
+  std::vector<Grant> releases;  // give consent back
+  std::vector<Grant> dones;     // announce our record
 };
 
 class Join {
  public:
   explicit Join(JoinOptions options);
+  virtual ~Join() = default;
 
   // What the seeds mean from the next round on.
   void set_seeds(Seeds seeds);
   void on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAskReply>& answer,
                      JoinOutbox& out);
-  void on_grant_answer(Instant now, const NodeId& node, const Result<JoinGrantReply>& answer,
-                       JoinOutbox& out);
   void on_admission(Instant now, const Status& answer, JoinOutbox& out);
   void on_saved(Instant now, JoinOutbox& out);
-  void on_done_answer(Instant now, const NodeId& node, const Status& answer, JoinOutbox& out);
   void on_tick(Instant now, JoinOutbox& out);
   Instant next_wake() const;
 
@@ -78,44 +73,45 @@ class Join {
   }
   // No cluster to join has been found, nor is one being founded.
   bool is_looking() const { return phase_ == Phase::Resting || phase_ == Phase::Asking; }
-  // The member list that grants and slots go by; valid from the first Grant on.
+  // The member list that slots go by; valid once a seed has shown its cluster.
   const JoinAskReply& shown() const { return *shown_; }
   // One line for people; changes only when the reason does.
   const std::string& waiting_for() const { return waiting_for_; }
 
- private:
-  enum class Phase : std::uint8_t { Resting, Asking, Applying, Granting, Saving, Announcing, Over };
+ protected:
+  enum class Phase : std::uint8_t { Resting, Asking, Applying, WithoutLayout, Saving, Over };
 
+  // The shown cluster has no layout: see membership/consent/consent_join.h.
+  virtual void begin_without_layout(Instant now, JoinOutbox& out) = 0;
+  virtual void on_saved_without_layout(Instant now, JoinOutbox& out) = 0;
+
+  // Errors that time does not mend.
+  static bool is_final(const Error& error);
+  static std::string listed(const std::vector<std::string>& names);
+  void rest(Instant now, std::string why);
+  void become_member(JoinOutbox& out);
+
+  JoinOptions options_;
+  Phase phase_ = Phase::Resting;
+
+ private:
   // Of nodes that gave up their clusters for each other's, none need be the first seed.
   bool may_found() const { return first_seed_ || options_.gave_up; }
   bool alone() const { return others_.empty() && unresolved_.empty(); }
   bool founds_alone() const { return !options_.replaces && (options_.found || alone()); }
   void begin(Instant now, JoinOutbox& out);
-  void rest(Instant now, std::string why);
   void judge_answers(Instant now, JoinOutbox& out);
   void heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out);
   void heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
-  void begin_grants(Instant now, const JoinAskReply& shown, JoinOutbox& out);
-  std::string joins_first(const NodeId& node) const;
-  void judge_grants(Instant now, JoinOutbox& out);
-  void release(JoinOutbox& out);
 
-  JoinOptions options_;
   std::vector<Endpoint> others_;         // seeds but ourselves, each once
   std::vector<std::string> unresolved_;  // names of seeds without an address
   bool first_seed_ = false;
 
-  Phase phase_ = Phase::Resting;
   std::string waiting_for_;
   Instant wake_{};
   std::map<Endpoint, std::optional<Result<JoinAskReply>>> answers_;
   std::optional<JoinAskReply> shown_;
-  std::vector<JoinOutbox::Grant> granters_;  // sorted by id
-  std::map<NodeId, Result<JoinGrantReply>> grants_;
-  std::size_t asked_ = 0;   // of granters_
-  bool has_place_ = false;  // on the ring that was shown
-  Instant grants_begun_{};
-  std::set<NodeId> announced_;  // answered our JoinDone
 };
 
 // A member's consent to one joiner at a time.

@@ -1,5 +1,6 @@
 #include "membership/topology/join.h"
 
+#include "membership/consent/consent_join.h"
 #include "tests/catch.h"
 
 namespace parley::membership {
@@ -61,7 +62,7 @@ struct Bench {
   }
   Instant now{Duration(5s)};
   JoinOutbox out;
-  Join join;
+  ConsentJoin join;
 };
 
 TEST_CASE("join: founds at once without seeds, alone among them, or when told", "[membership]") {
@@ -138,12 +139,12 @@ TEST_CASE("join: a seed that is named twice is asked once", "[membership]") {
 }
 
 TEST_CASE("join: it tells others whether it would found", "[membership]") {
-  CHECK(Join(options(1, {})).would_found());
-  CHECK(Join(options(1, {1, 2})).would_found());
-  CHECK_FALSE(Join(options(2, {1, 2})).would_found());
+  CHECK(ConsentJoin(options(1, {})).would_found());
+  CHECK(ConsentJoin(options(1, {1, 2})).would_found());
+  CHECK_FALSE(ConsentJoin(options(2, {1, 2})).would_found());
   auto told = options(2, {1, 2});
   told.found = true;
-  CHECK(Join(told).would_found());
+  CHECK(ConsentJoin(told).would_found());
 }
 
 TEST_CASE("join: asks again after its pause, not before", "[membership]") {
