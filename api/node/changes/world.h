@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "api/node/changes/failure_streak.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
 #include "membership/layout/proposer.h"
@@ -49,6 +50,8 @@ class StepProposer {
           is_busy_ = false;
           const bool is_trouble = !chosen && chosen.error().code != ErrorCode::WrongRing;
           trouble_ = is_trouble ? chosen.error().message : "";
+          if (streak_.should_warn(world_.loop.now(), is_trouble))
+            world_.log.warn("layout.step_fails", {{"reason", trouble_}});
         }));
   }
   // Why the last step failed; empty if it did not.
@@ -60,6 +63,7 @@ class StepProposer {
   const ChangeWorld& world_;
   bool is_busy_ = false;
   std::string trouble_;
+  FailureStreak streak_;
   Lifetime lifetime_;
 };
 
