@@ -1,13 +1,9 @@
 #include "api/node/ring_entry.h"
 
-#include "api/node/consent/arrival.h"
-#include "membership/consent/steps.h"
-
 namespace parley::api {
 namespace {
 
 constexpr Duration kLogInterval = 5s;
-constexpr Duration kRingPoll = 200ms;
 
 void warn_of_damage(const repair::Comparisons& compared, const Logger& log) {
   if (compared.damaged_there == 0) return;
@@ -21,8 +17,16 @@ bool trusts_earlier_lives(const repair::Comparisons& compared, const Logger& log
   return compared.vouch_for_earlier_lives();
 }
 
+bool copies_again(ring::RingStatus status, Duration took, Duration took_before) {
+  constexpr Duration kShort = 1s;
+  return status == ring::RingStatus::Joining && took > kShort && took + took / 3 < took_before;
+}
+
 RingEntry::RingEntry(RingEntryWorld world)
-    : world_(std::move(world)), log_timer_(world_.loop), ring_timer_(world_.loop) {}
+    : world_(std::move(world)),
+      log_timer_(world_.loop),
+      consent_({world_.loop, world_.gossiper, world_.self, world_.log, [this] { await_copies(); },
+                [this] { end(); }, [this] { return state(); }}) {}
 
 void RingEntry::start() {
   log_state();
@@ -37,55 +41,19 @@ std::function<void()> RingEntry::after_copying(Duration took_before) {
       trusts_ = true;
       world_.replication.trust_earlier_lives();
     }
+    if (stopping_) return;  // the next life rebuilds anew
     const Duration took = world_.loop.now() - begun;
-    if (!stopping_ && Arrival::copies_again(world_.gossiper.ring_status(), took, took_before)) {
+    if (copies_again(world_.gossiper.ring_status(), took, took_before)) {
       return world_.repair.when_compared_anew(after_copying(took));
     }
-    advance(true);
+    consent_.on_copied();
   });
-}
-
-void RingEntry::advance(bool has_all) {
-  if (stopping_) return;  // the next life rebuilds anew
-  const auto view = world_.gossiper.view();
-  // Under a layout it serves first, and then the change goes on.
-  if (view && view->layout && has_all) return end();
-  const Arrival arrival{world_.gossiper.ring_status(), view && view->others_serve(), has_all};
-  switch (arrival.next()) {
-    case Arrival::Step::Wait: return look_again(has_all);
-    case Arrival::Step::Enter: return enter();
-    case Arrival::Step::StepBack: return step_back();
-    case Arrival::Step::Serve: return end();
-  }
-}
-
-// What was copied counts for the present step only.
-void RingEntry::look_again(bool has_all) {
-  ring_timer_.after(kRingPoll, [this, has_all, status = world_.gossiper.ring_status()] {
-    if (world_.gossiper.ring_status() == status) advance(has_all);
-  });
-}
-
-void RingEntry::enter() {
-  world_.gossiper.consent().enter_ring();
-  if (world_.gossiper.ring_status() != ring::RingStatus::Entering) return look_again(true);
-  world_.log.info("node.enters_ring", {{"node", world_.self}});
-  await_copies();
-  look_again(false);
-}
-
-void RingEntry::step_back() {
-  world_.gossiper.consent().step_back();
-  world_.log.warn("node.steps_back", {{"node", world_.self}, {"state", state()}});
-  await_copies();
 }
 
 // Every write that was acked with this node's word is on another owner too, or was asked for at a
 // level that one lost disk may lose; what all co-owners had is here now, but for copies that are
 // damaged there (those met are counted): a write that only such copies hold is missing here too.
 void RingEntry::end() {
-  ring_timer_.cancel();  // from here on nothing is missing, whoever goes away
-  has_all_ = true;
   if (!trusts_) warn_of_damage(world_.repair.comparisons(), world_.log);
   world_.mark.end([this] {
     log_timer_.cancel();
@@ -95,8 +63,7 @@ void RingEntry::end() {
 
 void RingEntry::stop() {
   stopping_ = true;
-  const bool enters = world_.gossiper.ring_status() == ring::RingStatus::Entering;
-  if (enters && !has_all_) world_.gossiper.consent().step_back();
+  consent_.stop();
 }
 
 void RingEntry::log_state() {

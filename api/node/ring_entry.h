@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "api/node/consent/consent_entry.h"
 #include "api/node/rebuild_mark.h"
 #include "base/lifetime.h"
 #include "base/log.h"
@@ -34,6 +35,10 @@ std::string describe(const repair::Comparisons& compared, const membership::View
 // the reason why not, the log says so.
 bool trusts_earlier_lives(const repair::Comparisons& compared, const Logger& log);
 
+// Entering lasts as long as it takes to fetch what was written behind the last copy. So a joiner
+// first copies again, as long as that takes long and gets clearly shorter each time.
+bool copies_again(ring::RingStatus status, Duration took, Duration took_before);
+
 class RingEntry {
  public:
   explicit RingEntry(RingEntryWorld world);
@@ -47,18 +52,15 @@ class RingEntry {
  private:
   void await_copies();
   std::function<void()> after_copying(Duration took_before);
-  void advance(bool has_all);
-  void look_again(bool has_all);
-  void enter();
-  void step_back();
   void end();
   void log_state();
 
   const RingEntryWorld world_;
-  bool has_all_ = false, stopping_ = false;
+  bool stopping_ = false;
   bool trusts_ = false;  // its earlier lives: one round of comparisons without damage is enough
   std::string logged_;
-  runtime::Timer log_timer_, ring_timer_;
+  runtime::Timer log_timer_;
+  ConsentEntry consent_;
   Lifetime lifetime_;
 };
 

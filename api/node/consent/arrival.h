@@ -11,7 +11,6 @@
 
 #include <cstdint>
 
-#include "base/units.h"
 #include "ring/ring.h"
 
 namespace parley::api {
@@ -30,13 +29,6 @@ struct Arrival {
     }
     if (has_all) return Step::Serve;
     return status == ring::RingStatus::Entering && !others_serve ? Step::StepBack : Step::Wait;
-  }
-
-  // Entering lasts as long as it takes to fetch what was written behind the last copy. So a joiner
-  // first copies again, as long as that takes long and gets clearly shorter each time.
-  static bool copies_again(ring::RingStatus status, Duration took, Duration took_before) {
-    constexpr Duration kShort = 1s;
-    return status == ring::RingStatus::Joining && took > kShort && took + took / 3 < took_before;
   }
 };
 

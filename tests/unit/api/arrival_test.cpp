@@ -24,13 +24,3 @@ TEST_CASE("arrival: a rebuilt member serves, and a join that was taken back neve
   CHECK(Arrival{RingStatus::Normal, false, true}.next() == Step::Serve);
   CHECK(Arrival{RingStatus::Left, true, true}.next() == Step::Wait);
 }
-
-TEST_CASE("arrival: a joiner copies again while that takes long and gets shorter", "[api]") {
-  using namespace std::chrono_literals;
-  CHECK(Arrival::copies_again(RingStatus::Joining, 1h, parley::Duration::max()));
-  CHECK(Arrival::copies_again(RingStatus::Joining, 10s, 60s));
-  CHECK_FALSE(Arrival::copies_again(RingStatus::Joining, 50s, 60s));
-  CHECK_FALSE(Arrival::copies_again(RingStatus::Joining, 1s, 60s));
-  CHECK_FALSE(Arrival::copies_again(RingStatus::Entering, 10s, 60s));
-  CHECK_FALSE(Arrival::copies_again(RingStatus::Normal, 10s, 60s));
-}

@@ -18,5 +18,15 @@ TEST_CASE("earlier lives: the log says why they are not trusted (a copy is damag
   CHECK(warnings.events == std::vector<std::string>{"node.new_epochs_only"});
 }
 
+TEST_CASE("ring entry: a joiner copies again while that takes long and gets shorter", "[api]") {
+  using ring::RingStatus;
+  CHECK(copies_again(RingStatus::Joining, 1h, Duration::max()));
+  CHECK(copies_again(RingStatus::Joining, 10s, 60s));
+  CHECK_FALSE(copies_again(RingStatus::Joining, 50s, 60s));
+  CHECK_FALSE(copies_again(RingStatus::Joining, 1s, 60s));
+  CHECK_FALSE(copies_again(RingStatus::Entering, 10s, 60s));
+  CHECK_FALSE(copies_again(RingStatus::Normal, 10s, 60s));
+}
+
 }  // namespace
 }  // namespace parley::api
