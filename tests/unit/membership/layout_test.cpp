@@ -305,6 +305,23 @@ TEST_CASE("change progress: who is waited for") {
   }
 }
 
+TEST_CASE("change progress: sources that may have forgotten suffice only if no other is left") {
+  const View single = without_movers(view_of(handing_over("A", "B")));
+  CHECK(awaited(single, reports_of("B:")) == "B");
+  CHECK(awaited(single, reports_of("B:a")).empty());
+
+  const auto reports = reports_of("B: C: D:bC E:");
+  const View away = without_movers(view_of(handing_over("ABC", "BCD"), "A"));
+  CHECK(awaited(away, reports) == "D");
+  CHECK(judge_change(away, ranges_of_key(away), reports)
+            .lacks_sources.starts_with("the keyspace 'default' waits for 127.0.0.1,"));
+
+  View lost = view_of(after(after(layout_of("ABCDE"), remove, 'A'), hand_over), "A");
+  lost.members[1].record.serves = false;
+  CHECK(awaited(lost, reports).empty());
+  CHECK(awaited(lost, reports_of("B: C: D:C E:")) == "D");
+}
+
 TEST_CASE("change progress: a full disk that took only what it gains fills nothing else") {
   auto reports = reports_of("B:AC C:AB D:ABC");
   for (auto& [node, report] : reports) report.sources[id('A')].gained_only = true;
