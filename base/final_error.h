@@ -14,6 +14,7 @@ constexpr bool is_final(ErrorCode code) {
     case ErrorCode::SiblingCap:
     case ErrorCode::NotFound:
     case ErrorCode::Exists:
+    case ErrorCode::ConditionFailed:
     case ErrorCode::WrongCluster:
     case ErrorCode::PermissionDenied:
     case ErrorCode::Refused: return true;

@@ -27,6 +27,8 @@ const char* to_text(ErrorCode code) {
     case ErrorCode::ClockSkew: return "clock_skew";
     case ErrorCode::Unauthenticated: return "unauthenticated";
     case ErrorCode::Exists: return "exists";
+    case ErrorCode::ConditionFailed: return "condition_failed";
+    case ErrorCode::SerialKey: return "serial_key";
     case ErrorCode::PermissionDenied: return "permission_denied";
   }
   return "internal";

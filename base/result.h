@@ -38,6 +38,9 @@ enum class ErrorCode : std::uint16_t {
   Unauthenticated = 22,   // there is no valid login; unchanged
   PermissionDenied = 23,  // the user lacks a right; unchanged
   Exists = 24,            // the name is taken; unchanged
+  ConditionFailed = 25,   // the key is not as the request demands; unchanged
+  // Only inside a node:
+  SerialKey = 26,  // the key has a leader, which has to decide; a mint is unchanged, a copy stored
 };
 
 const char* to_text(ErrorCode code);

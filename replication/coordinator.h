@@ -18,6 +18,7 @@ class Coordinator {
   // (but see ReadRequest::at_once), unless the Coordinator is destroyed first.
   virtual void write(WriteRequest request, std::function<void(WriteReply)> done) = 0;
   virtual void read(ReadRequest request, std::function<void(ReadReply)> done) = 0;
+  virtual void apply(ApplyRequest request, std::function<void(ApplyReply)> done) = 0;
   virtual void scan(ScanRequest request, std::function<void(ScanReply)> done) = 0;
   virtual void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
                        std::function<void(InspectReply)> done) = 0;

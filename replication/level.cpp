@@ -16,6 +16,7 @@ constexpr std::uint32_t kNumberMost = 0xffff - kLevelNumberBase;
 std::size_t required_replicas(const Level& level, std::size_t n) {
   switch (level.kind) {
     case Level::Kind::All: return n;
+    case Level::Kind::Serial:
     case Level::Kind::Quorum: return majority_of(n);
     case Level::Kind::One:
     case Level::Kind::Any: return 1;
@@ -25,6 +26,7 @@ std::size_t required_replicas(const Level& level, std::size_t n) {
 }
 
 Result<Level> parse_level(std::string_view text) {
+  if (text == "serial") return Level{Level::Kind::Serial, 0};
   if (text == "all") return Level{Level::Kind::All, 0};
   if (text == "quorum") return Level{Level::Kind::Quorum, 0};
   if (text == "one") return Level{Level::Kind::One, 0};
@@ -35,7 +37,7 @@ Result<Level> parse_level(std::string_view text) {
   if (!whole || number == 0 || number > kNumberMost) {
     return Error{ErrorCode::InvalidArgument,
                  "unknown consistency level '" + std::string(text.substr(0, 32)) +
-                     "': all, quorum, one, any, or a number of replicas from 1",
+                     "': serial, all, quorum, one, any, or a number of replicas from 1",
                  0};
   }
   return Level{Level::Kind::Number, number};
@@ -43,6 +45,7 @@ Result<Level> parse_level(std::string_view text) {
 
 std::string to_text(const Level& level) {
   switch (level.kind) {
+    case Level::Kind::Serial: return "serial";
     case Level::Kind::All: return "all";
     case Level::Kind::Quorum: return "quorum";
     case Level::Kind::One: return "one";
@@ -58,6 +61,7 @@ membership::LevelCode level_code(const Level& level) {
     case Level::Kind::Quorum: return 1;
     case Level::Kind::One: return 2;
     case Level::Kind::Any: return 3;
+    case Level::Kind::Serial: return 4;
     case Level::Kind::Number:
       PARLEY_CHECK(level.number >= 1 && level.number <= kNumberMost);
       return static_cast<membership::LevelCode>(kLevelNumberBase + level.number);
@@ -71,6 +75,7 @@ std::optional<Level> level_from_code(membership::LevelCode code) {
     case 1: return Level{Level::Kind::Quorum, 0};
     case 2: return Level{Level::Kind::One, 0};
     case 3: return Level{Level::Kind::Any, 0};
+    case 4: return Level{Level::Kind::Serial, 0};
     default: break;
   }
   if (code <= kLevelNumberBase) return std::nullopt;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/command.h"
 #include "base/expiry.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -68,6 +69,9 @@ struct WriteRequest {
   bool others_left = false;  // who asks will ask another node if this one refuses
   Touch touch = Touch::No;
   Expiry expiry = {};
+  ValueType type = ValueType::String;  // with another one, the value is as in base/collection.h
+  // The context is of a read that the node made. On a serial key the write replaces all values.
+  bool replaces_all = false;
 
   bool is_delete() const { return !value && touch == Touch::No; }
   bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }
@@ -83,7 +87,7 @@ struct WriteReply {
   std::vector<ReplicaReceipt> replicas;   // in preference order; empty if refused before planning
   std::vector<std::string> hint_holders;  // addresses
   std::vector<TraceRow> trace;            // if asked for: what had happened when this left
-  std::optional<Touched> touched = {};
+  std::optional<Touched> touched = {};    // on a serial key also what a delete found
 };
 
 struct ReadRequest {
@@ -101,6 +105,7 @@ struct ReadValue {
   std::string version;
   WallTime expires = {};    // 0: never
   std::int64_t ttl_ms = 0;  // what is left until then
+  ValueType type = ValueType::String;
 };
 
 struct ReadReply {
@@ -118,6 +123,33 @@ struct ReadReply {
   bool has_expired = false;     // nothing was found, but a value that has expired
 };
 
+// Commands on one key, as one step. If they only read, that is a read at the level. Otherwise the
+// key's leader runs them, and a majority or the level is needed, whichever is more.
+struct ApplyRequest {
+  KeyspaceId keyspace;
+  Bytes key;
+  std::vector<Command> commands;
+  Level level;
+  Instant deadline;
+  // serial/result_log.h tells how these three make a retry apply at most once.
+  OpId op = {};              // nil: the coordinator sets all three
+  WallTime first_sent = {};  // the same in all attempts; 0: the caller does not know
+  bool is_retry = false;     // another attempt may have been carried out
+  Expiry default_expiry = {};
+  bool trace = false;
+  bool others_left = false;  // as in WriteRequest
+};
+
+// `version` is that of the value which the commands wrote, or else of the only one that is there.
+struct ApplyReply : WriteReply {
+  // The outcome holds for all attempts under this op-id, also if it is NotWritten.
+  bool is_decided = false;
+  bool has_changed = false;
+  std::vector<CommandReply> replies = {};  // one for each command, if the outcome is Ok
+  std::vector<ReadValue> values = {};      // with ConditionFailed: what the key holds
+  WallTime now = {};                       // the cluster's time; 0: unknown
+};
+
 struct InspectRow {
   NodeId node;
   std::string address;
@@ -130,7 +162,8 @@ struct InspectRow {
   std::uint64_t digest = 0;
   bool tombstone = false;           // every live sibling is a delete
   std::uint64_t hints_pending = 0;  // hints for this replica and key, summed over live nodes
-  WallTime expires = {};  // the earliest time of its values, which may have passed; 0: none
+  WallTime expires = {};   // the earliest time of its values, which may have passed; 0: none
+  bool is_serial = false;  // writes need a majority
 };
 
 struct InspectReply {

@@ -163,7 +163,27 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
        .trace = plan.options.trace,
        .others_left = plan.options.others_left,
        .touch = write.touch,
-       .expiry = write.expiry},
+       .expiry = write.expiry,
+       .type = write.type,
+       .replaces_all = write.replaces_all},
+      std::move(done));
+}
+
+void Access::apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyReply> done) {
+  PARLEY_CHECK(plan.operation == Operation::Write ||
+               plan.operation == operation_of(wanted.commands));
+  world_.coordinator.apply(
+      {.keyspace = plan.keyspace,
+       .key = std::move(wanted.key),
+       .commands = std::move(wanted.commands),
+       .level = plan.level,
+       .deadline = plan.deadline,
+       .op = wanted.op,
+       .first_sent = wanted.first_sent,
+       .is_retry = wanted.is_retry,
+       .default_expiry = plan.options.ignores_default_ttl ? Expiry::never() : plan.default_expiry,
+       .trace = plan.options.trace,
+       .others_left = plan.options.others_left},
       std::move(done));
 }
 
@@ -206,6 +226,7 @@ void Access::write_next(const std::shared_ptr<Updating>& it) {
   auto value = std::exchange(it->update.write.value, std::nullopt);  // so that it is not copied
   Write next = it->update.write;
   next.value = std::move(value);
+  next.replaces_all = it->update.replaces != Replaces::Context && it->result.earlier.empty();
   write(it->plan, std::move(next), alive_.guard([this, it](WriteReply reply) {
     const std::size_t written = it->result.earlier.size();
     if (reply.outcome == Outcome::Ok && written < it->update.siblings.size()) {
@@ -213,6 +234,7 @@ void Access::write_next(const std::shared_ptr<Updating>& it) {
       it->update.write.value = std::move(it->update.siblings[written].value);
       const std::optional<Expiry>& expiry = it->update.siblings[written].expiry;
       it->update.write.expiry = expiry.value_or(Expiry::never());
+      it->update.write.type = it->update.siblings[written].type;
       it->plan.options.ignores_default_ttl = expiry.has_value();
       return write_next(it);
     }
@@ -222,6 +244,7 @@ void Access::write_next(const std::shared_ptr<Updating>& it) {
       reply.error = Error{ErrorCode::Unknown,
                           "written in part; value " + std::to_string(written + 1) + ": " + why};
     }
+    if (reply.touched && it->update.counts_deleted) it->result.values_found = reply.touched->values;
     it->result.reply = std::move(reply);
     it->done(std::move(it->result));
   }));

@@ -115,6 +115,8 @@ class Access {
   void write(const Plan& plan, Write&& write, Then<replication::WriteReply> done);
   // `done` comes inside the call only with End::Refused, and may not come once the caller has left.
   void update(CallerPtr caller, const Plan& plan, Update update, Then<Updated> done);
+  // The plan is for operation_of() the commands. `done` comes in a later turn.
+  void apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyReply> done);
   // Keyspace, level and deadline of `page` are taken from the plan.
   void scan(const Plan& plan, replication::ScanRequest page, Then<replication::ScanReply> done);
   void inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done);

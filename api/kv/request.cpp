@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <utility>
+#include "values/table.h"
 
 namespace parley::api::kv {
 
@@ -14,6 +15,10 @@ replication::WriteReply refused_write(Error error, std::optional<replication::Le
   reply.error = std::move(error);
   reply.level = level;
   return reply;
+}
+
+replication::ApplyReply refused_apply(Error error, std::optional<replication::Level> level) {
+  return {refused_write(std::move(error), level)};
 }
 
 replication::ReadReply refused_read(Error error, std::optional<replication::Level> level) {
@@ -28,6 +33,23 @@ std::size_t reply_bytes_least(const replication::ReadReply& reply) {
   std::size_t bytes = reply.context.size();
   for (const auto& value : reply.values) bytes += value.value.size() + value.version.size();
   return bytes;
+}
+
+static std::size_t text_bytes(const std::vector<CommandReply>& replies) {
+  std::size_t bytes = 0;
+  for (const CommandReply& reply : replies) bytes += reply.text.size() + text_bytes(reply.items);
+  return bytes;
+}
+
+std::size_t reply_bytes_least(const replication::ApplyReply& reply) {
+  std::size_t bytes = text_bytes(reply.replies);
+  for (const auto& value : reply.values) bytes += value.value.size();
+  return bytes;
+}
+
+Operation operation_of(const std::vector<Command>& commands) {
+  const auto effect = values::check(commands);
+  return effect && *effect != values::Effect::Reads ? Operation::Write : Operation::Read;
 }
 
 Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& view,

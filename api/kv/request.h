@@ -61,12 +61,26 @@ struct Write {
   OpId op = {};                     // nil: the client named none
   Expiry expiry = {};
   replication::Touch touch = replication::Touch::No;  // with a touch there is no value or context
+  ValueType type = ValueType::String;
+  bool replaces_all = false;  // Access::update sets it
 };
+
+// As in replication::ApplyRequest.
+struct Apply {
+  Bytes key;
+  std::vector<Command> commands;
+  OpId op = {};
+  WallTime first_sent = {};
+  bool is_retry = false;
+};
+// What to plan for. Commands that are not valid count as a read, which is then refused.
+Operation operation_of(const std::vector<Command>& commands);
 
 // A value that is to stand beside the first one of a write.
 struct FurtherValue {
   Bytes value;
   std::optional<Expiry> expiry = {};  // nullopt: the default of the keyspace
+  ValueType type = ValueType::String;
   bool operator==(const FurtherValue&) const = default;
 };
 
@@ -76,9 +90,11 @@ Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& 
 
 // Replies to requests that no replica has seen. `level`: nullopt if it is not known.
 replication::WriteReply refused_write(Error error, std::optional<replication::Level> level);
+replication::ApplyReply refused_apply(Error error, std::optional<replication::Level> level);
 replication::ReadReply refused_read(Error error, std::optional<replication::Level> level);
 // What a reply takes at least. For CallGate, which keeps counting the bytes that are never written.
 std::size_t reply_bytes_least(const replication::ReadReply& reply);
+std::size_t reply_bytes_least(const replication::ApplyReply& reply);
 
 inline constexpr std::size_t kScanRowsUsual = 1000, kScanRowsMost = 10'000;
 // Of a page: a limit of 0 is the default, and a higher one than the maximum is the maximum. Keys

@@ -1,0 +1,24 @@
+// The stored form of hashes and sets: their strings in order, each after its length as a u32.
+// Fields and members are sorted and unique, and there is at least one. Pure.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/command.h"
+#include "base/result.h"
+
+namespace parley {
+
+// "string", "hash" or "set".
+const char* to_text(ValueType type);
+std::optional<ValueType> parse_value_type(std::string_view text);
+
+// The members of a set, or the fields and values of a hash in turn. They point into `stored`.
+// InvalidArgument for anything but the stored form.
+Result<std::vector<ByteView>> decode_collection(ValueType type, ByteView stored);
+// Of strings in any order. If a field is repeated, its last value counts.
+Bytes encode_collection(ValueType type, const std::vector<ByteView>& strings);
+
+}  // namespace parley

@@ -1,0 +1,31 @@
+// Commands on one key and their replies, as every protocol carries them. values/table.h says which
+// commands there are.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace parley {
+
+// The numbers are stored: never renumber, only add.
+enum class ValueType : std::uint8_t { String = 0, Hash = 1, Set = 2 };
+inline constexpr ValueType kMaxValueType = ValueType::Set;
+
+// The name in any case, then the arguments. The key is not among them: {"HSET", "name", "Ann"}.
+using Command = std::vector<Bytes>;
+
+struct CommandReply {
+  // The numbers are stored and travel.
+  enum class Kind : std::uint8_t { Nil, Integer, String, Status, Error, Array, Map, Set };
+  static constexpr int kMaxDepth = 16;
+
+  Kind kind = Kind::Nil;
+  std::int64_t integer = 0;
+  Bytes text = {};                       // an error begins with its class: "WRONGTYPE ..."
+  std::vector<CommandReply> items = {};  // of a map: names and values in turn
+  bool operator==(const CommandReply&) const = default;
+};
+
+}  // namespace parley
