@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "api/client/credentials.h"
+#include "api/client/lock.h"
 #include "api/schema/admin_rows.h"
 #include "api/schema/requests.h"
 #include "api/schema/users.h"
@@ -40,8 +41,9 @@ struct PutItem {
   Bytes key;
   std::optional<Bytes> value;  // nullopt: delete
   std::optional<Bytes> context;
-  OpId op = {};                       // as in WriteOptions; of batches only
-  std::optional<Expiry> expiry = {};  // nullopt: that of the WriteOptions
+  OpId op = {};                        // as in WriteOptions; of batches only
+  std::optional<Expiry> expiry = {};   // nullopt: that of the WriteOptions
+  std::optional<ValueType> type = {};  // the same
 };
 
 class Client {
@@ -68,12 +70,31 @@ class Client {
   // is 0: then all keys that were there all the time were listed once, unless the level is one.
   ScanPage scan(ScanOptions options = {});
 
+  // Runs commands on one key as one atomic step; docs/use/commands.md lists them. If they write,
+  // they need a majority, as all later writes of the key do. They are applied at most once. The
+  // context, durability, expiry and type of the options do not count.
+  ApplyResult apply(Bytes key, std::vector<Command> commands, WriteOptions options = {});
+  // As apply() for commands that only read; others are refused. It never ends as Unknown.
+  ApplyResult query(Bytes key, std::vector<Command> commands, ReadOptions options = {});
+  // These two replace all that the key holds, siblings too, so they need no context.
+  ApplyResult put_if(Bytes key, Bytes value, const Condition& condition, WriteOptions options = {});
+  ApplyResult del_if(Bytes key, const Condition& condition, WriteOptions options = {});
+  // The number is the new value. An absent key counts as 0, and gets the expiry of the options.
+  NumberResult increment(Bytes key, std::int64_t by = 1, WriteOptions options = {});
+  // The number is the first of `count` consecutive ids (at most 65536), which nobody else gets.
+  NumberResult ids(std::uint32_t count = 1, const std::string& sequence = "default",
+                   WriteOptions options = {});
+
   void put_async(Bytes key, Bytes value, WriteOptions options,
                  std::function<void(WriteResult)> done);
   void del_async(Bytes key, WriteOptions options, std::function<void(WriteResult)> done);
   void expire_async(Bytes key, Expiry expiry, WriteOptions options,
                     std::function<void(WriteResult)> done);
   void get_async(Bytes key, ReadOptions options, std::function<void(ReadResult)> done);
+  void apply_async(Bytes key, std::vector<Command> commands, WriteOptions options,
+                   std::function<void(ApplyResult)> done);
+  void query_async(Bytes key, std::vector<Command> commands, ReadOptions options,
+                   std::function<void(ApplyResult)> done);
 
   // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if
   // none does.

@@ -40,6 +40,14 @@ std::unique_ptr<ClientCall> write_many_call(std::vector<PutItem> items, std::vec
 std::unique_ptr<ClientCall> read_many_call(std::vector<Bytes> keys, ReadOptions options,
                                            Duration timeout, Then<std::vector<ReadResult>> done);
 
+// Commands on one key, with all retries. If `options.op` is nil, the core mints an op-id and tells
+// the time of the first attempt. `done` comes once, and never inside the call.
+void run_apply(ClientCore& core, Bytes key, std::vector<Command> commands, WriteOptions options,
+               Duration timeout, Then<ApplyResult> done);
+// For commands that only read.
+void run_query(ClientCore& core, Bytes key, std::vector<Command> commands, ReadOptions options,
+               Duration timeout, Then<ApplyResult> done);
+
 // `ask` sends one administration request and reads what came back.
 template <typename T>
 using AdminAsk = std::function<kj::Promise<Result<T>>(api::schema::Admin::Client, std::uint32_t)>;

@@ -79,6 +79,7 @@ struct InspectRow {
   std::uint64_t hints_pending = 0;
   bool not_ready = false;       // it answers, and serves nothing now
   std::int64_t expires_ms = 0;  // the earliest expiry time of its values, perhaps past; 0: none
+  bool is_serial = false;       // writes of the key need a majority
 };
 // What a replica has of a key, or why it did not say.
 enum class CopyState : std::uint8_t { NoAnswer, NotReady, Damaged, Nothing, Deleted, Present };

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/command.h"
 #include "base/expiry.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -15,8 +16,9 @@
 
 namespace parley::client {
 
-// A level as text: "all", "quorum", "one", "any" or a number; empty: the keyspace's default. In a
-// result it is empty only when the default was asked for and the refusal came before it was known.
+// A level as text: "serial", "all", "quorum", "one", "any" or a number; empty: the keyspace's
+// default. In a result it is empty only when the default was asked for and the refusal came before
+// it was known.
 struct WriteOptions {
   std::string level;
   std::optional<Bytes>
@@ -29,6 +31,7 @@ struct WriteOptions {
   Expiry expiry = {};  // of a put, such as Expiry::after(30min)
   // A put without an expiry stays for ever, even if its keyspace has a time to live.
   bool ignores_default_ttl = false;
+  ValueType type = ValueType::String;  // of a put; for the others see base/collection.h
 };
 struct ReadOptions {
   std::string level;
@@ -74,6 +77,30 @@ struct Value {
   std::string version;
   WallTime expires = {};    // 0: never
   std::int64_t ttl_ms = 0;  // what was left until then, by the cluster's clock
+  ValueType type = ValueType::String;
+};
+
+// What must hold for a write to take place. All that is given must hold.
+struct Condition {
+  bool if_absent = false;
+  std::string if_version = {};  // the version that a read gave; those of siblings joined by commas
+  std::optional<std::uint64_t> fence = {};  // no higher token has written the key
+};
+
+// Of commands on one key. `version` is that of the value which they wrote, or else of the only one
+// that is there. If a condition fails, the outcome is NotWritten and the error ConditionFailed.
+struct ApplyResult : WriteResult {
+  std::vector<CommandReply> replies = {};  // one for each command, if the outcome is Ok
+  std::vector<Value> values = {};          // with ConditionFailed: what the key holds
+  bool has_changed = false;
+  bool is_decided = false;  // the outcome holds for all attempts under this op-id
+  WallTime now = {};        // the cluster's time; 0: unknown
+};
+
+// Of a command that replies with a number. If it replies with an error instead, the outcome is
+// NotWritten, the error is InvalidArgument, and `replies` has the reply.
+struct NumberResult : ApplyResult {
+  std::int64_t number = 0;
 };
 
 struct ReadResult {
