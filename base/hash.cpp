@@ -55,6 +55,13 @@ Mac mac_of(ByteView key, ByteView message) {
   return ended_with(last->outer, {inner.data(), inner.size()});
 }
 
+Bytes digest_with(const EVP_MD* method, ByteView bytes) {
+  Bytes out(static_cast<std::size_t>(EVP_MD_get_size(method)), '\0');
+  auto* into = reinterpret_cast<unsigned char*>(out.data());
+  PARLEY_CHECK(EVP_Digest(bytes.data(), bytes.size(), into, nullptr, method, nullptr) == 1);
+  return out;
+}
+
 }  // namespace
 
 std::uint64_t hash64(ByteView bytes, std::uint64_t seed) {
@@ -68,14 +75,9 @@ Bytes mac256(ByteView key, ByteView message) {
 
 Bytes mac128(ByteView key, ByteView message) { return {mac_of(key, message).data(), 16}; }
 
-Bytes sha256(ByteView bytes) {
-  Bytes out(32, '\0');
-  const bool done =
-      EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(out.data()), nullptr,
-                 EVP_sha256(), nullptr) == 1;
-  PARLEY_CHECK(done);
-  return out;
-}
+Bytes sha256(ByteView bytes) { return digest_with(EVP_sha256(), bytes); }
+
+Bytes sha1(ByteView bytes) { return digest_with(EVP_sha1(), bytes); }
 
 bool equal_constant_time(ByteView a, ByteView b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;

@@ -17,6 +17,8 @@ Bytes mac128(ByteView key, ByteView message);
 Bytes mac256(ByteView key, ByteView message);
 // As in a browser's Content-Security-Policy.
 Bytes sha256(ByteView bytes);
+// Only for the names of scripts, which Redis clients compute too.
+Bytes sha1(ByteView bytes);
 // Compares in time independent of where the first difference is.
 bool equal_constant_time(ByteView a, ByteView b);
 
