@@ -164,6 +164,7 @@ struct InspectRow {
   std::uint64_t hints_pending = 0;  // hints for this replica and key, summed over live nodes
   WallTime expires = {};   // the earliest time of its values, which may have passed; 0: none
   bool is_serial = false;  // writes need a majority
+  ValueType type = ValueType::String;  // of its first value
 };
 
 struct InspectReply {

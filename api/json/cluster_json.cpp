@@ -65,6 +65,7 @@ Json inspect_json(const client::InspectResult& result) {
                     {"node", row.node},
                     {"damaged", row.damaged},
                     {"not_ready", row.not_ready}});
+    if (row.is_serial) rows.back()["serial"] = true;
     put_expiry(rows.back(), {row.expires_ms});
   }
   return {{"replicas", std::move(rows)}, {"diverged", result.diverged}};

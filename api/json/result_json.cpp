@@ -3,7 +3,7 @@
 #include <array>
 #include <cstddef>
 
-#include "api/json/row_json.h"
+#include "api/json/value_json.h"
 
 namespace parley::api {
 
@@ -37,17 +37,8 @@ Json put_json(const client::WriteResult& result) {
 }
 
 Json get_json(const client::ReadResult& result) {
-  Json values = Json::array();
-  for (const auto& value : result.values) {
-    Json row;
-    put_bytes(row, "value", value.value);
-    row["version"] = value.version;
-    put_expiry(row, value.expires);
-    if (value.expires.millis != 0) row["ttl_ms"] = value.ttl_ms;
-    values.push_back(std::move(row));
-  }
   return {{"found", result.found},
-          {"values", std::move(values)},
+          {"values", values_json(result.values)},
           {"context", to_base64url(result.context)},
           {"level", level_json(result.level)},
           {"required", result.required},

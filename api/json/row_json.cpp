@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/json/value_json.h"
+
 namespace parley::api {
 
 void put_bytes(Json& object, const std::string& name, const Bytes& bytes) {
@@ -60,19 +62,19 @@ Status read_expiry_field(const std::string& name, std::string_view text,
   return Done{};
 }
 
-Json row_json(const client::ScannedKey& row) {
-  const auto put_value = [](Json& object, const client::Value& value) {
-    put_bytes(object, "value", value.value);
+Json row_json(const client::ScannedKey& row, bool forces_base64) {
+  const auto put_one = [forces_base64](Json& object, const client::Value& value) {
+    put_value(object, value, forces_base64);
     put_expiry(object, value.expires);
   };
   Json json;
   put_bytes(json, "key", row.key);
-  if (row.values.size() == 1) put_value(json, row.values.front());
+  if (row.values.size() == 1) put_one(json, row.values.front());
   if (row.values.size() <= 1) return json;
   Json values = Json::array();
   for (const client::Value& value : row.values) {
     Json one;
-    put_value(one, value);
+    put_one(one, value);
     values.push_back(std::move(one));
   }
   json["values"] = std::move(values);

@@ -27,6 +27,6 @@ Status read_expiry_field(const std::string& name, std::string_view text,
 
 // {"key":..,"value":..}, with several values {"key":..,"values":[{"value":..},..]}, and without any
 // (a scan that was for keys only) {"key":..}.
-Json row_json(const client::ScannedKey& row);
+Json row_json(const client::ScannedKey& row, bool forces_base64 = false);
 
 }  // namespace parley::api

@@ -1,0 +1,174 @@
+#include "api/json/value_json.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "api/json/row_json.h"
+#include "base/collection.h"
+#include "base/text.h"
+
+namespace parley::api {
+namespace {
+
+Json collection_json(ValueType type, const std::vector<ByteView>& strings, bool is_base64) {
+  const auto text = [is_base64](ByteView one) { return is_base64 ? to_base64(one) : Bytes(one); };
+  if (type == ValueType::Set) {
+    Json::array_t members;
+    members.reserve(strings.size());
+    for (const ByteView member : strings) members.emplace_back(text(member));
+    return members;
+  }
+  Json::object_t fields;
+  fields.reserve(strings.size() / 2);
+  // Inserting by name would search all earlier fields.
+  for (std::size_t i = 0; i + 1 < strings.size(); i += 2)
+    fields.emplace_back(text(strings[i]), text(strings[i + 1]));
+  return fields;
+}
+
+Error wrong_shape(ValueType type) {
+  return invalid(type == ValueType::Hash
+                     ? R"(the value of a hash must be an object of strings, such as {"age":"7"})"
+                     : R"(the value of a set must be a list of strings, such as ["a","7"])");
+}
+
+Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64) {
+  const bool is_hash = type == ValueType::Hash;
+  if (is_hash ? !json.is_object() : !json.is_array()) return wrong_shape(type);
+  if (json.empty()) return invalid(std::string("a ") + to_text(type) + " cannot be empty");
+  std::vector<ByteView> strings;
+  strings.reserve(json.size() * (is_hash ? 2 : 1));
+  for (auto item = json.begin(); item != json.end(); ++item) {
+    if (!item->is_string()) return wrong_shape(type);
+    if (is_hash) strings.emplace_back(item.key());
+    strings.emplace_back(item->get_ref<const std::string&>());
+  }
+  std::deque<Bytes> decoded;
+  for (std::size_t i = 0; is_base64 && i < strings.size(); ++i) {
+    auto bytes = from_base64(std::string(strings[i]));
+    if (!bytes) return invalid("each string in value_base64 must be base64");
+    strings[i] = decoded.emplace_back(std::move(*bytes));
+  }
+  Bytes stored = encode_collection(type, strings);
+  if (!is_hash) return stored;
+  const auto kept = decode_collection(type, stored);
+  if (kept && kept->size() == strings.size()) return stored;
+  return invalid("a field of the hash is there twice");
+}
+
+Result<ValueType> type_field_of(const Json& object) {
+  const auto field = object.find("type");
+  if (field == object.end() || field->is_null()) return ValueType::String;
+  const auto type = parse_value_type(
+      field->is_string() ? lower_case(trimmed(field->get_ref<const std::string&>())) : "");
+  if (!type) return invalid("the field 'type' must be string, hash or set");
+  return *type;
+}
+
+}  // namespace
+
+void put_value(Json& object, const client::Value& value, bool forces_base64) {
+  if (value.type != ValueType::String) {
+    object["type"] = to_text(value.type);
+    if (const auto strings = decode_collection(value.type, value.value)) {
+      const bool is_base64 = forces_base64 || !std::ranges::all_of(*strings, is_utf8);
+      object[is_base64 ? "value_base64" : "value"] =
+          collection_json(value.type, *strings, is_base64);
+      return;
+    }
+  }
+  if (!forces_base64) return put_bytes(object, "value", value.value);
+  object["value_base64"] = to_base64(value.value);
+}
+
+Result<std::optional<TypedValue>> take_value(const Json& object) {
+  auto bytes = take_bytes(object, "value");
+  if (bytes) {
+    std::optional<Bytes>& found = *bytes;
+    return found ? std::optional(TypedValue{std::move(*found)}) : std::nullopt;
+  }
+  const bool is_base64 = object.contains("value_base64");
+  if (is_base64 && object.contains("value")) return bytes.error();
+  const auto type = type_field_of(object);
+  if (!type || *type == ValueType::String) return bytes.error();
+  auto stored =
+      stored_collection(*type, object.at(is_base64 ? "value_base64" : "value"), is_base64);
+  if (!stored) return stored.error();
+  return std::optional(TypedValue{std::move(*stored), *type});
+}
+
+Status check_type_field(const Json& object) {
+  const auto type = type_field_of(object);
+  if (!type) return type.error();
+  if (*type == ValueType::String) return Done{};
+  const auto value = object.find(object.contains("value") ? "value" : "value_base64");
+  if (value == object.end()) return invalid("the field 'type' must stand beside a value");
+  if (!value->is_structured()) return wrong_shape(*type);
+  return Done{};
+}
+
+Json values_json(const std::vector<client::Value>& values) {
+  constexpr std::size_t kMaxFields = 5;
+  Json out = Json::array();
+  for (const client::Value& value : values) {
+    Json row = Json::object();
+    row.get_ref<Json::object_t&>().reserve(kMaxFields);  // growing would copy the value
+    put_value(row, value);
+    row["version"] = value.version;
+    put_expiry(row, value.expires);
+    if (value.expires.millis != 0) row["ttl_ms"] = value.ttl_ms;
+    out.push_back(std::move(row));
+  }
+  return out;
+}
+
+std::string value_text(const client::Value& value) {
+  if (value.type == ValueType::String) return value.value;
+  Json json;
+  put_value(json, value);
+  return json_text(json.contains("value") ? json.at("value") : json);
+}
+
+Json integer_json(std::int64_t number) {
+  constexpr std::int64_t kInexact = std::int64_t{1} << 53;
+  return number > -kInexact && number < kInexact ? Json(number) : Json(std::to_string(number));
+}
+
+Json reply_json(const CommandReply& reply) {
+  using Kind = CommandReply::Kind;
+  switch (reply.kind) {
+    case Kind::Nil: return nullptr;
+    case Kind::Integer: return integer_json(reply.integer);
+    case Kind::Error: return Json::object({{"error", reply.text}});
+    case Kind::String:
+    case Kind::Status:
+      if (is_utf8(reply.text)) return reply.text;
+      return Json::object({{"base64", to_base64(reply.text)}});
+    case Kind::Array:
+    case Kind::Map:
+    case Kind::Set: break;
+  }
+  const bool is_map = reply.kind == Kind::Map;
+  Json list = Json::array();
+  for (std::size_t i = 0; i < reply.items.size(); ++i) {
+    if (is_map && i % 2 == 0) list.push_back(Json::array());
+    (is_map ? list.back() : list).push_back(reply_json(reply.items[i]));
+  }
+  return list;
+}
+
+Json apply_json(const client::ApplyResult& result) {
+  Json json = put_json(result);
+  if (result.outcome == client::Outcome::Ok) {
+    json["changed"] = result.has_changed;
+    Json& replies = json["replies"] = Json::array();
+    for (const CommandReply& reply : result.replies) replies.push_back(reply_json(reply));
+  } else if (result.error && result.error->code == ErrorCode::ConditionFailed) {
+    json["found"] = !result.values.empty();
+    json["values"] = values_json(result.values);
+  }
+  return json;
+}
+
+}  // namespace parley::api

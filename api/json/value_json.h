@@ -1,0 +1,41 @@
+// Values of any type, and the replies of commands, as JSON. Pure.
+//
+// A hash is an object of strings, and a set is a list of strings. If one of the strings is not
+// UTF-8, all of them are base64, and the field is value_base64.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "api/json/result_json.h"
+#include "base/command.h"
+
+namespace parley::api {
+
+struct TypedValue {
+  Bytes value;  // in its stored form
+  ValueType type = ValueType::String;
+};
+
+// Under value or value_base64, after "type" unless it is a string.
+void put_value(Json& object, const client::Value& value, bool forces_base64 = false);
+// The reverse. nullopt: neither field is there. Beside a string "type" is not looked at, since
+// other programs have fields of that name. All errors are InvalidArgument.
+Result<std::optional<TypedValue>> take_value(const Json& object);
+// For objects that have only Parley's fields: "type" must fit the value, if it is there.
+Status check_type_field(const Json& object);
+// With versions and expiry, as in the answer to a read.
+Json values_json(const std::vector<client::Value>& values);
+// For people: a string as it is, and a hash or set as JSON on one line.
+std::string value_text(const client::Value& value);
+
+// A number, or a decimal string from 2^53 on, where many parsers would round it.
+Json integer_json(std::int64_t number);
+// null, an integer as above, a string, {"base64":..} for one that is not UTF-8, {"error":..}, or a
+// list. A map is a list of [name, value].
+Json reply_json(const CommandReply& reply);
+// The receipt of put_json(), with "changed" and "replies" if it is ok, and with "found" and
+// "values" if a condition has failed.
+Json apply_json(const client::ApplyResult& result);
+
+}  // namespace parley::api
