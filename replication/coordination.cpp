@@ -67,6 +67,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
                  : mark.millis > 0 || write.view->lacking(membership::Feature::Expiry).empty()) {
     mint.written = next_stamp(after_mark(world.cluster_time().now, mark), 0);
   }
+  mint.type = request.type;
   mint.work = world.rpc.fence().token();
   if (request.value && !request.expiry.is_never()) {
     mint.expires = expiry_time(request.expiry, world.loop.wall());
@@ -75,6 +76,28 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
     return clock.now() >= deadline;
   };
   return mint;
+}
+
+std::optional<Error> key_trouble(const ReplicationOptions& options, ByteView key) {
+  if (key.empty()) return invalid("the key is empty");
+  if (key.size() <= options.key_bytes_most()) return std::nullopt;
+  return Error{ErrorCode::TooLarge,
+               "the key is longer than " + std::to_string(options.key_bytes_most()) + " bytes"};
+}
+
+std::optional<Error> lack_of_layout(const membership::View& view) {
+  if (view.layout != nullptr) return std::nullopt;
+  const auto older = view.lacking(membership::Feature::Layout);
+  if (older.empty()) {
+    return Error{ErrorCode::NotReady,
+                 "serial operations, hashes and sets begin once the upgrade has ended, which needs "
+                 "all members up",
+                 1000};
+  }
+  return Error{
+      ErrorCode::Unsupported,
+      "the node at " + to_text(older.front()->record.peer()) +
+          " runs a version without serial operations, hashes and sets: upgrade or remove it first"};
 }
 
 Error not_ready() { return {ErrorCode::NotReady, "this node is not serving yet", 500}; }

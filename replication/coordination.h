@@ -34,6 +34,11 @@ struct CoordinationMetrics {
   Counter discarded;  // where the last writer wins
 };
 
+// `No`: another node has forwarded the request, so it is not forwarded again.
+enum class PassOn : bool { No, Yes };
+
+class Leader;
+
 struct Coordination {
   const ReplicationWorld& world;
   Replica& replica;
@@ -45,6 +50,7 @@ struct Coordination {
   Random& random;
   CoordinationMetrics& metrics;
   DivergenceObserver* observer = nullptr;
+  Leader* leader = nullptr;
   std::size_t writes_here = 0;  // of which this node may still store a copy or a hint
   std::size_t set_bytes = 0;    // of the version sets that these hold
 
@@ -94,6 +100,9 @@ void reply_and_end(std::function<void(Reply)>& told, std::type_identity_t<Reply>
 }
 
 Error not_ready();
+std::optional<Error> key_trouble(const ReplicationOptions& options, ByteView key);
+// Released nodes can read neither serial records nor types, and a layout keeps such nodes out.
+std::optional<Error> lack_of_layout(const membership::View& view);
 // ClockSkew, if the write needs this node's clock for a stamp or an expiry, and that will not do.
 std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
                                    const WriteRequest& request);

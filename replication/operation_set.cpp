@@ -17,6 +17,12 @@ bool goes_on(const Reply& reply, bool others_left) {
          !(reply.error && is_final(reply.error->code));
 }
 
+// A condition that fails is an answer, and no sign of trouble.
+Outcome counted_outcome(const auto& reply) {
+  return reply.error && reply.error->code == ErrorCode::ConditionFailed ? Outcome::Ok
+                                                                        : reply.outcome;
+}
+
 std::size_t value_bytes(const WriteRequest& request) {
   return request.value ? request.value->size() : 0;
 }
@@ -40,14 +46,14 @@ bool OperationSet::is_full() const {
 template <typename Kind, typename Reply, typename... Arguments>
 void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments) {
   if (is_full()) return refuse(std::move(asker), level, "too many requests are under way");
-  if (std::is_same_v<Reply, WriteReply> &&
+  if (std::is_base_of_v<WriteReply, Reply> &&
       bytes_ + parts_.set_bytes >= parts_.world.options.write_bytes_most()) {
     return refuse(std::move(asker), level, "unfinished writes fill replication.max_write_bytes");
   }
   bytes_ += asker.bytes;
   ++unanswered_;
   ++operations_;
-  if constexpr (std::is_same_v<Reply, WriteReply>) ++writes_;
+  if constexpr (std::is_base_of_v<WriteReply, Reply>) ++writes_;
   auto& pool = std::get<Shelf<Kind, Reply>>(shelves_).running;
   const std::uint32_t place = pool.add(std::move(asker));
   Running<Kind, Reply>& running = pool[place];
@@ -82,7 +88,7 @@ void OperationSet::refuse(Asker<Reply>&& asker, const Level& level, const char* 
 template <typename Reply>
 void OperationSet::answer(Asker<Reply> asker, Reply&& reply) {
   --unanswered_;
-  if constexpr (std::is_same_v<Reply, WriteReply>) {
+  if constexpr (std::is_base_of_v<WriteReply, Reply>) {
     --writes_;
     for (const auto& replica : reply.replicas) parts_.metrics.requests.replica(replica.state);
   }
@@ -96,8 +102,10 @@ void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply) {
     if (const auto& counted = asker.counted) {
       const bool elsewhere = goes_on(reply, counted->others_left);
       const Duration took = parts_.world.loop.now() - counted->begun;
-      parts_.metrics.requests.ended(counted->op, counted->level, reply.outcome, elsewhere, took);
-      if (!elsewhere) keyspace_counts_.ended(counted->keyspace, counted->op, reply.outcome, took);
+      parts_.metrics.requests.ended(counted->op, counted->level, counted_outcome(reply), elsewhere,
+                                    took);
+      if (!elsewhere)
+        keyspace_counts_.ended(counted->keyspace, counted->op, counted_outcome(reply), took);
     }
   }
   asker.done(std::forward<Reply>(reply));
@@ -168,6 +176,22 @@ void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done
     }
   }
   run<ReadOperation>(std::move(asker), level, std::move(request), false);
+}
+
+void OperationSet::apply(ApplyRequest request, std::function<void(ApplyReply)> done) {
+  auto effect = values::check(request.commands);
+  const bool reads = effect && *effect == values::Effect::Reads;
+  auto asker =
+      client(reads ? RequestCounts::Op::Read : RequestCounts::Op::Write, request, std::move(done));
+  asker.bytes = values::size_of(request.commands);
+  const Level level = request.level;
+  run<ApplyOperation>(std::move(asker), level, std::move(request), std::move(effect));
+}
+
+void OperationSet::lead_here(SerialRequest request, std::function<void(SerialReply)> done) {
+  const Level level = request.write.level;
+  Asker<SerialReply> asker{std::move(done), std::nullopt, request.bytes()};
+  run<LeaderCall>(std::move(asker), level, std::move(request), PassOn::No);
 }
 
 void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done) {

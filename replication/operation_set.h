@@ -19,6 +19,7 @@
 #include "replication/read/own_reads.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/scan/scan_coordinator.h"
+#include "replication/serial/apply_coordinator.h"
 #include "replication/write/write_coordinator.h"
 
 namespace parley::replication {
@@ -31,6 +32,9 @@ class OperationSet final : public Coordinator {
   // Of a write that another node has passed here.
   void coordinate_here(WriteRequest request, std::function<void(WriteReply)> done);
   void read(ReadRequest request, std::function<void(ReadReply)> done) override;
+  void apply(ApplyRequest request, std::function<void(ApplyReply)> done) override;
+  // Of a serial request that another node has passed here.
+  void lead_here(SerialRequest request, std::function<void(SerialReply)> done);
   void scan(ScanRequest request, std::function<void(ScanReply)> done) override;
   void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
                std::function<void(InspectReply)> done) override;
@@ -91,7 +95,8 @@ class OperationSet final : public Coordinator {
   std::size_t bytes_ = 0;                    // of their values
   Pace pace_;
   std::tuple<Shelf<WriteOperation, WriteReply>, Shelf<ReadOperation, ReadReply>,
-             Shelf<ScanOperation, ScanReply>, Shelf<InspectOperation, InspectReply>>
+             Shelf<ScanOperation, ScanReply>, Shelf<InspectOperation, InspectReply>,
+             Shelf<ApplyOperation, ApplyReply>, Shelf<LeaderCall, SerialReply>>
       shelves_;
   bool buries_ = false;    // in a later turn
   bool starting_ = false;  // replies wait: none comes inside the call that asks for it

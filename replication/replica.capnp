@@ -32,6 +32,7 @@ struct StoreCopyReply {
   digest @0 :UInt64;  # after the merge
   receivedNs @1 :Int64;  # by the replica's monotonic clock: only differences mean something
   answeredNs @2 :Int64;
+  metPromise @3 :Bool;  # the set was a plain one, and the record is serial
 }
 
 struct ReadCopyRequest {
@@ -83,6 +84,7 @@ struct InspectCopyReply {
   digest @4 :UInt64;
   tombstone @5 :Bool;
   expiresMs @6 :Int64;  # the earliest expiry time of its values; 0: none
+  isSerial @7 :Bool;
 }
 
 struct ListCopiesRequest {
@@ -125,6 +127,9 @@ struct CoordinatePutRequest {
   touch @9 :UInt8;        # 1 only sets the expiry of the values that are there, 2 also returns the value
   expiryKind @10 :UInt8;  # 0 never, 1 after so many ms, 2 at this time
   expiryMs @11 :Int64;
+  # These matter only under a layout.
+  type @12 :UInt8;        # 0 string, 1 hash, 2 set
+  replacesAll @13 :Bool;  # if the key is serial, whatever the context says
 }
 
 struct CoordinatePutReply {
@@ -146,6 +151,7 @@ struct CoordinatePutReply {
     hadExpiry @1 :Bool;
     value @2 :Data;
     bytes @3 :UInt32;
+    type @4 :UInt8;
   }
   struct Replica {
     node @0 :Data;
@@ -174,4 +180,22 @@ struct CoordinatePutReply {
     noAnswer @4;
     pending @5;
   }
+}
+
+struct LeadRequest {
+  kind @0 :UInt8;         # 0 read, 1 only absorb `plain`, 2 put, delete or touch, 3 commands
+  write @1 :Data;         # a CoordinatePutRequest
+  plain @2 :Data;         # a version set
+  commands @3 :Data;      # as in serial/command_bytes.h
+  firstSentMs @4 :Int64;
+  isRetry @5 :Bool;
+}
+
+struct LeadReply {
+  write @0 :Data;         # a CoordinatePutReply
+  set @1 :Data;
+  replies @2 :Data;       # as in serial/command_bytes.h
+  nowMs @3 :Int64;
+  isDecided @4 :Bool;
+  hasChanged @5 :Bool;
 }

@@ -7,6 +7,7 @@
 #include "replication/hints/store_hint_minter.h"
 #include "replication/operation_set.h"
 #include "replication/replica/replica_service.h"
+#include "replication/serial/leader.h"
 #include "replication/version/epoch_lease.h"
 #include "replication/version/storage_identity.h"
 
@@ -46,12 +47,18 @@ class StoreReplication final : public Replication {
         metrics_(world_.metrics),
         parts_{world_,     *replica_,    hints_,  minter_, peers_,
                latencies_, slow_owners_, random_, metrics_},
+        leader_(parts_),
         coordinator_(parts_),
-        service_(world_, *replica_, hints_, latencies_, slow_owners_,
-                 [this](WriteRequest request, std::function<void(WriteReply)> done) {
-                   coordinator_.coordinate_here(std::move(request), std::move(done));
-                 }),
+        service_(
+            world_, *replica_, hints_, latencies_, slow_owners_,
+            [this](WriteRequest request, std::function<void(WriteReply)> done) {
+              coordinator_.coordinate_here(std::move(request), std::move(done));
+            },
+            [this](SerialRequest request, std::function<void(SerialReply)> done) {
+              coordinator_.lead_here(std::move(request), std::move(done));
+            }),
         retry_timer_(world_.loop) {
+    parts_.leader = &leader_;
     // A new hint copies the other hints of its key.
     minter_.on_mint = [this] { sweeper_.note_unsettled(); };
   }
@@ -107,6 +114,7 @@ class StoreReplication final : public Replication {
   ReplicaClient peers_;
   CoordinationMetrics metrics_;
   Coordination parts_;
+  Leader leader_;
   OperationSet coordinator_;
   ReplicaService service_;
   runtime::Timer retry_timer_;

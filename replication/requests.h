@@ -54,6 +54,7 @@ struct Touched {
   bool had_expiry = false;
   Bytes value = {};         // for Touch::AndGet, which changes nothing if there are several
   std::uint32_t bytes = 0;  // of all values, which travel with it
+  ValueType type = ValueType::String;  // Touch::AndGet changes nothing with another one
 };
 
 struct WriteRequest {

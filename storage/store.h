@@ -80,6 +80,7 @@ struct Updated {
   Condition before = Condition::Missing;
   bool changed = false;
   std::uint64_t digest = 0;  // after; 0 when there is no record
+  bool met_promise = false;  // set by Replica::merge: a plain set came to a serial record
 };
 
 // Of one slot: the sum (wrapping) over its records of slot_term(token, key, digest).

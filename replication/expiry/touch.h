@@ -33,7 +33,9 @@ inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& ex
   out.found.bytes = static_cast<std::uint32_t>(read.value_bytes());
   const WallTime expires = expiry_time(expiry, now);
   if (live.empty() && !(has_passed(expires, now) && has_expiry(read))) return out;
-  if (touch == Touch::AndGet && live.size() > 1) return out;
+  if (!live.empty()) out.found.type = live.front().type();
+  if (touch == Touch::AndGet && (live.size() > 1 || out.found.type != ValueType::String))
+    return out;
   if (touch == Touch::AndGet && !live.empty()) out.found.value = std::move(live.front().value);
   out.step = has_passed(expires, now) ? TouchDecision::Step::Delete : TouchDecision::Step::Store;
   touch_values(read, expires, now, mark);

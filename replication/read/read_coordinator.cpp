@@ -5,6 +5,8 @@
 
 #include "base/prefetch.h"
 #include "replication/read/read_reply.h"
+#include "replication/version/expiry.h"
+#include "replication/version/serial_record.h"
 
 namespace parley::replication {
 
@@ -22,12 +24,7 @@ ReadOperation::ReadOperation(Coordination& parts, ReadRequest&& request, bool is
       ring_timer_(parts.world.loop) {}
 
 void ReadOperation::start() {
-  const auto most = parts_.world.options.key_bytes_most();
-  if (request_.key.empty()) return refuse({ErrorCode::InvalidArgument, "the key is empty"});
-  if (request_.key.size() > most) {
-    return refuse(
-        {ErrorCode::TooLarge, "the key is longer than " + std::to_string(most) + " bytes"});
-  }
+  if (auto error = key_trouble(parts_.world.options, request_.key)) return refuse(*error);
   deadline_timer_.at(request_.deadline, [this] { on_deadline(); });
   plan_and_ask();
   if (is_late_) hedge();
@@ -63,7 +60,9 @@ void ReadOperation::plan_and_ask() {
 
 void ReadOperation::advance() {
   if (finished_) return;
-  switch (merge_->step()) {
+  const ReadMerge::Step step = merge_->step();
+  if (merge_->merged().serial() != nullptr && needs_leader(step)) return ask_leader();
+  switch (step) {
     case ReadMerge::Step::Ask: return ask(merge_->to_ask());
     case ReadMerge::Step::Repair: return repair(merge_->to_repair());
     case ReadMerge::Step::Answer: return answer(merge_->merged(), false);
@@ -147,6 +146,8 @@ void ReadOperation::repair(const std::vector<std::size_t>& owners) {
                             alive_.guard([this, owner, row, round = round_](const Status& stored) {
                               trace_.answered(row, stored);
                               if (finished_ || round != round_) return;
+                              if (!stored && stored.error().code == ErrorCode::SerialKey)
+                                return ask_leader();
                               std::erase(repairing_, owner);
                               if (stored) {
                                 merge_->repaired(owner);
@@ -236,6 +237,7 @@ void ReadOperation::on_deadline() {
 void ReadOperation::answer(const VersionSet& set, bool from_hint) {
   const membership::ClusterTime time = time_to_read(parts_.world, set);
   if (!from_hint && !is_usable(time, plan_)) return wait_for_clocks();
+  time_ = time.now;
   auto told = read_reply(*view_, request_, set, time.now);
   if (!told) return refuse(told.error());
   ReadReply& reply = *told;
@@ -252,6 +254,37 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
     }
   }
   finish(std::move(reply));
+}
+
+// Only a chosen proposal may be shown at a majority, and only the leader lets a value expire. At
+// the level serial it also rules out proposals that no majority has accepted.
+bool ReadOperation::needs_leader(ReadMerge::Step step) const {
+  if (step != ReadMerge::Step::Answer) return step == ReadMerge::Step::Repair;
+  if (plan_.required < plan_.majority) return false;
+  const VersionSet& set = merge_->merged();
+  return request_.level.kind == Level::Kind::Serial || !set.serial()->is_settled() ||
+         has_passed(first_expiry(set), time_to_read(parts_.world, set).now);
+}
+
+void ReadOperation::ask_leader() {
+  ++round_;  // who answers now is late
+  for (runtime::Timer* timer : {&deadline_timer_, &hedge_timer_, &patience_timer_, &ring_timer_})
+    timer->cancel();
+  SerialRequest serial{SerialRequest::Kind::Read, {}, SerialRecord::of(merge_->merged()).plain};
+  serial.write = {request_.keyspace, request_.key,  {}, request_.level, {}, {}, {},
+                  request_.deadline, request_.trace};
+  auto then = [this, row = trace_.sent(plan_.self_node, plan_.self_address, "serial")](
+                  SerialReply&& reply) {
+    by_leader_->set = std::move(reply.set);
+    time_ = reply.now;
+    auto told = reply.error ? Result<ReadReply>(*reply.error)
+                            : read_reply(*view_, request_, by_leader_->set, time_);
+    trace_.answered(row, told);
+    trace_.include(row, reply.trace);
+    told ? finish(std::move(*told)) : refuse(told.error());
+  };
+  by_leader_ = std::make_unique<ByLeader>();
+  by_leader_->call.emplace(parts_, std::move(serial), PassOn::Yes, then).start();
 }
 
 void ReadOperation::wait_for_clocks() {

@@ -1,6 +1,6 @@
 // ReadOperation: one client read. Asks as many owners as the level needs, hedges the slow ones,
 // repairs before answering where the level demands it; at `any` the hints answer if no replica
-// does.
+// does. A serial record is not repaired so: its leader answers instead.
 #pragma once
 
 #include <map>
@@ -13,6 +13,7 @@
 #include "replication/hints/hint_search.h"
 #include "replication/read/full_owners.h"
 #include "replication/read/read_merge.h"
+#include "replication/serial/leader_call.h"
 
 namespace parley::replication {
 
@@ -23,7 +24,9 @@ class ReadOperation {
                 std::function<void(ReadReply&&)> reply, std::function<void()> ended);
   void start();
   // What the replicas hold together, once they have given the reply its values.
-  const VersionSet& merged() const { return merge_->merged(); }
+  const VersionSet& merged() const { return by_leader_ ? by_leader_->set : merge_->merged(); }
+  WallTime time() const { return time_; }  // by which they expired; 0: none has an expiry
+  bool met_promise() const { return by_leader_ || merged().serial() != nullptr; }
 
  private:
   void plan_and_ask();
@@ -43,6 +46,8 @@ class ReadOperation {
   void answer_from_hints();
   void on_deadline();
   void answer(const VersionSet& set, bool from_hint);
+  bool needs_leader(ReadMerge::Step step) const;
+  void ask_leader();
   void wait_for_clocks();
   void refuse(Error error);
   void finish(ReadReply&& reply);
@@ -66,6 +71,12 @@ class ReadOperation {
   bool wrong_ring_ = false;
   bool finished_ = false;
   std::unique_ptr<HintSearch> search_;
+  struct ByLeader {
+    std::optional<LeaderCall> call;
+    VersionSet set;
+  };
+  std::unique_ptr<ByLeader> by_leader_;
+  WallTime time_;
   runtime::Timer deadline_timer_, hedge_timer_, patience_timer_, ring_timer_;
   Lifetime alive_;
 };

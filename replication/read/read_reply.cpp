@@ -13,7 +13,7 @@ std::vector<ReadValue> read_values(const VersionSet& set, WallTime now) {
   const auto add = [&](const Sibling& one) {
     const WallTime expires = expiry_item(one).expires;
     values.push_back({one.value, to_text(one.dot), expires,
-                      expires == kNoExpiry ? 0 : expires.millis - now.millis});
+                      expires == kNoExpiry ? 0 : expires.millis - now.millis, one.type()});
   };
   if (set.siblings().size() != 1) {
     for (const Sibling& one : live_siblings(set, now)) add(one);

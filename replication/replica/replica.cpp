@@ -40,6 +40,19 @@ struct Mint {
   }
 };
 
+// The same of a leader's record.
+struct Rewrite {
+  std::function<void(Bytes)> edited;  // empty: it was told
+  Result<Bytes> record{undecided()};
+  std::uint64_t before = 0;
+  bool replaced = false;
+  SweepTimes times = {};
+
+  void tell() {
+    if (edited) std::exchange(edited, nullptr)(std::move(*record));
+  }
+};
+
 // The merges that began between two calls of after_merges(). They hold it, and so does the batch
 // before it: when it goes, all that began until then have ended.
 struct MergeBatch {
@@ -68,6 +81,7 @@ struct Merge {
   Result<MergeDecision> decision{undecided()};
   bool replaced = false;  // a damaged record
   SweepTimes times = {};
+  bool met_promise = false;
   bool brings_tombstone = false;  // that a purge under way is about
 
   // Frees what only another attempt would need, before the wait for the disk. The next merge then
@@ -218,6 +232,46 @@ class StoreReplica final : public Replica {
     if (is_known && has_room && mint->decision && mint->before == durable_digest) mint->tell();
   }
 
+  void rewrite(const storage::RecordKey& key, Edit edit, bool is_urgent,
+               std::function<void(Bytes)> edited, std::function<void(Status)> stored) override {
+    const auto it = std::make_shared<Rewrite>(Rewrite{std::move(edited)});
+    const storage::Found* durable = store_.known(key);
+    const bool is_known = durable != nullptr;
+    const std::uint64_t durable_digest = is_known ? durable->digest : 0;
+    auto decide = [it, edit = std::move(edit),
+                   damage = on_damage(key)](const storage::Found& found) -> std::optional<Bytes> {
+      const LocalState local = local_state(found, damage);
+      const auto set = local.condition == storage::Condition::Damaged
+                           ? Result<VersionSet>(Error{ErrorCode::Damaged, {}})
+                           : edit(local.set);
+      if (!set) {
+        it->record = set.error();
+        return std::nullopt;
+      }
+      it->record = set->encode();
+      it->before = found.digest;
+      it->replaced = local.replaced;
+      it->times = sweep_times(*set);
+      return *it->record;
+    };
+    auto then = [this, it, key, batch = mints_,
+                 stored = std::move(stored)](const Result<storage::Updated>& updated) {
+      if (!updated) return stored(updated.error());
+      if (!it->record) {
+        return stored(it->record.error().code == ErrorCode::Damaged ? told_damage(key)
+                                                                    : it->record.error());
+      }
+      if (it->replaced) note_replaced(key);
+      note_times(key.keyspace, key.token, it->times);
+      it->tell();
+      stored(Done{});
+    };
+    const auto purpose = is_urgent ? storage::Purpose::Urgent : storage::Purpose::Write;
+    store_.update(key, storage::HoldingDecide(std::move(decide), 0, 1).with_purpose(purpose),
+                  storage::Durability::Fsync, alive_.guard(std::move(then)));
+    if (is_known && it->record && it->before == durable_digest) it->tell();
+  }
+
  private:
   using MergeDone = std::function<void(Result<storage::Updated>)>;
 
@@ -291,7 +345,7 @@ class StoreReplica final : public Replica {
       return done(Error{ErrorCode::InvalidArgument, "an empty version set to merge", 0});
     }
     // The store has to see what a delete frees, so that record is read.
-    if (is_deleted(*set)) {
+    if (is_deleted(*set) && !set->siblings().empty()) {
       purpose = storage::Purpose::Delete;
     } else if (onto != 0 && may_replace_unread(*set, storage_id_) && spares_read(key, onto)) {
       return store_.replace(
@@ -313,6 +367,7 @@ class StoreReplica final : public Replica {
     auto decide = [own = storage_id_, epochs = epochs_, merge, horizon = purge.horizon,
                    mark = purge.mark](const storage::Found& found) {
       const LocalState local = local_state(found, merge->on_damage);
+      merge->met_promise = local.set.serial() != nullptr && merge->set.serial() == nullptr;
       merge->decision = decide_merge_after_purge(local, merge->set, own, *epochs, horizon);
       std::optional<Bytes> out;
       if (!merge->decision || !merge->decision->changed) return out;
@@ -347,7 +402,8 @@ class StoreReplica final : public Replica {
     if (merge->decision->discarded) discarded_.add();
     note_times(merge->key.keyspace, merge->key.token, merge->times);
     if (merge->brings_tombstone) sweeper_->note_unsettled();
-    merge->done(updated);
+    merge->done(
+        storage::Updated{updated->before, updated->changed, updated->digest, merge->met_promise});
   }
 
   // Nothing is stored before the floor is durable: otherwise a crash between the two could leave

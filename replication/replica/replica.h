@@ -57,6 +57,7 @@ struct MintRequest {
   WallTime expires = {};  // 0: never
   Stamp written = 0;      // of what may be purged, unless it has the stamp of a last writer
   runtime::WorkToken work = {};
+  ValueType type = ValueType::String;
 };
 
 class Replica {
@@ -103,6 +104,12 @@ class Replica {
   virtual void mint(MintRequest request, std::function<void(Minted)> minted,
                     std::function<void(Status)> stored) = 0;
 
+  // For a leader: replaces the record by what `edit` makes of it, durably. `edited` gets the new
+  // bytes when `minted` would come. Errors of `stored`: DiskFull, Overloaded, Damaged, and those of
+  // `edit`, which may be called even after this replica is gone. `is_urgent`: as merge_urgent().
+  using Edit = std::function<Result<VersionSet>(const VersionSet&)>;
+  virtual void rewrite(const storage::RecordKey& key, Edit edit, bool is_urgent,
+                       std::function<void(Bytes)> edited, std::function<void(Status)> stored) = 0;
   // Merges what enough other owners hold together (repair/damage_mending.h): a damaged local record
   // is replaced by it. Errors as merge, never Damaged.
   virtual void mend(const storage::RecordKey& key, Bytes encoded_set,

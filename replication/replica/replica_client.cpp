@@ -12,6 +12,7 @@ CopyOf copy_of(const ReplicaPlan& plan) { return {plan.keyspace, plan.key.key, p
 
 Status as_status(const auto& result) {
   if (!result) return result.error();
+  if (result->met_promise) return Error{ErrorCode::SerialKey, "the key has a leader"};
   return Done{};
 }
 
@@ -107,6 +108,24 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
        });
 }
 
+void ReplicaClient::store_serial(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
+                                 std::function<void(Result<std::uint64_t>)> done) {
+  const Instant sent = world_.loop.now();
+  call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), copy.plan(), deadline - sent,
+       decode_store_copy_reply,
+       [this, done = std::move(done), node = to.node, sent](const Result<StoreCopyReply>& reply) {
+         note(node, LatencyBook::Question::Write, sent, reply);
+         reply ? done(reply->digest) : done(reply.error());
+       });
+}
+
+void ReplicaClient::ask_leader(const PlannedOwner& to, const ReplicaPlan& plan,
+                               const SerialRequest& request,
+                               std::function<void(Result<SerialReply>)> done) {
+  call(to.node, to.peer, runtime::Verb::Lead, encode_lead_request(copy_of(plan), request), plan,
+       request.write.deadline - world_.loop.now(), decode_lead_reply, std::move(done));
+}
+
 Result<ReadAnswer> ReplicaClient::own_answer(Result<LocalCopy>&& copy, Instant asked) {
   if (!copy) return copy.error();
   const Instant now = world_.loop.now();
@@ -182,9 +201,7 @@ void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan&
 void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan,
                                    const WriteRequest& request, Instant deadline,
                                    std::function<void(Result<WriteReply>)> done) {
-  CoordinatePutRequest message{copy_of(plan),   request.value,      request.level,
-                               request.context, request.durability, request.op,
-                               request.trace,   request.touch,      request.expiry};
+  const auto message = CoordinatePutRequest::of(copy_of(plan), request);
   const auto verb =
       request.uses_expiry() ? runtime::Verb::CoordinateExpiry : runtime::Verb::CoordinatePut;
   // A write that needs all owners is as slow as the slowest, whoever mints it.
@@ -215,6 +232,7 @@ Result<InspectCopyReply> describe_copy(const Result<LocalCopy>& copy) {
   const VersionSet& set = copy->set;
   reply.holds_record = !set.empty();
   reply.digest = copy->digest;
+  reply.is_serial = set.serial() != nullptr;
   reply.expires = first_expiry(set);
   const auto join = [](std::string& text, const std::string& more) {
     if (!text.empty()) text += ",";

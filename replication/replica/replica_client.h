@@ -15,6 +15,7 @@
 #include "replication/read/read_answer.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/replica_codec.h"
+#include "replication/replica/replica_codec_lead.h"
 #include "replication/replica_plan.h"
 #include "replication/world.h"
 
@@ -51,9 +52,14 @@ class ReplicaClient {
   ReplicaClient(const ReplicationWorld& world, Replica& replica, HintLog& hints,
                 LatencyBook& latencies, SlowOwners& slow_owners);
 
-  // Durable (as asked for) when it succeeds.
+  // Durable (as asked for) when it succeeds, and also with SerialKey.
   void store_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
                   std::function<void(Status)> done);
+  // A serial record, to another node. `done` gets the digest of what that holds afterwards.
+  void store_serial(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
+                    std::function<void(Result<std::uint64_t>)> done);
+  void ask_leader(const PlannedOwner& to, const ReplicaPlan& plan, const SerialRequest& request,
+                  std::function<void(Result<SerialReply>)> done);
   // What read_copy() would answer of the own copy, if that can be had at once.
   std::optional<Result<ReadAnswer>> known_copy(const ReplicaPlan& plan);
   std::uint64_t likely_digest(const ReplicaPlan& plan) { return replica_.likely_digest(plan.key); }

@@ -44,16 +44,17 @@ Bytes encode_store_copy_reply(const StoreCopyReply& message) {
   using Root = wire::StoreCopyReply;
   return build_flat<Root>(0, [&](Root::Builder out) {
     out.setDigest(message.digest);
+    out.setMetPromise(message.met_promise);
     put_times(message.times, out);
   });
 }
 
 Result<StoreCopyReply> decode_store_copy_reply(ByteView bytes) {
   using Root = wire::StoreCopyReply;
-  return decode_flat<StoreCopyReply, Root>(bytes,
-                                           [](Root::Reader in) -> std::optional<StoreCopyReply> {
-                                             return StoreCopyReply{in.getDigest(), take_times(in)};
-                                           });
+  return decode_flat<StoreCopyReply, Root>(
+      bytes, [](Root::Reader in) -> std::optional<StoreCopyReply> {
+        return StoreCopyReply{in.getDigest(), take_times(in), in.getMetPromise()};
+      });
 }
 
 Bytes encode_read_copy_request(const ReadCopyRequest& message) {
@@ -193,6 +194,7 @@ Bytes encode_inspect_copy_reply(const InspectCopyReply& message) {
     out.setDigest(message.digest);
     out.setTombstone(message.tombstone);
     out.setExpiresMs(message.expires.millis);
+    out.setIsSerial(message.is_serial);
   });
 }
 
@@ -201,9 +203,9 @@ Result<InspectCopyReply> decode_inspect_copy_reply(ByteView bytes) {
   return decode_flat<InspectCopyReply, Root>(
       bytes, [](Root::Reader in) -> std::optional<InspectCopyReply> {
         return InspectCopyReply{
-            in.getHoldsRecord(),        in.getDamaged(), bytes_of(in.getVersion()),
-            bytes_of(in.getContext()),  in.getDigest(),  in.getTombstone(),
-            WallTime{in.getExpiresMs()}};
+            in.getHoldsRecord(),         in.getDamaged(), bytes_of(in.getVersion()),
+            bytes_of(in.getContext()),   in.getDigest(),  in.getTombstone(),
+            WallTime{in.getExpiresMs()}, in.getIsSerial()};
       });
 }
 

@@ -35,6 +35,7 @@ struct ServiceTimes {
 struct StoreCopyReply {
   std::uint64_t digest = 0;
   ServiceTimes times = {};
+  bool met_promise = false;
 };
 
 struct ReadCopyRequest {
@@ -77,6 +78,7 @@ struct InspectCopyReply {
   std::uint64_t digest = 0;
   bool tombstone = false;
   WallTime expires = {};
+  bool is_serial = false;
 };
 
 // A client's write on its way to a replica. The deadline travels in the frame.
@@ -90,6 +92,11 @@ struct CoordinatePutRequest {
   bool trace = false;
   Touch touch = Touch::No;
   Expiry expiry = {};
+  ValueType type = ValueType::String;
+  bool replaces_all = false;
+
+  static CoordinatePutRequest of(CopyOf copy, const WriteRequest& write);
+  WriteRequest take_write();  // without a deadline; `copy` stays
 };
 
 Bytes encode_store_copy_request(const StoreCopyRequest& message);

@@ -32,7 +32,8 @@ std::optional<ReplicaState> from_wire(PutReply::State state) {
 // A code that a newer version has added says no more here than that something is wrong.
 ErrorCode error_code(std::uint16_t number) {
   const auto code = static_cast<ErrorCode>(number);
-  return code <= ErrorCode::ClockSkew ? code : ErrorCode::Internal;
+  return code <= ErrorCode::ClockSkew || code == ErrorCode::ConditionFailed ? code
+                                                                            : ErrorCode::Internal;
 }
 
 std::optional<ReplicaReceipt> take_receipt(PutReply::Replica::Reader in) {
@@ -85,7 +86,7 @@ std::optional<WriteReply> take_reply(PutReply::Reader in) {
   if (in.hasTouched()) {
     const auto touched = in.getTouched();
     reply.touched = {touched.getValues(), touched.getHadExpiry(), bytes_of(touched.getValue()),
-                     touched.getBytes()};
+                     touched.getBytes(), ValueType{touched.getType()}};
   }
   if (!take_trace(in, reply.trace)) return std::nullopt;
   return reply;
@@ -107,6 +108,27 @@ std::size_t reply_bytes(const WriteReply& message) {
 
 }  // namespace
 
+CoordinatePutRequest CoordinatePutRequest::of(CopyOf copy, const WriteRequest& write) {
+  return {std::move(copy), write.value, write.level,  write.context, write.durability,  write.op,
+          write.trace,     write.touch, write.expiry, write.type,    write.replaces_all};
+}
+
+WriteRequest CoordinatePutRequest::take_write() {
+  return {.keyspace = copy.keyspace,
+          .key = copy.key,
+          .value = std::move(value),
+          .level = level,
+          .context = std::move(context),
+          .durability = durability,
+          .op = op,
+          .deadline = {},
+          .trace = trace,
+          .touch = touch,
+          .expiry = expiry,
+          .type = type,
+          .replaces_all = replaces_all};
+}
+
 Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
   using Root = wire::CoordinatePutRequest;
   const std::size_t content = copy_bytes(message.copy) + message.value.value_or("").size() +
@@ -124,6 +146,8 @@ Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
     out.setTouch(static_cast<std::uint8_t>(message.touch));
     out.setExpiryKind(static_cast<std::uint8_t>(message.expiry.kind));
     out.setExpiryMs(message.expiry.millis);
+    out.setType(static_cast<std::uint8_t>(message.type));
+    out.setReplacesAll(message.replaces_all);
   });
 }
 
@@ -146,7 +170,9 @@ Result<CoordinatePutRequest> decode_coordinate_put_request(ByteView bytes) {
         message.trace = in.getTrace();
         message.touch = Touch{in.getTouch()};
         message.expiry = {Expiry::Kind{in.getExpiryKind()}, in.getExpiryMs()};
-        if (message.touch > Touch::AndGet) return std::nullopt;
+        message.type = ValueType{in.getType()};
+        message.replaces_all = in.getReplacesAll();
+        if (message.touch > Touch::AndGet || message.type > kMaxValueType) return std::nullopt;
         return message;
       });
 }
@@ -181,6 +207,7 @@ Bytes encode_coordinate_put_reply(const WriteReply& message) {
       auto touched = out.initTouched();
       touched.setValues(message.touched->values);
       touched.setBytes(message.touched->bytes);
+      touched.setType(static_cast<std::uint8_t>(message.touched->type));
       touched.setHadExpiry(message.touched->had_expiry);
       touched.setValue(data_of(message.touched->value));
     }

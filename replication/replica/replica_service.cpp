@@ -10,13 +10,14 @@ namespace parley::replication {
 
 ReplicaService::ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
                                LatencyBook& latencies, SlowOwners& slow_owners,
-                               CoordinateFn coordinate)
+                               CoordinateFn coordinate, LeadFn lead)
     : world_(world),
       replica_(replica),
       hints_(hints),
       latencies_(latencies),
       slow_owners_(slow_owners),
-      coordinate_(std::move(coordinate)) {
+      coordinate_(std::move(coordinate)),
+      lead_(std::move(lead)) {
   using runtime::Verb;
   serve(Verb::StoreCopy, true, decode_store_copy_request, &ReplicaService::store_copy);
   serve(Verb::ReadCopy, true, decode_read_copy_request, &ReplicaService::read_copy);
@@ -24,6 +25,7 @@ ReplicaService::ReplicaService(const ReplicationWorld& world, Replica& replica, 
   for (const Verb verb : {Verb::CoordinatePut, Verb::CoordinateExpiry}) {
     serve(verb, true, decode_coordinate_put_request, &ReplicaService::coordinate_put);
   }
+  serve(Verb::Lead, true, decode_lead_request, &ReplicaService::lead);
   serve(Verb::StoreHint, false, decode_store_hint_request, &ReplicaService::store_hint);
   serve(Verb::FindHints, false, decode_find_hints_request, &ReplicaService::find_hints);
 }
@@ -95,7 +97,8 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
                       on_disk ? std::optional<Duration>(answered - received) : std::nullopt,
                       answered);
     if (on_disk) slow_owners_.wrote(SlowOwners::kHere, answered - received, answered);
-    respond(encode_store_copy_reply({merged ? merged->digest : 0, times}));
+    respond(encode_store_copy_reply(
+        {merged ? merged->digest : 0, times, merged && merged->met_promise}));
   });
   if (request.is_urgent) {
     return replica_.merge_urgent(key, std::move(request.set), durability, std::move(done),
@@ -148,22 +151,28 @@ void ReplicaService::inspect_copy(const runtime::RpcRequest&, InspectCopyRequest
   }));
 }
 
+// The reply has to be back before the asker's own deadline.
+Instant ReplicaService::own_deadline(const runtime::RpcRequest& rpc) const {
+  return rpc.deadline - std::min<Duration>((rpc.deadline - world_.loop.now()) / 8, 50ms);
+}
+
+void ReplicaService::lead(const runtime::RpcRequest& rpc, LeadRequest&& request,
+                          const storage::RecordKey&, runtime::Responder respond) {
+  if (request.serial.kind == SerialRequest::Kind::Commands) {
+    const auto effect = values::check(request.serial.commands);
+    if (!effect) return respond(Error{ErrorCode::Unsupported, effect.error().message});
+  }
+  request.serial.write.deadline = own_deadline(rpc);
+  lead_(std::move(request.serial),
+        alive_.guard([respond = std::move(respond)](const SerialReply& reply) {
+          respond(encode_lead_reply(reply));
+        }));
+}
+
 void ReplicaService::coordinate_put(const runtime::RpcRequest& rpc, CoordinatePutRequest&& request,
                                     const storage::RecordKey&, runtime::Responder respond) {
-  // The reply has to be back before the asker's own deadline.
-  const Duration left = rpc.deadline - world_.loop.now();
-  const Duration margin = std::min<Duration>(left / 8, 50ms);
-  WriteRequest write{request.copy.keyspace,
-                     std::move(request.copy.key),
-                     std::move(request.value),
-                     request.level,
-                     std::move(request.context),
-                     request.durability,
-                     request.op,
-                     rpc.deadline - margin,
-                     request.trace};
-  write.touch = request.touch;
-  write.expiry = request.expiry;
+  WriteRequest write = request.take_write();
+  write.deadline = own_deadline(rpc);
   coordinate_(
       std::move(write), alive_.guard([respond = std::move(respond)](const WriteReply& reply) {
         const bool untouched =

@@ -7,6 +7,7 @@
 
 #include "base/lifetime.h"
 #include "replication/replica/replica_client.h"
+#include "replication/replica/replica_codec_lead.h"
 
 namespace parley::replication {
 
@@ -14,9 +15,11 @@ class ReplicaService {
  public:
   using CoordinateFn = std::function<void(WriteRequest, std::function<void(WriteReply)>)>;
 
-  // `coordinate` must not pass the write on.
+  using LeadFn = std::function<void(SerialRequest, std::function<void(SerialReply)>)>;
+  // `coordinate` and `lead` must not pass the request on.
   ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
-                 LatencyBook& latencies, SlowOwners& slow_owners, CoordinateFn coordinate);
+                 LatencyBook& latencies, SlowOwners& slow_owners, CoordinateFn coordinate,
+                 LeadFn lead);
   ~ReplicaService();
 
  private:
@@ -41,6 +44,9 @@ class ReplicaService {
                     const storage::RecordKey& key, runtime::Responder respond);
   void coordinate_put(const runtime::RpcRequest& rpc, CoordinatePutRequest&& request,
                       const storage::RecordKey& key, runtime::Responder respond);
+  void lead(const runtime::RpcRequest& rpc, LeadRequest&& request, const storage::RecordKey& key,
+            runtime::Responder respond);
+  Instant own_deadline(const runtime::RpcRequest& rpc) const;
   ServiceTimes times_since(Instant received) const;
 
   const ReplicationWorld& world_;
@@ -49,6 +55,7 @@ class ReplicaService {
   LatencyBook& latencies_;
   SlowOwners& slow_owners_;
   CoordinateFn coordinate_;
+  LeadFn lead_;
   std::vector<runtime::Verb> served_;
   Lifetime alive_;
 };

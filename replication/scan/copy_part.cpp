@@ -5,6 +5,7 @@
 
 #include "replication/version/deleted.h"
 #include "replication/version/expiry.h"
+#include "replication/version/serial_record.h"
 
 namespace parley::replication {
 namespace {
@@ -14,6 +15,7 @@ void describe_row(const storage::Found& found, CopyRow& row) {
   if (found.condition != storage::Condition::Sound) return;
   const auto set = VersionSet::decode(found.value);
   if (!set || !std::ranges::all_of(set->siblings(), &Sibling::is_understood)) return;
+  if (set->serial() != nullptr && !set->serial()->is_settled()) return;
   row.state = is_deleted(*set) ? RowState::Deleted : RowState::Live;
   row.expires = last_expiry(*set);
 }

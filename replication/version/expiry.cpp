@@ -98,6 +98,14 @@ void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark
 
 std::size_t drop_expired_values(VersionSet& set, WallTime time) {
   std::size_t dropped = 0;
+  if (set.serial() != nullptr) {
+    SerialRecord record = *set.serial();
+    dropped =
+        drop_expired_values(record.proposal.set, time) + drop_expired_values(record.plain, time);
+    record.drop_absorbed();
+    set = VersionSet(std::move(record));
+    return dropped;
+  }
   for (Sibling& sibling : set.siblings_to_edit()) {
     if (sibling.tombstone || is_live(sibling, time)) continue;
     sibling.tombstone = true;

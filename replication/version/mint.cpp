@@ -104,7 +104,8 @@ Status check_context(const VersionSet& set, const MintRequest& request,
   return minter == Minter::Hint ? check_hint(set, request.seen) : check_token(request.seen, dot);
 }
 
-// What an earlier attempt of the same write has left here; nullptr: nothing.
+}  // namespace
+
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request) {
   const SentWrite sent{request.op, !request.value, request.value ? ByteView(*request.value) : ""};
   bool is_reused = false;
@@ -148,8 +149,6 @@ Status check_limits(const VersionSet& set, const MintRequest& request, const Min
   return Done{};
 }
 
-}  // namespace
-
 LocalState local_state(const storage::Found& found, OnDamage on_damage) {
   if (found.condition == storage::Condition::Missing) return {};
   if (found.condition == storage::Condition::Sound) {
@@ -163,6 +162,12 @@ LocalState local_state(const storage::Found& found, OnDamage on_damage) {
 Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, const StorageId& own,
                                  EpochSource& epochs, const MintLimits& limits) {
   if (local.condition == storage::Condition::Damaged) return damaged();
+  if (const SerialRecord* record = local.set.serial()) {
+    if (limits.minter == Minter::Owner) return Error{ErrorCode::SerialKey, "the key has a leader"};
+    auto beside = decide_mint({local.condition, record->plain}, request, own, epochs, limits);
+    if (beside) beside->set.merge(local.set);
+    return beside;
+  }
   if (!request.op.is_nil()) {
     const Result<const Sibling*> earlier = earlier_attempt(local.set, request);
     if (!earlier) return earlier.error();
@@ -193,6 +198,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   Sibling sibling{*dot, !request.value, request.op, request.value.value_or(Bytes{})};
   if (request.expires != kNoExpiry || request.written != 0)
     set_expiry_item(sibling, {request.written, request.expires});
+  sibling.set_type(request.type);
   if (request.last_writer) {
     const auto& [wall, seen] = *request.last_writer;
     sibling.stamp = next_stamp(wall, std::max(seen, decision.set.stamp()));
@@ -212,7 +218,9 @@ Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& in
   MergeDecision decision;
   if (incoming.empty()) return decision;
   const auto [first, last] = entries_of(incoming.context(), own);
-  for (auto at = first; at != last; ++at) {
+  // Nothing is minted onto a serial record, so it does not matter what that has forgotten.
+  const bool is_plain = incoming.serial() == nullptr && local.set.serial() == nullptr;
+  for (auto at = first; is_plain && at != last; ++at) {
     const auto& [actor, counter] = *at;
     const std::uint64_t draw = draw_of(actor.epoch);
     // Beyond kEpochDrawMost our counter does not get: nothing of ours to protect.

@@ -83,8 +83,12 @@ struct MintDecision {
   bool again = false;  // the write is live here: `dot` is its least, nothing is to be written
   bool adds_only_dot = false;  // to the context of the record that it was minted onto
 };
-// Errors: Damaged, InvalidArgument (another write's op-id), Expired (not if the write is there),
-// SiblingCap, TooLarge (all before an epoch is drawn), NotReady (no epoch leased).
+// What an earlier attempt of the same write has left; nullptr: nothing.
+Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request);
+Status check_limits(const VersionSet& set, const MintRequest& request, const MintLimits& limits);
+// Errors: SerialKey (of an owner), Damaged, InvalidArgument (another write's op-id), Expired (not
+// if the write is there), SiblingCap, TooLarge (all before an epoch is drawn), NotReady (no epoch
+// leased).
 Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, const StorageId& own,
                                  EpochSource& epochs, const MintLimits& limits);
 

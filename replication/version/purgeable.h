@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "replication/version/expiry.h"
+#include "replication/version/serial_record.h"
 
 namespace parley::replication {
 
@@ -24,12 +25,21 @@ inline WallTime purge_time(const Sibling& sibling) {
 inline WallTime purge_time(const VersionSet& set) {
   WallTime latest{1};
   for (const Sibling& sibling : set.siblings()) latest = std::max(latest, purge_time(sibling));
+  if (const SerialRecord* record = set.serial()) {
+    // A value in the plain part would come back beside the first proposal after the purge.
+    latest = std::max({latest, record->promise.time, record->proposal.needed_until,
+                       wall_of(record->proposal.counter), purge_time(record->plain)});
+  }
   return latest;
 }
 
 // Whether `set` has a tombstone of a time after `from` and up to `to` that `known` lacks.
 inline bool has_new_tombstone(const VersionSet& set, const VersionSet& known, WallTime from,
                               WallTime to) {
+  if (set.serial() != nullptr && from < purge_time(set) && purge_time(set) <= to) {
+    if (known.serial() == nullptr || known.serial()->proposal.id != set.serial()->proposal.id)
+      return true;
+  }
   return from < to && std::ranges::any_of(set.siblings(), [&](const Sibling& one) {
            const auto is_it = [&](const Sibling& other) {
              return other.dot == one.dot && other.items == one.items;

@@ -14,6 +14,7 @@
 #include "base/items.h"
 #include "replication/version/expiry.h"
 #include "replication/version/sent_write.h"
+#include "replication/version/serial_record.h"
 
 namespace parley::replication {
 namespace {
@@ -32,6 +33,8 @@ constexpr std::size_t kSiblingBytesLeast = 4 + 8 + 1 + 2 + 4;
 constexpr std::size_t kSiblingBytesMost = kSiblingBytesLeast + 16 + 8;  // with op and stamp
 constexpr std::size_t kHeadBytes = 1 + 8 + 4 + 4;                       // format, stamp, counts
 constexpr std::uint8_t kTagIgnored = 128;  // from here on, for who does not know it
+
+constexpr ByteView kTypeHeader{"\x02\x01\x00", 3};  // the tag, and the length of 1 byte
 
 Error malformed(const char* what) {
   return {ErrorCode::InvalidArgument, std::string("malformed version set: ") + what, 0};
@@ -122,8 +125,20 @@ const Sibling& last_writer(const Sibling& a, const Sibling& b) {
 
 bool Sibling::is_understood() const {
   if (items.empty()) return true;
-  const ByteView unknown = items_after_expiry(*this);
+  ByteView unknown = items_after_expiry(*this);
+  if (type() != ValueType::String) unknown.remove_prefix(kTypeHeader.size() + 1);
   return unknown.empty() || first_tag(unknown) >= kTagIgnored;
+}
+
+ValueType Sibling::type() const {
+  const ByteView rest = items_after_expiry(*this);
+  if (!rest.starts_with(kTypeHeader)) return ValueType::String;
+  const auto stored = static_cast<ValueType>(rest[kTypeHeader.size()]);
+  return stored <= kMaxValueType ? stored : ValueType::String;
+}
+
+void Sibling::set_type(ValueType type) {
+  if (type != ValueType::String) items.append(kTypeHeader).push_back(static_cast<char>(type));
 }
 
 Stamp next_stamp(WallTime wall, Stamp seen) {
@@ -179,6 +194,16 @@ void VersionVector::merge(const VersionVector& other) {
   entries_ = std::move(all);
 }
 
+VersionSet::VersionSet(SerialRecord record) : VersionSet(record.proposal.set) {
+  if (!record.plain.empty()) merge(record.plain);
+  serial_ = std::make_shared<const SerialRecord>(std::move(record));
+}
+
+bool VersionSet::operator==(const VersionSet& other) const {
+  if (serial_ || other.serial_) return serial_ && other.serial_ && *serial_ == *other.serial_;
+  return context_ == other.context_ && siblings_ == other.siblings_;
+}
+
 // Collapsing happens here, on the way to a reader, and never in merge(): a retry that was dropped
 // in favour of a lesser dot would look superseded by everyone who has seen its dot, although
 // nothing supersedes it once that lesser dot is itself replaced. Merge order would then decide
@@ -200,9 +225,10 @@ std::size_t VersionSet::value_bytes() const {
 }
 
 void VersionSet::write(const VersionVector& seen, Sibling sibling) {
-  PARLEY_CHECK(sibling.dot.counter > 0);
+  PARLEY_CHECK(sibling.dot.counter > 0 && !serial_);
   PARLEY_CHECK(!context_.covers(sibling.dot) && !seen.covers(sibling.dot));
-  PARLEY_CHECK(sibling.stamp == 0 || sibling.stamp > stamp());
+  PARLEY_CHECK(sibling.stamp == 0 || sibling.stamp > stamp() ||
+               (sibling.stamp == stamp() && sibling.dot > siblings_.front().dot));
   std::erase_if(siblings_,
                 [&](const Sibling& held) { return sibling.stamp != 0 || seen.covers(held.dot); });
   // Sound although `seen` may name writes that never came here: it is the context of whole sets,
@@ -231,6 +257,12 @@ bool VersionSet::keep_latest(const VersionSet& other) {
 }
 
 bool VersionSet::merge(const VersionSet& other) {
+  if (serial_ || other.serial_) {
+    SerialRecord both = SerialRecord::of(*this);
+    both.merge(SerialRecord::of(other));
+    *this = VersionSet(std::move(both));
+    return false;
+  }
   if (stamp() != 0 || other.stamp() != 0) return keep_latest(other);
   std::vector<Sibling> out;
   auto mine = siblings_.begin();
@@ -257,6 +289,11 @@ bool VersionSet::merge(const VersionSet& other) {
 }
 
 bool VersionSet::replaces(const VersionSet& other) const {
+  if (serial_ || other.serial_) {
+    return serial_ && other.serial_ && other.serial_->plain.empty() &&
+           serial_->promise >= other.serial_->promise &&
+           serial_->proposal.id > other.serial_->proposal.id;
+  }
   if (!context_.covers(other.context_)) return false;
   if (stamp() != 0 || other.stamp() != 0) return stamp() > other.stamp();
   return std::none_of(siblings_.begin(), siblings_.end(),
@@ -264,6 +301,12 @@ bool VersionSet::replaces(const VersionSet& other) const {
 }
 
 VersionSet VersionSet::without_values() const {
+  if (serial_) {
+    SerialRecord record = *serial_;
+    for (VersionSet* part : {&record.proposal.set, &record.plain}) *part = part->without_values();
+    record.proposal.results.clear();
+    return VersionSet(std::move(record));
+  }
   VersionSet out = *this;
   for (Sibling& sibling : out.siblings_) sibling.value.clear();
   if (out.visible().size() == visible().size()) return out;
@@ -275,6 +318,7 @@ VersionSet VersionSet::without_values() const {
 }
 
 Bytes VersionSet::encode() const {
+  if (serial_) return serial_->encode();
   const auto& actors = context_.entries();
   std::size_t size = kHeadBytes + actors.size() * kEntryBytes;
   for (const Sibling& one : siblings_) {
@@ -305,7 +349,13 @@ Bytes VersionSet::encode() const {
 
 Result<VersionSet> VersionSet::decode(ByteView bytes) {
   ByteReader in(bytes);
-  if (in.number<std::uint8_t>() != kSetFormat) return malformed("unknown format");
+  const auto format = in.number<std::uint8_t>();
+  if (format == SerialRecord::kFormat) {
+    auto record = SerialRecord::decode(bytes);
+    if (!record) return record.error();
+    return VersionSet(std::move(*record));
+  }
+  if (format != kSetFormat) return malformed("unknown format");
   VersionSet set;
   const Status entries = read_entries(in, set.context_);
   if (!entries) return entries.error();
@@ -333,7 +383,7 @@ Result<VersionSet> VersionSet::decode(ByteView bytes) {
 }
 
 bool VersionSet::may_be_set(ByteView bytes) {
-  return !bytes.empty() && static_cast<std::uint8_t>(bytes.front()) == kSetFormat;
+  return !bytes.empty() && (bytes.front() == kSetFormat || bytes.front() == SerialRecord::kFormat);
 }
 
 Bytes encode_context(const CausalContext& context) {

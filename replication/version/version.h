@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/command.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"
@@ -74,12 +76,23 @@ struct Sibling {
   Bytes items = {};
   // False: an unknown item with a tag below 128 changes what the value means. Readers are told so.
   bool is_understood() const;
+  // Item 2, which a string lacks. It is set once, before any later item.
+  ValueType type() const;
+  void set_type(ValueType type);
   bool operator==(const Sibling&) const = default;
 };
+
+struct SerialRecord;
 
 // One key's whole state: everything seen, and the values that nothing seen has replaced.
 class VersionSet {
  public:
+  VersionSet() = default;
+  // Context and siblings are those of its proposal and its plain part together. They only show the
+  // record: such a set may be merged, but not written to or edited.
+  explicit VersionSet(SerialRecord record);
+  const SerialRecord* serial() const { return serial_.get(); }  // null: a plain set
+
   const VersionVector& context() const { return context_; }
   // Sorted by dot. All that is live, retries of one op-id included.
   const std::vector<Sibling>& siblings() const { return siblings_; }
@@ -90,7 +103,7 @@ class VersionSet {
   // Before expiry is applied: of a write that several nodes have minted only the one with the least
   // dot.
   std::vector<Sibling> visible() const;
-  bool empty() const { return context_.empty(); }
+  bool empty() const { return context_.empty() && serial_ == nullptr; }
   // Of the one sibling that is live where the last writer wins; else 0.
   Stamp stamp() const { return siblings_.empty() ? 0 : siblings_.front().stamp; }
   std::size_t value_bytes() const;
@@ -98,7 +111,7 @@ class VersionSet {
   VersionSet without_values() const;
 
   // A new write: replaces what `seen` covers, adds `sibling`, whose dot must be new here. One with
-  // a stamp replaces all that is here, and must have the greatest.
+  // a stamp replaces all that is here, and must win over it.
   void write(const VersionVector& seen, Sibling sibling);
   // The one merge: commutative, associative, idempotent. Of siblings with stamps only the greatest
   // (stamp, then dot) stays, whatever was seen by whom: contexts then only say which dots are used.
@@ -116,13 +129,14 @@ class VersionSet {
   // A glance, for who only passes the bytes on.
   static bool may_be_set(ByteView bytes);
 
-  bool operator==(const VersionSet&) const = default;
+  bool operator==(const VersionSet& other) const;
 
  private:
   bool keep_latest(const VersionSet& other);
 
   VersionVector context_;
   std::vector<Sibling> siblings_;
+  std::shared_ptr<const SerialRecord> serial_;
 };
 
 // What a client saw of a key, as its token carries it.

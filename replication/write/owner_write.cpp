@@ -57,6 +57,7 @@ void OwnerWrite::start_touch(const VersionSet& set) {
   parts_.replica.merge(plan_.key, minted_->set, write_.request.durability,
                        alive_.guard([this, row](const Result<storage::Updated>& merged) {
                          write_.trace.answered(row, merged);
+                         met_promise_ = met_promise_ || (merged && merged->met_promise);
                          on_stored(merged ? Status(Done{}) : Status(merged.error()));
                        }),
                        [this_ring = plan_.ring_digest, &world = parts_.world] {
@@ -126,7 +127,8 @@ void OwnerWrite::send(std::size_t owner, OutgoingCopy& copy) {
 
 void OwnerWrite::on_ack(std::size_t owner, std::uint64_t round, const Status& ack) {
   if (round != round_ || over_) return;
-  if (ack) {
+  if (ack || ack.error().code == ErrorCode::SerialKey) {
+    met_promise_ = met_promise_ || !ack;
     quorum_.acked(owner, write_.request.durability);
     return evaluate();
   }

@@ -28,6 +28,11 @@ class OwnerWrite {
   void start();
   // Instead of start(): mints nothing, and gives all owners this set, whose values were touched.
   void start_touch(const VersionSet& set);
+  // What was written, if it met a promise at a majority level. Then `ok` does not hold until the
+  // key's leader has absorbed it, since that may be proposing without a look at the others.
+  const Bytes* set_for_leader() const {
+    return met_promise_ && minted_ && plan_.required >= plan_.majority ? &minted_->set : nullptr;
+  }
 
  private:
   void on_minted(Minted&& minted);
@@ -66,7 +71,7 @@ class OwnerWrite {
   std::optional<Status> stored_;          // here
   std::uint64_t round_ = 0;               // of the plan: an answer to an older plan changes nothing
   std::vector<std::size_t> wrong_ring_;
-  bool replied_ = false;
+  bool replied_ = false, met_promise_ = false;
   bool past_patience_ = false, past_deadline_ = false;
   bool over_ = false;
   runtime::Timer deadline_timer_, patience_timer_, ring_timer_;

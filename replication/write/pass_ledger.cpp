@@ -34,6 +34,20 @@ bool is_own_trouble(ErrorCode code) {
          code == ErrorCode::ClockSkew;
 }
 
+bool was_never_begun(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::WrongRing:
+    case ErrorCode::Unreachable:
+    case ErrorCode::Overloaded:
+    case ErrorCode::NotReady:
+    case ErrorCode::Expired:
+    case ErrorCode::WrongCluster:
+    case ErrorCode::Unsupported:
+    case ErrorCode::NotFound: return true;
+    default: return false;
+  }
+}
+
 void PassLedger::plan(std::vector<std::size_t> order) {
   order_ = std::move(order);
   wrong_ring_ = false;
@@ -70,17 +84,8 @@ void PassLedger::failed(const Error& error) {
   PARLEY_CHECK(outstanding_ > 0);
   --outstanding_;
   last_error_ = error;
-  switch (error.code) {
-    case ErrorCode::WrongRing: wrong_ring_ = true; break;
-    case ErrorCode::Unreachable:
-    case ErrorCode::Overloaded:
-    case ErrorCode::NotReady:
-    case ErrorCode::Expired:
-    case ErrorCode::WrongCluster:
-    case ErrorCode::Unsupported:
-    case ErrorCode::NotFound: break;  // nothing was done there
-    default: maybe_sent_ = true; break;
-  }
+  if (error.code == ErrorCode::WrongRing) wrong_ring_ = true;
+  if (!was_never_begun(error.code)) maybe_sent_ = true;
 }
 
 PassLedger::Step PassLedger::step() const {

@@ -16,6 +16,8 @@ namespace parley::replication {
 // What an owner says of itself and not of the write: nothing was written there, and another owner
 // may take it. Overloaded is none: what one owner sheds must not become the load of the others.
 bool is_own_trouble(ErrorCode code);
+// Of a forwarded request whose call failed so.
+bool was_never_begun(ErrorCode code);
 
 class PassLedger {
  public:

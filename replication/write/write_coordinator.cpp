@@ -1,5 +1,6 @@
 #include "replication/write/write_coordinator.h"
 
+#include "base/collection.h"
 #include "base/final_error.h"
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
@@ -27,19 +28,22 @@ void WriteOperation::start() {
     write_.request.level.kind = Level::Kind::One;
   }
   if (write_.request.op.is_nil()) write_.request.op = parts_.random.id<OpId>();
+  if (write_.request.level.kind == Level::Kind::Serial) return ask_leader();
   choose_way();
 }
 
 std::optional<Error> WriteOperation::inadmissible(const membership::View& view) {
   const auto& options = parts_.world.options;
-  if (write_.request.key.empty()) return Error{ErrorCode::InvalidArgument, "the key is empty"};
-  if (write_.request.key.size() > options.key_bytes_most()) {
-    return Error{ErrorCode::TooLarge,
-                 "the key is longer than " + std::to_string(options.key_bytes_most()) + " bytes"};
-  }
+  if (auto error = key_trouble(options, write_.request.key)) return error;
   if (write_.request.value && write_.request.value->size() > options.value_bytes_most()) {
     return Error{ErrorCode::TooLarge, "the value is larger than " +
                                           std::to_string(options.value_bytes_most()) + " bytes"};
+  }
+  if (write_.request.type != ValueType::String) {
+    if (auto error = lack_of_layout(view)) return error;
+    const std::optional<Bytes>& value = write_.request.value;
+    const auto strings = decode_collection(write_.request.type, value ? ByteView(*value) : "");
+    if (!strings) return strings.error();
   }
   if (write_.request.context) {
     auto seen = open_context(view.cluster_key, write_.request.keyspace, write_.request.key,
@@ -109,8 +113,12 @@ void WriteOperation::mint_here() {
   if (write_.request.touch != Touch::No && !touch_) return read_for_touch();
   owner_write_.emplace(
       parts_, write_, plan_, alive_,
-      OwnerWrite::Events{[this](WriteReply&& reply) { finish(std::move(reply)); },
-                         [this](Error error) { on_declined(std::move(error)); }, ended_});
+      OwnerWrite::Events{[this](WriteReply&& reply) { on_owner_reply(std::move(reply)); },
+                         [this](Error error) { on_declined(std::move(error)); },
+                         [this] {
+                           owner_has_ended_ = true;
+                           if (finished_) ended_();
+                         }});
   if (touch_ && touch_->step == TouchDecision::Step::Store) {
     return owner_write_->start_touch(std::exchange(touch_->set, {}));
   }
@@ -147,6 +155,7 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
   if (parts_.world.loop.now() >= request.deadline) {
     return refuse({ErrorCode::Unavailable, "not written: the read before it left no time"}, true);
   }
+  if (touch_read_->met_promise()) return ask_leader();
   // The clock may have jumped during the read.
   if (auto trouble = stamp_trouble(parts_.world, plan_, request)) return on_declined(*trouble);
   touch_ = std::make_unique<TouchDecision>(decide_touch(touch_read_->merged(), request.touch,
@@ -165,6 +174,36 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
   choose_way();  // the ring may have changed
 }
 
+void WriteOperation::on_owner_reply(WriteReply&& reply) {
+  const Bytes* set = owner_write_ ? owner_write_->set_for_leader() : nullptr;
+  if (set == nullptr || reply.outcome != Outcome::Ok) return finish(std::move(reply));
+  ask_leader(std::move(*VersionSet::decode(*set)), std::move(reply));
+}
+
+void WriteOperation::ask_leader(VersionSet plain, std::optional<WriteReply> stored) {
+  SerialRequest serial{SerialRequest::Kind::Write, write_.request, std::move(plain)};
+  // A touch is done again, since the leader may have replaced the value and kept its expiry.
+  if (stored && !(touch_ && touch_->step == TouchDecision::Step::Store)) {
+    serial.kind = SerialRequest::Kind::Absorb;
+    serial.write.value.reset();
+  }
+  const std::size_t row = write_.trace.sent(
+      write_.view->self, write_.view->find(write_.view->self)->record.address, "serial");
+  auto then = [this, row, stored = std::move(stored)](SerialReply&& reply) mutable {
+    write_.trace.answered(row, reply.error ? Status(*reply.error) : Status(Done{}));
+    write_.trace.include(row, reply.trace);
+    if (!stored) return finish(std::move(reply));
+    if (reply.error) {
+      stored->outcome = Outcome::Unknown;
+      stored->error = Error{ErrorCode::Unknown, reply.error->message};
+    }
+    finish(std::move(*stored));
+  };
+  leader_call_ =
+      std::make_unique<LeaderCall>(parts_, std::move(serial), PassOn::Yes, std::move(then));
+  leader_call_->start();
+}
+
 void WriteOperation::pass_around() {
   deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
   ledger_.plan(parts_.slow_owners.minting_order(plan_, parts_.world.loop.now()));
@@ -175,6 +214,7 @@ void WriteOperation::pass_around() {
 // it, which then keeps this one's copy or hint.
 void WriteOperation::on_declined(Error error) {
   own_trouble_ = std::move(error);
+  if (own_trouble_->code == ErrorCode::SerialKey) return ask_leader();
   const bool final = pass_on_ == PassOn::No || !is_own_trouble(own_trouble_->code);
   if (final) return refuse(*own_trouble_, true);
   pass_around();
@@ -296,7 +336,7 @@ void WriteOperation::finish(WriteReply&& reply) {
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by
     // itself.
-    if (!owner_write_ || own_trouble_) ended_();
+    if (!owner_write_ || own_trouble_ || owner_has_ended_) ended_();
   });
 }
 

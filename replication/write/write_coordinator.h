@@ -1,5 +1,6 @@
 // WriteOperation: one client write from its admission to its outcome: as an owner, passed on to an
-// owner, or kept as hints at level `any`. For a touch, the owner reads the key first.
+// owner, or kept as hints at level `any`. For a touch, the owner reads the key first. An owner that
+// finds the key serial asks its leader.
 #pragma once
 
 #include <memory>
@@ -15,8 +16,6 @@
 #include "replication/write/pass_ledger.h"
 
 namespace parley::replication {
-
-enum class PassOn : bool { No, Yes };
 
 class WriteOperation {
  public:
@@ -37,6 +36,9 @@ class WriteOperation {
   bool waits_for_clocks();
   void read_for_touch();
   void on_touch_read(ReadReply&& read);
+  void on_owner_reply(WriteReply&& reply);
+  // `stored`: the reply of the plain write that made `plain`.
+  void ask_leader(VersionSet plain = {}, std::optional<WriteReply> stored = {});
   void pass_around();
   void pass_to_next();
   void on_passed(std::size_t row, Result<WriteReply>&& answer);
@@ -61,6 +63,8 @@ class WriteOperation {
   std::unique_ptr<ReadOperation> touch_read_;
   std::unique_ptr<TouchDecision> touch_;  // once that read has ended
   std::optional<OwnerWrite> owner_write_;
+  bool owner_has_ended_ = false;
+  std::unique_ptr<LeaderCall> leader_call_;
   std::unique_ptr<HintWrite> hint_write_;
   runtime::Timer deadline_timer_, hedge_timer_, ring_timer_;
   Lifetime alive_;

@@ -24,6 +24,7 @@ const char* to_text(Verb verb) {
     case Verb::FindHints: return "find_hints";
     case Verb::InspectCopy: return "inspect_copy";
     case Verb::CoordinateExpiry: return "coordinate_expiry";
+    case Verb::Lead: return "lead";
     case Verb::ListCopies: return "list_copies";
     case Verb::Purge: return "purge";
     case Verb::SyncCompare: return "sync_compare";

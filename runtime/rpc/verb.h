@@ -30,6 +30,7 @@ enum class Verb : std::uint16_t {
   InspectCopy = 37,       // a replica's state of one key for `inspect`
   ListCopies = 40,        // a replica's records of a stretch of tokens, or their digests
   CoordinateExpiry = 41,  // as CoordinatePut, of a write that older nodes would carry out wrongly
+  Lead = 42,              // carry out a serial request as the leader of its key
   // repair
   SyncCompare = 48,   // digests of the slots that two nodes share, level by level
   SyncList = 49,      // (key, digest) of one slot, paged

@@ -108,6 +108,10 @@ class MemoryReplica final : public replication::Replica {
              std::function<bool()> still_owned = nullptr, std::uint64_t onto = 0) override;
   void mend(const storage::RecordKey&, Bytes,
             std::function<void(Result<storage::Updated>)>) override;
+  void rewrite(const storage::RecordKey&, Edit, bool, std::function<void(Bytes)>,
+               std::function<void(Status)>) override {
+    PARLEY_UNREACHABLE();
+  }
   void write_off(const storage::RecordKey&) override { PARLEY_UNREACHABLE(); }
   void mint(replication::MintRequest, std::function<void(replication::Minted)>,
             std::function<void(Status)>) override;

@@ -1,0 +1,77 @@
+#include "replication/serial/apply_coordinator.h"
+
+#include "replication/serial/key_state_of.h"
+
+namespace parley::replication {
+
+ApplyOperation::ApplyOperation(Coordination& parts, ApplyRequest&& request,
+                               Result<values::Effect> effect,
+                               std::function<void(ApplyReply&&)> reply, std::function<void()> ended)
+    : parts_(parts),
+      request_(std::move(request)),
+      effect_(std::move(effect)),
+      reply_(std::move(reply)),
+      ended_(std::move(ended)) {}
+
+void ApplyOperation::start() {
+  if (auto error = effect_ ? key_trouble(parts_.world.options, request_.key) : effect_.error())
+    return finish(SerialReply::failure(*error));
+  if (*effect_ == values::Effect::Reads) {
+    // A reply of commands cannot say that it comes from a hint.
+    if (request_.level.kind == Level::Kind::Any) request_.level.kind = Level::Kind::One;
+    read_ = std::make_unique<ReadOperation>(
+        parts_,
+        ReadRequest{request_.keyspace, request_.key, request_.level, request_.deadline,
+                    request_.trace},
+        false, [this](ReadReply&& read) { on_read(std::move(read)); }, [] {});
+    return read_->start();
+  }
+  SerialRequest serial{SerialRequest::Kind::Commands,
+                       {},
+                       {},
+                       std::move(request_.commands),
+                       request_.first_sent,
+                       request_.is_retry};
+  serial.write = {
+      request_.keyspace, std::move(request_.key), {}, request_.level, {}, {}, request_.op,
+      request_.deadline, request_.trace};
+  serial.write.expiry = request_.default_expiry;
+  call_
+      .emplace(parts_, std::move(serial), PassOn::Yes,
+               [this](SerialReply&& reply) {
+                 reply.values = read_values(reply.set, reply.now);
+                 finish(std::move(reply));
+               })
+      .start();
+}
+
+void ApplyOperation::on_read(ReadReply&& read) {
+  ApplyReply reply;
+  reply.error = std::move(read.error);
+  reply.required = read.required;
+  reply.trace = std::move(read.trace);
+  if (reply.error) return finish(std::move(reply));
+  reply.now = read_->time().millis != 0 ? read_->time() : parts_.world.cluster_time().now;
+  reply.is_decided = true;
+  reply.context = std::move(read.context);
+  if (read.values.size() == 1) reply.version = read.values.front().version;
+  values::KeyState state = key_state_of(request_.key, read_->merged(), reply.now);
+  state.max_value_bytes = parts_.world.options.value_bytes_most();
+  state.seed = parts_.random.next();
+  auto replies = values::run(request_.commands, state);
+  if (replies) {
+    reply.outcome = Outcome::Ok;
+    reply.replies = std::move(*replies);
+  } else {
+    reply.error = replies.error();
+    if (replies.error().code == ErrorCode::ConditionFailed) reply.values = std::move(read.values);
+  }
+  finish(std::move(reply));
+}
+
+void ApplyOperation::finish(ApplyReply&& reply) {
+  if (!reply.level) reply.level = request_.level;
+  reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,35 @@
+// ApplyOperation: one client's commands on a key. If they only read, they run here on what a read
+// at their level finds. Otherwise they go to the key's leader.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "replication/read/read_coordinator.h"
+#include "replication/serial/leader_call.h"
+
+namespace parley::replication {
+
+class ApplyOperation {
+ public:
+  // `effect`: what values::check() says of the commands.
+  ApplyOperation(Coordination& parts, ApplyRequest&& request, Result<values::Effect> effect,
+                 std::function<void(ApplyReply&&)> reply, std::function<void()> ended);
+  void start();
+
+ private:
+  void on_read(ReadReply&& read);
+  void finish(ApplyReply&& reply);
+
+  Coordination& parts_;
+  ApplyRequest request_;
+  const Result<values::Effect> effect_;
+  std::function<void(ApplyReply&&)> reply_;
+  std::function<void()> ended_;
+  std::unique_ptr<ReadOperation> read_;
+  std::optional<LeaderCall> call_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::replication

@@ -1,0 +1,260 @@
+#include "replication/serial/execution.h"
+
+#include <algorithm>
+
+#include "replication/expiry/clock_rule.h"
+#include "replication/expiry/touch.h"
+#include "replication/serial/command_bytes.h"
+#include "replication/serial/key_state_of.h"
+#include "replication/version/context_token.h"
+#include "replication/version/write_context.h"
+
+namespace parley::replication {
+namespace {
+
+// Retries come after a change of leader, so a young ballot keeps more results.
+constexpr std::size_t kUsualResults = 16, kResultsOfYoungBallot = 128;
+constexpr std::int64_t kYoungBallotMs = 2000;
+
+Error waits_for_clocks() {
+  Error error = unconfirmed_clock();
+  error.retry_after_ms = to_millis(ClockWait::kPause);
+  return error;
+}
+
+std::uint32_t request_digest(const SerialRequest& request) {
+  const WriteRequest& write = request.write;
+  if (write.value) return static_cast<std::uint32_t>(hash64(*write.value));
+  return static_cast<std::uint32_t>(
+      hash64(encode_commands(request.commands), 1 + static_cast<std::uint64_t>(write.touch)));
+}
+
+}  // namespace
+
+// The result of one operation, as the log keeps it.
+struct Execution::Applied {
+  std::optional<Error> error = {};
+  bool has_changed = false;
+  Dot dot = {};  // of the version that it wrote or found; the counter is 0 if there is none
+  std::optional<Touched> touched = {};
+  std::vector<CommandReply> replies = {};
+
+  enum Flag : std::uint8_t { kError = 1, kChanged = 2, kPlainDot = 4, kTouched = 8 };
+
+  Bytes encode() const {
+    const bool is_plain = dot.counter != 0 && dot.actor != serial_actor();
+    ByteWriter out;
+    out.number(static_cast<std::uint8_t>((error ? kError : 0) | (has_changed ? kChanged : 0) |
+                                         (is_plain ? kPlainDot : 0) | (touched ? kTouched : 0)));
+    if (error) {
+      out.number(static_cast<std::uint16_t>(error->code));
+      out.sized(ByteView(error->message).substr(0, kMaxResultBytes / 2));
+      return out.take();
+    }
+    out.number(dot.counter);
+    if (is_plain) {
+      out.raw(dot.actor.storage.view());
+      out.number(dot.actor.epoch);
+    }
+    if (touched) {
+      out.number(touched->values);
+      out.number(static_cast<std::uint8_t>(touched->had_expiry));
+      out.sized(touched->value);
+      out.number(touched->bytes);
+      out.number(static_cast<std::uint8_t>(touched->type));
+    }
+    write_replies(out, replies);
+    return out.take();
+  }
+
+  static Result<Applied> decode(ByteView bytes) {
+    ByteReader in(bytes);
+    const auto flags = in.number<std::uint8_t>();
+    if ((flags & kError) != 0)
+      return Applied{Error{ErrorCode{in.number<std::uint16_t>()}, Bytes(in.sized())}};
+    Applied out{
+        std::nullopt, (flags & kChanged) != 0, {serial_actor(), in.number<std::uint64_t>()}};
+    if ((flags & kPlainDot) != 0) {
+      out.dot.actor = {StorageId::from_bytes(in.raw(sizeof(StorageId))).value_or(StorageId{}),
+                       in.number<std::uint64_t>()};
+    }
+    if ((flags & kTouched) != 0) {
+      out.touched =
+          Touched{in.number<std::uint32_t>(), in.number<std::uint8_t>() != 0, Bytes(in.sized()),
+                  in.number<std::uint32_t>(), ValueType{in.number<std::uint8_t>()}};
+    }
+    if (read_replies(in, out.replies)) return out;
+    return Error{ErrorCode::Unknown,
+                 "an earlier attempt was applied, but its reply was too large to be kept: do not "
+                 "send it again"};
+  }
+};
+
+Execution::Execution(Proposal& proposal, const RoundSettings& settings)
+    : proposal_(proposal),
+      set_(proposal.set),
+      settings_(settings),
+      time_(settings.time),
+      log_(proposal.results, settings.time) {
+  // Once this is chosen, a leader with a slower clock cannot show the value again.
+  drop_expired_values(set_, time_.safe());
+}
+
+void Execution::finish() {
+  drop_expired_values(set_, time_.safe());
+  const bool is_young = time_.now.millis < proposal_.id.ballot.time.millis + kYoungBallotMs;
+  log_.trim(is_young ? kResultsOfYoungBallot : kUsualResults);
+  proposal_.results = log_.encode();
+  proposal_.needed_until = std::max({proposal_.needed_until, time_.safe(), log_.needed_until()});
+}
+
+SerialReply Execution::run(const SerialRequest& request) {
+  const WriteRequest& write = request.write;
+  work_ += set_.value_bytes() + request.bytes();
+  Result<CausalContext> seen = CausalContext{};
+  if (write.context)
+    seen = open_context(settings_.cluster_key, write.keyspace, write.key, *write.context);
+  auto applied = seen ? apply_once(request, *seen) : Result<Applied>(seen.error());
+  SerialReply reply = applied ? SerialReply{} : SerialReply::failure(applied.error());
+  reply.now = time_.now;
+  if (!applied) return reply;
+  reply.is_decided = true;
+  reply.error = std::move(applied->error);
+  reply.outcome = reply.error ? Outcome::NotWritten : Outcome::Ok;
+  reply.has_changed = applied->has_changed;
+  reply.touched = std::move(applied->touched);
+  reply.replies = std::move(applied->replies);
+  if (request.kind == SerialRequest::Kind::Read ||
+      (reply.error && reply.error->code == ErrorCode::ConditionFailed))
+    reply.set = set_;
+  if (applied->dot.counter == 0) return reply;
+  reply.version = to_text(applied->dot);
+  reply.context = seal_context(settings_.cluster_key, write.keyspace, write.key,
+                               context_after_write(*seen, applied->dot, set_));
+  return reply;
+}
+
+Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
+                                                 const CausalContext& seen) {
+  using Kind = SerialRequest::Kind;
+  if (request.kind == Kind::Absorb) return Applied{.has_changed = true};
+  if (request.kind == Kind::Read) {
+    if (auto error = unreadable()) return std::move(*error);
+    return Applied{};
+  }
+  const ResultLog::Attempt attempt{request.write.op, request_digest(request), request.first_sent,
+                                   request.is_retry};
+  const auto earlier = log_.find(attempt);
+  if (!earlier) return earlier.error();
+  if (*earlier != nullptr) return Applied::decode(**earlier);
+  auto applied = request.kind == Kind::Commands     ? run_commands(request)
+                 : request.write.touch != Touch::No ? touch(request.write)
+                                                    : put(request.write, seen);
+  if (!applied) return applied;
+  // A failed condition is kept too, or a late attempt could succeed after its caller has heard no.
+  Bytes result = applied->encode();
+  work_ += result.size();
+  log_.add(attempt, result.size() <= kMaxResultBytes ? std::move(result) : Bytes());
+  return applied;
+}
+
+std::optional<Error> Execution::unreadable() const {
+  if (!std::ranges::all_of(set_.siblings(), &Sibling::is_understood)) {
+    return Error{ErrorCode::Unsupported,
+                 "the value was written by a later version of Parley than the key's leader runs"};
+  }
+  if (!time_.is_confirmed && first_expiry(set_) != kNoExpiry) return waits_for_clocks();
+  return std::nullopt;
+}
+
+Result<Execution::Applied> Execution::put(const WriteRequest& write, const CausalContext& seen) {
+  if (!time_.is_confirmed && !write.expiry.is_never()) return waits_for_clocks();
+  if (settings_.last_writer_wins && settings_.stamp_trouble) return *settings_.stamp_trouble;
+  const bool replaces_all = write.replaces_all || settings_.last_writer_wins;
+  MintRequest mint{{}, write.value, seen.vector, write.op};
+  if (replaces_all) mint.seen.merge(set_.context());
+  mint.type = write.type;
+  mint.expires = expiry_time(write.expiry, time_.now);
+  // An owner that knew of no promise may have minted an attempt.
+  const auto earlier = earlier_attempt(set_, mint);
+  if (!earlier) return Applied{earlier.error()};
+  if (*earlier != nullptr) return Applied{.has_changed = true, .dot = (*earlier)->dot};
+  if (const Status within = check_limits(set_, mint, settings_.limits); !within)
+    return Applied{within.error()};
+  Applied applied{.has_changed = true};
+  if (!write.value)
+    applied.touched = Touched{static_cast<std::uint32_t>(live_siblings(set_, time_.now).size())};
+  const Stamp stamp = next_stamp(time_.now, std::max(seen.stamp, set_.stamp()));
+  applied.dot = add_version(std::move(mint), std::min(stamp, kStampMost));
+  return applied;
+}
+
+Result<Execution::Applied> Execution::touch(const WriteRequest& write) {
+  if (auto error = unreadable()) return std::move(*error);
+  if (!time_.is_confirmed) return waits_for_clocks();
+  TouchDecision decision = decide_touch(set_, write.touch, write.expiry, time_.now, time_.mark);
+  if (decision.step == TouchDecision::Step::Store) set_ = std::move(decision.set);
+  if (decision.step == TouchDecision::Step::Delete)
+    replace_all(std::nullopt, ValueType::String, kNoExpiry);
+  return Applied{.has_changed = decision.step != TouchDecision::Step::Nothing,
+                 .touched = std::move(decision.found)};
+}
+
+Result<Execution::Applied> Execution::run_commands(const SerialRequest& request) {
+  using Change = values::KeyState::Change;
+  if (auto error = unreadable()) return std::move(*error);
+  values::KeyState state = key_state_of(request.write.key, set_, time_.now);
+  state.default_expiry = request.write.expiry;
+  state.max_value_bytes = std::min(settings_.max_value_bytes, settings_.limits.set_bytes_most);
+  state.seed = hash64(request.write.op.view(), settings_.nonce);
+  state.fence = proposal_.fence;
+  state.token = next_counter();
+  auto replies = values::run(request.commands, state);
+  work_ += state.work;
+  if (state.used_clock && !time_.is_confirmed) return waits_for_clocks();
+  if (!replies) return Applied{replies.error()};
+  Applied applied{.has_changed = state.change != Change::None, .replies = std::move(*replies)};
+  proposal_.fence = state.fence;
+  if (state.change == Change::Value) {
+    proposal_.counter = std::max(proposal_.counter, state.token - 1);
+    applied.dot = replace_all(std::move(state.value), state.type, state.expires);
+    return applied;
+  }
+  if (state.change == Change::Expiry) touch_values(set_, state.expires, time_.now, time_.mark);
+  if (const auto live = live_siblings(set_, time_.now); live.size() == 1)
+    applied.dot = live.front().dot;
+  return applied;
+}
+
+// Above the mark, so numbers go on rising when the record has been purged.
+std::uint64_t Execution::next_counter() const {
+  return next_stamp(time_.safe(),
+                    std::max(proposal_.counter, set_.context().counter(serial_actor())));
+}
+
+// What depends on the earlier value keeps that value's stamp, and wins by its dot. With the clock's
+// stamp it would also win over a racing put that it has not seen, which has to come after it.
+Dot Execution::replace_all(std::optional<Bytes> value, ValueType type, WallTime expires) {
+  MintRequest mint{{}, std::move(value), set_.context(), {}};
+  if (mint.value) {
+    mint.type = type;
+    mint.expires = expires;
+  }
+  const Stamp above_purged = next_stamp({time_.mark.millis + 1}, 0) - 1;
+  return add_version(std::move(mint), std::max(set_.stamp(), above_purged));
+}
+
+Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
+  proposal_.counter = std::max(next_counter(), mint.seen.counter(serial_actor()) + 1);
+  const Dot dot{serial_actor(), proposal_.counter};
+  const bool is_delete = !mint.value;
+  Sibling sibling{dot, is_delete, mint.op, std::move(mint.value).value_or(Bytes())};
+  if (settings_.last_writer_wins) sibling.stamp = stamp;
+  if (is_delete || mint.expires != kNoExpiry)
+    set_expiry_item(sibling, {next_stamp(time_.safe(), 0), mint.expires});
+  sibling.set_type(mint.type);
+  set_.write(mint.seen, std::move(sibling));
+  return dot;
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,60 @@
+// Execution: applies requests to a proposal, one after another, each at most once. Their replies
+// hold if that proposal is chosen. Pure.
+#pragma once
+
+#include <optional>
+
+#include "replication/serial/result_log.h"
+#include "replication/serial/serial_request.h"
+#include "replication/version/mint.h"
+#include "replication/version/serial_record.h"
+
+namespace parley::replication {
+
+// All that a round depends on, besides its record and its requests.
+struct RoundSettings {
+  LeaderTime time;
+  std::uint64_t nonce = 0;  // drawn for this round
+  bool last_writer_wins = false;
+  MintLimits limits = {64, 4_MiB};
+  std::size_t max_value_bytes = 1_MiB;
+  ByteView cluster_key = {};
+  std::optional<Error> stamp_trouble = {};  // why the time may stamp no put or delete
+};
+
+class Execution {
+ public:
+  // A larger result is not kept: a retry only learns that the operation was applied.
+  static constexpr std::size_t kMaxResultBytes = 1_KiB;
+
+  // Both are borrowed. The proposal is complete after finish().
+  Execution(Proposal& proposal, const RoundSettings& settings);
+
+  SerialReply run(const SerialRequest& request);
+  // Further requests are to wait for the next round, so that this turn of the loop stays short.
+  bool is_full() const { return work_ >= 2_MiB; }
+  void finish();
+
+ private:
+  struct Applied;
+
+  // An error of these is about this leader or this attempt, and is not kept as the result.
+  Result<Applied> apply_once(const SerialRequest& request, const CausalContext& seen);
+  Result<Applied> put(const WriteRequest& write, const CausalContext& seen);
+  Result<Applied> touch(const WriteRequest& write);
+  Result<Applied> run_commands(const SerialRequest& request);
+  std::optional<Error> unreadable() const;
+
+  std::uint64_t next_counter() const;
+  Dot replace_all(std::optional<Bytes> value, ValueType type, WallTime expires);
+  Dot add_version(MintRequest&& mint, Stamp stamp);
+
+  Proposal& proposal_;
+  VersionSet& set_;
+  const RoundSettings& settings_;
+  const LeaderTime& time_;
+  ResultLog log_;
+  std::size_t work_ = 0;
+};
+
+}  // namespace parley::replication

@@ -1,0 +1,138 @@
+#include "replication/serial/leader.h"
+
+#include <algorithm>
+
+#include "base/hash.h"
+
+namespace parley::replication {
+namespace {
+
+constexpr std::size_t kMaxRoundRequests = 256, kRememberedKeys = 1 << 18;
+constexpr Duration kMaxBackoff = 250ms;
+
+}  // namespace
+
+Leader::Leader(Coordination& parts)
+    : parts_(parts),
+      rounds_total_(parts.world.metrics, "serial_rounds_total",
+                    "Rounds of Paxos that this node has led for serial keys.", {"phase", "result"}),
+      chosen_total_(rounds_total_.with({"propose", "won"})) {}
+
+void Leader::submit(const storage::RecordKey& key, PendingPtr request) {
+  const auto [at, is_new] = queues_.try_emplace(key, parts_.world.loop);
+  auto& requests = at->second.requests;
+  // While the own disk hangs, no round takes those that have given up.
+  if (requests.size() % kMaxRoundRequests == 0)
+    std::erase_if(requests, [](const PendingPtr& one) { return !one->done; });
+  requests.push_back(std::move(request));
+  if (is_new) step_after(at, {});
+}
+
+void Leader::step_after(Queues::iterator at, Duration pause) {
+  const auto next = [this, at] { step(at); };
+  if (pause == Duration{}) return parts_.world.loop.post(alive_.guard(next));
+  at->second.pause.after(pause, next);
+}
+
+void Leader::step(Queues::iterator at) {
+  auto& requests = at->second.requests;
+  while (!requests.empty() && !requests.front()->done) requests.pop_front();
+  if (!requests.empty()) {
+    auto view = parts_.world.view();
+    auto plan = view == nullptr ? Result<ReplicaPlan>(not_ready())
+                                : plan_replicas(*view, requests.front()->request->write.keyspace,
+                                                at->first.key, Level{});
+    if (plan && plan->self && !plan->refusal)
+      return begin_round(at, std::move(view), std::move(*plan));
+    const Error error =
+        plan ? plan->refusal.value_or(Error{ErrorCode::WrongRing, "this node does not own the key"})
+             : plan.error();
+    for (PendingPtr& one : requests) fail(std::move(one), error);
+  }
+  queues_.erase(at);
+}
+
+void Leader::begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaPlan plan) {
+  Queue& queue = at->second;
+  std::vector<PendingPtr> batch;
+  for (; !queue.requests.empty() && batch.size() < kMaxRoundRequests; queue.requests.pop_front()) {
+    PendingPtr& one = queue.requests.front();
+    const Level& level = one->request->write.level;
+    if (level.kind == Level::Kind::All || level.kind == Level::Kind::Number) {
+      const auto its_plan = plan_replicas(*view, plan.keyspace, plan.key.key, level);
+      if (const auto error = its_plan ? its_plan->refusal : its_plan.error()) {
+        fail(std::move(one), *error);
+        continue;
+      }
+      one->level = its_plan->quorum();
+    }
+    batch.push_back(std::move(one));
+  }
+  if (batch.empty()) return step_after(at, {});
+
+  // Promises of other owners say nothing about the present ones.
+  const std::uint64_t placement = hash64(plan.keyspace.view(), plan.key.token + plan.ring_digest);
+  if (std::exchange(queue.placement, placement) != placement) queue.memory.prepared = {};
+  // Taken out, since no id may be proposed twice, whatever becomes of this round and the record.
+  queue.memory.chosen = std::exchange(chosen_at(placement), 0) - placement;
+  if (queue.memory.learned.empty()) queue.work = parts_.world.rpc.fence().token();
+  queue.begun = parts_.world.loop.now();
+  const auto place = rounds_.add(parts_, std::move(view), std::move(plan),
+                                 std::exchange(queue.memory, {}), std::move(batch));
+  rounds_[place].start(
+      [this, at](Round::End&& end) { on_round(at, std::move(end)); },
+      [this, place] {
+        parts_.world.loop.post(alive_.guard([this, place] { rounds_.erase(place); }));
+      });
+}
+
+void Leader::on_round(Queues::iterator at, Round::End&& end) {
+  using Kind = Round::End::Kind;
+  Queue& queue = at->second;
+  queue.memory = std::move(end.memory);
+  Duration pause{};
+  if (end.kind == Kind::Won && end.phase == Phase::Propose) {
+    chosen_total_.add();
+    chosen_at(queue.placement) = queue.memory.chosen + queue.placement;
+    queue.preemptions = 0;
+  } else {
+    rounds_total_
+        .with({to_text(end.phase), end.kind == Kind::Won      ? "won"
+                                   : end.kind == Kind::Failed ? "failed"
+                                                              : "preempted"})
+        .add();
+  }
+  if (end.kind == Kind::Preempted && queue.preemptions++ > 0) {
+    // The rival needs the time of two rounds.
+    const Duration took = std::max<Duration>(parts_.world.loop.now() - queue.begun, 1ms);
+    const Duration max =
+        std::min(took * (1 << std::min(queue.preemptions, 8)), std::max(kMaxBackoff, 4 * took));
+    pause = std::chrono::duration_cast<Duration>(max * parts_.random.unit());
+  } else if (end.kind == Kind::Failed && end.error.code == ErrorCode::WrongRing) {
+    pause = kWrongRingPause;
+  } else if (end.kind == Kind::Failed) {
+    // Without those that need room, the others may use the reserve.
+    const auto needs_room = [](const PendingPtr& one) { return one->request->needs_room(); };
+    const bool spares_some =
+        end.error.code == ErrorCode::DiskFull && std::ranges::any_of(end.requests, needs_room);
+    for (PendingPtr& one : end.requests) {
+      if (!spares_some || needs_room(one)) fail(std::exchange(one, nullptr), end.error);
+    }
+    std::erase(end.requests, nullptr);
+    queue.memory = {};
+  }
+  queue.requests.insert(queue.requests.begin(), end.requests.begin(), end.requests.end());
+  step_after(at, pause);
+}
+
+void Leader::fail(PendingPtr request, const Error& error) {
+  request->reply = SerialReply::failure(error);
+  parts_.world.loop.post([request = std::move(request)] { Pending::tell({request}); });
+}
+
+std::uint64_t& Leader::chosen_at(std::uint64_t placement) {
+  chosen_.resize(kRememberedKeys);
+  return chosen_[placement % kRememberedKeys];
+}
+
+}  // namespace parley::replication

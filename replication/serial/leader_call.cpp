@@ -1,0 +1,162 @@
+#include "replication/serial/leader_call.h"
+
+#include <algorithm>
+
+#include "base/final_error.h"
+#include "replication/serial/leader.h"
+#include "replication/version/purgeable.h"
+#include "replication/write/pass_ledger.h"
+
+namespace parley::replication {
+
+LeaderCall::LeaderCall(Coordination& parts, SerialRequest&& request, PassOn pass_on,
+                       std::function<void(SerialReply&&)> reply, std::function<void()> ended)
+    : parts_(parts),
+      request_(std::make_shared<SerialRequest>(std::move(request))),
+      pass_on_(pass_on),
+      reply_(std::move(reply)),
+      ended_(std::move(ended)),
+      trace_(parts.world.loop, request_->write.trace),
+      may_be_proposed_(!request_->plain.empty()),
+      deadline_timer_(parts.world.loop),
+      next_timer_(parts.world.loop) {}
+
+LeaderCall::~LeaderCall() { withdraw_own(); }
+
+void LeaderCall::start() {
+  WriteRequest& write = request_->write;
+  // Clients give every put an op-id, and no time with it.
+  if (pass_on_ == PassOn::Yes &&
+      (write.op.is_nil() || request_->kind != SerialRequest::Kind::Commands)) {
+    request_->first_sent =
+        after_mark(parts_.world.cluster_time().now, parts_.world.rpc.fence().numbers().mark);
+    request_->is_retry = false;
+  }
+  if (write.op.is_nil()) write.op = parts_.random.id<OpId>();
+  deadline_timer_.at(write.deadline, [this] {
+    finish(
+        SerialReply::failure({ErrorCode::Unavailable,
+                              "too few replicas of the serial key answered before the deadline"}));
+  });
+  plan_and_ask();
+}
+
+void LeaderCall::plan_and_ask() {
+  WriteRequest& write = request_->write;
+  const auto view = parts_.world.view();
+  if (auto error = view == nullptr ? not_ready() : lack_of_layout(*view))
+    return finish(SerialReply::failure(*error));
+  if (request_->kind >= SerialRequest::Kind::Write && parts_.world.accepts_writes &&
+      !parts_.world.accepts_writes())
+    return finish(
+        SerialReply::failure({ErrorCode::NotReady, "this node takes no writes now", 1000}));
+  auto plan = plan_replicas(*view, write.keyspace, write.key, write.level);
+  if (plan && (plan->required < plan->majority || write.level.kind == Level::Kind::Any)) {
+    write.level = {Level::Kind::Serial, 0};
+    plan = plan_replicas(*view, write.keyspace, write.key, write.level);
+  }
+  if (!plan) return finish(SerialReply::failure(plan.error()));
+  plan_ = std::move(*plan);
+  if (auto refusal = plan_.refusal) {
+    refusal->message.insert(0, "a serial operation needs a majority of the key's replicas: ");
+    return finish(SerialReply::failure(*refusal));
+  }
+  unasked_.clear();
+  for (const bool is_last_resort : {true, false}) {
+    for (std::size_t i = plan_.owners.size(); i-- > 0;) {
+      const PlannedOwner& owner = plan_.owners[i];
+      if (owner.up && (owner.suspect || owner.gains) == is_last_resort &&
+          (owner.self || pass_on_ == PassOn::Yes))
+        unasked_.push_back(i);
+    }
+  }
+  if (unasked_.empty())
+    return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
+  ask_next();
+}
+
+void LeaderCall::ask_next() {
+  const PlannedOwner& to = plan_.owners[unasked_.back()];
+  unasked_.pop_back();
+  if (own_ || forwarded_ > 0) request_->is_retry = true;
+  const std::size_t row = trace_.sent(to.node, to.peer.address, to.self ? "lead" : "pass on");
+  if (to.self) {
+    auto done = [this, row](SerialReply&& answer) {
+      withdraw_own();
+      on_answer(row, std::move(answer));
+    };
+    own_ = std::make_shared<Pending>(Pending{request_, done, {parts_.world.loop, trace_.on()}});
+    parts_.leader->submit(plan_.key, own_);
+  } else {
+    ++forwarded_;
+    parts_.peers.ask_leader(to, plan_, *request_,
+                            alive_.guard([this, row](Result<SerialReply>&& answer) {
+                              --forwarded_;
+                              if (answer) return on_answer(row, std::move(*answer));
+                              SerialReply failure = SerialReply::failure(answer.error());
+                              if (!was_never_begun(answer.error().code))
+                                failure.outcome = Outcome::Unknown;
+                              on_answer(row, std::move(failure));
+                            }));
+  }
+  if (unasked_.empty()) return next_timer_.cancel();
+  next_timer_.after(parts_.world.options.replica_patience(), [this] { ask_next(); });
+}
+
+void LeaderCall::on_answer(std::size_t row, SerialReply&& answer) {
+  trace_.answered(row, answer.error ? Status(*answer.error) : Status(Done{}));
+  trace_.include(row, answer.trace);
+  if (answer.outcome == Outcome::Unknown) may_be_proposed_ = request_->is_retry = true;
+  if (answer.is_decided || !answer.error || pass_on_ == PassOn::No)
+    return finish(std::move(answer));
+  if (own_ || forwarded_ > 0) return;
+
+  const Error& error = *answer.error;
+  const bool lacks_clocks = error.code == ErrorCode::ClockSkew && error.retry_after_ms > 0;
+  if (error.code == ErrorCode::WrongRing ||
+      (lacks_clocks &&
+       clock_wait_.pauses_again(parts_.world.loop.now(), request_->write.deadline))) {
+    return next_timer_.after(lacks_clocks ? ClockWait::kPause : kWrongRingPause,
+                             [this] { plan_and_ask(); });
+  }
+  // What one owner sheds must not become the load of the others.
+  const bool others_say_the_same = is_final(error.code) || error.code == ErrorCode::Overloaded ||
+                                   (answer.now.millis != 0 && !lacks_clocks);
+  if (others_say_the_same || unasked_.empty()) return finish(std::move(answer));
+  ask_next();
+}
+
+void LeaderCall::withdraw_own() {
+  if (!own_) return;
+  may_be_proposed_ = may_be_proposed_ || own_->was_proposed;
+  std::exchange(own_, nullptr)->done = nullptr;
+}
+
+void LeaderCall::finish(SerialReply&& reply) {
+  withdraw_own();
+  alive_.reset();
+  deadline_timer_.cancel();
+  next_timer_.cancel();
+  if (reply.error) {
+    Error& error = *reply.error;
+    const bool may_be_applied = !reply.is_decided && (may_be_proposed_ || forwarded_ > 0);
+    if (request_->kind == SerialRequest::Kind::Read) {
+      if (std::exchange(reply.outcome, Outcome::NotWritten) == Outcome::Unknown)
+        error.code = ErrorCode::Unavailable;
+    } else if (may_be_applied && error.code != ErrorCode::Unknown) {
+      reply.outcome = Outcome::Unknown;
+      error = {ErrorCode::Unknown, error.message + "; it was sent and may take effect later"};
+    }
+    if (error.code == ErrorCode::Unreachable) error.code = ErrorCode::Unavailable;
+  }
+  if (reply.replicas.empty()) {
+    reply.required = plan_.required;
+    reply.replicas = blank_receipt(
+        plan_, reply.outcome == Outcome::Unknown ? ReplicaState::NoAnswer : ReplicaState::Failed);
+  }
+  reply.level = request_->write.level;
+  reply.trace = trace_.rows();
+  reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
+}
+
+}  // namespace parley::replication

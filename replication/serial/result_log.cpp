@@ -1,0 +1,104 @@
+#include "replication/serial/result_log.h"
+
+#include <algorithm>
+
+#include "base/codec.h"
+
+namespace parley::replication {
+
+ResultLog::ResultLog(ByteView encoded, const LeaderTime& time) : time_(time) {
+  ByteReader in(encoded);
+  const auto read_time = [&in] {
+    return WallTime{static_cast<std::int64_t>(in.number<std::uint64_t>())};
+  };
+  dropped_ = read_time();
+  dropped_retry_ = read_time();
+  while (const auto op = OpId::from_bytes(in.raw(sizeof(OpId)))) {
+    const Attempt attempt{*op, in.number<std::uint32_t>(), read_time(),
+                          in.number<std::uint8_t>() != 0};
+    entries_.push_back({attempt, read_time(), Bytes(in.sized())});
+  }
+}
+
+Bytes ResultLog::encode() const {
+  constexpr std::size_t kUsualEntryBytes = 80;
+  ByteWriter out(kUsualEntryBytes * (entries_.size() + 1));
+  const auto write_time = [&out](WallTime time) {
+    out.number(static_cast<std::uint64_t>(time.millis));
+  };
+  write_time(dropped_);
+  write_time(dropped_retry_);
+  for (const Entry& entry : entries_) {
+    out.raw(entry.op.view());
+    out.number(entry.digest);
+    write_time(entry.first_sent);
+    out.number(static_cast<std::uint8_t>(entry.is_retry));
+    write_time(entry.pinned_until);
+    out.sized(entry.result);
+  }
+  return out.take();
+}
+
+Result<const Bytes*> ResultLog::find(const Attempt& attempt) const {
+  const auto listed = std::ranges::find(entries_, attempt.op, &Entry::op);
+  if (listed == entries_.end()) {
+    if (auto refusal = refusal_of(attempt)) return std::move(*refusal);
+    return nullptr;
+  }
+  if (listed->digest == attempt.digest) return &listed->result;
+  return invalid(
+      "the op-id is that of another operation on this key: a retry repeats the same request, and a "
+      "new one has an id of its own");
+}
+
+std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
+  const WallTime sent = unlisted.first_sent;
+  if (sent.millis == 0) {
+    const auto pinned = std::ranges::count_if(entries_, [this](const Entry& entry) {
+      return entry.first_sent.millis == 0 && is_pinned(entry);
+    });
+    if (static_cast<std::size_t>(pinned) < kMaxPinned) return std::nullopt;
+    return Error{ErrorCode::Overloaded,
+                 "a key remembers " + std::to_string(kMaxPinned) +
+                     " op-ids of callers for ten minutes, and this one has no room for more: wait, "
+                     "or leave the op-id to the client library",
+                 1000};
+  }
+  // Once dropped, such a time would have the operations of all other clients refused.
+  const bool is_ahead = time_.is_confirmed && sent.millis > time_.now.millis + kClockToleranceMs;
+  if (unlisted.is_retry) {
+    if (!is_ahead && sent > std::max(dropped_, time_.mark)) return std::nullopt;
+    return Error{ErrorCode::Unknown,
+                 "the key no longer remembers whether an earlier attempt was applied: read it at "
+                 "the level serial"};
+  }
+  if (!is_ahead && sent > std::max(dropped_retry_, time_.horizon)) return std::nullopt;
+  return Error{ErrorCode::ClockSkew,
+               "the request was delayed, or its sender's clock is wrong: check the clock, and send "
+               "a new request"};
+}
+
+void ResultLog::add(const Attempt& attempt, Bytes result) {
+  WallTime pinned_until;
+  if (attempt.is_retry) pinned_until = {attempt.first_sent.millis + kClockToleranceMs};
+  if (attempt.first_sent.millis == 0) pinned_until = {time_.now.millis + kCallersIdMs};
+  needed_until_ =
+      std::max(needed_until_, attempt.first_sent.millis == 0 ? pinned_until : attempt.first_sent);
+  entries_.push_back({attempt, pinned_until, std::move(result)});
+  ++added_;
+}
+
+void ResultLog::trim(std::size_t others) {
+  if (entries_.size() <= added_ + others) return;
+  std::size_t retries = 0;
+  for (std::size_t i = entries_.size() - added_ - others; i-- > 0;) {
+    Entry& entry = entries_[i];
+    if (is_pinned(entry) && (entry.first_sent.millis == 0 || ++retries <= kMaxPinned)) continue;
+    dropped_ = std::max(dropped_, entry.first_sent);
+    if (entry.is_retry) dropped_retry_ = std::max(dropped_retry_, entry.first_sent);
+    entry.op = {};
+  }
+  std::erase_if(entries_, [](const Entry& entry) { return entry.op.is_nil(); });
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,70 @@
+// ResultLog: the recent results of one key, so that an operation applies at most once. It is a part
+// of the proposal. Pure.
+//
+// An operation that is listed gets its result again. For the others the log knows the latest time
+// at which any dropped operation was first sent. A retry of no later time may be one of them, so
+// its outcome is unknown. A first attempt can only have been overtaken by its own retry, so it is
+// compared with the dropped retries alone. Every attempt carries the same time, so no clock has to
+// be right. Retries stay listed for a while, or first attempts from slower clocks would be refused.
+//
+// An op-id that a caller chose has no such time. It stays listed for ten minutes instead.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "base/units.h"
+
+namespace parley::replication {
+
+// What a leader knows of the time.
+struct LeaderTime {
+  WallTime now;                      // after the mark
+  bool is_confirmed = true;          // by the clocks of most members
+  WallTime mark = {}, horizon = {};  // as in runtime::PurgeNumbers
+
+  // For numbers that only have to rise. A wrong clock would keep their record from being purged.
+  WallTime safe() const { return is_confirmed ? now : WallTime{mark.millis + 1}; }
+};
+
+class ResultLog {
+ public:
+  static constexpr std::size_t kMaxPinned = 256;  // of retries, and of callers' op-ids
+  static constexpr std::int64_t kCallersIdMs = 600'000, kClockToleranceMs = 15'000;
+
+  struct Attempt {
+    OpId op;
+    std::uint32_t digest = 0;  // of what it asks
+    WallTime first_sent = {};
+    bool is_retry = false;
+  };
+
+  ResultLog(ByteView encoded, const LeaderTime& time);
+
+  // Its result, or null if it is to be carried out now. With an error it must not be.
+  Result<const Bytes*> find(const Attempt& attempt) const;
+  void add(const Attempt& attempt, Bytes result);
+  // Keeps what was added, what is pinned, and the latest `others`.
+  void trim(std::size_t others);
+
+  Bytes encode() const;
+  WallTime needed_until() const { return needed_until_; }  // for what was added
+
+ private:
+  struct Entry : Attempt {
+    WallTime pinned_until;
+    Bytes result;
+  };
+  bool is_pinned(const Entry& entry) const { return entry.pinned_until > time_.safe(); }
+  std::optional<Error> refusal_of(const Attempt& unlisted) const;
+
+  LeaderTime time_;
+  std::vector<Entry> entries_;  // oldest first
+  std::size_t added_ = 0;
+  WallTime dropped_, dropped_retry_, needed_until_;
+};
+
+}  // namespace parley::replication

@@ -1,0 +1,252 @@
+#include "replication/serial/round.h"
+
+#include <algorithm>
+
+#include "replication/version/purgeable.h"
+
+namespace parley::replication {
+
+void Pending::tell(const std::vector<PendingPtr>& all) {
+  for (const PendingPtr& one : all) {
+    one->reply.trace = one->trace.rows();
+    if (one->done) std::exchange(one->done, nullptr)(std::move(one->reply));
+  }
+}
+
+Round::Round(Coordination& parts, membership::ViewPtr view, ReplicaPlan plan, LeaderMemory memory,
+             std::vector<PendingPtr> requests)
+    : parts_(parts),
+      view_(std::move(view)),
+      plan_(std::move(plan)),
+      self_(plan_.self.value_or(0)),
+      memory_(std::move(memory)),
+      requests_(std::move(requests)),
+      deadline_(parts.world.loop.now() + parts.world.options.replica_patience()),
+      votes_(plan_.owners.size(), plan_.quorum(), false),
+      here_(parts),
+      work_(parts.world.rpc.fence().token()),
+      timeout_(parts.world.loop) {
+  for (const PendingPtr& one : requests_) {
+    is_urgent_ = is_urgent_ && !one->request->needs_room();
+    deadline_ = std::max(deadline_, one->request->write.deadline);
+  }
+}
+
+void Round::start(std::function<void(End&&)> ended, std::function<void()> is_over) {
+  ended_ = std::move(ended);
+  is_over_ = std::move(is_over);
+  votes_.asked(self_);
+  auto if_alive =
+      alive_.guard([this](const VersionSet& own, Result<VersionSet>& out) { out = decide(own); });
+  parts_.replica.rewrite(
+      plan_.key,
+      [if_alive](const VersionSet& own) mutable {
+        Result<VersionSet> out = Error{ErrorCode::NotReady, {}};
+        if_alive(own, out);
+        return out;
+      },
+      is_urgent_, alive_.guard([this](Bytes&& record) { send(std::move(record)); }),
+      alive_.guard([this](const Status& stored) {
+        if (stored || !ended_) return count(self_, stored);
+        end(End::Kind::Failed, stored.error());
+      }));
+}
+
+RoundSettings Round::settings() const {
+  const ReplicationWorld& world = parts_.world;
+  const membership::ClusterTime time = world.cluster_time();
+  const bool is_confirmed = time.source != membership::ClusterTime::Source::Unconfirmed;
+  const runtime::PurgeNumbers& purge = world.rpc.fence().numbers();
+  return {{after_mark(time.now, purge.mark), is_confirmed, purge.mark, purge.horizon},
+          parts_.random.next(),
+          plan_.conflict_rule == membership::ConflictRule::LastWriterWins,
+          {world.options.siblings_most(), world.options.set_bytes_most()},
+          world.options.value_bytes_most(),
+          view_->cluster_key,
+          is_confirmed || !world.clock_trouble ? std::nullopt : world.clock_trouble()};
+}
+
+VersionSet Round::decide(const VersionSet& own) {
+  // The record may have come from a slow disk. Who has given up was told that nothing is written.
+  std::erase_if(requests_, [now = parts_.world.loop.now()](const PendingPtr& one) {
+    return !one->done || now >= one->request->write.deadline;
+  });
+  std::vector<const SerialRequest*> asked;
+  asked.reserve(requests_.size());
+  for (const PendingPtr& one : requests_) asked.push_back(one->request.get());
+  RoundDecision round = decide_round(own, memory_, asked, settings());
+  phase_ = round.phase;
+  promise_ = round.record.promise;
+  proposal_ = round.record.proposal.id;
+  proposed_ = round.replies.size();
+  for (std::size_t i = 0; i < proposed_; ++i) {
+    Pending& one = *requests_[i];
+    one.reply = std::move(round.replies[i]);
+    if (one.reply.is_decided) one.was_proposed = one.request->is_retry = true;
+    has_changed_ = has_changed_ || one.reply.has_changed;
+  }
+  memory_ = {.confirmed = round.record.plain};
+  VersionSet record(std::move(round.record));
+  if (phase_ != Phase::Propose) memory_.learned = record;
+  return record;
+}
+
+void Round::send(Bytes record) {
+  record_ = std::move(record);
+  digest_ = storage::record_digest(plan_.key.key, record_);
+  here_.holds(record_.size());
+  OutgoingCopy copy(plan_, record_, storage::Durability::Fsync);
+  copy.set_urgent(is_urgent_);
+  for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
+    const PlannedOwner& owner = plan_.owners[i];
+    if (!owner.up) {
+      keep_hint(i);
+      continue;
+    }
+    for (const PendingPtr& one : requests_) {
+      if (one->trace.on())
+        traced_.push_back(
+            {one, i, one->trace.sent(owner.node, owner.peer.address, to_text(phase_))});
+    }
+    if (owner.self) continue;
+    votes_.asked(i);
+    parts_.peers.store_serial(
+        owner, copy, deadline_,
+        alive_.guard([this, i](const Result<std::uint64_t>& digest) { on_stored(i, digest); }));
+  }
+}
+
+// An owner that holds just what it was sent has voted. Any other is asked what it holds.
+void Round::on_stored(std::size_t owner, const Result<std::uint64_t>& digest) {
+  if (!digest) return count(owner, digest.error());
+  if (*digest == digest_) return count(owner, Done{});
+  parts_.peers.read_copy(
+      plan_.owners[owner], plan_, 0, deadline_,
+      alive_.guard([this, owner](const Result<ReadAnswer>& answer) { on_differs(owner, answer); }));
+}
+
+void Round::on_differs(std::size_t owner, const Result<ReadAnswer>& answer) {
+  const auto held = answer ? VersionSet::decode(answer->bytes) : Result<VersionSet>(answer.error());
+  if (!held) return count(owner, held.error());
+  memory_.learned.merge(*held);
+  const Vote vote = vote_of(*held, promise_, proposal_);
+  if (vote == Vote::Preempted && ended_) return end(End::Kind::Preempted);
+  count(owner, vote == Vote::Forgotten ? Status(Error{ErrorCode::Damaged, {}}) : Status(Done{}));
+}
+
+void Round::count(std::size_t owner, const Status& vote) {
+  for (const TracedCall& call : traced_) {
+    if (call.owner == owner) call.request->trace.answered(call.row, vote);
+  }
+  if (vote) {
+    votes_.acked(owner, storage::Durability::Fsync);
+    voters_ |= Quorum::bit(owner);
+  } else {
+    votes_.no_answer(owner);
+    failures_[owner] = vote.error().code;
+    keep_hint(owner);
+  }
+  evaluate();
+}
+
+void Round::keep_hint(std::size_t owner) {
+  if (!has_changed_ || owner == self_ || !votes_.needs_hint(owner)) return;
+  votes_.hint_begun(owner);
+  parts_.hints.add(plan_.owners[owner].node, plan_.key, record_, false,
+                   alive_.guard([this, owner](const Status& kept) {
+                     if (kept) {
+                       votes_.hint_kept(owner, plan_.self_address);
+                     } else {
+                       votes_.hint_lost(owner);
+                       parts_.hint_dropped(plan_.owners[owner].node, plan_.key);
+                     }
+                     evaluate();
+                   }));
+}
+
+// So that the next round carries it, and the owners agree again.
+void Round::store_learned() {
+  if (memory_.learned.empty()) return;
+  const Bytes learned = std::exchange(memory_.learned, {}).encode();
+  OutgoingCopy copy(plan_, learned, storage::Durability::Fsync);
+  parts_.peers.store_copy(plan_.owners[self_], copy, deadline_, [](const Status&) {});
+}
+
+Error Round::shortfall() const {
+  Error error{ErrorCode::Unavailable,
+              "too few replicas of the serial key answered" + failed_owners(plan_, failures_)};
+  for (const ErrorCode telling : {ErrorCode::DiskFull, ErrorCode::WrongRing}) {
+    if (std::ranges::any_of(failures_,
+                            [telling](const auto& one) { return one.second == telling; }))
+      error.code = telling;
+  }
+  return error;
+}
+
+void Round::end(End::Kind kind, Error error) {
+  const bool is_chosen = kind == End::Kind::Won && phase_ == Phase::Propose;
+  const auto unanswered =
+      requests_.begin() + static_cast<std::ptrdiff_t>(is_chosen ? proposed_ : 0);
+  End out{kind, phase_, {}, {unanswered, requests_.end()}, std::move(error)};
+  requests_.erase(unanswered, requests_.end());
+  if (is_chosen) {
+    out.memory.chosen = fingerprint(proposal_);
+    timeout_.after(parts_.world.options.replica_patience(), [this] {
+      is_past_timeout_ = true;
+      for (std::size_t i = 0; i < votes_.size(); ++i) keep_hint(i);
+      evaluate();
+    });
+  } else {
+    out.memory = {0, kind == End::Kind::Won ? promise_ : Ballot{}, std::move(memory_.confirmed),
+                  std::move(memory_.learned)};
+    alive_.reset();
+    std::exchange(is_over_, nullptr)();
+  }
+  std::exchange(ended_, nullptr)(std::move(out));
+}
+
+void Round::evaluate() {
+  if (ended_) {
+    const Verdict verdict = votes_.verdict();
+    if (verdict == Verdict::Unreachable) return end(End::Kind::Failed, shortfall());
+    const bool has_own_vote = (voters_ & Quorum::bit(self_)) != 0;
+    if (verdict == Verdict::Pending || !has_own_vote) return;
+    end(End::Kind::Won);
+  }
+  if (!is_over_) return;
+  store_learned();
+  if (votes_.hints_settled()) answer_ready();
+}
+
+void Round::answer_ready() {
+  std::vector<PendingPtr> ready;
+  ready.reserve(requests_.size());
+  for (PendingPtr& one : std::exchange(requests_, {})) {
+    const Quorum level = one->level.value_or(plan_.quorum());
+    SerialReply& reply = one->reply;
+    if (reply.outcome == Outcome::Ok && !level.is_met(voters_)) {
+      if (!votes_.settled()) {
+        requests_.push_back(std::move(one));
+        continue;
+      }
+      reply.outcome = Outcome::Unknown;
+      reply.error =
+          Error{ErrorCode::Unknown, "a majority has applied it, but the level needs more" +
+                                        failed_owners(plan_, failures_)};
+    }
+    reply.required = std::max(plan_.required, level.max_required());
+    reply.replicas = blank_receipt(plan_, ReplicaState::Pending);
+    for (std::size_t i = 0; i < votes_.size(); ++i) {
+      reply.replicas[i].state = votes_.state(i);
+      if (reply.replicas[i].state != ReplicaState::Hinted) continue;
+      reply.replicas[i].hint_holder = plan_.self_address;
+      reply.hint_holders = {plan_.self_address};
+    }
+    ready.push_back(std::move(one));
+  }
+  if (requests_.empty() && (votes_.settled() || is_past_timeout_))
+    std::exchange(is_over_, nullptr)();
+  Pending::tell(ready);
+}
+
+}  // namespace parley::replication
