@@ -33,30 +33,6 @@ Error wrong_shape(ValueType type) {
                      : R"(the value of a set must be a list of strings, such as ["a","7"])");
 }
 
-Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64) {
-  const bool is_hash = type == ValueType::Hash;
-  if (is_hash ? !json.is_object() : !json.is_array()) return wrong_shape(type);
-  if (json.empty()) return invalid(std::string("a ") + to_text(type) + " cannot be empty");
-  std::vector<ByteView> strings;
-  strings.reserve(json.size() * (is_hash ? 2 : 1));
-  for (auto item = json.begin(); item != json.end(); ++item) {
-    if (!item->is_string()) return wrong_shape(type);
-    if (is_hash) strings.emplace_back(item.key());
-    strings.emplace_back(item->get_ref<const std::string&>());
-  }
-  std::deque<Bytes> decoded;
-  for (std::size_t i = 0; is_base64 && i < strings.size(); ++i) {
-    auto bytes = from_base64(std::string(strings[i]));
-    if (!bytes) return invalid("each string in value_base64 must be base64");
-    strings[i] = decoded.emplace_back(std::move(*bytes));
-  }
-  Bytes stored = encode_collection(type, strings);
-  if (!is_hash) return stored;
-  const auto kept = decode_collection(type, stored);
-  if (kept && kept->size() == strings.size()) return stored;
-  return invalid("a field of the hash is there twice");
-}
-
 Result<ValueType> type_field_of(const Json& object) {
   const auto field = object.find("type");
   if (field == object.end() || field->is_null()) return ValueType::String;
@@ -80,6 +56,30 @@ void put_value(Json& object, const client::Value& value, bool forces_base64) {
   }
   if (!forces_base64) return put_bytes(object, "value", value.value);
   object["value_base64"] = to_base64(value.value);
+}
+
+Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64) {
+  const bool is_hash = type == ValueType::Hash;
+  if (is_hash ? !json.is_object() : !json.is_array()) return wrong_shape(type);
+  if (json.empty()) return invalid(std::string("a ") + to_text(type) + " cannot be empty");
+  std::vector<ByteView> strings;
+  strings.reserve(json.size() * (is_hash ? 2 : 1));
+  for (auto item = json.begin(); item != json.end(); ++item) {
+    if (!item->is_string()) return wrong_shape(type);
+    if (is_hash) strings.emplace_back(item.key());
+    strings.emplace_back(item->get_ref<const std::string&>());
+  }
+  std::deque<Bytes> decoded;
+  for (std::size_t i = 0; is_base64 && i < strings.size(); ++i) {
+    auto bytes = from_base64(std::string(strings[i]));
+    if (!bytes) return invalid("each string in value_base64 must be base64");
+    strings[i] = decoded.emplace_back(std::move(*bytes));
+  }
+  Bytes stored = encode_collection(type, strings);
+  if (!is_hash) return stored;
+  const auto kept = decode_collection(type, stored);
+  if (kept && kept->size() == strings.size()) return stored;
+  return invalid("a field of the hash is there twice");
 }
 
 Result<std::optional<TypedValue>> take_value(const Json& object) {

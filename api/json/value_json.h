@@ -22,6 +22,8 @@ void put_value(Json& object, const client::Value& value, bool forces_base64 = fa
 // The reverse. nullopt: neither field is there. Beside a string "type" is not looked at, since
 // other programs have fields of that name. All errors are InvalidArgument.
 Result<std::optional<TypedValue>> take_value(const Json& object);
+// Of what stands under either field.
+Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64);
 // For objects that have only Parley's fields: "type" must fit the value, if it is there.
 Status check_type_field(const Json& object);
 // With versions and expiry, as in the answer to a read.

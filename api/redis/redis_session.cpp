@@ -51,7 +51,8 @@ std::string error_line(const replication::WriteReply& reply) {
 }
 
 std::string error_line(const HttpReply& reply, bool writes) {
-  if (reply.status == 200) return "";
+  // An error comes first. Other answers may hold large hashes, which are slow to parse.
+  if (reply.status == 200 || !reply.body.starts_with("{\"error\"")) return "";
   const Json json = Json::parse(reply.body, nullptr, false);
   if (!json.contains("error")) return "";
   const Json& error = json["error"];

@@ -22,7 +22,7 @@ Result<Parameters> transfer_parameters(const std::vector<Bytes>& words, Paramete
       return invalid("there is no option " + name);
     }
     const bool is_switch = name == "replace" || name == "skip_siblings" || name == "spreadsheet" ||
-                           name == "strict" || name == "with_expiry";
+                           name == "strict" || name == "with_expiry" || name == "with_types";
     if (!is_switch && i + 1 == words.size()) return invalid(name + " needs a value");
     const Bytes value = is_switch ? Bytes() : words[++i];
     if (value.size() > kOptionBytesMost) return invalid(name + " is too long");
@@ -64,7 +64,8 @@ void list_page(RedisSession& session, RedisCall&& call, const std::string& wante
       {"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}, {"level", "quorum"}};
   std::vector<std::string> known = {"match", "level", "timeout"};
   if (!counts)
-    known.insert(known.end(), {"count", "format", "skip_siblings", "spreadsheet", "with_expiry"});
+    known.insert(known.end(),
+                 {"count", "format", "skip_siblings", "spreadsheet", "with_expiry", "with_types"});
   const auto given = transfer_parameters(call.words, std::move(usual), known);
   auto list =
       given ? read_list_request(http_target(session.terms.keyspace, *given)) : given.error();
@@ -142,7 +143,7 @@ void parley_import_command(RedisSession& session, RedisCall&& call) {
 std::vector<RedisRow> transfer_commands() {
   return {
       {Right::Read,
-       {"PARLEY.EXPORT", 2, 15, 0, RedisKind::Lists},
+       {"PARLEY.EXPORT", 2, 16, 0, RedisKind::Lists},
        parley_export_command,
        "parley",
        "Gives keys and values as JSON Lines or CSV, a page at a time."},

@@ -436,12 +436,13 @@ std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptio
   if (!out.key.is_found() || !out.value.is_found()) return std::nullopt;
   out.width = record.fields.size();
   out.used_width = record.used_width();
-  const bool ends_with_expiry = out.names.back() == kExpiryColumn;
-  out.is_export = std::equal(out.names.begin(), out.names.end() - (ends_with_expiry ? 1 : 0),
-                             kCsvColumns.begin(), kCsvColumns.end());
-  if (out.key.base64 != CsvField::kNowhere && out.value.base64 != CsvField::kNowhere) {
-    out.expiry = place_of_words(out.names, kExpiryColumn);
+  auto end = out.names.end();
+  for (const std::string_view optional : {kTypeColumn, kExpiryColumn}) {
+    if (end != out.names.begin() && end[-1] == optional) --end;
   }
+  out.is_export = std::equal(out.names.begin(), end, kCsvColumns.begin(), kCsvColumns.end());
+  if (out.has_base64()) out.expiry = place_of_words(out.names, kExpiryColumn);
+  out.type = place_of_words(out.names, kTypeColumn);
   return out;
 }
 

@@ -28,6 +28,11 @@ struct CsvColumns {
   bool is_export = false;          // Parley wrote the header, so no cell is in doubt
   bool has_text_marks = false;
   std::size_t expiry = CsvField::kNowhere;  // counts only beside the base64 columns of an export
+  std::size_t type = CsvField::kNowhere;    // the same
+
+  bool has_base64() const {
+    return key.base64 != CsvField::kNowhere && value.base64 != CsvField::kNowhere;
+  }
 };
 
 // nullopt: the record is no header with the wanted columns.

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "api/json/row_json.h"
+#include "api/json/value_json.h"
 #include "api/rows/csv_layout.h"
 #include "api/rows/json_rows.h"
+#include "base/collection.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -59,7 +61,8 @@ class CsvRows final : public RowReader {
     if (header && columns.names.empty()) warn_once(record, kMayBeNoRow);
     if (columns.is_export || columns.names.empty()) return false;
     if (header && (header->key != columns.key || header->value != columns.value ||
-                   header->expiry != columns.expiry)) {
+                   header->expiry != columns.expiry ||
+                   (columns.has_base64() && header->type != columns.type))) {
       return invalid("this is a second header with other columns: import each part by itself");
     }
     const bool repeats =
@@ -100,6 +103,7 @@ class CsvRows final : public RowReader {
   bool may_be_cut(const CsvRecord& record) const {
     const CsvColumns& columns = layout_.columns;
     if (!columns.is_export || record.has_line_end || record.quoted.back()) return false;
+    if (columns.type != CsvField::kNowhere) return record.cell(columns.type).empty();
     if (columns.expiry != CsvField::kNowhere) return record.cell(columns.expiry).empty();
     return record.cell(columns.value.text).empty() &&
            !record.cell(columns.value.base64).ends_with('=');
@@ -167,6 +171,33 @@ class CsvRows final : public RowReader {
     return Bytes(text);
   }
 
+  Result<Bytes> collection_of(const CsvRecord& record, ValueType type) const {
+    const CsvField field = layout_.columns.value;
+    const std::string_view text = text_at(record, field.text),
+                           coded = text_at(record, field.base64);
+    if (text.empty() == coded.empty())
+      return invalid(std::string("a ") + to_text(type) + " needs either value or value_base64");
+    auto json = parse_value_json(text.empty() ? coded : text, options_.max_line_values);
+    if (!json) return invalid(std::string("the ") + to_text(type) + ": " + json.error().message);
+    return stored_collection(type, *json, text.empty());
+  }
+
+  Result<ValueType> type_of(const CsvRecord& record) {
+    const std::string name = lower_case(trimmed(text_at(record, layout_.columns.type)));
+    if (name.empty()) return ValueType::String;
+    const auto type = parse_value_type(name);
+    if (layout_.columns.has_base64()) {
+      if (!type) return invalid("value_type must be string, hash or set");
+      return *type;
+    }
+    if (type && *type != ValueType::String) {
+      warn_once(record,
+                "value_type is read only beside the columns key,value,key_base64,"
+                "value_base64, so all values are strings here");
+    }
+    return ValueType::String;
+  }
+
   Row row_of(const CsvRecord& record) {
     const std::size_t line = record.line;
     if (record.has_escaped_quote) {
@@ -188,9 +219,13 @@ class CsvRows final : public RowReader {
     auto key = bytes_of(record, layout_.columns.key, "key");
     if (!key) return wrong_row(line, key.error().message);
     if (key->empty()) return wrong_row(line, "there is no key");
-    auto value = bytes_of(record, layout_.columns.value, "value");
+    const auto type = type_of(record);
+    if (!type) return wrong_row(line, type.error().message);
+    auto value = *type == ValueType::String ? bytes_of(record, layout_.columns.value, "value")
+                                            : collection_of(record, *type);
     if (!value) return wrong_row(line, value.error().message);
     Row row{line, std::move(*key), {std::move(*value)}, {}};
+    if (*type != ValueType::String) row.types = {*type};
     const std::string_view time = text_at(record, layout_.columns.expiry);
     if (trimmed(time).empty()) return row;
     const Status read =

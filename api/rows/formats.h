@@ -13,11 +13,12 @@
 
 namespace parley::api {
 
-inline constexpr std::array<std::string_view, 7> kJsonFields = {
-    "key", "key_base64", "value", "value_base64", "values", "ttl", "expires_at"};
+inline constexpr std::array<std::string_view, 8> kJsonFields = {
+    "key", "key_base64", "value", "value_base64", "values", "ttl", "expires_at", "type"};
 inline constexpr std::array<std::string_view, 4> kCsvColumns = {"key", "value", "key_base64",
                                                                 "value_base64"};
 inline constexpr std::string_view kExpiryColumn = "expires_at";  // may follow them
+inline constexpr std::string_view kTypeColumn = "value_type";    // may come last
 
 // Excel needs it in front of a file to know that this is UTF-8.
 inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
@@ -34,6 +35,7 @@ struct ExportOptions {
   RowFormat format = RowFormat::JsonLines;
   bool spreadsheet = false;  // cells that a spreadsheet might change get kTextMark
   bool with_expiry = false;  // a table has kExpiryColumn
+  bool with_types = false;   // and kTypeColumn
 };
 
 // How a cell holds separators and line ends. Auto is Standard, unless the file speaks against it.

@@ -1,55 +1,25 @@
 #include "api/rows/json_rows.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "api/json/row_json.h"
+#include "api/json/value_json.h"
 #include "base/text.h"
 
 namespace parley::api {
 namespace {
 
 constexpr std::size_t kMaxLineBytes = 32_MiB;
-constexpr int kMaxDepth = 100;
 
 std::string shown_field(std::string_view name) { return "'" + key_text(name.substr(0, 64)) + "'"; }
 
-std::string why_no_json(std::string_view text, std::size_t column) {
-  if (!is_utf8(text)) return "it is no UTF-8: save it as UTF-8";
-  if (column > text.size())
-    return "the JSON is cut short, or goes on in the next line (jq -c . joins it)";
-  if (column > 1 && text[column - 1] == '{' && Json::accept(text.substr(0, column - 1))) {
-    return "there are no line ends between the objects: jq -c . adds them; curl -d removes them, "
-           "so use --data-binary";
-  }
-  return "it is no JSON, from column " + std::to_string(column) + " on";
-}
-
-// Watches the parser, which keeps nothing once a bound is passed.
-struct ParseWatch {
-  bool see(int depth, Json::parse_event_t event, const Json& parsed) {
-    is_too_large = is_too_large || events_left-- == 0 || depth > kMaxDepth;
-    if (is_too_large) return false;
-    if (event == Json::parse_event_t::object_start) fields.emplace_back();
-    if (event == Json::parse_event_t::object_end) fields.pop_back();
-    if (event != Json::parse_event_t::key) return true;
-    const auto& name = parsed.get_ref<const std::string&>();
-    if (is_row_field(name) && !fields.back().insert(name).second) repeated = name;
-    return true;
-  }
-
-  std::size_t events_left = 0;  // two of each list and object, and of each field
-  bool is_too_large = false;
-  std::vector<std::set<std::string>> fields = {};  // of the objects that are open
-  std::string repeated = {};
-};
-
-void add_value(Row& row, Bytes value, const std::optional<Expiry>& expiry = {}) {
+void add_value(Row& row, TypedValue one, const std::optional<Expiry>& expiry = {}) {
   for (std::size_t i = 0; i < row.values.size(); ++i) {
-    if (row.values[i] == value && row.expiries[i] == expiry) return;
+    if (row.values[i] == one.value && row.types[i] == one.type && row.expiries[i] == expiry) return;
   }
-  row.values.push_back(std::move(value));
+  row.values.push_back(std::move(one.value));
+  row.types.push_back(one.type);
   row.expiries.push_back(expiry);
 }
 
@@ -62,7 +32,7 @@ bool has_own_fields(const ImportOptions& options) {
 
 Status take_values(const Json& json, Row& row) {
   const auto several = json.find("values");
-  auto one = take_bytes(json, "value");
+  auto one = take_value(json);
   if (!one) return one.error();
   if (one->has_value() == (several != json.end())) return invalid("a value is wanted, or values");
   const auto common = take_expiry(json);
@@ -74,7 +44,7 @@ Status take_values(const Json& json, Row& row) {
   if (!several->is_array() || several->empty()) return invalid("values must be a list");
   for (const Json& item : *several) {
     if (!item.is_object()) return invalid("each of the values must be an object with a value");
-    auto value = take_bytes(item, "value");
+    auto value = take_value(item);
     if (!value) return value.error();
     if (!*value) return invalid("each of the values must be an object with a value");
     const auto own = take_expiry(item);
@@ -94,12 +64,18 @@ Result<Bytes> picked_bytes(const Json& json, const std::string& name) {
   return invalid(own == "key" ? "there is no key" : "the line has no field " + shown_field(name));
 }
 
+Status check_fields(const Json& json) {
+  for (const auto& [name, value] : json.items()) {
+    if (!is_row_field(name)) return invalid(unknown_field_text(name));
+  }
+  return check_type_field(json);
+}
+
 Row json_row(const Json& json, std::size_t line, const ImportOptions& options) {
   if (!json.is_object()) return wrong_row(line, "an object with a key and a value is wanted");
   const bool picks = !options.columns.empty();
-  for (const auto& [name, value] : json.items()) {
-    if (picks || is_row_field(name)) continue;
-    return wrong_row(line, unknown_field_text(name) + ": " + options.spell("columns", "NAME,NAME") +
+  if (const Status own = picks ? Status(Done{}) : check_fields(json); !own) {
+    return wrong_row(line, own.error().message + ": " + options.spell("columns", "NAME,NAME") +
                                " picks two fields and ignores the others");
   }
   auto key = picked_bytes(json, picks ? options.columns[0] : "key");
@@ -109,7 +85,7 @@ Row json_row(const Json& json, std::size_t line, const ImportOptions& options) {
   if (!has_own_fields(options)) {
     auto value = picked_bytes(json, options.columns[1]);
     if (!value) return wrong_row(line, value.error().message);
-    add_value(row, std::move(*value));
+    add_value(row, {std::move(*value)});
   } else if (const Status taken = take_values(json, row); !taken) {
     return wrong_row(line, taken.error().message);
   }
@@ -178,29 +154,6 @@ bool is_list(std::string_view text) {
 }
 
 }  // namespace
-
-Result<Json> parse_json(std::string_view text, std::size_t max_values) {
-  // The parser takes a NUL for the end. C programs leave one there, and nothing is lost by it.
-  if (const auto nul = text.find('\0'); nul != text.npos && (nul == 0 || nul + 1 < text.size())) {
-    return invalid(kNulByte);
-  }
-  ParseWatch watch{2 * max_values};
-  const Error too_large{ErrorCode::TooLarge, "it has too many values"};
-  try {
-    Json json =
-        Json::parse(text, [&watch](int depth, Json::parse_event_t event, const Json& parsed) {
-          return watch.see(depth, event, parsed);
-        });
-    if (watch.is_too_large) return too_large;
-    if (!watch.repeated.empty())
-      return invalid("the field " + shown_field(watch.repeated) + " is there twice");
-    return json;
-  } catch (const Json::parse_error& error) {
-    return watch.is_too_large ? too_large : invalid(why_no_json(text, error.byte));
-  } catch (const Json::exception&) {
-    return invalid("a number in it is too large");
-  }
-}
 
 bool begins_as_json(ByteView start) {
   const std::string_view text = trimmed(start), line = first_line_of(text);

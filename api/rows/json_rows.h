@@ -7,8 +7,11 @@
 namespace parley::api {
 
 // One JSON value. InvalidArgument: why it is none, or why a part of it would be lost.
-// TooLarge: it has more than about `max_values` values.
+// TooLarge: it has more than about `max_values` values. The strings of hashes and sets have a
+// bound of their own.
 Result<Json> parse_json(std::string_view text, std::size_t max_values);
+// The same for a hash or set by itself.
+Result<Json> parse_value_json(std::string_view text, std::size_t max_values);
 
 // Whether a file begins with JSON, and not with a cell that has a brace or a bracket.
 bool begins_as_json(ByteView start);

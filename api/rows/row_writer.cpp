@@ -4,6 +4,8 @@
 #include <cctype>
 
 #include "api/json/row_json.h"
+#include "api/json/value_json.h"
+#include "base/collection.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -64,29 +66,37 @@ bool needs_text_mark(std::string_view cell) {
          std::find(kConverted.begin(), kConverted.end(), start) != kConverted.end();
 }
 
-void encode_value(Json& object) {
-  if (!object.contains("value")) return;
-  std::string coded = to_base64(object["value"].get_ref<const std::string&>());
-  object.erase("value");
-  object["value_base64"] = std::move(coded);
+std::string json_line(const client::ScannedKey& row) {
+  std::string line = json_text(row_json(row)) + "\n";
+  if (line.size() <= kMaxImportBytes) return line;
+  return json_text(row_json(row, true)) + "\n";
 }
 
-std::string json_line(const client::ScannedKey& row) {
-  Json json = row_json(row);
-  std::string line = json_text(json) + "\n";
-  if (line.size() <= kMaxImportBytes) return line;
-  encode_value(json);
-  if (json.contains("values")) {
-    for (Json& one : json["values"]) encode_value(one);
+// The cells value and value_base64. A hash or set stands there as the JSON of that field.
+std::pair<Bytes, Bytes> value_cells(const client::Value& value) {
+  if (value.type == ValueType::String) {
+    if (fits_a_cell(value.value)) return {value.value, ""};
+    return {"", to_base64(value.value)};
   }
-  return json_text(json) + "\n";
+  Json json;
+  put_value(json, value);
+  if (json.contains("value")) {
+    Bytes text = json_text(json.at("value"));
+    if (fits_a_cell(text)) return {std::move(text), ""};
+    put_value(json, value, true);
+  }
+  return {"", json_text(json.at("value_base64"))};
 }
 
 }  // namespace
 
 bool RowWriter::holds(const client::ScannedKey& row) const {
-  return !is_table() || (row.values.size() == 1 &&
+  return !is_table() || (row.values.size() == 1 && holds(row.values.front().type) &&
                          (options_.with_expiry || row.values.front().expires.millis == 0));
+}
+
+bool RowWriter::holds(ValueType type) const {
+  return !is_table() || options_.with_types || type == ValueType::String;
 }
 
 std::string RowWriter::header() const {
@@ -98,14 +108,16 @@ std::string RowWriter::header() const {
     out += name;
   }
   if (options_.with_expiry) out += separator() + std::string(kExpiryColumn);
+  if (options_.with_types) out += separator() + std::string(kTypeColumn);
   return out + "\r\n";
 }
 
-std::string RowWriter::table_line(ByteView key, ByteView value, WallTime expires) {
-  const bool plain_key = fits_a_cell(key), plain_value = fits_a_cell(value);
-  std::array<std::string, kCsvColumns.size()> cells = {
-      Bytes(plain_key ? key : ""), Bytes(plain_value ? value : ""), plain_key ? "" : to_base64(key),
-      plain_value ? "" : to_base64(value)};
+std::string RowWriter::table_line(ByteView key, const client::Value& value) {
+  const bool plain_key = fits_a_cell(key);
+  auto [text, coded] = value_cells(value);
+  std::array<std::string, kCsvColumns.size()> cells = {Bytes(plain_key ? key : ""), std::move(text),
+                                                       plain_key ? "" : to_base64(key),
+                                                       std::move(coded)};
   std::string out;
   for (std::string& cell : cells) {
     if (options_.spreadsheet && needs_text_mark(cell)) cell.insert(cell.begin(), kTextMark);
@@ -114,14 +126,15 @@ std::string RowWriter::table_line(ByteView key, ByteView value, WallTime expires
     out += separator();
   }
   if (!options_.with_expiry) out.pop_back();
-  if (expires.millis != 0)
-    out += std::string(options_.spreadsheet ? 1 : 0, kTextMark) + rfc3339_text(expires);
+  if (value.expires.millis != 0)
+    out += std::string(options_.spreadsheet ? 1 : 0, kTextMark) + rfc3339_text(value.expires);
+  if (options_.with_types) out += separator() + std::string(to_text(value.type));
   return out + "\r\n";
 }
 
 std::string RowWriter::line(const client::ScannedKey& row) {
   if (!is_table()) return json_line(row);
-  return table_line(row.key, row.values.front().value, row.values.front().expires);
+  return table_line(row.key, row.values.front());
 }
 
 std::string RowWriter::warning(std::string_view option) const {

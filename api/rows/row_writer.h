@@ -14,8 +14,9 @@ class RowWriter {
   explicit RowWriter(ExportOptions options) : options_(options) {}
 
   bool is_table() const { return options_.format != RowFormat::JsonLines; }
-  // A table has no room for several values, nor for an expiry unless it has that column.
+  // A table has no room for several values, nor for an expiry or a type without its column.
   bool holds(const client::ScannedKey& row) const;
+  bool holds(ValueType type) const;
   // The line that names the columns; empty for JSON Lines.
   std::string header() const;
   // Of a row that it holds. Values whose escapes would make it too long for a port become base64.
@@ -25,7 +26,7 @@ class RowWriter {
 
  private:
   char separator() const { return options_.format == RowFormat::Tsv ? '\t' : ','; }
-  std::string table_line(ByteView key, ByteView value, WallTime expires);
+  std::string table_line(ByteView key, const client::Value& value);
 
   const ExportOptions options_;
   std::uint64_t cells_at_risk_ = 0;

@@ -12,6 +12,7 @@
 
 #include "api/rows/formats.h"
 #include "base/bytes.h"
+#include "base/command.h"
 #include "base/expiry.h"
 #include "base/result.h"
 
@@ -24,9 +25,13 @@ struct Row {
   std::string wrong;          // why it cannot be written; empty: it can
   bool is_fatal = false;      // it is wrong, and the rows behind it must not be read
   std::vector<std::optional<Expiry>> expiries = {};  // of the values, as far as the file tells them
+  std::vector<ValueType> types = {};                 // the same
 
   std::optional<Expiry> expiry_of(std::size_t value) const {
     return value < expiries.size() ? expiries[value] : std::nullopt;
+  }
+  ValueType type_of(std::size_t value) const {
+    return value < types.size() ? types[value] : ValueType::String;
   }
 };
 

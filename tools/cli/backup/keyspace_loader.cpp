@@ -1,5 +1,10 @@
 #include "tools/cli/backup/keyspace_loader.h"
 
+#include <algorithm>
+
+#include "api/schema/commands.h"
+#include "tools/cli/backup/rising_numbers.h"
+
 namespace parley::cli::backup {
 namespace {
 
@@ -35,6 +40,31 @@ std::vector<client::ReadResult> KeyspaceLoader::read_keys() const {
                                  {"quorum", world_.keyspace, world_.patience.question()});
 }
 
+client::WriteOptions KeyspaceLoader::write_options() const {
+  client::WriteOptions options;
+  options.level = "quorum";
+  options.keyspace = world_.keyspace;
+  options.timeout = world_.patience.question();
+  options.ignores_default_ttl = true;
+  return options;
+}
+
+Result<bool> KeyspaceLoader::raise_number(const Row& row, const client::ReadResult& there) {
+  auto command = raise_command(row, there);
+  if (!command) return false;
+  // An application's own key may look like a sequence. One that has given ids here is serial.
+  if (row.type_of(0) == ValueType::String) {
+    const auto seen = world_.client.inspect(row.key, world_.keyspace);
+    if (!seen) return seen.error();
+    if (std::ranges::none_of(seen->replicas, &client::InspectRow::is_serial)) return false;
+  }
+  const client::NumberResult raised =
+      client::number_result(world_.client.apply(row.key, {std::move(*command)}, write_options()));
+  if (raised.error) return *raised.error;
+  ++(raised.number == 1 ? world_.counts.written : world_.counts.unchanged);
+  return true;
+}
+
 Status KeyspaceLoader::attempt() {
   if (world_.patience.is_over()) return out_of_time();
   std::vector<client::ReadResult> there = read_keys();
@@ -42,18 +72,16 @@ Status KeyspaceLoader::attempt() {
   std::vector<std::size_t> ends(rows_.size());  // of each row's items
   for (std::size_t i = 0; i < rows_.size(); ends[i++] = items.size()) {
     if (there[i].error) continue;
+    const Result<bool> raised = raise_number(rows_[i], there[i]);
+    if (!raised) there[i].error = raised.error();
+    if (!raised || *raised) continue;
     ImportStep step = plan_row(rows_[i], there[i], world_.terms, world_.restore_id);
     if (step.what == ImportStep::What::Nothing) ++world_.counts.unchanged;
     if (step.what == ImportStep::What::Keep) ++world_.counts.kept;
     if (step.what == ImportStep::What::Refuse) there[i].error = invalid("it has several values");
     std::ranges::move(step.writes, std::back_inserter(items));
   }
-  client::WriteOptions options;
-  options.level = "quorum";
-  options.keyspace = world_.keyspace;
-  options.timeout = world_.patience.question();
-  options.ignores_default_ttl = true;
-  const auto results = world_.client.put_batch(std::move(items), options);
+  const auto results = world_.client.put_batch(std::move(items), write_options());
 
   Status status = Done{};
   std::vector<Row> left;

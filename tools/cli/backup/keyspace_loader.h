@@ -35,6 +35,9 @@ class KeyspaceLoader {
   // The rows that have failed stay, and the error is that of one of them.
   Status attempt();
   std::vector<client::ReadResult> read_keys() const;
+  client::WriteOptions write_options() const;
+  // True: the key is a lock or sequence, whose number is now at least that of the row.
+  Result<bool> raise_number(const Row& row, const client::ReadResult& there);
 
   const World world_;
   std::vector<Row> rows_;

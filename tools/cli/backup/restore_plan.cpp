@@ -62,6 +62,8 @@ ImportStep plan_row(const Row& row, const client::ReadResult& there, const Impor
     all.sized(item.key);
     all.sized(item.value ? ByteView(*item.value) : ByteView());
     all.number(static_cast<std::uint64_t>(item.expiry.value_or(Expiry::never()).millis));
+    const ValueType type = item.type.value_or(ValueType::String);
+    if (type != ValueType::String) all.number(static_cast<std::uint8_t>(type));
     item.op = OpId::from_bytes(mac128(restore_id, all.bytes())).value_or(item.op);
   }
   return step;

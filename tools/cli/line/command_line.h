@@ -98,6 +98,7 @@ struct CommandLine {
 
   Bytes key;
   Bytes value;
+  ValueType value_type = ValueType::String;  // of a sibling that is written back
   std::string keyspace = "default";
   std::string level;  // empty: the keyspace's default
   std::optional<Bytes> context;

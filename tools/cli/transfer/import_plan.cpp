@@ -9,12 +9,14 @@ namespace parley::cli {
 namespace {
 
 // The same write of a later run has the same id: if both arrive, they leave one value.
-OpId op_of(const Row& row, const Bytes& value, const Expiry& expiry, const Bytes& context) {
+OpId op_of(const Row& row, std::size_t value, const Expiry& expiry, const Bytes& context) {
   ByteWriter all;
   all.sized(row.key);
-  all.sized(value);
+  all.sized(row.values[value]);
   all.sized(context);
   if (!expiry.is_never()) all.number(static_cast<std::uint64_t>(expiry.millis));
+  if (row.type_of(value) != ValueType::String)
+    all.number(static_cast<std::uint8_t>(row.type_of(value)));
   return *OpId::from_bytes(mac128("parley import", all.bytes()));
 }
 
@@ -23,7 +25,7 @@ bool is_stored_as(const client::PutItem& item, const client::Value& stored,
                   const ImportTerms& terms) {
   const Expiry wanted = item.expiry.value_or(Expiry::never()),
                has = Expiry::as_read(stored.expires);
-  return item.value == stored.value &&
+  return item.value == stored.value && item.type == stored.type &&
          (wanted.kind == Expiry::Kind::After ? !has.is_never() && !terms.replaces : wanted == has);
 }
 
@@ -36,7 +38,7 @@ ImportStep plan_import(const Row& row, const client::ReadResult& there, const Im
   for (std::size_t i = 0; i < row.values.size(); ++i) {
     const Expiry expiry = row.expiry_of(i).value_or(terms.expiry);
     items.push_back(
-        {row.key, row.values[i], {}, op_of(row, row.values[i], expiry, there.context), expiry});
+        {row.key, row.values[i], {}, op_of(row, i, expiry, there.context), expiry, row.type_of(i)});
   }
   const bool has_others = std::ranges::any_of(there.values, [&](const client::Value& one) {
     return std::ranges::none_of(items,

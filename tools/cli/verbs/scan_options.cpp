@@ -79,6 +79,8 @@ void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, Com
       ->type_name("jsonl|csv|tsv");
   out->add_flag("--with-expiry", line.scan.export_options.with_expiry,
                 "Add the column expires_at to CSV, which otherwise leaves expiring keys out");
+  out->add_flag("--with-types", line.scan.export_options.with_types,
+                "Add the column value_type to CSV, which otherwise leaves hashes and sets out");
   out->add_flag("--spreadsheet", line.scan.export_options.spreadsheet,
                 "Mark cells such as =1+1 and 007 so that a spreadsheet keeps them text");
   for (CLI::App* verb : {scan, count, out}) declare_filter(*verb, line);

@@ -7,6 +7,8 @@
 #include <cstdio>
 
 #include "api/json/row_json.h"
+#include "api/json/value_json.h"
+#include "base/collection.h"
 #include "base/last_to_expire.h"
 #include "base/text.h"
 #include "tools/cli/print/output.h"
@@ -26,6 +28,11 @@ Json row_json(const client::ConflictRow& row) {
   json["siblings"] = row.versions.size();
   json["versions"] = row.versions;
   return json;
+}
+
+std::string sibling_text(const client::Value& value) {
+  const std::string text = key_text(api::value_text(value));
+  return value.type == ValueType::String ? text : fmt::format("{} ({})", text, to_text(value.type));
 }
 
 struct Listing {
@@ -106,8 +113,7 @@ ExitCode show_conflict(const CommandLine& line, const client::ReadResult& read) 
   if (line.output != OutputForm::Table || read.values.size() < 2) return print_read(line, read);
   std::vector<std::vector<std::string>> table = {{"N", "VERSION", "VALUE"}};
   for (std::size_t i = 0; i < read.values.size(); ++i) {
-    table.push_back(
-        {std::to_string(i + 1), read.values[i].version, key_text(read.values[i].value)});
+    table.push_back({std::to_string(i + 1), read.values[i].version, sibling_text(read.values[i])});
   }
   print_table(table);
   std::fprintf(stderr, "context %s\n", to_base64url(read.context).c_str());
@@ -136,11 +142,18 @@ ExitCode resolve_conflict(client::Client& client, CommandLine line, client::Writ
     }
     const client::Value& taken = read.values[number - 1];
     line.value = taken.value;
+    line.value_type = taken.type;
     if (!line.expiry) line.expiry = Expiry::as_read(taken.expires);
     if (line.output == OutputForm::Table) {
       std::fprintf(stderr, "taken: %zu of %zu, version %s\n", number, read.values.size(),
                    taken.version.c_str());
     }
+  }
+  const auto is_string = [](const client::Value& one) { return one.type == ValueType::String; };
+  if (!line.conflicts.take && std::ranges::none_of(read.values, is_string)) {
+    return refuse(line, kUsage, "usage",
+                  "--merge writes a string, and these values are hashes or sets: choose one with "
+                  "--take, or import the merged one with --replace");
   }
   if (!line.expiry) line.expiry = Expiry::as_read(last_to_expire(read.values).expires);
   if (!line.context) line.context = read.context;

@@ -35,6 +35,7 @@ client::WriteOptions write_options(const CommandLine& line) {
   options.trace = line.trace;
   options.expiry = line.expiry.value_or(Expiry::never());
   options.ignores_default_ttl = line.expiry.has_value();
+  options.type = line.value_type;
   return options;
 }
 

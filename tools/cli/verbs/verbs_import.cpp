@@ -131,6 +131,8 @@ class Import {
     }
   }
   std::string why_kept(const Row& row, const client::ReadResult& there) const {
+    if (there.values.size() == 1 && there.values[0].type != row.type_of(0))
+      return "the key has a value of another type";
     if (there.values.size() == 1 && row.values == std::vector{there.values[0].value})
       return "the value has another expiry";
     const std::size_t earlier = earlier_lines_.at(row.key);

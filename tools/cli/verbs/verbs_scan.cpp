@@ -8,6 +8,7 @@
 #include "api/json/row_json.h"
 #include "api/rows/gzip.h"
 #include "api/rows/row_writer.h"
+#include "base/collection.h"
 #include "base/text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
@@ -133,10 +134,12 @@ class Export {
   void leave_out(const client::ScannedKey& row) {
     ++left_out_;
     progress_.clear();
-    const std::string why =
-        row.values.size() == 1
-            ? "expires, and CSV holds that only --with-expiry"
-            : "has " + std::to_string(row.values.size()) + " values, and CSV holds one";
+    std::string why = "expires, and CSV holds that only --with-expiry";
+    if (row.values.size() != 1) {
+      why = "has " + std::to_string(row.values.size()) + " values, and CSV holds one";
+    } else if (const ValueType type = row.values.front().type; !writer_.holds(type)) {
+      why = std::string("is a ") + to_text(type) + ", and CSV holds that only --with-types";
+    }
     std::fprintf(stderr, "parley: left out: %s %s\n", key_text(row.key).c_str(), why.c_str());
   }
 
