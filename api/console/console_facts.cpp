@@ -10,6 +10,7 @@
 #include "api/schema/client_codec.h"
 #include "api/schema/console.capnp.h"
 #include "api/server/cluster_admin_rows.h"
+#include "base/collection.h"
 #include "base/metric.h"
 #include "ring/ring.h"
 
@@ -276,7 +277,7 @@ std::string ring_json(const client::RingInfo& ring) {
 }
 
 std::string key_json(const std::string& keyspace, const Bytes& key,
-                     const client::InspectResult& found) {
+                     const client::InspectResult& found, const std::vector<ValueType>& types) {
   return json_of<words::Key>([&](words::Key::Builder out) {
     const Token token = ring::token_of(key);
     out.setKeyspace(text_for(keyspace));
@@ -292,6 +293,8 @@ std::string key_json(const std::string& keyspace, const Bytes& key,
       replicas[i].setVersion(text_for(row.version));
       replicas[i].setDigest(text_for(row.digest));
       replicas[i].setHintsPending(real(row.hints_pending));
+      if (row.is_serial) out.setSerial(true);
+      if (i < types.size() && types[i] != ValueType::String) replicas[i].setType(to_text(types[i]));
     }
   });
 }

@@ -173,7 +173,10 @@ void ConsoleService::key(const kv::Caller& caller, const std::string& keyspace, 
                   lifetime_.guard([keyspace, key, done = std::move(done)](const auto& reply) {
                     const auto found = inspect_result(reply);
                     if (!found) return done(found.error());
-                    done(key_json(keyspace, key, *found));
+                    std::vector<ValueType> types;
+                    types.reserve(reply.replicas.size());
+                    for (const auto& row : reply.replicas) types.push_back(row.type);
+                    done(key_json(keyspace, key, *found, types));
                   }));
 }
 

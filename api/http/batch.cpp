@@ -7,6 +7,7 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
+#include "api/json/value_json.h"
 #include "api/rows/json_rows.h"
 #include "api/rows/repeated_keys.h"
 #include "api/rows/text_decoder.h"
@@ -15,9 +16,9 @@
 namespace parley::api {
 namespace {
 
-// JSON values in a whole batch, where an item without siblings has up to twelve, and in one line,
-// where each of up to 1,024 siblings has three.
-constexpr std::size_t kValuesMost = 14 * kRequestsMost, kLineValuesMost = 3100;
+// JSON values in a whole batch, where an item without siblings has up to fourteen, and in one line,
+// where each of up to 1,024 siblings has up to five.
+constexpr std::size_t kValuesMost = 14 * kRequestsMost, kLineValuesMost = 5200;
 constexpr std::size_t kQueryBytesMost = 1_KiB;  // it is read again for each item
 constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
 
@@ -53,27 +54,38 @@ Result<KvVerb> verb_of(const Json& item) {
   return invalid("method must be GET, PUT, DELETE or PATCH");
 }
 
+// False: the object has none.
+Result<bool> add_value_of(const Json& object, Row& row) {
+  if (const Status fits = check_type_field(object); !fits) return fits.error();
+  auto taken = take_value(object);
+  if (!taken) return taken.error();
+  std::optional<TypedValue>& one = *taken;
+  if (!one) return false;
+  row.values.push_back(std::move(one->value));
+  row.types.push_back(one->type);
+  return true;
+}
+
 // No value, one, or the several that an export lists for a key with siblings.
 Result<Row> read_values(const Json& item) {
   Row row;
-  std::vector<Bytes>& values = row.values;
-  auto single = take_bytes(item, "value");
+  const auto single = add_value_of(item, row);
   if (!single) return single.error();
-  if (*single) values.push_back(std::move(**single));
   const auto list = item.find("values");
   if (list == item.end()) return row;
-  if (!values.empty()) return invalid("value and values exclude each other");
+  if (*single) return invalid("value and values exclude each other");
   if (item.contains("op_id"))
     return invalid("an op-id names one write: it does not go with values");
   const Error wrong = invalid("values must be a list of objects with only a value each");
   if (!list->is_array() || list->empty()) return wrong;
   for (const Json& entry : *list) {
-    auto value = take_bytes(entry, "value");
+    const auto value = add_value_of(entry, row);
     if (!value) return value.error();
     const auto expiry = take_expiry(entry);
     if (!expiry) return expiry.error();
-    if (!*value || entry.size() != 1 + entry.count("ttl") + entry.count("expires_at")) return wrong;
-    values.push_back(std::move(**value));
+    if (!*value ||
+        entry.size() != 1 + entry.count("ttl") + entry.count("expires_at") + entry.count("type"))
+      return wrong;
     row.expiries.push_back(*expiry);
   }
   return row;
@@ -85,8 +97,9 @@ Bytes move_values(Row& row, KvRequest& request) {
     return row.expiry_of(i) ? row.expiry_of(i) : common;
   };
   request.expiry = expiry_of(0);
+  request.type = row.type_of(0);
   for (std::size_t i = 1; i < row.values.size(); ++i) {
-    request.siblings.push_back({std::move(row.values[i]), expiry_of(i)});
+    request.siblings.push_back({std::move(row.values[i]), expiry_of(i), row.type_of(i)});
   }
   return std::move(row.values.front());
 }

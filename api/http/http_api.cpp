@@ -25,21 +25,21 @@ bool may_write(kj::HttpMethod method) {
 }
 
 // nullopt: a batch.
-std::optional<KvVerb> verb_of(kj::HttpMethod method) {
+std::optional<KvVerb> verb_of(kj::HttpMethod method, std::string_view target) {
   switch (method) {
     case kj::HttpMethod::GET:
     case kj::HttpMethod::HEAD: return KvVerb::Get;
     case kj::HttpMethod::PUT: return KvVerb::Put;
     case kj::HttpMethod::DELETE: return KvVerb::Delete;
     case kj::HttpMethod::PATCH: return KvVerb::Patch;
-    default: return std::nullopt;
+    default: return batch_keyspace(target) ? std::nullopt : std::optional(KvVerb::Post);
   }
 }
 
 // What a path takes, as the header Allow says it.
 std::string methods_of(std::string_view target) {
   if (target.substr(0, target.find('?')) == kStatusPath) return "GET, HEAD";
-  return batch_keyspace(target) ? "GET, HEAD, POST" : "GET, HEAD, PUT, DELETE, PATCH";
+  return batch_keyspace(target) ? "GET, HEAD, POST" : "GET, HEAD, POST, PUT, DELETE, PATCH";
 }
 
 HttpReply wrong_method(const std::string& taken) {
@@ -63,7 +63,7 @@ struct Task {
   Right right;
   std::string keyspace;
   std::size_t body_most = 0;
-  std::string too_large = "only PUT takes a body";
+  std::string too_large = "only PUT and POST take a body";
   std::size_t answer_bytes = 0;  // that are held while it is made, if they are many
   bool writes = false;           // its answer is told even if there is no room for it
   std::function<kj::Promise<HttpReply>(Bytes)> run;
@@ -92,6 +92,9 @@ class Site final : public HttpSite {
     accept_ = headers.add("Accept");
     context_ = headers.add("Parley-Context");
     op_id_ = headers.add("Parley-Op-Id");
+    if_match_ = headers.add("If-Match");
+    if_none_match_ = headers.add("If-None-Match");
+    fence_ = headers.add("Parley-Fence");
     origin_ = headers.add("Origin");
     fetch_site_ = headers.add("Sec-Fetch-Site");
     table_ = headers.build();
@@ -144,7 +147,8 @@ class Site final : public HttpSite {
   // everything anyway.
   const bool names_;
   kj::Timer& timer_;
-  kj::HttpHeaderId accept_, context_, op_id_, origin_, fetch_site_;
+  kj::HttpHeaderId accept_, context_, op_id_, if_match_, if_none_match_, fence_, origin_,
+      fetch_site_;
   kj::Own<kj::HttpHeaderTable> table_;
 };
 
@@ -197,7 +201,7 @@ std::optional<HttpReply> Site::answer_early(const kv::Caller& caller, kj::HttpMe
 
 Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
                            std::string_view target, const kj::HttpHeaders& headers) {
-  const auto verb = verb_of(method);
+  const auto verb = verb_of(method, target);
   Status known = Done{};
   headers.forEach([&](kj::StringPtr name, kj::StringPtr) {
     if (known) known = check_header({name.begin(), name.size()}, verb);
@@ -208,7 +212,8 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
   if (batch_keyspace(target)) return list_task(caller, target);
   auto request = read_kv_request(
       *verb, target,
-      {header(headers, accept_), header(headers, context_), header(headers, op_id_)});
+      {header(headers, accept_), header(headers, context_), header(headers, op_id_),
+       header(headers, if_match_), header(headers, if_none_match_), header(headers, fence_)});
   if (!request) return request.error();
   return task_of(caller, std::move(*request));
 }
@@ -261,11 +266,16 @@ Result<Task> Site::status_task(std::string_view target) {
 Result<Task> Site::task_of(const kv::CallerPtr& caller, KvRequest request) {
   auto job = work_.plan(caller, std::move(request));
   if (!job) return job.error();
-  Task task(job->request.verb == KvVerb::Get ? Right::Read : Right::Write, job->request.keyspace);
+  Task task(job->plan.operation == kv::Operation::Write ? Right::Write : Right::Read,
+            job->request.keyspace);
   task.writes = job->request.verb != KvVerb::Get;
   if (job->request.verb == KvVerb::Put) {
     task.body_most = terms_.value_bytes_most();
     task.too_large = "a value has at most " + std::to_string(task.body_most) + " bytes";
+  } else if (job->request.verb == KvVerb::Post) {
+    task.body_most = kBatchBytesMost;
+    task.too_large =
+        "the JSON of commands has at most " + std::to_string(task.body_most) + " bytes";
   }
   task.run = [this, job = std::move(*job)](Bytes value) {
     return work_.carry_out(job, std::move(value));

@@ -6,6 +6,7 @@
 
 #include "api/http/kv_request.h"
 #include "api/json/result_json.h"
+#include "base/collection.h"
 
 namespace parley::api {
 namespace {
@@ -21,6 +22,7 @@ unsigned status_of(ErrorCode code) {
     case ErrorCode::Refused:
     case ErrorCode::WrongCluster: return 403;
     case ErrorCode::SiblingCap: return 409;
+    case ErrorCode::ConditionFailed: return 412;
     case ErrorCode::TooLarge: return 413;
     default: return 503;
   }
@@ -41,18 +43,6 @@ std::int64_t retry_after(const Error& error) {
   }
 }
 
-// `receipt`: what is known besides.
-HttpReply refused(unsigned status, Error error, const Json& receipt) {
-  if (status == 503) error.retry_after_ms = retry_after(error);
-  Json json = {{"error", error_json(error)}};
-  for (const auto& [name, value] : receipt.items()) json[name] = value;
-  HttpReply reply{status, kJsonType, json_text(json) + "\n"};
-  const std::int64_t seconds = (error.retry_after_ms + 999) / 1000;
-  if (status == 503 && seconds > 0)
-    reply.headers.emplace_back("Retry-After", std::to_string(seconds));
-  return reply;
-}
-
 void tell_context(const Bytes& context, const std::string& level, HttpReply& reply) {
   reply.headers.emplace_back("Parley-Context",
                              context.empty() ? kNoContext : to_base64url(context));
@@ -63,7 +53,59 @@ std::string text_of(const std::optional<replication::Level>& level) {
   return level ? to_text(*level) : "";
 }
 
+// Status and body of a read that has succeeded. It may take the value out of the result.
+HttpReply found_reply(client::ReadResult& result, bool json, const Preconditions& conditions) {
+  if (result.values.size() != 1)
+    return {result.found ? 409U : 404U, kJsonType, json_text(get_json(result)) + "\n"};
+  client::Value& value = result.values.front();
+  if (conditions.if_match && !conditions.if_match->matches(value.version)) {
+    return error_reply(412, {ErrorCode::ConditionFailed, "the key has another version"},
+                       get_json(result));
+  }
+  const bool is_raw = !json && value.type == ValueType::String;
+  const char* type = is_raw ? "application/octet-stream" : kJsonType;
+  if (conditions.if_none_match && conditions.if_none_match->matches(value.version))
+    return {304, type, ""};
+  return {200, type, is_raw ? std::move(value.value) : json_text(get_json(result)) + "\n"};
+}
+
 }  // namespace
+
+HttpReply error_reply(unsigned status, Error error, Json receipt) {
+  if (status == 503) error.retry_after_ms = retry_after(error);
+  Json json = {{"error", error_json(error)}};
+  for (const auto& [name, value] : receipt.items()) json[name] = std::move(value);
+  HttpReply reply{status, kJsonType, json_text(json) + "\n"};
+  const std::int64_t seconds = (error.retry_after_ms + 999) / 1000;
+  if (status == 503 && seconds > 0)
+    reply.headers.emplace_back("Retry-After", std::to_string(seconds));
+  return reply;
+}
+
+std::vector<client::Value> values_of(const std::vector<replication::ReadValue>& values) {
+  std::vector<client::Value> out;
+  out.reserve(values.size());
+  for (const auto& one : values)
+    out.push_back({one.value, one.version, one.expires, one.ttl_ms, one.type});
+  return out;
+}
+
+void add_entity_tag(const std::vector<client::Value>& values, HttpReply& reply) {
+  // Proxies refuse answers with long headers. The JSON has the versions too.
+  constexpr std::size_t kMaxTaggedValues = 16;
+  if (values.empty() || values.size() > kMaxTaggedValues) return;
+  std::string tag = "\"";
+  for (const client::Value& value : values) tag.append(value.version).append(",");
+  tag.back() = '"';
+  reply.headers.emplace_back("ETag", std::move(tag));
+}
+
+void add_version_headers(const client::WriteResult& result, bool has_value, HttpReply& reply) {
+  if (result.version.empty()) return;
+  reply.headers.emplace_back("Parley-Version", result.version);
+  tell_context(result.context, result.level, reply);
+  if (has_value) reply.headers.emplace_back("ETag", '"' + result.version + '"');
+}
 
 client::WriteResult result_of(const replication::WriteReply& reply) {
   client::WriteResult out;
@@ -91,8 +133,7 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
   out.outcome = ok ? client::Outcome::Ok : client::Outcome::NotWritten;
   out.error = reply.error;
   out.found = reply.found;
-  for (const auto& value : reply.values)
-    out.values.push_back({value.value, value.version, value.expires, value.ttl_ms});
+  out.values = values_of(reply.values);
   out.context = reply.context;
   out.level = text_of(reply.level);
   out.required = static_cast<std::uint32_t>(reply.required);
@@ -104,7 +145,7 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
   return out;
 }
 
-HttpReply write_reply(const replication::WriteReply& reply) {
+HttpReply write_reply(const replication::WriteReply& reply, bool is_put) {
   const client::WriteResult result = result_of(reply);
   Json receipt = put_json(result);
   HttpReply out;
@@ -114,34 +155,30 @@ HttpReply write_reply(const replication::WriteReply& reply) {
   } else {
     const Error error = result.error.value_or(Error{ErrorCode::Internal, "failed"});
     const bool unknown = result.outcome == client::Outcome::Unknown;
-    out = refused(unknown ? 504 : status_of(error.code), error, receipt);
+    out = error_reply(unknown ? 504 : status_of(error.code), error, receipt);
   }
-  if (!result.version.empty()) {
-    out.headers.emplace_back("Parley-Version", result.version);
-    tell_context(result.context, result.level, out);
-  }
+  add_version_headers(result, is_put && out.status == 200, out);
   return out;
 }
 
-HttpReply read_reply(const replication::ReadReply& reply, bool json) {
+HttpReply read_reply(const replication::ReadReply& reply, bool json,
+                     const Preconditions& conditions) {
   client::ReadResult result = result_of(reply);
   if (result.outcome != client::Outcome::Ok) {
     Json receipt = get_json(result);
     receipt.erase("found");  // nobody can say
     receipt.erase("values");
     const Error error = result.error.value_or(Error{ErrorCode::Unavailable, "failed"});
-    return refused(status_of(error.code), error, receipt);
+    return error_reply(status_of(error.code), error, receipt);
   }
-  HttpReply out;
-  if (result.values.size() == 1 && !json) {
-    out = {200, "application/octet-stream", std::move(result.values.front().value)};
-  } else {
-    const unsigned status = !result.found ? 404 : result.values.size() > 1 ? 409 : 200;
-    out = {status, kJsonType, json_text(get_json(result)) + "\n"};
-  }
+  HttpReply out = found_reply(result, json, conditions);
+  add_entity_tag(result.values, out);
   if (result.values.size() == 1) {
     const client::Value& value = result.values.front();
     out.headers.emplace_back("Parley-Version", value.version);
+    out.headers.emplace_back("Vary", "Accept");
+    if (value.type != ValueType::String)
+      out.headers.emplace_back("Parley-Type", to_text(value.type));
     if (value.expires.millis != 0) {
       out.headers.emplace_back("Parley-Expires-At", rfc3339_text(value.expires));
       out.headers.emplace_back("Parley-TTL-Ms", std::to_string(value.ttl_ms));
@@ -155,7 +192,7 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json) {
 HttpReply refusal_reply(const Error& error, bool writes) {
   Json receipt = Json::object();
   if (writes) receipt["outcome"] = "not_written";
-  return refused(status_of(error.code), error, receipt);
+  return error_reply(status_of(error.code), error, receipt);
 }
 
 HttpReply conflict_reply(const std::string& message, const Json& receipt) {
@@ -164,7 +201,7 @@ HttpReply conflict_reply(const std::string& message, const Json& receipt) {
   return {409, kJsonType, json_text(json) + "\n"};
 }
 
-HttpReply update_reply(kv::Updated updated) {
+HttpReply update_reply(kv::Updated updated, bool is_put) {
   using End = kv::Updated::End;
   replication::WriteReply& reply = updated.reply;
   if (updated.end == End::Refused) return refusal_reply(*reply.error, true);
@@ -177,7 +214,7 @@ HttpReply update_reply(kv::Updated updated) {
   if (updated.end == End::ReadFailed) {
     reply.error->message.insert(0, "not written, as the read before it failed: ");
   }
-  return write_reply(reply);
+  return write_reply(reply, is_put);
 }
 
 }  // namespace parley::api

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "api/http/http_reply.h"
+#include "api/http/preconditions.h"
 #include "api/json/result_json.h"
 #include "api/kv/update.h"
 #include "api/schema/requests.h"
@@ -13,15 +14,25 @@ namespace parley::api {
 
 client::WriteResult result_of(const replication::WriteReply& reply);
 client::ReadResult result_of(const replication::ReadReply& reply);
+std::vector<client::Value> values_of(const std::vector<replication::ReadValue>& values);
 
-HttpReply write_reply(const replication::WriteReply& reply);
-HttpReply update_reply(kv::Updated updated);
+// The ETag of a key that has these values, if it has any.
+void add_entity_tag(const std::vector<client::Value>& values, HttpReply& reply);
+// Those of a write that has a version. `has_value`: that version is an ETag too.
+void add_version_headers(const client::WriteResult& result, bool has_value, HttpReply& reply);
+
+HttpReply write_reply(const replication::WriteReply& reply, bool is_put = false);
+HttpReply update_reply(kv::Updated updated, bool is_put = false);
 // Of the answer to a write that is not ok.
 inline bool may_be_written(const HttpReply& reply) {
   return reply.status >= 500 && reply.status != 503;
 }
-// 200 with one value, 409 with several, 404 with none. `json`: also where it is one value.
-HttpReply read_reply(const replication::ReadReply& reply, bool json);
+// 200 with one value, 409 with several, 404 with none. `json`: also where it is one string.
+// The conditions may turn 200 into 304 or 412.
+HttpReply read_reply(const replication::ReadReply& reply, bool json,
+                     const Preconditions& conditions = {});
+// `receipt`: what is known besides.
+HttpReply error_reply(unsigned status, Error error, Json receipt);
 // Of a request that was not begun. `writes`: it may have been a write, of which nothing is there.
 HttpReply refusal_reply(const Error& error, bool writes = false);
 // 409: a key has several values, and only one can be meant. `receipt`: what is known besides.

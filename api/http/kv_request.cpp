@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "api/http/apply_request.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
 #include "base/text.h"
@@ -36,7 +37,12 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
   if (name == "level") return read_level(text, out.options.level);
   if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "ttl" || name == "expires_at") return read_expiry_field(name, text, out.expiry);
-  if (name == "format") {
+  if (const auto action = action_named(name)) {
+    if (out.action != KvAction::Commands)
+      return invalid("give only one of incr, ids, lock, renew and unlock");
+    out.action = *action;
+    out.argument = text;
+  } else if (name == "format") {
     if (text != "json" && text != "raw") return invalid("format must be json or raw");
     out.json = text == "json";
   } else if (name == "durability") {
@@ -59,6 +65,8 @@ Status read_query(std::string_view query, KvRequest& out) {
   std::vector<std::string> known = {"level", "timeout"};
   if (out.verb == KvVerb::Get) {
     known.insert(known.end(), {"format", "inspect", "endpoints"});
+  } else if (out.verb == KvVerb::Post) {
+    known.insert(known.end(), {"incr", "ids", "lock", "renew", "unlock", "ttl", "expires_at"});
   } else {
     if (out.verb != KvVerb::Patch) known.insert(known.end(), {"blind", "replace"});
     known.emplace_back("durability");
@@ -69,9 +77,31 @@ Status read_query(std::string_view query, KvRequest& out) {
   });
 }
 
+Status read_preconditions(const KvHeaders& headers, KvRequest& out) {
+  Preconditions& to = out.conditions;
+  if (headers.if_match) to.if_match = read_tag_list(*headers.if_match, TagComparison::Strong);
+  if (headers.if_none_match)
+    to.if_none_match = read_tag_list(*headers.if_none_match, TagComparison::Weak);
+  if (out.verb == KvVerb::Get) return Done{};  // to ignore a malformed one does no harm there
+  const std::string rule = " must be *, or an ETag with its double quotes, or a list of these tags";
+  if (headers.if_match && !to.if_match) return invalid("If-Match" + rule);
+  if (headers.if_none_match && !to.if_none_match) return invalid("If-None-Match" + rule);
+  if (headers.fence) {
+    const auto token = read_token("Parley-Fence", trimmed(*headers.fence));
+    if (!token) return token.error();
+    to.fence = *token;
+  }
+  if (out.runs_commands() && (headers.context || out.blind)) {
+    return invalid(
+        "conditions and commands work on all that the key holds: leave out Parley-Context and "
+        "blind");
+  }
+  return Done{};
+}
+
 Status read_headers(const KvHeaders& headers, KvRequest& out) {
   if (out.verb == KvVerb::Get) return Done{};
-  if (out.verb == KvVerb::Patch && (headers.context || headers.op_id)) {
+  if (out.verb == KvVerb::Patch && !out.runs_commands() && (headers.context || headers.op_id)) {
     return invalid(
         "PATCH changes the expiry of all values that it finds, and takes no context or op-id");
   }
@@ -95,7 +125,9 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
   if (out.blind && out.replace) return invalid("blind and replace exclude each other");
   // Each attempt would read anew, and replace what others have written since the first.
   if (headers.op_id && out.reads_first()) {
-    return invalid("a write with an op-id needs the context of a read, or blind");
+    return invalid(
+        "a write with an op-id needs the context of a read, or blind, or a condition such as "
+        "If-Match");
   }
   return Done{};
 }
@@ -105,11 +137,11 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
 Status check_header(std::string_view name, std::optional<KvVerb> verb) {
   const std::string known = lower_case(name);
   const std::string shown(name.substr(0, 64));
+  if (verb && (known == "if-match" || known == "if-none-match")) return Done{};
   if (verb != KvVerb::Get && known.starts_with("if-")) {
-    return Error{ErrorCode::Unsupported,
-                 shown +
-                     " has no effect here: no write is refused because the key has changed. "
-                     "Write with the Parley-Context of your read instead"};
+    return Error{ErrorCode::Unsupported, shown + " has no effect here: " +
+                                             (verb ? "send the ETag of your read in If-Match"
+                                                   : "a batch takes no conditions")};
   }
   if (verb != KvVerb::Get && known == "content-range") {
     return Error{ErrorCode::Unsupported, shown + " has no effect here: send all of the value"};
@@ -117,7 +149,9 @@ Status check_header(std::string_view name, std::optional<KvVerb> verb) {
   if (!known.starts_with("parley-")) return Done{};
   if (!verb) return invalid(shown + " is not for a batch: each request has fields of its own");
   if (known == "parley-context" || known == "parley-op-id") return Done{};
-  return invalid("there is no header " + shown + " here; there are Parley-Context, Parley-Op-Id");
+  if (known == "parley-fence" && verb != KvVerb::Get) return Done{};
+  return invalid("there is no header " + shown +
+                 " here; there are Parley-Context, Parley-Op-Id, and for writes Parley-Fence");
 }
 
 Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const KvHeaders& headers) {
@@ -127,6 +161,7 @@ Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const Kv
   const std::string_view path = target.substr(0, target.find('?'));
   if (const Status read = read_path(path, out); !read) return read.error();
   if (const Status read = read_query(query_of(target), out); !read) return read.error();
+  if (const Status read = read_preconditions(headers, out); !read) return read.error();
   if (const Status read = read_headers(headers, out); !read) return read.error();
   return out;
 }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/http/preconditions.h"
 #include "api/kv/request.h"
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -19,14 +20,17 @@ inline constexpr std::string_view kKeysPath = "/v1/";
 // For a context without a byte, as a header without one cannot be told from none.
 inline constexpr const char* kNoContext = "none";
 
-// A Patch changes only the expiry.
-enum class KvVerb : std::uint8_t { Get, Put, Delete, Patch };
+// A Patch changes only the expiry, and a Post runs commands.
+enum class KvVerb : std::uint8_t { Get, Put, Delete, Patch, Post };
+// What a Post runs: the commands in its body, or what a parameter names.
+enum class KvAction : std::uint8_t { Commands, Increment, Ids, Lock, Renew, Unlock };
 // What a Get is to answer: the value, what each replica has, or which nodes are the replicas.
 enum class KvAsks : std::uint8_t { Value, Inspection, Endpoints };
 
 // nullopt: there is no such header.
 struct KvHeaders {
   std::optional<std::string> accept = {}, context = {}, op_id = {};
+  std::optional<std::string> if_match = {}, if_none_match = {}, fence = {};
 };
 
 struct KvRequest {
@@ -43,10 +47,17 @@ struct KvRequest {
   // Of a Put in a batch: further values, which are to stand beside its first one.
   std::vector<kv::FurtherValue> siblings;
   std::optional<Expiry> expiry;
+  ValueType type = ValueType::String;  // of a Put in a batch
+  Preconditions conditions;
+  KvAction action = KvAction::Commands;
+  std::string argument;  // of the action's parameter
 
+  bool runs_commands() const {
+    return verb == KvVerb::Post || (verb != KvVerb::Get && !conditions.empty());
+  }
   // Whether it replaces what a read before it finds.
   bool reads_first() const {
-    return verb != KvVerb::Get && verb != KvVerb::Patch && !context && !blind;
+    return verb != KvVerb::Get && verb != KvVerb::Patch && !context && !blind && !runs_commands();
   }
 };
 

@@ -1,11 +1,16 @@
 #include "api/http/kv_work.h"
 
+#include <algorithm>
+#include <iterator>
 #include <optional>
 
+#include "api/http/apply_reply.h"
+#include "api/http/apply_request.h"
 #include "api/http/kv_reply.h"
 #include "api/json/cluster_json.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/later.h"
+#include "values/table.h"
 
 namespace parley::api {
 namespace {
@@ -18,7 +23,9 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
   if (request.verb == KvVerb::Patch && !request.expiry) {
     return invalid("PATCH changes the expiry, and needs ttl=30m, ttl=never or expires_at=TIME");
   }
-  const auto operation = request.verb != KvVerb::Get     ? kv::Operation::Write
+  // Whether commands write is known only with the body, so apply() plans again.
+  const bool writes = request.verb != KvVerb::Get && request.verb != KvVerb::Post;
+  const auto operation = writes                          ? kv::Operation::Write
                          : request.asks == KvAsks::Value ? kv::Operation::Read
                                                          : kv::Operation::Inspect;
   request.options.ignores_default_ttl = request.expiry.has_value();
@@ -28,15 +35,15 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
 }
 
 kj::Promise<HttpReply> KvWork::carry_out(KvJob job, Bytes value) {
+  if (job.request.runs_commands()) return apply(std::move(job), std::move(value));
   access_.restart_timeout(job.plan);
   if (job.plan.operation == kv::Operation::Write) return write(std::move(job), std::move(value));
   if (job.plan.operation == kv::Operation::Inspect) return inspect(job);
   return later<replication::ReadReply>([&](auto done) {
            access_.read(job.plan, std::move(job.request.key), std::move(done));
          })
-      .then([json = job.request.json](replication::ReadReply&& seen) {
-        return read_reply(seen, json);
-      });
+      .then([json = job.request.json, conditions = std::move(job.request.conditions)](
+                replication::ReadReply&& seen) { return read_reply(seen, json, conditions); });
 }
 
 kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
@@ -45,6 +52,7 @@ kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
   if (request.verb == KvVerb::Put) update.write.value = std::move(value);
   if (request.verb == KvVerb::Patch) update.write.touch = replication::Touch::Yes;
   update.write.expiry = request.expiry.value_or(Expiry::never());
+  update.write.type = request.type;
   if (request.reads_first()) {
     update.replaces = request.replace ? kv::Replaces::AllValues : kv::Replaces::OneValue;
   }
@@ -52,12 +60,45 @@ kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
   return later<kv::Updated>([&](auto done) {
            access_.update(job.caller, job.plan, std::move(update), std::move(done));
          })
-      .then([wrote = std::move(job.wrote)](kv::Updated&& updated) {
+      .then([wrote = std::move(job.wrote), verb = request.verb](kv::Updated&& updated) {
         if (wrote && updated.end == kv::Updated::End::Sent) {
           for (const auto& reply : updated.earlier) wrote(reply);
           wrote(updated.reply);
         }
-        return update_reply(std::move(updated));
+        // Only a PATCH gets 404, although the leader of a serial key also says what a delete found.
+        if (verb != KvVerb::Patch) updated.reply.touched.reset();
+        return update_reply(std::move(updated), verb == KvVerb::Put);
+      });
+}
+
+kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
+  constexpr std::size_t kMaxReceiptBytes = 16_KiB;  // so much is sent even if there is no room
+  const KvRequest& request = job.request;
+  auto own = commands_of(request, std::move(body));
+  if (!own) return refusal_reply(own.error(), true);
+  kv::Apply wanted{request.key, request.conditions.commands(), request.op};
+  std::ranges::move(*own, std::back_inserter(wanted.commands));
+  const auto effect = values::check(wanted.commands);
+  if (!effect) return refusal_reply(effect.error(), true);
+  const bool writes = *effect != values::Effect::Reads;
+  const auto plan =
+      access_.plan(*job.caller, request.keyspace,
+                   writes ? kv::Operation::Write : kv::Operation::Read, request.options);
+  if (!plan) return refusal_reply(plan.error(), true);
+  // Many short words take far more memory than their JSON did.
+  std::size_t words = 0;
+  for (const Command& command : wanted.commands) words += command.size();
+  auto held = access_.extend(job.caller, 0, words * sizeof(Bytes));
+  if (!held) return refusal_reply(held.error(), true);
+  auto applied = later<replication::ApplyReply>(
+      [&](auto done) { access_.apply(*plan, std::move(wanted), std::move(done)); });
+  return applied.attach(std::move(*held))
+      .then([this, writes, job = std::move(job)](replication::ApplyReply&& reply) {
+        HttpReply answer = apply_reply(job.request, std::move(reply));
+        if (answer.body.size() <= kMaxReceiptBytes) return answer;
+        const auto room = access_.extend(job.caller, 0, answer.body.size());
+        if (room) return answer;
+        return no_room_reply(room.error(), writes && answer.status == 200);
       });
 }
 

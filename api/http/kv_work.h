@@ -37,6 +37,7 @@ class KvWork {
 
  private:
   kj::Promise<HttpReply> write(KvJob job, Bytes value);
+  kj::Promise<HttpReply> apply(KvJob job, Bytes body);
   kj::Promise<HttpReply> inspect(const KvJob& job);
   kj::Promise<HttpReply> write_out(std::shared_ptr<ListAnswer> answer);
 

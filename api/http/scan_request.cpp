@@ -52,15 +52,9 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   if (name == "format") return read_format(text, out.format);
   if (name == "spreadsheet") return read_switch(name, text, out.spreadsheet);
   if (name == "with_expiry") return read_switch(name, text, out.with_expiry);
+  if (name == "with_types") return read_switch(name, text, out.with_types);
   if (name == "skip_siblings") return read_switch(name, text, out.skips_siblings);
   return Done{};
-}
-
-client::ScannedKey row_of(const replication::ScannedKey& row) {
-  client::ScannedKey out{row.key, {}};
-  for (const auto& value : row.values)
-    out.values.push_back({value.value, value.version, value.expires});
-  return out;
 }
 
 }  // namespace
@@ -74,7 +68,7 @@ Result<ListRequest> read_list_request(std::string_view target) {
   const Status read =
       read_parameters(query_of(target),
                       {"level", "timeout", "from", "limit", "prefix", "match", "values", "count",
-                       "format", "skip_siblings", "spreadsheet", "with_expiry"},
+                       "format", "skip_siblings", "spreadsheet", "with_expiry", "with_types"},
                       [&out](const std::string& name, const std::string& text) {
                         return read_parameter(name, text, out);
                       });
@@ -93,7 +87,7 @@ ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
       has_rows_(request.scan.wants != ScanWants::Count),
       is_object_(!has_rows_ || !request.format),
       writer_({request.format.value_or(RowFormat::JsonLines), request.spreadsheet,
-               request.with_expiry}),
+               request.with_expiry, request.with_types}),
       skips_siblings_(request.skips_siblings) {
   if (is_object_) {
     reply_.body = has_rows_ ? "{\"keys\":[" : "{";
@@ -116,14 +110,14 @@ bool ListAnswer::ends_before(const std::string& line) {
 }
 
 void ListAnswer::write_row(const replication::ScannedKey& row) {
-  const client::ScannedKey plain = row_of(row);
+  const client::ScannedKey plain{row.key, values_of(row.values)};
   if (is_object_) {
     reply_.body += (at_ > 0 ? "," : "") + json_text(row_json(plain));
   } else if (writer_.holds(plain)) {
     const std::string line = writer_.line(plain);
     if (!ends_before(line)) reply_.body += line;
   } else if (row.values.size() == 1) {
-    expiring_ = row.key;
+    (writer_.holds(row.values.front().type) ? expiring_ : typed_) = row.key;
   } else if (skipped_++ == 0) {
     first_skipped_ = row.key;
   }
@@ -150,6 +144,11 @@ HttpReply ListAnswer::take() {
     return conflict_reply(
         "the key " + key_text(expiring_) +
         " expires: use the format jsonl, or add a column for that by the option with_expiry");
+  }
+  if (!typed_.empty()) {
+    return conflict_reply("the key " + key_text(typed_) +
+                          " is a hash or set: use the format jsonl, or add a column for that by "
+                          "the option with_types");
   }
   if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
   const std::string warning = writer_.warning("the parameter spreadsheet");

@@ -25,7 +25,7 @@ struct ListRequest {
   replication::ScanRequest scan;    // without keyspace, level and deadline
   std::optional<RowFormat> format;  // as `parley export` writes it; nullopt: one JSON object
   bool spreadsheet = false;
-  bool with_expiry = false;
+  bool with_expiry = false, with_types = false;
   bool skips_siblings = false;  // else a CSV page is refused if one of its keys has several values
 };
 
@@ -56,6 +56,7 @@ class ListAnswer {
   std::size_t skipped_ = 0;
   Bytes first_skipped_;
   Bytes expiring_;  // a key for whose expiry the table has no column
+  Bytes typed_;     // the same for its type
   HttpReply reply_{200, kJsonType, ""};
 };
 

@@ -157,6 +157,7 @@ struct Key {
   exists @3 :Bool;
   diverged @4 :Bool;
   replicas @5 :List(Replica);   # in preference order
+  serial @6 :Bool;              # its writes need a majority
 
   struct Replica {
     address @0 :Text;
@@ -164,6 +165,7 @@ struct Key {
     version @2 :Text;
     digest @3 :Text;
     hintsPending @4 :Float64;
+    type @5 :Text;              # "hash" or "set"; not given for a string
   }
 }
 
