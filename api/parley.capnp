@@ -39,6 +39,8 @@
 #   write replaces whatever is there, and a context only makes its time stamp later than what was
 #   read.
 #
+#   For a write that must depend on what the key holds, see KeyValue.apply.
+#
 # WHEN SOMETHING GOES WRONG
 #
 #   The results say what went wrong (`Failure`). For a write, `outcome` says whether it may appear.
@@ -61,8 +63,9 @@
 #   siblings of a key   64*, and 4 MiB* in all; merging replicas may exceed this
 #   batch               1024 items; 4 MiB of keys, values and contexts if it has more than one
 #   getMany's values    7 MiB in one reply; see there
-#   message             8 MiB to a node and 33 MiB from it, in at most 16 segments, nested 32 deep.
-#                       A message over these limits ends the connection.
+#   apply               1024 commands and 5 MiB; 8 MiB of replies
+#   message             8 MiB to a node and 33 MiB from it, in at most 16 segments, nested 32 deep
+#                       (64 from a node). A message over these limits ends the connection.
 #   calls               1024* under way on one connection; each item of a batch counts as one
 #   deadline            60 s*
 #
@@ -114,6 +117,8 @@ struct Level {
                          # ReadResult.fromHint is set.
     number @5 :UInt32;   # That many, from 1 on. A number above the replication factor is answered
                          # invalidArgument, and one above N unavailable.
+    serial @6 :Void;     # A majority, in the one order that the key's leader decides. A write makes
+                         # the key serial (see KeyValue.apply), and a read does not.
   }
 }
 
@@ -156,10 +161,12 @@ enum ErrorCode {
   unsupported @18;       # the node's version does not know what was asked: upgrade the node
   notFound @19;          # + there is no such keyspace, node or other thing that was named
   staleCopy @20;         # the node's data directory is an old copy
-  clockSkew @21;         # the node cannot rely on its clock (last writer wins, or expiry)
+  clockSkew @21;         # the node cannot rely on its clock (last writer wins, or expiry),
+                         # or on Apply.firstSentMs
   unauthenticated @22;   # there is no login, or its password is not valid on this node
   permissionDenied @23;  # + the user lacks the right
   exists @24;            # + the name is taken
+  conditionFailed @25;   # + the key is not as a command of apply() demands
 }
 
 struct Failure {
@@ -199,9 +206,9 @@ interface KeyValue {
   # another node, and at any time later.
   scan @6 (scan :Scan, options :ReadOptions) -> (page :ScanPage, failure :Failure) $right(read);
 
-  # As put and putMany. Use these for writes with an expiry: a node older than version 0.3 answers
-  # them `unimplemented`, whereas it would take a put and keep the value for ever. While such a node
-  # is a member, the others answer `unsupported`.
+  # As put and putMany. Use these for writes with an expiry or a type: a node older than version 0.3
+  # answers them `unimplemented`, whereas it would take a put and keep a string for ever. While such
+  # a node is a member, the others answer `unsupported`.
   putExpiring @7 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
   putManyExpiring @8 (writes :List(Write), options :WriteOptions)
       -> (results :List(WriteResult), failure :Failure) $right(write);
@@ -210,6 +217,80 @@ interface KeyValue {
   # value, the outcome is ok, `result.found` is false, and nothing is written.
   expire @9 (key :Data, expiry :Expiry, options :WriteOptions) -> (result :WriteResult)
       $right(write);
+
+  # Runs commands on one key as one atomic step. If they only read, this is a read at the level.
+  # Otherwise it needs the right `write`, and the key's leader runs them: that is its first replica
+  # that is up, and other nodes forward to it. They need a majority or the level, whichever is more,
+  # and always wait for the disks. The key is then *serial* until it is deleted and purged: put,
+  # delete and expire need a majority too. Older nodes answer as they do to putExpiring.
+  apply @10 (request :Apply, options :WriteOptions) -> (result :ApplyResult) $right(read);
+}
+
+struct Apply {
+  key @0 :Data;
+  # Each is a name and its arguments, as in Redis but without the key: ["INCRBY", "5"]. Numbers are
+  # decimal text. docs/use/commands.md lists all. These are Parley's own:
+  #
+  #   IFABSENT, IFPRESENT     Conditions. If one fails, nothing of the list is written, the failure
+  #   IFVERSION version...    is conditionFailed, and ApplyResult.values has what the key holds.
+  #   FENCE token             This one fails if a higher token has written the key.
+  #   PUT value [PX ms]       These two replace all that the key holds, siblings too.
+  #   DELETE
+  #   LOCK holder ttl-ms      On the key "lock:NAME". LOCK replies with the token. Each holder needs
+  #   RENEW token ttl-ms      a name of its own, and counts its lease from before it sent the call.
+  #   UNLOCK token            All three fail like conditions.
+  #   IDS count               On the key "id:NAME". The first of up to 65536 consecutive ids.
+  #
+  # So compare-and-set is [["IFVERSION", version], ["PUT", value]].
+  commands @1 :List(List(Data));
+
+  # There are three ways to have the commands applied at most once:
+  #   1. Leave the next three fields out, and do not repeat a call that may have been carried out.
+  #   2. Send an opId of 16 bytes, and the same one in each retry. It is remembered for 10 minutes.
+  #      A key that remembers 256 of them answers further ones `overloaded`.
+  #   3. For any rate, send a random opId and firstSentMs, both the same in each retry, and set
+  #      isRetry whenever another attempt may be or may have been carried out. A retry whose result
+  #      is forgotten ends as `unknown`. A first attempt with a wrong time may be refused as
+  #      clockSkew: if no other attempt is open, begin again with the time of ApplyResult.nowMs.
+  opId @2 :Data;
+  firstSentMs @3 :Int64;       # since 1970
+  isRetry @4 :Bool;
+
+  readOnly @5 :Bool;           # Commands that may write are refused as invalidArgument.
+}
+
+struct ApplyResult {
+  # The outcome and the failure are in here. Its `version` is that of the value which the commands
+  # wrote, or else of the only one that is there.
+  receipt @0 :WriteResult;
+  replies @1 :List(CommandReply);     # one for each command, if the outcome is ok
+  values @2 :List(ReadResult.Value);  # with conditionFailed: what the key holds
+  hasChanged @3 :Bool;
+  isDecided @4 :Bool;          # The outcome holds for all attempts of this opId, even notWritten.
+  nowMs @5 :Int64;             # the cluster's time since 1970; 0: unknown
+}
+
+# As in Redis's protocol, and nested 16 deep at most.
+struct CommandReply {
+  union {
+    nil @0 :Void;
+    integer @1 :Int64;
+    string @2 :Data;
+    status @3 :Data;           # such as "OK"
+    error @4 :Data;            # Such as "WRONGTYPE ...". The other commands were still carried out.
+    array @5 :List(CommandReply);
+    map @6 :List(CommandReply);  # names and values in turn
+    set @7 :List(CommandReply);
+  }
+}
+
+# The bytes of a hash or a set are its strings, each after its length as a little-endian UInt32:
+# fields and values in turn, or members. Fields and members are sorted by their bytes and unique,
+# and there is at least one.
+enum ValueType {
+  string @0;
+  hash @1;
+  set @2;
 }
 
 # From when on a value counts as deleted, by the clocks of the nodes.
@@ -266,6 +347,7 @@ struct Write {
   # was used lately for this key is refused as `invalidArgument`.
   opId @4 :Data;
   expiry @5 :Expiry;     # see putExpiring. The expiry of a value that is replaced ends with it
+  type @6 :ValueType;    # see putExpiring
 }
 
 struct WriteOptions {
@@ -280,8 +362,8 @@ struct WriteOptions {
   # Say so if you will ask another node should this one refuse. Such a refusal is then counted apart
   # in the node's metrics, because the request is not over. It changes nothing else.
   othersLeft @5 :Bool;
-  # Features that this call requires, one bit each. None is defined yet, so send 0. A node that does
-  # not know one of the bits answers `unsupported`, and does nothing.
+  # Features that this call requires, one bit each. A node that does not know one of the bits
+  # answers `unsupported`, and does nothing. The value 1 is for the level `serial` and for types.
   needs @6 :UInt8;
   # A put whose expiry is absent or `never` gets the keyspace's KeyspaceInfo.ttlMs, unless this is
   # set. Then its value stays for ever.
@@ -357,6 +439,7 @@ struct ReadResult {
     version @1 :Text;
     expiresMs @2 :Int64;       # since 1970; 0: never
     ttlMs @3 :Int64;           # what is left until then, by the clocks of the nodes
+    type @4 :ValueType;
   }
 }
 
@@ -425,7 +508,7 @@ interface Admin {
       -> (rows :List(RepairRow), failure :Failure, noAnswer :List(Text)) $right(observe);
   keyspace @10 (name :Text) -> (keyspace :KeyspaceInfo, failure :Failure) $right(login);
   # Sets a keyspace's default levels, durably on a majority of the nodes. A level that is `default`
-  # stays as it is.
+  # stays as it is. Set `serial` with alterKeyspace: older nodes take it for `default` here.
   setConsistency @11 (name :Text, readLevel :Level, writeLevel :Level, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
 
@@ -803,6 +886,7 @@ struct InspectResult {
     hintsPending @8 :UInt64;   # hints that nodes that are up keep for this replica and key
     notReady @9 :Bool;         # It answers, but serves nothing now: it starts, or rebuilds itself.
     expiresMs @10 :Int64;      # the earliest expiry time of its values, perhaps past; 0: none
+    isSerial @11 :Bool;        # Writes of the key need a majority.
   }
 }
 

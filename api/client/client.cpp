@@ -4,6 +4,7 @@
 
 #include "api/client/client_thread.h"
 #include "api/schema/client_codec.h"
+#include "api/schema/commands.h"
 #include "base/address.h"
 
 namespace parley::client {
@@ -19,6 +20,13 @@ T refused(const Error& error, const std::string& level) {
   result.error = error;
   result.level = level;
   return result;
+}
+
+// A version that is empty by mistake must not make a write unconditional.
+Status check_condition(const Condition& condition) {
+  if (condition.if_absent || !condition.if_version.empty() || condition.fence) return Done{};
+  return Error{ErrorCode::InvalidArgument,
+               "the condition is empty: set if_absent, if_version or fence"};
 }
 
 }  // namespace
@@ -54,6 +62,23 @@ void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done)
   on_thread([key = std::move(key), options = std::move(options), most,
              done = leaving(1, std::move(done))](ClientCore& core) mutable {
     core.run(read_call(std::move(key), std::move(options), most, std::move(done)));
+  });
+}
+
+template <typename Options, typename Run>
+void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options options,
+                           Then<ApplyResult> done, Run start) {
+  Status valid = check_level_text(options.level);
+  if (valid.ok()) valid = check_size(key.size() + message_bytes(commands));
+  if (valid.ok() && !enter(1)) valid = too_many();
+  if (!valid) {
+    return answer_later(std::move(done), refused<ApplyResult>(valid.error(), options.level));
+  }
+  const Duration limit = timeout(options.timeout);
+  on_thread([start, key = std::move(key), commands = std::move(commands),
+             options = std::move(options), limit,
+             done = leaving(1, std::move(done))](ClientCore& core) mutable {
+    start(core, std::move(key), std::move(commands), std::move(options), limit, std::move(done));
   });
 }
 
@@ -166,6 +191,18 @@ void Client::get_async(Bytes key, ReadOptions options, Then<ReadResult> done) {
   thread_->read(std::move(key), std::move(options), std::move(done));
 }
 
+void Client::apply_async(Bytes key, std::vector<Command> commands, WriteOptions options,
+                         Then<ApplyResult> done) {
+  thread_->apply(std::move(key), std::move(commands), std::move(options), std::move(done),
+                 run_apply);
+}
+
+void Client::query_async(Bytes key, std::vector<Command> commands, ReadOptions options,
+                         Then<ApplyResult> done) {
+  thread_->apply(std::move(key), std::move(commands), std::move(options), std::move(done),
+                 run_query);
+}
+
 WriteResult Client::put(Bytes key, Bytes value, WriteOptions options) {
   Answer<WriteResult> answer;
   put_async(std::move(key), std::move(value), std::move(options), answer.slot());
@@ -188,6 +225,45 @@ ReadResult Client::get(Bytes key, ReadOptions options) {
   Answer<ReadResult> answer;
   get_async(std::move(key), std::move(options), answer.slot());
   return answer.wait();
+}
+
+ApplyResult Client::apply(Bytes key, std::vector<Command> commands, WriteOptions options) {
+  Answer<ApplyResult> answer;
+  apply_async(std::move(key), std::move(commands), std::move(options), answer.slot());
+  return answer.wait();
+}
+
+ApplyResult Client::query(Bytes key, std::vector<Command> commands, ReadOptions options) {
+  Answer<ApplyResult> answer;
+  query_async(std::move(key), std::move(commands), std::move(options), answer.slot());
+  return answer.wait();
+}
+
+ApplyResult Client::put_if(Bytes key, Bytes value, const Condition& condition,
+                           WriteOptions options) {
+  Status valid = check_condition(condition);
+  if (valid.ok()) valid = check_expiry(options.expiry);
+  if (!valid) return refused<ApplyResult>(valid.error(), options.level);
+  auto commands = put_commands(condition, std::move(value), options.expiry, options.type);
+  return with_reply_error(apply(std::move(key), std::move(commands), std::move(options)));
+}
+
+ApplyResult Client::del_if(Bytes key, const Condition& condition, WriteOptions options) {
+  const Status valid = check_condition(condition);
+  if (!valid) return refused<ApplyResult>(valid.error(), options.level);
+  return with_reply_error(apply(std::move(key), delete_commands(condition), std::move(options)));
+}
+
+NumberResult Client::increment(Bytes key, std::int64_t by, WriteOptions options) {
+  const Status valid = check_expiry(options.expiry);
+  if (!valid) return refused<NumberResult>(valid.error(), options.level);
+  auto commands = increment_commands(by, options.expiry);
+  return number_result(apply(std::move(key), std::move(commands), std::move(options)));
+}
+
+NumberResult Client::ids(std::uint32_t count, const std::string& sequence, WriteOptions options) {
+  return number_result(
+      apply(sequence_key(sequence), {Command{"IDS", std::to_string(count)}}, std::move(options)));
 }
 
 ScanPage Client::scan(ScanOptions options) {

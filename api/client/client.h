@@ -76,7 +76,8 @@ class Client {
   ApplyResult apply(Bytes key, std::vector<Command> commands, WriteOptions options = {});
   // As apply() for commands that only read; others are refused. It never ends as Unknown.
   ApplyResult query(Bytes key, std::vector<Command> commands, ReadOptions options = {});
-  // These two replace all that the key holds, siblings too, so they need no context.
+  // These two replace all that the key holds, siblings too, so they need no context. An empty
+  // condition is refused.
   ApplyResult put_if(Bytes key, Bytes value, const Condition& condition, WriteOptions options = {});
   ApplyResult del_if(Bytes key, const Condition& condition, WriteOptions options = {});
   // The number is the new value. An absent key counts as 0, and gets the expiry of the options.

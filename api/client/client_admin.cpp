@@ -188,6 +188,10 @@ Result<KeyspaceInfo> Client::set_consistency(std::string name, std::string read_
   for (const std::string& level : {read_level, write_level}) {
     if (const Status sound = check_level_text(level); !sound) return sound.error();
   }
+  // An older node would answer ok, and leave a level that it does not know as it is.
+  if (read_level == "serial" || write_level == "serial") {
+    return alter_keyspace(name.empty() ? "default" : name, {0, "", read_level, write_level});
+  }
   return thread_->admin<KeyspaceInfo>(
       [name = std::move(name), read_level = std::move(read_level),
        write_level = std::move(write_level)](AdminClient admin, std::uint32_t timeout_ms) {

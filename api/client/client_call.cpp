@@ -115,7 +115,7 @@ void CallPlan::broke(std::size_t attempt, Error error) {
 void CallPlan::answered(std::size_t attempt, Verdict verdict) {
   if (!is_live(attempt) || winner_) return;
   attempts_[attempt].phase = Phase::Answered;
-  if (verdict.outcome == Outcome::Ok) {
+  if (verdict.outcome == Outcome::Ok || verdict.is_decided) {
     winner_ = attempt;
   } else if (verdict.outcome == Outcome::Unknown && changes()) {
     settled_ = true;  // that node has spent the deadline on it
@@ -179,7 +179,9 @@ void CallPlan::end(Instant) {
     }
   }
   if (winner_) {
-    ending_->outcome = Outcome::Ok;
+    const Verdict& verdict = *attempts_[*winner_].verdict;
+    ending_->outcome = verdict.outcome;
+    if (verdict.outcome != Outcome::Ok) ending_->error = verdict.error;
     ending_->attempt = winner_;
     ending_->maybe_elsewhere = may_be_written;
   } else if (!ending_->connected) {

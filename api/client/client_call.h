@@ -5,7 +5,8 @@
 // node when nothing of it was sent, when the node asked said not_written, or, under the same op-id,
 // when the node is silent or its connection broke; but once an attempt may have been sent and is
 // not known to be refused, only `ok` and `unknown` remain. A write without hedging is one that no
-// op-id makes harmless to repeat, so it is sent again only after a refusal.
+// op-id makes harmless to repeat, so it is sent again only after a refusal. An answer that is
+// decided for all attempts ends the call, whatever it says.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,7 @@ namespace parley::client {
 struct Verdict {
   Outcome outcome = Outcome::Unknown;
   std::optional<Error> error;  // unless Ok
+  bool is_decided = false;     // it holds for all attempts
 };
 
 class CallPlan {

@@ -25,7 +25,7 @@ constexpr Duration kFirstWordMost = 100ms;
 // between nodes. Reading every pointer twice must still be possible.
 constexpr std::size_t kReplyBytesMost = 33_MiB;
 constexpr std::uint64_t kTraversalWordsMost = 2 * kReplyBytesMost / 8 + 1_MiB;
-constexpr int kNestingMost = 32;
+constexpr int kNestingMost = 64;  // each level of a CommandReply counts twice
 
 capnp::ReaderOptions reader_options() {
   capnp::ReaderOptions options;

@@ -47,6 +47,7 @@ ClientCore::ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Lo
 
 ClientCore::~ClientCore() {
   lifetime_.reset();
+  is_closing_ = true;
   while (!running_.empty()) {
     Running& running = *running_.front();
     running.plan.abandon();
@@ -60,7 +61,15 @@ void ClientCore::run(std::unique_ptr<ClientCall> call) {
   Running& running = *running_.back();
   running.self = std::prev(running_.end());
   budget_.called(loop_.now());
+  if (const Duration delay = running.call->terms().delay; delay > Duration{}) {
+    return running.timer.after(delay, [this, &running] { advance(running); });
+  }
   loop_.post(running.lifetime.guard([this, &running] { advance(running); }));
+}
+
+WallTime ClientCore::cluster_time() const {
+  if (!told_time_) return loop_.wall();
+  return {told_time_->first.millis + to_millis(loop_.now() - told_time_->second)};
 }
 
 void ClientCore::advance(Running& running) {
@@ -86,8 +95,8 @@ void ClientCore::ask(Running& running, Instant now) {
     note_wait(running, i);
   }
   const auto& terms = running.call->terms();
-  const auto order =
-      router_.order(terms.purpose, terms.slot, now, terms.is_timed, running.call->keyspace());
+  const auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed,
+                                   running.call->keyspace(), terms.to_leader);
   const auto endpoint = running.plan.pick(order);
   if (!endpoint) return running.plan.exhausted();
   if (running.plan.adds_load()) {

@@ -34,6 +34,8 @@ class ClientCall {
     // Its time tells how quick the node is: it is about one key, and needs not all replicas. A
     // write also waits for disks.
     bool is_timed = false;
+    bool to_leader = false;
+    Duration delay{};  // before the first attempt; it is part of the timeout
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;
@@ -75,6 +77,10 @@ class ClientCore {
   // Where the call for this slot would best go; equal answers may share a message.
   std::optional<Endpoint> home(Slot slot) const { return router_.home(slot, loop_.now()); }
   Instant now() const { return loop_.now(); }
+  // The time that a node told last, plus what has passed since. At first this machine's clock.
+  WallTime cluster_time() const;
+  void note_cluster_time(WallTime time) { told_time_ = {time, loop_.now()}; }
+  bool is_closing() const { return is_closing_; }
 
  private:
   struct Running;
@@ -101,7 +107,8 @@ class ClientCore {
   kj::Promise<void> learning_ = nullptr, learning_factor_ = nullptr;
   RunningList running_;
   RunningList ended_;  // destroyed in a later turn: a promise cannot destroy itself
-  bool clearing_ = false;
+  bool clearing_ = false, is_closing_ = false;
+  std::optional<std::pair<WallTime, Instant>> told_time_;
   Lifetime lifetime_;
 };
 

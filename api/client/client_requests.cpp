@@ -1,5 +1,7 @@
 #include "api/client/client_requests.h"
 
+#include <algorithm>
+
 #include "api/schema/client_codec.h"
 #include "base/check.h"
 
@@ -10,22 +12,6 @@ namespace {
 template <typename T>
 Verdict verdict_of(const T& result) {
   return {result.outcome, result.error};
-}
-
-// The data of the attempt that decided, under the outcome of the whole call.
-template <typename T>
-T settled(std::map<std::size_t, T>& results, const CallPlan::Ending& ending,
-          const std::string& level) {
-  T out;
-  if (ending.attempt) {
-    const auto found = results.find(*ending.attempt);
-    if (found != results.end()) out = std::move(found->second);
-  }
-  out.outcome = ending.outcome;
-  out.error = ending.error;
-  out.connected = ending.connected;
-  name_level(out, level);
-  return out;
 }
 
 // Room for a request in one piece: its items, of so many bytes, and the options. For a message of a
@@ -41,11 +27,16 @@ Expiry expiry_of(const PutItem& item, const WriteOptions& options) {
   return item.value ? item.expiry.value_or(options.expiry) : Expiry::never();
 }
 
+ValueType type_of(const PutItem& item, const WriteOptions& options) {
+  return item.value ? item.type.value_or(options.type) : ValueType::String;
+}
+
 void write_item(const PutItem& item, const WriteOptions& options, const OpId& op,
                 api::schema::Write::Builder out) {
   write_write(item.key, item.value, item.context, op, out);
   const Expiry expiry = expiry_of(item, options);
   if (!expiry.is_never()) write_expiry(expiry, out.initExpiry());
+  out.setType(static_cast<api::schema::ValueType>(type_of(item, options)));
 }
 
 class WriteCall final : public ClientCall {
@@ -56,7 +47,9 @@ class WriteCall final : public ClientCall {
                     .slot = home_slot(item.key),
                     .timeout = timeout,
                     .hedging = !only_expiry,
-                    .is_timed = options.level != "all" && !options.memory_durability}),
+                    .is_timed = options.level != "all" && options.level != "serial" &&
+                                !options.memory_durability,
+                    .to_leader = options.level == "serial"}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
         options_(std::move(options)),
@@ -77,7 +70,9 @@ class WriteCall final : public ClientCall {
       return send_as(std::move(request), attempt, timeout_ms);
     };
     if (!item_.value) return send_write(to.key_value().deleteRequest(room));
-    if (expiry_of(item_, options_).is_never()) return send_write(to.key_value().putRequest(room));
+    if (expiry_of(item_, options_).is_never() && !is_typed()) {
+      return send_write(to.key_value().putRequest(room));
+    }
     return send_write(to.key_value().putExpiringRequest(room));
   }
   void finish(const CallPlan::Ending& ending) override {
@@ -85,11 +80,13 @@ class WriteCall final : public ClientCall {
   }
 
  private:
+  bool is_typed() const { return type_of(item_, options_) != ValueType::String; }
   template <typename Request>
   kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
     options.setOthersLeft(others_left());
+    if (is_typed()) options.setNeeds(kNeedsSerial);
     return request.send().then([this, attempt](auto&& response) {
       WriteResult result = read_result(response.getResult());
       Verdict verdict = verdict_of(result);
@@ -111,7 +108,8 @@ class ReadCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Read,
                     .slot = home_slot(key),
                     .timeout = timeout,
-                    .is_timed = options.level != "all"}),
+                    .is_timed = options.level != "all" && options.level != "serial",
+                    .to_leader = options.level == "serial"}),
         key_(std::move(key)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -254,11 +252,18 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       expires = expires || !expiry_of(item, options_).is_never();
     }
     const auto room = room_for(items_.size(), bytes);
-    if (expires) return send_as(to.key_value().putManyExpiringRequest(room), attempt, timeout_ms);
+    if (expires || is_typed()) {
+      return send_as(to.key_value().putManyExpiringRequest(room), attempt, timeout_ms);
+    }
     return send_as(to.key_value().putManyRequest(room), attempt, timeout_ms);
   }
 
  private:
+  bool is_typed() const {
+    return std::ranges::any_of(items_, [this](const PutItem& item) {
+      return type_of(item, options_) != ValueType::String;
+    });
+  }
   template <typename Request>
   kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
     auto writes = request.initWrites(static_cast<unsigned>(items_.size()));
@@ -266,6 +271,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       write_item(items_[i], options_, ops_[i], writes[i]);
     }
     write_options(options_, timeout_ms, request.initOptions());
+    if (is_typed()) request.getOptions().setNeeds(kNeedsSerial);
     return request.send().then(
         [this, attempt](auto&& response) { return this->keep(attempt, response); });
   }

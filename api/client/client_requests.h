@@ -25,6 +25,22 @@ inline std::size_t write_bytes(const PutItem& item) {
          (item.context ? item.context->size() : 0);
 }
 
+// The data of the attempt that decided, under the outcome of the whole call.
+template <typename T>
+T settled(std::map<std::size_t, T>& results, const CallPlan::Ending& ending,
+          const std::string& level) {
+  T out;
+  if (ending.attempt) {
+    const auto found = results.find(*ending.attempt);
+    if (found != results.end()) out = std::move(found->second);
+  }
+  out.outcome = ending.outcome;
+  out.error = ending.error;
+  out.connected = ending.connected;
+  if (out.level.empty()) out.level = level;
+  return out;
+}
+
 std::unique_ptr<ClientCall> write_call(PutItem item, WriteOptions options, Duration timeout,
                                        Then<WriteResult> done);
 // Gives the item's key the expiry of the options.

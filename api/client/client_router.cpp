@@ -28,11 +28,12 @@ std::vector<Endpoint> ClientRouter::up_replicas(Slot slot, std::string_view keys
 }
 
 std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> slot, Instant now,
-                                          bool is_timed, std::string_view keyspace) {
+                                          bool is_timed, std::string_view keyspace,
+                                          bool to_leader) {
   std::vector<Endpoint> wanted;
   if (learn_ && ring_ != nullptr && (purpose == Purpose::Read || purpose == Purpose::Write)) {
-    if (slot) {
-      wanted = up_replicas(*slot, keyspace);
+    if (slot) wanted = up_replicas(*slot, keyspace);
+    if (slot && !to_leader) {
       if (purpose == Purpose::Read && !wanted.empty()) {
         const auto shift = static_cast<std::ptrdiff_t>(turn_++ % wanted.size());
         std::rotate(wanted.begin(), wanted.begin() + shift, wanted.end());

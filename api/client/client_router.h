@@ -36,9 +36,11 @@ class ClientRouter {
   // come last; when their penalty is over, one request at a time tries them again.
   // Among the replicas, one that is much slower than another comes last; only a request that
   // `is_timed` may go there first, to find out whether that is still so.
+  // `to_leader`: the replicas stay in ring order, since the others would forward to the first.
   // Admin: the given ones, in the order given.
   std::vector<Endpoint> order(Purpose purpose, std::optional<Slot> slot, Instant now,
-                              bool is_timed = true, std::string_view keyspace = {});
+                              bool is_timed = true, std::string_view keyspace = {},
+                              bool to_leader = false);
   // The first healthy replica: items with equal homes can share one message.
   std::optional<Endpoint> home(Slot slot, Instant now) const;
 

@@ -1,5 +1,5 @@
-// The thread of one Client, and the door to it: Client::Thread. The only place of the library where
-// threads meet.
+// The thread of one Client, and the door to it: Client::Thread. Apart from Lock, the only place of
+// the library where threads meet.
 #pragma once
 
 #include <atomic>
@@ -83,6 +83,10 @@ class Client::Thread {
   void write(PutItem item, WriteOptions options, Then<WriteResult> done,
              decltype(&write_call) make_call = write_call);
   void read(Bytes key, ReadOptions options, Then<ReadResult> done);
+  // `start` is run_apply or run_query.
+  template <typename Options, typename Run>
+  void apply(Bytes key, std::vector<Command> commands, Options options, Then<ApplyResult> done,
+             Run start);
   void scan(ScanOptions options, Then<ScanPage> done);
   void write_many(std::vector<PutItem> items, WriteOptions options,
                   Then<std::vector<WriteResult>> done);

@@ -22,13 +22,14 @@ std::string as_utf8(ByteView text) {
 }
 
 schema::ErrorCode to_schema(ErrorCode code) {
+  if (code == ErrorCode::SerialKey) return schema::ErrorCode::INTERNAL;  // it is not for clients
   // One numbering: base/result.h and the schema grow together.
   return static_cast<schema::ErrorCode>(code);
 }
 
 ErrorCode from_schema(schema::ErrorCode code) {
   const auto number = static_cast<std::uint16_t>(code);
-  if (number == 0 || number > static_cast<std::uint16_t>(ErrorCode::Exists)) {
+  if (number == 0 || number > static_cast<std::uint16_t>(ErrorCode::ConditionFailed)) {
     return ErrorCode::Internal;
   }
   return static_cast<ErrorCode>(number);
@@ -91,12 +92,12 @@ void read_verdict(Result& out, Outcome outcome, schema::Failure::Reader failure)
 
 Status check_level_text(const std::string& text) {
   if (text.empty() || text == "all" || text == "quorum" || text == "one" || text == "any" ||
-      level_number(text) > 0) {
+      text == "serial" || level_number(text) > 0) {
     return Done{};
   }
   return Error{ErrorCode::InvalidArgument,
                "unknown consistency level \"" + text.substr(0, 40) +
-                   "\": use all, quorum, one, any or a number from 1 on",
+                   "\": use serial, all, quorum, one, any or a number from 1 on",
                0};
 }
 
@@ -106,6 +107,7 @@ void write_level(const std::string& text, schema::Level::Builder out) {
   if (text == "quorum") return out.setQuorum();
   if (text == "one") return out.setOne();
   if (text == "any") return out.setAny();
+  if (text == "serial") return out.setSerial();
   out.setNumber(level_number(text));
 }
 
@@ -116,6 +118,7 @@ std::string read_level(schema::Level::Reader in) {
     case schema::Level::QUORUM: return "quorum";
     case schema::Level::ONE: return "one";
     case schema::Level::ANY: return "any";
+    case schema::Level::SERIAL: return "serial";
     case schema::Level::NUMBER: return std::to_string(in.getNumber());
   }
   return "";
@@ -145,13 +148,18 @@ Result<Expiry> read_expiry(schema::Expiry::Reader in) {
 }
 
 Value read_value(schema::ReadResult::Value::Reader in) {
-  return {bytes_of(in.getValue()), text_of(in.getVersion()), {in.getExpiresMs()}, in.getTtlMs()};
+  return {bytes_of(in.getValue()),
+          text_of(in.getVersion()),
+          {in.getExpiresMs()},
+          in.getTtlMs(),
+          static_cast<ValueType>(in.getType())};
 }
 
 void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
                    schema::WriteOptions::Builder out) {
   out.setKeyspace(text_for(options.keyspace));
   write_level(options.level, out.initLevel());
+  if (options.level == "serial") out.setNeeds(kNeedsSerial);
   out.setDurability(options.memory_durability ? schema::Durability::MEMORY
                                               : schema::Durability::FSYNC);
   out.setIgnoresDefaultTtl(options.ignores_default_ttl);
@@ -163,6 +171,7 @@ void write_options(const ReadOptions& options, std::uint32_t timeout_ms,
                    schema::ReadOptions::Builder out) {
   out.setKeyspace(text_for(options.keyspace));
   write_level(options.level, out.initLevel());
+  if (options.level == "serial") out.setNeeds(kNeedsSerial);
   out.setTimeoutMs(timeout_ms);
   out.setTrace(options.trace);
 }

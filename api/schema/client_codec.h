@@ -19,6 +19,8 @@ namespace schema = ::parley::api::schema;
 // Batches beyond these are refused by servers, so the library cuts them up.
 inline constexpr std::size_t kBatchItemsMost = 1024;
 inline constexpr std::size_t kBatchBytesMost = 4_MiB;
+// The bit of `needs` for the level serial and for types.
+inline constexpr std::uint8_t kNeedsSerial = 1;
 
 inline ByteView view_of(capnp::Data::Reader data) {
   return {reinterpret_cast<const char*>(data.begin()), data.size()};
@@ -58,13 +60,13 @@ void write_failure(const Error& error, schema::Failure::Builder out);
 // nullopt for `none`.
 std::optional<Error> read_failure(schema::Failure::Reader in);
 
-// "": default, "all", "quorum", "one", "any", or a number from 1 on. InvalidArgument otherwise.
 // A refusal before planning may name no level: then it is the one that was asked for.
 template <typename T>
 void name_level(T& result, const std::string& asked) {
   if (result.level.empty()) result.level = asked;
 }
 
+// InvalidArgument unless it is empty, "serial", "all", "quorum", "one", "any", or a number from 1.
 Status check_level_text(const std::string& text);
 // `text` was checked.
 void write_level(const std::string& text, schema::Level::Builder out);
@@ -85,6 +87,14 @@ void write_scan(const ScanOptions& options, schema::Scan::Builder out);
 void write_options(const ScanOptions& options, std::uint32_t timeout_ms,
                    schema::ReadOptions::Builder out);
 ScanPage read_page(schema::ScanPage::Reader in);
+
+// What they take in a message, at most.
+std::size_t message_bytes(const std::vector<Command>& commands);
+std::size_t message_bytes(const std::vector<CommandReply>& replies);
+void write_commands(const std::vector<Command>& commands, schema::Apply::Builder out);
+void write_replies(const std::vector<CommandReply>& replies,
+                   capnp::List<schema::CommandReply>::Builder out);
+ApplyResult read_result(schema::ApplyResult::Reader in);
 
 WriteResult read_result(schema::WriteResult::Reader in);
 ReadResult read_result(schema::ReadResult::Reader in);

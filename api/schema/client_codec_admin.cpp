@@ -82,6 +82,7 @@ void write_struct(const InspectRow& in, schema::InspectResult::Row::Builder out)
   out.setDigest(text_for(in.digest));
   out.setTombstone(in.tombstone);
   out.setExpiresMs(in.expires_ms);
+  out.setIsSerial(in.is_serial);
   out.setReachable(in.reachable);
   out.setDamaged(in.damaged);
   out.setNotReady(in.not_ready);
@@ -97,6 +98,7 @@ InspectRow read_struct(schema::InspectResult::Row::Reader in) {
   out.digest = text_of(in.getDigest());
   out.tombstone = in.getTombstone();
   out.expires_ms = in.getExpiresMs();
+  out.is_serial = in.getIsSerial();
   out.reachable = in.getReachable();
   out.damaged = in.getDamaged();
   out.not_ready = in.getNotReady();

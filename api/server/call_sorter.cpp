@@ -9,7 +9,8 @@ namespace {
 
 using capnp::rpc::Message;
 
-constexpr std::uint16_t kPut = 0, kDelete = 1, kGet = 2, kPutExpiring = 7, kKeyValue = 0;
+constexpr std::uint16_t kPut = 0, kDelete = 1, kGet = 2, kPutExpiring = 7, kApply = 10,
+                        kKeyValue = 0;
 
 std::optional<CallSorter::Way> way_of(std::uint16_t method) {
   switch (method) {
@@ -17,6 +18,7 @@ std::optional<CallSorter::Way> way_of(std::uint16_t method) {
     case kPut: return CallSorter::Way::Put;
     case kDelete: return CallSorter::Way::Delete;
     case kGet: return CallSorter::Way::Get;
+    case kApply: return CallSorter::Way::Apply;
     default: return std::nullopt;
   }
 }

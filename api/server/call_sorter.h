@@ -3,7 +3,7 @@
 //
 // The rule: a question has one owner, from the message that asks it until its Return has left and
 // its Finish has come, whichever is last; and whatever names a question goes to its owner. The
-// short way becomes the owner of a plain put, delete or get, if it is free, if nobody owns the
+// short way becomes the owner of a put, delete, get or apply, if it is free, if nobody owns the
 // question's id, and if the target is the KeyValue service, as keyValue() gave it to this client,
 // who still has a reference to it or names that answer. It also gets every call on an answer of its
 // own: no such answer holds a capability, so it refuses them. All else is the library's, which is
@@ -30,6 +30,7 @@ class CallSorter {
     Put,
     Delete,
     Get,
+    Apply,
     NoCapability,  // an exception
     Cancelled,     // `canceled`, now: the question is over
     // The short way's, with nothing to do: a Finish of what was answered.
@@ -52,7 +53,7 @@ class CallSorter {
   Sorted sort(capnp::rpc::Message::Reader message, bool free);
   // The same for a Finish of this question, if it is the short way's; else nothing has happened.
   std::optional<Sorted> finish_ours(std::uint32_t id);
-  // Put, Delete or Get, if the call is one that the short way takes when it is free.
+  // Put, Delete, Get or Apply, if the call is one that the short way takes when it is free.
   std::optional<Way> way_if_free(capnp::rpc::Call::Reader call);
   // The short way cannot read the question after all: it becomes the library's.
   void give_up(const Sorted& asked);

@@ -159,6 +159,7 @@ Result<client::InspectResult> inspect_result(const replication::InspectReply& re
     if (row.digest != 0) one.digest = digest_text(row.digest);
     one.tombstone = row.tombstone;
     one.expires_ms = row.expires.millis;
+    one.is_serial = row.is_serial;
     one.reachable = row.reachable;
     one.damaged = row.damaged;
     one.not_ready = row.not_ready;

@@ -7,6 +7,7 @@
 #include "api/server/change_report.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/conflict_scan.h"
+#include "api/server/keyspace_admin.h"
 #include "api/server/purge_status.h"
 #include "base/check.h"
 #include "membership/placement.h"
@@ -443,6 +444,10 @@ void ClusterAdminService::set_consistency(const std::string& name, const std::st
   if (!found) return fail_later(std::move(done), found.error());
   const auto change = parse_levels(**found, read_level, write_level);
   if (!change) return fail_later(std::move(done), change.error());
+  if (world_.keyspaces != nullptr && (read_level == "serial" || write_level == "serial")) {
+    // Only a layout keeps out the nodes that would take this level for quorum.
+    return world_.keyspaces->alter((*found)->name, {0, "", read_level, write_level}, timeout, done);
+  }
   world_.gossiper.change_keyspace((*found)->id, *change, timeout - timeout / 10,
                                   [done = std::move(done)](const auto& stored) {
                                     if (stored.ok()) return done(keyspace_info(*stored));

@@ -37,7 +37,8 @@ class KvCalls {
     Result<kv::Plan> plan;
     std::optional<replication::Level> level;  // for a refusal; nullopt: it is not known
   };
-  Planned plan(schema::WriteOptions::Reader options) const;
+  Planned plan(schema::WriteOptions::Reader options,
+               kv::Operation operation = kv::Operation::Write) const;
   Planned plan(schema::ReadOptions::Reader options, kv::Operation operation) const;
 
   // A call of one key. It needs its message no more.
@@ -47,9 +48,11 @@ class KvCalls {
   };
   using Write = Call<kv::Write>;
   using Read = Call<Bytes>;
+  using Apply = Call<kv::Apply>;
   Write read_write(schema::Write::Reader write, bool is_delete,
                    schema::WriteOptions::Reader options) const;
   Read read_get(capnp::Data::Reader key, schema::ReadOptions::Reader options) const;
+  Apply read_apply(schema::KeyValue::ApplyParams::Reader params) const;
 
   // True: the node sheds the call, which is a refusal now. `waited`: how long, for its turn.
   bool shed_if_due(Planned& call, Duration waited) const {
@@ -70,6 +73,7 @@ class KvCalls {
       done(kv::refused_read(call.plan.error(), call.level));
     }
   }
+  void start_apply(Apply&& call, kv::Access::Then<replication::ApplyReply> done) const;
 
   const ServeStatePtr& state() const { return state_; }
   kv::Access& access() const { return state_->access; }

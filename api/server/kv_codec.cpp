@@ -1,6 +1,8 @@
 #include "api/server/kv_codec.h"
 
 #include "api/schema/client_codec.h"
+#include "base/collection.h"
+#include "values/table.h"
 
 namespace parley::api {
 
@@ -48,6 +50,54 @@ void write_trace(const std::vector<replication::TraceRow>& rows,
   }
 }
 
+Status read_op_id(capnp::Data::Reader in, OpId& out) {
+  if (in.size() == 0) return Done{};
+  const auto op = OpId::from_bytes(client::view_of(in));
+  if (!op) return Error{ErrorCode::InvalidArgument, "an op-id has 16 bytes", 0};
+  out = *op;
+  return Done{};
+}
+
+Status read_collection_type(schema::ValueType in, ByteView value, ValueType& out) {
+  if (static_cast<unsigned>(in) > static_cast<unsigned>(kMaxValueType)) {
+    return Error{ErrorCode::Unsupported, "this node does not know that type of value: upgrade it"};
+  }
+  out = static_cast<ValueType>(in);
+  const auto strings = decode_collection(out, value);
+  if (!strings) return strings.error();
+  return Done{};
+}
+
+// Pointers of a message may share their target, so its size does not limit what is copied.
+Status read_commands(capnp::List<capnp::List<capnp::Data>>::Reader in, std::vector<Command>& out) {
+  const auto too_large = [] {
+    return Error{ErrorCode::TooLarge,
+                 "a list may have " + std::to_string(values::kMaxCommands) + " commands and " +
+                     std::to_string(values::kMaxCommandBytes) + " bytes at most"};
+  };
+  if (in.size() > values::kMaxCommands) return too_large();
+  out.reserve(in.size());
+  std::size_t bytes = 0;
+  for (const auto words : in) {
+    bytes += words.size() * sizeof(std::uint32_t);
+    if (bytes > values::kMaxCommandBytes) return too_large();
+    Command& command = out.emplace_back();
+    command.reserve(words.size());
+    for (const auto word : words) {
+      bytes += word.size();
+      if (bytes > values::kMaxCommandBytes) return too_large();
+      command.push_back(bytes_of(word));
+    }
+  }
+  return Done{};
+}
+
+std::size_t bytes_of_values(const std::vector<replication::ReadValue>& values) {
+  std::size_t bytes = 0;
+  for (const auto& value : values) bytes += value.value.size() + value.version.size() + 64;
+  return bytes;
+}
+
 }  // namespace
 
 Result<std::optional<replication::Level>> read_level(schema::Level::Reader in) {
@@ -59,12 +109,14 @@ Result<std::optional<replication::Level>> read_level(schema::Level::Reader in) {
     case schema::Level::QUORUM: return Wanted{Level{Level::Kind::Quorum, 0}};
     case schema::Level::ONE: return Wanted{Level{Level::Kind::One, 0}};
     case schema::Level::ANY: return Wanted{Level{Level::Kind::Any, 0}};
+    case schema::Level::SERIAL: return Wanted{Level{Level::Kind::Serial, 0}};
     case schema::Level::NUMBER:
       if (in.getNumber() == 0) break;
       return Wanted{Level{Level::Kind::Number, in.getNumber()}};
   }
   return Error{ErrorCode::InvalidArgument,
-               "unknown consistency level: use all, quorum, one, any or a number from 1 on", 0};
+               "unknown consistency level: use serial, all, quorum, one, any or a number from 1 on",
+               0};
 }
 
 void write_level(const replication::Level& level, schema::Level::Builder out) {
@@ -74,6 +126,7 @@ void write_level(const replication::Level& level, schema::Level::Builder out) {
     case Kind::Quorum: return out.setQuorum();
     case Kind::One: return out.setOne();
     case Kind::Any: return out.setAny();
+    case Kind::Serial: return out.setSerial();
     case Kind::Number: return out.setNumber(level.number);
   }
 }
@@ -82,19 +135,30 @@ Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out) {
   out.key = bytes_of(in.getKey());
   if (!is_delete) out.value = bytes_of(in.getValue());
   // Empty is what a read of a key that was never seen gives: nothing to replace.
-  const auto context = in.getContext(), op_id = in.getOpId();
+  const auto context = in.getContext();
   if (context.size() > 0) out.context = bytes_of(context);
-  if (op_id.size() > 0) {
-    const auto op = OpId::from_bytes(client::view_of(op_id));
-    if (!op) return Error{ErrorCode::InvalidArgument, "an op-id has 16 bytes", 0};
-    out.op = *op;
-  }
+  if (Status read = read_op_id(in.getOpId(), out.op); !read) return read;
   if (in.hasExpiry()) {
     const auto expiry = client::read_expiry(in.getExpiry());
     if (!expiry) return expiry.error();
     out.expiry = *expiry;
   }
-  return Done{};
+  if (!out.value || in.getType() == schema::ValueType::STRING) return Done{};
+  return read_collection_type(in.getType(), *out.value, out.type);
+}
+
+Status read_apply(schema::Apply::Reader in, kv::Apply& out) {
+  out.key = bytes_of(in.getKey());
+  out.first_sent = {in.getFirstSentMs()};
+  out.is_retry = in.getIsRetry();
+  if (Status read = read_op_id(in.getOpId(), out.op); !read) return read;
+  if (out.op.is_nil() && (out.is_retry || out.first_sent.millis != 0)) {
+    return Error{ErrorCode::InvalidArgument, "isRetry and firstSentMs need an op-id"};
+  }
+  if (out.first_sent.millis < 0 || out.first_sent > kMaxExpiryTime) {
+    return Error{ErrorCode::InvalidArgument, "firstSentMs is not in milliseconds since 1970"};
+  }
+  return read_commands(in.getCommands(), out.commands);
 }
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out) {
@@ -129,6 +193,7 @@ void write_values(const std::vector<replication::ReadValue>& values,
     one.setVersion(text_for(values[i].version));
     one.setExpiresMs(values[i].expires.millis);
     one.setTtlMs(values[i].ttl_ms);
+    one.setType(static_cast<schema::ValueType>(values[i].type));
   }
 }
 
@@ -148,6 +213,15 @@ void write_result(const replication::ReadReply& reply, schema::ReadResult::Build
   if (!reply.trace.empty()) write_trace(reply.trace, out.initTrace(count(reply.trace.size())));
 }
 
+void write_result(const replication::ApplyReply& reply, schema::ApplyResult::Builder out) {
+  write_result(reply, out.initReceipt());
+  client::write_replies(reply.replies, out.initReplies(count(reply.replies.size())));
+  if (!reply.values.empty()) write_values(reply.values, out.initValues(count(reply.values.size())));
+  out.setHasChanged(reply.has_changed);
+  out.setIsDecided(reply.is_decided);
+  out.setNowMs(reply.now.millis);
+}
+
 std::size_t reply_bytes(const replication::WriteReply& reply) {
   constexpr std::size_t kReceiptBytes = 128;
   return kStructBytes + reply.version.size() + reply.context.size() +
@@ -156,9 +230,13 @@ std::size_t reply_bytes(const replication::WriteReply& reply) {
 }
 
 std::size_t reply_bytes(const replication::ReadReply& reply) {
-  std::size_t bytes = kStructBytes + reply.context.size() + reply.trace.size() * kRowBytes;
-  for (const auto& value : reply.values) bytes += value.value.size() + value.version.size() + 64;
-  return bytes;
+  return kStructBytes + reply.context.size() + reply.trace.size() * kRowBytes +
+         bytes_of_values(reply.values);
+}
+
+std::size_t reply_bytes(const replication::ApplyReply& reply) {
+  return kStructBytes + reply_bytes(static_cast<const replication::WriteReply&>(reply)) +
+         client::message_bytes(reply.replies) + bytes_of_values(reply.values);
 }
 
 void write_topology(const membership::View& view, const membership::KeyspaceRecord& keyspace,

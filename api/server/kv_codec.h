@@ -16,15 +16,18 @@ void write_level(const replication::Level& level, schema::Level::Builder out);
 
 // `is_delete`: no value. InvalidArgument for an op-id that is not 16 bytes.
 Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out);
+Status read_apply(schema::Apply::Reader in, kv::Apply& out);
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out);
 void write_values(const std::vector<replication::ReadValue>& values,
                   capnp::List<schema::ReadResult::Value>::Builder out);
 void write_result(const replication::ReadReply& reply, schema::ReadResult::Builder out);
+void write_result(const replication::ApplyReply& reply, schema::ApplyResult::Builder out);
 
 // What a reply takes in a message, about.
 std::size_t reply_bytes(const replication::WriteReply& reply);
 std::size_t reply_bytes(const replication::ReadReply& reply);
+std::size_t reply_bytes(const replication::ApplyReply& reply);
 // Room for it in one piece: Cap'n Proto clears 8 KiB for a message whose size it is not told.
 inline capnp::MessageSize room_for(std::size_t reply_bytes) {
   return {reply_bytes / sizeof(capnp::word), 0};

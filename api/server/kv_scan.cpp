@@ -76,7 +76,7 @@ kj::Promise<void> KvService::scan(ScanContext context) {
     const Status room =
         reply.error ? Status(*reply.error) : state->access.admit_answer(*caller, bytes);
     if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
-    write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 48))).initPage());
+    write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 56))).initPage());
   });
 }
 

@@ -96,6 +96,16 @@ kj::Promise<void> KvService::expire(ExpireContext context) {
   return start_write(context, std::move(call));
 }
 
+kj::Promise<void> KvService::apply(ApplyContext context) {
+  calls_.state()->require_open();
+  auto reply = later<replication::ApplyReply>([&](auto done) {
+    calls_.start_apply(calls_.read_apply(context.getParams()), std::move(done));
+  });
+  return reply.then([context](replication::ApplyReply&& done) mutable {
+    write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
+  });
+}
+
 kj::Promise<void> KvService::get(GetContext context) {
   calls_.state()->require_open();
   const auto params = context.getParams();

@@ -25,6 +25,7 @@ class KvService final : public Guarded<schema::KeyValue> {
   kj::Promise<void> putExpiring(PutExpiringContext context) override;
   kj::Promise<void> putManyExpiring(PutManyExpiringContext context) override;
   kj::Promise<void> expire(ExpireContext context) override;
+  kj::Promise<void> apply(ApplyContext context) override;
 
  private:
   // The whole call: put and delete differ in nothing else.

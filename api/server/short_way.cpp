@@ -60,6 +60,13 @@ struct ShortWay::Question {
   bool finishes = false;
   std::optional<KvCalls::Write> write;
   std::optional<KvCalls::Read> read;
+  std::optional<KvCalls::Apply> apply;
+
+  KvCalls::Planned* call() {
+    if (write) return &*write;
+    if (read) return &*read;
+    return apply ? &*apply : nullptr;
+  }
 };
 
 Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader_is_done,
@@ -92,9 +99,9 @@ Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader
     return Error{ErrorCode::InvalidArgument,
                  "question id " + std::to_string(question.sorted.question) + " is in use already"};
   }
-  const bool is_shed = (question.write && calls_.shed_if_due(*question.write, waited)) ||
-                       (question.read && calls_.shed_if_due(*question.read, waited));
-  if ((question.write || question.read) && !free && !is_shed) {
+  KvCalls::Planned* const call = question.call();
+  const bool is_shed = call != nullptr && calls_.shed_if_due(*call, waited);
+  if (call != nullptr && !free && !is_shed) {
     sorter_.give_up(question.sorted);
     return Fate::Left;
   }
@@ -134,6 +141,9 @@ void ShortWay::read(capnp::rpc::Message::Reader message, bool free, Question& qu
       question.read = calls_.read_get(get.getKey(), get.getOptions());
       return;
     }
+    case Way::Apply:
+      question.apply = calls_.read_apply(params().getAs<schema::KeyValue::ApplyParams>());
+      return;
     default: return;
   }
 }
@@ -165,6 +175,10 @@ void ShortWay::carry_out(Question& question, std::size_t words) {
       return calls_.start(
           std::move(*question.read),
           answer_to<schema::KeyValue::GetResults, replication::ReadReply>(asked, words));
+    case Way::Apply:
+      return calls_.start_apply(
+          std::move(*question.apply),
+          answer_to<schema::KeyValue::ApplyResults, replication::ApplyReply>(asked, words));
     case Way::NoCapability:
       if (sorter_.answer(asked)) {
         send_exception(asked.question,

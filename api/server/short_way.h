@@ -1,4 +1,4 @@
-// ShortWay: answers put, delete and get of one client connection without Cap'n Proto's RPC library,
+// ShortWay: answers put, delete, get and apply of one connection without Cap'n Proto's RPC library,
 // whose promises cost more than the request itself, in the same messages. Everything else goes on
 // to the library, see CallSorter. A driver; loop thread only.
 #pragma once

@@ -399,7 +399,7 @@ TEST_CASE("client codec: latencies go through whole", "[api][golden]") {
 }
 
 TEST_CASE("codec: every error code has one number at both ends", "[api]") {
-  const auto last = static_cast<std::uint16_t>(ErrorCode::Exists);
+  const auto last = static_cast<std::uint16_t>(ErrorCode::ConditionFailed);
   for (std::uint16_t n = 1; n <= last; ++n) {
     const auto code = static_cast<ErrorCode>(n);
     capnp::MallocMessageBuilder message;

@@ -40,10 +40,8 @@ membership::ViewPtr view_of(std::size_t self, const std::vector<std::size_t>& de
     records.push_back(member.record.ring);
     view->members.push_back(std::move(member));
   }
-  membership::KeyspaceRecord keyspace;
-  keyspace.name = "default";
-  keyspace.replication_factor = copies;
-  view->keyspaces = {keyspace};
+  view->keyspaces.emplace_back().name = "default";
+  view->keyspaces[0].replication_factor = copies;
   view->ring = ring::Ring::build(records);
   return view;
 }
@@ -100,6 +98,7 @@ class FixedReplication final : public replication::Replication, public replicati
   void read(replication::ReadRequest, std::function<void(replication::ReadReply)>) override {
     PARLEY_UNREACHABLE();
   }
+  void apply(replication::ApplyRequest, std::function<void(replication::ApplyReply)>) override {}
   void scan(replication::ScanRequest, std::function<void(replication::ScanReply)>) override {}
   void inspect(KeyspaceId, Bytes, Instant,
                std::function<void(replication::InspectReply)> done) override {

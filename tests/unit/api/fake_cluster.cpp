@@ -2,6 +2,7 @@
 
 #include "base/glob.h"
 #include "ring/ring.h"
+#include "values/table.h"
 
 namespace parley::fake {
 
@@ -35,6 +36,10 @@ void Coordinator::write(replication::WriteRequest request,
     reply.replicas = {{node_id(1), "127.0.0.1", replication::ReplicaState::Durable, ""},
                       {node_id(2), "127.0.0.2", replication::ReplicaState::Hinted, "127.0.0.3"}};
     reply.hint_holders = {"127.0.0.3"};
+    Attributes& kept = attributes[request.key];
+    ++kept.changes;
+    kept.expires = {};
+    if (request.touch == replication::Touch::No) kept.type = request.type;
     if (request.touch != replication::Touch::No)
       reply.touched = {values.contains(request.key) ? 1U : 0U};
     else if (request.value)
@@ -57,9 +62,59 @@ void Coordinator::read(replication::ReadRequest request,
     reply.context = "ctx";
     const auto found = values.find(request.key);
     reply.found = found != values.end();
-    if (reply.found) reply.values = {{found->second, "v1"}};
+    if (reply.found) reply.values = {{found->second, "v1", {}, 0, attributes[request.key].type}};
     done(std::move(reply));
   });
+}
+
+void Coordinator::apply(replication::ApplyRequest request,
+                        std::function<void(replication::ApplyReply)> done) {
+  ++applies;
+  if (on_apply) return on_apply(std::move(request), std::move(done));
+  loop_.post([this, request = std::move(request), done = std::move(done)] { done(run(request)); });
+}
+
+replication::ApplyReply Coordinator::run(const replication::ApplyRequest& request) {
+  const auto effect = parley::values::check(request.commands);
+  if (!effect) return api::kv::refused_apply(effect.error(), request.level);
+  Attributes& kept = attributes[request.key];
+  parley::values::KeyState state{.key = request.key,
+                                 .now = loop_.wall(),
+                                 .default_expiry = request.default_expiry,
+                                 .change_tag = kept.changes,
+                                 .fence = kept.fence,
+                                 .token = kept.token + 1};
+  std::vector<replication::ReadValue> before;
+  if (const auto found = values.find(request.key); found != values.end()) {
+    state.versions = {"v1"};
+    state.value = found->second;
+    state.type = kept.type;
+    state.expires = kept.expires;
+    before = {{found->second, "v1", {}, 0, kept.type}};
+  }
+  auto replies = parley::values::run(request.commands, state);
+  replication::ApplyReply reply;
+  reply.level = request.level;
+  reply.required = 1;
+  reply.is_decided = true;
+  reply.now = state.now;
+  reply.outcome = replies ? replication::Outcome::Ok : replication::Outcome::NotWritten;
+  if (!replies) {
+    reply.error = replies.error();
+    if (replies.error().code == ErrorCode::ConditionFailed) reply.values = std::move(before);
+    return reply;
+  }
+  reply.replies = std::move(*replies);
+  reply.has_changed = state.change != parley::values::KeyState::Change::None;
+  kept = {state.type, state.expires, state.fence, kept.changes + (reply.has_changed ? 1 : 0),
+          state.token};
+  if (state.value) {
+    reply.version = "v1";
+    values[request.key] = *state.value;
+  } else {
+    values.erase(request.key);
+  }
+  return reply;
 }
 
 void Coordinator::scan(replication::ScanRequest request,
@@ -84,7 +139,7 @@ void Coordinator::scan(replication::ScanRequest request,
       if (request.wants == replication::ScanWants::Count) continue;
       reply.rows.push_back({at->second, {}});
       if (request.wants == replication::ScanWants::Values) {
-        reply.rows.back().values = {{values[at->second], "v1"}};
+        reply.rows.back().values = {{values[at->second], "v1", {}, 0, attributes[at->second].type}};
       }
     }
     done(std::move(reply));

@@ -27,6 +27,8 @@ class Coordinator final : public replication::Coordinator {
       std::function<void(replication::WriteRequest, std::function<void(replication::WriteReply)>)>;
   using Read =
       std::function<void(replication::ReadRequest, std::function<void(replication::ReadReply)>)>;
+  using Apply =
+      std::function<void(replication::ApplyRequest, std::function<void(replication::ApplyReply)>)>;
 
   explicit Coordinator(runtime::Loop& loop) : loop_(loop) {}
 
@@ -35,6 +37,10 @@ class Coordinator final : public replication::Coordinator {
              std::function<void(replication::WriteReply)> done) override;
   void read(replication::ReadRequest request,
             std::function<void(replication::ReadReply)> done) override;
+  void apply(replication::ApplyRequest request,
+             std::function<void(replication::ApplyReply)> done) override;
+  // What apply() does without `on_apply`: it runs the real table. Every version is "v1".
+  replication::ApplyReply run(const replication::ApplyRequest& request);
   // In the order of tokens, as a real one does.
   void scan(replication::ScanRequest request,
             std::function<void(replication::ScanReply)> done) override;
@@ -51,10 +57,17 @@ class Coordinator final : public replication::Coordinator {
   std::vector<std::function<void(replication::WriteReply)>> unanswered;
   Write on_write;
   Read on_read;
+  Apply on_apply;
   std::function<replication::ScanReply(const replication::ScanRequest&)> on_scan;
   std::map<Bytes, Bytes> values;
+  struct Attributes {
+    ValueType type = ValueType::String;
+    WallTime expires = {};  // only commands set and see it
+    std::uint64_t fence = 0, changes = 0, token = 0;
+  };
+  std::map<Bytes, Attributes> attributes;
   bool full = false;  // what is_full() says; requests are still served
-  std::atomic<int> writes{0}, reads{0};
+  std::atomic<int> writes{0}, reads{0}, applies{0};
   std::vector<OpId> ops() {  // of the writes so far; for any thread
     const std::lock_guard lock(mutex_);
     return ops_;

@@ -20,7 +20,8 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
                    [view] { return membership::ViewPtr(view); }, [] { return ""; }},
       api::CallLimits{});
   KeyValue::Client service(kj::heap<api::KvService>(state, std::make_shared<api::kv::Caller>()));
-  const std::uint8_t needs = GENERATE(std::uint8_t{0}, std::uint8_t{1}, std::uint8_t{128});
+  const std::uint8_t needs =
+      GENERATE(std::uint8_t{0}, std::uint8_t{1}, std::uint8_t{2}, std::uint8_t{128});
   std::optional<api::schema::ErrorCode> wrote, read;
   auto put = service.putRequest();
   put.initWrite().setKey(kj::StringPtr("k").asBytes());
@@ -38,10 +39,10 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
           .eagerlyEvaluate(nullptr);
   pair.world.run_for(50ms);
   const auto expected =
-      needs == 0 ? api::schema::ErrorCode::NONE : api::schema::ErrorCode::UNSUPPORTED;
+      needs <= 1 ? api::schema::ErrorCode::NONE : api::schema::ErrorCode::UNSUPPORTED;
   CHECK(wrote == expected);
   CHECK(read == expected);
-  CHECK(coordinator.ops().size() == (needs == 0 ? 1 : 0));
+  CHECK(coordinator.ops().size() == (needs <= 1 ? 1 : 0));
 }
 
 }  // namespace

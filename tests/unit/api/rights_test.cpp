@@ -92,7 +92,7 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
   return {{keyspace == "other" ? kNeighbours : kWriters,
            split_list("put delete putMany putExpiring putManyExpiring expire")},
           {keyspace == "other" ? kNeighbours : kReaders,
-           split_list("get getMany scan endpoints inspect conflicts slotSums")},
+           split_list("get getMany apply scan endpoints inspect conflicts slotSums")},
           {kUsers, {"topology", "keyspace"}, false},
           {kObservers, split_list("status ring info gossip hints repairStatus faults latencies "
                                   "ringChange ringHistory security keyspaces")},

@@ -26,6 +26,10 @@ class CountedCoordinator final : public replication::Coordinator {
             std::function<void(replication::ReadReply)> done) override {
     counted().read(std::move(request), std::move(done));
   }
+  void apply(replication::ApplyRequest request,
+             std::function<void(replication::ApplyReply)> done) override {
+    counted().apply(std::move(request), std::move(done));
+  }
   void scan(replication::ScanRequest request,
             std::function<void(replication::ScanReply)> done) override {
     counted().scan(std::move(request), std::move(done));

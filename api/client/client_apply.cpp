@@ -1,0 +1,98 @@
+// KeyValue.apply as calls of the ClientCore, one for each round of ApplyRetries.
+#include "api/client/apply_retries.h"
+#include "api/client/client_requests.h"
+#include "api/schema/client_codec.h"
+
+namespace parley::client {
+namespace {
+
+struct ApplyJob {
+  Bytes key;
+  std::vector<Command> commands;
+  WriteOptions options;
+  ApplyRetries retries;
+  Then<ApplyResult> done;
+  bool read_only = false;
+  bool mints_op = false;
+};
+
+class ApplyCall final : public ClientCall {
+ public:
+  ApplyCall(ClientCore& core, ApplyJob job, Duration timeout, Duration delay = {})
+      : ClientCall({.purpose = job.read_only ? Purpose::Read : Purpose::Write,
+                    .slot = slot_of(ring::token_of(job.key)),
+                    .timeout = timeout,
+                    .to_leader = !job.read_only || job.options.level == "serial",
+                    .delay = delay}),
+        core_(core),
+        job_(std::move(job)) {}
+
+  std::string_view keyspace() const override { return job_.options.keyspace; }
+  kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
+                            std::uint32_t timeout_ms) override {
+    const std::size_t bytes = 256 + job_.key.size() + message_bytes(job_.commands);
+    auto request = to.key_value().applyRequest(capnp::MessageSize{bytes / sizeof(capnp::word), 0});
+    write_attempt(request.initRequest());
+    auto options = request.initOptions();
+    write_options(job_.options, timeout_ms, options);
+    options.setOthersLeft(others_left());
+    return request.send().then([this, attempt](auto&& response) {
+      ApplyResult result = read_result(response.getResult());
+      if (result.now.millis > 0) core_.note_cluster_time(result.now);
+      if (result.outcome == Outcome::NotWritten) job_.retries.refused();
+      Verdict verdict{result.outcome, result.error, result.is_decided};
+      results_.insert_or_assign(attempt, std::move(result));
+      return verdict;
+    });
+  }
+  void finish(const CallPlan::Ending& ending) override {
+    ApplyResult result = settled(results_, ending, job_.options.level);
+    if (job_.read_only) return job_.done(std::move(result));
+    const auto pause = job_.retries.end_round(std::move(result), core_.now());
+    if (!pause || core_.is_closing()) return job_.done(job_.retries.take_result());
+    const Duration left = job_.retries.deadline() - core_.now();
+    core_.run(std::make_unique<ApplyCall>(core_, std::move(job_), left, *pause));
+  }
+
+ private:
+  void write_attempt(schema::Apply::Builder out) {
+    out.setKey(data_of(job_.key));
+    write_commands(job_.commands, out);
+    const auto marks = job_.retries.send(core_.cluster_time());
+    if (job_.read_only) return out.setReadOnly(true);
+    if (job_.mints_op) {
+      // An op-id never goes with two times.
+      if (!marks.is_retry) job_.options.op = core_.mint_op();
+      out.setFirstSentMs(marks.first_sent.millis);
+    }
+    out.setOpId(data_of(job_.options.op.view()));
+    out.setIsRetry(marks.is_retry);
+  }
+
+  ClientCore& core_;
+  ApplyJob job_;
+  std::map<std::size_t, ApplyResult> results_;
+};
+
+}  // namespace
+
+void run_apply(ClientCore& core, Bytes key, std::vector<Command> commands, WriteOptions options,
+               Duration timeout, Then<ApplyResult> done) {
+  ApplyJob job{std::move(key), std::move(commands), std::move(options),
+               ApplyRetries(core.now(), timeout), std::move(done)};
+  job.mints_op = job.options.op.is_nil();
+  core.run(std::make_unique<ApplyCall>(core, std::move(job), timeout));
+}
+
+void run_query(ClientCore& core, Bytes key, std::vector<Command> commands, ReadOptions options,
+               Duration timeout, Then<ApplyResult> done) {
+  ApplyJob job{std::move(key), std::move(commands), WriteOptions{},
+               ApplyRetries(core.now(), timeout), std::move(done)};
+  job.options.level = std::move(options.level);
+  job.options.keyspace = std::move(options.keyspace);
+  job.options.trace = options.trace;
+  job.read_only = true;
+  core.run(std::make_unique<ApplyCall>(core, std::move(job), timeout));
+}
+
+}  // namespace parley::client
