@@ -12,6 +12,7 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/security/verbs_security.h"
+#include "tools/cli/serial/verbs_serial.h"
 #include "tools/cli/transfer/whole_file.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/scan_options.h"
@@ -46,6 +47,9 @@ const Verbs& cluster_verbs() {
                                {"get", get},
                                {"ttl", time_to_live},
                                {"expire", expire},
+                               {"incr", increment},
+                               {"apply", apply_commands},
+                               {"id", print_ids},
                                {"conflicts", conflicts},
                                {"scan", scan},
                                {"count", count},
@@ -100,6 +104,7 @@ const Verbs& cluster_verbs() {
 int run(const CommandLine& line) {
   if (line.verb == "demo") return play_demo(line);
   if (line.verb == "completion") return completion(line);
+  if (line.verb == "lock") return run_locked(line);
   if (line.verb == "compact") return compact(line);
   if (line.verb == "backup verify") return verify_backup(line);
   if (!line.scan.data_dir.empty()) return export_directory(line);

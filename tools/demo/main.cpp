@@ -27,6 +27,7 @@ const std::vector<Demo>& demos() {
       {"lost-hints", "all hints are lost, and anti-entropy alone repairs a node", play_lost_hints},
       {"shopping-cart", "both sides of a cut fill a cart, with siblings and with lww",
        play_shopping_cart},
+      {"cap", "in one partition, the minority takes a cart and refuses a lock", play_cap},
       {"any", "a write is accepted with every replica dead, and handed over", play_any},
       {"slow-node", "one disk is slow: all waits for it, and quorum does not", play_slow_node},
       {"clock-skew", "clocks are two hours apart, and no write is lost or revived",

@@ -119,4 +119,10 @@ class HelpFormat final : public CLI::FormatterBase {
 
 std::shared_ptr<CLI::FormatterBase> help_format() { return std::make_shared<HelpFormat>(); }
 
+std::string help_entry(const std::string& name, const std::string& text) {
+  const std::size_t end = name.rfind(' ', kColumns - 2);
+  if (name.size() + 2 <= kColumns || end <= 2 || end == std::string::npos) return entry(name, text);
+  return "  " + name.substr(0, end) + "\n" + help_entry(" " + name.substr(end), text);
+}
+
 }  // namespace parley::help

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 namespace CLI {
 class FormatterBase;
@@ -11,5 +12,7 @@ class FormatterBase;
 namespace parley::help {
 
 std::shared_ptr<CLI::FormatterBase> help_format();
+// The lines of one entry, in the form of those of options.
+std::string help_entry(const std::string& name, const std::string& text);
 
 }  // namespace parley::help

@@ -20,6 +20,7 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/security/security_options.h"
+#include "tools/cli/serial/serial_options.h"
 #include "tools/cli/shell/shell_options.h"
 #include "tools/cli/tuning/tuning_options.h"
 #include "tools/cli/verbs/change_options.h"
@@ -46,6 +47,7 @@ struct Typed {
   TypedExpiry expiry;
   TypedKeyspace keyspace;
   TypedSecurity security;
+  TypedSerial serial;
   std::vector<std::string> help;
 };
 
@@ -103,9 +105,12 @@ void declare_data_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
       declare_keyed(app, "get", "Read a key's value, or all its concurrent values", typed, line);
   CLI::App* ttl = declare_keyed(app, "ttl", "Show when a key expires", typed, line);
   CLI::App* expire = declare_keyed(app, "expire", "Change when a key expires", typed, line);
-  for (CLI::App* verb : {put, del, get, ttl, expire}) {
+  CLI::App* incr = declare_keyed(app, "incr", "Add to a counter, and print the sum", typed, line);
+  CLI::App* apply =
+      declare_keyed(app, "apply", "Run commands on one key as one step, such as HSET", typed, line);
+  for (CLI::App* verb : {put, del, get, ttl, expire, incr, apply}) {
     verb->add_option("-c,--consistency", typed.level,
-                     "Wait for this many replicas: all, quorum, one, any or a number [the "
+                     "Use this level: serial, all, quorum, one, any or a number of replicas [the "
                      "keyspace's default]")
         ->type_name("LEVEL");
     verb->add_flag("--trace", line.trace, "Show which replicas were asked, and when each answered");
@@ -228,7 +233,8 @@ int understand_level(const Typed& typed, const char* option, const std::string& 
 
 bool needs_key(const std::string& verb) {
   return verb == "put" || verb == "get" || verb == "del" || verb == "ttl" || verb == "expire" ||
-         verb == "inspect" || verb == "endpoints" || verb == "consistency explain";
+         verb == "incr" || verb == "apply" || verb == "inspect" || verb == "endpoints" ||
+         verb == "consistency explain";
 }
 
 int understand_keyed(const Typed& typed, CommandLine& line) {
@@ -294,6 +300,7 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   app.formatter(help::help_format());
   declare_globals(app, typed, line);
   declare_data_verbs(app, typed, line);
+  declare_serial(app, typed.serial, line);
   declare_scan_verbs(app, typed.scan, typed.level, line);
   declare_backup_verbs(app, line);
   declare_expiry(app, typed.expiry);
@@ -324,6 +331,7 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
       "  parley put greeting hello            Write at the keyspace's default level\n"
       "  parley get greeting -c one           Read one replica, which may be stale\n"
       "  parley put greeting hi -c any        Write even if all replicas are down\n"
+      "  parley put name:ann 7 --if-absent    Write only if nobody else has\n"
       "  parley inspect greeting              Show what each replica holds\n"
       "  parley shell                         Open a prompt\n"
       "  parley VERB --help                   Show the options of a verb\n"
@@ -331,8 +339,8 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
       "Data goes to standard output, and everything else to standard error.\n"
       "Defaults are shown in brackets. These are the exit codes:\n"
       "0 ok, 1 not found or replicas differ, 2 usage, 3 cannot connect, 4 unavailable\n"
-      "(nothing was written), 5 may have been written, 6 conflict, 7 overloaded,\n"
-      "8 refused, 9 internal, 130 interrupted.");
+      "(nothing was written), 5 may have been written, 6 conflict or failed condition,\n"
+      "7 overloaded, 8 refused, 9 internal, 130 interrupted.");
 }
 
 }  // namespace
@@ -382,7 +390,9 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
   done = understand_endpoints(typed, line);
   if (done >= 0) return done;
   if (const auto wrong = understand_expiry(typed.expiry, line)) return usage_error(typed, *wrong);
-  if (needs_key(line.verb)) return understand_keyed(typed, line);
+  if (needs_key(line.verb)) done = understand_keyed(typed, line);
+  if (done >= 0) return done;
+  if (auto wrong = understand_serial(typed.serial, words, line)) return usage_error(typed, *wrong);
   if (line.verb == "conflicts") {
     done = typed.key.empty() ? -1 : understand_keyed(typed, line);
     if (done >= 0) return done;

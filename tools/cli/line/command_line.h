@@ -81,6 +81,22 @@ struct BackupWords {
   bool missing = false, full = false;
 };
 
+// The conditions of put and del; incr, id, apply, lock
+struct SerialWords {
+  client::Condition condition;
+  OpId op;  // nil: none was given
+  std::int64_t by = 1;
+  std::vector<Command> commands;
+  std::string name = "default";  // of a lock or a sequence
+  std::uint32_t count = 1;
+  std::chrono::milliseconds lease = 30s;
+  std::vector<std::string> program;  // with its arguments
+
+  bool has_condition() const {
+    return condition.if_absent || !condition.if_version.empty() || condition.fence.has_value();
+  }
+};
+
 struct ShellWords {
   std::vector<std::string> commands;  // instead of standard input
 };
@@ -107,7 +123,7 @@ struct CommandLine {
   bool replace = false, blind = false;
   bool trace = false;
   std::string target;                   // hints drop
-  bool wait = false;                    // repair, purge
+  bool wait = false;                    // repair, purge, lock
   std::string read_level, write_level;  // consistency set
   FaultWords fault;
   TuningWords tuning;
@@ -119,6 +135,7 @@ struct CommandLine {
   ChangeWords change;
   KeyspaceWords keyspaces;
   ScanWords scan;
+  SerialWords serial;
   BackupWords backup;
   client::User user;         // user add, user remove
   std::string new_password;  // user add; empty: one is made

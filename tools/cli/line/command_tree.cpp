@@ -6,7 +6,7 @@
 #include <cctype>
 
 #include "tools/cli/line/split.h"
-
+#include "tools/cli/serial/command_list.h"
 #include "tools/help/own_options.h"
 
 namespace parley::cli {
@@ -32,6 +32,8 @@ struct Place {
   void take(const std::string& word) {
     if (waiting != nullptr) {
       waiting = nullptr;
+    } else if (word == "--then") {
+      positionals = 1;  // as after the key
     } else if (word.starts_with("-") && word.size() > 1) {
       for (const CommandNode* verb : path) {
         const OptionNode* option = find_option(*verb, word);
@@ -102,7 +104,8 @@ CommandNode tree_of(const CLI::App& app) {
 
 std::vector<std::string> words_of_type(const std::string& type,
                                        const std::vector<std::string>& keyspaces) {
-  if (type == "LEVEL") return {"all", "quorum", "one", "any"};
+  if (type == "LEVEL") return {"serial", "all", "quorum", "one", "any"};
+  if (type == "COMMAND") return command_names();
   if (type == "KEYSPACE") return keyspaces;
   if (type.find('|') == std::string::npos) return {};
   return split(type, "|");

@@ -33,7 +33,8 @@ CommandNode tree_of(const CLI::App& app);
 // Of `parley`.
 CommandNode command_tree();
 
-// What a value of this type can be: LEVEL, KEYSPACE, or words between bars; empty: anything.
+// What a value of this type can be: LEVEL, KEYSPACE, COMMAND, or words between bars. If the list
+// is empty, it can be anything.
 std::vector<std::string> words_of_type(const std::string& type,
                                        const std::vector<std::string>& keyspaces);
 

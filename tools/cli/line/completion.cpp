@@ -98,6 +98,10 @@ struct Cases {
       words += "; case \"${typed[last]}\" in " + others + ") ;; *) " + offer_of("DIRECTORY") +
                "; return ;; esac";
     }
+    if (!node.positionals.empty() && node.positionals.back() == "COMMAND") {
+      words += R"(; [ "${typed[last-1]}" = )" + node.name + " ] || plain='" +
+               joined(words_of_type("COMMAND", {})) + "'";
+    }
     words += " ;;\n";
   }
 };

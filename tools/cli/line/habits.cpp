@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/text.h"
+#include "values/table.h"
 
 namespace parley::cli {
 namespace {
@@ -17,9 +18,11 @@ const std::map<std::string_view, std::string_view> kVerbs = {
     {"setex", "put KEY VALUE --ttl TIME"},
     {"persist", "expire KEY never"},
     {"touch", "expire"},
-    {"setnx", "put"},
-    {"getset", "put"},
-    {"append", "put"},
+    {"setnx", "put KEY VALUE --if-absent"},
+    {"cas", "put KEY VALUE --if-version VERSION"},
+    {"incrby", "incr KEY AMOUNT"},
+    {"decr", "incr KEY -1"},
+    {"multi", "apply KEY COMMAND --then COMMAND"},
     {"insert", "put"},
     {"update", "put"},
     {"write", "put"},
@@ -85,8 +88,6 @@ const std::map<std::string_view, std::string_view> kVerbs = {
     {"repl", "shell"}};
 
 const std::map<std::string_view, std::string_view> kNothing = {
-    {"incr", "there are no counters; `put` with the --context of a `get` replaces what that saw"},
-    {"decr", "there are no counters; `put` with the --context of a `get` replaces what that saw"},
     {"flush", "nothing to flush: what is acknowledged is on disk"},
     {"save", "nothing to save: what is acknowledged is on disk"},
     {"bgsave", "nothing to save: what is acknowledged is on disk"}};
@@ -119,6 +120,9 @@ std::string did_you_mean(const std::string& words) { return "; did you mean `" +
 std::string habit_hint(const std::string& word) {
   if (const auto found = kVerbs.find(word); found != kVerbs.end()) {
     return did_you_mean(std::string(found->second));
+  }
+  if (const values::Row* row = values::find_row(word)) {
+    return did_you_mean("apply KEY " + std::string(row->name));
   }
   const auto found = kNothing.find(word);
   return found == kNothing.end() ? "" : ": " + std::string(found->second);
@@ -168,6 +172,9 @@ std::string option_hint(const Words& known, const std::string& option) {
       {"--format", "-o FORM"},
       {"--replication-factor", "--rf N"},
       {"--force", "--yes"},
+      {"--nx", "--if-absent"},
+      {"--if-not-exists", "--if-absent"},
+      {"--if-match", "--if-version VERSION"},
       {"--ex", "--ttl TIME"},
       {"--expire", "--ttl TIME"},
       {"--password", "--password-file FILE"},

@@ -41,7 +41,7 @@ class Teller {
       if (!ended && word == "--")
         ended = true;
       else if (ended || !is_option(word))
-        take_word(word);
+        take_word(word, ended);
       else if (word.starts_with("--"))
         take_long(word);
       else
@@ -69,12 +69,13 @@ class Teller {
     return out;
   }
 
-  void take_word(const std::string& word) {
+  void take_word(const std::string& word, bool is_literal) {
     const CommandNode& node = *path_.back();
     const auto verb = std::find_if(node.verbs.begin(), node.verbs.end(),
                                    [&word](const CommandNode& one) { return one.name == word; });
     if (!node.texts.empty() && (verb == node.verbs.end() || !out_.texts.empty())) {
       out_.texts.push_back(word);
+      if (is_literal) ++out_.literal_texts;
       if (out_.texts.size() == node.texts_most + 1) {
         refuse("'" + word + "' is one word too many for `" + usage() +
                "`; quotes keep a text together");
@@ -138,6 +139,7 @@ class Teller {
     if (found == nullptr) return unknown(option);
     if (!found->takes_value) {
       out_.options.emplace_back(word, std::nullopt);
+      if (option == "--then") out_.texts_before_then.push_back(out_.texts.size());
     } else if (equals != std::string::npos) {
       out_.options.emplace_back(option, word.substr(equals + 1));
     } else {

@@ -15,7 +15,9 @@ struct TypedWords {
   std::vector<std::string> verbs;  // "consistency", "set"
   // As declared ("-c", "--yes=false"), and its value where it takes one.
   std::vector<std::pair<std::string, std::optional<std::string>>> options;
-  std::vector<std::string> texts;  // KEY, VALUE, ...
+  std::vector<std::string> texts;              // KEY, VALUE, ...
+  std::size_t literal_texts = 0;               // how many of them follow `--`
+  std::vector<std::size_t> texts_before_then;  // how many precede each --then
   bool help = false, version = false;
   std::optional<std::string> wrong;  // the first mistake, for a person
 

@@ -12,7 +12,7 @@ enum ExitCode : int {
   kCannotConnect = 3,
   kUnavailable = 4,  // nothing was written
   kUnknown = 5,      // below level or timeout: may have been written
-  kConflict = 6,     // siblings where one value was asked for, sibling cap, a name that is taken
+  kConflict = 6,     // unwanted or too many siblings, a name that is taken, a failed condition
   kOverloaded = 7,   // nothing was written
   kNotAuthorised = 8,
   kInternal = 9,  // or: the output could not be printed
@@ -34,12 +34,14 @@ inline ExitCode exit_code_of(ErrorCode code) {
     case ErrorCode::DiskFull:
     case ErrorCode::StaleCopy:
     case ErrorCode::ClockSkew:
+    case ErrorCode::SerialKey:
     case ErrorCode::NotReady: return kUnavailable;
     case ErrorCode::Unknown:
     case ErrorCode::NoAnswer: return kUnknown;
     case ErrorCode::Unreachable: return kCannotConnect;
     case ErrorCode::Overloaded: return kOverloaded;
     case ErrorCode::Exists:
+    case ErrorCode::ConditionFailed:
     case ErrorCode::SiblingCap: return kConflict;
     case ErrorCode::WrongCluster:
     case ErrorCode::Unauthenticated:

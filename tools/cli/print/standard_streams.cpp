@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "tools/cli/print/exit_code.h"
+#include "tools/cli/serial/verbs_serial.h"
 
 namespace parley::cli {
 namespace {
@@ -28,7 +29,7 @@ bool changes_something(const CommandLine& line) {
   const bool changes_ring = verb == "decommission" || verb == "remove" || verb == "recover" ||
                             verb == "weight" || verb == "rack";
   if (changes_ring) return line.yes || line.change.aborts;
-  if (verb == "topology abort") return true;
+  if (verb == "topology abort" || is_serial_write(line)) return true;
   return verb == "put" || verb == "import" || verb == "restore" || verb == "del" ||
          verb == "expire" || verb == "hints drop" || verb == "consistency set";
 }

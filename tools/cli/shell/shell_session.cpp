@@ -13,6 +13,7 @@
 #include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
+#include "tools/cli/serial/verbs_serial.h"
 #include "tools/cli/shell/shell_words.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/scan_options.h"
@@ -166,6 +167,7 @@ bool ShellSession::is_verb(const std::string& word) const {
 }
 
 int ShellSession::run_verb(Words words) {
+  if (words.front() == "lock") return refuse("'lock' runs a program, so it is not for this shell");
   if (!words.front().starts_with("-") && !is_verb(words.front())) {
     return refuse("'" + words.front() + "' is nothing that this shell knows" +
                   verb_hint(tree(), {}, words.front(), {words.begin() + 1, words.end()}) +
@@ -196,9 +198,15 @@ int ShellSession::run_verb(Words words) {
       line.level.empty()) {
     line.level = line.verb == "import" || line.verb == "expire" ? write_level_ : read_level_;
   }
+  const bool is_serial = is_serial_write(line);
+  if ((is_serial || line.verb == "apply") && line.level.empty()) {
+    line.level = is_serial ? write_level_ : read_level_;
+  }
   const bool data = line.verb == "get" || line.verb == "put" || line.verb == "del" ||
                     (line.verb == "conflicts" && !line.key.empty());
-  const int code = data ? run_data_verb(**client, line) : (*verb)(**client, line);
+  const int code = data && !is_serial ? run_data_verb(**client, line) : (*verb)(**client, line);
+  // With the kept context, the next put would stand beside what was just written.
+  if (is_serial && (code == kOk || code == kUnknown)) contexts_.forget(line.keyspace, line.key);
   if (code == kOk && line.verb.starts_with("keyspace")) learn_keyspaces(**client);
   if (code == kOk && (line.verb == "keyspace truncate" || line.verb == "keyspace drop"))
     contexts_.forget_keyspace(line.keyspace);
@@ -265,7 +273,7 @@ int ShellSession::consistency(const Words& words) {
     const auto level = usual ? Result<std::string>("") : level_word(rest.front());
     if (!level) {
       return refuse("CONSISTENCY: '" + rest.front() +
-                    "' is none of all, quorum, one, any, a number from 1 on, DEFAULT");
+                    "' is none of serial, all, quorum, one, any, a number from 1 on, DEFAULT");
     }
     if (!write_only) read_level_ = *level;
     if (!read_only) write_level_ = *level;
@@ -345,7 +353,9 @@ int ShellSession::tracing(const Words& words) {
 }
 
 int ShellSession::serial(const Words&) {
-  return refuse("there is no SERIAL CONSISTENCY: Parley has no conditional writes");
+  return refuse(
+      "there is no SERIAL CONSISTENCY: conditions are always serial, and CONSISTENCY serial sets "
+      "the level of other requests");
 }
 
 int ShellSession::exit(const Words&) {

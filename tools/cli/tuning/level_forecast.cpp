@@ -96,6 +96,7 @@ std::vector<ReplicaNow> replicas_now(const client::InspectResult& inspected,
     replica.exists = !row.context.empty();
     replica.digest = row.digest;
     replica.hints = row.hints_pending;
+    replica.is_serial = row.is_serial;
     // One that says itself that it does not serve is planned as down.
     if (row.reachable && row.not_ready) replica.up = false;
     out.push_back(std::move(replica));
@@ -103,12 +104,27 @@ std::vector<ReplicaNow> replicas_now(const client::InspectResult& inspected,
   return out;
 }
 
-std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas) {
+std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas, bool has_layout) {
   const Counted now = count(replicas);
   std::vector<Forecast> out = {numbered(now, "all", now.all),
                                numbered(now, "quorum", replication::majority_of(now.all)),
                                numbered(now, "one", 1), any(now)};
   for (std::size_t n = 1; n <= now.all; ++n) out.push_back(numbered(now, std::to_string(n), n));
+  Forecast serial = numbered(now, "serial", replication::majority_of(now.all));
+  if (std::ranges::any_of(replicas, &ReplicaNow::is_serial)) {
+    for (Forecast& one : out) {
+      if (one.required >= serial.required && one.level != "any") continue;
+      one.put = serial.put;
+      one.put_why = fmt::format("a serial key needs {}: {}", serial.required, serial.put_why);
+    }
+    if (serial.get == "ok") serial.get_why = "the key's leader answers";
+  } else if (!has_layout) {
+    serial.get = serial.put = "unavailable";
+    serial.get_why = serial.put_why = "the cluster has no layout yet";
+  } else if (serial.put == "ok") {
+    serial.put_why = "all later writes would need a majority";
+  }
+  out.push_back(std::move(serial));
   return out;
 }
 

@@ -16,6 +16,7 @@ struct ReplicaNow {
   bool exists = false;
   std::string digest;
   std::uint64_t hints = 0;
+  bool is_serial = false;
 };
 
 struct Forecast {
@@ -31,7 +32,7 @@ struct Forecast {
 std::vector<ReplicaNow> replicas_now(const client::InspectResult& inspected,
                                      const client::ClusterStatus& status);
 
-// all, quorum, one, any, and each number from 1 to N.
-std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas);
+// all, quorum, one, any, each number from 1 to N, and serial.
+std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas, bool has_layout);
 
 }  // namespace parley::cli

@@ -22,11 +22,11 @@ constexpr Duration kLook = 20ms;  // for an interrupt
 
 // One key in each of so many equal parts of the ring, the same in every run: few keys then stand
 // for all, and what is left of a run that was killed is overwritten by the next one.
-std::vector<Bytes> spread_keys(std::size_t count) {
+std::vector<Bytes> spread_keys(const std::string& prefix, std::size_t count) {
   std::vector<Bytes> out(count);
   std::size_t found = 0;
   for (std::size_t i = 0; found < count; ++i) {
-    const Bytes key = kMeasuredKeys + std::to_string(i);
+    const Bytes key = prefix + std::to_string(i);
     const std::size_t part = std::size_t{slot_of(ring::token_of(key))} * count / 65536;
     if (!out[part].empty()) continue;
     out[part] = key;
@@ -75,7 +75,9 @@ Status StalenessRun::prepare() {
     if (!client) return client.error();
     clients_.push_back(std::move(*client));
   }
-  std::vector<Bytes> names = spread_keys(plan_.keys);
+  // Keys stay serial, which would falsify later runs at other levels.
+  const std::string kind = std::ranges::count(plan_.write_levels, "serial") > 0 ? "serial/" : "";
+  std::vector<Bytes> names = spread_keys(kMeasuredKeys + kind, plan_.keys);
   client::ReadOptions options;
   options.level = "quorum";
   options.keyspace = plan_.keyspace;

@@ -105,6 +105,10 @@ std::optional<std::string> understand_tuning(const TypedTuning& typed, CommandLi
   TuningWords& words = line.tuning;
   if (auto wrong = understand_levels("--read", typed.read, words.read_levels)) return wrong;
   if (auto wrong = understand_levels("--write", typed.write, words.write_levels)) return wrong;
+  if (words.write_levels.size() > 1 && std::ranges::count(words.write_levels, "serial") > 0) {
+    return "--write serial needs a run of its own: it makes the test keys need a majority at every "
+           "level";
+  }
   if (auto wrong = understand_moments(typed.at, words.at)) return wrong;
   if (!typed.duration.empty()) {
     const auto duration = parse_duration(typed.duration);

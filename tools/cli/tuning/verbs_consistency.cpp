@@ -7,6 +7,7 @@
 #include "tools/cli/tuning/level_forecast.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/verbs.h"
+#include "tools/cli/verbs/verbs_data.h"
 
 namespace parley::cli {
 namespace {
@@ -111,11 +112,12 @@ ExitCode consistency_explain(client::Client&, const CommandLine& line) {
   const auto view = ask_first(line, asked);
   if (!view) return fail_read(line, view.error(), view.error().code != ErrorCode::Unreachable);
   const auto replicas = replicas_now(view->inspected, view->status);
-  const auto levels = forecast(replicas);
+  const auto levels = forecast(replicas, view->status.layout != 0);
   const auto changing = changing_nodes(view->status);
   if (line.output == OutputForm::Json) {
     Json out = json_of(view->inspected, replicas, levels, view->keyspace);
     out["changing"] = changing;
+    out["serial"] = std::ranges::any_of(replicas, &ReplicaNow::is_serial);
     print_json(out);
     return kOk;
   }
@@ -137,6 +139,7 @@ ExitCode consistency_explain(client::Client&, const CommandLine& line) {
   print_table(table);
   std::fprintf(stderr, "as %s sees it now; the default levels are get %s, put %s\n", asked.c_str(),
                view->keyspace.read_level.c_str(), view->keyspace.write_level.c_str());
+  note_serial_key(view->inspected);
   warn_of_changes(*view, changing);
   return kOk;
 }

@@ -16,6 +16,7 @@ void declare_expiry(CLI::App& app, TypedExpiry& typed) {
   add("put", "--ttl", typed.ttl,
       "Let the value expire after this time, such as 30m or never [the keyspace's TTL]");
   add("expire", "TTL", typed.ttl, "The time from now, such as 30m, or never");
+  add("incr", "--ttl", typed.ttl, "Let a new counter expire after this time [the keyspace's TTL]");
   add("import", "--ttl", typed.ttl,
       "Give this TTL to rows that have no expiry [the keyspace's TTL]");
   add("conflicts", "--ttl", typed.ttl,

@@ -7,15 +7,16 @@
 #include <iterator>
 
 #include "api/json/row_json.h"
+#include "api/json/value_json.h"
 #include "base/last_to_expire.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/print/trace_output.h"
+#include "tools/cli/serial/verbs_serial.h"
 #include "tools/cli/verbs/verbs.h"
 #include "tools/cli/verbs/verbs_data.h"
 
 namespace parley::cli {
-namespace {
 
 client::ReadOptions read_options(const CommandLine& line) {
   client::ReadOptions options;
@@ -31,22 +32,13 @@ client::WriteOptions write_options(const CommandLine& line) {
   options.level = line.level;
   options.keyspace = line.keyspace;
   options.context = line.context;
+  options.op = line.serial.op;
   options.memory_durability = line.memory_durability;
   options.trace = line.trace;
   options.expiry = line.expiry.value_or(Expiry::never());
   options.ignores_default_ttl = line.expiry.has_value();
   options.type = line.value_type;
   return options;
-}
-
-// A write with less left than this would most likely end as "may have been written".
-constexpr Duration kWriteTimeLeast = 50ms;
-
-client::WriteResult refused_write(const CommandLine& line, Error error) {
-  client::WriteResult result;
-  result.error = std::move(error);
-  result.level = line.level;
-  return result;
 }
 
 void print_receipt(const client::WriteResult& result) {
@@ -63,6 +55,18 @@ void print_receipt(const client::WriteResult& result) {
     text += "\n";
   }
   std::fputs(text.c_str(), stderr);
+}
+
+namespace {
+
+// A write with less left than this would most likely end as "may have been written".
+constexpr Duration kWriteTimeLeast = 50ms;
+
+client::WriteResult refused_write(const CommandLine& line, Error error) {
+  client::WriteResult result;
+  result.error = std::move(error);
+  result.level = line.level;
+  return result;
 }
 
 // In a script a write that went as it should says no more than ok.
@@ -88,25 +92,6 @@ Json write_json(const client::WriteResult& result, const std::vector<client::Tra
   if (!read.empty()) json["read_trace"] = trace_json(read);
   if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
   return json;
-}
-
-ExitCode print_write(const CommandLine& line, const client::WriteResult& result,
-                     const std::vector<client::TraceRow>& read = {}) {
-  print_traces(line, read, result.trace);
-  if (result.outcome != client::Outcome::Ok) {
-    if (result.connected && !result.replicas.empty() && line.output != OutputForm::Json) {
-      print_receipt(result);
-    }
-    const ExitCode code = fail(line, *result.error, result.connected, write_json(result, read));
-    return result.connected && result.outcome == client::Outcome::Unknown ? kUnknown : code;
-  }
-  if (line.output == OutputForm::Json) {
-    print_json(write_json(result, read));
-    return kOk;
-  }
-  if (tells_receipt(line, result)) print_receipt(result);
-  print_line(line.output == OutputForm::Raw ? to_base64url(result.context) : "ok");
-  return kOk;
 }
 
 // A write refused before it was sent still says of whom: no owner was asked.
@@ -218,6 +203,25 @@ ExitCode write_after_read(client::Client& client, CommandLine line, client::Writ
 
 }  // namespace
 
+ExitCode print_write(const CommandLine& line, const client::WriteResult& result,
+                     const std::vector<client::TraceRow>& read) {
+  print_traces(line, read, result.trace);
+  if (result.outcome != client::Outcome::Ok) {
+    if (result.connected && !result.replicas.empty() && line.output != OutputForm::Json) {
+      print_receipt(result);
+    }
+    const ExitCode code = fail(line, *result.error, result.connected, write_json(result, read));
+    return result.connected && result.outcome == client::Outcome::Unknown ? kUnknown : code;
+  }
+  if (line.output == OutputForm::Json) {
+    print_json(write_json(result, read));
+    return kOk;
+  }
+  if (tells_receipt(line, result)) print_receipt(result);
+  print_line(line.output == OutputForm::Raw ? to_base64url(result.context) : "ok");
+  return kOk;
+}
+
 std::optional<ExitCode> settle_write_level(const Result<client::KeyspaceInfo>& keyspace,
                                            CommandLine& line) {
   if (!line.level.empty()) return std::nullopt;
@@ -246,6 +250,7 @@ ExitCode write_key(client::Client& client, const CommandLine& line, client::Writ
 }
 
 ExitCode put_or_del(client::Client& client, const CommandLine& line) {
+  if (line.serial.has_condition()) return write_if(client, line);
   client::WriteResult written;
   return write_key(client, line, written);
 }
@@ -262,20 +267,23 @@ ExitCode expire(client::Client& client, const CommandLine& line) {
   return kNegative;
 }
 
-namespace {
-
 // One value by itself is its bytes and no more. Several are parted by line ends, and so is a value
 // from other lines: of a terminal, a log, a shell, or where a table was asked for.
-void print_values(const CommandLine& line, const client::ReadResult& result) {
+void print_values(const CommandLine& line, const std::vector<client::Value>& values) {
   const bool alone =
       line.output == OutputForm::Raw || (!line.output_given && !prints_among_lines());
-  for (const auto& value : result.values) {
-    std::fwrite(value.value.data(), 1, value.value.size(), stdout);
-    if (!alone || result.values.size() > 1) std::fputc('\n', stdout);
+  for (const auto& value : values) {
+    const std::string text = api::value_text(value);
+    std::fwrite(text.data(), 1, text.size(), stdout);
+    if (!alone || values.size() > 1) std::fputc('\n', stdout);
   }
 }
 
-}  // namespace
+void print_versions(const std::vector<client::Value>& values) {
+  std::string text;
+  for (const auto& value : values) text += (text.empty() ? "version " : ",") + value.version;
+  if (!text.empty()) print_note(text);
+}
 
 client::ReadResult read_key(client::Client& client, const CommandLine& line) {
   return client.get(line.key, read_options(line));
@@ -326,7 +334,10 @@ ExitCode print_read(const CommandLine& line, const client::ReadResult& result) {
                    result.answered, result.agreed, result.repaired,
                    result.from_hint ? " (from a hint: no replica answered)" : "");
     }
-    print_values(line, result);
+    if (line.verbose || (line.output == OutputForm::Table && result.level == "serial")) {
+      print_versions(result.values);
+    }
+    print_values(line, result.values);
   }
   if (!result.found) {
     std::fprintf(stderr, "parley: not found\n");
@@ -368,6 +379,13 @@ const char* state_column(const client::InspectRow& row) {
 
 }  // namespace
 
+void note_serial_key(const client::InspectResult& result) {
+  if (std::ranges::none_of(result.replicas, &client::InspectRow::is_serial)) return;
+  print_note(
+      "the key is serial: its writes need a majority at every level, until it is deleted and "
+      "purged");
+}
+
 ExitCode inspect(client::Client& client, const CommandLine& line) {
   const auto result = client.inspect(line.key, line.keyspace);
   if (!result.ok()) {
@@ -388,6 +406,7 @@ ExitCode inspect(client::Client& client, const CommandLine& line) {
     }
     print_table(rows);
     std::fprintf(stderr, "%s\n", summary_of(*result));
+    note_serial_key(*result);
   }
   return result->diverged || !result->exists ? kNegative : kOk;
 }

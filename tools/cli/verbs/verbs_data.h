@@ -9,6 +9,19 @@
 
 namespace parley::cli {
 
+client::ReadOptions read_options(const CommandLine& line);
+client::WriteOptions write_options(const CommandLine& line);
+
+// Hashes and sets are printed as JSON.
+void print_values(const CommandLine& line, const std::vector<client::Value>& values);
+// `read`: the trace of the read before the write.
+ExitCode print_write(const CommandLine& line, const client::WriteResult& result,
+                     const std::vector<client::TraceRow>& read = {});
+// These three go to standard error.
+void print_receipt(const client::WriteResult& result);
+void print_versions(const std::vector<client::Value>& values);  // as --if-version takes them
+void note_serial_key(const client::InspectResult& result);
+
 client::ReadResult read_key(client::Client& client, const CommandLine& line);
 ExitCode print_read(const CommandLine& line, const client::ReadResult& result);
 
