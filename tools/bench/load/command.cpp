@@ -45,8 +45,8 @@ struct Asked {
 
 void add_flags(CLI::App& app, Asked& asked) {
   app.add_option("WORK", asked.works,
-                 "The loads to run: put, get, mix, ycsb-a or ycsb-b, each with an optional :LEVEL "
-                 "[put get get:one]");
+                 "The loads to run: put, get, mix, ycsb-a, ycsb-b, cas (compare-and-set) or incr "
+                 "(one counter), each with an optional :LEVEL [put get get:one]");
   app.add_option("--shape", asked.shapes,
                  "Run these shapes; 64x16 means 64 connections with 16 requests in flight on each "
                  "[64x1,64x16,1x1]")
@@ -172,11 +172,22 @@ Status check_keys(const Population& population, std::uint64_t keys, std::size_t 
                    " or more, or --writes fresh"};
 }
 
+Status check_work(const Work& work, const Asked& asked) {
+  const bool is_cas = work.kind == Work::Kind::Cas;
+  if (work.write_kind() == WriteKind::Put) return Done{};
+  if (asked.against == "redis" || (asked.against == "etcd" && !is_cas)) {
+    return invalid(work.name() + " cannot be compared with " + asked.against);
+  }
+  if (is_cas && asked.writes == "blind") return invalid("cas takes --writes replace or fresh");
+  return Done{};
+}
+
 Result<Plan> understand(Asked& asked) {
   Plan out;
   for (const std::string& text : asked.works) {
     const auto work = Work::parse(text);
     if (!work) return work.error();
+    if (const Status valid = check_work(*work, asked); !valid) return valid.error();
     out.works.push_back(*work);
   }
   std::size_t most = 0;

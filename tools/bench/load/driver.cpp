@@ -250,6 +250,7 @@ Result<Figures> Driver::run(const Pace& pace, Source source) {
   figures_ = Figures{};
   sent_ = 0;
   exhausted_ = false;
+  counts_seen_.clear();
   last_loss_.clear();
   const Status opened = open_all(pace);
   if (!opened) {
@@ -333,6 +334,8 @@ void Driver::ask(Connection& connection, std::uint32_t index, Instant begun) {
   Request request;
   request.slot = index;
   request.write = act->write;
+  request.kind = rules_.write_kind;
+  if (request.kind == WriteKind::Increment) counts_seen_.push_back(false);
   request.key = keys_.name(act->key);
   KeyBook::Known* const known = act->key < keys_.keys() ? &keys_.known(act->key) : nullptr;
   if (act->write) {
@@ -387,6 +390,9 @@ void Driver::end_rests() {
 }
 
 void Driver::learn(const Slot& slot, const Reply& reply) {
+  if (rules_.write_kind == WriteKind::Increment && reply.verdict == Verdict::Ok) {
+    check_count(slot, reply.count);
+  }
   if (slot.act.key >= keys_.keys()) return;
   KeyBook::Known& known = keys_.known(slot.act.key);
   known.writing = false;
@@ -406,6 +412,13 @@ void Driver::check(const Slot& slot, const Reply& reply) {
     newest = std::max(newest, *write);
   }
   if (newest < slot.write) blame(slot, "has lost a write that a quorum had acknowledged");
+}
+
+// Each run has a new counter.
+void Driver::check_count(const Slot& slot, std::uint64_t count) {
+  if (count == 0 || count > counts_seen_.size()) return blame(slot, "has an impossible count");
+  if (counts_seen_[count - 1]) blame(slot, "gave one number twice");
+  counts_seen_[count - 1] = true;
 }
 
 void Driver::blame(const Slot& slot, std::string_view what) {

@@ -40,6 +40,7 @@ struct Rules {
   bool quorum_writes = true;  // later quorum reads see them
   bool quorum_reads = true;
   bool contexts = true;  // writes replace what was there
+  WriteKind write_kind = WriteKind::Put;
 };
 
 struct Figures {
@@ -51,7 +52,7 @@ struct Figures {
   std::map<std::string, std::uint64_t, std::less<>> not_ok;
   Latencies refusals;        // from when they were sent
   Latencies later_refusals;  // those of them that came after the first second
-  std::uint64_t wrong = 0;   // reads
+  std::uint64_t wrong = 0;   // reads and increments
   std::string wrong_example;
   std::uint64_t siblings = 0;    // reads that returned more than one value
   std::uint64_t never_sent = 0;  // of an open loop: due, and no connection was free for it
@@ -117,6 +118,7 @@ class Driver {
   void answered(Connection& connection, const Reply& reply);
   void learn(const Slot& slot, const Reply& reply);
   void check(const Slot& slot, const Reply& reply);
+  void check_count(const Slot& slot, std::uint64_t count);
   void blame(const Slot& slot, std::string_view what);
   void count_failure(std::string_view why);
 
@@ -140,6 +142,7 @@ class Driver {
   std::uint64_t sent_ = 0;  // of an open loop
   std::deque<Free> free_;   // likewise
   std::multimap<Instant, Free> resting_;
+  std::vector<bool> counts_seen_;  // one for each increment that was sent
 };
 
 Instant real_now();

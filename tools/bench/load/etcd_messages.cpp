@@ -1,6 +1,7 @@
 #include "tools/bench/load/etcd_messages.h"
 
 #include <cstdint>
+#include <initializer_list>
 #include <utility>
 
 namespace parley::bench {
@@ -41,17 +42,27 @@ std::optional<std::uint64_t> take_varint(ByteView& in) {
   return std::nullopt;
 }
 
-// These messages have no fields of other types than the two.
-std::optional<ByteView> find_field(ByteView in, std::uint64_t field) {
+// These messages have no fields of other types than the two. A varint is found as its bytes.
+std::optional<ByteView> find_field(ByteView in, std::uint64_t field,
+                                   std::uint64_t type = kBytesType) {
   while (const auto tag = take_varint(in)) {
+    const ByteView before = in;
     const auto number = take_varint(in);
     if (!number) break;
+    if (type == kVarintType && *tag == field << 3)
+      return before.substr(0, before.size() - in.size());
     if ((*tag & 7) == kVarintType) continue;
     if ((*tag & 7) != kBytesType || *number > in.size()) break;
     if (*tag >> 3 == field) return in.substr(0, *number);
     in.remove_prefix(*number);
   }
   return std::nullopt;
+}
+
+// In nested messages. Empty: there is none.
+ByteView find_varint(ByteView in, std::initializer_list<std::uint64_t> path, std::uint64_t field) {
+  for (const std::uint64_t step : path) in = find_field(in, step).value_or("");
+  return find_field(in, field, kVarintType).value_or("");
 }
 
 }  // namespace
@@ -77,6 +88,35 @@ std::optional<ByteView> etcd_value(ByteView answer) {
   if (answer.size() < kGrpcHeaderBytes) return std::nullopt;
   const auto pair = find_field(answer.substr(kGrpcHeaderBytes), kPairsField);
   return pair ? find_field(*pair, kPairValueField) : std::nullopt;
+}
+
+Bytes etcd_txn(ByteView key, ByteView value, ByteView revision) {
+  constexpr std::uint64_t kTarget = 2, kTargetMod = 2, kComparedKey = 3, kModRevision = 6;
+  constexpr std::uint64_t kRange = 1, kPut = 2, kCompare = 1, kSuccess = 2, kFailure = 3;
+  Bytes compare, success, failure, out(kGrpcHeaderBytes, '\0');
+  append_varint(kTarget << 3 | kVarintType, compare);
+  append_varint(kTargetMod, compare);
+  append_field(kComparedKey, key, compare);
+  append_varint(kModRevision << 3 | kVarintType, compare);
+  compare += revision;
+  if (revision.empty()) append_varint(0, compare);
+  append_field(kPut, etcd_put(key, value).substr(kGrpcHeaderBytes), success);
+  append_field(kRange, etcd_range(key, false).substr(kGrpcHeaderBytes), failure);
+  append_field(kCompare, compare, out);
+  append_field(kSuccess, success, out);
+  append_field(kFailure, failure, out);
+  return with_length(std::move(out));
+}
+
+EtcdTxnResult etcd_txn_result(ByteView answer) {
+  constexpr std::uint64_t kResponseHeader = 1, kSucceeded = 2, kResponses = 3, kRange = 1;
+  constexpr std::uint64_t kRevision = 3, kModRevision = 3;
+  if (answer.size() < kGrpcHeaderBytes) return {};
+  answer.remove_prefix(kGrpcHeaderBytes);
+  if (find_varint(answer, {}, kSucceeded) == "\x01") {
+    return {true, find_varint(answer, {kResponseHeader}, kRevision)};
+  }
+  return {false, find_varint(answer, {kResponses, kRange, kPairsField}, kModRevision)};
 }
 
 }  // namespace parley::bench

@@ -74,6 +74,7 @@ class EtcdServers final : public Servers {
   }
 
   std::string words_for(const Work& work) const override {
+    if (work.kind == Work::Kind::Cas) return "Txn";
     return work.in_words(is_serializable(work) ? "Range local" : "Range", "Put");
   }
 

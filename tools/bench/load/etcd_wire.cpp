@@ -56,10 +56,12 @@ class EtcdWire final : public Wire {
   bool is_open() const override { return heard_; }
 
   void ask(const Request& request, Bytes& out) override {
+    const bool is_txn = request.kind == WriteKind::CompareAndSet;
+    const char* const write_path = is_txn ? "/etcdserverpb.KV/Txn" : "/etcdserverpb.KV/Put";
     const std::array headers = {
         http2_header(":method", "POST"),
         http2_header(":scheme", "http"),
-        http2_header(":path", request.write ? "/etcdserverpb.KV/Put" : "/etcdserverpb.KV/Range"),
+        http2_header(":path", request.write ? write_path : "/etcdserverpb.KV/Range"),
         http2_header(":authority", "etcd"),
         http2_header("content-type", "application/grpc"),
         http2_header("te", "trailers"),
@@ -70,8 +72,10 @@ class EtcdWire final : public Wire {
     if (stream < 0) return;  // the driver replaces a connection that falls silent
     Call& call = calls_[stream];
     call.slot = request.slot;
-    call.request = request.write ? etcd_put(request.key, request.value)
-                                 : etcd_range(request.key, serializable_);
+    call.is_txn = is_txn;
+    call.request = is_txn          ? etcd_txn(request.key, request.value, request.context)
+                   : request.write ? etcd_put(request.key, request.value)
+                                   : etcd_range(request.key, serializable_);
     end_batch(out);
   }
 
@@ -102,6 +106,13 @@ class EtcdWire final : public Wire {
       reply.verdict = Verdict::Unknown;
       reply.why =
           told_.why.empty() ? std::string_view("no answer in time") : std::string_view(told_.why);
+    } else if (told_.is_txn) {
+      const EtcdTxnResult result = etcd_txn_result(told_.answer);
+      reply.context = result.revision;
+      if (!result.succeeded) {
+        reply.verdict = Verdict::Refused;
+        reply.why = "condition_failed";
+      }
     } else if (const auto value = etcd_value(told_.answer)) {
       value_ = *value;
       reply.values = {&value_, 1};
@@ -114,7 +125,7 @@ class EtcdWire final : public Wire {
     std::uint32_t slot = 0;
     Bytes request, answer;
     std::size_t sent = 0;  // bytes of the request
-    bool ok = false;
+    bool ok = false, is_txn = false;
     std::string why;
   };
 

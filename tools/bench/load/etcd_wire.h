@@ -1,4 +1,4 @@
-// etcd's protocol for a load generator: KV.Put and KV.Range, by gRPC over HTTP/2.
+// etcd's protocol for a load generator: KV.Put, KV.Txn and KV.Range, by gRPC over HTTP/2.
 #pragma once
 
 #include <memory>

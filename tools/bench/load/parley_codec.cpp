@@ -10,6 +10,7 @@
 
 #include "api/schema/client_codec.h"
 #include "base/check.h"
+#include "tools/bench/load/parley_apply.h"
 
 namespace parley::bench {
 namespace {
@@ -217,7 +218,7 @@ class OneMessage {
 
 struct PreparedCalls {
   Call get, put;
-  std::string password;
+  std::string password, write_level;
   Bytes finish = finish_of(kQuestionMark, true);
   std::size_t finish_question = place_of(finish, kQuestionMark);
 };
@@ -225,6 +226,7 @@ struct PreparedCalls {
 std::shared_ptr<const PreparedCalls> prepare_calls(const ParleyTerms& terms) {
   auto out = std::make_shared<PreparedCalls>();
   out->password = terms.password;
+  out->write_level = terms.write_level;
   out->get = prepare_get(terms);
   out->put = prepare_put(terms);
   return out;
@@ -246,6 +248,8 @@ class ParleyWire final : public Wire {
     const std::uint32_t number = kFirstRequest + request.slot;
     if (std::exchange(question.answered, false)) finish(number, out);
     question.write = request.write;
+    question.applies = request.write && request.kind != WriteKind::Put;
+    if (question.applies) return ask_apply(request, number, out);
     const Call& call = request.write ? calls_->put : calls_->get;
     const std::size_t at = out.size();
     out += call.bytes;
@@ -276,9 +280,24 @@ class ParleyWire final : public Wire {
 
  private:
   struct Question {
-    bool write = false;
+    bool write = false, applies = false;
     bool answered = false;  // and not finished yet
   };
+
+  // These messages differ in size, so each is built anew.
+  void ask_apply(const Request& request, std::uint32_t number, Bytes& out) {
+    constexpr std::uint16_t kApply = 10;
+    const auto message = new_message(request.key.size() + request.value.size());
+    auto call = begin_call(*message, kApply);
+    call.setQuestionId(number);
+    call.getTarget().setImportedCap(service_.value_or(0));
+    auto params = call.initParams().initContent().initAs<KeyValue::ApplyParams>();
+    write_apply(request, ops_.id<OpId>(), params.initRequest());
+    auto options = params.initOptions();
+    client::write_level(calls_->write_level, options.initLevel());
+    options.setTimeoutMs(kTimeoutMs);
+    out += framed(*message);
+  }
 
   void finish(std::uint32_t number, Bytes& out) const {
     const std::size_t at = out.size();
@@ -318,6 +337,11 @@ class ParleyWire final : public Wire {
     if (!answer.isResults()) {
       reply.verdict = Verdict::Unknown;
       reply.why = "exception";
+    } else if (question.applies) {
+      const auto result =
+          answer.getResults().getContent().getAs<KeyValue::ApplyResults>().getResult();
+      judge(result.getReceipt().getOutcome(), result.getReceipt().getFailure(), reply);
+      read_applied(result, reply);
     } else if (question.write) {
       take_write(answer.getResults().getContent().getAs<KeyValue::PutResults>(), reply);
     } else {

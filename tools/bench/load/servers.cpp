@@ -13,7 +13,7 @@
 namespace parley::bench {
 namespace {
 
-constexpr std::array kWorkNames = {"put", "get", "mix", "ycsb-a", "ycsb-b"};
+constexpr std::array kWorkNames = {"put", "get", "mix", "ycsb-a", "ycsb-b", "cas", "incr"};
 
 std::string name_of_kind(Work::Kind kind) { return kWorkNames.at(static_cast<std::size_t>(kind)); }
 
@@ -25,7 +25,8 @@ Result<Work> Work::parse(const std::string& text) {
   if (kind == kWorkNames.end()) {
     return Error{
         ErrorCode::InvalidArgument,
-        "'" + text + "' is no work: it is put, get, mix, ycsb-a or ycsb-b, and perhaps :LEVEL"};
+        "'" + text +
+            "' is no work: it is put, get, mix, ycsb-a, ycsb-b, cas or incr, and perhaps :LEVEL"};
   }
   Work out;
   out.kind = static_cast<Kind>(kind - kWorkNames.begin());
@@ -44,8 +45,15 @@ std::string Work::in_words(const std::string& read, const std::string& write) co
   return (is_ycsb() ? name_of_kind(kind) + " " : "") + read + ", " + write;
 }
 
+WriteKind Work::write_kind() const {
+  if (kind == Kind::Cas) return WriteKind::CompareAndSet;
+  return kind == Kind::Incr ? WriteKind::Increment : WriteKind::Put;
+}
+
 double Work::reads(double of_mix) const {
   switch (kind) {
+    case Kind::Cas:
+    case Kind::Incr:
     case Kind::Put: return 0;
     case Kind::Get: return 1;
     case Kind::YcsbA: return 0.5;

@@ -17,7 +17,7 @@ namespace parley::bench {
 
 // What is asked, and how: "put", "get:one", "mix:quorum", "ycsb-a".
 struct Work {
-  enum class Kind : std::uint8_t { Put, Get, Mix, YcsbA, YcsbB };
+  enum class Kind : std::uint8_t { Put, Get, Mix, YcsbA, YcsbB, Cas, Incr };
   Kind kind = Kind::Get;
   std::string level = "quorum";
 
@@ -29,7 +29,8 @@ struct Work {
   double reads(double of_mix) const;
   // YCSB draws its keys by Zipf's law.
   bool is_ycsb() const { return kind == Kind::YcsbA || kind == Kind::YcsbB; }
-  bool is_quorum() const { return level == "quorum" || level == "all"; }
+  bool is_quorum() const { return level == "quorum" || level == "all" || level == "serial"; }
+  WriteKind write_kind() const;
 };
 
 struct Sizes {

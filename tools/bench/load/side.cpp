@@ -93,9 +93,19 @@ Side::Side(std::unique_ptr<Servers> servers, const Population& population,
 
 Status Side::prepare() {
   if (const Status started = servers_->start(interrupted_); !started) return started.error();
-  Work all;
-  all.kind = Work::Kind::Put;
-  all.level = "all";
+  if (const Status filled = fill({Work::Kind::Put, "all"}); !filled) return filled.error();
+  if (population_.one_down) return servers_->kill_replica(interrupted_);
+  return Done{};
+}
+
+KeyBook& Side::keys_of(const Work& work) {
+  if (work.kind != Work::Kind::Cas) return keys_;
+  if (cas_keys_) return *cas_keys_;
+  return cas_keys_.emplace(population_.keys, population_.sizes.key, population_.sizes.value,
+                           random_.fork("cas"));
+}
+
+Status Side::fill(const Work& work) {
   Pace pace;
   const std::size_t at_once =
       std::max(kFillingBytes / population_.sizes.value, servers_->nodes().size());
@@ -104,7 +114,7 @@ Status Side::prepare() {
   pace.warm_up = 0s;
   pace.measured = 24h;  // as long as it takes
   for (int i = 0; i < kFillings && !interrupted_; ++i) {
-    const auto filled = put_load(all, pace, filling());
+    const auto filled = put_load(work, pace, filling(keys_of(work)));
     if (!filled) return filled.error();
     if (filled->failed() == 0) break;
     if (i + 1 < kFillings) continue;
@@ -112,7 +122,6 @@ Status Side::prepare() {
                  "the keys could not be written: " + Trouble(*filled).text()};
   }
   wait_until_idle(true);
-  if (population_.one_down) return servers_->kill_replica(interrupted_);
   return Done{};
 }
 
@@ -120,36 +129,47 @@ Result<Figures> Side::put_load(const Work& work, const Pace& pace, Source source
   Rules rules;
   rules.quorum_reads = rules.quorum_writes = work.is_quorum();
   rules.contexts = population_.writes != Writes::Blind;
-  Driver driver(servers_->nodes(), servers_->wires(work, population_.sizes), keys_, rules,
+  rules.write_kind = work.write_kind();
+  Driver driver(servers_->nodes(), servers_->wires(work, population_.sizes), keys_of(work), rules,
                 interrupted_);
   return driver.run(pace, std::move(source));
 }
 
+Result<Figures> Side::count_up(const Work& work, const Pace& pace) {
+  Act act{true, keys_.fresh_key()};
+  std::size_t leader = 0;
+  while (leader + 1 < servers_->nodes().size() && !holds(leader, keys_, act)) ++leader;
+  Driver driver({servers_->nodes()[leader]}, servers_->wires(work, population_.sizes), keys_,
+                {.write_kind = WriteKind::Increment}, interrupted_);
+  return driver.run(pace, [act](std::size_t) { return act; });
+}
+
 // Is this a node that a client would ask for the key?
-bool Side::holds(std::size_t node, const Act& act) {
+bool Side::holds(std::size_t node, KeyBook& keys, const Act& act) {
   const Placement* const placement = servers_->placement();
   if (placement == nullptr) return true;
-  const Slot slot = slot_of(ring::token_of(keys_.name(act.key)));
+  const Slot slot = slot_of(ring::token_of(keys.name(act.key)));
   return act.write ? placement->first[slot] == node : (placement->replicas[slot] >> node & 1) != 0;
 }
 
 // Each key that was not written yet, at its node.
-Source Side::filling() {
-  return [this, next = std::vector<std::uint64_t>(servers_->nodes().size())](
+Source Side::filling(KeyBook& keys) {
+  return [this, &keys, next = std::vector<std::uint64_t>(servers_->nodes().size())](
              std::size_t node) mutable -> std::optional<Act> {
-    while (next[node] < keys_.keys()) {
+    while (next[node] < keys.keys()) {
       const Act act{true, next[node]++};
-      const KeyBook::Known& known = keys_.known(act.key);
-      if (known.acknowledged == 0 && !known.writing && holds(node, act)) return act;
+      const KeyBook::Known& known = keys.known(act.key);
+      if (known.acknowledged == 0 && !known.writing && holds(node, keys, act)) return act;
     }
     return std::nullopt;
   };
 }
 
 Source Side::drawing(const Work& work) {
+  KeyBook& keys = keys_of(work);
   const double reads = work.reads(population_.reads);
-  const auto draw = Draw::parse(work.is_ycsb() ? "zipf" : population_.drawn, keys_.keys());
-  return [this, reads, draw = *draw](std::size_t node) -> std::optional<Act> {
+  const auto draw = Draw::parse(work.is_ycsb() ? "zipf" : population_.drawn, keys.keys());
+  return [this, &keys, reads, draw = *draw](std::size_t node) -> std::optional<Act> {
     Act act;
     act.write = reads == 0 || (reads < 1 && random_.unit() >= reads);
     const bool fresh = act.write && population_.writes == Writes::Fresh;
@@ -157,9 +177,9 @@ Source Side::drawing(const Work& work) {
     if (act.write) ++writes_;
     bool was_redrawn = false;
     for (int i = 0; i < kDrawsMost; ++i) {
-      act.key = fresh ? keys_.fresh_key() : draw.next(random_);
-      if (!holds(node, act)) continue;
-      if (!alone || !keys_.known(act.key).writing) return act;
+      act.key = fresh ? keys.fresh_key() : draw.next(random_);
+      if (!holds(node, keys, act)) continue;
+      if (!alone || !keys.known(act.key).writing) return act;
       if (!std::exchange(was_redrawn, true)) ++redrawn_;
     }
     return act;
@@ -185,10 +205,14 @@ Duration Side::wait_until_idle(bool wrote) {
 }
 
 Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
+  if (work.kind == Work::Kind::Cas && !cas_keys_) {
+    if (const Status filled = fill({Work::Kind::Cas, "quorum"}); !filled) return filled.error();
+  }
   const auto before = servers_->used();
   const auto passed_before = loopback_bytes();
   writes_ = redrawn_ = 0;
-  const auto figures = put_load(work, pace, drawing(work));
+  const auto figures =
+      work.kind == Work::Kind::Incr ? count_up(work, pace) : put_load(work, pace, drawing(work));
   if (!figures) return figures.error();
   trouble = Trouble(*figures);
   if (writes_ > 0) trouble.redrawn = static_cast<double>(redrawn_) / static_cast<double>(writes_);

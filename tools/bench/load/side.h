@@ -78,9 +78,13 @@ class Side {
 
  private:
   Result<Figures> put_load(const Work& work, const Pace& pace, Source source);
-  Source filling();
+  // Each connection goes to the leader of one new key, and increments that.
+  Result<Figures> count_up(const Work& work, const Pace& pace);
+  Status fill(const Work& work);
+  KeyBook& keys_of(const Work& work);
+  Source filling(KeyBook& keys);
   Source drawing(const Work& work);
-  bool holds(std::size_t node, const Act& act);
+  bool holds(std::size_t node, KeyBook& keys, const Act& act);
   // Until the servers do nothing any more; how long that took.
   Duration wait_until_idle(bool wrote);
 
@@ -89,6 +93,7 @@ class Side {
   const std::atomic<bool>& interrupted_;
   Random random_;
   KeyBook keys_;
+  std::optional<KeyBook> cas_keys_;  // apart, since they become serial, which puts would notice
   std::uint64_t writes_ = 0, redrawn_ = 0;  // of the load that runs
 };
 

@@ -14,12 +14,16 @@ namespace parley::bench {
 
 enum class Verdict : std::uint8_t { Ok, Refused, Unknown };
 
+// What a write does. The context of a compare-and-set is the version that it expects.
+enum class WriteKind : std::uint8_t { Put, CompareAndSet, Increment };
+
 // Keys and values have the sizes that the wire was made for.
 struct Request {
   std::uint32_t slot = 0;  // names it among those that are under way on this connection
   bool write = false;
   ByteView key, value;
   ByteView context;  // of a write: what it replaces; empty: nothing
+  WriteKind kind = WriteKind::Put;
 };
 
 // The views hold until the next call of the wire or change of the bytes.
@@ -30,6 +34,7 @@ struct Reply {
   Duration wait{};                   // before this place asks again, as the server wishes
   std::span<const ByteView> values;  // of a read; none: the key has no value
   ByteView context;                  // for the next write of this key
+  std::uint64_t count = 0;           // after an increment
 };
 
 class Wire {
