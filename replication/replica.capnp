@@ -85,6 +85,7 @@ struct InspectCopyReply {
   tombstone @5 :Bool;
   expiresMs @6 :Int64;  # the earliest expiry time of its values; 0: none
   isSerial @7 :Bool;
+  type @8 :UInt8;       # of its first value
 }
 
 struct ListCopiesRequest {

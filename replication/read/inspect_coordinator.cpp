@@ -71,6 +71,7 @@ void InspectOperation::on_row(std::size_t owner, const Result<InspectCopyReply>&
   row.digest = copy->digest;
   row.tombstone = copy->tombstone;
   row.expires = copy->expires;
+  row.type = copy->type;
   row.is_serial = copy->is_serial;
 }
 

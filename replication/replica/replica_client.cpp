@@ -239,6 +239,9 @@ Result<InspectCopyReply> describe_copy(const Result<LocalCopy>& copy) {
     text += more;
   };
   const auto visible = set.visible();
+  if (const auto value = std::ranges::find(visible, false, &Sibling::tombstone);
+      value != visible.end())
+    reply.type = value->type();
   for (const Sibling& sibling : visible) join(reply.version, to_text(sibling.dot));
   for (const auto& [actor, counter] : set.context().entries()) {
     join(reply.context, to_text(Dot{actor, counter}));

@@ -195,6 +195,7 @@ Bytes encode_inspect_copy_reply(const InspectCopyReply& message) {
     out.setTombstone(message.tombstone);
     out.setExpiresMs(message.expires.millis);
     out.setIsSerial(message.is_serial);
+    out.setType(static_cast<std::uint8_t>(message.type));
   });
 }
 
@@ -202,10 +203,15 @@ Result<InspectCopyReply> decode_inspect_copy_reply(ByteView bytes) {
   using Root = wire::InspectCopyReply;
   return decode_flat<InspectCopyReply, Root>(
       bytes, [](Root::Reader in) -> std::optional<InspectCopyReply> {
-        return InspectCopyReply{
-            in.getHoldsRecord(),         in.getDamaged(), bytes_of(in.getVersion()),
-            bytes_of(in.getContext()),   in.getDigest(),  in.getTombstone(),
-            WallTime{in.getExpiresMs()}, in.getIsSerial()};
+        return InspectCopyReply{in.getHoldsRecord(),
+                                in.getDamaged(),
+                                bytes_of(in.getVersion()),
+                                bytes_of(in.getContext()),
+                                in.getDigest(),
+                                in.getTombstone(),
+                                WallTime{in.getExpiresMs()},
+                                in.getIsSerial(),
+                                std::min(ValueType{in.getType()}, kMaxValueType)};
       });
 }
 

@@ -79,6 +79,7 @@ struct InspectCopyReply {
   bool tombstone = false;
   WallTime expires = {};
   bool is_serial = false;
+  ValueType type = ValueType::String;
 };
 
 // A client's write on its way to a replica. The deadline travels in the frame.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "replication/replica/replica_codec_lead.h"
 #include "replication/request_trace.h"
 #include "tests/catch.h"
 #include "tests/unit/replication/golden_messages.h"
@@ -86,41 +87,60 @@ WriteReply traced() {
 
 std::vector<Sample> samples() {
   const auto durable = storage::Durability::Fsync;
-  return {{"store_copy_request",
-           encode_store_copy_request({copy(), "set", durable, 0x1122334455667788}),
-           by(decode_store_copy_request, encode_store_copy_request)},
-          {"store_copy_reply", encode_store_copy_reply({0x1122334455667788, {5ns, 6ns}}),
-           by(decode_store_copy_reply, encode_store_copy_reply)},
-          {"read_copy_request", encode_read_copy_request({copy(), 0x1122334455667788, true}),
-           by(decode_read_copy_request, encode_read_copy_request)},
-          {"read_copy_reply", encode_read_copy_reply({"set", {7ns, 8ns}}),
-           by(decode_read_copy_reply, encode_read_copy_reply)},
-          {"read_copy_held_reply", encode_read_copy_reply({{}, {7ns, 8ns}, true}),
-           by(decode_read_copy_reply, encode_read_copy_reply)},
-          {"store_hint_request", encode_store_hint_request(hint()),
-           by(decode_store_hint_request, encode_store_hint_request)},
-          {"store_hint_reply", encode_store_hint_reply(),
-           by(decode_store_hint_reply, [](Done) { return encode_store_hint_reply(); })},
-          {"find_hints_request", encode_find_hints_request({copy(), true}),
-           by(decode_find_hints_request, encode_find_hints_request)},
-          {"find_hints_reply", encode_find_hints_reply(found()),
-           by(decode_find_hints_reply, encode_find_hints_reply)},
-          {"inspect_copy_request", encode_inspect_copy_request({copy()}),
-           by(decode_inspect_copy_request, encode_inspect_copy_request)},
-          {"inspect_copy_reply", encode_inspect_copy_reply(inspected()),
-           by(decode_inspect_copy_reply, encode_inspect_copy_reply)},
-          {"coordinate_put_request", encode_coordinate_put_request(put()),
-           by(decode_coordinate_put_request, encode_coordinate_put_request)},
-          {"coordinate_delete_request", encode_coordinate_put_request(erase()),
-           by(decode_coordinate_put_request, encode_coordinate_put_request)},
-          {"coordinate_put_reply", encode_coordinate_put_reply(accepted()),
-           by(decode_coordinate_put_reply, encode_coordinate_put_reply)},
-          {"coordinate_put_refused", encode_coordinate_put_reply(refused()),
-           by(decode_coordinate_put_reply, encode_coordinate_put_reply)},
-          {"coordinate_put_traced_request", encode_coordinate_put_request(traced_put()),
-           by(decode_coordinate_put_request, encode_coordinate_put_request)},
-          {"coordinate_put_traced_reply", encode_coordinate_put_reply(traced()),
-           by(decode_coordinate_put_reply, encode_coordinate_put_reply)}};
+  return {
+      {"store_copy_request",
+       encode_store_copy_request({copy(), "set", durable, 0x1122334455667788}),
+       by(decode_store_copy_request, encode_store_copy_request)},
+      {"store_copy_reply", encode_store_copy_reply({0x1122334455667788, {5ns, 6ns}}),
+       by(decode_store_copy_reply, encode_store_copy_reply)},
+      {"read_copy_request", encode_read_copy_request({copy(), 0x1122334455667788, true}),
+       by(decode_read_copy_request, encode_read_copy_request)},
+      {"read_copy_reply", encode_read_copy_reply({"set", {7ns, 8ns}}),
+       by(decode_read_copy_reply, encode_read_copy_reply)},
+      {"read_copy_held_reply", encode_read_copy_reply({{}, {7ns, 8ns}, true}),
+       by(decode_read_copy_reply, encode_read_copy_reply)},
+      {"store_hint_request", encode_store_hint_request(hint()),
+       by(decode_store_hint_request, encode_store_hint_request)},
+      {"store_hint_reply", encode_store_hint_reply(),
+       by(decode_store_hint_reply, [](Done) { return encode_store_hint_reply(); })},
+      {"find_hints_request", encode_find_hints_request({copy(), true}),
+       by(decode_find_hints_request, encode_find_hints_request)},
+      {"find_hints_reply", encode_find_hints_reply(found()),
+       by(decode_find_hints_reply, encode_find_hints_reply)},
+      {"inspect_copy_request", encode_inspect_copy_request({copy()}),
+       by(decode_inspect_copy_request, encode_inspect_copy_request)},
+      {"inspect_copy_reply", encode_inspect_copy_reply(inspected()),
+       by(decode_inspect_copy_reply, encode_inspect_copy_reply)},
+      {"coordinate_put_request", encode_coordinate_put_request(put()),
+       by(decode_coordinate_put_request, encode_coordinate_put_request)},
+      {"coordinate_delete_request", encode_coordinate_put_request(erase()),
+       by(decode_coordinate_put_request, encode_coordinate_put_request)},
+      {"coordinate_put_reply", encode_coordinate_put_reply(accepted()),
+       by(decode_coordinate_put_reply, encode_coordinate_put_reply)},
+      {"coordinate_put_refused", encode_coordinate_put_reply(refused()),
+       by(decode_coordinate_put_reply, encode_coordinate_put_reply)},
+      {"coordinate_put_traced_request", encode_coordinate_put_request(traced_put()),
+       by(decode_coordinate_put_request, encode_coordinate_put_request)},
+      {"coordinate_put_traced_reply", encode_coordinate_put_reply(traced()),
+       by(decode_coordinate_put_reply, encode_coordinate_put_reply)},
+      {"lead_request",
+       encode_lead_request(
+           copy(),
+           {SerialRequest::Kind::Commands, erase().take_write(), {}, {{"INCRBY", "2"}}, {9}, true}),
+       by(decode_lead_request,
+          [](const LeadRequest& one) { return encode_lead_request(one.copy, one.serial); })},
+      {"lead_reply",
+       encode_lead_reply(
+           {{refused(),
+             true,
+             true,
+             {{CommandReply::Kind::Array,
+               0,
+               {},
+               {{CommandReply::Kind::Integer, -2}, {CommandReply::Kind::String, 0, "v"}, {}}}},
+             {},
+             {9}}}),
+       by(decode_lead_reply, encode_lead_reply)}};
 }
 
 }  // namespace
@@ -159,11 +179,12 @@ TEST_CASE("replica codec: messages of the second release are understood", "[repl
     const std::string name = old.name;
     INFO(name);
     const Bytes bytes = *from_hex(old.hex);
-    const Bytes again = name.starts_with("inspect")
-                            ? encode_inspect_copy_reply(*decode_inspect_copy_reply(bytes))
-                        : name.ends_with("request")
-                            ? encode_coordinate_put_request(*decode_coordinate_put_request(bytes))
-                            : encode_coordinate_put_reply(*decode_coordinate_put_reply(bytes));
+    const Bytes again =
+        name.starts_with("store")     ? encode_store_copy_reply(*decode_store_copy_reply(bytes))
+        : name.starts_with("inspect") ? encode_inspect_copy_reply(*decode_inspect_copy_reply(bytes))
+        : name.ends_with("request")
+            ? encode_coordinate_put_request(*decode_coordinate_put_request(bytes))
+            : encode_coordinate_put_reply(*decode_coordinate_put_reply(bytes));
     CHECK(again == std::ranges::find(all, name, &Sample::name)->bytes);
   }
 }

@@ -128,7 +128,7 @@ void Cluster::start(std::size_t i) {
        [&node](const NodeId& peer) { node.silent.insert(peer); }, Logger{}, *node.metrics,
        [&node] { return clock_trouble(node); }, [&node] { return node.keeps_hints; },
        [this, &node] { return cluster_time(node); }},
-      Random(std::uint64_t{100 + i}));
+      Random(seed + i));
   REQUIRE(made.ok());
   node.replication = std::move(*made);
   dead.erase(i);

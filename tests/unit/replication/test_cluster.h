@@ -69,6 +69,7 @@ struct Cluster {
   std::vector<ring::RingRecord> records;
   std::vector<ClusterNode> nodes{5};
   std::set<std::size_t> dead, suspect;
+  std::uint64_t seed = 100;  // of the nodes that start
 
   Cluster();
   ~Cluster();

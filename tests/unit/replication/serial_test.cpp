@@ -1,0 +1,296 @@
+// Serial keys: the record, the log of results, and five nodes in virtual time.
+#include "membership/layout/layout.h"
+#include "replication/serial/proposer.h"
+#include "replication/version/purgeable.h"
+#include "tests/unit/replication/test_cluster.h"
+
+namespace parley::replication::test {
+namespace {
+
+using runtime::Verb;
+
+VersionSet plain_set(std::uint8_t minter, const Bytes& value) {
+  Actor actor;
+  actor.storage.octets[0] = minter;
+  VersionSet set;
+  set.write({}, {{actor, 1}, false, {}, value});
+  return set;
+}
+
+TEST_CASE("serial record: the greater promise and proposal win, and plain writes stay",
+          "[serial]") {
+  const Ballot first{{5}, 1}, second{{5}, 2}, third{{6}, 0};
+  const std::vector<VersionSet> parts = {
+      VersionSet(SerialRecord{third, {{first, 9}, plain_set(1, "lost"), 0, 0, "a", {}}, {}}),
+      VersionSet(SerialRecord{second, {{second, 1}, plain_set(2, "chosen"), 7, 8, "b", {9}}, {}}),
+      plain_set(3, "unaware")};
+  std::vector<std::size_t> order = {0, 1, 2};
+  do {
+    VersionSet all;
+    for (const std::size_t i : order) all.merge(*VersionSet::decode(parts[i].encode()));
+    CHECK(*all.serial() == SerialRecord{third, parts[1].serial()->proposal, parts[2]});
+    CHECK(all.siblings().size() == 2);
+  } while (std::next_permutation(order.begin(), order.end()));
+
+  VersionSet chosen = parts[1];
+  chosen.merge(plain_set(2, "chosen"));
+  CHECK(chosen.serial()->is_settled());
+  const Bytes bytes = chosen.encode();
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK_FALSE(VersionSet::decode(bytes.substr(0, size)));
+  CHECK(to_hex(bytes) == "L3");
+}
+
+TEST_CASE("serial record: is purged after its last time, and not with a plain value", "[serial]") {
+  SerialRecord record{{{5}, 1}, {}, {}};
+  CHECK(purge_time(VersionSet(record)).millis == 5);
+  record.proposal.needed_until = {6};
+  CHECK(purge_time(VersionSet(record)).millis == 6);
+  record.proposal.counter = next_stamp({7}, 0);
+  CHECK(purge_time(VersionSet(record)).millis == 7);
+  record.plain = plain_set(1, "v");
+  record.proposal.set.write(record.plain.context(), {{serial_actor(), 1}, true, {}, {}});
+  CHECK(purge_time(VersionSet(record)) == kNeverPurged);
+}
+
+TEST_CASE("result log: nothing applies twice (attempts in any order, wrong clocks)", "[serial]") {
+  Random random(GENERATE(range(std::uint64_t{1}, std::uint64_t{6})));
+  std::vector<ResultLog::Attempt> under_way;
+  std::set<OpId> applied;
+  std::size_t replayed = 0, refused = 0;
+  Bytes stored;
+  const auto about = [&](std::int64_t now) {
+    return WallTime{now + static_cast<std::int64_t>(random.below(20'000))};
+  };
+  for (std::int64_t now = 1000; now < 1'000'000; now += 1000) {
+    const ResultLog::Attempt first{random.id<OpId>(), 0, about(now)};
+    under_way.push_back(first);
+    under_way.push_back({first.op, 0, first.first_sent, true});
+    ResultLog log(stored, {about(now)});
+    while (under_way.size() > 20) {
+      std::swap(under_way[random.below(under_way.size())], under_way.back());
+      const ResultLog::Attempt attempt = under_way.back();
+      under_way.pop_back();
+      const auto found = log.find(attempt);
+      if (!found) {
+        ++refused;
+      } else if (*found != nullptr) {
+        REQUIRE(**found == attempt.op.view());
+        ++replayed;
+      } else {
+        REQUIRE(applied.insert(attempt.op).second);
+        log.add(attempt, Bytes(attempt.op.view()));
+      }
+    }
+    log.trim(2);
+    stored = log.encode();
+    REQUIRE(stored.size() < 3_KiB);
+  }
+  CHECK(std::min({applied.size(), replayed, refused}) > 100);
+}
+
+TEST_CASE("result log: callers' op-ids stay for ten minutes, and too many are refused",
+          "[serial]") {
+  Random random(std::uint64_t{1});
+  const ResultLog::Attempt oldest{random.id<OpId>()};
+  ResultLog log({}, {{1000}});
+  log.add(oldest, "first");
+  for (std::size_t i = 1; i < ResultLog::kMaxPinned; ++i) log.add({random.id<OpId>()}, "more");
+  ResultLog later(log.encode(), {{600'999}});
+  later.trim(0);
+  CHECK(**later.find(oldest) == "first");
+  CHECK(later.find({oldest.op, 1}).error().code == ErrorCode::InvalidArgument);
+  CHECK(later.find({random.id<OpId>()}).error().code == ErrorCode::Overloaded);
+  CHECK(ResultLog(log.encode(), {{601'000}}).find({random.id<OpId>()}).ok());
+}
+
+struct Serial : Cluster {
+  explicit Serial(bool last_writer = false) {
+    if (last_writer) let_the_last_writer_win();
+    base.layout = std::make_shared<membership::Layout>();
+    publish();
+  }
+  ApplyRequest wanting(std::vector<Command> commands, const std::string& level = "quorum") const {
+    return {keyspace(), "k", std::move(commands), *parse_level(level), world.now() + 2s};
+  }
+  ApplyReply apply(std::size_t at, ApplyRequest wanted) {
+    std::optional<ApplyReply> got;
+    coordinator(at).apply(std::move(wanted), [&](ApplyReply reply) { got = std::move(reply); });
+    REQUIRE(world.run_until([&] { return got.has_value(); }, 3s));
+    return got.value();
+  }
+  std::int64_t incr(std::size_t at) {
+    const ApplyReply reply = apply(at, wanting({{"INCR"}}));
+    INFO(reply.error.value_or(Error{}).message);
+    REQUIRE(reply.outcome == Outcome::Ok);
+    return reply.replies.at(0).integer;
+  }
+  int copies_sent() { return std::exchange(nodes[own[0]].rpc->calls[Verb::StoreCopy], 0); }
+  void down(std::size_t i) {
+    kill(i);
+    publish();
+  }
+  void up(std::size_t i) {
+    seed += nodes.size();
+    start(i);
+    publish();
+    world.run_for(3s);
+  }
+
+  const std::vector<std::size_t> own = owners("k");
+  const std::size_t other = others("k")[0];
+};
+
+TEST_CASE("serial: takes two rounds at first, and then one for all that wait", "[serial]") {
+  Serial c(GENERATE(false, true));
+  REQUIRE_FALSE(c.put(c.own[1], "k", "10", "all").error);
+  CHECK(c.incr(c.other) == 11);
+  CHECK(c.copies_sent() == 4);
+  std::set<std::int64_t> numbers;
+  for (int i = 0; i < 64; ++i) {
+    c.coordinator(c.own[0]).apply(c.wanting({{"INCR"}}), [&](const ApplyReply& reply) {
+      numbers.insert(reply.replies.at(0).integer);
+    });
+  }
+  c.world.run_for(1s);
+  CHECK(numbers.size() == 64);
+  CHECK(c.get(c.other, "k", "quorum").values.at(0).value == "75");
+  CHECK(c.copies_sent() == 2);
+  CHECK(c.inspect(c.other, "k").replicas.at(2).is_serial);
+  CHECK(c.coordinator(c.own[0]).writes_here() == 0);
+}
+
+TEST_CASE("serial: one of five racing callers wins, and the others see its value (rival leaders)",
+          "[serial]") {
+  Serial c(GENERATE(false, true));
+  for (const std::size_t owner : c.own) {
+    c.suspect = {c.own.begin(), c.own.end()};
+    c.publish_to(owner, c.nodes[owner].view->ring);
+  }
+  std::vector<ApplyReply> replies(5);
+  for (std::size_t i = 0; i < 5; ++i) {
+    c.coordinator(i).apply(c.wanting({{"IFABSENT"}, {"PUT", std::to_string(i)}}),
+                           [&, i](ApplyReply reply) { replies[i] = std::move(reply); });
+  }
+  c.world.run_for(2s);
+  const Bytes winner = c.get(c.other, "k", "serial").values.at(0).value;
+  for (std::size_t i = 0; i < 5; ++i) {
+    CHECK(replies[i].is_decided);
+    CHECK((replies[i].outcome == Outcome::Ok) == (std::to_string(i) == winner));
+    if (replies[i].error) CHECK(replies[i].values.at(0).value == winner);
+  }
+}
+
+TEST_CASE("serial: a late leader's operation applies once (the next owner was asked too)",
+          "[serial]") {
+  Serial c;
+  CHECK(c.incr(c.other) == 1);
+  c.delay(c.own[0], Verb::Lead, 5s);
+  CHECK(c.incr(c.other) == 2);
+  CHECK(c.nodes[c.other].rpc->calls[Verb::Lead] == 3);
+  CHECK(c.incr(c.own[0]) == 3);
+}
+
+TEST_CASE("serial: needs a majority at every level, and all owners at all", "[serial]") {
+  Serial c(true);
+  CHECK(c.incr(c.other) == 1);
+  c.down(c.own[0]);
+  CHECK(c.apply(c.other, c.wanting({{"INCR"}}, "all")).outcome == Outcome::NotWritten);
+  const WriteReply put = c.put(c.other, "k", "7", "one");
+  CHECK(put.required == 2);
+  CHECK(state_of(put, c.id(c.own[0])) == ReplicaState::Hinted);
+  c.down(c.own[1]);
+  const Instant before = c.world.now();
+  CHECK(c.apply(c.other, c.wanting({{"INCR"}})).error.value().code == ErrorCode::Unavailable);
+  CHECK(c.world.now() - before < 1ms);
+  CHECK(c.put(c.other, "k", "8", "any").outcome == Outcome::NotWritten);
+  CHECK(c.get(c.other, "k", "one").values.at(0).value == "7");
+  c.up(c.own[0]);
+  c.up(c.own[1]);
+  c.refuse(c.own[1], Verb::StoreCopy, ErrorCode::Overloaded);
+  CHECK(c.apply(c.other, c.wanting({{"INCR"}}, "all")).outcome == Outcome::Unknown);
+  CHECK(c.incr(c.other) == 9);
+}
+
+TEST_CASE("serial: a put at quorum is ordered (its minter knew of no promise)", "[serial]") {
+  Serial c(true);
+  c.down(c.own[2]);
+  CHECK(c.incr(c.other) == 1);
+  c.up(c.own[2]);
+  c.refuse(c.own[0], Verb::StoreCopy, ErrorCode::Overloaded);
+  CHECK(c.put(c.own[2], "k", "100", "quorum").outcome == Outcome::Ok);
+  CHECK(c.incr(c.other) == 101);
+  c.world.run_for(2s);
+  CHECK(c.coordinator(c.own[2]).writes_here() == 0);
+}
+
+TEST_CASE("serial: puts keep their contexts and siblings, and a touch keeps the version",
+          "[serial]") {
+  Serial c;
+  const WriteReply first = c.put(c.other, "k", "a", "serial");
+  for (const char* value : {"b", "c"})
+    REQUIRE_FALSE(c.put(c.other, "k", value, "quorum", first.context).error);
+  const ReadReply both = c.get(c.other, "k", "quorum");
+  CHECK(both.values.size() == 2);
+  const WriteReply resolved = c.put(c.other, "k", "d", "quorum", both.context);
+  WriteRequest touch = c.request("k", "", "quorum");
+  touch.value.reset();
+  touch.touch = Touch::AndGet;
+  touch.expiry = Expiry::after(3s);
+  CHECK(c.write(c.other, touch).touched.value().value == "d");
+  CHECK(c.get(c.other, "k", "quorum").values.at(0).version == resolved.version);
+
+  // A value that one majority read has missed stays away, whatever the next leader's clock says.
+  c.world.run_for(3s);
+  CHECK_FALSE(c.get(c.other, "k", "quorum").found);
+  c.down(c.own[0]);
+  c.nodes[c.own[1]].host->loop().set_wall_skew(-2s);
+  CHECK_FALSE(c.get(c.own[1], "k", "serial").found);
+}
+
+TEST_CASE("serial: another owner leads (the first one's disk is full or its record damaged)",
+          "[serial]") {
+  Serial c;
+  CHECK(c.incr(c.other) == 1);
+  c.world.run_for(1s);
+  if (GENERATE(false, true)) {
+    c.fill_disk(c.own[0]);
+  } else {
+    c.damage(c.own[0], "k");
+  }
+  CHECK(c.incr(c.other) == 2);
+  CHECK(c.incr(c.own[0]) == 3);
+}
+
+TEST_CASE("serial: a node may be destroyed at any moment, also from within the reply", "[serial]") {
+  Serial c;
+  bool is_told = false;
+  std::int64_t last = 0;
+  for (int events = 0; !is_told; events += 2) {
+    REQUIRE(events < 200);
+    c.coordinator(c.own[0]).apply(c.wanting({{"INCR"}}), [&](const ApplyReply&) {
+      c.kill(c.own[0]);
+      is_told = true;
+    });
+    int seen = 0;
+    c.world.run_until([&] { return ++seen > events; }, 1s);
+    c.down(c.own[0]);
+    const std::int64_t now = c.incr(c.other);
+    CHECK((now == last + 2 || (now == last + 1 && !is_told)));
+    last = now;
+    c.up(c.own[0]);
+  }
+}
+
+TEST_CASE("serial: is refused until all members can read its records", "[serial]") {
+  Serial c;
+  c.base.layout = nullptr;
+  c.base.members[c.other].record.version = std::uint64_t{1} << membership::NodeRecord::kFeaturesAt;
+  c.publish();
+  CHECK(c.apply(c.own[0], c.wanting({{"INCR"}})).error.value().code == ErrorCode::Unsupported);
+  CHECK(c.put(c.own[0], "k", "v", "serial").outcome == Outcome::NotWritten);
+  CHECK(c.record(c.own[0], "k").condition == storage::Condition::Missing);
+}
+
+}  // namespace
+}  // namespace parley::replication::test
