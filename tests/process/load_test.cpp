@@ -22,8 +22,8 @@ RunResult bench(std::vector<std::string> words) {
 }  // namespace
 
 TEST_CASE("load: every request is answered, and every answer is right", "[load]") {
-  const auto result = bench({"put", "get", "mix:one", "--shape", "6x2", "--keys", "300", "--rounds",
-                             "2", "--seconds", "0.5", "--json"});
+  const auto result = bench({"put", "get", "mix:one", "cas", "incr", "--shape", "6x2", "--keys",
+                             "300", "--rounds", "2", "--seconds", "0.5", "--json"});
   INFO(result.err);
   REQUIRE(result.exit_code == 0);
   std::istringstream lines(result.out);
@@ -38,7 +38,7 @@ TEST_CASE("load: every request is answered, and every answer is right", "[load]"
     CHECK(load["not_ok"].empty());
     CHECK(load["wrong"] == 0);
   }
-  CHECK(loads == 6);
+  CHECK(loads == 10);
 }
 
 TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {

@@ -34,9 +34,10 @@ install(CODE "
   set(PARLEY_VERSION ${PROJECT_VERSION})
   set(PARLEY_STRIP [[${CMAKE_STRIP}]])
   set(PARLEY_INCLUDEDIR ${CMAKE_INSTALL_INCLUDEDIR})
-  # <parley/client.h> and all that it includes.
+  # <parley/client.h> and all that it includes, and the stored form of hashes and sets.
   set(PARLEY_HEADERS api/client.h api/client/client.h api/schema/admin_rows.h api/schema/requests.h
-                     api/schema/users.h api/client/credentials.h
+                     api/schema/users.h api/client/credentials.h api/client/lock.h
+                     base/collection.h base/command.h
                      base/bytes.h base/check.h base/expiry.h base/ids.h base/result.h base/units.h)
   # What the archive needs, by pkg-config's names.
   set(PARLEY_NEEDS \"capnp-rpc libssl libcrypto libxxhash spdlog fmt\")

@@ -37,6 +37,20 @@ TEST_CASE("router: without a topology the given endpoints, in order", "[api][rou
   CHECK_FALSE(router.home(Slot{5}, kNow).has_value());
 }
 
+TEST_CASE("router: a key's leader comes first, however slow it is", "[api][router]") {
+  ClientRouter router({node_at(1)}, true);
+  router.learned(five_nodes(), kNow);
+  Instant now = kNow;
+  for (int i = 0; i < 200; ++i, now += 10ms) {
+    router.waited(node_at(2), Purpose::Write, 200ms, now);
+    router.waited(node_at(3), Purpose::Write, 1ms, now);
+  }
+  REQUIRE(router.order(Purpose::Write, Slot{1500}, now, false).front() != node_at(2));
+  for (const Purpose purpose : {Purpose::Write, Purpose::Read, Purpose::Read}) {
+    CHECK(router.order(purpose, Slot{1500}, now, false, {}, true).front() == node_at(2));
+  }
+}
+
 TEST_CASE("router: up replicas first; writes to the first, reads in turn", "[api][router]") {
   ClientRouter router({node_at(1)}, true);
   router.learned(five_nodes({3}), kNow);

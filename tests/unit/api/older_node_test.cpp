@@ -17,8 +17,18 @@ using api::schema::Parley;
 
 class OlderNode final : public Parley::Server {
   kj::Promise<void> admin(AdminContext context) override {
-    struct Nothing final : api::schema::Admin::Server {};
-    context.getResults().setService(kj::heap<Nothing>());
+    struct Admin final : api::schema::Admin::Server {
+      kj::Promise<void> setConsistency(SetConsistencyContext) override { return kj::READY_NOW; }
+    };
+    context.getResults().setService(kj::heap<Admin>());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> keyValue(KeyValueContext context) override {
+    struct Plain final : api::schema::KeyValue::Server {
+      kj::Promise<void> put(PutContext) override { return kj::READY_NOW; }
+      kj::Promise<void> putMany(PutManyContext) override { return kj::READY_NOW; }
+    };
+    context.getResults().setService(kj::heap<Plain>());
     return kj::READY_NOW;
   }
 };
@@ -45,6 +55,15 @@ TEST_CASE("client: says which node is too old for a call", "[api][client][leave]
     CHECK(answer.error().message ==
           place + " runs an earlier version of parleyd, which cannot do this: upgrade it");
   }
+
+  // None of these may travel in a method that the node has.
+  client::WriteOptions typed;
+  typed.type = ValueType::Set;
+  auto writes = (*client)->put_batch({{"a", "v", {}}, {"b", "v", {}}}, typed);
+  writes.push_back((*client)->put("k", "v", typed));
+  writes.push_back((*client)->put_if("k", "v", {.if_absent = true}));
+  for (const auto& one : writes) CHECK(one.error.value_or(Error{}).code == ErrorCode::Unsupported);
+  CHECK_FALSE((*client)->set_consistency("default", "", "serial").ok());
 }
 
 }  // namespace

@@ -145,6 +145,28 @@ TEST_CASE("rights: each method of the schema serves only those whom the model na
   for (const auto& left : methods) FAIL_CHECK("the model lacks the method " << left.first);
 }
 
+TEST_CASE("rights: apply needs the right to write if any command may write", "[api][rights]") {
+  using api::schema::KeyValue;
+  const std::string last = GENERATE("STRLEN", "INCR", "DELETE");
+  SecuredWorld node;
+  const ServiceMethod one = service_methods().at("apply");
+  const Bytes request = rpc_message([&](RpcMessage::Builder out) {
+    auto call = begin_call<KeyValue>(out, 4, one.method.getOrdinal(), {1, true});
+    auto params = call.initParams().getContent().initAs<KeyValue::ApplyParams>();
+    client::write_commands({{"GET"}, {last}}, params.initRequest());
+  });
+  for (const std::string& who : split_list(kAnybody)) {
+    for (const auto& order : orders(who, one.opening, login_call(3, node.password(who)),
+                                    login_call(2, node.password("admin")), request)) {
+      CAPTURE(last, who);
+      const auto got = exchange(node, kRpcPort, order.first, order.second);
+      check_answer({last == "STRLEN" ? kReaders : kWriters, {}}, who,
+                   {"unauthenticated", "permissionDenied"},
+                   results_of(got.answer, 4, one.method.getResultType()), got.calls);
+    }
+  }
+}
+
 std::vector<Rule> redis_model() {
   return {{kAnybody, {"QUIT", "RESET", "AUTH wrong"}, false},
           {kUsers,

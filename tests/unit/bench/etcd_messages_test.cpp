@@ -24,4 +24,13 @@ TEST_CASE("etcd messages: only a whole answer has a value", "[bench]") {
   }
 }
 
+TEST_CASE("etcd messages: a transaction tells the key's revision, also if it fails", "[bench]") {
+  const Bytes header = "\0\0\0\0\0\x0a\x03\x18\xac\x02"s;
+  const Bytes won = header + "\x10\x01", lost = header + "\x1a\x06\x0a\x04\x12\x02\x18\x07";
+  CHECK(etcd_txn_result(won).succeeded);
+  CHECK(Bytes(etcd_txn_result(won).revision) == "\xac\x02");
+  CHECK_FALSE(etcd_txn_result(lost).succeeded);
+  CHECK(Bytes(etcd_txn_result(lost).revision) == "\x07");
+}
+
 }  // namespace parley::bench
