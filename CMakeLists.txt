@@ -145,13 +145,16 @@ add_library(parley::client ALIAS parley_client)  # as find_package(parley) calls
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/parley/client.h
      CONTENT "#pragma once\n#include \"api/client.h\"\n" @ONLY)
 
-# The rest is a node. The client needs none of these three libraries.
+# The rest is a node. The client needs none of these four libraries.
 find_package(SQLite3)
 find_package(nlohmann_json)
 find_package(ZLIB)
-if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND)
+# Built as C++, so that its errors run destructors.
+pkg_check_modules(PARLEY_LUA IMPORTED_TARGET GLOBAL lua5.1-c++)
+if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND OR NOT PARLEY_LUA_FOUND)
   if(PROJECT_IS_TOP_LEVEL)
     message(FATAL_ERROR "Missing: SQLite, in which each node keeps its data (libsqlite3-dev), "
+                        "Lua 5.1, which runs scripts (liblua5.1-0-dev), "
                         "zlib, which reads and writes gzip (zlib1g-dev), or "
                         "nlohmann/json, which writes its answers over HTTP (nlohmann-json3-dev)")
   endif()
@@ -162,6 +165,7 @@ parley_floor(api/rows parley_api_json ZLIB::ZLIB)
 parley_floor(storage parley_base parley_runtime SQLite::SQLite3 Threads::Threads)
 parley_floor(membership parley_base parley_runtime parley_ring capnp_words)
 parley_floor(values parley_base)
+target_link_libraries(parley_values PRIVATE PkgConfig::PARLEY_LUA)
 parley_floor(replication parley_values parley_membership parley_storage capnp_words)
 parley_floor(repair parley_replication capnp_words)
 parley_floor(api/auth parley_runtime)

@@ -1,6 +1,6 @@
 # Tests beyond the floors' own: the tree itself, and real daemons.
 add_custom_target(unit_tests)
-foreach(floor base runtime ring storage membership replication repair api)
+foreach(floor base runtime ring values storage membership replication repair api)
   if(TARGET test_${floor})
     add_dependencies(unit_tests test_${floor})
   endif()

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/command.h"
+#include "base/cpu_time.h"
 #include "base/expiry.h"
 #include "base/units.h"
 
@@ -24,7 +25,8 @@ struct KeyState {
   std::uint64_t seed = 0;
   // Of the live values. Several are a conflict: `value` is the one that expires last then.
   std::vector<std::string> versions = {};
-  std::uint64_t change_tag = 0;  // differs after every write, delete, touch and expiry
+  std::uint64_t change_tag = 0;              // differs after every write, delete, touch and expiry
+  Duration (*cpu_time)() = thread_cpu_time;  // only to stop scripts: see script/sandbox.h
 
   // Changed by commands.
   std::optional<Bytes> value = {};  // nullopt: absent, deleted or expired
@@ -39,7 +41,8 @@ struct KeyState {
   enum class Change : std::uint8_t { None, Expiry, Value };  // Value: written or deleted
   Change change = Change::None;
   bool used_clock = false;  // the result is only right if `now` is
-  std::size_t work = 0;     // beyond one pass over the value, in bytes copied or their like
+  std::size_t work = 0;     // in bytes copied or their like
+  Duration script_time = {};
 };
 
 }  // namespace parley::values

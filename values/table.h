@@ -14,6 +14,7 @@ namespace parley::values {
 
 inline constexpr std::size_t kMaxCommands = 1024, kMaxCommandBytes = 5_MiB;  // of one list
 inline constexpr std::size_t kMaxReplyBytes = 8_MiB;                         // the same
+inline constexpr std::size_t kMaxWork = 64_MiB;  // the same, as KeyState::work counts it
 
 // The most that a command may do. One that only removes may use the reserve of a full disk.
 enum class Effect : std::uint8_t { Reads, Removes, Writes };
@@ -24,6 +25,7 @@ struct Row {
   Effect effect;
   std::string_view group, usage, help;  // "hash", "FIELD [FIELD ...]", and a sentence
   // An Error ends the whole list. A reply of the kind Error changes nothing, and the list goes on.
+  // Only a script that raises an error keeps what it wrote before, as in Redis.
   Result<CommandReply> (*run)(KeyState& state, std::span<const Bytes> arguments);
 };
 

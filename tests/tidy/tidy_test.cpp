@@ -17,8 +17,8 @@ namespace {
 
 namespace fs = std::filesystem;
 const fs::path kRoot = parley::source_dir();
-const std::vector<std::string> kFloors = {"base",       "runtime",     "ring",   "storage",
-                                          "membership", "replication", "repair", "api"};
+const std::vector<std::string> kFloors = {
+    "base", "runtime", "ring", "values", "storage", "membership", "replication", "repair", "api"};
 
 struct SourceFile {
   std::string path;  // from the root
@@ -208,6 +208,7 @@ TEST_CASE("tree: third-party names stay in their room") {
       {std::regex(R"(#include <openssl)"), std::regex(R"(^base/)")},
       {std::regex(R"(#include <xxhash)"), std::regex(R"(^base/)")},
       {std::regex(R"(#include <zlib)"), std::regex(R"(^api/rows/gzip\.cpp$)")},
+      {std::regex(R"(#include <(lua|lauxlib))"), std::regex(R"(^values/script/)")},
       {std::regex(R"(#include <nghttp2)"), std::regex(R"(^tools/bench/load/etcd_wire\.cpp$)")},
       {std::regex(R"(#include <liburing)"), std::regex(R"(^tools/daemon/uring_calls\.cpp$)")},
       {std::regex(R"(#include <histedit)"), std::regex(R"(^tools/cli/shell/line_editor\.cpp$)")},

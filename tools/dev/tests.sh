@@ -142,7 +142,7 @@ tests_of_path() {
   local second third
   IFS=/ read -r _ second third _ <<<"$1"
   case $1/ in
-    base/* | ring/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)
+    base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)
       echo "unit.${1%%/*}" ;;
     tools/cli/* | tools/daemon/* | tools/bench/*) echo "unit.$second" ;;
     tools/ | tools/help/*) echo 'unit.(cli|daemon|bench)' ;;

@@ -12,7 +12,8 @@
 
 namespace parley::values {
 
-inline constexpr std::size_t kMaxScriptBytes = 64_KiB;
+inline constexpr std::size_t kMaxScriptBytes = 64_KiB, kMaxScriptMemory = 16_MiB;
+inline constexpr Duration kMaxScriptTime = 100ms;  // of the processor, for all scripts of a list
 
 // The name of a script for EVALSHA: its SHA-1 in lower-case hexadecimal.
 std::string script_sha1(ByteView source);

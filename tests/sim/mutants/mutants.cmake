@@ -47,7 +47,7 @@ function(parley_mutants)
     "unfit.txt:5: error: the bug forgotten cannot be planted: replication/level.cpp lacks")
   add_library(parley_mutants OBJECT ${copies} ${others})
   add_dependencies(parley_mutants planted_sources)
-  target_link_libraries(parley_mutants PRIVATE parley_api_node)
+  target_link_libraries(parley_mutants PRIVATE parley_api_node PkgConfig::PARLEY_LUA)
   parley_define_version(parley_mutants)
   target_compile_options(parley_mutants PRIVATE
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # as for api/

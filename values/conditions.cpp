@@ -1,0 +1,106 @@
+// Conditions. One that fails or is malformed ends its list, so that nothing is written.
+#include <algorithm>
+
+#include "values/rows.h"
+
+namespace parley::values {
+namespace {
+
+Reply demand(bool holds, const char* otherwise) {
+  if (holds) return ok_reply();
+  return Error{ErrorCode::ConditionFailed, otherwise};
+}
+
+Reply demand_version(const KeyState& state, bool holds) {
+  if (state.versions.empty()) return demand(holds, "the key does not exist");
+  return demand(holds, state.versions.size() == 1
+                           ? "the key has another version"
+                           : "the key has siblings, and the versions must name exactly these");
+}
+
+bool has_exactly(KeyState& state, Arguments lists) {
+  std::vector<bool> is_named(state.versions.size());
+  for (ByteView list : lists) {
+    while (!list.empty()) {
+      const ByteView version = list.substr(0, list.find(','));
+      list.remove_prefix(std::min(list.size(), version.size() + 1));
+      const auto found = std::ranges::find(state.versions, version);
+      state.work += state.versions.size() * version.size();
+      if (found == state.versions.end()) return false;
+      is_named[static_cast<std::size_t>(found - state.versions.begin())] = true;
+    }
+  }
+  return std::find(is_named.begin(), is_named.end(), false) == is_named.end();
+}
+
+bool has_one_of(const KeyState& state, Arguments tags) {
+  std::string tag;
+  for (const std::string& version : state.versions) tag += (tag.empty() ? "" : ",") + version;
+  return !tag.empty() && std::ranges::find(tags, tag) != tags.end();
+}
+
+Reply run_ifabsent(KeyState& state, Arguments) { return demand(!state.value, "the key exists"); }
+
+Reply run_ifpresent(KeyState& state, Arguments) {
+  return demand(state.value.has_value(), "the key does not exist");
+}
+
+Reply run_ifversion(KeyState& state, Arguments arguments) {
+  return demand_version(state, has_exactly(state, arguments));
+}
+
+Reply run_ifmatch(KeyState& state, Arguments arguments) {
+  return demand_version(state, has_one_of(state, arguments));
+}
+
+Reply run_ifnonematch(KeyState& state, Arguments arguments) {
+  return demand(!has_one_of(state, arguments), "the key has that version");
+}
+
+Reply run_changetag(KeyState& state, Arguments) {
+  return string_reply(std::to_string(state.change_tag));
+}
+
+Reply run_ifunchanged(KeyState& state, Arguments arguments) {
+  const auto tag = parse_unsigned(arguments[0]);
+  if (!tag) return invalid("IFUNCHANGED takes the number that CHANGETAG returned");
+  return demand(*tag == state.change_tag, "the key has changed");
+}
+
+Reply run_fence(KeyState& state, Arguments arguments) {
+  const auto token = parse_unsigned(arguments[0]);
+  if (!token || *token >= kMaxToken) return invalid("a fencing token is a whole number below 2^62");
+  if (*token < state.fence) {
+    return Error{ErrorCode::ConditionFailed, "the fencing token " + arguments[0] +
+                                                 " is stale: the key was written with " +
+                                                 std::to_string(state.fence)};
+  }
+  state.fence = *token;
+  return ok_reply();
+}
+
+}  // namespace
+
+std::vector<Row> condition_rows() {
+  using enum Effect;
+  return {
+      {"IFABSENT", 0, 0, Reads, "condition", "", "Fails if the key is there.", run_ifabsent},
+      {"IFPRESENT", 0, 0, Reads, "condition", "", "Fails if the key is absent.", run_ifpresent},
+      {"IFVERSION", 1, kMany, Reads, "condition", "VERSION [VERSION ...]",
+       "Fails unless the key has exactly these versions.", run_ifversion},
+      {"IFMATCH", 1, kMany, Reads, "condition", "TAG [TAG ...]",
+       "Fails unless the key's versions, joined by commas, are one of the tags.", run_ifmatch},
+      {"IFNONEMATCH", 1, kMany, Reads, "condition", "TAG [TAG ...]",
+       "Fails if the key's versions, joined by commas, are one of the tags.", run_ifnonematch},
+      {"CHANGETAG", 0, 0, Reads, "condition", "",
+       "Returns a number that differs after every change of the key or its expiry.", run_changetag},
+      {"IFUNCHANGED", 1, 1, Reads, "condition", "N",
+       "Fails if the key has changed since CHANGETAG returned this number.", run_ifunchanged},
+      // Not Writes, so that a fenced delete works on a full disk.
+      {"FENCE", 1, 1, Removes, "condition", "TOKEN",
+       "Fails if the key has seen a higher fencing token, and otherwise records this one.",
+       run_fence},
+  };
+}
+
+}  // namespace parley::values
