@@ -11,13 +11,14 @@ namespace {
 void check_forecast(LocalCluster& cluster, std::size_t i, const std::string& key) {
   const auto said = cli_json(cluster, i, {"consistency", "explain", key});
   REQUIRE(said.exit_code == 0);
-  REQUIRE(said.json.at("levels").size() == 7);
+  REQUIRE(said.json.at("levels").size() == 8);
   for (const auto& one : said.json.at("levels")) {
     const auto level = one.at("level").is_number() ? std::to_string(one.at("level").get<int>())
                                                    : one.at("level").get<std::string>();
     INFO("level " << level << ": " << one.dump());
     const int get = cluster.cli(i, {"get", key, "-c", level}).exit_code;
     CHECK((one.at("get").at("outcome") == "ok") == (get == 0 || get == 6));
+    if (level == "serial") continue;  // a put would change what the other levels do
     const int put = cluster.cli(i, {"put", key, "value", "-c", level, "--blind"}).exit_code;
     CHECK((one.at("put").at("outcome") == "ok") == (put == 0));
     if (one.at("put").at("outcome") == "unavailable") CHECK(put == 4);

@@ -77,7 +77,7 @@ TEST_CASE("shell: what cannot be done is one clear line and the command line's e
       {"put k", "VALUE is required"},
       {"CONSISTENCY most", "'most' is none of"},
       {"CONSISTENCY 0", "'0' is none of"},
-      {"SERIAL CONSISTENCY", "no conditional writes"},
+      {"SERIAL CONSISTENCY", "conditions are always serial"},
       {"KEYSPACE nope", "no keyspace \"nope\""},
       {"CONTEXT a b", "CONTEXT takes"}};
   for (const auto& [line, text] : wrong) {
@@ -219,7 +219,7 @@ TEST_CASE("shell: a person has completion by Tab and earlier lines by Up", "[she
   CHECK(terminal.shows("first\r\n"));
   REQUIRE(at.prompts());
   terminal.type("get k --consistency \t");
-  CHECK(terminal.shows("all     any     one     quorum"));
+  CHECK(terminal.shows("all     any     one     quorum  serial"));
   terminal.type("an\t\r");
   CHECK(terminal.shows("level any"));
   REQUIRE(at.prompts());

@@ -80,7 +80,7 @@ TEST_CASE("typed words: habits from other programs are answered with what to use
       {{"keys", "*"}, "did you mean `scan`?"},
       {{"kyes", "*"}, "did you mean `scan`?"},
       {{"sett", "k", "v"}, "did you mean `put`?"},
-      {{"hset", "k", "v"}, "did you mean `put`?"},
+      {{"hset", "k", "v"}, "did you mean `apply KEY HSET`?"},
       {{"delte", "k"}, "did you mean `del`?"},
       {{"gte", "k"}, "did you mean `get`?"},
       {{"up"}, "did you mean `cluster up`?"},

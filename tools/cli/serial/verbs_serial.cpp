@@ -73,8 +73,11 @@ ExitCode print_failure(const CommandLine& line, const client::ApplyResult& resul
     return print_reply_error(line, result, *reply);
   const ExitCode code = fail_read(line, error, result.connected, applied_json(result));
   if (result.outcome == client::Outcome::Unknown) {
-    print_note(advice_after_unknown(line));
+    if (!result.is_decided) print_note(advice_after_unknown(line));
     return kUnknown;
+  }
+  if (!line.serial.op.is_nil() && !result.is_decided && code != kUsage) {
+    print_note("this says nothing about an earlier attempt with the same --op-id");
   }
   if (line.output == OutputForm::Table) print_versions(result.values);
   if (line.output != OutputForm::Json) print_values(line, result.values);
