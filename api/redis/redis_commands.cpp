@@ -27,10 +27,11 @@ void describe(const RedisWord& word, RespAnswer& out) {
   const auto step = static_cast<std::int64_t>(word.key_step);
   const bool one_key = 1 + word.key_step >= word.most;
   const std::int64_t first = step > 0 ? 1 : 0;
-  const bool has_flag = step > 0 || word.writes();
+  const bool has_flag = step > 0 || word.writes() || word.is_script;
   out.array(6).bytes(lower_case(std::string(word.name)));
-  out.number(word.least == word.most ? least : -least).array(has_flag ? 1 : 0);
+  out.number(word.least == word.most ? least : -least).array(word.is_script ? 2 : has_flag ? 1 : 0);
   if (has_flag) out.text(word.writes() ? "write" : "readonly");
+  if (word.is_script) out.text("movablekeys");
   out.number(first).number(one_key ? first : -first).number(one_key ? first : step);
 }
 
@@ -94,14 +95,26 @@ const std::map<std::string, RedisRow>& rows() {
                                              command_command,
                                              "server",
                                              "Describes the commands."}}};
-    for (const auto& table : {connection_commands(), data_commands(), database_commands(),
-                              expiry_commands(), info_commands(), receipt_commands(),
-                              scan_commands(), transfer_commands(), wait_commands()}) {
+    for (const auto& table :
+         {connection_commands(), data_commands(), database_commands(), expiry_commands(),
+          info_commands(), receipt_commands(), scan_commands(), script_commands(),
+          transaction_commands(), transfer_commands(), wait_commands()}) {
       for (const RedisRow& row : table) PARLEY_CHECK(out.emplace(row.word.name, row).second);
     }
+    // Those that have a row by now need no leader in their plain forms.
+    for (const RedisRow& row : table_commands()) out.emplace(row.word.name, row);
     return out;
   }();
   return kByName;
+}
+
+RedisCall::Part part_of(const RedisSession& session, std::string_view name) {
+  using Part = RedisCall::Part;
+  if (!session.transaction) return name == "WATCH" ? Part::Watch : Part::None;
+  if (name == "EXEC") return Part::Exec;
+  const bool runs_now =
+      name == "DISCARD" || name == "MULTI" || name == "WATCH" || name == "RESET" || name == "QUIT";
+  return runs_now ? Part::None : Part::Queued;
 }
 
 }  // namespace
@@ -119,8 +132,9 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   if (is_served ? found->second.word.writes() : missing.writes) {
     call.number = ++session.writes;
   }
-  call.names_key =
-      call.words.size() > 1 && (is_served ? found->second.word.key_step > 0 : missing.key_first);
+  if (is_served) call.key_word = first_key_word(found->second.word, call.words);
+  if (missing.key_first && call.words.size() > 1) call.key_word = 1;
+  call.part = part_of(session, name);
   const Right right = is_served ? found->second.right : Right::Login;
   const DatabaseState database = resolve_database(session);
   if (session.terms.has_own_keyspace) call.database = session.terms.database;
@@ -128,12 +142,6 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   if (!allowed)
     return session.refuse(call, error_line(allowed.error(), call.number > 0 ? "no" : ""));
   if (refusal) return session.refuse(call, error_line(*refusal, "no"));
-  const bool ends_transaction =
-      name == "EXEC" || name == "DISCARD" || name == "RESET" || name == "QUIT";
-  if (session.refused_since && !ends_transaction) {
-    return session.refuse(
-        call, "NOTSUPPORTED not carried out: MULTI was refused, and DISCARD must follow");
-  }
   if (!is_served) return session.refuse(call, missing.why);
   const RedisWord& word = found->second.word;
   if (call.words.size() < word.least || call.words.size() > word.most) {
@@ -141,13 +149,13 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   }
   const bool uses_keys = right == Right::Read || right == Right::Write;
   if (uses_keys && database == DatabaseState::OutOfRange) {
-    return session.refuse(
-        call, "ERR DB index is out of range written=no: the cluster is not set to redis-compat");
+    return session.refuse(call, kNoSuchDatabaseLine);
   }
+  const RedisRun run = call.part == RedisCall::Part::Queued ? queue_command : found->second.run;
   if (uses_keys && database == DatabaseState::Unused && word.kind != RedisKind::Flushes) {
-    return create_database_and_run(session, std::move(call), found->second);
+    return create_database_and_run(session, std::move(call), run);
   }
-  found->second.run(session, std::move(call));
+  run(session, std::move(call));
 }
 
 }  // namespace parley::api

@@ -1,5 +1,6 @@
 // The commands of the Redis port. Each is one free function, and one row in the table at the end of
-// the same file. Dispatch, the order within a pipeline and COMMAND all go by these rows.
+// the same file. Dispatch, the order within a pipeline and COMMAND all go by these rows. The
+// commands of values/table.h get their rows from redis_table.cpp.
 #pragma once
 
 #include <optional>
@@ -12,11 +13,14 @@ namespace parley::api {
 
 inline constexpr std::size_t kAnyNumber = RespReader::kWordsMost;
 
+// The number of the words has been checked.
+using RedisRun = void (*)(RedisSession&, RedisCall&&);
+
 struct RedisRow {
   Right right;  // Read and Write are for the connection's keyspace
   RedisWord word;
-  void (*run)(RedisSession&, RedisCall&&);  // the number of its words has been checked
-  const char *group, *summary;              // for COMMAND DOCS
+  RedisRun run;
+  std::string_view group, summary;  // for COMMAND DOCS
 };
 
 std::vector<RedisRow> connection_commands();
@@ -26,10 +30,20 @@ std::vector<RedisRow> expiry_commands();
 std::vector<RedisRow> info_commands();
 std::vector<RedisRow> receipt_commands();
 std::vector<RedisRow> scan_commands();
+std::vector<RedisRow> script_commands();
+std::vector<RedisRow> table_commands();
+std::vector<RedisRow> transaction_commands();
 std::vector<RedisRow> transfer_commands();
 std::vector<RedisRow> wait_commands();
 
 void get_command(RedisSession& session, RedisCall&& call);
+// Runs the command as its row of values/table.h.
+void table_command(RedisSession& session, RedisCall&& call);
+// Adds the command to the open transaction.
+void queue_command(RedisSession& session, RedisCall&& call);
+// Keeps the receipt, and answers the call with what `say` makes of the reply.
+void apply_commands(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
+                    kv::Apply&& wanted, std::function<Bytes(replication::ApplyReply&)> say);
 // Counts the keys of the cluster. Past `max_counted`, or once time runs out, it estimates the rest.
 void count_keys(RedisSession& session, const kv::Plan& plan, std::size_t max_counted,
                 const std::function<void(const Result<std::int64_t>&)>& then);
@@ -37,7 +51,7 @@ void count_keys(RedisSession& session, const kv::Plan& plan, std::size_t max_cou
 enum class DatabaseState : std::uint8_t { Usable, Unused, OutOfRange };
 // Sets the keyspace of the connection by its database and the present setting of the cluster.
 DatabaseState resolve_database(RedisSession& session);
-void create_database_and_run(RedisSession& session, RedisCall&& call, const RedisRow& row);
+void create_database_and_run(RedisSession& session, RedisCall&& call, RedisRun run);
 
 // nullptr: no cluster serves it, and run_command() says why. In any case of letters.
 const RedisWord* word_of(const Bytes& name);

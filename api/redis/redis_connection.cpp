@@ -40,7 +40,7 @@ void quit_command(RedisSession& session, RedisCall&& call) {
 void reset_command(RedisSession& session, RedisCall&& call) {
   session.caller->login.password_hash.clear();
   session.terms = {};
-  session.refused_since.reset();
+  session.end_transaction();
   call.done(session.answer().text("RESET").take());
 }
 
@@ -168,27 +168,6 @@ void time_command(RedisSession& session, RedisCall&& call) {
   call.done(out.take());
 }
 
-// Clients send MULTI, the commands and EXEC in one go: none of them may be carried out.
-void multi_command(RedisSession& session, RedisCall&& call) {
-  session.refused_since = session.access.loop().now();
-  session.refuse(
-      call,
-      "NOTSUPPORTED MULTI: there are no transactions here; nothing is carried out until EXEC or "
-      "DISCARD");
-}
-
-void exec_command(RedisSession& session, RedisCall&& call) {
-  if (!std::exchange(session.refused_since, {}))
-    return session.refuse(call, "ERR EXEC without MULTI");
-  session.refuse(call, "EXECABORT written=no: there are no transactions here");
-}
-
-void discard_command(RedisSession& session, RedisCall&& call) {
-  if (!std::exchange(session.refused_since, {}))
-    return session.refuse(call, "ERR DISCARD without MULTI");
-  call.done(session.answer().text("OK").take());
-}
-
 }  // namespace
 
 constexpr RedisRow kConnectionRows[] = {
@@ -235,21 +214,6 @@ constexpr RedisRow kConnectionRows[] = {
      read_write_command,
      "connection",
      "Takes back READONLY."},
-    {Right::Login,
-     {"MULTI", 1, 1, 0, RedisKind::Steers},
-     multi_command,
-     "transactions",
-     "Is refused, and so is all that follows until EXEC or DISCARD."},
-    {Right::Login,
-     {"EXEC", 1, 1, 0, RedisKind::Steers},
-     exec_command,
-     "transactions",
-     "Ends a refused MULTI with an error."},
-    {Right::Login,
-     {"DISCARD", 1, 1, 0, RedisKind::Steers},
-     discard_command,
-     "transactions",
-     "Ends a refused MULTI."},
 };
 
 std::vector<RedisRow> connection_commands() {

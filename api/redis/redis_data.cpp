@@ -4,6 +4,7 @@
 
 #include "api/redis/redis_commands.h"
 #include "api/redis/redis_times.h"
+#include "base/collection.h"
 #include "base/last_to_expire.h"
 
 namespace parley::api {
@@ -23,6 +24,7 @@ struct Seen {
   kv::TicketPtr room;
   WallTime expires = {};  // of the value that stays longest; 0: never
   std::int64_t ttl_ms = 0;
+  ValueType type = ValueType::String;
 };
 // What a command needs of each key. For the last two it may have only one value.
 enum class Needs : std::uint8_t { Presence, Length, Value };
@@ -49,8 +51,9 @@ Status take_read(RedisSession& session, Needs needs, ReadReply&& reply, Seen& se
     seen.bytes = last.value.size();
     seen.expires = last.expires;
     seen.ttl_ms = last.ttl_ms;
+    seen.type = last.type;
   }
-  if (needs != Needs::Value || seen.values != 1) return Done{};
+  if (needs != Needs::Value || seen.values != 1 || seen.type != ValueType::String) return Done{};
   const auto room = session.access.extend(session.caller, 0, seen.bytes);
   if (!room) return room.error();
   seen.room = *room;
@@ -99,13 +102,19 @@ void read_each(RedisSession& session, RedisCall&& call, Needs needs, Say say) {
 
 void say_values(std::vector<Seen>& all, RespAnswer& out) {
   for (Seen& seen : all) {
-    if (seen.values == 1) {
+    if (seen.values == 1 && seen.type == ValueType::String) {
       out.bytes(seen.value);
     } else {
       out.nothing();
     }
     seen = {};
   }
+}
+
+// Answers with the error if it is not.
+bool is_string(const Seen& seen, RespAnswer& out) {
+  if (seen.type != ValueType::String) out.error(kWrongTypeLine);
+  return seen.type == ValueType::String;
 }
 
 void mget_command(RedisSession& session, RedisCall&& call) {
@@ -120,13 +129,15 @@ void exists_command(RedisSession& session, RedisCall&& call) {
 }
 
 void string_length_command(RedisSession& session, RedisCall&& call) {
-  read_each(session, std::move(call), Needs::Length,
-            [](auto& all, auto& out) { out.number(static_cast<std::int64_t>(all[0].bytes)); });
+  read_each(session, std::move(call), Needs::Length, [](auto& all, auto& out) {
+    if (is_string(all[0], out)) out.number(static_cast<std::int64_t>(all[0].bytes));
+  });
 }
 
 void type_command(RedisSession& session, RedisCall&& call) {
-  read_each(session, std::move(call), Needs::Presence,
-            [](auto& all, auto& out) { out.text(all[0].values > 0 ? "string" : "none"); });
+  read_each(session, std::move(call), Needs::Presence, [](auto& all, auto& out) {
+    out.text(all[0].values > 0 ? parley::to_text(all[0].type) : "none");
+  });
 }
 
 enum class Since : std::uint8_t { Now, Epoch };
@@ -213,6 +224,9 @@ void write_each(RedisSession& session, RedisCall&& call, bool has_values, Expiry
 
 void set_command(RedisSession& session, RedisCall&& call) {
   if (call.words.size() == 3) return write_each(session, std::move(call), true);
+  for (const std::string_view option : {"NX", "XX", "GET", "KEEPTTL"}) {
+    if (has_set_option(call.words, option)) return table_command(session, std::move(call));
+  }
   const auto expiry = expiry_of_options(call.words, 3, session.access.loop().wall());
   if (!expiry) return session.refuse(call, expiry.error().message);
   call.words.resize(3);
@@ -238,7 +252,9 @@ void del_command(RedisSession& session, RedisCall&& call) {
 }  // namespace
 
 void get_command(RedisSession& session, RedisCall&& call) {
-  read_each(session, std::move(call), Needs::Value, say_values);
+  read_each(session, std::move(call), Needs::Value, [](auto& all, auto& out) {
+    if (is_string(all[0], out)) say_values(all, out);
+  });
 }
 
 constexpr RedisRow kDataRows[] = {
@@ -262,7 +278,7 @@ constexpr RedisRow kDataRows[] = {
      string_length_command,
      "string",
      "Tells the length of a value."},
-    {Right::Read, {"TYPE", 2, 2, 1}, type_command, "generic", "Answers string or none."},
+    {Right::Read, {"TYPE", 2, 2, 1}, type_command, "generic", "Answers string, hash, set or none."},
     {Right::Read,
      {"TTL", 2, 2, 1},
      time_to_live_command<Since::Now, 1000>,
@@ -297,7 +313,7 @@ constexpr RedisRow kDataRows[] = {
      {"SET", 3, kAnyNumber, kAnyNumber, RedisKind::Writes},
      set_command,
      "string",
-     "Writes a value, which may expire."},
+     "Writes a value, perhaps with an expiry or a condition."},
     {Right::Write,
      {"MSET", 3, kAnyNumber, 2, RedisKind::Writes},
      mset_command,

@@ -82,10 +82,10 @@ DatabaseState resolve_database(RedisSession& session) {
 
 // Reads wait for this too. Without a majority this node cannot know that the database is empty:
 // others may have created it, and acknowledged writes.
-void create_database_and_run(RedisSession& session, RedisCall&& call, const RedisRow& row) {
-  auto then = [&session, call = std::move(call), &row](const Status& created) mutable {
+void create_database_and_run(RedisSession& session, RedisCall&& call, RedisRun run) {
+  auto then = [&session, call = std::move(call), run](const Status& created) mutable {
     session.awaits_keyspace = false;
-    if (created) return row.run(session, std::move(call));
+    if (created) return run(session, std::move(call));
     session.refuse(call, error_line(created.error(), call.number > 0 ? "no" : ""));
   };
   session.awaits_keyspace = true;

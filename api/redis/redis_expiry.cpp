@@ -26,6 +26,9 @@ void answer_touch(RedisSession& session, const RedisCall& call, Tells tells,
   if (is_ok && tells == Tells::Value && found.values > 1) {
     return session.refuse(call, conflict_line(found.values, "no"));
   }
+  if (is_ok && tells == Tells::Value && found.type != ValueType::String) {
+    return session.refuse(call, kWrongTypeLine);
+  }
   if (is_ok && reply.replicas.empty()) {  // nothing had to be written
     session.keep_receipt(call.number, call.words[1], reply, "");
   } else {
@@ -51,6 +54,7 @@ void touch_key(RedisSession& session, RedisCall&& call, const Result<Expiry>& ex
 }
 
 void expire_command(RedisSession& session, RedisCall&& call) {
+  if (call.words.size() > 3) return table_command(session, std::move(call));
   const auto expiry = expiry_of_expire(call.words, session.access.loop().wall());
   touch_key(session, std::move(call), expiry, Tells::Found);
 }

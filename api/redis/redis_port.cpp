@@ -54,8 +54,9 @@ class OpenRedisPort final : public RedisPort {
       return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }
     facts_.accepted = number;
-    visits_[number] = std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_,
-                                                   facts_, [this, number] { end(number); });
+    visits_[number] =
+        std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_, facts_,
+                                     scripts_, [this, number] { end(number); });
   }
 
   bool take_place(std::uint64_t number, const std::string& host) {
@@ -88,6 +89,7 @@ class OpenRedisPort final : public RedisPort {
   KvWork work_;
   RedisPortFacts facts_;
   RedisMeters meters_;
+  ScriptCache scripts_;
   Counter displaced_, refused_;
   Gauge open_;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;

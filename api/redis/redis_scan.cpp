@@ -6,6 +6,9 @@
 #include <utility>
 
 #include "api/redis/redis_commands.h"
+#include "base/collection.h"
+#include "base/last_to_expire.h"
+#include "base/text.h"
 #include "ring/ring.h"
 
 namespace parley::api {
@@ -36,6 +39,7 @@ Token cursor_of_token(Token token) { return token >> kBitsLeftOut; }
 struct ScanWords {
   replication::ScanRequest request;
   bool keys = true;
+  std::optional<ValueType> type;
 };
 Result<ScanWords> read_scan_words(const std::vector<Bytes>& words) {
   constexpr std::size_t kRowsUsual = 10;  // as in Redis
@@ -57,7 +61,9 @@ Result<ScanWords> read_scan_words(const std::vector<Bytes>& words) {
       if (!count || *count == 0) return invalid("syntax error");
       out.request.rows_most = std::min(*count, kv::kScanRowsMost);
     } else if (option == "TYPE") {
-      out.keys = out.keys && capitals(value) == "STRING";
+      out.type = parse_value_type(lower_case(value));
+      out.keys = out.keys && out.type;
+      out.request.wants = ScanWants::Values;  // only these come with their types
     } else {
       return invalid("syntax error");
     }
@@ -71,6 +77,7 @@ struct Listing {
   RedisCall call;
   kv::Plan plan;
   replication::ScanRequest request;
+  std::optional<ValueType> type;  // only such keys are kept
   std::vector<Bytes> keys;
   std::size_t bytes = 0;  // of them
   std::uint64_t count = 0, max_count = std::numeric_limits<std::uint64_t>::max();
@@ -97,6 +104,7 @@ void list_all(RedisSession& session, const std::shared_ptr<Listing>& listing) {
     if (page.error) return session.refuse(listing->call, error_line(*page.error, ""));
     listing->count += page.count;
     for (auto& row : page.rows) {
+      if (!row.values.empty() && last_to_expire(row.values).type != listing->type) continue;
       listing->bytes += row.key.size();
       listing->keys.push_back(std::move(row.key));
     }
@@ -119,11 +127,13 @@ void scan_command(RedisSession& session, RedisCall&& call) {
   }
   const auto plan = session.plan(call, kv::Operation::Scan);
   if (!plan) return;
-  const auto room = session.access.admit(session.caller, 0, kv::scan_bytes_of(ScanWants::Keys));
+  const auto room =
+      session.access.admit(session.caller, 0, kv::scan_bytes_of(words->request.wants));
   if (!room) return session.refuse(call, error_line(room.error(), ""));
   const auto listing = std::make_shared<Listing>(std::move(call), *plan);
   listing->room = *room;
   listing->request = std::move(words->request);
+  listing->type = words->type;
   listing->cursor = cursor_of_token(listing->request.from);
   listing->done = [&session, out = session.answer()](Listing& all) mutable {
     if (!all.has_enough()) {

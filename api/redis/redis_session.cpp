@@ -1,5 +1,6 @@
 #include "api/redis/redis_session.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -98,11 +99,17 @@ std::optional<bool> RedisSession::redis_compat() const {
   return view ? std::optional((*view)->redis_compat) : std::nullopt;
 }
 
+void RedisSession::note_unsent(const RedisCall& call, std::string_view trouble) {
+  if (call.number == 0) return;
+  const Bytes key = call.key_word > 0 ? call.words[call.key_word].substr(0, kKeyKeptMost) : Bytes();
+  keep_receipt(call.number, key, kv::refused_write({}, std::nullopt), trouble);
+}
+
 void RedisSession::refuse(const RedisCall& call, std::string_view line) {
-  if (call.number > 0) {
-    const Bytes key = call.names_key ? call.words[1].substr(0, kKeyKeptMost) : Bytes();
-    keep_receipt(call.number, key, kv::refused_write({}, std::nullopt), line);
-  }
+  note_unsent(call, line);
+  if (call.part == RedisCall::Part::Watch) fail_watch(line);
+  if (call.part == RedisCall::Part::Queued && transaction) transaction->abort(line);
+  if (call.part == RedisCall::Part::Exec) end_transaction();
   call.done(answer().error(line).take());
 }
 
@@ -111,10 +118,44 @@ std::optional<kv::Plan> RedisSession::plan_in(std::string_view keyspace, const R
   if (!options.level) options.level = terms.level(operation == kv::Operation::Write);
   options.durability = terms.durability;
   options.takes_hints = false;
-  const auto planned = access.plan(*caller, keyspace, operation, options);
+  auto planned = access.plan(*caller, keyspace, operation, options);
+  // A value older than what WATCH has seen would make EXEC overwrite a change.
+  if (planned && watch && operation == kv::Operation::Read) raise_to_quorum(*planned);
   if (planned) return *planned;
   refuse(call, error_line(planned.error(), "no"));
   return std::nullopt;
+}
+
+void RedisSession::raise_to_quorum(kv::Plan& planned) const {
+  const auto view = access.view();
+  const auto* keyspace = view ? (*view)->keyspace(planned.keyspace) : nullptr;
+  if (keyspace == nullptr) return;
+  const std::size_t owners = keyspace->replication_factor;
+  if (required_replicas(planned.level, owners) < replication::majority_of(owners)) {
+    planned.level = kQuorum;
+  }
+}
+
+std::vector<ByteView> RedisSession::transaction_keys() const {
+  std::vector<ByteView> keys;
+  if (!transaction) return keys;
+  if (watch) keys.emplace_back(watch->key);
+  for (const RedisStep& step : transaction->steps) {
+    keys.insert(keys.end(), step.keys.begin(), step.keys.end());
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
+void RedisSession::fail_watch(std::string_view line) {
+  if (watch_failure.empty()) watch_failure = "WATCH: " + std::string(line);
+}
+
+void RedisSession::end_transaction() {
+  transaction.reset();
+  watch.reset();
+  watch_failure.clear();
 }
 
 bool RedisSession::was_flushed(const kv::Plan& planned) const {

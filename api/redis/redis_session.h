@@ -2,8 +2,8 @@
 // docs/use/redis.md tells what is served.
 //
 // What keeps it truthful: an option that is not known is refused before anything is written; +OK
-// means that the level was met; of several values none is chosen silently; and whatever stands
-// between a refused MULTI and its EXEC is not carried out.
+// means that the level was met; of several values none is chosen silently; and no
+// transaction is carried out if its WATCH or one of its commands was refused.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@
 
 #include "api/http/kv_work.h"
 #include "api/redis/redis_meters.h"
+#include "api/redis/redis_transaction.h"
 #include "api/redis/resp.h"
 #include "api/redis/written_copies.h"
 #include "base/lifetime.h"
@@ -52,16 +53,20 @@ struct RedisCall {
   // Comes once, perhaps inside the call, unless the session dies first.
   std::function<void(Bytes)> done;
   std::uint64_t number = 0;  // among the writes of the connection; 0: it is none
-  bool names_key = false;    // its second word, for the receipt
+  std::size_t key_word = 0;  // which word is the key, for the receipt; 0: none
   unsigned database = 0;     // whose keyspace it uses, whatever is selected after it has begun
+  // Of a transaction, which fails if this call is refused.
+  enum class Part : std::uint8_t { None, Watch, Queued, Exec };
+  Part part = Part::None;
 };
 
 struct RedisSession {
   static constexpr std::size_t kKeyKeptMost = 4_KiB;  // for a receipt
 
   // The references outlive it.
-  RedisSession(KvWork& a_work, const RedisPortFacts& a_port, std::uint64_t a_number)
-      : access(a_work.access()), work(a_work), port(a_port), number(a_number) {}
+  RedisSession(KvWork& a_work, const RedisPortFacts& a_port, ScriptCache& a_scripts,
+               std::uint64_t a_number)
+      : access(a_work.access()), work(a_work), port(a_port), scripts(a_scripts), number(a_number) {}
   ~RedisSession() { caller->has_left = true; }
 
   RespAnswer answer() const { return RespAnswer(terms.protocol); }
@@ -75,28 +80,43 @@ struct RedisSession {
   }
   std::optional<kv::Plan> plan_in(std::string_view keyspace, const RedisCall& call,
                                   kv::Operation operation, kv::Options options = {});
+  void raise_to_quorum(kv::Plan& planned) const;
   // Its keyspace was erased after it was made, as by two flushes. So the database was empty at some
   // moment of the command, and a read that failed can answer that.
   bool was_flushed(const kv::Plan& planned) const;
   // Of a write that was sent: for WAIT and the receipt. The numbers are those of its RedisCall.
   void note(std::uint64_t write, unsigned database, const Bytes& key,
             const replication::WriteReply& reply);
+  // Of a call that has gone no further than the port, if it is a write.
+  void note_unsent(const RedisCall& call, std::string_view trouble);
   // `trouble`: the error line that was told.
   void keep_receipt(std::uint64_t write, const Bytes& key, const replication::WriteReply& reply,
                     std::string_view trouble);
   // It goes on until it ends, or the session dies.
   void keep(kj::Promise<void> task);
 
+  // Those that are watched or queued, each once.
+  std::vector<ByteView> transaction_keys() const;
+  void fail_watch(std::string_view line);
+  // Ends WATCH too.
+  void end_transaction();
+
   kv::Access& access;
   KvWork& work;  // for the PARLEY commands, which have the options and answers of the HTTP API
   const RedisPortFacts& port;
+  ScriptCache& scripts;
   const kv::CallerPtr caller = std::make_shared<kv::Caller>();
   const std::uint64_t number;
   RedisTerms terms;
   std::size_t touched_bytes = 0;  // moved by the command that is being answered, for the pace
   bool has_quit = false;
-  bool awaits_keyspace = false;          // for a command, and no later one may begin before that
-  std::optional<Instant> refused_since;  // a refused MULTI waits for its end
+  bool awaits_keyspace = false;   // for a command, and no later one may begin before that
+  std::uint64_t scripts_run = 0;  // without a key; for their seeds
+
+  std::optional<RedisTransaction> transaction;
+  std::optional<RedisWatch> watch;
+  // The error line of a WATCH. Its client may send EXEC before it reads that.
+  std::string watch_failure;
 
   WrittenCopies copies;     // of writes since the last WAIT, or before it if there were none
   bool was_waited = false;  // for these, and there was no write since

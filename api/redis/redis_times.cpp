@@ -39,14 +39,12 @@ Result<Expiry> expiry_of_options(const std::vector<Bytes>& words, std::size_t fi
   const Bytes* time = nullptr;
   for (std::size_t i = first; i < words.size(); ++i) {
     const std::string option = capitals(words[i].substr(0, 16));
-    if (is_set && (option == "NX" || option == "XX" || option == "GET" || option == "KEEPTTL")) {
-      return invalid(conditional_option("SET", option));
-    }
     const bool has_time = option == "EX" || option == "PX" || option == "EXAT" || option == "PXAT";
     const bool is_whole = has_time ? i + 1 < words.size() : !is_set && option == "PERSIST";
     if (is_set && !has_time) {
       return invalid(
-          "ERR syntax error written=no: SET takes a key, a value, and EX, PX, EXAT or PXAT");
+          "ERR syntax error written=no: SET takes a key, a value, and NX, XX, GET, EX, PX, EXAT, "
+          "PXAT or KEEPTTL");
     }
     if (!is_whole || (!chosen.empty() && chosen != option)) return invalid("ERR syntax error");
     chosen = option;
@@ -62,12 +60,7 @@ Result<Expiry> expiry_of_setex(const std::vector<Bytes>& words, WallTime now) {
 
 Result<Expiry> expiry_of_expire(const std::vector<Bytes>& words, WallTime now) {
   const std::string command = capitals(words[0]);
-  if (words.size() == 3)
-    return read_redis_time(command, command, words[2], NotPositive::HasPassed, now);
-  const std::string typed = words[3].substr(0, 64), option = capitals(typed);
-  const bool is_known = option == "NX" || option == "XX" || option == "GT" || option == "LT";
-  return invalid(is_known ? conditional_option(command, option)
-                          : "ERR Unsupported option " + typed);
+  return read_redis_time(command, command, words[2], NotPositive::HasPassed, now);
 }
 
 }  // namespace parley::api

@@ -9,7 +9,7 @@
 
 namespace parley::api {
 
-// Of the options of SET or GETEX, which begin at the word `first`.
+// Of the options of GETEX or of a SET without conditions, which begin at the word `first`.
 Result<Expiry> expiry_of_options(const std::vector<Bytes>& words, std::size_t first, WallTime now);
 // Of SETEX or PSETEX.
 Result<Expiry> expiry_of_setex(const std::vector<Bytes>& words, WallTime now);

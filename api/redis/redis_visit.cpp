@@ -16,7 +16,8 @@ constexpr std::size_t kSmallAnswer = 16_KiB;
 constexpr std::size_t kSmallPart = RespReader::kLineMost;  // of a command that is not whole
 constexpr Duration kLook = 20ms;
 constexpr Duration kStuckMost = 30s;
-constexpr Duration kTransactionMost = 5s;  // that was refused
+constexpr const char* kReplyDropped =
+    "UNKNOWN written=maybe: it was carried out, but this node has no room for its reply";
 
 // The first line of what a page in a browser may send here.
 bool is_http(const std::vector<Bytes>& words) {
@@ -27,7 +28,7 @@ bool is_http(const std::vector<Bytes>& words) {
 
 RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
                        std::uint64_t number, RedisMeters& meters, const RedisPortFacts& port,
-                       std::function<void()> ended)
+                       ScriptCache& scripts, std::function<void()> ended)
     : access_(work.access()),
       meters_(meters),
       ended_(std::move(ended)),
@@ -37,7 +38,7 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
       timer_(access_.loop()),
       partial_timer_(access_.loop()),
       transaction_timer_(access_.loop()),
-      session_(work, port, number) {
+      session_(work, port, scripts, number) {
   session_.caller->login.connection = connection_->login_state();
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },
                          [this](const Error&) { end(); });
@@ -74,11 +75,13 @@ void RedisVisit::go_on() {
   watch_sending();
 }
 
-// Its client may never send EXEC, as MULTI was refused, and all else is refused until then.
+// A large queue takes room from other clients, and its own may never send EXEC.
 void RedisVisit::watch_transaction() {
-  const auto since = session_.refused_since;
+  const auto since = session_.transaction ? session_.transaction->large_since : std::nullopt;
   if (!since) return transaction_timer_.cancel();
-  transaction_timer_.at(*since + kTransactionMost, [this] { end(); });
+  transaction_timer_.at(*since + access_.options().message_most(), [this] {
+    if (session_.transaction) session_.transaction->abort("EXEC did not come in time");
+  });
 }
 
 // What has come is kept until there is room for it, and no more comes.
@@ -137,10 +140,22 @@ bool RedisVisit::read_next() {
   return true;
 }
 
+bool RedisVisit::next_reads() const {
+  if (next_word_ == nullptr || !next_) return false;
+  return next_word_->reads() || (next_word_->name == "SET" && has_set_option(next_->words, "GET"));
+}
+
+std::vector<ByteView> RedisVisit::next_keys() const {
+  if (next_word_ == nullptr || !next_) return {};
+  if (next_is(RedisKind::Commits)) return session_.transaction_keys();
+  return keys_of(*next_word_, next_->words);
+}
+
 // The last answers tell how large the next ones may be.
 std::size_t RedisVisit::expected_bytes() const {
   std::size_t bytes = next_reads() ? value_bytes_ : 0;
   for (const Bytes& word : next_->words) bytes += word.size();
+  if (session_.transaction && next_is(RedisKind::Commits)) bytes += session_.transaction->bytes;
   return bytes;
 }
 
@@ -152,7 +167,7 @@ bool RedisVisit::may_begin() const {
   if (session_.awaits_keyspace || (under_way_ > 0 && runs_alone_)) return false;
   if (next_word_ == nullptr) return true;
   if (next_word_->kind == RedisKind::Waits || next_word_->runs_alone()) return under_way_ == 0;
-  const auto keys = keys_of(*next_word_, next_->words);
+  const auto keys = next_keys();
   return keys_.empty() || std::none_of(keys.begin(), keys.end(),
                                        [this](ByteView key) { return keys_.contains(Bytes(key)); });
 }
@@ -163,7 +178,11 @@ void RedisVisit::begin() {
   slots_.push_back(slot);
   has_asked_ = true;
   runs_alone_ = next_word_ != nullptr && next_word_->runs_alone();
-  slot->reads = next_reads();
+  // QUEUED tells nothing about the size of values.
+  slot->reads = next_reads() && (!session_.transaction || next_is(RedisKind::Commits));
+  slot->may_write = next_is(RedisKind::Commits) || (next_word_ != nullptr && next_word_->writes());
+  for (const ByteView key : next_keys()) slot->keys.emplace_back(key);
+  keys_.insert(slot->keys.begin(), slot->keys.end());
   slot->bytes = expected_bytes();
   ++under_way_;
   bytes_under_way_ += slot->bytes;
@@ -173,17 +192,13 @@ void RedisVisit::begin() {
   partial_bytes_ = 0;
   meters_.note_command();
   slot->command = next_word_ != nullptr ? next_word_->name : unserved_name(command.words.front());
-  const bool steers = next_word_ != nullptr && next_word_->kind == RedisKind::Steers;
+  const bool steers = next_is(RedisKind::Steers) || next_is(RedisKind::Commits);
   if (!command.refusal && !steers) {
     std::size_t bytes = 0;
     for (const Bytes& word : command.words) bytes += word.size();
     const auto ticket = access_.admit(session_.caller, 1, bytes);
     if (ticket) slot->ticket = *ticket;
     if (!ticket) command.refusal = ticket.error();
-  }
-  if (next_word_ != nullptr) {
-    for (const ByteView key : keys_of(*next_word_, command.words)) slot->keys.emplace_back(key);
-    keys_.insert(slot->keys.begin(), slot->keys.end());
   }
   run_command(session_, {std::move(command.words), alive_.guard([this, slot](Bytes answer) {
                            answered(slot, std::move(answer));
@@ -201,9 +216,13 @@ void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   for (const Bytes& key : slot->keys) keys_.erase(keys_.find(key));
   slot->keys.clear();
   slot->ticket.reset();
-  if (answer.size() > kSmallAnswer) {  // what was read; the error claims nothing about a write
+  if (answer.size() > kSmallAnswer) {
     const auto room = access_.extend(session_.caller, 0, answer.size());
-    if (!room) answer = RespAnswer(2).error(error_line(room.error(), "")).take();
+    if (!room) {
+      answer = RespAnswer(2)
+                   .error(slot->may_write ? kReplyDropped : error_line(room.error(), ""))
+                   .take();
+    }
     if (room) slot->ticket = *room;
   }
   if (answer.starts_with('-')) {

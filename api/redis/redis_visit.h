@@ -18,7 +18,8 @@ class RedisVisit {
  public:
   // `ended` comes at most once, in a later turn.
   RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
-             RedisMeters& meters, const RedisPortFacts& port, std::function<void()> ended);
+             RedisMeters& meters, const RedisPortFacts& port, ScriptCache& scripts,
+             std::function<void()> ended);
 
   bool busy() const { return !slots_.empty(); }
   Instant quiet_since() const { return quiet_since_; }
@@ -32,7 +33,7 @@ class RedisVisit {
     std::vector<Bytes> keys;
     kv::TicketPtr ticket;  // of the command, and then of its answer
     std::optional<Bytes> answer;
-    bool reads = false;
+    bool reads = false, may_write = false;
     std::size_t bytes = 0;  // of the command, and those expected of its answer
   };
 
@@ -40,7 +41,9 @@ class RedisVisit {
   void go_on();
   bool read_next();
   std::size_t expected_bytes() const;
-  bool next_reads() const { return next_word_ != nullptr && next_word_->reads(); }
+  bool next_is(RedisKind kind) const { return next_word_ != nullptr && next_word_->kind == kind; }
+  bool next_reads() const;
+  std::vector<ByteView> next_keys() const;
   bool may_begin() const;
   void begin();
   void answered(const std::shared_ptr<Slot>& slot, Bytes answer);

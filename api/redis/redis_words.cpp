@@ -10,16 +10,15 @@
 namespace parley::api {
 namespace {
 
-constexpr std::string_view kOneDecides =
-    "needs one copy that decides, and here each replica takes writes";
-constexpr std::string_view kWhole = "a value is read as a whole here";
+constexpr std::string_view kOneKey = "a command works on each key by itself here";
+constexpr std::string_view kNoBits = "there are no commands on bits here";
 constexpr std::string_view kNotAll =
     "keys can be listed and counted here, and nothing else is done to all of them";
 constexpr std::string_view kOneKeyspace =
     "all databases have the same keys here, as the cluster is not set to redis-compat";
-constexpr std::string_view kOnlyBytes = "a value is bytes and nothing else here";
+constexpr std::string_view kOtherType = "a value is a string, a hash or a set here";
 constexpr std::string_view kNoMessages = "no messages are passed on here";
-constexpr std::string_view kNoScripts = "there are no transactions and no scripts here";
+constexpr std::string_view kNoFunctions = "there are no functions here: use EVAL";
 constexpr std::string_view kNoRedis = "it is about the inside of a Redis server, and this is none";
 
 enum class Writes : std::uint8_t {
@@ -34,41 +33,40 @@ struct Refused {
 };
 
 // All commands of Redis 7.0 that are not served.
-constexpr std::array<Refused, 14> kRefused = {{
-    {"APPEND BITFIELD DECR DECRBY GETDEL GETSET INCR INCRBY INCRBYFLOAT MOVE MSETNX "
-     "RENAME RENAMENX SETBIT SETNX SETRANGE",
-     kOneDecides, Writes::KeyFirst},
-    {"BITCOUNT BITFIELD_RO BITPOS GETBIT GETRANGE LCS SUBSTR", kWhole, Writes::No},
-    {"COPY", kOneDecides, Writes::Yes},
+constexpr std::array<Refused, 20> kRefused = {{
+    {"MOVE MSETNX RENAME RENAMENX SDIFFSTORE SINTERSTORE SMOVE SUNIONSTORE", kOneKey,
+     Writes::KeyFirst},
+    {"LCS SDIFF SINTER SINTERCARD SUNION", kOneKey, Writes::No},
+    {"COPY", kOneKey, Writes::Yes},
+    {"BITFIELD SETBIT", kNoBits, Writes::KeyFirst},
+    {"BITCOUNT BITFIELD_RO BITPOS GETBIT", kNoBits, Writes::No},
+    {"SUBSTR", "use GETRANGE", Writes::No},
+    {"HRANDFIELD", "use HKEYS or HSCAN", Writes::No},
+    {"DUMP", "use PARLEY.EXPORT", Writes::No},
+    {"RESTORE RESTORE-ASKING", "use PARLEY.IMPORT", Writes::KeyFirst},
     {"RANDOMKEY", kNotAll, Writes::No},
     {"FLUSHALL FLUSHDB", kOneKeyspace, Writes::Yes},
     {"SWAPDB", kNotAll, Writes::Yes},
-    {"DUMP LINDEX LLEN LPOS LRANGE HEXISTS HGET HGETALL HKEYS HLEN HMGET HRANDFIELD HSCAN "
-     "HSTRLEN HVALS SCARD SDIFF SINTER SINTERCARD SISMEMBER SMEMBERS SMISMEMBER SORT_RO "
-     "SRANDMEMBER SSCAN SUNION ZCARD ZCOUNT ZDIFF ZINTER ZINTERCARD ZLEXCOUNT ZMSCORE "
+    {"LINDEX LLEN LPOS LRANGE SORT_RO ZCARD ZCOUNT ZDIFF ZINTER ZINTERCARD ZLEXCOUNT ZMSCORE "
      "ZRANDMEMBER ZRANGE ZRANGEBYLEX ZRANGEBYSCORE ZRANK ZREVRANGE ZREVRANGEBYLEX "
-     "ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE ZUNION XINFO XLEN XPENDING XRANGE XREAD "
-     "XREVRANGE GEODIST GEOHASH GEOPOS GEORADIUS_RO GEORADIUSBYMEMBER_RO GEOSEARCH "
-     "PFCOUNT PFSELFTEST",
-     kOnlyBytes, Writes::No},
+     "ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE ZUNION XINFO XLEN XPENDING XRANGE XREAD XREVRANGE "
+     "GEODIST GEOHASH GEOPOS GEORADIUS_RO GEORADIUSBYMEMBER_RO GEOSEARCH PFCOUNT PFSELFTEST",
+     kOtherType, Writes::No},
     {"PSUBSCRIBE PUBLISH PUBSUB PUNSUBSCRIBE SPUBLISH SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE "
      "UNSUBSCRIBE",
      kNoMessages, Writes::No},
-    {"LINSERT LMOVE LPOP LPUSH LPUSHX LREM LSET LTRIM RPOP RPOPLPUSH RPUSH RPUSHX BLMOVE "
-     "BLPOP BRPOP BRPOPLPUSH HDEL HINCRBY HINCRBYFLOAT HMSET HSET HSETNX SADD "
-     "SDIFFSTORE SINTERSTORE SMOVE SPOP SREM SUNIONSTORE ZADD ZDIFFSTORE ZINCRBY "
-     "ZINTERSTORE ZPOPMAX ZPOPMIN ZRANGESTORE ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK "
-     "ZREMRANGEBYSCORE ZUNIONSTORE BZPOPMAX BZPOPMIN XACK XADD XAUTOCLAIM XCLAIM XDEL "
-     "XSETID XTRIM GEOADD GEOSEARCHSTORE PFADD PFMERGE "
-     "RESTORE RESTORE-ASKING",
-     kOnlyBytes, Writes::KeyFirst},
-    {"BITOP BLMPOP BZMPOP GEORADIUS GEORADIUSBYMEMBER LMPOP PFDEBUG SORT XGROUP XREADGROUP ZMPOP",
-     kOnlyBytes, Writes::Yes},
-    {"EVAL_RO EVALSHA_RO FCALL_RO FUNCTION SCRIPT UNWATCH WATCH", kNoScripts, Writes::No},
-    {"EVAL EVALSHA FCALL", kNoScripts, Writes::Yes},
+    {"LINSERT LMOVE LPOP LPUSH LPUSHX LREM LSET LTRIM RPOP RPOPLPUSH RPUSH RPUSHX BLMOVE BLPOP "
+     "BRPOP BRPOPLPUSH ZADD ZDIFFSTORE ZINCRBY ZINTERSTORE ZPOPMAX ZPOPMIN ZRANGESTORE ZREM "
+     "ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZUNIONSTORE BZPOPMAX BZPOPMIN XACK XADD "
+     "XAUTOCLAIM XCLAIM XDEL XSETID XTRIM GEOADD GEOSEARCHSTORE PFADD PFMERGE",
+     kOtherType, Writes::KeyFirst},
+    {"BITOP BLMPOP BZMPOP GEORADIUS GEORADIUSBYMEMBER LMPOP PFDEBUG SORT XGROUP XREADGROUP "
+     "ZMPOP",
+     kOtherType, Writes::Yes},
+    {"FCALL_RO FUNCTION", kNoFunctions, Writes::No},
+    {"FCALL", kNoFunctions, Writes::Yes},
     {"ACL ASKING BGREWRITEAOF BGSAVE DEBUG FAILOVER LASTSAVE LATENCY LOLWUT MEMORY MODULE "
-     "MONITOR OBJECT PSYNC REPLCONF REPLICAOF ROLE SAVE SHUTDOWN SLAVEOF SLOWLOG SYNC "
-     "TOUCH",
+     "MONITOR OBJECT PSYNC REPLCONF REPLICAOF ROLE SAVE SHUTDOWN SLAVEOF SLOWLOG SYNC TOUCH",
      kNoRedis, Writes::No},
     {"MIGRATE", kNoRedis, Writes::Yes},
 }};
@@ -107,9 +105,23 @@ std::optional<std::size_t> number_of(ByteView text) {
 
 std::vector<ByteView> keys_of(const RedisWord& word, const std::vector<Bytes>& words) {
   std::vector<ByteView> keys;
+  // Scripts without a key run on this node, and follow each other too.
+  if (word.is_script) keys.push_back(first_key_word(word, words) > 0 ? ByteView(words[3]) : "");
   if (word.key_step == 0) return keys;
   for (std::size_t i = 1; i < words.size(); i += word.key_step) keys.emplace_back(words[i]);
   return keys;
+}
+
+std::size_t first_key_word(const RedisWord& word, const std::vector<Bytes>& words) {
+  if (word.is_script) return words.size() > 3 && number_of(words[2]) > 0u ? 3 : 0;
+  return word.key_step > 0 && words.size() > 1 ? 1 : 0;
+}
+
+bool has_set_option(const std::vector<Bytes>& words, std::string_view option) {
+  return words.size() > 3 &&
+         std::any_of(words.begin() + 3, words.end(), [option](const Bytes& one) {
+           return one.size() == option.size() && capitals(one) == option;
+         });
 }
 
 NotServed not_served(const std::string& name) {
@@ -134,8 +146,9 @@ std::string wrong_arguments(const std::string& command) {
   return "ERR wrong number of arguments for '" + lower_case(command) + "' command";
 }
 
-std::string conditional_option(const std::string& command, const std::string& option) {
-  return "NOTSUPPORTED " + command + " " + option + " written=no: it " + std::string(kOneDecides);
+std::string cross_slot_line(const std::string& what) {
+  return "CROSSSLOT written=no: " + what +
+         " takes one key here; keep what belongs together in a hash, or send commands one by one";
 }
 
 }  // namespace parley::api

@@ -23,6 +23,8 @@ enum class RedisKind : std::uint8_t {
   Imports,  // it writes such keys, and there is a receipt of it
   Flushes,  // the same, but it is served only where databases are keyspaces
   Steers,   // what becomes of other commands depends on it: there is always room for it
+  Watches,  // later commands have to see what it has seen
+  Commits,  // it has the keys and the size of the transaction, and finds room by itself
 };
 
 struct RedisWord {
@@ -30,12 +32,17 @@ struct RedisWord {
   std::size_t least = 1, most = 1;  // words, the name included
   std::size_t key_step = 0;         // from the second word on, each so many is a key; 0: none
   RedisKind kind = RedisKind::Plain;
+  bool is_script = false;  // the third word says how many keys follow it
 
   // No other command of its connection is under way beside it.
   bool runs_alone() const {
-    return kind == RedisKind::Lists || kind == RedisKind::Imports || kind == RedisKind::Flushes;
+    return kind == RedisKind::Lists || kind == RedisKind::Imports || kind == RedisKind::Flushes ||
+           kind == RedisKind::Watches;
   }
-  bool reads() const { return kind == RedisKind::Reads || kind == RedisKind::ReadsAndWrites; }
+  bool reads() const {
+    return kind == RedisKind::Reads || kind == RedisKind::ReadsAndWrites ||
+           kind == RedisKind::Commits;
+  }
   bool writes() const {
     return kind == RedisKind::ReadsAndWrites || kind == RedisKind::Writes ||
            kind == RedisKind::Imports || kind == RedisKind::Flushes;
@@ -44,6 +51,10 @@ struct RedisWord {
 
 // Whoever writes a key twice in one pipeline means the second write to be the later one.
 std::vector<ByteView> keys_of(const RedisWord& word, const std::vector<Bytes>& words);
+// Which of the words is the first key; 0: none is.
+std::size_t first_key_word(const RedisWord& word, const std::vector<Bytes>& words);
+// Whether it stands behind the key and the value of SET. `option` in capitals.
+bool has_set_option(const std::vector<Bytes>& words, std::string_view option);
 
 // "SET" of "set".
 std::string capitals(std::string text);
@@ -62,7 +73,12 @@ inline constexpr std::string_view kUnknownCommand = "unknown";
 std::string_view unserved_name(const Bytes& typed);
 // The error line for too few or too many words.
 std::string wrong_arguments(const std::string& command);
-// The error line for an option that depends on what the key holds, such as NX.
-std::string conditional_option(const std::string& command, const std::string& option);
+// The error line for several keys in one step. `what`: "a script".
+std::string cross_slot_line(const std::string& what);
+
+inline constexpr std::string_view kWrongTypeLine =
+    "WRONGTYPE Operation against a key holding the wrong kind of value";
+inline constexpr std::string_view kNoSuchDatabaseLine =
+    "ERR DB index is out of range written=no: the cluster is not set to redis-compat";
 
 }  // namespace parley::api

@@ -195,11 +195,15 @@ RespAnswer& RespAnswer::line(char kind, std::string_view rest) {
 
 RespAnswer& RespAnswer::text(std::string_view line_text) { return line('+', line_text); }
 
-RespAnswer& RespAnswer::error(std::string_view line_text) {
-  std::string one(line_text);
+static std::string without_line_ends(std::string_view text) {
+  std::string one(text);
   std::replace_if(
       one.begin(), one.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
-  return line('-', one);
+  return one;
+}
+
+RespAnswer& RespAnswer::error(std::string_view line_text) {
+  return line('-', without_line_ends(line_text));
 }
 
 RespAnswer& RespAnswer::number(std::int64_t value) { return line(':', std::to_string(value)); }
@@ -212,6 +216,24 @@ RespAnswer& RespAnswer::bytes(ByteView value) {
 }
 
 RespAnswer& RespAnswer::nothing() { return version_ >= 3 ? line('_', "") : line('$', "-1"); }
+
+RespAnswer& RespAnswer::no_array() { return version_ >= 3 ? nothing() : line('*', "-1"); }
+
+RespAnswer& RespAnswer::reply(const CommandReply& value) {
+  using Kind = CommandReply::Kind;
+  switch (value.kind) {
+    case Kind::Nil: return nothing();
+    case Kind::Integer: return number(value.integer);
+    case Kind::String: return bytes(value.text);
+    case Kind::Status: return text(without_line_ends(value.text));
+    case Kind::Error: return error(value.text);
+    case Kind::Array: array(value.items.size()); break;
+    case Kind::Map: map(value.items.size() / 2); break;
+    case Kind::Set: line(version_ >= 3 ? '~' : '*', std::to_string(value.items.size())); break;
+  }
+  for (const CommandReply& item : value.items) reply(item);
+  return *this;
+}
 
 RespAnswer& RespAnswer::array(std::size_t count) { return line('*', std::to_string(count)); }
 

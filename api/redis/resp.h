@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/command.h"
 #include "base/result.h"
 #include "base/units.h"
 
@@ -65,6 +66,8 @@ class RespAnswer {
   RespAnswer& number(std::int64_t value);
   RespAnswer& bytes(ByteView value);
   RespAnswer& nothing();
+  RespAnswer& no_array();
+  RespAnswer& reply(const CommandReply& value);
   // Followed by so many answers, or pairs of them.
   RespAnswer& array(std::size_t count);
   RespAnswer& map(std::size_t pairs);

@@ -35,10 +35,10 @@ TEST_CASE("redis clients: the log names each refused command once", "[http_api]"
   LocalCluster cluster({.nodes = 1, .flags = {"--redis-port", "7403"}});
   REQUIRE(cluster.start());
   send_tcp(cluster.address(0), 7403,
-           "SETNX k v\r\nSETNX k v\r\nJSON.GET k\r\nFT.INFO i\r\nINCR k\r\nQUIT\r\n", 20s);
-  REQUIRE(eventually(20s, [&] { return holds(cluster.log(0), "command=INCR"); }));
-  const std::string log = cluster.log(0), line = "redis.command_error command=SETNX";
-  CHECK(holds(log, line + " answer=\"NOTSUPPORTED SETNX: needs one copy that decides"));
+           "LPUSH k v\r\nLPUSH k v\r\nJSON.GET k\r\nFT.INFO i\r\nLPOP k\r\nQUIT\r\n", 20s);
+  REQUIRE(eventually(20s, [&] { return holds(cluster.log(0), "command=LPOP"); }));
+  const std::string log = cluster.log(0), line = "redis.command_error command=LPUSH";
+  CHECK(holds(log, line + " answer=\"NOTSUPPORTED LPUSH: a value is a string"));
   CHECK(log.find(line) == log.rfind(line));
   CHECK((holds(log, "JSON.GET") && holds(log, "FT.INFO")));
 }

@@ -75,7 +75,7 @@ MetricShapes served_metrics() {
   REQUIRE(cluster.cli(0, {"put", "k", "v"}).exit_code == 0);
   REQUIRE(http_get(cluster.address(0), 7404, "/v1/status").status == 200);
   REQUIRE(http_get(cluster.address(0), 7402, "/healthz").status == 200);
-  REQUIRE(send_tcp(cluster.address(0), 7403, "INCR k\r\nQUIT\r\n", 20s).closed_by_peer);
+  REQUIRE(send_tcp(cluster.address(0), 7403, "LPOP k\r\nQUIT\r\n", 20s).closed_by_peer);
   MetricShapes out;
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     add_served_metrics(http_get(cluster.address(i), 7402, "/metrics").body, out);

@@ -119,7 +119,7 @@ def say(key, write):
         write(key, key)
         print('ok', key, flush=True)
     except redis.ResponseError as error:
-        refused = re.search('written=no|NOTSUPPORTED', str(error))
+        refused = re.search('written=no', str(error))
         print('no' if refused else 'maybe', key, flush=True)
 for i in itertools.takewhile(lambda _: not os.path.exists(stop), itertools.count()):
     say(f'quorum{i}', usual.set)
@@ -131,7 +131,7 @@ constexpr const char* kRedisCli = R"sh(
 cli="redis-cli -h $1 -p 7403" i=0
 say() {
   case $2 in
-    OK) echo ok $1 ;;
+    OK | OK?QUEUED?OK) echo ok $1 ;;
     *written=no*) echo no $1 ;;
     *written=maybe*) echo maybe $1 ;;
     *) echo "$2" >&2; exit 1 ;;
@@ -148,7 +148,7 @@ done
 constexpr const char* kNodeSays = R"(
 const [host, stop] = process.argv.slice(1);
 const say = (key, write) => write(key).then(() => console.log('ok', key), (error) =>
-  console.log(/written=no|NOTSUPPORTED/.test(error) ? 'no' : 'maybe', key));
+  console.log(/written=no/.test(error) ? 'no' : 'maybe', key));
 Promise.all([0, 4].map((db) => open(`redis://${host}:7403/${db}`))).then(async ([usual, all]) => {
   for (let i = 0; !require('fs').existsSync(stop); ++i) {
     await say('quorum' + i, (key) => usual.set(key, key));
@@ -203,8 +203,7 @@ void check_what_it_says(const std::vector<std::string>& client) {
   REQUIRE(cluster.start());
   const std::string said = run_through_restart(cluster, client);
   CHECK(count_of(said, " quorum") - count_of(said, "ok quorum") <= 10);
-  CHECK(count_of(said, "no multi") >= 3);  // there are no transactions
-  CHECK(count_of(said, "no multi") == count_of(said, " multi"));
+  CHECK(count_of(said, "ok multi") >= 3);
   REQUIRE(cluster.wait_settled());
   const auto reader = cluster.client({1}, 10s);
   // After this, no hint can bring a refused write later.

@@ -11,7 +11,7 @@ TEST_CASE("redis info: it has the sections that are asked for", "[api][redis]") 
   RedisWorld redis;
   const Gauge memory(redis.registry, "process_resident_memory_bytes", "", [] { return 5e9; });
   redis.coordinator.values = {{"a", "1"}, {"b", "2"}};
-  const std::string all = redis.ask("INCR a\r\nINFO ALL\r\n");
+  const std::string all = redis.ask("LPOP a\r\nINFO ALL\r\n");
   for (const std::string line :
        {"# Server", "redis_version:7.0.0", "tcp_port:7403", "connected_clients:1", "maxclients:8",
         "used_memory:5000000000", "total_commands_processed:2", "total_connections_received:1",
@@ -51,13 +51,13 @@ TEST_CASE("redis info: it counts a sample of the keys, and answers without them 
 TEST_CASE("redis errors: a metric names command and reason, and no word of a client",
           "[api][redis]") {
   RedisWorld redis;
-  redis.ask("setnx k v\r\nSETNX k v\r\nSET k v NX\r\nGET k\r\nfoo\r\nbar\r\n*1\r\n$x\r\n");
+  redis.ask("lpush k v\r\nLPUSH k v\r\nSET k v what\r\nGET k\r\nfoo\r\nbar\r\n*1\r\n$x\r\n");
   redis.view.reset();
   redis.ask("GET k\r\n");
   const std::string metrics = redis.registry.render();
   INFO(metrics);
-  CHECK(has(metrics, R"({command="SETNX",reason="NOTSUPPORTED"} 2)"));
-  CHECK(has(metrics, R"({command="SET",reason="NOTSUPPORTED"} 1)"));
+  CHECK(has(metrics, R"({command="LPUSH",reason="NOTSUPPORTED"} 2)"));
+  CHECK(has(metrics, R"({command="SET",reason="ERR"} 1)"));
   CHECK(has(metrics, R"({command="unknown",reason="ERR"} 3)"));
   CHECK(has(metrics, R"({command="GET",reason="NOTREADY"} 1)"));
   CHECK(redis.registry.entries("redis_command_errors_total").size() == 4);

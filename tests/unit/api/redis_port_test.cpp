@@ -51,8 +51,8 @@ TEST_CASE("redis: who has just come is not closed for the next one", "[api][redi
 TEST_CASE("redis: what is refused writes nothing", "[api][redis]") {
   RedisWorld redis;
   for (const char* line :
-       {"SET k v NX", "SET k v EX 5 NX", "SET k v what", "SET k", "MSET a 1 b", "INCR k",
-        "SETEX k 0 v", "EXPIRE k 5 GT", "LPUSH k v", "EVAL x 0", "FLUSHALL", "AUTH x",
+       {"SET k v NX XX", "SET k v EX 0 NX", "SET k v what", "SET k", "MSET a 1 b", "INCRBY k x",
+        "SETEX k 0 v", "EXPIRE k 5 GT LT", "LPUSH k v", "EVAL x 0", "FLUSHALL", "AUTH x",
         "nonsense k v", "PARLEY.SET k v LVL one", "PARLEY.SET k v LEVEL",
         "PARLEY.SET k v CONTEXT ?", "PARLEY.GET k METHOD DELETE", "PARLEY.DEL k VALUE v"}) {
     INFO(line);
@@ -60,35 +60,7 @@ TEST_CASE("redis: what is refused writes nothing", "[api][redis]") {
     CHECK(starts(answer, "-"));
     CHECK(answer.find("\r\n") == answer.size() - 2);
   }
-  CHECK(redis.coordinator.writes == 0);
-}
-
-TEST_CASE("redis: nothing between a refused MULTI and EXEC is carried out", "[api][redis]") {
-  RedisWorld redis;
-  const std::string answer = redis.ask("MULTI\r\nSET a 1\r\nDEL b\r\nEXEC\r\nSET c 1\r\n");
-  CHECK(has(answer, "-NOTSUPPORTED MULTI"));
-  CHECK(has(answer, "-EXECABORT written=no"));
-  CHECK(answer.ends_with("+OK\r\n"));
-  CHECK(redis.coordinator.values == std::map<Bytes, Bytes>{{"c", "1"}});
-}
-
-TEST_CASE("redis: a refused MULTI that is never ended does not keep its connection",
-          "[api][redis]") {
-  RedisWorld redis;
-  CHECK(has(redis.ask("MULTI\r\n"), "DISCARD"));
-  CHECK(redis.ask("MULTI\r\nQUIT\r\n").ends_with("+OK\r\n"));
-  const auto ended = redis.visit(), left = redis.visit();
-  ended->connection->send("MULTI\r\nDISCARD\r\n");
-  left->connection->send("MULTI\r\n");
-  redis.world.run_for(3s);
-  left->connection->send("SET a 1\r\n");
-  ended->connection->send("MULTI\r\n");
-  redis.world.run_for(3s);
-  CHECK(left->closed);
-  CHECK_FALSE(ended->closed);  // its second one is younger
-  ended->connection->send("EXEC\r\n");
-  redis.world.run_for(10s);
-  CHECK_FALSE(ended->closed);
+  CHECK(redis.coordinator.values.empty());
   CHECK(redis.coordinator.writes == 0);
 }
 
@@ -348,8 +320,8 @@ TEST_CASE("redis: clients recognize what they are told about themselves", "[api]
 
 TEST_CASE("redis: a command of Redis that is not served is refused by its name", "[api][redis]") {
   RedisWorld redis;
-  for (const char* name : {"REPLICAOF", "MONITOR", "LLEN", "SMEMBERS", "ZRANGE", "XREAD",
-                           "GETRANGE", "OBJECT", "PSUBSCRIBE", "FCALL_RO", "BITOP"}) {
+  for (const char* name : {"REPLICAOF", "MONITOR", "LLEN", "SUNION", "ZRANGE", "XREAD", "GETBIT",
+                           "OBJECT", "PSUBSCRIBE", "FCALL_RO", "BITOP"}) {
     INFO(name);
     CHECK(starts(redis.ask(std::string(name) + " a b\r\n"), "-NOTSUPPORTED " + std::string(name)));
   }
@@ -365,7 +337,7 @@ TEST_CASE("redis: COMMAND tells what is served", "[api][redis]") {
   const std::string mset = "*6\r\n$4\r\nmset\r\n:-3\r\n*1\r\n+write\r\n:1\r\n:-1\r\n:2\r\n";
   const std::string set = "*6\r\n$3\r\nset\r\n:-3\r\n*1\r\n+write\r\n:1\r\n:1\r\n:1\r\n";
   const std::string ping = "*6\r\n$4\r\nping\r\n:-1\r\n*0\r\n:0\r\n:0\r\n:0\r\n";
-  CHECK(redis.ask("COMMAND INFO get mset incr SET ping\r\n") ==
+  CHECK(redis.ask("COMMAND INFO get mset lpush SET ping\r\n") ==
         "*5\r\n" + get + mset + "$-1\r\n" + set + ping);
   const std::string count = redis.ask("COMMAND COUNT\r\n").substr(1);
   const std::string all = redis.ask("COMMAND\r\n"), names = redis.ask("COMMAND LIST\r\n");
@@ -374,7 +346,7 @@ TEST_CASE("redis: COMMAND tells what is served", "[api][redis]") {
   CHECK(starts(names, "*" + count));
   CHECK(has(names, "$4\r\nmget\r\n"));
   CHECK(starts(redis.ask("COMMAND DOCS\r\n"), "*" + std::to_string(2 * std::stoi(count)) + "\r\n"));
-  CHECK(redis.ask("COMMAND DOCS incr Get\r\n") ==
+  CHECK(redis.ask("COMMAND DOCS lpush Get\r\n") ==
         "*2\r\n$3\r\nget\r\n" +
             fake::resp({"summary", "Reads the value of a key.", "group", "string"}));
 }

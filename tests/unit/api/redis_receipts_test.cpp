@@ -28,8 +28,8 @@ TEST_CASE("redis: the receipt is that of the last write, also if it was refused"
            receipt.value("error", "").substr(0, 8);
   };
   CHECK(told("SET a 1\r\n") == "a ok ");
-  CHECK(told("SET a 1\r\nSET b 1 NX\r\n") == "b not_written NOTSUPPO");
-  CHECK(told("SET a 1\r\nMULTI\r\nSET b 1\r\nDISCARD\r\n") == "b not_written NOTSUPPO");
+  CHECK(told("SET a 1\r\nSET b 1 NX XX\r\n") == "b not_written ERR synt");
+  CHECK(told("SET a 1\r\nMULTI\r\nSET b 1\r\nDISCARD\r\n") == "b not_written QUEUED w");
   CHECK(told("SET a 1\r\nPARLEY.SET b 1 LVL one\r\n") == "b not_written ERR synt");
   const std::string none = redis.ask("GET a\r\nPARLEY.RECEIPT\r\n");
   CHECK(none.ends_with("$-1\r\n"));
@@ -70,10 +70,10 @@ TEST_CASE("redis: the receipt is that of a write which went no further than the 
   std::vector<Bytes> pairs{"MSET"};
   for (int i = 0; i < 9000; ++i) pairs.insert(pairs.end(), {"b" + std::to_string(i), "1"});
   CHECK(told(resp(pairs)) == "b0 not_written TOOLARGE wri");
-  for (const char* line : {"INCR b", "SETNX b 1", "EXPIRE b 5 NX", "LPUSH b 1"}) {
+  for (const char* line : {"RENAME b c", "SETBIT b 1 1", "LPUSH b 1"}) {
     CHECK(told(std::string(line) + "\r\n") == "b not_written NOTSUPPORTED");
   }
-  for (const char* line : {"FLUSHALL", "EVAL x 0", "LMPOP 1 b LEFT"}) {  // it names no key there
+  for (const char* line : {"FLUSHALL", "FCALL x 0", "LMPOP 1 b LEFT"}) {  // it names no key there
     CHECK(told(std::string(line) + "\r\n") == " not_written NOTSUPPORTED");
   }
   for (const char* read : {"LLEN b", "SMEMBERS b", "MONITOR", "nonsense b"}) {

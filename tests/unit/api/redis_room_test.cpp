@@ -46,23 +46,24 @@ struct FullPort : RedisWorld {
   }
 };
 
-TEST_CASE("redis: nothing between MULTI and EXEC is carried out, though there was no room for them",
+TEST_CASE("redis: a transaction is discarded if there was no room for one of its commands",
           "[api][redis]") {
   FullPort redis;
   CHECK(starts(redis.ask("SET a 1\r\n"), "-OVERLOADED written=no"));
   const auto client = redis.visit();
-  client->connection->send("MULTI\r\n");
+  client->connection->send("MULTI\r\nSET a 0\r\n");
   redis.world.run_for(50ms);
   redis.make_room();
-  client->connection->send("SET a 1\r\n");
+  client->connection->send("SET a 1\r\nEXEC\r\n");
   redis.world.run_for(50ms);
-  CHECK(starts(client->received, "-NOTSUPPORTED MULTI"));
+  CHECK(has(client->received, "+QUEUED\r\n-EXECABORT "));
+  CHECK(redis.coordinator.applies == 0);
   CHECK_FALSE(redis.written.contains("a"));
 }
 
 TEST_CASE("redis: a refused transaction ends though there is no room", "[api][redis]") {
   FullPort redis;
-  CHECK(has(redis.ask("MULTI\r\nSET a 1\r\nEXEC\r\n"), "-EXECABORT written=no"));
+  CHECK(has(redis.ask("MULTI\r\nSET a 1\r\nEXEC\r\n"), "written=no; the first: OVERLOADED"));
   CHECK(redis.ask("MULTI\r\nDISCARD\r\n").ends_with("+OK\r\n"));
   CHECK(redis.ask("MULTI\r\nRESET\r\n").ends_with("+RESET\r\n"));
   const auto client = redis.visit();

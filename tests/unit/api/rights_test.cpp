@@ -167,23 +167,47 @@ TEST_CASE("rights: apply needs the right to write if any command may write", "[a
   }
 }
 
+// Each of these commands with the same arguments.
+std::vector<std::string> each_with(std::string_view names, const std::string& arguments) {
+  std::vector<std::string> lines = split_list(names);
+  for (std::string& line : lines) line += " " + arguments;
+  return lines;
+}
+
 std::vector<Rule> redis_model() {
-  return {{kAnybody, {"QUIT", "RESET", "AUTH wrong"}, false},
-          {kUsers,
-           {"PING", "ECHO x", "SELECT 1", "HELLO 3", "CLIENT ID", "CONFIG GET x", "TIME",
-            "READONLY", "READWRITE", "MULTI", "EXEC", "DISCARD", "COMMAND COUNT", "INFO server",
-            "PARLEY.RECEIPT", "PARLEY.LEVEL", "SWAPDB 0 1", "UNHEARD"},
-           false},
-          {kReaders, {"WAIT 0 1", "WAITAOF 0 0 1"}, false},
-          {kReaders,
-           {"GET k", "MGET k l", "EXISTS k", "STRLEN k", "TYPE k", "TTL k", "PTTL k",
-            "EXPIRETIME k", "PEXPIRETIME k", "PARLEY.GET k", "PARLEY.INSPECT k", "SCAN 0", "KEYS *",
-            "DBSIZE", "PARLEY.EXPORT 0", "PARLEY.COUNT 0"}},
-          {kWriters,
-           {"SET k v", "SETEX k 9 v", "PSETEX k 9 v", "MSET k v l w", "DEL k", "UNLINK k",
-            "EXPIRE k 9", "PEXPIRE k 9", "EXPIREAT k 1", "PEXPIREAT k 1", "PERSIST k",
-            "GETEX k EX 9", "FLUSHDB", "FLUSHALL", "PARLEY.SET k v", "PARLEY.DEL k",
-            R"(PARLEY.IMPORT '{"key":"k","value":"v"}')"}}};
+  return {
+      {kAnybody, {"QUIT", "RESET", "AUTH wrong"}, false},
+      {kUsers,
+       {"PING", "ECHO x", "SELECT 1", "HELLO 3", "CLIENT ID", "CONFIG GET x", "TIME", "READONLY",
+        "READWRITE", "MULTI", "EXEC", "DISCARD", "UNWATCH", "COMMAND COUNT", "INFO server",
+        "PARLEY.RECEIPT", "PARLEY.LEVEL", "SWAPDB 0 1", "UNHEARD"},
+       false},
+      {kReaders, {"WAIT 0 1", "WAITAOF 0 0 1", "SCRIPT LOAD return", "EVALSHA_RO x 1 k"}, false},
+      {kWriters, {"SCRIPT FLUSH", "EVALSHA x 1 k"}, false},
+      {kReaders, each_with("WATCH HGETALL HKEYS HVALS HLEN SMEMBERS SCARD SRANDMEMBER "
+                           "PARLEY.IFABSENT PARLEY.IFPRESENT PARLEY.CHANGETAG",
+                           "k")},
+      {kReaders, each_with("HGET HMGET HEXISTS HSTRLEN HSCAN SISMEMBER SMISMEMBER SSCAN "
+                           "PARLEY.IFVERSION PARLEY.IFMATCH PARLEY.IFNONEMATCH PARLEY.IFUNCHANGED",
+                           "k 0")},
+      {kReaders, {"GETRANGE k 0 1", "EVAL_RO return 1 k", "MULTI \nGET k\nEXEC"}},
+      {kWriters, each_with("INCR DECR GETDEL SPOP PARLEY.DELETE", "k")},
+      {kWriters, each_with("INCRBY DECRBY INCRBYFLOAT SETNX GETSET APPEND HDEL SADD SREM "
+                           "PARLEY.PUT PARLEY.FENCE PARLEY.UNLOCK PARLEY.IDS",
+                           "k 1")},
+      {kWriters,
+       each_with("HSET HMSET HSETNX HINCRBY HINCRBYFLOAT SETRANGE PARLEY.LOCK PARLEY.RENEW",
+                 "k 1 1")},
+      {kWriters, {"SET k v NX", "EVAL return 1 k", "MULTI \nGET k\nINCR k\nEXEC"}},
+      {kReaders,
+       {"GET k", "MGET k l", "EXISTS k", "STRLEN k", "TYPE k", "TTL k", "PTTL k", "EXPIRETIME k",
+        "PEXPIRETIME k", "PARLEY.GET k", "PARLEY.INSPECT k", "SCAN 0", "KEYS *", "DBSIZE",
+        "PARLEY.EXPORT 0", "PARLEY.COUNT 0"}},
+      {kWriters,
+       {"SET k v", "SETEX k 9 v", "PSETEX k 9 v", "MSET k v l w", "DEL k", "UNLINK k", "EXPIRE k 9",
+        "PEXPIRE k 9", "EXPIREAT k 1", "PEXPIREAT k 1", "PERSIST k", "GETEX k EX 9", "FLUSHDB",
+        "FLUSHALL", "PARLEY.SET k v", "PARLEY.DEL k",
+        R"(PARLEY.IMPORT '{"key":"k","value":"v"}')"}}};
 }
 
 Bytes auth_command(const SecuredWorld& node, const std::string& who) {

@@ -1,0 +1,205 @@
+// MULTI, EXEC and WATCH. The queue takes steps on any keys. Only exec_command() demands that they
+// are all on one, and has them applied as one list.
+#include "api/redis/redis_transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/redis/redis_commands.h"
+#include "membership/layout/keyspace_edits.h"
+
+namespace parley::api {
+namespace {
+
+void multi_command(RedisSession& session, RedisCall&& call) {
+  if (session.transaction) return session.refuse(call, "ERR MULTI calls can not be nested");
+  session.transaction = RedisTransaction{.failure = session.watch_failure};
+  call.done(session.answer().text("OK").take());
+}
+
+void discard_command(RedisSession& session, RedisCall&& call) {
+  if (!session.transaction) return session.refuse(call, "ERR DISCARD without MULTI");
+  session.end_transaction();
+  call.done(session.answer().text("OK").take());
+}
+
+void unwatch_command(RedisSession& session, RedisCall&& call) {
+  session.end_transaction();
+  call.done(session.answer().text("OK").take());
+}
+
+void watch_command(RedisSession& session, RedisCall&& call) {
+  if (session.transaction) return session.refuse(call, "ERR WATCH inside MULTI is not allowed");
+  const auto is_watched = [&](const Bytes& key) {
+    return key == (session.watch ? session.watch->key : call.words[1]);
+  };
+  if ((session.watch && session.watch->database != call.database) ||
+      !std::all_of(call.words.begin() + 1, call.words.end(), is_watched)) {
+    return session.refuse(call, cross_slot_line("WATCH"));
+  }
+  if (session.watch) return call.done(session.answer().text("OK").take());
+  auto plan = session.plan(call, kv::Operation::Read);
+  if (!plan) return;
+  session.raise_to_quorum(*plan);
+  kv::Apply wanted{call.words[1], {{"CHANGETAG"}}};
+  auto say = [&session, database = call.database,
+              key = wanted.key](replication::ApplyReply& reply) {
+    if (reply.outcome != replication::Outcome::Ok) {
+      session.fail_watch(error_line(reply));
+      return session.answer().error(error_line(reply)).take();
+    }
+    session.watch = {database, key, std::move(reply.replies[0].text)};
+    return session.answer().text("OK").take();
+  };
+  apply_commands(session, std::move(call), *plan, std::move(wanted), std::move(say));
+}
+
+// `replies`: those of all commands of the steps, in order.
+Bytes exec_answer(RespAnswer out, const std::vector<RedisStep>& steps,
+                  std::span<CommandReply> replies) {
+  out.array(steps.size());
+  for (const RedisStep& step : steps) {
+    out.reply(reply_of(step, replies.first(step.keys.size())));
+    replies = replies.subspan(step.keys.size());
+  }
+  return out.take();
+}
+
+// Clients try again after that, which would not help if a condition in the queue has failed.
+bool is_failure_of_watch(const Error& error) {
+  static const std::string kMessage = [] {
+    values::KeyState changed;
+    changed.change_tag = 1;
+    const std::vector<Command> condition = {Command{Bytes("IFUNCHANGED"), Bytes("0")}};
+    return values::run(condition, changed).error().message;
+  }();
+  return error.code == ErrorCode::ConditionFailed && error.message.find(kMessage) != kMessage.npos;
+}
+
+void exec_on_one_key(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
+                     RedisTransaction&& transaction, const std::optional<RedisWatch>& watch) {
+  const auto ticket =
+      session.access.admit(session.caller, 1, transaction.room ? 0 : transaction.bytes);
+  if (!ticket) return session.refuse(call, error_line(ticket.error(), "no"));
+  kv::Apply wanted{call.words[call.key_word], {}};
+  if (watch) wanted.commands.push_back({"IFUNCHANGED", watch->tag});
+  const std::size_t conditions = wanted.commands.size();
+  for (RedisStep& step : transaction.steps) {
+    std::ranges::move(step.commands, std::back_inserter(wanted.commands));
+  }
+  auto say = [transaction = std::move(transaction), ticket = *ticket, conditions,
+              out = session.answer()](replication::ApplyReply& reply) mutable {
+    if (reply.outcome == replication::Outcome::Ok) {
+      return exec_answer(out, transaction.steps, std::span(reply.replies).subspan(conditions));
+    }
+    const bool was_changed = conditions > 0 && reply.error && is_failure_of_watch(*reply.error);
+    return (was_changed ? out.no_array() : out.error(error_line(reply))).take();
+  };
+  apply_commands(session, std::move(call), plan, std::move(wanted), std::move(say));
+}
+
+void exec_command(RedisSession& session, RedisCall&& call) {
+  if (!session.transaction) return session.refuse(call, "ERR EXEC without MULTI");
+  RedisTransaction& queued = *session.transaction;
+  const std::vector<ByteView> keys = session.transaction_keys();
+  if (queued.writes) call.number = ++session.writes;
+  if (!keys.empty()) {  // for the receipt
+    call.key_word = call.words.size();
+    call.words.emplace_back(keys.front());
+  }
+  const std::optional<RedisWatch> watch = session.watch;
+  if (!queued.failure.empty()) {
+    return session.refuse(call,
+                          "EXECABORT Transaction discarded because of previous errors. "
+                          "written=no; the first: " +
+                              queued.failure);
+  }
+  if (keys.empty()) {
+    Bytes answer = exec_answer(session.answer(), queued.steps, {});
+    session.end_transaction();
+    return call.done(std::move(answer));
+  }
+  const bool has_commands =
+      std::ranges::any_of(queued.steps, [](const RedisStep& step) { return !step.keys.empty(); });
+  if (watch && !has_commands) call.database = watch->database;
+  if (keys.size() > 1 || (watch && watch->database != call.database)) {
+    return session.refuse(call, cross_slot_line("a transaction"));
+  }
+  if (resolve_database(session) == DatabaseState::OutOfRange) {
+    return session.refuse(call, kNoSuchDatabaseLine);
+  }
+  const auto plan = session.plan_in(membership::redis_keyspace(call.database), call,
+                                    queued.writes ? kv::Operation::Write : kv::Operation::Read);
+  if (!plan) return;
+  RedisTransaction transaction = std::move(queued);
+  session.end_transaction();
+  exec_on_one_key(session, std::move(call), *plan, std::move(transaction), watch);
+}
+
+Status add_to_queue(RedisSession& session, RedisTransaction& transaction, RedisStep&& step) {
+  transaction.commands += std::max<std::size_t>(step.commands.size(), 1);
+  transaction.bytes += sizeof(step) + values::size_of(step.commands) + step.known.text.size();
+  for (const Bytes& key : step.keys) transaction.bytes += key.size();
+  for (const Command& command : step.commands) transaction.bytes += command.size() * sizeof(Bytes);
+  if (transaction.commands > RedisTransaction::kMaxCommands ||
+      transaction.bytes > RedisTransaction::kMaxBytes) {
+    return Error{ErrorCode::TooLarge, "a transaction has at most 1000 commands and 4 MiB"};
+  }
+  if (transaction.bytes > RedisTransaction::kSmallBytes) {
+    transaction.room.reset();
+    const auto room = session.access.extend(session.caller, 0, transaction.bytes);
+    if (!room) return room.error();
+    transaction.room = *room;
+    if (!transaction.large_since) transaction.large_since = session.access.loop().now();
+  }
+  transaction.steps.push_back(std::move(step));
+  return Done{};
+}
+
+}  // namespace
+
+void queue_command(RedisSession& session, RedisCall&& call) {
+  const RedisWord& word = *word_of(call.words[0]);
+  auto step = step_of(word, call.words, session.scripts);
+  if (!step) return session.refuse(call, step.error().message);
+  if (session.transaction && session.transaction->failure.empty()) {
+    RedisTransaction& transaction = *session.transaction;
+    transaction.writes = transaction.writes || word.writes();
+    const Status added = add_to_queue(session, transaction, std::move(*step));
+    if (!added) return session.refuse(call, error_line(added.error(), "no"));
+  }
+  session.note_unsent(call, "QUEUED written=no: no EXEC has carried it out");
+  call.done(session.answer().text("QUEUED").take());
+}
+
+std::vector<RedisRow> transaction_commands() {
+  return {
+      {Right::Login,
+       {"MULTI", 1, 1, 0, RedisKind::Steers},
+       multi_command,
+       "transactions",
+       "Begins a transaction on one key."},
+      {Right::Login,
+       {"EXEC", 1, 1, 0, RedisKind::Commits},
+       exec_command,
+       "transactions",
+       "Carries out the commands since MULTI as one step."},
+      {Right::Login,
+       {"DISCARD", 1, 1, 0, RedisKind::Steers},
+       discard_command,
+       "transactions",
+       "Ends a transaction without carrying it out."},
+      {Right::Read,
+       {"WATCH", 2, kAnyNumber, 1, RedisKind::Watches},
+       watch_command,
+       "transactions",
+       "Makes the next EXEC fail if a key changes before it."},
+      {Right::Login,
+       {"UNWATCH", 1, 1, 0, RedisKind::Steers},
+       unwatch_command,
+       "transactions",
+       "Takes back WATCH."},
+  };
+}
+
+}  // namespace parley::api

@@ -1,0 +1,196 @@
+// The commands of values/table.h on the Redis port: alone, in transactions and in scripts.
+#include "api/redis/script_cache.h"
+#include "tests/unit/api/redis_world.h"
+#include "values/script/script.h"
+
+namespace parley::api {
+namespace {
+
+using fake::has;
+using fake::starts;
+using replication::ApplyReply;
+using replication::ApplyRequest;
+using replication::Outcome;
+
+// With one lasting connection. Commands end with a semicolon, and lines of answers with a blank.
+struct Talk : fake::RedisWorld {
+  std::unique_ptr<fake::Visitor> client = visit();
+
+  std::string say(std::string commands) {
+    std::ranges::replace(commands, ';', '\n');
+    client->connection->send(commands + "\n");
+    world.run_for(200ms);
+    std::string answer = std::exchange(client->received, {});
+    std::erase(answer, '\r');
+    std::ranges::replace(answer, '\n', ' ');
+    return answer;
+  }
+  void fail(Outcome outcome, ErrorCode code) {
+    coordinator.on_apply = [this, outcome, code](const auto&, const auto& done) {
+      ApplyReply reply;
+      reply.outcome = outcome;
+      reply.error = Error{code, "why"};
+      node.loop().post([done, reply] { done(reply); });
+    };
+  }
+};
+
+TEST_CASE("redis table: only what depends on the value goes to the leader", "[api][redis]") {
+  Talk redis;
+  redis.say("SET k nx;SET nx v EX 9;SETEX k 9 v;GET k;EXPIRE k 9;PERSIST k;DEL k");
+  CHECK(redis.coordinator.applies == 0);
+  CHECK(redis.say("SET k 1 ex 9 nx;SET k 2 NX;INCR k;EXPIRE k 5 GT;SET k 7 GET;GETDEL k") ==
+        "+OK $-1 :2 :0 $1 2 $1 7 ");
+  CHECK(redis.say("INCR k 1") == "-ERR wrong number of arguments for 'incr' command ");
+  CHECK(starts(redis.say("PARLEY.IDS id:a 1"), "$"));  // no double holds it
+  CHECK(starts(redis.say("IDS id:a 1"), "-ERR unknown command"));
+}
+
+TEST_CASE("redis table: hashes and sets have the forms of each protocol", "[api][redis]") {
+  Talk redis;
+  const std::string reads = "HGETALL h;SMEMBERS s;HMGET h x";
+  CHECK(redis.say("HSET h f v;SADD s m;" + reads) == ":1 :1 *2 $1 f $1 v *1 $1 m *1 $-1 ");
+  redis.say("HELLO 3");
+  CHECK(redis.say(reads) == "%1 $1 f $1 v ~1 $1 m *1 _ ");
+}
+
+TEST_CASE("redis table: plain commands take no hash for a string", "[api][redis]") {
+  Talk redis;
+  redis.say("HSET h f v;SADD s m;SET k v");
+  CHECK(redis.say("TYPE h;TYPE s;MGET h k") == "+hash +set *2 $-1 $1 v ");
+  CHECK(redis.say("SCAN 0 TYPE HASH;SCAN 0 TYPE string") == "*2 $1 0 *1 $1 h *2 $1 0 *1 $1 k ");
+  redis.coordinator.on_write = [&](const auto&, const auto& done) {
+    replication::WriteReply reply;
+    reply.outcome = Outcome::Ok;
+    reply.touched = {.values = 1, .type = ValueType::Hash};
+    redis.node.loop().post([done, reply] { done(reply); });
+  };
+  for (const char* line : {"GET h", "STRLEN s", "GETEX h", "GETEX h EX 9"}) {
+    CHECK(starts(redis.say(line), "-WRONGTYPE "));
+  }
+}
+
+TEST_CASE("redis table: errors and receipts say whether anything was written", "[api][redis]") {
+  Talk redis;
+  CHECK(has(redis.say("INCR n;PARLEY.RECEIPT"), R"({"key":"n","outcome":"ok")"));
+  CHECK(has(redis.say("SADD n m;PARLEY.RECEIPT"), R"({"key":"n","outcome":"not_written")"));
+  redis.fail(Outcome::Unknown, ErrorCode::Unknown);
+  for (const char* line : {"INCR k", "MULTI;INCR k;EXEC", "EVAL return 1 k"}) {
+    CHECK(redis.say(line).ends_with("-UNKNOWN written=maybe: why "));
+    CHECK(has(redis.say("PARLEY.RECEIPT"), R"({"key":"k","outcome":"unknown")"));
+  }
+  redis.fail(Outcome::NotWritten, ErrorCode::Unavailable);
+  CHECK(redis.say("INCR k;HLEN k") == "-UNAVAILABLE written=no: why -UNAVAILABLE: why ");
+}
+
+TEST_CASE("redis table: transactions and scripts keep their place among commands of their key",
+          "[api][redis]") {
+  Talk redis;
+  std::vector<Bytes> begun;
+  redis.coordinator.on_apply = [&](const ApplyRequest& request, const auto&) {
+    begun.push_back(request.key);
+  };
+  const std::string first = GENERATE("INCR a", "MULTI;INCR a;EXEC", "EVAL return 1 a");
+  redis.say(first + ";MULTI;INCR b;EXEC;INCR a");
+  CHECK(begun == std::vector<Bytes>{"a", "b"});
+}
+
+TEST_CASE("redis transaction: its commands are one request", "[api][redis]") {
+  Talk redis;
+  CHECK(redis.say("MULTI;EXEC;MULTI;INCR k;DISCARD;EXEC") ==
+        "+OK *0 +OK +QUEUED +OK -ERR EXEC without MULTI ");
+  redis.say("MULTI;MSET k 1;INCR k;PING;MGET k k;EXISTS k k;UNLINK k;SADD k m;MGET k;INCR k");
+  CHECK(starts(redis.say("EXEC"), "*9 +OK :2 +PONG *2 $1 2 $1 2 :2 :1 :1 *1 $-1 -WRONGTYPE"));
+  CHECK(redis.coordinator.applies == 1);
+}
+
+TEST_CASE("redis transaction: nothing is written (several keys, or a refused command)",
+          "[api][redis]") {
+  Talk redis;
+  for (const char* lines : {"MULTI;SET a 1;GET b;EXEC", "MULTI;MSET a 1 b 2;EXEC",
+                            "WATCH b;MULTI;SET a 1;EXEC", "EVAL return 2 a b"}) {
+    CHECK(has(redis.say(lines), "-CROSSSLOT written=no"));
+  }
+  std::string many;
+  for (int i = 0; i < 1000; ++i) many += "INCR a;";
+  const std::vector<std::string> refused = {"INCR",     "LPUSH a 1",      "what",
+                                            "SELECT 1", "PARLEY.SET a 1", many};
+  for (const std::string& lines : refused) {
+    CHECK(has(redis.say("MULTI;SET a 1;" + lines + ";SET a 2;EXEC"), "+QUEUED -EXECABORT "));
+  }
+  CHECK(has(redis.say("WATCH a b;MULTI;SET a 1;EXEC"), "-EXECABORT "));
+  redis.fail(Outcome::NotWritten, ErrorCode::Unavailable);
+  CHECK(has(redis.say("WATCH a;MULTI;SET a 1;EXEC"), "-EXECABORT "));
+  CHECK(redis.coordinator.values.empty());
+  CHECK(redis.say("MULTI;EXEC") == "+OK *0 ");
+}
+
+TEST_CASE("redis transaction: only a large queue has a timeout", "[api][redis]") {
+  Talk redis;
+  const bool is_large = GENERATE(false, true);
+  redis.say("MULTI;SET a " + Bytes(is_large ? 20'000 : 1, 'x'));
+  redis.world.run_for(1min);
+  CHECK(starts(redis.say("EXEC"), is_large ? "-EXECABORT " : "*1 +OK"));
+}
+
+TEST_CASE("redis transaction: EXEC gives nil only if the watched key has changed", "[api][redis]") {
+  Talk redis;
+  CHECK(redis.say("WATCH k;MULTI;INCR k;EXEC").ends_with("*1 :1 "));
+  CHECK(redis.say("WATCH k;INCR k;WATCH k;MULTI;INCR k;EXEC").ends_with("*-1 "));
+  CHECK(redis.say("MULTI;INCR k;EXEC").ends_with("*1 :3 "));
+  CHECK(redis.say("WATCH k;INCR k;UNWATCH;MULTI;INCR k;EXEC").ends_with("*1 :5 "));
+  CHECK(
+      has(redis.say("WATCH k;MULTI;PARLEY.IFABSENT k;INCR k;EXEC"), "-CONDITIONFAILED written=no"));
+}
+
+TEST_CASE("redis transaction: reads ask a majority while a key is watched", "[api][redis]") {
+  Talk redis;
+  std::string levels;
+  redis.coordinator.on_apply = [&](const ApplyRequest& request, const auto& done) {
+    levels += to_text(request.level) + " ";
+    redis.node.loop().post([done, reply = redis.coordinator.run(request)] { done(reply); });
+  };
+  redis.say("READONLY;HLEN k;WATCH k;HLEN k;UNWATCH;HLEN k;PARLEY.LEVEL READ serial;WATCH k");
+  CHECK(levels == "one quorum quorum one serial ");
+}
+
+TEST_CASE("redis scripts: all connections know a script until it is flushed", "[api][redis]") {
+  Talk redis;
+  const std::string script = "return redis.call('incrby',KEYS[1],ARGV[1])";
+  const std::string sha1 = values::script_sha1(script), run = "EVALSHA " + sha1 + " 1 k 2";
+  CHECK(starts(redis.say(run), "-NOSCRIPT "));
+  CHECK(redis.ask(fake::resp({"EVAL", script, "1", "k", "5"})) == ":5\r\n");
+  CHECK(redis.say(run + ";SCRIPT EXISTS x " + sha1) == ":7 *2 :0 :1 ");
+  CHECK(starts(redis.say("EVALSHA_RO " + sha1 + " 1 k 2"), "-ERR "));
+  CHECK(starts(redis.say("SCRIPT FLUSH;" + run), "+OK -NOSCRIPT "));
+  CHECK(starts(redis.say("SCRIPT LOAD ("), "-ERR Error compiling"));
+  CHECK(starts(redis.say("EVAL return 1"), "-ERR Number of keys"));
+}
+
+TEST_CASE("redis scripts: their replies add no lines and no labels", "[api][redis]") {
+  Talk redis;
+  CHECK(redis.ask(fake::resp({"EVAL", "return {ok=ARGV[1]}", "0", "a\r\n:1"})) == "+a  :1\r\n");
+  CHECK(redis.say("EVAL return{err=ARGV[1]} 0 'A x';EVAL return{err=ARGV[1]} 0 'B x'") ==
+        "-A x -B x ");
+  CHECK(has(redis.registry.render(), R"({command="EVAL",reason="other"} 2)"));
+}
+
+TEST_CASE("script cache: the least recently used script gives way", "[api][redis]") {
+  const std::size_t padding = GENERATE(as<std::size_t>(), 0, 60_KiB);
+  ScriptCache cache;
+  const auto add = [&](std::size_t i) {
+    return *cache.add("return " + std::to_string(i) + Bytes(padding, ' '));
+  };
+  const std::string used = add(0), unused = add(1);
+  const std::size_t fit =
+      padding == 0 ? ScriptCache::kMaxScripts : ScriptCache::kMaxBytes / padding;
+  for (std::size_t i = 2; i <= fit; ++i) {
+    cache.find(used);
+    add(i);
+  }
+  CHECK(cache.find(used) != nullptr);
+  CHECK(cache.find(unused) == nullptr);
+}
+
+}  // namespace
+}  // namespace parley::api
