@@ -44,6 +44,7 @@ struct Said {
 struct Totals {
   std::uint64_t seeds = 0, calls = 0, ok = 0, failures = 0, purged = 0;
   RingChanges changes;
+  SerialCounts serial;
   double virtual_seconds = 0;
 };
 
@@ -116,6 +117,8 @@ RunReport run_one(const Said& said, std::uint64_t seed) {
   if (said.verbose) options.log = LogLevel::Debug;
   RunReport report = run_once(said, options);
   std::string text = violations_of(report);
+  if (report.serial.undecided > 0)
+    text += "seed " + std::to_string(seed) + ": the search for an order of a key's calls gave up\n";
   if (said.story) text += story_of(report);
   if (!report.violations.empty() || said.story) text += "replay: " + to_command(options) + "\n";
   print(text);
@@ -135,8 +138,9 @@ void work(const Said& said, std::uint64_t first, RealClock::time_point end, int 
     const RingChanges& ring = report.changes;
     line << report.calls << " " << report.ok << " " << !report.violations.empty() << " "
          << to_seconds(report.virtual_time) << " " << ring.joined << " " << ring.left << " "
-         << ring.removed << " " << ring.moved << " " << report.purged << "\n";
-    const std::string text = line.str();
+         << ring.removed << " " << ring.moved << " " << report.purged;
+    report.serial.write(line);
+    const std::string text = line.str() + "\n";
     if (::write(out, text.data(), text.size()) != static_cast<ssize_t>(text.size())) return;
   }
 }
@@ -160,6 +164,15 @@ void show(const Totals& totals, RealClock::time_point begun, std::FILE* to, char
   std::fflush(to);
 }
 
+void show(const SerialCounts& keys) {
+  if (keys.judged + keys.excused + keys.undecided == 0) return;
+  std::ostringstream line;
+  line << "serial keys: " << keys.judged << " judged with " << keys.answers << " answers, "
+       << keys.excused << " excused (" << keys.needed_excuse << " of them not linearizable), "
+       << keys.undecided << " undecided\n";
+  print(line.str());
+}
+
 void add_lines(std::string& buffer, Totals& totals) {
   std::size_t newline = 0;
   while ((newline = buffer.find('\n')) != std::string::npos) {
@@ -170,6 +183,7 @@ void add_lines(std::string& buffer, Totals& totals) {
     double seconds = 0;
     line >> calls >> ok >> failed >> seconds;
     line >> ring.joined >> ring.left >> ring.removed >> ring.moved >> purged;
+    totals.serial.add(line);
     totals.purged += purged;
     ++totals.seeds;
     totals.calls += calls;
@@ -294,6 +308,7 @@ int run_jobs(Said said) {
       firsts.push_back(seed + said.jobs);
     }
   }
+  show(totals.serial);
   show(totals, begun, stdout, '\n');
   if (g_told_to_stop) return kInterrupted;
   return totals.failures == 0 ? 0 : 1;

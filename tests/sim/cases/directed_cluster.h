@@ -14,14 +14,17 @@ class DirectedCluster {
  public:
   using Names = std::string_view;
   struct Request {
-    char from;
+    char from, to;
     runtime::Verb verb;
     ByteView body;
   };
   std::function<bool(const Request&)> is_lost;  // null: none is
 
-  explicit DirectedCluster(Names members, std::uint32_t factor = 3) {
+  explicit DirectedCluster(
+      Names members, std::uint32_t factor = 3,
+      const std::function<void(SimProcess&)>& configure = [](SimProcess&) {}) {
     for (const char name : members) seeds_.push_back({address(name), 7401});
+    for (const char name : members) configure((*this)[name]);
     start(members);
     REQUIRE(settles(members));
     if (factor == 3) return;
@@ -31,6 +34,9 @@ class DirectedCluster {
   ~DirectedCluster() { is_lost = nullptr; }
 
   static std::string address(char name) { return "127.0.0." + std::to_string(name - 'A' + 1); }
+  static char name_at(const std::string& address) {
+    return static_cast<char>(address.back() - '1' + 'A');
+  }
   // Made on first use.
   SimProcess& operator[](char name) {
     auto& node = nodes_[name];
@@ -39,8 +45,8 @@ class DirectedCluster {
                                         scene_.draw(address(name)), scene_.log());
     node->make_network = [this, name, &host = node->host()] {
       return std::make_unique<RequestFilter>(
-          host.network(), [this, name](const runtime::Frame& frame) {
-            return is_lost && is_lost({name, frame.header.verb, frame.body});
+          host.network(), [this, name](const runtime::Frame& frame, const Endpoint& to) {
+            return is_lost && is_lost({name, name_at(to.address), frame.header.verb, frame.body});
           });
     };
     return *node;
@@ -133,7 +139,7 @@ class DirectedCluster {
       if (number == 10'000) FAIL("no key has these owners");
       std::string key = "key" + std::to_string(number), walk;
       for (const NodeId& node : ring->walk(slot_of(ring::token_of(key))))
-        walk += static_cast<char>(layout->find(node)->record.address.back() - '1' + 'A');
+        walk += name_at(layout->find(node)->record.address);
       if (std::ranges::is_permutation(walk.substr(0, owners.size()), owners) &&
           walk.substr(owners.size()).starts_with(next))
         return key;

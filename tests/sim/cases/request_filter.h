@@ -12,7 +12,7 @@ namespace parley::sim {
 class RequestFilter final : public runtime::Network {
  public:
   using Stream = std::unique_ptr<runtime::Connection>;
-  using IsLost = std::function<bool(const runtime::Frame& request)>;
+  using IsLost = std::function<bool(const runtime::Frame& request, const Endpoint& to)>;
 
   RequestFilter(runtime::Network& network, IsLost is_lost)
       : network_(network), is_lost_(std::move(is_lost)) {}
@@ -46,7 +46,8 @@ class RequestFilter final : public runtime::Network {
       runtime::FrameDecoder decoder(bytes.size());
       decoder.feed(bytes);
       auto frame = *decoder.next();
-      if (frame && frame->header.kind == runtime::FrameKind::Request && is_lost_(*frame)) {
+      if (frame && frame->header.kind == runtime::FrameKind::Request &&
+          is_lost_(*frame, remote())) {
         frame->header.verb = runtime::Verb::Heartbeat;
         bytes = encode_frame(frame->header, {});
       }

@@ -77,6 +77,12 @@ class History {
   // It went back to an earlier day of the same life, which nobody can see: reads that count it may
   // go back with it, until it has all again (KeyModel).
   void went_back(const std::string& address, Instant now);
+  // Has that happened to an owner of the key since then?
+  bool has_old_copy(const std::string& key, Instant since) const {
+    return losses_.is_lost(went_back_, since) && may_own(went_back_, key);
+  }
+  // May what a majority said to a call that began then be gone?
+  bool is_void(const std::string& key, Instant begun) const;
   // What this node has of a key now, durably.
   void holds(const std::string& address, const std::string& key,
              const replication::VersionVector& context, Instant now);
@@ -130,8 +136,6 @@ class History {
     KeyModel::Snapshot then;
   };
   bool lasts(const WriteRecord& write) const;
-  // May what a majority said to a call that began then be gone?
-  bool is_void(const std::string& key, Instant begun) const;
   // Do a read and a write meet that together ask more replicas than there are? Not where a disk has
   // lost something, nor at `any`, which hints may answer.
   bool sums_count(const std::string& level) const {

@@ -24,6 +24,12 @@ inline std::uint32_t keyspace_named(const std::string& name) {
   return name == "default" ? 1 : static_cast<std::uint32_t>(std::stoul(name.substr(2)));
 }
 
+// Keys of serial/serial_clients.h, and those of run/sessions.h too: their contexts may shrink.
+inline bool is_serial_key(const std::string& key) { return key.starts_with("serial"); }
+inline bool may_be_purged(const std::string& key) {
+  return key.starts_with("session") || is_serial_key(key);
+}
+
 // The only key of keyspaces that come and go. They have their own checker (run/scratch.h).
 inline constexpr const char* kScratchKey = "scratch";
 

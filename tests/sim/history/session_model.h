@@ -12,8 +12,6 @@
 
 namespace parley::sim {
 
-inline bool is_session(const std::string& key) { return key.starts_with("session"); }
-
 class SessionModel {
  public:
   static constexpr WallTime kForEver{INT64_MAX / 2};

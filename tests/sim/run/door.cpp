@@ -70,6 +70,22 @@ client::WriteResult Door::write(client::PutItem item, const std::string& level, 
   return out;
 }
 
+client::ApplyResult Door::apply(const std::string& key, std::vector<Command> commands,
+                                const OpId& op) {
+  client::WriteOptions options;
+  options.level = "quorum";
+  options.op = op;
+  options.keyspace = keyspace_name(key);
+  auto result = await<client::ApplyResult>(world_, [&](auto done) {
+    client::run_apply(core_, bare_key(key), std::move(commands), options, kTimeout, done);
+  });
+  if (result) return *std::move(result);
+  client::ApplyResult out;
+  out.outcome = client::Outcome::Unknown;
+  out.error = never_ended();
+  return out;
+}
+
 template <typename T>
 Result<T> Door::ask(client::AdminAsk<T> question, Duration timeout) {
   auto result = await<Result<T>>(world_, [&](auto done) {

@@ -22,6 +22,9 @@ class Door {
   client::ScanPage list(const client::ScanOptions& options);
   // Under this op-id.
   client::WriteResult write(client::PutItem item, const std::string& level, const OpId& op);
+  // At `quorum`. With a nil op-id the library mints one.
+  client::ApplyResult apply(const std::string& key, std::vector<Command> commands,
+                            const OpId& op = {});
   OpId mint_op() { return core_.mint_op(); }
   Result<client::InspectResult> inspect(const std::string& key);
   // The members as this node sees them.

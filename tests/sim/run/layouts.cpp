@@ -95,6 +95,7 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
   if (!last || last->epoch >= layout->epoch) return;
   if (!layout->hands_over) judge_holders();
   if (scene_.nemesis) scene_.nemesis->aim_at_hand_over();
+  if (on_epoch) on_epoch();
 }
 
 // membership/layout/change_progress.h: what a majority acknowledged is on a majority of the owners.

@@ -37,6 +37,8 @@ class Layouts {
   // Soon all have one layout, without a change that is under way or missed. Fails as `layout`.
   bool must_settle();
 
+  std::function<void()> on_epoch;  // a hand-over begins or ends
+
  private:
   struct Drawn {
     KeyspaceId id;

@@ -7,6 +7,7 @@
 #include "tests/sim/run/scene.h"
 #include "tests/sim/run/sessions.h"
 #include "tests/sim/security/users.h"
+#include "tests/sim/serial/serial_clients.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/truth/liveness.h"
 
@@ -144,11 +145,13 @@ void rest(Scene& scene) {
   if (!ended) scene.fail("deadline", "", "a call did not end");
 }
 
-void settle(Scene& scene) {
+// `serial` may be null.
+void settle(Scene& scene, SerialClients* serial) {
   if (scene.report.mode == Mode::Liveness) {
     Liveness liveness(scene);
     liveness.begin();
     liveness.must_serve();
+    if (serial != nullptr && scene.report.violations.empty()) serial->must_serve(liveness.core());
     rest(scene);
     if (scene.report.violations.empty()) liveness.must_converge();
     if (scene.report.violations.empty()) liveness.must_convict();
@@ -232,19 +235,24 @@ RunReport run_seed(const RunOptions& options) {
   if (scene.report.violations.empty() && scene.form() && (!founding || agree_on_members(scene))) {
     const auto sessions =
         Sessions::are_in(options.seed) ? std::make_unique<Sessions>(scene) : nullptr;
+    const auto serial =
+        SerialClients::are_in(options) ? std::make_unique<SerialClients>(scene) : nullptr;
     const auto users = scene.security ? std::make_unique<Users>(scene) : nullptr;
     if (users) users->start();
     work(scene);
     if (users) users->stop();
     if (sessions) sessions->stop();
-    settle(scene);
+    if (serial) serial->stop();
+    settle(scene, serial.get());
     if (scene.layouts) scene.pass(kOrderTimeout);
     // After this edit no earlier order can take effect.
     if (scene.provide_keyspaces()) scene.finish_joining();
     if (scene.scratch && scene.report.violations.empty()) scene.scratch->must_vanish();
+    if (serial && scene.report.violations.empty()) serial->must_recover(sessions != nullptr);
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
     if (scene.report.violations.empty()) end(scene);
     if (users && scene.report.violations.empty()) users->must_agree();
+    if (serial) serial->judge();
   }
   count(scene, begun);
   return scene.report;

@@ -14,6 +14,7 @@
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/run/told.h"
+#include "tests/sim/serial/serial_counts.h"
 
 namespace parley::sim {
 
@@ -50,6 +51,7 @@ struct RunReport {
   std::uint64_t calls = 0, ok = 0, not_written = 0, unknown = 0;
   RingChanges changes;
   std::uint64_t purged = 0;  // rows, while faults went on
+  SerialCounts serial;
   Duration virtual_time{};
   // As they were in the end, drawn or given.
   Mode mode = Mode::Safety;

@@ -5,7 +5,6 @@
 #include <optional>
 #include <set>
 
-#include "tests/sim/history/session_model.h"
 #include "tests/sim/truth/node_metrics.h"
 #include "tests/sim/truth/verdicts.h"
 
@@ -40,19 +39,10 @@ std::uint64_t useless_hints(const Scene& scene) {
   return static_cast<std::uint64_t>(sum);
 }
 
-// It may be a tombstone that the other owners had just purged.
-bool has_only_damaged_copies(Scene& scene, const std::string& key) {
-  std::set<storage::Condition> found;
-  for (const auto& node : scene.nodes) {
-    if (scene.is_lost(*node)) continue;
-    if (const auto copy = scene.truth.look(node->name(), key)) found.insert(copy->condition);
-  }
-  return found.contains(storage::Condition::Damaged) && !found.contains(storage::Condition::Sound);
-}
-
 // Its only copy has rotted, and nobody has written it since.
 bool is_beyond_repair(Scene& scene, const std::string& key) {
-  if (is_session(key)) return !scene.history.losses().none() && has_only_damaged_copies(scene, key);
+  if (may_be_purged(key))
+    return !scene.history.losses().none() && has_only_damaged_copies(scene, key);
   if (!scene.history.has_lost_only_copy(key)) return false;
   return std::ranges::any_of(scene.history.owners(key), [&](const std::string& owner) {
     if (lost_nodes(scene).contains(owner)) return true;
@@ -94,6 +84,15 @@ std::string wrong_members(Scene& scene, const SimProcess& node) {
 }
 
 }  // namespace
+
+bool has_only_damaged_copies(Scene& scene, const std::string& key) {
+  std::set<storage::Condition> found;
+  for (const auto& node : scene.nodes) {
+    if (scene.is_lost(*node)) continue;
+    if (const auto copy = scene.truth.look(node->name(), key)) found.insert(copy->condition);
+  }
+  return found.contains(storage::Condition::Damaged) && !found.contains(storage::Condition::Sound);
+}
 
 bool converge(Scene& scene) {
   const Instant limit = scene.world.now() + kConvergeMost;

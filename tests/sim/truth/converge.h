@@ -29,4 +29,7 @@ void must_be_at_rest(Scene& scene);
 // Every key can be read at `all`, and holds what it must.
 void judge_values(Scene& scene);
 
+// It may be a tombstone that the other owners had just purged.
+bool has_only_damaged_copies(Scene& scene, const std::string& key);
+
 }  // namespace parley::sim

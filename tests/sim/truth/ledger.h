@@ -102,8 +102,10 @@ class Ledger {
     if (on_hint_gone) on_hint_gone(holder, hint_name(address_of(key.target), key.record.key));
   }
 
-  // Keys of sessions have only this rule. `after` is empty for an erasure.
+  // Keys that may be purged have only this rule. `after` is empty for an erasure.
   void judge_session(const Change& change, const repair::PurgeState& state, Instant now);
+  // A record or hint of a serial key is decided. The set is empty if a purge erases the record.
+  std::function<void(const std::string& key, const replication::VersionSet&)> on_serial_key;
   PurgeLedger purges;
   // Nodes that leave, by the layouts that they have saved last.
   std::set<std::string> leavers;

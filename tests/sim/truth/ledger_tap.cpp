@@ -7,7 +7,6 @@
 
 #include "storage/forwarding_store.h"
 #include "storage/holding_decide.h"
-#include "tests/sim/history/session_model.h"
 
 namespace parley::sim {
 namespace {
@@ -143,7 +142,7 @@ class LedgerTap final : public storage::ForwardingStore {
              const std::optional<Bytes>& next) {
     Change& change = *decided;
     if (change.key.starts_with(kScratchKey)) return;
-    if (is_session(change.key)) {
+    if (may_be_purged(change.key)) {
       if (!next) return;
       return ledger_.judge_session({node_.address, change.key, own(), before, decoded(*next)},
                                    *repair::PurgeState::of(*this), node_.now());
@@ -160,7 +159,7 @@ class LedgerTap final : public storage::ForwardingStore {
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {
-    if (is_session(change->key)) return done;
+    if (may_be_purged(change->key)) return done;
     return [this, change = std::move(change),
             done = std::move(done)](Result<storage::Updated> result) {
       auto& [key, durability, after, erases, is_durable] = *change;

@@ -17,6 +17,7 @@ class Liveness {
 
   // Picks the core and freezes the rest.
   void begin();
+  const std::vector<SimProcess*>& core() const { return inside_; }
   // After at most kServeMost every node of the core serves every key of which it has a majority,
   // and `any` for all keys, and goes on doing so. Fails as `serves` or `core-members`.
   void must_serve();

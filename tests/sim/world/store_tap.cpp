@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "replication/version/version.h"
+#include "replication/version/serial_record.h"
 #include "storage/forwarding_store.h"
 #include "storage/holding_decide.h"
 #include "tests/sim/history/history.h"
@@ -13,17 +13,32 @@ namespace {
 using storage::Condition;
 
 // "{w12 w15}"; a deleted value has no name.
-std::string text_of_set(ByteView bytes) {
-  const auto set = replication::VersionSet::decode(bytes);
-  if (!set.ok()) return "no version set";
+std::string text_of_values(const replication::VersionSet& set) {
   std::string out = "{";
-  for (const auto& sibling : set->siblings()) {
+  for (const auto& sibling : set.siblings()) {
     const auto write = write_of(sibling.value);
+    const bool is_number = sibling.value.find_first_not_of("0123456789") == Bytes::npos;
+    const std::string name = is_number ? sibling.value : "?";
     if (out.size() > 1) out += " ";
-    out += sibling.tombstone ? "deleted" : write ? "w" + std::to_string(*write) : "?";
+    out += sibling.tombstone ? "deleted" : write ? "w" + std::to_string(*write) : name;
     if (sibling.stamp != 0) out += " of " + std::to_string(sibling.stamp);
   }
   return out + "}";
+}
+
+// Its last digits.
+std::string text_of_ballot(const replication::Ballot& ballot) {
+  return std::to_string(ballot.time.millis % 1'000'000) + "." + std::to_string(ballot.nonce % 100);
+}
+
+std::string text_of_set(ByteView bytes) {
+  const auto set = replication::VersionSet::decode(bytes);
+  if (!set.ok()) return "no version set";
+  if (set->serial() == nullptr) return text_of_values(*set);
+  const auto& [promise, proposal, plain] = *set->serial();
+  return "promise " + text_of_ballot(promise) + ", proposal " + text_of_ballot(proposal.id.ballot) +
+         "/" + std::to_string(proposal.id.sequence) + " " + text_of_values(proposal.set) +
+         (plain.empty() ? "" : ", plain " + text_of_values(plain));
 }
 
 std::string text_of(const storage::Found& found) {

@@ -1,0 +1,265 @@
+#include "tests/sim/serial/key_history.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <tuple>
+
+#include "replication/version/expiry.h"
+#include "replication/version/serial_record.h"
+#include "tests/fake/fake_world.h"
+
+namespace parley::sim {
+namespace {
+
+std::int64_t number_in(const Bytes& value) { return std::strtoll(value.c_str(), nullptr, 10); }
+bool is_leaders(const replication::Dot& dot) { return dot.actor == replication::serial_actor(); }
+
+KeyOp unanswered(KeyOp op) {
+  op.answer = KeyOp::Answer::None;
+  op.version = 0;
+  return op;
+}
+
+KeyOp as_read(KeyOp op) {
+  op.kind = KeyOp::Kind::Read;
+  if (!op.shown) op.shown.emplace();
+  return op;
+}
+
+// Leaves the answer None unless the result is decided.
+void take_answer(KeyOp& op, const client::ApplyResult& result) {
+  op.answer = KeyOp::Answer::None;
+  op.result.reset();
+  if (result.error && result.error->code == ErrorCode::ConditionFailed)
+    op.answer = KeyOp::Answer::ConditionFailed;
+  if (result.outcome != client::Outcome::Ok) return;
+  op.answer = KeyOp::Answer::Ok;
+  if (op.kind == KeyOp::Kind::Touch) op.result = result.found ? 1 : 0;
+  if (result.replies.empty()) return;
+  const CommandReply& reply = result.replies.back();
+  if (reply.kind == CommandReply::Kind::Error) op.answer = KeyOp::Answer::Conflict;
+  if (reply.kind == CommandReply::Kind::Integer) op.result = reply.integer;
+  if (reply.kind == CommandReply::Kind::String) op.result = number_in(reply.text);
+}
+
+std::string answer_text(const KeyOp& op, const client::ApplyResult& result) {
+  std::string text = text_of(result.outcome);
+  if (result.error) text += " (" + result.error->message + ")";
+  if (op.answer == KeyOp::Answer::Conflict) text += " " + result.replies.back().text;
+  if (op.result) text += " " + std::to_string(*op.result);
+  if (!result.version.empty()) text += " as " + result.version;
+  for (const client::Value& one : result.values) {
+    text += " [" + std::to_string(number_in(one.value)) + " " + one.version + " until " +
+            std::to_string(one.expires.millis) + "]";
+  }
+  return text;
+}
+
+}  // namespace
+
+KeyCall& KeyHistory::add(KeyCall call) {
+  call.op.call = calls_.size();
+  call.text.insert(0, "c" + std::to_string(calls_.size()) + " ");
+  if (call.read != nullptr) {
+    call.text += " after c" + std::to_string(call.read->op.call);
+    for (const auto& value : call.read->result.values)
+      call.op.versions.insert(number_of(value.version, call.op.begun));
+  }
+  return calls_.emplace_back(std::move(call));
+}
+
+void KeyHistory::attempt_began(KeyCall& call, const std::string& node, Instant now) {
+  ++call.open_attempts;
+  story_.push_back({now, call.text + " at " + call.level + " goes to " + node});
+}
+
+bool KeyHistory::attempt_ended(KeyCall& call, const client::ApplyResult& result, Instant now) {
+  KeyOp op = call.op;
+  take_answer(op, result);
+  story_.push_back({now, call.text + ": " + answer_text(op, result)});
+  if (op.answer == KeyOp::Answer::None) {
+    if (result.outcome == client::Outcome::NotWritten) --call.open_attempts;
+    if (result.is_decided && !call.is_answered()) call.result = result;
+    return true;
+  }
+  op.ended = now;
+  op.version = number_of(result.version, now);
+  if (call.is_answered()) {
+    const auto told = [](const KeyOp& one) {
+      return std::tie(one.answer, one.result, one.version);
+    };
+    return call.is_plain_write() || told(op) == told(call.op);
+  }
+  if (op.kind == KeyOp::Kind::Read ||
+      (op.answer == KeyOp::Answer::ConditionFailed && op.kind < KeyOp::Kind::Lock)) {
+    auto& shown = op.shown.emplace();
+    shown.reserve(result.values.size());
+    for (const client::Value& one : result.values) {
+      shown.push_back({number_in(one.value), number_of(one.version, now),
+                       one.expires.millis == 0 ? kNeverExpires : one.expires.millis});
+    }
+  }
+  call.op = std::move(op);
+  call.result = result;
+  return true;
+}
+
+KeyHistory::Version& KeyHistory::version(const replication::Dot& dot, Instant now) {
+  return versions_.try_emplace(dot, Version{versions_.size() + 1, now}).first->second;
+}
+
+VersionNumber KeyHistory::number_of(const std::string& text, Instant now) {
+  const auto dot = parse_dot(text);
+  return dot ? version(*dot, now).number : 0;
+}
+
+void KeyHistory::note(const replication::Sibling& sibling, Instant now) {
+  Version& known = version(sibling.dot, now);
+  if (std::exchange(known.is_stored, true)) return;
+  known.id = sibling.op;
+  known.value = number_in(sibling.value);
+  known.is_outstamped = last_writer_wins_ && sibling.stamp <= max_stamp_;
+  if (!sibling.op.is_nil()) max_stamp_ = std::max(max_stamp_, sibling.stamp);
+}
+
+void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
+  if (set.empty()) purged_ = now;
+  const replication::SerialRecord* record = set.serial();
+  for (const auto& sibling : (record != nullptr ? record->plain : set).siblings()) {
+    note(sibling, now);
+    const auto item = replication::expiry_item(sibling);
+    if (item.expires == replication::kNoExpiry) continue;
+    touches_.try_emplace({version(sibling.dot, now).number, item.expires.millis},
+                         item.touched <= max_touch_stamp_);
+    max_touch_stamp_ = std::max(max_touch_stamp_, item.touched);
+  }
+  if (record == nullptr) return;
+  for (const auto& sibling : record->proposal.set.siblings()) note(sibling, now);
+  for (KeyCall& call : calls_) {
+    if (call.was_led || call.id.is_nil()) continue;
+    call.was_led = record->proposal.results.find(call.id.view()) != Bytes::npos;
+  }
+}
+
+// A context must not cover what is written later, even after a purge.
+std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
+  std::set<VersionNumber> covered;
+  if (read == nullptr) return covered;
+  const auto context = vector_of(read->result.context).value_or(replication::VersionVector{});
+  for (const auto& [dot, known] : versions_) {
+    if (context.covers(dot) && known.first_seen <= read->op.ended) covered.insert(known.number);
+  }
+  return covered;
+}
+
+bool KeyHistory::may_be_forgotten(const KeyCall& call, Instant when) const {
+  constexpr std::ptrdiff_t kMinResults = 16;
+  const auto is_between = [&](const KeyCall& other) {
+    return other.op.kind != KeyOp::Kind::Read && other.op.begun <= when &&
+           (other.is_answered() ? other.op.ended >= call.op.begun : other.open_attempts > 0);
+  };
+  return purged_ > call.op.begun || std::ranges::count_if(calls_, is_between) > kMinResults;
+}
+
+void KeyHistory::add_write(const KeyCall& call, std::vector<KeyOp>& led,
+                           std::vector<KeyOp>& unled) const {
+  KeyOp op = call.op;
+  op.versions = covered_by(call.read);
+  const bool is_at_majority = call.level != "one" && call.level != "any";
+  std::size_t proposed = 0;
+  bool is_acked_by_leader = false;
+  for (const auto& [dot, known] : versions_) {
+    const bool is_acked = known.number == op.version;
+    if (known.id != call.id && !is_acked) continue;
+    if (is_leaders(dot)) {
+      is_acked_by_leader = is_acked_by_leader || is_acked;
+      if (proposed++ > 0 && may_be_forgotten(call, known.first_seen)) led.push_back(unanswered(op));
+      continue;
+    }
+    KeyOp& mint = unled.emplace_back(is_acked && is_at_majority ? op : unanswered(op));
+    mint.version = known.number;
+    mint.may_lose = known.is_outstamped;
+  }
+  if (is_acked_by_leader || call.was_led) led.push_back(is_acked_by_leader ? op : unanswered(op));
+}
+
+// Each touch has an expiry of its own. One whose time has passed is minted as a delete.
+void KeyHistory::add_touch(const KeyCall& call, std::vector<KeyOp>& unled) const {
+  for (const auto& [touch, is_outstamped] : touches_) {
+    if (touch.expires != call.op.expires) continue;
+    KeyOp& half = unled.emplace_back(call.op);
+    half.kind = KeyOp::Kind::TouchVersion;
+    half.versions = {touch.version};
+    half.may_lose = is_outstamped;
+  }
+}
+
+void KeyHistory::loosen(KeyOp& op, const std::vector<KeyOp>& unled) const {
+  const auto is_leaders_value = [](const client::Value& value) {
+    return is_leaders(parse_dot(value.version).value_or(replication::Dot{}));
+  };
+  if (op.answer != KeyOp::Answer::Ok || calls_[op.call].was_led ||
+      std::ranges::any_of(calls_[op.call].result.values, is_leaders_value))
+    return;
+  std::size_t racing = 0;
+  std::set<std::int64_t> values;
+  for (const KeyOp& write : unled) {
+    if (write.begun > op.ended || (write.answer != KeyOp::Answer::None && write.ended < op.begun))
+      continue;
+    ++racing;
+    op.may_lose = op.may_lose || (op.kind == KeyOp::Kind::Touch && write.may_lose);
+    for (const auto& [dot, known] : versions_) {
+      if (known.number == write.version || write.versions.contains(known.number))
+        values.insert(known.value);
+    }
+  }
+  if (racing < 2) return;
+  if (op.kind == KeyOp::Kind::Touch) op.may_lose = true;
+  if (op.kind == KeyOp::Kind::Read && !last_writer_wins_) op.unsettled = std::move(values);
+}
+
+std::vector<KeyOp> KeyHistory::operations(std::int64_t clock_slack) const {
+  std::vector<KeyOp> ops, unled;
+  for (const KeyCall& call : calls_) {
+    if (call.open_attempts == 0) continue;
+    if (call.is_plain_write()) {
+      add_write(call, ops, unled);
+      continue;
+    }
+    KeyOp op = call.op;
+    if (op.kind == KeyOp::Kind::Touch) {
+      const std::size_t before = unled.size();
+      add_touch(call, unled);
+      if (unled.size() > before) op.result.reset();  // it is that of the first half
+      if (op.result == 0) op = as_read(op);
+    }
+    // The retry of a failed condition shows what the key holds by then.
+    if (op.shown) ops.push_back(as_read(op));
+    op.shown.reset();
+    if (op.kind != KeyOp::Kind::Read) ops.push_back(std::move(op));
+  }
+  for (KeyOp& op : ops) loosen(op, unled);
+  ops.insert(ops.end(), unled.begin(), unled.end());
+  for (KeyOp& op : ops) {
+    op.min_clock = fake::wall_at(op.begun).millis - clock_slack;
+    op.max_clock = op.answer == KeyOp::Answer::None ? kNeverExpires
+                                                    : fake::wall_at(op.ended).millis + clock_slack;
+  }
+  return ops;
+}
+
+// An attempt of a call that a leader has decided may be in a proposal that was never chosen.
+const KeyCall* KeyHistory::ghost() const {
+  for (const KeyCall& call : calls_) {
+    if (call.open_attempts > 0 || call.result.is_decided || call.was_led) continue;
+    const bool puts =
+        call.op.kind == KeyOp::Kind::PutIfAbsent || call.op.kind == KeyOp::Kind::PutIfVersion;
+    for (const auto& [dot, known] : versions_) {
+      if (puts ? known.value == call.op.argument : !call.id.is_nil() && known.id == call.id)
+        return &call;
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace parley::sim

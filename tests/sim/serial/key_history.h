@@ -1,0 +1,91 @@
+// The calls on one serial key, and what stores were given of it, as operations of key_spec.h.
+//
+// A plain write is *unled* if an owner that knew of no promise minted it. Stores tell which those
+// are. They keep the guarantees of plain keys, which are weaker in just these ways:
+//  - Each version that was minted for a put or delete is a write of its own. Only the one that a
+//    majority acknowledged has to take effect, and before its answer.
+//  - Where the last writer wins, it may lose to an earlier put or delete with no lower stamp.
+//  - Where siblings are kept, a read amid two or more of them may see any of them.
+//  - A touch reads, and later changes the versions that it has read.
+// A leader may repeat a plain put or delete once it can have forgotten the op-id. Pure.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+
+#include "tests/sim/history/records.h"
+#include "tests/sim/run/told.h"
+#include "tests/sim/serial/key_spec.h"
+
+namespace parley::sim {
+
+// With all attempts under its op-id.
+struct KeyCall {
+  KeyOp op;
+  std::string level, text = {};
+  OpId id = {};                     // nil: the library mints it
+  const KeyCall* read = nullptr;    // whose context or versions it uses
+  client::ApplyResult result = {};  // of the attempt that answered it
+  std::size_t open_attempts = 0;    // that were not refused
+  bool was_led = false;             // a leader's result log has had its op-id
+
+  bool is_plain_write() const {
+    return op.kind == KeyOp::Kind::Put || op.kind == KeyOp::Kind::Delete;
+  }
+  bool is_answered() const { return op.answer != KeyOp::Answer::None; }
+};
+
+class KeyHistory {
+ public:
+  explicit KeyHistory(bool last_writer_wins) : last_writer_wins_(last_writer_wins) {}
+
+  KeyCall& add(KeyCall call);
+  void attempt_began(KeyCall& call, const std::string& node, Instant now);
+  // False: an earlier attempt got another answer.
+  bool attempt_ended(KeyCall& call, const client::ApplyResult& result, Instant now);
+  // As a record or a hint, on any node. Empty: a purge has erased the record.
+  void stored(const replication::VersionSet& set, Instant now);
+
+  // `clock_slack`: by how many milliseconds nodes may be wrong about the time.
+  std::vector<KeyOp> operations(std::int64_t clock_slack) const;
+  // A call that was refused for certain, and that a store has had; null: there is none.
+  const KeyCall* ghost() const;
+
+  const std::deque<KeyCall>& calls() const { return calls_; }
+  const std::vector<Told>& story() const { return story_; }
+  bool is_purged() const { return !calls_.empty() && purged_ > calls_.back().op.begun; }
+
+ private:
+  struct Version {
+    VersionNumber number = 0;
+    Instant first_seen;
+    OpId id = {};
+    std::int64_t value = 0;
+    bool is_stored = false, is_outstamped = false;
+  };
+  struct UnledTouch {
+    VersionNumber version;
+    std::int64_t expires;
+    auto operator<=>(const UnledTouch&) const = default;
+  };
+  Version& version(const replication::Dot& dot, Instant now);
+  VersionNumber number_of(const std::string& text, Instant now);
+  void note(const replication::Sibling& sibling, Instant now);
+
+  std::set<VersionNumber> covered_by(const KeyCall* read) const;
+  bool may_be_forgotten(const KeyCall& call, Instant when) const;
+  void add_write(const KeyCall& call, std::vector<KeyOp>& led, std::vector<KeyOp>& unled) const;
+  void add_touch(const KeyCall& call, std::vector<KeyOp>& unled) const;
+  void loosen(KeyOp& op, const std::vector<KeyOp>& unled) const;
+
+  const bool last_writer_wins_;
+  std::deque<KeyCall> calls_;
+  std::map<replication::Dot, Version> versions_;
+  std::map<UnledTouch, bool> touches_;  // true: an earlier one has no lower stamp
+  replication::Stamp max_stamp_ = 0, max_touch_stamp_ = 0;
+  Instant purged_{};
+  std::vector<Told> story_;
+};
+
+}  // namespace parley::sim

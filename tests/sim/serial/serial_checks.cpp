@@ -1,0 +1,161 @@
+// What must hold of the keys of SerialClients.
+#include <algorithm>
+
+#include "tests/sim/serial/linearizability.h"
+#include "tests/sim/serial/serial_clients.h"
+#include "tests/sim/truth/converge.h"
+
+namespace parley::sim {
+namespace {
+
+constexpr Duration kCoreTimeout = 5s, kRecoveryTimeout = 120s, kSerialPurgeTimeout = 180s;
+constexpr std::int64_t kAnyClockMs = 86'400'000;
+
+}  // namespace
+
+// The last error, if no call succeeds by then.
+std::optional<Error> SerialClients::try_until(Key& key, KeyOp::Kind kind, const SimProcess& node,
+                                              Instant limit) {
+  for (;; scene_.pass(1s)) {
+    KeyCall& call = new_call(key, kind);
+    call.level = "quorum";
+    const auto results = std::make_shared<std::vector<client::ApplyResult>>();
+    attempt(key, call, &node, Door::kTimeout, [results](auto& one) { results->push_back(one); });
+    if (!scene_.world.run_until([&] { return !results->empty(); }, 2 * Door::kTimeout))
+      return Error{ErrorCode::Internal, "the call did not end"};
+    if (!results->front().error || scene_.world.now() >= limit) return results->front().error;
+  }
+}
+
+bool SerialClients::has_majority(const Key& key, const std::vector<SimProcess*>& nodes) const {
+  const auto owners = scene_.layouts->ledger().owners(key.name);
+  const auto is_there = [&](const NodeId& owner) {
+    return std::ranges::count(nodes, scene_.ledger.address_of(owner), &SimProcess::name) > 0;
+  };
+  return 2 * std::ranges::count_if(owners, is_there) > std::ssize(owners);
+}
+
+void SerialClients::must_serve(const std::vector<SimProcess*>& core) {
+  for (std::size_t i = 0; i < used_keys_; ++i) {
+    Key& key = keys_[i];
+    if (!has_majority(key, core) || key.use.kind != KeyUse::Kind::Value) continue;
+    if (key.use.expires && scene_.history.clocks_were_wrong()) continue;
+    const SimProcess& node = *core[i % core.size()];
+    const Instant limit = scene_.world.now() + kCoreTimeout;
+    if (const auto error = try_until(key, KeyOp::Kind::Increment, node, limit)) {
+      return scene_.fail("serves", key.name,
+                         node.name() + ", in a healed core, refuses commands: " + error->message);
+    }
+  }
+}
+
+bool SerialClients::has_converged(const Key& key) {
+  const auto result = scene_.door(scene_.witness()).inspect(key.name);
+  if (!result) return false;
+  std::set<decltype(result->replicas.front().digest)> digests;
+  for (const auto& row : result->replicas) {
+    const auto is_lost = [&](auto& node) {
+      return node->name() == row.address && scene_.is_lost(*node);
+    };
+    if (std::ranges::any_of(scene_.nodes, is_lost)) continue;
+    if (!row.reachable) return false;
+    digests.insert(row.digest);
+  }
+  return digests.size() == 1;
+}
+
+void SerialClients::must_recover(bool has_purges) {
+  std::vector<SimProcess*> nodes;
+  for (const auto& node : scene_.nodes) {
+    if (!scene_.is_lost(*node)) nodes.push_back(node.get());
+  }
+  const Instant limit = scene_.world.now() + kRecoveryTimeout;
+  std::vector<Key*> dead;
+  for (std::size_t i = 0; i < used_keys_; ++i) {
+    Key& key = keys_[i];
+    if (!has_majority(key, nodes)) continue;
+    // A key whose only copy has rotted can be neither compared nor read, but it can be deleted.
+    const bool is_readable =
+        scene_.history.losses().none() || !has_only_damaged_copies(scene_, key.name);
+    for (; is_readable && !has_converged(key); scene_.pass(500ms)) {
+      if (scene_.world.now() >= limit)
+        return scene_.fail("converge", key.name, "the replicas differ long after healing");
+    }
+    const SimProcess& node = *nodes[i % nodes.size()];
+    std::optional<Error> error;
+    if (is_readable && key.use.kind == KeyUse::Kind::Value)
+      error = try_until(key, KeyOp::Kind::Read, node, limit);
+    if (!error) error = try_until(key, KeyOp::Kind::Clear, node, limit);
+    if (error) {
+      return scene_.fail("available", key.name,
+                         "a call is refused although nothing is broken: " + error->message);
+    }
+    if (!key.use.has_callers_ids) dead.push_back(&key);
+  }
+  // A wrong clock may have given a record a time that is far ahead.
+  if (has_purges && nodes.size() == scene_.nodes.size() && wrong_clocks_.empty()) must_vanish(dead);
+}
+
+bool SerialClients::has_row(const Key& key) {
+  return std::ranges::any_of(scene_.nodes, [&](const auto& node) {
+    const auto copy = scene_.truth.look(node->name(), key.name);
+    return copy && copy->condition == storage::Condition::Sound;
+  });
+}
+
+void SerialClients::must_vanish(const std::vector<Key*>& keys) {
+  const Instant limit = scene_.world.now() + kSerialPurgeTimeout;
+  for (Key* key : keys) {
+    for (; has_row(*key); scene_.pass(5s)) {
+      if (scene_.world.now() >= limit)
+        return scene_.fail("unpurged", key->name, "a row stays long after its delete");
+      // A late write may have come.
+      if (scene_.door(scene_.witness()).read(key->name, "one").found)
+        try_until(*key, KeyOp::Kind::Clear, scene_.witness(), limit);
+    }
+  }
+}
+
+// The cases of "Damage" in docs/evaluate/limits.md, for a key that was in use by then.
+bool SerialClients::is_excused(const Key& key) const {
+  const Instant first_use = key.history.calls().front().op.begun;
+  return scene_.history.is_void(key.name, first_use) ||
+         scene_.history.has_old_copy(key.name, first_use);
+}
+
+void SerialClients::judge(const Key& key) {
+  const auto& calls = key.history.calls();
+  SerialCounts& counts = scene_.report.serial;
+  if (const KeyCall* ghost = key.history.ghost())
+    scene_.fail("ghost", key.name, ghost->text + " was not_written, and a store had it");
+  // One wrong clock is a minority in every cluster.
+  const std::int64_t slack = wrong_clocks_.size() > 1 ? kAnyClockMs : 500 + 2 * max_skew_ms_;
+  const auto found = linearize(key.history.operations(slack), scene_.history.is_lww(key.name));
+  if (is_excused(key)) {
+    ++counts.excused;
+    if (found.verdict != Linearization::Verdict::Found) ++counts.needed_excuse;
+  } else if (found.verdict == Linearization::Verdict::GaveUp) {
+    ++counts.undecided;
+  } else {
+    ++counts.judged;
+    counts.answers +=
+        static_cast<std::uint64_t>(std::ranges::count_if(calls, &KeyCall::is_answered));
+    if (found.verdict == Linearization::Verdict::Found) return;
+    scene_.fail("linearizable", key.name, "no order explains " + calls[found.call].text);
+  }
+}
+
+void SerialClients::judge() {
+  for (const Key& key : keys_) {
+    if (!key.history.calls().empty()) judge(key);
+  }
+  const auto& violations = scene_.report.violations;
+  const auto watched = std::ranges::find(
+      keys_, scene_.options.watch.value_or(violations.empty() ? "" : violations.front().key),
+      &Key::name);
+  if (watched == keys_.end()) return;
+  const auto& story = watched->history.story();
+  scene_.changes.insert(scene_.changes.end(), story.begin(), story.end());
+}
+
+}  // namespace parley::sim

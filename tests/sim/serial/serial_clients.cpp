@@ -1,0 +1,187 @@
+#include "tests/sim/serial/serial_clients.h"
+
+#include <algorithm>
+
+namespace parley::sim {
+namespace {
+
+constexpr std::uint32_t kSerialKeys = 32, kVisitors = 3;
+constexpr std::int64_t kFarOffMs = 60'000;
+
+client::ApplyResult result_of_read(const client::ReadResult& read) {
+  client::ApplyResult result;
+  result.outcome = read.outcome;
+  result.error = read.error;
+  result.context = read.context;
+  result.values = read.values;
+  return result;
+}
+
+}  // namespace
+
+SerialClients::SerialClients(Scene& scene)
+    : scene_(scene), host_(scene.world.node("127.0.12.1")), random_(scene.draw("serial clients")) {
+  keys_.reserve(kSerialKeys);
+  for (std::uint32_t i = 0; i < kSerialKeys; ++i) {
+    const std::string name =
+        full_key(1 + i % scene.layouts->keyspaces(),
+                 "serial" + std::to_string(i) + "-" + std::to_string(random_.below(1000)));
+    keys_.push_back({name, KeyUse::draw(random_), KeyHistory(scene.history.is_lww(name))});
+    scene.listings.may_appear(name);
+  }
+  scene.ledger.on_serial_key = alive_.guard([this](const std::string& name, const auto& set) {
+    std::ranges::find(keys_, name, &Key::name)->history.stored(set, scene_.world.now());
+  });
+  // Most hand-overs are shorter than the pause between two bursts.
+  scene.layouts->on_epoch = alive_.guard([this] {
+    for (const Duration pause : {5ms, 100ms}) after(pause, [this] { burst(draw_key(), 1, [] {}); });
+  });
+  for (std::uint32_t i = 0; i < kVisitors; ++i) after(1s, [this] { visit(); });
+  if (scene.has(Fault::ClientCut)) cut_a_link();
+  watch_clocks();
+}
+
+SerialClients::~SerialClients() { alive_.reset(); }
+
+void SerialClients::after(Duration max_pause, const std::function<void()>& task) {
+  const auto pause = std::chrono::duration_cast<Duration>(max_pause * random_.unit());
+  host_.loop().start_timer(host_.loop().now() + pause, alive_.guard([this, task] {
+    if (!is_stopped_) task();
+  }));
+}
+
+void SerialClients::watch_clocks() {
+  for (const auto& node : scene_.nodes) {
+    const std::int64_t skew = std::abs(node->wall().millis - host_.loop().wall().millis);
+    if (skew > kFarOffMs) wrong_clocks_.insert(node->name());
+    if (skew <= kFarOffMs) max_skew_ms_ = std::max(max_skew_ms_, skew);
+  }
+  host_.loop().start_timer(host_.loop().now() + 50ms, alive_.guard([this] { watch_clocks(); }));
+}
+
+// Replies get lost, or an attempt arrives long after its retry.
+void SerialClients::cut_a_link() {
+  std::string from = host_.address();
+  std::string to = scene_.nodes[random_.below(scene_.nodes.size())]->address();
+  if (random_.below(2) == 0) std::swap(from, to);
+  scene_.world.cut_one_way(from, to);
+  host_.loop().start_timer(host_.loop().now() + std::chrono::milliseconds(random_.below(4000)),
+                           alive_.guard([this, from, to] { scene_.world.heal(from, to); }));
+  after(20s, [this] { cut_a_link(); });
+}
+
+SerialClients::Key& SerialClients::draw_key() {
+  const auto purged =
+      std::ranges::find_if(keys_, [](auto& key) { return key.history.is_purged(); });
+  if (purged != keys_.end() && random_.below(4) != 0) return *purged;
+  if (used_keys_ == 0 || (used_keys_ < keys_.size() && random_.below(2) == 0))
+    return keys_[used_keys_++];
+  return keys_[random_.below(used_keys_)];
+}
+
+void SerialClients::visit() {
+  Key& key = draw_key();
+  const int first_step = -static_cast<int>(random_.below(3));
+  go_on(key, first_step, 1 + static_cast<int>(random_.below(random_.below(8) == 0 ? 16 : 4)));
+}
+
+void SerialClients::go_on(Key& key, int step, int last_step) {
+  if (step > last_step) {
+    if (random_.below(3) == 0) return visit();
+    return start_call(key, KeyOp::Kind::Clear, [this] { visit(); });
+  }
+  burst(key, step, [this, &key, step, last_step] {
+    after(random_.below(2) == 0 ? 10ms : 1500ms,
+          [this, &key, step, last_step] { go_on(key, step + 1, last_step); });
+  });
+}
+
+// Steps below 0 are plain, step 0 is the race, and later ones are mostly commands.
+void SerialClients::burst(Key& key, int step, const std::function<void()>& done) {
+  const std::uint64_t calls = (step == 0 ? 2 : 1) + random_.below(3);
+  const Duration spread = random_.below(2) == 0 ? 1ms : 12ms;
+  const auto left = std::make_shared<std::uint64_t>(calls);
+  for (std::uint64_t i = 0; i < calls; ++i) {
+    const bool is_plain = step < 0 || (step == 0 ? i % 2 == 0 : random_.below(3) == 0);
+    after(spread, [this, &key, is_plain, left, done] {
+      start_call(key, draw_kind(key.use, is_plain, random_), [left, done] {
+        if (--*left == 0) done();
+      });
+    });
+  }
+}
+
+KeyCall& SerialClients::new_call(Key& key, KeyOp::Kind kind) {
+  return key.history.add(draw_call(kind, key.use, key.history, scene_.world.now(), random_));
+}
+
+// A call with an op-id is repeated if its outcome is unknown, and at times for no reason.
+void SerialClients::start_call(Key& key, KeyOp::Kind kind, const std::function<void()>& done) {
+  KeyCall& call = new_call(key, kind);
+  const auto repeat = [this, &key, &call] {
+    if (!call.id.is_nil() && call.op.kind != KeyOp::Kind::Touch)
+      attempt(key, call, draw_node(), Door::kTimeout, [](const auto&) {});
+  };
+  if (random_.below(call.is_plain_write() ? 12 : 4) == 0)
+    after(random_.below(2) == 0 ? 2ms : 5000ms, repeat);
+  const Duration timeout = random_.below(8) == 0 ? Duration(50ms) : Door::kTimeout;
+  attempt(key, call, draw_node(), timeout, [this, repeat, done](const auto& result) {
+    if (result.outcome == client::Outcome::Unknown) after(1s, repeat);
+    done();
+  });
+}
+
+const SimProcess* SerialClients::draw_node() {
+  return random_.below(2) == 0 ? nullptr : scene_.nodes[random_.below(scene_.nodes.size())].get();
+}
+
+client::ClientCore& SerialClients::core_for(const SimProcess* node) {
+  std::vector<Endpoint> endpoints;
+  for (const auto& one : scene_.nodes) {
+    // A lost node serves another cluster, at another port.
+    if (node == nullptr || node == one.get())
+      endpoints.push_back((scene_.is_lost(*one) ? scene_.witness() : *one).client_endpoint());
+  }
+  auto& core = cores_[endpoints];
+  if (!core) {
+    core = std::make_unique<client::ClientCore>(endpoints, node == nullptr, host_.loop(),
+                                                host_.network(), Random(random_.next()),
+                                                scene_.login());
+  }
+  return *core;
+}
+
+void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Duration timeout,
+                            const Then& done) {
+  const Call terms{scene_.world.now(), timeout};
+  key.history.attempt_began(call, node != nullptr ? node->name() : "any node", terms.begun);
+  const Then ended = alive_.guard([this, &key, &call, terms, done](const auto& result) {
+    scene_.history.check_deadline(key.name, call.text.c_str(), terms, scene_.world.now());
+    if (!key.history.attempt_ended(call, result, scene_.world.now()) && !is_excused(key))
+      scene_.fail("twice", key.name, call.text + " gets two answers under one op-id");
+    done(result);
+  });
+  client::ClientCore& core = core_for(node);
+  const KeyOp& op = call.op;
+  if (op.kind == KeyOp::Kind::Read) {
+    return core.run(client::read_call(bare_key(key.name), {call.level, keyspace_name(key.name), {}},
+                                      timeout,
+                                      [ended](const auto& read) { ended(result_of_read(read)); }));
+  }
+  client::WriteOptions options;
+  options.keyspace = keyspace_name(key.name);
+  options.level = call.level;
+  options.op = call.id;
+  if (op.kind > KeyOp::Kind::Touch)
+    return client::run_apply(core, bare_key(key.name), commands_of(call), options, timeout, ended);
+  client::PutItem item{bare_key(key.name), std::nullopt, std::nullopt};
+  if (op.kind == KeyOp::Kind::Put) item.value = std::to_string(op.argument);
+  if (call.read != nullptr && !call.read->result.context.empty())
+    item.context = call.read->result.context;
+  if (op.expires != kNeverExpires) options.expiry = Expiry::at({op.expires});
+  const auto make_call = op.kind == KeyOp::Kind::Touch ? client::expire_call : client::write_call;
+  core.run(make_call(std::move(item), options, timeout,
+                     [ended](const client::WriteResult& result) { ended({result}); }));
+}
+
+}  // namespace parley::sim

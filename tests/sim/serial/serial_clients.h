@@ -1,0 +1,75 @@
+// SerialClients: the part of a run with serial operations. Clients visit keys of their own, and
+// make several calls at nearly the same moment. A visit begins with plain writes that race with the
+// first command, mostly on a fresh or purged key. serial_checks.cpp judges what came of it.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "tests/sim/run/scene.h"
+#include "tests/sim/serial/call_draw.h"
+
+namespace parley::sim {
+
+class SerialClients {
+ public:
+  static bool are_in(const RunOptions& run) { return run.seed > 5'000'000 && Layouts::are_in(run); }
+
+  explicit SerialClients(Scene& scene);
+  ~SerialClients();
+  SerialClients(const SerialClients&) = delete;
+  SerialClients& operator=(const SerialClients&) = delete;
+
+  void stop() { is_stopped_ = true; }
+  // Each of these nodes serves keys of which they have a majority. Fails as `serves`.
+  void must_serve(const std::vector<SimProcess*>& core);
+  // After healing, each key converges, and can be read and deleted. With purges it then vanishes.
+  void must_recover(bool has_purges);
+  // Fails as `linearizable` or `ghost`.
+  void judge();
+
+ private:
+  struct Key {
+    std::string name;
+    KeyUse use;
+    KeyHistory history;
+  };
+  using Then = std::function<void(const client::ApplyResult&)>;
+
+  void after(Duration max_pause, const std::function<void()>& task);
+  void watch_clocks();
+  void cut_a_link();
+  Key& draw_key();
+  void visit();
+  void go_on(Key& key, int step, int last_step);
+  void burst(Key& key, int step, const std::function<void()>& done);
+  KeyCall& new_call(Key& key, KeyOp::Kind kind);
+  void start_call(Key& key, KeyOp::Kind kind, const std::function<void()>& done);
+  // Null: by the library's routing.
+  const SimProcess* draw_node();
+  client::ClientCore& core_for(const SimProcess* node);
+  void attempt(Key& key, KeyCall& call, const SimProcess* node, Duration timeout, const Then& done);
+
+  std::optional<Error> try_until(Key& key, KeyOp::Kind kind, const SimProcess& node, Instant limit);
+  bool has_majority(const Key& key, const std::vector<SimProcess*>& nodes) const;
+  bool is_excused(const Key& key) const;
+  bool has_converged(const Key& key);
+  bool has_row(const Key& key);
+  void must_vanish(const std::vector<Key*>& keys);
+  void judge(const Key& key);
+
+  Scene& scene_;
+  fake::Node& host_;
+  Random random_;
+  std::vector<Key> keys_;
+  std::size_t used_keys_ = 0;
+  std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
+  std::set<std::string> wrong_clocks_;  // nodes that ever had one
+  std::int64_t max_skew_ms_ = 0;        // of the others
+  bool is_stopped_ = false;
+  Lifetime alive_;
+};
+
+}  // namespace parley::sim
