@@ -24,6 +24,8 @@ DamageMending::Step DamageMending::step() const {
   if (!all && answered_ + left < needed_) return Step::TryAgain;
   // Those that still may speak may know writes that fewer than a majority acked: wait for them.
   if (left > 0) return Step::Wait;
+  // The record may have given a promise that only its leader knows of.
+  if (!all && merged_.serial() != nullptr) return Step::TryAgain;
   if (!merged_.empty()) return answered_ < needed_ ? Step::MendInDoubt : Step::Mend;
   // The silent ones may hold a write that fewer than a majority acked.
   return all ? Step::Lost : Step::TryAgain;

@@ -73,6 +73,7 @@ struct WriteRequest {
   ValueType type = ValueType::String;  // with another one, the value is as in base/collection.h
   // The context is of a read that the node made. On a serial key the write replaces all values.
   bool replaces_all = false;
+  bool is_serial = false;  // as that read found
 
   bool is_delete() const { return !value && touch == Touch::No; }
   bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }
@@ -122,6 +123,7 @@ struct ReadReply {
   bool from_hint = false;
   std::vector<TraceRow> trace;  // as in WriteReply
   bool has_expired = false;     // nothing was found, but a value that has expired
+  bool is_serial = false;
 };
 
 // Commands on one key, as one step. If they only read, that is a read at the level. Otherwise the

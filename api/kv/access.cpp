@@ -165,7 +165,8 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
        .touch = write.touch,
        .expiry = write.expiry,
        .type = write.type,
-       .replaces_all = write.replaces_all},
+       .replaces_all = write.replaces_all,
+       .is_serial = write.is_serial},
       std::move(done));
 }
 
@@ -213,6 +214,7 @@ void Access::update(CallerPtr caller, const Plan& plan, Update update, Then<Upda
          }
          if (seen.outcome == Outcome::Ok) {
            it->result.values_found = seen.values.size();
+           it->update.write.is_serial = seen.is_serial;
            if (it->plan.keeps_siblings) it->update.write.context = std::move(seen.context);
          }
          write_next(it);

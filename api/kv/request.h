@@ -62,7 +62,7 @@ struct Write {
   Expiry expiry = {};
   replication::Touch touch = replication::Touch::No;  // with a touch there is no value or context
   ValueType type = ValueType::String;
-  bool replaces_all = false;  // Access::update sets it
+  bool replaces_all = false, is_serial = false;  // Access::update sets them
 };
 
 // As in replication::ApplyRequest.

@@ -6,6 +6,7 @@
 #include "base/prefetch.h"
 #include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
+#include "replication/version/purgeable.h"
 #include "replication/version/serial_record.h"
 
 namespace parley::replication {
@@ -61,7 +62,12 @@ void ReadOperation::plan_and_ask() {
 void ReadOperation::advance() {
   if (finished_) return;
   const ReadMerge::Step step = merge_->step();
-  if (merge_->merged().serial() != nullptr && needs_leader(step)) return ask_leader();
+  if (merge_->merged().serial() != nullptr && needs_leader(step)) {
+    // All owners have agreed that it is gone. A round would keep it from being erased.
+    const bool is_purged =
+        purge_time(merge_->merged()) <= parts_.world.rpc.fence().numbers().horizon;
+    return is_purged ? answer({}, false) : ask_leader();
+  }
   switch (step) {
     case ReadMerge::Step::Ask: return ask(merge_->to_ask());
     case ReadMerge::Step::Repair: return repair(merge_->to_repair());
@@ -306,6 +312,7 @@ void ReadOperation::finish(ReadReply&& reply) {
   reply.level = request_.level;
   reply.required = plan_.required;
   if (merge_) {
+    reply.is_serial = by_leader_ || merge_->merged().serial() != nullptr;
     reply.asked = merge_->asked();
     reply.answered = merge_->answer_count() + merge_->claims();
     reply.agreed = merge_->agreed();

@@ -26,7 +26,6 @@ class ReadOperation {
   // What the replicas hold together, once they have given the reply its values.
   const VersionSet& merged() const { return by_leader_ ? by_leader_->set : merge_->merged(); }
   WallTime time() const { return time_; }  // by which they expired; 0: none has an expiry
-  bool met_promise() const { return by_leader_ || merged().serial() != nullptr; }
 
  private:
   void plan_and_ask();

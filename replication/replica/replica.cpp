@@ -232,7 +232,7 @@ class StoreReplica final : public Replica {
     if (is_known && has_room && mint->decision && mint->before == durable_digest) mint->tell();
   }
 
-  void rewrite(const storage::RecordKey& key, Edit edit, bool is_urgent,
+  void rewrite(const storage::RecordKey& key, Edit edit, storage::Purpose purpose,
                std::function<void(Bytes)> edited, std::function<void(Status)> stored) override {
     const auto it = std::make_shared<Rewrite>(Rewrite{std::move(edited)});
     const storage::Found* durable = store_.known(key);
@@ -266,7 +266,6 @@ class StoreReplica final : public Replica {
       it->tell();
       stored(Done{});
     };
-    const auto purpose = is_urgent ? storage::Purpose::Urgent : storage::Purpose::Write;
     store_.update(key, storage::HoldingDecide(std::move(decide), 0, 1).with_purpose(purpose),
                   storage::Durability::Fsync, alive_.guard(std::move(then)));
     if (is_known && it->record && it->before == durable_digest) it->tell();

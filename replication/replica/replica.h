@@ -13,6 +13,7 @@
 #include "replication/options.h"
 #include "replication/version/version.h"
 #include "runtime/rpc/fence.h"
+#include "storage/disk/disk_budget.h"
 #include "storage/store.h"
 
 namespace parley::replication {
@@ -106,9 +107,9 @@ class Replica {
 
   // For a leader: replaces the record by what `edit` makes of it, durably. `edited` gets the new
   // bytes when `minted` would come. Errors of `stored`: DiskFull, Overloaded, Damaged, and those of
-  // `edit`, which may be called even after this replica is gone. `is_urgent`: as merge_urgent().
+  // `edit`, which may be called even after this replica is gone.
   using Edit = std::function<Result<VersionSet>(const VersionSet&)>;
-  virtual void rewrite(const storage::RecordKey& key, Edit edit, bool is_urgent,
+  virtual void rewrite(const storage::RecordKey& key, Edit edit, storage::Purpose purpose,
                        std::function<void(Bytes)> edited, std::function<void(Status)> stored) = 0;
   // Merges what enough other owners hold together (repair/damage_mending.h): a damaged local record
   // is replaced by it. Errors as merge, never Damaged.

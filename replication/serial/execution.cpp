@@ -137,16 +137,19 @@ SerialReply Execution::run(const SerialRequest& request) {
 Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
                                                  const CausalContext& seen) {
   using Kind = SerialRequest::Kind;
-  if (request.kind == Kind::Absorb) return Applied{.has_changed = true};
+  if (request.kind == Kind::Absorb) return absorbed(request.write);
   if (request.kind == Kind::Read) {
     if (auto error = unreadable()) return std::move(*error);
     return Applied{};
   }
   const ResultLog::Attempt attempt{request.write.op, request_digest(request), request.first_sent,
-                                   request.is_retry};
+                                   request.is_retry,
+                                   request.kind == Kind::Write && request.write.touch == Touch::No};
   const auto earlier = log_.find(attempt);
   if (!earlier) return earlier.error();
   if (*earlier != nullptr) return Applied::decode(**earlier);
+  if (!time_.is_confirmed && (settings_.is_clock_wrong || request.first_sent.millis == 0))
+    return waits_for_clocks();
   auto applied = request.kind == Kind::Commands     ? run_commands(request)
                  : request.write.touch != Touch::No ? touch(request.write)
                                                     : put(request.write, seen);
@@ -156,6 +159,16 @@ Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
   work_ += result.size();
   log_.add(attempt, result.size() <= kMaxResultBytes ? std::move(result) : Bytes());
   return applied;
+}
+
+// A write that was to replace all values may have come to stand beside one that its read missed.
+Execution::Applied Execution::absorbed(const WriteRequest& write) {
+  const auto own = std::ranges::find(set_.siblings(), write.op, &Sibling::op);
+  if (!write.replaces_all || set_.siblings().size() == 1 || own == set_.siblings().end())
+    return {.has_changed = true};
+  auto value = own->tombstone ? std::nullopt : std::optional(own->value);
+  return {.has_changed = true,
+          .dot = replace_all(std::move(value), own->type(), expiry_item(*own).expires)};
 }
 
 std::optional<Error> Execution::unreadable() const {
@@ -169,7 +182,6 @@ std::optional<Error> Execution::unreadable() const {
 
 Result<Execution::Applied> Execution::put(const WriteRequest& write, const CausalContext& seen) {
   if (!time_.is_confirmed && !write.expiry.is_never()) return waits_for_clocks();
-  if (settings_.last_writer_wins && settings_.stamp_trouble) return *settings_.stamp_trouble;
   const bool replaces_all = write.replaces_all || settings_.last_writer_wins;
   MintRequest mint{{}, write.value, seen.vector, write.op};
   if (replaces_all) mint.seen.merge(set_.context());

@@ -19,7 +19,7 @@ struct RoundSettings {
   MintLimits limits = {64, 4_MiB};
   std::size_t max_value_bytes = 1_MiB;
   ByteView cluster_key = {};
-  std::optional<Error> stamp_trouble = {};  // why the time may stamp no put or delete
+  bool is_clock_wrong = false;  // as far as the few that were heard can tell
 };
 
 class Execution {
@@ -43,6 +43,7 @@ class Execution {
   Result<Applied> put(const WriteRequest& write, const CausalContext& seen);
   Result<Applied> touch(const WriteRequest& write);
   Result<Applied> run_commands(const SerialRequest& request);
+  Applied absorbed(const WriteRequest& write);
   std::optional<Error> unreadable() const;
 
   std::uint64_t next_counter() const;

@@ -65,7 +65,7 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
                  1000};
   }
   // Once dropped, such a time would have the operations of all other clients refused.
-  const bool is_ahead = time_.is_confirmed && sent.millis > time_.now.millis + kClockToleranceMs;
+  const bool is_ahead = sent.millis > time_.now.millis + kClockToleranceMs;
   if (unlisted.is_retry) {
     if (!is_ahead && sent > std::max(dropped_, time_.mark)) return std::nullopt;
     return Error{ErrorCode::Unknown,
@@ -81,6 +81,7 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
 void ResultLog::add(const Attempt& attempt, Bytes result) {
   WallTime pinned_until;
   if (attempt.is_retry) pinned_until = {attempt.first_sent.millis + kClockToleranceMs};
+  if (attempt.is_plain) pinned_until = {attempt.first_sent.millis + kPlainMs};
   if (attempt.first_sent.millis == 0) pinned_until = {time_.now.millis + kCallersIdMs};
   needed_until_ =
       std::max(needed_until_, attempt.first_sent.millis == 0 ? pinned_until : attempt.first_sent);
@@ -90,10 +91,12 @@ void ResultLog::add(const Attempt& attempt, Bytes result) {
 
 void ResultLog::trim(std::size_t others) {
   if (entries_.size() <= added_ + others) return;
-  std::size_t retries = 0;
+  std::size_t retries = 0, plain = 0;
   for (std::size_t i = entries_.size() - added_ - others; i-- > 0;) {
     Entry& entry = entries_[i];
-    if (is_pinned(entry) && (entry.first_sent.millis == 0 || ++retries <= kMaxPinned)) continue;
+    if (is_pinned(entry) &&
+        (entry.first_sent.millis == 0 || ++(entry.is_retry ? retries : plain) <= kMaxPinned))
+      continue;
     dropped_ = std::max(dropped_, entry.first_sent);
     if (entry.is_retry) dropped_retry_ = std::max(dropped_retry_, entry.first_sent);
     entry.op = {};

@@ -8,6 +8,8 @@
 // be right. Retries stay listed for a while, or first attempts from slower clocks would be refused.
 //
 // An op-id that a caller chose has no such time. It stays listed for ten minutes instead.
+// The attempts of a plain put or delete share no time either. It stays for a minute if there is
+// room.
 #pragma once
 
 #include <cstdint>
@@ -32,14 +34,16 @@ struct LeaderTime {
 
 class ResultLog {
  public:
-  static constexpr std::size_t kMaxPinned = 256;  // of retries, and of callers' op-ids
-  static constexpr std::int64_t kCallersIdMs = 600'000, kClockToleranceMs = 15'000;
+  static constexpr std::size_t kMaxPinned = 256;  // of each of these three kinds
+  static constexpr std::int64_t kCallersIdMs = 600'000, kPlainMs = 60'000,
+                                kClockToleranceMs = 15'000;
 
   struct Attempt {
     OpId op;
     std::uint32_t digest = 0;  // of what it asks
     WallTime first_sent = {};
     bool is_retry = false;
+    bool is_plain = false;  // a put or delete
   };
 
   ResultLog(ByteView encoded, const LeaderTime& time);

@@ -27,7 +27,9 @@ Round::Round(Coordination& parts, membership::ViewPtr view, ReplicaPlan plan, Le
       work_(parts.world.rpc.fence().token()),
       timeout_(parts.world.loop) {
   for (const PendingPtr& one : requests_) {
-    is_urgent_ = is_urgent_ && !one->request->needs_room();
+    if (one->request->kind < SerialRequest::Kind::Write)
+      purpose_ = std::min(purpose_, storage::Purpose::Urgent);
+    if (one->request->needs_room()) purpose_ = storage::Purpose::Write;
     deadline_ = std::max(deadline_, one->request->write.deadline);
   }
 }
@@ -45,10 +47,11 @@ void Round::start(std::function<void(End&&)> ended, std::function<void()> is_ove
         if_alive(own, out);
         return out;
       },
-      is_urgent_, alive_.guard([this](Bytes&& record) { send(std::move(record)); }),
+      purpose_, alive_.guard([this](Bytes&& record) { send(std::move(record)); }),
       alive_.guard([this](const Status& stored) {
         if (stored || !ended_) return count(self_, stored);
-        end(End::Kind::Failed, stored.error());
+        end(stored.error().code == ErrorCode::SerialKey ? End::Kind::Preempted : End::Kind::Failed,
+            stored.error());
       }));
 }
 
@@ -63,10 +66,13 @@ RoundSettings Round::settings() const {
           {world.options.siblings_most(), world.options.set_bytes_most()},
           world.options.value_bytes_most(),
           view_->cluster_key,
-          is_confirmed || !world.clock_trouble ? std::nullopt : world.clock_trouble()};
+          !is_confirmed && world.clock_trouble && world.clock_trouble()};
 }
 
-VersionSet Round::decide(const VersionSet& own) {
+Result<VersionSet> Round::decide(const VersionSet& own) {
+  if (memory_.prepared != Ballot{} && own.serial() != nullptr &&
+      own.serial()->promise > memory_.prepared)
+    return Error{ErrorCode::SerialKey, "a rival has prepared since"};
   // The record may have come from a slow disk. Who has given up was told that nothing is written.
   std::erase_if(requests_, [now = parts_.world.loop.now()](const PendingPtr& one) {
     return !one->done || now >= one->request->write.deadline;
@@ -94,9 +100,8 @@ VersionSet Round::decide(const VersionSet& own) {
 void Round::send(Bytes record) {
   record_ = std::move(record);
   digest_ = storage::record_digest(plan_.key.key, record_);
-  here_.holds(record_.size());
   OutgoingCopy copy(plan_, record_, storage::Durability::Fsync);
-  copy.set_urgent(is_urgent_);
+  copy.set_urgent(purpose_ != storage::Purpose::Write);
   for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
     if (!owner.up) {
@@ -114,6 +119,8 @@ void Round::send(Bytes record) {
         owner, copy, deadline_,
         alive_.guard([this, i](const Result<std::uint64_t>& digest) { on_stored(i, digest); }));
   }
+  if (!has_changed_) Bytes().swap(record_);  // no hint will need it
+  here_.holds(record_.size());
 }
 
 // An owner that holds just what it was sent has voted. Any other is asked what it holds.

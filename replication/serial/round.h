@@ -47,7 +47,7 @@ class Round {
 
  private:
   RoundSettings settings() const;
-  VersionSet decide(const VersionSet& own);
+  Result<VersionSet> decide(const VersionSet& own);
   void send(Bytes record);
   void on_stored(std::size_t owner, const Result<std::uint64_t>& digest);
   void on_differs(std::size_t owner, const Result<ReadAnswer>& answer);
@@ -68,7 +68,8 @@ class Round {
   std::size_t proposed_ = 0;          // the first so many of them
   std::function<void(End&&)> ended_;  // empty: it was called
   std::function<void()> is_over_;
-  bool is_urgent_ = true, has_changed_ = false, is_past_timeout_ = false;
+  storage::Purpose purpose_ = storage::Purpose::Delete;  // the least of its requests
+  bool has_changed_ = false, is_past_timeout_ = false;
   Instant deadline_;
 
   Phase phase_ = Phase::Prepare;

@@ -28,7 +28,8 @@ void WriteOperation::start() {
     write_.request.level.kind = Level::Kind::One;
   }
   if (write_.request.op.is_nil()) write_.request.op = parts_.random.id<OpId>();
-  if (write_.request.level.kind == Level::Kind::Serial) return ask_leader();
+  if (write_.request.level.kind == Level::Kind::Serial || write_.request.is_serial)
+    return ask_leader();
   choose_way();
 }
 
@@ -155,7 +156,7 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
   if (parts_.world.loop.now() >= request.deadline) {
     return refuse({ErrorCode::Unavailable, "not written: the read before it left no time"}, true);
   }
-  if (touch_read_->met_promise()) return ask_leader();
+  if (read.is_serial) return ask_leader();
   // The clock may have jumped during the read.
   if (auto trouble = stamp_trouble(parts_.world, plan_, request)) return on_declined(*trouble);
   touch_ = std::make_unique<TouchDecision>(decide_touch(touch_read_->merged(), request.touch,
@@ -197,6 +198,10 @@ void WriteOperation::ask_leader(VersionSet plain, std::optional<WriteReply> stor
       stored->outcome = Outcome::Unknown;
       stored->error = Error{ErrorCode::Unknown, reply.error->message};
     }
+    if (!reply.version.empty())
+      std::tie(stored->version, stored->context) = std::tie(reply.version, reply.context);
+    if (reply.touched) reply.touched->had_expiry |= touch_->found.had_expiry;
+    stored->touched = std::move(reply.touched);
     finish(std::move(*stored));
   };
   leader_call_ =

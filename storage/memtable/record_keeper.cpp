@@ -213,7 +213,10 @@ void RecordKeeper::decide(Update update, RecordMemory::Place place) {
   const bool erased = value && value->empty() && current.condition != Condition::Missing;
   const bool written = value && !value->empty() &&
                        (current.condition != Condition::Sound || *value != current.value);
-  const bool shrinks = erased || (written && value->size() < current.value.size());
+  // The promise before the delete of a serial key leaves the size as it is.
+  const bool shrinks =
+      erased ||
+      (written && value->size() < current.value.size() + (purpose >= Purpose::Urgent ? 1 : 0));
   if ((erased || written) && !may_grow && !(shrinks && disk.may_shrink())) {
     if (purpose == Purpose::Delete) world_.undone();
     return refuse_for_room(std::move(update));

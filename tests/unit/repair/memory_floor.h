@@ -108,7 +108,7 @@ class MemoryReplica final : public replication::Replica {
              std::function<bool()> still_owned = nullptr, std::uint64_t onto = 0) override;
   void mend(const storage::RecordKey&, Bytes,
             std::function<void(Result<storage::Updated>)>) override;
-  void rewrite(const storage::RecordKey&, Edit, bool, std::function<void(Bytes)>,
+  void rewrite(const storage::RecordKey&, Edit, storage::Purpose, std::function<void(Bytes)>,
                std::function<void(Status)>) override {
     PARLEY_UNREACHABLE();
   }

@@ -191,6 +191,31 @@ TEST_CASE("serial: a late leader's operation applies once (the next owner was as
   CHECK(c.incr(c.own[0]) == 3);
 }
 
+TEST_CASE("serial: a late attempt of a put undoes nothing (many operations in between)",
+          "[serial]") {
+  Serial c(true);
+  WriteRequest put = c.request("k", "0", "serial", 30s);
+  put.op.octets[0] = 1;
+  const std::string version = c.write(c.other, put).version;
+  c.world.run_for(3s);
+  for (int i = 0; i < 40; ++i) c.incr(c.other);
+  CHECK(c.write(c.own[1], put).version == version);
+  CHECK(c.incr(c.other) == 41);
+}
+
+TEST_CASE("serial: a write that replaces all leaves no sibling (its minter knew of no promise)",
+          "[serial]") {
+  Serial c;
+  c.down(c.own[2]);
+  CHECK(c.incr(c.other) == 1);
+  c.up(c.own[2]);
+  WriteRequest set = c.request("k", "100", "quorum");
+  set.replaces_all = true;
+  const std::string version = c.write(c.own[2], set).version;
+  CHECK(c.get(c.other, "k", "quorum").values.at(0).version == version);
+  CHECK(c.incr(c.other) == 101);
+}
+
 TEST_CASE("serial: needs a majority at every level, and all owners at all", "[serial]") {
   Serial c(true);
   CHECK(c.incr(c.other) == 1);
