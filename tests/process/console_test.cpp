@@ -225,6 +225,13 @@ TEST_CASE("console: a late answer about a key changes nothing that was chosen si
     shows(browser, title + ".endsWith(' in carts')");
     CHECK(browser.value("document.querySelectorAll('#detail-body tbody tr').length") == 2);
   }
+  SECTION("the key is serial, and a hash") {
+    REQUIRE_FALSE(cluster.client({}, 20s)->apply("user", {Command{"HSET", "name", "Ann"}}).error);
+    ask("user");
+    let_through();
+    CHECK(shows(browser, text_of("detail-body") + ".includes('Serial key.')"));
+    CHECK(shows(browser, text_of("detail-body") + ".includes('has it (a hash)')"));
+  }
   SECTION("a node was chosen") {
     ask("first");
     browser.click(node(1));

@@ -109,8 +109,8 @@ TEST_CASE("http api: each path takes methods of its own", "[api][http_api]") {
       {"POST /v1/status?timeout=1s", "GET, HEAD"},
       {"PUT /v1/default", "GET, HEAD, POST"},
       {"DELETE /v1/default?level=one", "GET, HEAD, POST"},
-      {"POST /v1/default/k", "GET, HEAD, PUT, DELETE, PATCH"},
-      {"TRACE /v1/default/k", "GET, HEAD, PUT, DELETE, PATCH"},
+      {"OPTIONS /v1/default/k", "GET, HEAD, POST, PUT, DELETE, PATCH"},
+      {"TRACE /v1/default/k", "GET, HEAD, POST, PUT, DELETE, PATCH"},
   };
   for (const auto& [line, taken] : wrong) {
     INFO(line);
@@ -166,12 +166,15 @@ TEST_CASE("http api: headers that it would have to ignore are refused", "[api][h
     const std::string answer = http.ask(line, header + ": none\r\n\r\n");
     return starts(answer, "HTTP/1.1 400 ") && has(fake::body_of(answer), header);
   };
-  for (const char* header : {"Content-Range", "If-Match", "if-none-match", "If-Unmodified-Since",
-                             "Parley-Level", "parley-contxt", "Parley-Version"}) {
+  for (const char* header :
+       {"Content-Range", "If-Match", "If-None-Match", "if-range", "Parley-Fence",
+        "If-Unmodified-Since", "Parley-Level", "parley-contxt", "Parley-Version"}) {
     CHECK(refused("PUT /v1/default/k", header));
     CHECK(refused("DELETE /v1/default/k", header));
   }
   CHECK(refused("GET /v1/default/k", "Parley-Level"));
+  CHECK(refused("POST /v1/default", "If-Match"));
+  CHECK(refused("POST /v1/default", "Parley-Fence"));
   CHECK(refused("POST /v1/default", "Parley-Context"));  // each request has its own
   CHECK(starts(http.ask("GET /v1/default/k", "If-None-Match: x\r\n\r\n"), "HTTP/1.1 404 "));
   CHECK(http.coordinator.writes == 0);

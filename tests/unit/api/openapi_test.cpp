@@ -62,7 +62,8 @@ TEST_CASE("openapi: it has the parameters that the server takes", "[api][http_ap
   const Json key = all.at("paths").at("/v1/{keyspace}/{key}");
   for (const auto& [method, verb] :
        {std::pair("get", KvVerb::Get), std::pair("put", KvVerb::Put),
-        std::pair("delete", KvVerb::Delete), std::pair("patch", KvVerb::Patch)}) {
+        std::pair("delete", KvVerb::Delete), std::pair("patch", KvVerb::Patch),
+        std::pair("post", KvVerb::Post)}) {
     INFO(method);
     std::set<std::string> told;
     for (const Json& one : key.at(method).at("parameters")) {
@@ -78,7 +79,7 @@ TEST_CASE("openapi: it has the fields of a request in a batch", "[api][http_api]
   for (const auto& [name, schema] : fields.items()) {
     INFO(name);
     Json request = {{"key", "k"}};
-    request[name] = schema.at("type") == "boolean" ? Json(true) : Json("?");
+    request[name] = schema.value("type", Json()) == "boolean" ? Json(true) : Json("?");
     const auto read = read_batch("/v1/default", Json{{"requests", {request}}}.dump());
     REQUIRE(read.ok());
     const auto& item = read->items.front().request;
@@ -146,9 +147,10 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
                                   const std::string& target) {
   const bool puts = method == "PUT", posts = method == "POST";
   const std::string line = method + " " + target + (method == "PATCH" ? "?ttl=1h&" : "");
-  const std::string sound = puts    ? fake::with_length(3)
-                            : posts ? fake::with_text(R"({"requests":[{"key":"k"}]})")
-                                    : "\r\n";
+  const bool is_of_key = target.ends_with("/k");
+  const char* posted =
+      is_of_key ? R"({"commands":[["APPEND","v"]]})" : R"({"requests":[{"key":"k"}]})";
+  const std::string sound = puts ? fake::with_length(3) : posts ? fake::with_text(posted) : "\r\n";
   std::set<std::string> seen;
   const auto ask = [&](fake::ApiWorld& http, const std::string& query, const std::string& rest) {
     const std::string slow = "Content-Length: 9\r\n\r\nslow";
@@ -164,7 +166,12 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   ask(http, "", "Content-Encoding: br\r\n" + sound);
   http.coordinator.values = {{"k", "v"}};
   ask(http, "", sound);
-  if (target.ends_with("/k") && (method == "GET" || method == "HEAD")) {
+  if (is_of_key) {
+    for (const char* condition : {"If-None-Match: *\r\n", "If-Match: \"other\"\r\n"})
+      ask(http, "", condition + sound);
+    if (posts) ask(http, "?incr", "\r\n");
+  }
+  if (is_of_key && (method == "GET" || method == "HEAD")) {
     for (const char* query : {"?format=json", "?inspect", "?endpoints"}) ask(http, query, sound);
   }
   if (target.ends_with("/default") && !posts) {
@@ -181,6 +188,11 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   http.coordinator.on_read = nullptr;
   http.coordinator.on_write = [&http](auto, auto done) {
     replication::WriteReply reply;
+    reply.outcome = replication::Outcome::Unknown;
+    http.node.loop().post([done, reply] { done(reply); });
+  };
+  http.coordinator.on_apply = [&http](const auto&, const auto& done) {
+    replication::ApplyReply reply;
     reply.outcome = replication::Outcome::Unknown;
     http.node.loop().post([done, reply] { done(reply); });
   };

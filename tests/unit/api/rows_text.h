@@ -1,8 +1,10 @@
 // What an import makes of a file, as a text that tests compare.
 #pragma once
 
+#include "api/json/value_json.h"
 #include "api/rows/rows.h"
 #include "api/rows/text_decoder.h"
+#include "base/collection.h"
 
 namespace parley::api {
 
@@ -27,7 +29,8 @@ inline std::string rows_of(ByteView file, std::string_view columns = "",
     out += (out.empty() ? "" : "; ") + std::to_string(row->line) + " ";
     out += row->wrong.empty() ? row->key + "=" : "!" + row->wrong;
     for (std::size_t i = 0; i < row->values.size(); ++i)
-      out += (i == 0 ? "" : ",") + row->values[i];
+      out += (i == 0 ? "" : ",") + value_text({row->values[i], "", {}, 0, row->type_of(i)});
+    if (row->type_of(0) != ValueType::String) out += std::string(" ") + to_text(row->type_of(0));
     if (const auto expiry = row->expiry_of(0)) out += "@" + std::to_string(expiry->millis);
     if (row->is_fatal) break;
   }
