@@ -94,7 +94,7 @@ Result<storage::FileReport> walk_directory(const CommandLine& line,
       return unreadable(key);
     for (replication::Sibling& sibling : live_siblings(set, machine_time())) {
       const WallTime expires = expiry_item(sibling).expires;
-      row.values.push_back({std::move(sibling.value), {}, expires});
+      row.values.push_back({std::move(sibling.value), {}, expires, 0, sibling.type()});
     }
     if (!row.values.empty()) take(std::move(row));
   };
