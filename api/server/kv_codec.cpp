@@ -86,7 +86,7 @@ Status read_commands(capnp::List<capnp::List<capnp::Data>>::Reader in, std::vect
     for (const auto word : words) {
       bytes += word.size();
       if (bytes > values::kMaxCommandBytes) return too_large();
-      command.push_back(bytes_of(word));
+      command.emplace_back(word.asChars().begin(), word.size());
     }
   }
   return Done{};
