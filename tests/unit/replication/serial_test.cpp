@@ -38,7 +38,11 @@ TEST_CASE("serial record: the greater promise and proposal win, and plain writes
   const Bytes bytes = chosen.encode();
   for (std::size_t size = 0; size < bytes.size(); ++size)
     CHECK_FALSE(VersionSet::decode(bytes.substr(0, size)));
-  CHECK(to_hex(bytes) == "L3");
+  CHECK(to_hex(bytes) ==
+        "020500000000000000020000000000000005000000000000000200000000000000010000000000000007000000"
+        "000000000800000000000000090000000000000001000000624200000001010000000200000000000000000000"
+        "000000000000000000000000000100000000000000010000000000000001000000000000000000000600000063"
+        "686f73656e09000000010000000000000000");
 }
 
 TEST_CASE("serial record: is purged after its last time, and not with a plain value", "[serial]") {
