@@ -1,4 +1,6 @@
 // Commands, conditions and types between the client library and served nodes.
+#include <capnp/message.h>
+
 #include "api/client/apply_retries.h"
 #include "api/schema/client_codec.h"
 #include "api/server/kv_codec.h"

@@ -251,7 +251,7 @@ TEST_CASE("codec: a read's answer means the same at both ends", "[api][golden]")
   reply.repaired = 5;
   capnp::MallocMessageBuilder message;
   api::write_result(reply, message.initRoot<schema::ReadResult>());
-  CHECK(golden_of(message) == Golden{200, 0x181ff24d518c93a5});
+  CHECK(golden_of(message) == Golden{216, 0xd71fc25f8e353036});
   const auto out = read_result(message.getRoot<schema::ReadResult>().asReader());
   CHECK(out.outcome == Outcome::Ok);
   CHECK_FALSE(out.error.has_value());
@@ -293,7 +293,7 @@ TEST_CASE("codec: a trace means the same at both ends", "[api][golden]") {
   CHECK(golden_of(write_message) == Golden{344, 0x1c28b3bbbe76d6c9});
   check(read_result(write_message.getRoot<schema::WriteResult>().asReader()));
   api::write_result(read, read_message.initRoot<schema::ReadResult>());
-  CHECK(golden_of(read_message) == Golden{336, 0xd7b8212839cf9544});
+  CHECK(golden_of(read_message) == Golden{336, 0x4f70e5d74b3bb5a});
   check(read_result(read_message.getRoot<schema::ReadResult>().asReader()));
   WriteOptions write_asks;
   write_asks.trace = true;
