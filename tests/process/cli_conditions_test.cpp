@@ -28,7 +28,7 @@ TEST_CASE("conditions: one that fails exits with 6, and prints the present value
   const ScriptCluster at({.nodes = 1});
   CHECK(at.ok("parley put k first --if-absent --ttl 1h") == "ok\n");
   CHECK(at.ok("parley ttl k") != "never\n");
-  CHECK(at.ends("parley put k second --if-absent", 6, "version ") == "first");
+  CHECK(at.ends("parley put k second --if-absent", 6, "not written: ") == "first");
   const Json refused = Json::parse(at.ends("parley put k second --if-absent -o json", 6));
   CHECK(refused.at("error").at("code") == "condition_failed");
   CHECK(refused.at("outcome") == "not_written");

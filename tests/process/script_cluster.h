@@ -23,7 +23,7 @@ class ScriptCluster : public LocalCluster {
       text += "N" + std::to_string(i) + "=" + address(i) + "\n";
     }
     text += "parley() { \"$PARLEY\" --timeout 50s \"$@\"; }\n" + commands;
-    return {"sh", "-ec", text, "sh", folder_.path(), local::program_folder() + "/parley"};
+    return {"/bin/sh", "-ec", text, "sh", folder_.path(), local::program_folder() + "/parley"};
   }
   RunResult sh(const std::string& commands) const { return local::run(script(commands)); }
 

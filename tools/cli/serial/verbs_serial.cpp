@@ -66,11 +66,14 @@ ExitCode print_reply_error(const CommandLine& line, const client::ApplyResult& r
   return result.has_changed ? kUnknown : is_conflict ? kConflict : kUsage;
 }
 
-ExitCode print_failure(const CommandLine& line, const client::ApplyResult& result,
-                       const Error& error) {
+ExitCode print_failure(const CommandLine& line, const client::ApplyResult& result, Error error) {
   print_details(line, result);
   if (const CommandReply* reply = first_error(result))
     return print_reply_error(line, result, *reply);
+  if (result.outcome == client::Outcome::NotWritten && is_serial_write(line) &&
+      !error.message.starts_with("not written")) {
+    error.message = "not written: " + error.message;
+  }
   const ExitCode code = fail_read(line, error, result.connected, applied_json(result));
   if (result.outcome == client::Outcome::Unknown) {
     if (!result.is_decided) print_note(advice_after_unknown(line));

@@ -142,7 +142,7 @@ Status check_measured(const SurveyGaps& gaps) {
   const std::string what = gaps.writes_measured  ? "reads"
                            : gaps.reads_measured ? "writes"
                                                  : "reads and writes";
-  return Error{ErrorCode::Unavailable, "the nodes have measured no " + what +
+  return Error{ErrorCode::Unavailable, "the nodes have measured no plain " + what +
                                            " of late: parley consistency measure makes some"};
 }
 
