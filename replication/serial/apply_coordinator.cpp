@@ -1,6 +1,7 @@
 #include "replication/serial/apply_coordinator.h"
 
 #include "replication/serial/key_state_of.h"
+#include "replication/serial/leader.h"
 
 namespace parley::replication {
 
@@ -11,7 +12,8 @@ ApplyOperation::ApplyOperation(Coordination& parts, ApplyRequest&& request,
       request_(std::move(request)),
       effect_(std::move(effect)),
       reply_(std::move(reply)),
-      ended_(std::move(ended)) {}
+      ended_(std::move(ended)),
+      deadline_timer_(parts.world.loop) {}
 
 void ApplyOperation::start() {
   if (auto error = effect_ ? key_trouble(parts_.world.options, request_.key) : effect_.error())
@@ -46,6 +48,16 @@ void ApplyOperation::start() {
 }
 
 void ApplyOperation::on_read(ReadReply&& read) {
+  if (read.error) return run_here(std::move(read));
+  deadline_timer_.at(request_.deadline, [this] {
+    finish(SerialReply::failure(
+        {ErrorCode::Overloaded, "scripts of other requests left it no time", 100}));
+  });
+  parts_.leader->throttle().run(
+      alive_.guard([this, found = std::move(read)]() mutable { run_here(std::move(found)); }));
+}
+
+void ApplyOperation::run_here(ReadReply&& read) {
   ApplyReply reply;
   reply.error = std::move(read.error);
   reply.required = read.required;
@@ -59,6 +71,7 @@ void ApplyOperation::on_read(ReadReply&& read) {
   state.max_value_bytes = parts_.world.options.value_bytes_most();
   state.seed = parts_.random.next();
   auto replies = values::run(request_.commands, state);
+  parts_.leader->throttle().spend(state.work);
   if (replies) {
     reply.outcome = Outcome::Ok;
     reply.replies = std::move(*replies);
@@ -70,6 +83,8 @@ void ApplyOperation::on_read(ReadReply&& read) {
 }
 
 void ApplyOperation::finish(ApplyReply&& reply) {
+  alive_.reset();
+  deadline_timer_.cancel();
   if (!reply.level) reply.level = request_.level;
   reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
 }

@@ -20,6 +20,7 @@ class ApplyOperation {
 
  private:
   void on_read(ReadReply&& read);
+  void run_here(ReadReply&& read);
   void finish(ApplyReply&& reply);
 
   Coordination& parts_;
@@ -29,6 +30,7 @@ class ApplyOperation {
   std::function<void()> ended_;
   std::unique_ptr<ReadOperation> read_;
   std::optional<LeaderCall> call_;
+  runtime::Timer deadline_timer_;
   Lifetime alive_;
 };
 

@@ -67,7 +67,7 @@ struct Execution::Applied {
     return out.take();
   }
 
-  static Result<Applied> decode(ByteView bytes) {
+  static Applied decode(ByteView bytes) {
     ByteReader in(bytes);
     const auto flags = in.number<std::uint8_t>();
     if ((flags & kError) != 0)
@@ -84,9 +84,10 @@ struct Execution::Applied {
                   in.number<std::uint32_t>(), ValueType{in.number<std::uint8_t>()}};
     }
     if (read_replies(in, out.replies)) return out;
-    return Error{ErrorCode::Unknown,
-                 "an earlier attempt was applied, but its reply was too large to be kept: do not "
-                 "send it again"};
+    return Applied{
+        Error{ErrorCode::Unknown,
+              "an earlier attempt was applied, but its reply was too large to be kept: do not "
+              "send it again"}};
   }
 };
 
@@ -115,12 +116,12 @@ SerialReply Execution::run(const SerialRequest& request) {
   if (write.context)
     seen = open_context(settings_.cluster_key, write.keyspace, write.key, *write.context);
   auto applied = seen ? apply_once(request, *seen) : Result<Applied>(seen.error());
-  SerialReply reply = applied ? SerialReply{} : SerialReply::failure(applied.error());
+  const std::optional<Error> error = applied ? applied->error : applied.error();
+  SerialReply reply = error ? SerialReply::failure(*error) : SerialReply{};
   reply.now = time_.now;
   if (!applied) return reply;
   reply.is_decided = true;
-  reply.error = std::move(applied->error);
-  reply.outcome = reply.error ? Outcome::NotWritten : Outcome::Ok;
+  if (!reply.error) reply.outcome = Outcome::Ok;
   reply.has_changed = applied->has_changed;
   reply.touched = std::move(applied->touched);
   reply.replies = std::move(applied->replies);
@@ -226,7 +227,13 @@ Result<Execution::Applied> Execution::run_commands(const SerialRequest& request)
   if (state.used_clock && !time_.is_confirmed) return waits_for_clocks();
   if (!replies) return Applied{replies.error()};
   Applied applied{.has_changed = state.change != Change::None, .replies = std::move(*replies)};
-  proposal_.fence = state.fence;
+  // Callers are told that commands which failed and changed no value have written nothing.
+  const bool has_failed =
+      std::ranges::count(applied.replies, CommandReply::Kind::Error, &CommandReply::kind) > 0;
+  if (state.fence != proposal_.fence && (applied.has_changed || !has_failed)) {
+    proposal_.fence = state.fence;
+    applied.has_changed = true;
+  }
   if (state.change == Change::Value) {
     proposal_.counter = std::max(proposal_.counter, state.token - 1);
     applied.dot = replace_all(std::move(state.value), state.type, state.expires);

@@ -33,6 +33,7 @@ class Execution {
   SerialReply run(const SerialRequest& request);
   // Further requests are to wait for the next round, so that this turn of the loop stays short.
   bool is_full() const { return work_ >= 2_MiB; }
+  std::size_t work() const { return work_; }
   void finish();
 
  private:

@@ -29,7 +29,7 @@ void Leader::submit(const storage::RecordKey& key, PendingPtr request) {
 }
 
 void Leader::step_after(Queues::iterator at, Duration pause) {
-  const auto next = [this, at] { step(at); };
+  const auto next = [this, at] { throttle_.run([this, at] { step(at); }); };
   if (pause == Duration{}) return parts_.world.loop.post(alive_.guard(next));
   at->second.pause.after(pause, next);
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/pool.h"
+#include "replication/serial/command_throttle.h"
 #include "replication/serial/round.h"
 
 namespace parley::replication {
@@ -18,6 +19,8 @@ class Leader {
 
   // The reply comes in a later turn, or not at all once the deadline has passed.
   void submit(const storage::RecordKey& key, PendingPtr request);
+  // Also for commands that only read.
+  CommandThrottle& throttle() { return throttle_; }
 
  private:
   // It exists while a round of its key, or the pause before one, is under way.
@@ -41,6 +44,7 @@ class Leader {
   std::uint64_t& chosen_at(std::uint64_t placement);
 
   Coordination& parts_;
+  CommandThrottle throttle_{parts_.world.loop};
   Queues queues_;
   Pool<Round> rounds_;
   // LeaderMemory::chosen plus the placement, by that placement. A key that is pushed out prepares.

@@ -56,6 +56,7 @@ RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,
     if (execution.is_full()) break;
   }
   execution.finish();
+  round.work = execution.work();
   return round;
 }
 

@@ -37,6 +37,7 @@ struct RoundDecision {
   Phase phase = Phase::Prepare;
   SerialRecord record;
   std::vector<SerialReply> replies = {};  // of a proposal: to the first so many requests
+  std::size_t work = 0;
 };
 
 RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 
 namespace parley::replication {
@@ -81,6 +82,7 @@ Result<VersionSet> Round::decide(const VersionSet& own) {
   asked.reserve(requests_.size());
   for (const PendingPtr& one : requests_) asked.push_back(one->request.get());
   RoundDecision round = decide_round(own, memory_, asked, settings());
+  parts_.leader->throttle().spend(round.work);
   phase_ = round.phase;
   promise_ = round.record.promise;
   proposal_ = round.record.proposal.id;

@@ -220,6 +220,34 @@ TEST_CASE("serial: a write that replaces all leaves no sibling (its minter knew 
   CHECK(c.incr(c.other) == 101);
 }
 
+TEST_CASE("serial: costly scripts leave the loop to others in between", "[serial]") {
+  Serial c;
+  const Bytes verb = GENERATE("EVAL", "EVAL_RO");
+  std::vector<Instant> ends;
+  for (int key = 0, sent = 0; sent < 3; ++key) {
+    ApplyRequest endless = c.wanting({{verb, "while true do end"}});
+    endless.key = std::to_string(key);
+    if (c.owners(endless.key)[0] != 0) continue;
+    c.coordinator(0).apply(endless, [&](const ApplyReply&) { ends.push_back(c.world.now()); });
+    ++sent;
+  }
+  c.world.run_for(1s);
+  CHECK(ends.at(2) - ends.at(0) > 25ms);
+}
+
+TEST_CASE("serial: commands that fail raise no fence, and a large result is told as applied",
+          "[serial]") {
+  Serial c;
+  REQUIRE_FALSE(c.put(c.other, "k", Bytes(2000, 'v'), "all").error);
+  CHECK_FALSE(c.apply(c.other, c.wanting({{"FENCE", "50"}, {"INCR"}})).has_changed);
+  ApplyRequest take = c.wanting({{"FENCE", "40"}, {"GETDEL"}});
+  take.op.octets[0] = 1;
+  CHECK(c.apply(c.other, take).outcome == Outcome::Ok);
+  const ApplyReply again = c.apply(c.other, take);
+  CHECK((again.outcome == Outcome::Unknown && again.is_decided));
+  CHECK(c.apply(c.other, c.wanting({{"FENCE", "39"}})).outcome == Outcome::NotWritten);
+}
+
 TEST_CASE("serial: needs a majority at every level, and all owners at all", "[serial]") {
   Serial c(true);
   CHECK(c.incr(c.other) == 1);
