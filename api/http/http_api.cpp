@@ -1,5 +1,7 @@
 #include "api/http/http_api.h"
 
+#include <strings.h>
+
 #include <optional>
 #include <string>
 #include <utility>
@@ -34,6 +36,18 @@ std::optional<KvVerb> verb_of(kj::HttpMethod method, std::string_view target) {
     case kj::HttpMethod::PATCH: return KvVerb::Patch;
     default: return batch_keyspace(target) ? std::nullopt : std::optional(KvVerb::Post);
   }
+}
+
+// These are not in KJ's table, which takes an empty header for none: the write would be carried out
+// without its condition.
+void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders& out) {
+  const auto note = [&](const char* wanted, std::optional<std::string>& text) {
+    if (strcasecmp(name.cStr(), wanted) != 0) return;
+    (text ? text->append(",") : text.emplace()).append(value.begin(), value.size());
+  };
+  note("If-Match", out.if_match);
+  note("If-None-Match", out.if_none_match);
+  note("Parley-Fence", out.fence);
 }
 
 // What a path takes, as the header Allow says it.
@@ -92,9 +106,6 @@ class Site final : public HttpSite {
     accept_ = headers.add("Accept");
     context_ = headers.add("Parley-Context");
     op_id_ = headers.add("Parley-Op-Id");
-    if_match_ = headers.add("If-Match");
-    if_none_match_ = headers.add("If-None-Match");
-    fence_ = headers.add("Parley-Fence");
     origin_ = headers.add("Origin");
     fetch_site_ = headers.add("Sec-Fetch-Site");
     table_ = headers.build();
@@ -147,8 +158,7 @@ class Site final : public HttpSite {
   // everything anyway.
   const bool names_;
   kj::Timer& timer_;
-  kj::HttpHeaderId accept_, context_, op_id_, if_match_, if_none_match_, fence_, origin_,
-      fetch_site_;
+  kj::HttpHeaderId accept_, context_, op_id_, origin_, fetch_site_;
   kj::Own<kj::HttpHeaderTable> table_;
 };
 
@@ -202,18 +212,17 @@ std::optional<HttpReply> Site::answer_early(const kv::Caller& caller, kj::HttpMe
 Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
                            std::string_view target, const kj::HttpHeaders& headers) {
   const auto verb = verb_of(method, target);
+  KvHeaders given{header(headers, accept_), header(headers, context_), header(headers, op_id_)};
   Status known = Done{};
-  headers.forEach([&](kj::StringPtr name, kj::StringPtr) {
+  headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
     if (known) known = check_header({name.begin(), name.size()}, verb);
+    note_precondition(name, value, given);
   });
   if (!known) return known.error();
   if (!verb) return batch_task(caller, target, headers);
   if (target.substr(0, target.find('?')) == kStatusPath) return status_task(target);
   if (batch_keyspace(target)) return list_task(caller, target);
-  auto request = read_kv_request(
-      *verb, target,
-      {header(headers, accept_), header(headers, context_), header(headers, op_id_),
-       header(headers, if_match_), header(headers, if_none_match_), header(headers, fence_)});
+  auto request = read_kv_request(*verb, target, given);
   if (!request) return request.error();
   return task_of(caller, std::move(*request));
 }

@@ -38,7 +38,7 @@ Result<ValueType> type_field_of(const Json& object) {
   if (field == object.end() || field->is_null()) return ValueType::String;
   const auto type = parse_value_type(
       field->is_string() ? lower_case(trimmed(field->get_ref<const std::string&>())) : "");
-  if (!type) return invalid("the field 'type' must be string, hash or set");
+  if (!type) return invalid("a value is a string, hash or set, and this 'type' is not known");
   return *type;
 }
 

@@ -31,6 +31,7 @@ TEST_CASE("http commands: preconditions are those of RFC 9110", "[api][http_api]
                                    {"If-None-Match: *\r\nIf-Match: \"a\"", 412, 412, 412},
                                    {"If-Match: v1", 200, 400, 400},
                                    {"If-Match:", 200, 400, 400},
+                                   {"If-None-Match:", 200, 400, 400},
                                    {R"(If-Match: "v1)", 200, 400, 400},
                                    {R"(If-Match: "a" "v1")", 200, 400, 400},
                                    {R"(If-None-Match: *, "v1")", 200, 400, 400}};
@@ -100,6 +101,7 @@ TEST_CASE("http commands: a wrong request reaches no replica", "[api][http_api]"
   CHECK(status_in(post_to(http, "k?incr", R"([["GET"]])")) == 400);
   CHECK(status_in(http.ask("GET /v1/default/k?incr")) == 400);
   CHECK(status_in(http.ask("PUT /v1/default/k?blind", "If-Match: *\r\n\r\n")) == 400);
+  CHECK(status_in(http.ask("PUT /v1/default/k", "Parley-Fence:\r\n\r\n")) == 400);
   // A form of any site can send such a POST without asking first.
   for (const char* page : {"Origin: null\r\n", "Sec-Fetch-Site: cross-site\r\n"})
     CHECK(status_in(post_to(http, "k?incr", "", page)) == 403);

@@ -80,6 +80,7 @@ TEST_CASE("openapi: it has the fields of a request in a batch", "[api][http_api]
     INFO(name);
     Json request = {{"key", "k"}};
     request[name] = schema.value("type", Json()) == "boolean" ? Json(true) : Json("?");
+    if (schema.contains("enum")) request[name] = schema.at("enum").front();
     const auto read = read_batch("/v1/default", Json{{"requests", {request}}}.dump());
     REQUIRE(read.ok());
     const auto& item = read->items.front().request;

@@ -48,7 +48,7 @@ TEST_CASE("typed rows: an edited line is read as it is meant, or refused", "[api
       {R"("type":"hash","value":"{}")", "1 !the value of a hash must be"},
       {R"("type":"set","value":[])", "1 !a set cannot be empty"},
       {R"("type":"set","value_base64":["?"])", "1 !each string in value_base64"},
-      {R"("type":"list","value":["a"])", "1 !the field 'type' must be"},
+      {R"("type":"list","value":["a"])", "1 !a value is a string, hash or set"},
       {R"("type":"set","values":[{"value":"a"}])", "1 !the field 'type' must stand"}};
   for (const auto& [fields, read] : cases)
     CHECK_THAT(rows_of(R"({"key":"k",)" + fields + "}"), Catch::Matchers::StartsWith(read));
