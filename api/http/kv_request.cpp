@@ -66,7 +66,7 @@ Status read_query(std::string_view query, KvRequest& out) {
   if (out.verb == KvVerb::Get) {
     known.insert(known.end(), {"format", "inspect", "endpoints"});
   } else if (out.verb == KvVerb::Post) {
-    known.insert(known.end(), {"incr", "ids", "lock", "renew", "unlock", "ttl", "expires_at"});
+    known.insert(known.end(), {"incr", "ids", "lock", "renew", "unlock", "ttl"});
   } else {
     if (out.verb != KvVerb::Patch) known.insert(known.end(), {"blind", "replace"});
     known.emplace_back("durability");

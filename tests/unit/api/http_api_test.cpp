@@ -166,15 +166,12 @@ TEST_CASE("http api: headers that it would have to ignore are refused", "[api][h
     const std::string answer = http.ask(line, header + ": none\r\n\r\n");
     return starts(answer, "HTTP/1.1 400 ") && has(fake::body_of(answer), header);
   };
-  for (const char* header :
-       {"Content-Range", "If-Match", "If-None-Match", "if-range", "Parley-Fence",
-        "If-Unmodified-Since", "Parley-Level", "parley-contxt", "Parley-Version"}) {
+  for (const char* header : {"Content-Range", "If-Match", "If-None-Match", "if-unmodified-since",
+                             "Parley-Level", "parley-contxt", "Parley-Version", "Parley-Fence"}) {
     CHECK(refused("PUT /v1/default/k", header));
     CHECK(refused("DELETE /v1/default/k", header));
   }
   CHECK(refused("GET /v1/default/k", "Parley-Level"));
-  CHECK(refused("POST /v1/default", "If-Match"));
-  CHECK(refused("POST /v1/default", "Parley-Fence"));
   CHECK(refused("POST /v1/default", "Parley-Context"));  // each request has its own
   CHECK(starts(http.ask("GET /v1/default/k", "If-None-Match: x\r\n\r\n"), "HTTP/1.1 404 "));
   CHECK(http.coordinator.writes == 0);

@@ -18,8 +18,8 @@ local last, saved = redis.call('GET', KEYS[1]) or '', ARGV[1]
 if #last > #saved or (#last == #saved and last >= saved) then return 0 end
 redis.call('SET', KEYS[1], saved, 'KEEPTTL')
 return 1)";
-// The holder and the lease stay. A holder that asks again gets the stored token, so that is a new
-// one.
+// A lease keeps others out until its end, but its lower token can no longer renew it. A holder that
+// asks again gets the stored token, so that must be one which nobody has had.
 constexpr const char* kRaiseLock = R"(
 local last, saved = redis.call('HGET', KEYS[1], 'token'), ARGV[1]
 if not last or #last > #saved or (#last == #saved and last >= saved) then return 0 end
