@@ -225,7 +225,7 @@ TEST_CASE("redis: keys are listed and counted", "[api][redis]") {
   CHECK(has(redis.ask("SCAN " + cursor.substr(0, cursor.find('\r')) + " COUNT 100\r\n"),
             "$1\r\n0\r\n*15\r\n"));
   CHECK(has(redis.ask("SCAN 0 MATCH k?7 COUNT 100\r\n"), "*1\r\n$3\r\nk17\r\n"));
-  CHECK(redis.ask("SCAN 0 TYPE hash\r\n") == "*2\r\n$1\r\n0\r\n*0\r\n");
+  CHECK(redis.ask("SCAN 0 TYPE list\r\n") == "*2\r\n$1\r\n0\r\n*0\r\n");
   for (const char* wrong : {"SCAN x", "SCAN 0 COUNT", "SCAN 0 COUNT 0", "SCAN 0 WHAT 1", "KEYS"}) {
     INFO(wrong);
     CHECK(starts(redis.ask(std::string(wrong) + "\r\n"), "-ERR "));
