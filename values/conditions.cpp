@@ -64,6 +64,7 @@ Reply run_changetag(KeyState& state, Arguments) {
 Reply run_ifunchanged(KeyState& state, Arguments arguments) {
   const auto tag = parse_unsigned(arguments[0]);
   if (!tag) return invalid("IFUNCHANGED takes the number that CHANGETAG returned");
+  // The Redis port of any version knows a failed WATCH by these words.
   return demand(*tag == state.change_tag, "the key has changed");
 }
 

@@ -83,7 +83,7 @@ Reply run_lock(KeyState& state, Arguments arguments) {
   } else if (lock.holder != holder) {
     return Error{ErrorCode::ConditionFailed, who_holds(state, lock)};
   }
-  write_lock(state, {holder, lock.token, *until});
+  write_lock(state, {holder, lock.token, std::max(lock.until, *until)});
   return count_reply(lock.token);
 }
 
@@ -95,7 +95,9 @@ Reply change_lease(KeyState& state, const Bytes& token, std::int64_t until) {
     return Error{ErrorCode::ConditionFailed,
                  "the token " + token + " has no lease: " + who_holds(state, lock)};
   }
-  write_lock(state, {until == 0 ? "" : lock.holder, lock.token, until});
+  // A delayed request with a short TTL must not cut a lease that has been granted since.
+  lock.until = std::max(lock.until, until);
+  write_lock(state, until == 0 ? StoredLock{.token = lock.token} : lock);
   return ok_reply();
 }
 
@@ -131,7 +133,7 @@ std::vector<Row> lock_rows() {
       {"LOCK", 2, 2, Writes, "lock", "HOLDER TTL-MS",
        "Takes a lock and returns its fencing token, or fails if another holder has it.", run_lock},
       {"RENEW", 2, 2, Writes, "lock", "TOKEN TTL-MS",
-       "Starts the lease anew, or fails if this token does not hold the lock.", run_renew},
+       "Extends the lease, or fails if this token does not hold the lock.", run_renew},
       {"UNLOCK", 1, 1, Removes, "lock", "TOKEN",
        "Releases a lock, or fails if this token does not hold it.", run_unlock},
       {"IDS", 1, 1, Writes, "id", "COUNT",

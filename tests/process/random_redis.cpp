@@ -12,7 +12,8 @@ using namespace std::string_view_literals;
 
 // Words in lower case stand for random ones, and those with a * for up to two.
 constexpr std::array kFormsByType{
-    "GET|SET value|SET value option*|SET integer option option*|SETNX value|GETSET value|GETDEL|"
+    "GET|SET value|SET value EX|GETEX PX|"
+    "SET value option*|SET integer option option*|SETNX value|GETSET value|GETDEL|"
     "SETEX ex value|PSETEX px value|GETEX option*|APPEND value|STRLEN|GETRANGE index index|"
     "SETRANGE index value|INCR|DECR|INCRBY integer|DECRBY integer|INCRBYFLOAT float|MGET|MSET "
     "value",
@@ -33,6 +34,14 @@ constexpr std::pair<std::string_view, std::string_view> kChoices[] = {
     {"index", "0|1|2|5|20|-1|-2|-20|x"},
     {"all", "0|100|x"},
     {"when", "NX|XX|GT|LT|gt|lt|xx|SOON"}};
+
+// docs/use/redis.md names these two differences: WATCH counts a plain delete or PERSIST that finds
+// nothing to do, and GETEX refuses a wrong time before it looks at the key. Scripts have neither.
+bool differs_as_plain_write(const Command& words, bool is_watched) {
+  const auto has = [&words](const char* word) { return std::ranges::count(words, word) > 0; };
+  if (is_watched && (has("DEL") || has("UNLINK") || has("PERSIST"))) return true;
+  return has("GETEX") && (has("0") || has("-1") || has("x") || has("9223372036854775807"));
+}
 
 }  // namespace
 
@@ -70,7 +79,7 @@ void RandomRedis::expand(std::string_view form, Command& words) {
     } else if (word == "pair") {
       expand("name value", words);
     } else if (word == "option") {
-      expand(pick("NX|xx|GET|KEEPTTL|PERSIST|EX ex|PX px|EXAT exat|PXAT pxat|EX"), words);
+      expand(pick("NX|xx|GET|KEEPTTL|PERSIST|EX ex|PX px|EXAT exat|PXAT pxat|SOON"), words);
     } else if (word == "scan") {
       expand(pick("0 COUNT 100|0 MATCH *b COUNT 100|0 COUNT 99 MATCH [^a]|0 COUNT 0|0 MATCH|x"),
              words);
@@ -126,11 +135,11 @@ Command RandomRedis::library_script() {
       pick("1|2|0|-3|50")};
 }
 
-RandomCommand RandomRedis::next() {
+RandomCommand RandomRedis::next(bool is_watched) {
   const std::uint64_t kind = random_.below(10);
   Command words = kind == 0 ? library_script() : data_command();
   const Bytes name = words[0];
-  if (kind == 1 || kind == 2) {
+  if (kind == 1 || kind == 2 || differs_as_plain_write(words, is_watched)) {
     const Bytes script = "return redis." + pick("call|pcall") + "(unpack(ARGV))";
     words.insert(words.begin(), {pick("EVAL|EVAL|EVAL|EVAL_RO"), script, "1", key_});
   }
@@ -142,10 +151,10 @@ std::vector<RandomCommand> RandomRedis::commands(std::size_t count) {
   while (out.size() < count) {
     const std::uint64_t kind = random_.below(20);
     if (kind == 0) out.push_back({{"WATCH", key_}, "WATCH"});
-    out.push_back(next());
+    out.push_back(next(kind == 0));
     if (kind > 2) continue;
     out.push_back({{"MULTI"}, "MULTI"});
-    for (auto i = random_.below(6); i > 0; --i) out.push_back(next());
+    for (auto i = random_.below(6); i > 0; --i) out.push_back(next(false));
     const Bytes end = pick("EXEC|EXEC|EXEC|EXEC|DISCARD");
     out.push_back({{end}, end});
   }

@@ -27,7 +27,7 @@ class RandomRedis {
   std::vector<RandomCommand> commands(std::size_t count);
 
  private:
-  RandomCommand next();
+  RandomCommand next(bool is_watched);
   Command data_command();
   Command library_script();
   void expand(std::string_view form, Command& words);

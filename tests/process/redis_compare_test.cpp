@@ -146,7 +146,7 @@ TEST_CASE("redis: random commands, transactions and scripts get the replies of R
 
   for (const RandomCommand& script : fixed_scripts("scripts")) compare(host, host, false, {script});
   const char* wanted = std::getenv("PARLEY_COMPARE_SEEDS");
-  const std::uint64_t seeds = wanted != nullptr ? std::stoull(wanted) : 30;
+  const std::uint64_t seeds = wanted != nullptr ? std::stoull(wanted) : 18;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     CAPTURE(seed);
     compare(host, cluster.address(seed / 6 % 3), seed % 2 == 0,

@@ -121,6 +121,23 @@ int counted_rep(lua_State* lua) {
   return call_original(lua, (bytes + 1) * luaL_checkint(lua, 2) / 16);
 }
 
+// Tables and functions get numbers, kept in the registry, in place of their addresses.
+int tostring_without_address(lua_State* lua) {
+  const bool has_address = lua_istable(lua, 1) || lua_isfunction(lua, 1);
+  if (!has_address) return call_original(lua, 1);
+  if (luaL_callmeta(lua, 1, "__tostring") != 0) return 1;
+  lua_pushvalue(lua, 1);
+  lua_rawget(lua, LUA_REGISTRYINDEX);
+  if (!lua_isnil(lua, -1)) return 1;
+  lua_pushboolean(lua, 1);
+  const int number = luaL_ref(lua, LUA_REGISTRYINDEX);
+  lua_pushfstring(lua, "%s: %d", luaL_typename(lua, 1), number);
+  lua_pushvalue(lua, 1);
+  lua_pushvalue(lua, -2);
+  lua_rawset(lua, LUA_REGISTRYINDEX);
+  return 1;
+}
+
 int seeded_random(lua_State* lua) {
   constexpr std::uint64_t kSteps = std::uint64_t{1} << 53;
   const double unit = static_cast<double>(random_below(Sandbox::of(lua).state(), kSteps)) / kSteps;
@@ -166,7 +183,10 @@ void open_standard_libraries(lua_State* lua) {
   open_library(lua, luaopen_base, "_G",
                {"collectgarbage", "coroutine", "dofile", "gcinfo", "getfenv", "load", "loadfile",
                 "loadstring", "newproxy", "print", "setfenv"},
-               {{"pcall", safe_pcall}, {"xpcall", safe_xpcall}, {"unpack", counted_unpack}});
+               {{"pcall", safe_pcall},
+                {"xpcall", safe_xpcall},
+                {"tostring", tostring_without_address},
+                {"unpack", counted_unpack}});
   open_library(lua, luaopen_table, "table", {"foreach", "foreachi", "setn"},
                {{"concat", counted_concat},
                 {"insert", counted_insert},

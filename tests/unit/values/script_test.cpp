@@ -61,6 +61,8 @@ TEST_CASE("scripts: they see only these globals, and nothing of an earlier scrip
       "xpcall]");
   CHECK(key("EVAL", "return {('ab'):len(), type(string.dump), type(string.gfind)}") ==
         "[:2 nil nil]");
+  CHECK(eval("return {tostring(_G), tostring(type), tostring(_G), tostring(1.5)}") ==
+        "[table: 1 function: 2 table: 1 1.5]");
   const char* draw = "local n = math.random(1e9) math.randomseed(1) return n";
   CHECK(eval(draw) == eval(draw));
   CHECK(std::set{key("EVAL", draw), key("EVAL", draw), key("EVAL", draw)}.size() == 3);

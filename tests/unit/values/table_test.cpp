@@ -147,6 +147,8 @@ TEST_CASE("conditions: one that fails or is malformed ends the list") {
        {"IFABSENT", "IFUNCHANGED 0", "IFNONEMATCH v1", "IFVERSION v1 v2", "DELETE; FENCE 4"}) {
     CHECK(key.list(parse(text)) == kFailed);
   }
+  key("IFUNCHANGED", "0");
+  CHECK(key.message == "the key has changed");
   for (const char* text : {"FENCE -1", "FENCE 4611686018427387904", "IFUNCHANGED x"}) {
     CHECK(key.list(parse(text)) == kInvalid);
   }
@@ -177,6 +179,7 @@ TEST_CASE("locks: one holder at a time, and each with a higher token") {
   CHECK(key.message == "the lock is held by ann for another 1 ms");
   CHECK(key("UNLOCK", "99") == kFailed);
   CHECK(key.list(parse("LOCK ann 50; RENEW 100 70; PTTL")) == ":100 OK :604800070");
+  CHECK(key.list(parse("LOCK ann 1; RENEW 100 1; PTTL")) == ":100 OK :604800070");
   key.state.now.millis += 70;
   CHECK(key("RENEW", "100", "50") == kFailed);
   key.state.token = 1;  // as after a restore under a clock that is behind
