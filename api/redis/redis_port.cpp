@@ -89,7 +89,7 @@ class OpenRedisPort final : public RedisPort {
   KvWork work_;
   RedisPortFacts facts_;
   RedisMeters meters_;
-  ScriptCache scripts_;
+  RedisScripts scripts_{{}, replication::CommandThrottle(access_.loop())};
   Counter displaced_, refused_;
   Gauge open_;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;

@@ -10,19 +10,22 @@ namespace {
 
 void eval_command(RedisSession& session, RedisCall&& call) {
   if (number_of(call.words[2]) != 0u) return table_command(session, std::move(call));
-  const auto source = script_of(call.words, session.scripts);
+  const auto source = script_of(call.words, session.scripts.cache);
   if (!source) return session.refuse(call, source.error().message);
   call.words[1] = Bytes(*source);
-  // In a later turn, so that other clients are served between the scripts of a pipeline.
   auto run = [&session, call = std::move(call), out = session.answer()]() mutable {
-    const WallTime now = session.access.loop().wall();
+    constexpr std::size_t kWorkPerMicrosecond = 4000;
+    const runtime::Loop& loop = session.access.loop();
+    const Instant begun = loop.now();
     const auto seed =
-        static_cast<std::uint64_t>(now.millis) ^ session.number << 48 ^ ++session.scripts_run << 32;
+        static_cast<std::uint64_t>(loop.wall().millis) ^ (++session.scripts.runs << 32);
     const auto arguments = std::span(call.words).subspan(3);
-    call.done(
-        out.reply(values::run_script_without_key(call.words[1], arguments, now, seed)).take());
+    out.reply(values::run_script_without_key(call.words[1], arguments, loop.wall(), seed));
+    const auto micros = static_cast<std::size_t>((loop.now() - begun) / 1us);
+    session.scripts.throttle.spend(micros * kWorkPerMicrosecond);
+    call.done(out.take());
   };
-  session.access.loop().post(session.alive.guard(std::move(run)));
+  session.scripts.throttle.run(session.alive.guard(std::move(run)));
 }
 
 void flush_scripts(RedisSession& session, const RedisCall& call) {
@@ -33,7 +36,7 @@ void flush_scripts(RedisSession& session, const RedisCall& call) {
   const Status allowed =
       session.access.authorize(*session.caller, Right::Write, session.terms.keyspace);
   if (!allowed) return session.refuse(call, error_line(allowed.error(), ""));
-  session.scripts.clear();
+  session.scripts.cache.clear();
   call.done(session.answer().text("OK").take());
 }
 
@@ -50,11 +53,12 @@ void script_command(RedisSession& session, RedisCall&& call) {
   }
   RespAnswer out = session.answer();
   if (what == "LOAD") {
-    const auto sha1 = session.scripts.add(arguments[0]);
+    const auto sha1 = session.scripts.cache.add(arguments[0]);
     return call.done((sha1 ? out.bytes(*sha1) : out.error(sha1.error().message)).take());
   }
   out.array(arguments.size());
-  for (const Bytes& sha1 : arguments) out.number(session.scripts.find(sha1) != nullptr ? 1 : 0);
+  for (const Bytes& sha1 : arguments)
+    out.number(session.scripts.cache.find(sha1) != nullptr ? 1 : 0);
   call.done(out.take());
 }
 

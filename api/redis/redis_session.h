@@ -22,6 +22,7 @@
 #include "api/redis/resp.h"
 #include "api/redis/written_copies.h"
 #include "base/lifetime.h"
+#include "replication/serial/command_throttle.h"
 
 namespace parley::api {
 
@@ -60,11 +61,18 @@ struct RedisCall {
   Part part = Part::None;
 };
 
+// What all connections of a port share for their scripts.
+struct RedisScripts {
+  ScriptCache cache;
+  replication::CommandThrottle throttle;  // of those without a key, which the port runs itself
+  std::uint64_t runs = 0;                 // of the same, for their seeds
+};
+
 struct RedisSession {
   static constexpr std::size_t kKeyKeptMost = 4_KiB;  // for a receipt
 
   // The references outlive it.
-  RedisSession(KvWork& a_work, const RedisPortFacts& a_port, ScriptCache& a_scripts,
+  RedisSession(KvWork& a_work, const RedisPortFacts& a_port, RedisScripts& a_scripts,
                std::uint64_t a_number)
       : access(a_work.access()), work(a_work), port(a_port), scripts(a_scripts), number(a_number) {}
   ~RedisSession() { caller->has_left = true; }
@@ -104,14 +112,13 @@ struct RedisSession {
   kv::Access& access;
   KvWork& work;  // for the PARLEY commands, which have the options and answers of the HTTP API
   const RedisPortFacts& port;
-  ScriptCache& scripts;
+  RedisScripts& scripts;
   const kv::CallerPtr caller = std::make_shared<kv::Caller>();
   const std::uint64_t number;
   RedisTerms terms;
   std::size_t touched_bytes = 0;  // moved by the command that is being answered, for the pace
   bool has_quit = false;
-  bool awaits_keyspace = false;   // for a command, and no later one may begin before that
-  std::uint64_t scripts_run = 0;  // without a key; for their seeds
+  bool awaits_keyspace = false;  // for a command, and no later one may begin before that
 
   std::optional<RedisTransaction> transaction;
   std::optional<RedisWatch> watch;

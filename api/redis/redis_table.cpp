@@ -40,7 +40,7 @@ void apply_commands(RedisSession& session, RedisCall&& call, const kv::Plan& pla
 
 void table_command(RedisSession& session, RedisCall&& call) {
   const RedisWord& word = *word_of(call.words[0]);
-  auto step = step_of(word, call.words, session.scripts);
+  auto step = step_of(word, call.words, session.scripts.cache);
   if (!step) return session.refuse(call, step.error().message);
   if (step->commands.empty()) return session.refuse(call, step->known.text);
   // A script from the cache was not admitted with the words that name it.

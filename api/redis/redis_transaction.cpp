@@ -65,15 +65,17 @@ Bytes exec_answer(RespAnswer out, const std::vector<RedisStep>& steps,
   return out.take();
 }
 
-// Clients try again after that, which would not help if a condition in the queue has failed.
-bool is_failure_of_watch(const Error& error) {
+// Clients try again after that, which would not help if a condition in the queue has failed. Only
+// the message tells these apart.
+bool is_failure_of_watch(const Error& error, const RedisTransaction& transaction) {
   static const std::string kMessage = [] {
     values::KeyState changed;
     changed.change_tag = 1;
     const std::vector<Command> condition = {Command{Bytes("IFUNCHANGED"), Bytes("0")}};
     return values::run(condition, changed).error().message;
   }();
-  return error.code == ErrorCode::ConditionFailed && error.message.find(kMessage) != kMessage.npos;
+  return error.code == ErrorCode::ConditionFailed &&
+         (!transaction.may_have_conditions || error.message.find(kMessage) != kMessage.npos);
 }
 
 void exec_on_one_key(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
@@ -92,7 +94,8 @@ void exec_on_one_key(RedisSession& session, RedisCall&& call, const kv::Plan& pl
     if (reply.outcome == replication::Outcome::Ok) {
       return exec_answer(out, transaction.steps, std::span(reply.replies).subspan(conditions));
     }
-    const bool was_changed = conditions > 0 && reply.error && is_failure_of_watch(*reply.error);
+    const bool was_changed =
+        conditions > 0 && reply.error && is_failure_of_watch(*reply.error, transaction);
     return (was_changed ? out.no_array() : out.error(error_line(reply))).take();
   };
   apply_commands(session, std::move(call), plan, std::move(wanted), std::move(say));
@@ -160,11 +163,12 @@ Status add_to_queue(RedisSession& session, RedisTransaction& transaction, RedisS
 
 void queue_command(RedisSession& session, RedisCall&& call) {
   const RedisWord& word = *word_of(call.words[0]);
-  auto step = step_of(word, call.words, session.scripts);
+  auto step = step_of(word, call.words, session.scripts.cache);
   if (!step) return session.refuse(call, step.error().message);
   if (session.transaction && session.transaction->failure.empty()) {
     RedisTransaction& transaction = *session.transaction;
     transaction.writes = transaction.writes || word.writes();
+    if (word.name.starts_with("PARLEY.")) transaction.may_have_conditions = true;
     const Status added = add_to_queue(session, transaction, std::move(*step));
     if (!added) return session.refuse(call, error_line(added.error(), "no"));
   }

@@ -31,6 +31,7 @@ struct RedisTransaction {
   std::vector<RedisStep> steps = {};
   std::size_t commands = 0, bytes = 0;
   bool writes = false;
+  bool may_have_conditions = false;  // no command of Redis is one
   std::optional<Instant> large_since = {};
   CallGate::TicketPtr room = {};
   std::string failure = {};

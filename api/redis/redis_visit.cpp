@@ -28,7 +28,7 @@ bool is_http(const std::vector<Bytes>& words) {
 
 RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
                        std::uint64_t number, RedisMeters& meters, const RedisPortFacts& port,
-                       ScriptCache& scripts, std::function<void()> ended)
+                       RedisScripts& scripts, std::function<void()> ended)
     : access_(work.access()),
       meters_(meters),
       ended_(std::move(ended)),

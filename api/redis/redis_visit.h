@@ -18,7 +18,7 @@ class RedisVisit {
  public:
   // `ended` comes at most once, in a later turn.
   RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
-             RedisMeters& meters, const RedisPortFacts& port, ScriptCache& scripts,
+             RedisMeters& meters, const RedisPortFacts& port, RedisScripts& scripts,
              std::function<void()> ended);
 
   bool busy() const { return !slots_.empty(); }

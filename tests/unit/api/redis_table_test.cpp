@@ -141,6 +141,10 @@ TEST_CASE("redis transaction: EXEC gives nil only if the watched key has changed
   CHECK(redis.say("WATCH k;INCR k;UNWATCH;MULTI;INCR k;EXEC").ends_with("*1 :5 "));
   CHECK(
       has(redis.say("WATCH k;MULTI;PARLEY.IFABSENT k;INCR k;EXEC"), "-CONDITIONFAILED written=no"));
+  CHECK(redis.say("WATCH k;INCR k;MULTI;PARLEY.IFPRESENT k;EXEC").ends_with("*-1 "));
+  redis.say("WATCH k");
+  redis.fail(Outcome::NotWritten, ErrorCode::ConditionFailed);  // in a newer node's words
+  CHECK(redis.say("MULTI;INCR k;EXEC").ends_with("*-1 "));
 }
 
 TEST_CASE("redis transaction: reads ask a majority while a key is watched", "[api][redis]") {
