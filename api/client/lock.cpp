@@ -95,7 +95,7 @@ class Lock::State : public std::enable_shared_from_this<State> {
   // These belong to the thread that acquires and releases.
   Random random_{runtime::os_entropy32()};
   std::string holder_;
-  bool needs_unlock_ = false;
+  enum class Phase : std::uint8_t { Free, Acquired, Releasing } phase_ = Phase::Free;
   std::thread watcher_;
 
   mutable std::mutex mutex_;
@@ -122,6 +122,7 @@ NumberResult Lock::State::acquire(Duration wait) {
 }
 
 NumberResult Lock::State::try_acquire() {
+  if (phase_ == Phase::Releasing) release();
   const Instant asked = boot_time();
   NumberResult result = number_result(send(with_ttl("LOCK", holder_)));
   if (result.outcome != Outcome::Ok) return result;
@@ -133,7 +134,7 @@ NumberResult Lock::State::try_acquire() {
     return result;
   }
   stop_watching();
-  needs_unlock_ = true;
+  phase_ = Phase::Acquired;
   const std::lock_guard guard(mutex_);
   token_ = static_cast<std::uint64_t>(result.number);
   lease_ = lease;
@@ -161,10 +162,13 @@ ApplyResult Lock::State::release() {
     const std::lock_guard guard(mutex_);
     lease_.reset();
   }
-  if (!std::exchange(needs_unlock_, false)) return lock_not_held();
+  if (phase_ == Phase::Free) return lock_not_held();
   // The same holder would get its token again, which an UNLOCK that arrives late would release.
-  holder_ = new_holder();
-  return send({"UNLOCK", std::to_string(token())});
+  if (phase_ == Phase::Acquired) holder_ = new_holder();
+  ApplyResult result = send({"UNLOCK", std::to_string(token())});
+  const bool is_over = result.outcome == Outcome::Ok || has_failed_condition(result);
+  phase_ = is_over ? Phase::Free : Phase::Releasing;
+  return result;
 }
 
 void Lock::State::stop_watching() {

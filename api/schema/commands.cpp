@@ -46,6 +46,8 @@ std::vector<Command> delete_commands(const Condition& condition) {
 std::vector<Command> increment_commands(std::int64_t by, const Expiry& expiry) {
   std::vector<Command> out;
   if (!expiry.is_never()) append_expiry(expiry, out.emplace_back(Command{"SET", "0", "NX"}));
+  // After a time in the past the key is still absent, and INCRBY would create it for ever.
+  if (expiry.kind == Expiry::Kind::At) out.push_back({"SET", "0", "NX", "PX", "1"});
   out.push_back({"INCRBY", std::to_string(by)});
   return out;
 }

@@ -75,6 +75,7 @@ TEST_CASE("call sorter: put, delete and get go the short way once the service is
                                                 {fake::kPutMany, Way::Library},
                                                 {fake::kGetMany, Way::Library},
                                                 {5, Way::Library},
+                                                {10, Way::Apply},
                                                 {99, Way::Library}};
   for (const auto& [number, way] : ways) {
     INFO("method " << number);

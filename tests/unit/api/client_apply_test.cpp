@@ -81,6 +81,9 @@ TEST_CASE("client apply: only a new counter gets the expiry", "[api][apply]") {
   options.expiry = Expiry::after(1h);
   CHECK(db->increment("n", -7, options).number == -2);
   CHECK(db->query("n", {{"PEXPIRETIME"}}).replies.at(0).integer == kMaxExpiryTime.millis);
+  options.expiry = Expiry::at({1});
+  CHECK(db->increment("late", 1, options).number == 1);
+  CHECK(db->query("late", {{"PEXPIRETIME"}}).replies.at(0).integer != -1);
 }
 
 TEST_CASE("client apply: an open outcome is retried under the same op-id", "[api][apply]") {

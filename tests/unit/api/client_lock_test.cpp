@@ -71,10 +71,19 @@ TEST_CASE("client lock: a token whose release may still arrive is not held again
   const auto db = client_of({node.at()}, 30s, false);
   client::Lock lock(*db, "job", {.ttl = 1h});
   REQUIRE(lock.acquire().outcome == client::Outcome::Ok);
-  node.member = false;
+  const std::uint64_t token = lock.token();
+  Coordinator& store = node.coordinator();
+  node.on_thread([&](ServedNode&) {
+    store.on_apply = [&](const auto& request, const auto& done) {
+      if (request.commands[0][0] != "UNLOCK") return done(store.run(request));
+      done(replication::ApplyReply{refusal(ErrorCode::Unavailable)});
+    };
+  });
   CHECK(lock.release().outcome != client::Outcome::Ok);
-  node.member = true;
   CHECK(lock.acquire().error.value_or(Error{}).code == ErrorCode::ConditionFailed);
+  node.on_thread([&](ServedNode&) { store.on_apply = nullptr; });
+  CHECK(lock.acquire().outcome == client::Outcome::Ok);
+  CHECK(lock.token() > token);
 }
 
 }  // namespace
