@@ -1,7 +1,6 @@
 // Both sides of CAP in one partition: a cart stays available, and a lock stays consistent.
 #include <fmt/format.h>
 
-#include "api/schema/commands.h"
 #include "tools/demo/demos.h"
 #include "tools/demo/scene.h"
 
@@ -18,7 +17,7 @@ class CartAndLock {
 
   void run() {
     if (!scene_.start()) return;
-    const Side owners = scene_.owners_of(client::lock_key(name_));
+    const Side owners = scene_.owners_of("lock:" + name_);
     if (!stage_.claim(owners.size() == 3, "all three hold the cart and the lock")) return;
     minority_ = {owners[0]};
     majority_ = {owners[1], owners[2]};

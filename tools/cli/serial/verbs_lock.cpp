@@ -160,7 +160,13 @@ class LockedRun {
   }
 
   int finish(const CommandEnd& end, const std::optional<Error>& failure) {
-    if (end.has_survivors) print_note("parley: some processes of the command could not be killed");
+    if (end.has_survivors) {
+      print_note("parley: processes of the command could not be killed, and may outlast the lease");
+      _exit(kUnknown);  // the destructor would release the lock
+    }
+    if (end.cause == CommandEnd::Cause::NotStarted) {
+      return refuse({}, {ErrorCode::Unavailable, "too little of the lease was left"});
+    }
     if (end.cause != CommandEnd::Cause::Exited) {
       const std::string why =
           end.cause == CommandEnd::Cause::WatchdogKilled

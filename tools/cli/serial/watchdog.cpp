@@ -135,7 +135,8 @@ class WatchdogProcess {
   }
 
   void lose_lock() {
-    if (!kill_at_) end_.cause = CommandEnd::Cause::LockLost;
+    using enum CommandEnd::Cause;
+    if (!kill_at_) end_.cause = is_started_ ? LockLost : NotStarted;
     terminate_all();
   }
 

@@ -19,7 +19,7 @@ namespace parley::cli {
 Duration time_since_boot();
 
 struct CommandEnd {
-  enum class Cause : std::uint8_t { Exited, LockLost, WatchdogKilled };
+  enum class Cause : std::uint8_t { Exited, NotStarted, LockLost, WatchdogKilled };
   Cause cause = Cause::Exited;
   int exit_code = 0;           // as a shell gives it
   bool has_survivors = false;  // SIGKILL did not end all processes
