@@ -122,8 +122,8 @@ class SpecStep {
     return !op_.result || *op_.result > std::exchange(state.last_token, *op_.result + count - 1);
   }
   void extend_lease() {
-    state.lease.min_end = op_.min_clock + op_.expires;
-    state.lease.max_end = op_.max_clock + op_.expires;
+    state.lease.min_end = std::max(state.lease.min_end, op_.min_clock + op_.expires);
+    state.lease.max_end = std::max(state.lease.max_end, op_.max_clock + op_.expires);
   }
 
   bool lock(bool is_locked) {

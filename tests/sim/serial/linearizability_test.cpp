@@ -102,6 +102,7 @@ TEST_CASE("linearizability: a lock has one holder, and tokens and ids rise") {
   CHECK_FALSE(holds({lock, ok(90, Lock, 2, 51, 100)}));
   CHECK_FALSE(holds({lock, ok(120, Lock, 2, 50, 100)}));
   CHECK_FALSE(holds({lock, ok(50, Renew, 50, {}, 100), ok(120, Lock, 2, 51, 100)}));
+  CHECK_FALSE(holds({lock, ok(10, Renew, 50, {}, 1), ok(90, Lock, 2, 51, 100)}));
   CHECK(holds({lock, ok(10, Unlock, 50), ok(20, Lock, 2, 51, 100)}));
   CHECK_FALSE(holds({lock, ok(10, Unlock, 49)}));
   CHECK(holds({ok(0, Ids, 10, 1), ok(10, Clear, 0), ok(20, Ids, 1, 11)}));

@@ -5,7 +5,7 @@
 namespace parley::sim {
 namespace {
 
-constexpr std::uint32_t kSerialKeys = 32, kVisitors = 3;
+constexpr std::uint32_t kSerialKeys = 96, kVisitors = 10;
 constexpr std::int64_t kFarOffMs = 60'000;
 
 client::ApplyResult result_of_read(const client::ReadResult& read) {
