@@ -4,13 +4,13 @@
 #include "base/collection.h"
 #include "base/text.h"
 #include "values/entries.h"
+#include "values/limits.h"
 
 namespace parley::values {
 namespace {
 
 constexpr std::chrono::days kLockRetention{7};  // so that backups carry the token
 constexpr std::size_t kMaxHolderBytes = 256;
-constexpr std::uint64_t kMaxIdsAtOnce = 65536;
 
 // The first of `count` new numbers above `last`.
 Result<std::uint64_t> take_numbers(KeyState& state, std::uint64_t last, std::uint64_t count) {

@@ -7,6 +7,7 @@
 #include "api/rows/json_rows.h"
 #include "api/schema/commands.h"
 #include "base/text.h"
+#include "values/limits.h"
 
 namespace parley::api {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 using Commands = std::vector<Command>;
 
 constexpr std::size_t kMaxCommandValues = 50'000;  // as parse_json() counts them
-constexpr std::int64_t kMaxIdsAtOnce = 65536;
+using values::kMaxIdsAtOnce;
 constexpr Expiry kDefaultLease = Expiry::after(30s);
 
 std::optional<Bytes> argument_of(Json& json) {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "api/kv/call_gate.h"
+#include "api/kv/access.h"
 #include "api/redis/redis_step.h"
 
 namespace parley::api {
@@ -33,7 +33,7 @@ struct RedisTransaction {
   bool writes = false;
   bool may_have_conditions = false;  // no command of Redis is one
   std::optional<Instant> large_since = {};
-  CallGate::TicketPtr room = {};
+  kv::TicketPtr room = {};
   std::string failure = {};
 };
 

@@ -31,8 +31,8 @@ TEST_CASE("client library: a program gets neither SQLite nor any of the server's
   REQUIRE(symbols.exit_code == 0);
   CHECK(symbols.out.find("parley::client::Client::status") != std::string::npos);
   // In parley::api the client knows the generated schema, and nothing else.
-  const std::regex server(
-      R"(sqlite3_|lua_|parley::(storage|membership|replication|repair)::|parley::api::(?!schema::))");
+  const std::regex server(R"(sqlite3_|lua_|parley::(storage|membership|replication|repair)::|)"
+                          R"(parley::api::(?!schema::))");
   std::istringstream lines(symbols.out);
   for (std::string line; std::getline(lines, line);) {
     INFO(line);

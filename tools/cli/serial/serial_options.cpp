@@ -8,11 +8,11 @@
 #include "base/text.h"
 #include "tools/cli/serial/command_list.h"
 #include "values/key_state.h"
+#include "values/limits.h"
 
 namespace parley::cli {
 namespace {
 
-constexpr std::uint32_t kMaxIdCount = 65'536;
 constexpr Duration kMinLease = 1s, kMaxLease = std::chrono::hours(24);
 
 // An empty word, as an unset variable leaves it, must not count as an absent option.
@@ -143,7 +143,8 @@ std::optional<std::string> understand_serial(const TypedSerial& typed, const Typ
     serial.by = *by;
   }
   if (serial.name.empty()) return "NAME must not be empty";
-  if (serial.count < 1 || serial.count > kMaxIdCount) return "-n must be between 1 and 65536";
+  if (serial.count < 1 || serial.count > values::kMaxIdsAtOnce)
+    return "-n must be between 1 and " + std::to_string(values::kMaxIdsAtOnce);
   if (line.verb == "put" || line.verb == "del") return understand_condition(typed, line);
   if (line.verb == "lock") return understand_lock(typed, words, serial);
   if (line.verb != "apply") return std::nullopt;
