@@ -17,9 +17,10 @@ constexpr std::size_t kUsualResults = 16, kResultsOfYoungBallot = 128;
 constexpr std::int64_t kYoungBallotMs = 2000;
 
 Error waits_for_clocks() {
-  Error error = unconfirmed_clock();
-  error.retry_after_ms = to_millis(ClockWait::kPause);
-  return error;
+  return {ErrorCode::ClockSkew,
+          "this serial operation needs the clocks of most members to agree, and the key's leader "
+          "has not heard enough that do: check that they are up and on time",
+          to_millis(ClockWait::kPause)};
 }
 
 std::uint32_t request_digest(const SerialRequest& request) {
