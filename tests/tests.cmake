@@ -220,6 +220,12 @@ function(parley_sim_tests)
   parley_sim_seeds(.sizes 1000001 20 --layout yes)
   # Pages turn to zeros on several nodes at once.
   parley_sim_seeds(.bad_pages 4013001 15 --keys 40 --faults bad-pages,kill,power-cut,cut)
+  # Serial keys: under the faults that seeds draw, and while owners change and lose their disks.
+  set(serial --clients 1 --seconds 30)
+  parley_sim_seeds(.serial 5000001 16 ${serial})
+  parley_sim_seeds(.serial_changes 5000101 6 ${serial}
+    --faults leave,shift,factor,hand-over,wipe,${crashes})
+  parley_sim_seeds(.serial_bad_pages 5000201 2 ${serial} --twice --faults bad-pages,power-cut,cut)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --faults copies,kill,cut,pause,power-cut)

@@ -152,16 +152,16 @@ std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
   return covered;
 }
 
-bool KeyHistory::may_be_forgotten(const KeyCall& call, Instant when) const {
-  constexpr std::ptrdiff_t kMinResults = 16;
+bool KeyHistory::may_be_forgotten(const KeyCall& call, Instant when, Duration slack) const {
+  const std::ptrdiff_t kept = when + slack - call.op.begun < 60s ? 256 : 16;
   const auto is_between = [&](const KeyCall& other) {
     return other.op.kind != KeyOp::Kind::Read && other.op.begun <= when &&
            (other.is_answered() ? other.op.ended >= call.op.begun : other.open_attempts > 0);
   };
-  return purged_ > call.op.begun || std::ranges::count_if(calls_, is_between) > kMinResults;
+  return purged_ > call.op.begun || std::ranges::count_if(calls_, is_between) > kept;
 }
 
-void KeyHistory::add_write(const KeyCall& call, std::vector<KeyOp>& led,
+void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
                            std::vector<KeyOp>& unled) const {
   KeyOp op = call.op;
   op.versions = covered_by(call.read);
@@ -173,7 +173,8 @@ void KeyHistory::add_write(const KeyCall& call, std::vector<KeyOp>& led,
     if (known.id != call.id && !is_acked) continue;
     if (is_leaders(dot)) {
       is_acked_by_leader = is_acked_by_leader || is_acked;
-      if (proposed++ > 0 && may_be_forgotten(call, known.first_seen)) led.push_back(unanswered(op));
+      if (proposed++ > 0 && may_be_forgotten(call, known.first_seen, slack))
+        led.push_back(unanswered(op));
       continue;
     }
     KeyOp& mint = unled.emplace_back(is_acked && is_at_majority ? op : unanswered(op));
@@ -223,7 +224,7 @@ std::vector<KeyOp> KeyHistory::operations(std::int64_t clock_slack) const {
   for (const KeyCall& call : calls_) {
     if (call.open_attempts == 0) continue;
     if (call.is_plain_write()) {
-      add_write(call, ops, unled);
+      add_write(call, std::chrono::milliseconds(clock_slack), ops, unled);
       continue;
     }
     KeyOp op = call.op;
@@ -255,6 +256,7 @@ const KeyCall* KeyHistory::ghost() const {
     const bool puts =
         call.op.kind == KeyOp::Kind::PutIfAbsent || call.op.kind == KeyOp::Kind::PutIfVersion;
     for (const auto& [dot, known] : versions_) {
+      if (!committed_.covers(dot)) continue;
       if (puts ? known.value == call.op.argument : !call.id.is_nil() && known.id == call.id)
         return &call;
     }

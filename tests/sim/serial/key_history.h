@@ -46,10 +46,12 @@ class KeyHistory {
   bool attempt_ended(KeyCall& call, const client::ApplyResult& result, Instant now);
   // As a record or a hint, on any node. Empty: a purge has erased the record.
   void stored(const replication::VersionSet& set, Instant now);
+  // Until then a full disk may undo it.
+  void committed(const replication::VersionVector& context) { committed_.merge(context); }
 
   // `clock_slack`: by how many milliseconds nodes may be wrong about the time.
   std::vector<KeyOp> operations(std::int64_t clock_slack) const;
-  // A call that was refused for certain, and that a store has had; null: there is none.
+  // A call that was refused for certain, and that a store has committed; null: there is none.
   const KeyCall* ghost() const;
 
   const std::deque<KeyCall>& calls() const { return calls_; }
@@ -74,8 +76,9 @@ class KeyHistory {
   void note(const replication::Sibling& sibling, Instant now);
 
   std::set<VersionNumber> covered_by(const KeyCall* read) const;
-  bool may_be_forgotten(const KeyCall& call, Instant when) const;
-  void add_write(const KeyCall& call, std::vector<KeyOp>& led, std::vector<KeyOp>& unled) const;
+  bool may_be_forgotten(const KeyCall& call, Instant when, Duration slack) const;
+  void add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
+                 std::vector<KeyOp>& unled) const;
   void add_touch(const KeyCall& call, std::vector<KeyOp>& unled) const;
   void loosen(KeyOp& op, const std::vector<KeyOp>& unled) const;
 
@@ -84,6 +87,7 @@ class KeyHistory {
   std::map<replication::Dot, Version> versions_;
   std::map<UnledTouch, bool> touches_;  // true: an earlier one has no lower stamp
   replication::Stamp max_stamp_ = 0, max_touch_stamp_ = 0;
+  replication::VersionVector committed_;
   Instant purged_{};
   std::vector<Told> story_;
 };

@@ -214,8 +214,11 @@ TEST_CASE_METHOD(Calls, "key history: a leader repeats a put only if it has forg
 
 TEST_CASE_METHOD(Calls, "key history: a call that was not written has no effect") {
   const KeyCall& refused = call(GENERATE(Put, PutIfAbsent), 1, {});
-  CHECK(history.ghost() == nullptr);
   store(1, led(1), 10);
+  CHECK(history.ghost() == nullptr);
+  replication::VersionVector context;
+  context.add(led(1));
+  history.committed(context);
   CHECK(history.ghost() == &refused);
   CHECK_FALSE(may_show(1, led(1)));
 }

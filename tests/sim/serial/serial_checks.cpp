@@ -4,6 +4,7 @@
 #include "tests/sim/serial/linearizability.h"
 #include "tests/sim/serial/serial_clients.h"
 #include "tests/sim/truth/converge.h"
+#include "tests/sim/truth/verdicts.h"
 
 namespace parley::sim {
 namespace {
@@ -36,10 +37,16 @@ bool SerialClients::has_majority(const Key& key, const std::vector<SimProcess*>&
 }
 
 void SerialClients::must_serve(const std::vector<SimProcess*>& core) {
+  const auto agrees_with_most = [&](SimProcess* node) {
+    const auto agrees = [node](SimProcess* other) {
+      return is_clock_sound(node->wall(), {other->wall()}, 1);
+    };
+    return 2 * std::ranges::count_if(core, agrees) > std::ssize(scene_.nodes);
+  };
+  if (std::ranges::none_of(core, agrees_with_most)) return;  // leaders cannot tell the time
   for (std::size_t i = 0; i < used_keys_; ++i) {
     Key& key = keys_[i];
     if (!has_majority(key, core) || key.use.kind != KeyUse::Kind::Value) continue;
-    if (key.use.expires && scene_.history.clocks_were_wrong()) continue;
     const SimProcess& node = *core[i % core.size()];
     const Instant limit = scene_.world.now() + kCoreTimeout;
     if (const auto error = try_until(key, KeyOp::Kind::Increment, node, limit)) {
@@ -116,11 +123,25 @@ void SerialClients::must_vanish(const std::vector<Key*>& keys) {
   }
 }
 
+// Amid a change it is not known who holds a key.
+void SerialClients::lose_at_once(const std::vector<std::string>& names) {
+  std::vector<SimProcess*> lost;
+  for (const auto& node : scene_.nodes) {
+    if (std::ranges::count(names, node->name()) > 0) lost.push_back(node.get());
+  }
+  const auto layout = scene_.layouts->ledger().newest();
+  for (std::size_t i = 0; i < used_keys_; ++i) {
+    if (!layout || !is_settled(*layout) || has_majority(keys_[i], lost))
+      keys_[i].has_lost_majority = true;
+  }
+}
+
 // The cases of "Damage" in docs/evaluate/limits.md, for a key that was in use by then.
 bool SerialClients::is_excused(const Key& key) const {
   const Instant first_use = key.history.calls().front().op.begun;
-  return scene_.history.is_void(key.name, first_use) ||
-         scene_.history.has_old_copy(key.name, first_use);
+  const History& history = scene_.history;
+  return key.has_lost_majority || history.has_old_copy(key.name, first_use) ||
+         (history.has_lost_only_copy(key.name) && history.is_void(key.name, first_use));
 }
 
 void SerialClients::judge(const Key& key) {

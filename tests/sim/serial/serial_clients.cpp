@@ -32,6 +32,17 @@ SerialClients::SerialClients(Scene& scene)
   scene.ledger.on_serial_key = alive_.guard([this](const std::string& name, const auto& set) {
     std::ranges::find(keys_, name, &Key::name)->history.stored(set, scene_.world.now());
   });
+  scene.ledger.on_commit =
+      alive_.guard([this, tell_others = scene.ledger.on_commit](const auto& node, const auto& name,
+                                                                const auto& context) {
+        if (!is_serial_key(name)) return tell_others(node, name, context);
+        std::ranges::find(keys_, name, &Key::name)->history.committed(context);
+      });
+  auto& on_lose_most = scene.nemesis->on_lose_most;
+  on_lose_most = alive_.guard([this, tell_others = on_lose_most](const auto& names) {
+    tell_others(names);
+    lose_at_once(names);
+  });
   // Most hand-overs are shorter than the pause between two bursts.
   scene.layouts->on_epoch = alive_.guard([this] {
     for (const Duration pause : {5ms, 100ms}) after(pause, [this] { burst(draw_key(), 1, [] {}); });
@@ -70,6 +81,32 @@ void SerialClients::cut_a_link() {
   after(20s, [this] { cut_a_link(); });
 }
 
+void SerialClients::stall(const SimProcess& one, const SimProcess& other) {
+  scene_.world.cut(one.address(), other.address(), fake::Traffic::Streams);
+  host_.loop().start_timer(host_.loop().now() + std::chrono::milliseconds(random_.below(60)),
+                           [&world = scene_.world, a = one.address(), b = other.address()] {
+                             world.mend(a, b, fake::Traffic::Streams);
+                           });
+}
+
+// On even links a put is everywhere before a leader has made its two rounds. So for a moment the
+// last owner hears nothing of the first one, and perhaps of others. Returns that owner, or null.
+const SimProcess* SerialClients::leave_unaware(const Key& key) {
+  // truth/standing.h would take it for a cut.
+  if (scene_.copies || scene_.has(Fault::OldCopy)) return nullptr;
+  if (is_stopped_ || !scene_.layouts->ledger().newest()) return nullptr;
+  std::vector<const SimProcess*> owners;
+  for (const NodeId& owner : scene_.layouts->ledger().owners(key.name)) {
+    const auto node =
+        std::ranges::find(scene_.nodes, scene_.ledger.address_of(owner), &SimProcess::name);
+    if (node != scene_.nodes.end()) owners.push_back(node->get());
+  }
+  const bool is_alone = random_.below(2) == 0;
+  for (std::size_t i = 0; i + 1 < owners.size() && (i == 0 || is_alone); ++i)
+    stall(*owners[i], *owners.back());
+  return owners.empty() ? nullptr : owners.back();
+}
+
 SerialClients::Key& SerialClients::draw_key() {
   const auto purged =
       std::ranges::find_if(keys_, [](auto& key) { return key.history.is_purged(); });
@@ -88,7 +125,7 @@ void SerialClients::visit() {
 void SerialClients::go_on(Key& key, int step, int last_step) {
   if (step > last_step) {
     if (random_.below(3) == 0) return visit();
-    return start_call(key, KeyOp::Kind::Clear, [this] { visit(); });
+    return start_call(key, KeyOp::Kind::Clear, draw_node(), [this] { visit(); });
   }
   burst(key, step, [this, &key, step, last_step] {
     after(random_.below(2) == 0 ? 10ms : 1500ms,
@@ -100,11 +137,13 @@ void SerialClients::go_on(Key& key, int step, int last_step) {
 void SerialClients::burst(Key& key, int step, const std::function<void()>& done) {
   const std::uint64_t calls = (step == 0 ? 2 : 1) + random_.below(3);
   const Duration spread = random_.below(2) == 0 ? 1ms : 12ms;
+  const SimProcess* unaware = step == 0 && random_.below(3) != 0 ? leave_unaware(key) : nullptr;
   const auto left = std::make_shared<std::uint64_t>(calls);
   for (std::uint64_t i = 0; i < calls; ++i) {
     const bool is_plain = step < 0 || (step == 0 ? i % 2 == 0 : random_.below(3) == 0);
-    after(spread, [this, &key, is_plain, left, done] {
-      start_call(key, draw_kind(key.use, is_plain, random_), [left, done] {
+    after(spread, [this, &key, is_plain, unaware, left, done] {
+      const SimProcess* node = is_plain && unaware != nullptr ? unaware : draw_node();
+      start_call(key, draw_kind(key.use, is_plain, random_), node, [left, done] {
         if (--*left == 0) done();
       });
     });
@@ -116,7 +155,8 @@ KeyCall& SerialClients::new_call(Key& key, KeyOp::Kind kind) {
 }
 
 // A call with an op-id is repeated if its outcome is unknown, and at times for no reason.
-void SerialClients::start_call(Key& key, KeyOp::Kind kind, const std::function<void()>& done) {
+void SerialClients::start_call(Key& key, KeyOp::Kind kind, const SimProcess* node,
+                               const std::function<void()>& done) {
   KeyCall& call = new_call(key, kind);
   const auto repeat = [this, &key, &call] {
     if (!call.id.is_nil() && call.op.kind != KeyOp::Kind::Touch)
@@ -125,7 +165,7 @@ void SerialClients::start_call(Key& key, KeyOp::Kind kind, const std::function<v
   if (random_.below(call.is_plain_write() ? 12 : 4) == 0)
     after(random_.below(2) == 0 ? 2ms : 5000ms, repeat);
   const Duration timeout = random_.below(8) == 0 ? Duration(50ms) : Door::kTimeout;
-  attempt(key, call, draw_node(), timeout, [this, repeat, done](const auto& result) {
+  attempt(key, call, node, timeout, [this, repeat, done](const auto& result) {
     if (result.outcome == client::Outcome::Unknown) after(1s, repeat);
     done();
   });

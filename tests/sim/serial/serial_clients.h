@@ -35,18 +35,22 @@ class SerialClients {
     std::string name;
     KeyUse use;
     KeyHistory history;
+    bool has_lost_majority = false;
   };
   using Then = std::function<void(const client::ApplyResult&)>;
 
   void after(Duration max_pause, const std::function<void()>& task);
   void watch_clocks();
   void cut_a_link();
+  void stall(const SimProcess& one, const SimProcess& other);
+  const SimProcess* leave_unaware(const Key& key);
   Key& draw_key();
   void visit();
   void go_on(Key& key, int step, int last_step);
   void burst(Key& key, int step, const std::function<void()>& done);
   KeyCall& new_call(Key& key, KeyOp::Kind kind);
-  void start_call(Key& key, KeyOp::Kind kind, const std::function<void()>& done);
+  void start_call(Key& key, KeyOp::Kind kind, const SimProcess* node,
+                  const std::function<void()>& done);
   // Null: by the library's routing.
   const SimProcess* draw_node();
   client::ClientCore& core_for(const SimProcess* node);
@@ -54,6 +58,7 @@ class SerialClients {
 
   std::optional<Error> try_until(Key& key, KeyOp::Kind kind, const SimProcess& node, Instant limit);
   bool has_majority(const Key& key, const std::vector<SimProcess*>& nodes) const;
+  void lose_at_once(const std::vector<std::string>& names);
   bool is_excused(const Key& key) const;
   bool has_converged(const Key& key);
   bool has_row(const Key& key);

@@ -144,7 +144,8 @@ class LedgerTap final : public storage::ForwardingStore {
     if (change.key.starts_with(kScratchKey)) return;
     if (may_be_purged(change.key)) {
       if (!next) return;
-      return ledger_.judge_session({node_.address, change.key, own(), before, decoded(*next)},
+      change.after = decoded(*next);
+      return ledger_.judge_session({node_.address, change.key, own(), before, change.after},
                                    *repair::PurgeState::of(*this), node_.now());
     }
     last_[change.key] = decided;
@@ -159,7 +160,7 @@ class LedgerTap final : public storage::ForwardingStore {
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {
-    if (may_be_purged(change->key)) return done;
+    if (may_be_purged(change->key) && !is_serial_key(change->key)) return done;
     return [this, change = std::move(change),
             done = std::move(done)](Result<storage::Updated> result) {
       auto& [key, durability, after, erases, is_durable] = *change;
