@@ -226,6 +226,9 @@ function(parley_sim_tests)
   parley_sim_seeds(.serial_changes 5000101 6 ${serial}
     --faults leave,shift,factor,hand-over,wipe,${crashes})
   parley_sim_seeds(.serial_bad_pages 5000201 2 ${serial} --twice --faults bad-pages,power-cut,cut)
+  # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
+  add_test(NAME sim.seeds.hints_amid_hand_over
+           COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --faults copies,kill,cut,pause,power-cut)

@@ -228,6 +228,12 @@ void ReadOperation::search_hints() {
 
 void ReadOperation::answer_from_hints() {
   if (finished_) return;
+  if (!search_->merged().empty() && merge_->answer_count() > 0) {
+    // In a hand-over, one group of owners may have answered while the other is silent.
+    VersionSet both = search_->merged();
+    both.merge(merge_->merged());
+    return answer(both, false);
+  }
   if (!search_->merged().empty()) return answer(search_->merged(), true);
   // A replica may still be on its way; then it, or the deadline, decides.
   if (merge_->step() != ReadMerge::Step::Unavailable) return;
@@ -236,7 +242,7 @@ void ReadOperation::answer_from_hints() {
 
 void ReadOperation::on_deadline() {
   if (finished_) return;
-  if (search_ != nullptr && !search_->merged().empty()) return answer(search_->merged(), true);
+  if (search_ != nullptr && !search_->merged().empty()) return answer_from_hints();
   refuse({ErrorCode::Unavailable, shortfall(" before the deadline")});
 }
 
