@@ -102,7 +102,7 @@ std::string code_of(const std::string& line) { return line.substr(0, line.find("
 bool bypasses_access(const std::string& path, const std::string& line) {
   static const std::regex reserved(
       R"(\b([Cc]oordinator_?|OperationSet|CallGate|Shedding|level_from_code)\b)"
-      R"(|replication::(Read|Write)Request\b)");
+      R"(|replication::(Read|Write|Apply)Request\b)");
   // The node hands the coordinator to api/kv, and waits for its work when it stops.
   static const std::regex wiring(R"(replication_->coordinator\(\)(,|\.writes_))"
                                  R"(|const auto& \w+ = replication_->coordinator\(\);)");
