@@ -16,7 +16,7 @@ TEST_CASE("level: text and code go both ways", "[level]") {
   CHECK(level_code(*parse_level("one")) == 2);
   CHECK(level_code(*parse_level("any")) == 3);
   CHECK(level_code(*parse_level("2")) == 18);
-  for (const int code : {0, 1, 2, 3, 17, 65535}) {
+  for (const int code : {0, 1, 2, 3, 4, 17, 65535}) {
     const auto level = level_from_code(static_cast<membership::LevelCode>(code));
     REQUIRE(level);
     CHECK(level_code(*level) == code);
@@ -29,7 +29,7 @@ TEST_CASE("level: nonsense is refused", "[level]") {
     REQUIRE_FALSE(level);
     CHECK(level.error().code == ErrorCode::InvalidArgument);
   }
-  for (const int code : {4, 15, 16}) {
+  for (const int code : {5, 15, 16}) {
     CHECK_FALSE(level_from_code(static_cast<membership::LevelCode>(code)));
   }
 }

@@ -215,7 +215,8 @@ TEST_CASE("version set: decode refuses what could not have been minted", "[versi
     CHECK(set.error().message.find(why) != std::string::npos);
   };
   refused(good + "x", "after the end");
-  refused(with(0, 2), "format");
+  refused(with(0, 2), "serial record");
+  refused(with(0, 3), "format");
   refused(with(4, '\x7f'), "cut off");
   refused(with(20, 0), "storage id");
   refused(with(29, 0), "counter of zero");
