@@ -57,12 +57,13 @@ export clean=${XDG_CACHE_HOME:-$HOME/.cache}/parley/lint
 mkdir -p "$clean"
 find "$clean" -type f -mtime +30 -delete
 checker=$(clang-tidy --version | grep -i version; cat .clang-tidy tools/dev/{lint.sh,own_code.cpp})
+read -ra lua <<<"$(pkg-config --cflags lua5.1-c++)"
 key_of() {
   local command
   command=$(grep -F -- "-c $PWD/$1\"" "$build_dir/compile_commands.json") || true
   {
     echo "$checker" "${command//"$PWD"/}"
-    c++ -std=c++20 -M -MT '' -I. -isystem "$build_dir/generated" "$1" | tr -d ':\\' |
+    c++ -std=c++20 -M -MT '' -I. -isystem "$build_dir/generated" "${lua[@]}" "$1" | tr -d ':\\' |
       sed "s|$PWD/||g" | xargs b2sum
   } | sha256sum | cut -d ' ' -f 1
 }
