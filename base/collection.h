@@ -1,5 +1,6 @@
 // The stored form of hashes and sets: their strings in order, each after its length as a u32.
-// Fields and members are sorted and unique, and there is at least one. Pure.
+// Fields and members are sorted and unique, and there is at least one. A CRDT set has the same
+// form, but may be empty. A counter is its decimal text, which is its only string. Pure.
 #pragma once
 
 #include <optional>
@@ -11,7 +12,7 @@
 
 namespace parley {
 
-// "string", "hash" or "set".
+// "string", "hash", "set", "counter" or "crdt-set".
 const char* to_text(ValueType type);
 std::optional<ValueType> parse_value_type(std::string_view text);
 

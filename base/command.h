@@ -10,8 +10,10 @@
 namespace parley {
 
 // The numbers are stored: never renumber, only add.
-enum class ValueType : std::uint8_t { String = 0, Hash = 1, Set = 2 };
-inline constexpr ValueType kMaxValueType = ValueType::Set;
+enum class ValueType : std::uint8_t { String = 0, Hash = 1, Set = 2, Counter = 3, CrdtSet = 4 };
+inline constexpr ValueType kMaxValueType = ValueType::CrdtSet;
+// Concurrent values of such a type merge into one.
+constexpr bool is_crdt(ValueType type) { return type >= ValueType::Counter; }
 
 // The name in any case, then the arguments. The key is not among them: {"HSET", "name", "Ann"}.
 using Command = std::vector<Bytes>;

@@ -82,6 +82,9 @@ enum class ConflictRule : std::uint8_t {
 const char* to_text(ConflictRule rule);  // "siblings", "lww"
 std::optional<ConflictRule> parse_conflict_rule(std::string_view text);
 
+// It holds the log of batches, and is created by the first one. Clients cannot name it.
+inline constexpr std::string_view kSystemKeyspace = "system";
+
 // What all nodes must know of a keyspace.
 struct KeyspaceRecord {
   KeyspaceId id;
@@ -100,6 +103,7 @@ struct KeyspaceRecord {
   bool is_truncated = false;                           // a truncation put it there
   bool operator==(const KeyspaceRecord&) const = default;
 
+  bool is_system() const { return name == kSystemKeyspace; }
   bool is_dropped() const { return dropped_at.millis != 0; }
   // Rights are given to this id, which a truncation keeps.
   const KeyspaceId& rights_id() const { return first_id.is_nil() ? id : first_id; }

@@ -19,6 +19,7 @@ class Coordinator {
   virtual void write(WriteRequest request, std::function<void(WriteReply)> done) = 0;
   virtual void read(ReadRequest request, std::function<void(ReadReply)> done) = 0;
   virtual void apply(ApplyRequest request, std::function<void(ApplyReply)> done) = 0;
+  virtual void batch(BatchRequest request, std::function<void(BatchReply)> done) = 0;
   virtual void scan(ScanRequest request, std::function<void(ScanReply)> done) = 0;
   virtual void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
                        std::function<void(InspectReply)> done) = 0;

@@ -124,6 +124,7 @@ struct ReadReply {
   std::vector<TraceRow> trace;  // as in WriteReply
   bool has_expired = false;     // nothing was found, but a value that has expired
   bool is_serial = false;
+  bool is_degraded = false;  // `level` is the fallback that the client allowed
 };
 
 // Commands on one key, as one step. If they only read, that is a read at the level. Otherwise the
@@ -151,6 +152,24 @@ struct ApplyReply : WriteReply {
   std::vector<CommandReply> replies = {};  // one for each command, if the outcome is Ok
   std::vector<ReadValue> values = {};      // with ConditionFailed: what the key holds
   WallTime now = {};                       // the cluster's time; 0: unknown
+};
+
+// Writes that are all carried out, each once, or none ever is. Each replaces all values that a read
+// of its key finds. Of a write only keyspace, key, value, level, touch, expiry and type count. A
+// level below a majority is raised.
+struct BatchRequest {
+  std::vector<WriteRequest> writes;
+  Instant deadline;
+  OpId op = {};              // nil: the coordinator makes one. See base/batch.h
+  bool is_retry = false;     // another attempt under this op-id may have been carried out
+  bool others_left = false;  // as in WriteRequest
+};
+
+// Of the WriteReply it has outcome, error, and the level of the first write.
+struct BatchReply : WriteReply {
+  OpId op = {};
+  bool will_finish = false;  // with Unknown: it is logged, so the cluster will write all of it
+  WallTime now = {};         // as in ApplyReply
 };
 
 struct InspectRow {

@@ -43,6 +43,7 @@ struct KeyState {
   bool used_clock = false;  // the result is only right if `now` is
   std::size_t work = 0;     // in bytes copied or their like
   Duration script_time = {};
+  std::vector<Bytes> added = {};  // to a CRDT set, whether it had them or not
 };
 
 }  // namespace parley::values

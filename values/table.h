@@ -17,7 +17,8 @@ inline constexpr std::size_t kMaxReplyBytes = 8_MiB;                         // 
 inline constexpr std::size_t kMaxWork = 64_MiB;  // the same, as KeyState::work counts it
 
 // The most that a command may do. One that only removes may use the reserve of a full disk.
-enum class Effect : std::uint8_t { Reads, Removes, Writes };
+// One that merges updates a CRDT, which needs no leader.
+enum class Effect : std::uint8_t { Reads, Removes, Writes, Merges };
 
 struct Row {
   std::string_view name;  // in upper case

@@ -21,6 +21,7 @@
 #include "api/kv/update.h"
 #include "base/lifetime.h"
 #include "replication/coordinator.h"
+#include "replication/feed/follower.h"
 #include "runtime/loop.h"
 
 namespace parley::api {
@@ -117,6 +118,14 @@ class Access {
   void update(CallerPtr caller, const Plan& plan, Update update, Then<Updated> done);
   // The plan is for operation_of() the commands. `done` comes in a later turn.
   void apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyReply> done);
+  // Plans, admits and carries out, since each keyspace has rights and defaults of its own. A
+  // refusal may come inside the call. `waited`: as for shed().
+  void batch(const CallerPtr& caller, const Options& options, Batch&& wanted,
+             Then<replication::BatchReply> done, Duration waited = {});
+  // The plan is for Operation::Export. Every page checks the caller's right again. Overloaded: the
+  // node has too many followers.
+  Result<std::unique_ptr<replication::Follower>> watch(const CallerPtr& caller, const Plan& plan,
+                                                       replication::WatchRequest wanted);
   // Keyspace, level and deadline of `page` are taken from the plan.
   void scan(const Plan& plan, replication::ScanRequest page, Then<replication::ScanReply> done);
   void inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done);

@@ -29,6 +29,8 @@ struct Options {
   bool others_left = false;          // the client will ask another node if this one refuses
   bool takes_hints = true;           // its answer can say that a value comes from a hint
   bool ignores_default_ttl = false;  // a put without an expiry stays, whatever its keyspace says
+  std::optional<replication::Level> or_level = {};  // for a get that cannot meet its level
+  bool is_background = false;  // under overload it is refused before others are
 };
 
 // For protocols in which 0 means the default.
@@ -73,6 +75,23 @@ struct Apply {
   WallTime first_sent = {};
   bool is_retry = false;
 };
+// A put, a delete or a touch in an atomic batch.
+struct BatchWrite {
+  std::string keyspace;  // "" is "default"
+  Bytes key;
+  std::optional<Bytes> value = {};    // nullopt: a delete, or a touch
+  std::optional<Expiry> expiry = {};  // nullopt: the default of the keyspace
+  ValueType type = ValueType::String;
+  bool is_touch = false;  // it only gives the key this expiry
+};
+
+// As in replication::BatchRequest.
+struct Batch {
+  std::vector<BatchWrite> writes;
+  OpId op = {};
+  bool is_retry = false;
+};
+
 // What to plan for. Commands that are not valid count as a read, which is then refused.
 Operation operation_of(const std::vector<Command>& commands);
 
@@ -91,6 +110,7 @@ Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& 
 // Replies to requests that no replica has seen. `level`: nullopt if it is not known.
 replication::WriteReply refused_write(Error error, std::optional<replication::Level> level);
 replication::ApplyReply refused_apply(Error error, std::optional<replication::Level> level);
+replication::BatchReply refused_batch(Error error);
 replication::ReadReply refused_read(Error error, std::optional<replication::Level> level);
 // What a reply takes at least. For CallGate, which keeps counting the bytes that are never written.
 std::size_t reply_bytes_least(const replication::ReadReply& reply);

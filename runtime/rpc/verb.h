@@ -54,6 +54,10 @@ enum class Verb : std::uint16_t {
   PeerProgress = 75,  // from whom it has copied in this step of a change
   // api/server/slot_sums
   PeerSlotSums = 76,  // digests of its slots, for a backup
+  // replication/feed
+  ListChanges = 77,  // the keys that have changed there since a position
+  // api/pubsub
+  PeerPublish = 78,  // messages for the subscribers there
 };
 
 // Whether the request or its answer speaks of a replica's records.
