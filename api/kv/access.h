@@ -19,6 +19,7 @@
 #include "api/kv/serve_options.h"
 #include "api/kv/shedding.h"
 #include "api/kv/update.h"
+#include "api/pubsub/subscriber.h"
 #include "base/lifetime.h"
 #include "replication/coordinator.h"
 #include "replication/feed/follower.h"
@@ -30,6 +31,10 @@ namespace kv {
 class KeyspaceEditor;
 }
 
+namespace pubsub {
+class Broker;
+}
+
 struct KvWorld {
   const ServeOptions& options;
   runtime::Loop& loop;
@@ -38,6 +43,7 @@ struct KvWorld {
   std::function<std::string()> waiting_for;      // then: why
   auth::Authenticator* authenticator = nullptr;  // null: the node has no secret
   kv::KeyspaceEditor* editor = nullptr;          // null: the node knows no layouts
+  pubsub::Broker* broker = nullptr;              // null: it passes no messages on
 };
 
 namespace kv {
@@ -156,6 +162,21 @@ class Access {
            done(std::move(reply));
          }));
   }
+
+  // --- Publish and subscribe, at most once. Channels belong to the keyspace of the plan. ---
+
+  // The plan is for Operation::Write, and the caller admits the request. Messages arrive in the
+  // order of these calls. `done` may come inside the call, with the number of subscriptions that
+  // matched on the nodes that answered in time. After an error nothing was published.
+  void publish(const Plan& plan, pubsub::Message&& message, Then<Result<std::size_t>> done);
+  // The plan is for Operation::Read. The caller's right is checked again for every message.
+  // Overloaded: the node has too many subscribers.
+  Result<std::unique_ptr<pubsub::Subscriber>> subscribe(const CallerPtr& caller, const Plan& plan,
+                                                        pubsub::SubscribeRequest wanted);
+  // Of this node's subscribers in the Redis databases that the caller may read: how many have this
+  // channel, and which channels or patterns they have. The names are valid in this turn.
+  std::size_t count_subscribers(const Caller& caller, const Bytes& channel) const;
+  std::vector<ByteView> subscribed_names(const Caller& caller, pubsub::Match match) const;
 
   // --- For a cluster with Redis databases. Both check rights, and need a majority of the nodes.
   // `done` may come inside the call. After any error but Unknown no data has changed. ---
