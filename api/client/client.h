@@ -17,6 +17,7 @@
 
 #include "api/client/credentials.h"
 #include "api/client/lock.h"
+#include "api/client/streams.h"
 #include "api/schema/admin_rows.h"
 #include "api/schema/requests.h"
 #include "api/schema/users.h"
@@ -86,6 +87,27 @@ class Client {
   NumberResult ids(std::uint32_t count = 1, const std::string& sequence = "default",
                    WriteOptions options = {});
 
+  // Up to 100 writes in any keyspaces, which are all carried out, each once, or none ever is. There
+  // is no isolation: readers may see a part for a while. Each write replaces all that its key
+  // holds. The context, durability and type of the options do not count.
+  BatchResult batch(std::vector<BatchWrite> writes, WriteOptions options = {});
+
+  // Counters and sets that merge by themselves (CRDTs), at any level. An update that may have been
+  // carried out is never sent again: after Unknown it counts once or not at all. An op-id or an
+  // expiry in the options is refused.
+  //
+  // The number is the total as one replica sees it. An absent key counts as 0.
+  NumberResult add(Bytes key, std::int64_t by = 1, WriteOptions options = {});
+  NumberResult total(Bytes key, ReadOptions options = {});
+  // The number is how many were new, or were there. An add wins over a concurrent removal.
+  NumberResult add_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
+  NumberResult remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
+  MembersResult members(Bytes key, ReadOptions options = {});
+
+  // To each Subscription on all nodes, at most once. The number counts the receivers at the node
+  // that was asked. Of the options only keyspace and timeout count.
+  NumberResult publish(Bytes channel, Bytes payload, WriteOptions options = {});
+
   void put_async(Bytes key, Bytes value, WriteOptions options,
                  std::function<void(WriteResult)> done);
   void del_async(Bytes key, WriteOptions options, std::function<void(WriteResult)> done);
@@ -96,6 +118,8 @@ class Client {
                    std::function<void(ApplyResult)> done);
   void query_async(Bytes key, std::vector<Command> commands, ReadOptions options,
                    std::function<void(ApplyResult)> done);
+  void batch_async(std::vector<BatchWrite> writes, WriteOptions options,
+                   std::function<void(BatchResult)> done);
 
   // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if
   // none does.
@@ -174,6 +198,8 @@ class Client {
   Result<std::vector<NodeSecurity>> security();
 
  private:
+  template <typename Page>
+  friend class BlockingStream;
   class Thread;
   explicit Client(std::unique_ptr<Thread> thread);
   std::unique_ptr<Thread> thread_;

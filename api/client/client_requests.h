@@ -49,6 +49,8 @@ std::unique_ptr<ClientCall> expire_call(PutItem item, WriteOptions options, Dura
 std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration timeout,
                                       Then<ReadResult> done);
 std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, Then<ScanPage> done);
+std::unique_ptr<ClientCall> publish_call(Bytes channel, Bytes payload, WriteOptions options,
+                                         Duration timeout, Then<NumberResult> done);
 // All items in one message, to a node that suits the first. `ops`: one for each.
 std::unique_ptr<ClientCall> write_many_call(std::vector<PutItem> items, std::vector<OpId> ops,
                                             WriteOptions options, Duration timeout,
@@ -58,8 +60,12 @@ std::unique_ptr<ClientCall> read_many_call(std::vector<Bytes> keys, ReadOptions 
 
 // Commands on one key, with all retries. If `options.op` is nil, the core mints an op-id and tells
 // the time of the first attempt. `done` comes once, and never inside the call.
+// Updates of CRDTs are only sent again after a refusal.
 void run_apply(ClientCore& core, Bytes key, std::vector<Command> commands, WriteOptions options,
                Duration timeout, Then<ApplyResult> done);
+// An atomic batch, with all retries. If `options.op` is nil, the core mints the id.
+void run_batch(ClientCore& core, std::vector<BatchWrite> writes, WriteOptions options,
+               Duration timeout, Then<BatchResult> done);
 // For commands that only read.
 void run_query(ClientCore& core, Bytes key, std::vector<Command> commands, ReadOptions options,
                Duration timeout, Then<ApplyResult> done);

@@ -17,6 +17,9 @@ std::vector<Command> delete_commands(const Condition& condition);
 // The expiry is for a key that is absent. The last reply is the new value.
 std::vector<Command> increment_commands(std::int64_t by, const Expiry& expiry = {});
 
+// Whether one of them is ADD, ADDMEMBER or REMOVEMEMBER.
+bool updates_crdt(const std::vector<Command>& commands);
+
 // Takes the number from the last reply.
 NumberResult number_result(ApplyResult result);
 // For commands that have changed nothing: a reply that is an error becomes the error of the result.

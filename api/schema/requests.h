@@ -32,12 +32,15 @@ struct WriteOptions {
   // A put without an expiry stays for ever, even if its keyspace has a time to live.
   bool ignores_default_ttl = false;
   ValueType type = ValueType::String;  // of a put; for the others see base/collection.h
+  bool is_background = false;          // under overload it is refused before other requests are
 };
 struct ReadOptions {
   std::string level;
   std::string keyspace = "default";
   std::optional<Duration> timeout;
   bool trace = false;
+  std::string or_level = {};  // of a get: a lower level that will do if `level` cannot be met
+  bool is_background = false;
 };
 
 enum class Outcome : std::uint8_t { Ok, NotWritten, Unknown };
@@ -103,6 +106,28 @@ struct NumberResult : ApplyResult {
   std::int64_t number = 0;
 };
 
+struct MembersResult : ApplyResult {
+  std::vector<Bytes> members = {};  // sorted
+};
+
+// A put, a delete or a touch in an atomic batch.
+struct BatchWrite {
+  std::string keyspace = {};  // empty: that of the WriteOptions
+  Bytes key = {};
+  std::optional<Bytes> value = {};    // nullopt: a delete, or a touch
+  std::optional<Expiry> expiry = {};  // nullopt: that of the WriteOptions, or else of the keyspace
+  ValueType type = ValueType::String;
+  bool is_touch = false;  // it only gives the key this expiry
+};
+
+// Of the WriteResult it has outcome, error, `connected`, and the level of the first write. After
+// Unknown all of the batch is written or none: send it again with `op` as WriteOptions::op.
+struct BatchResult : WriteResult {
+  OpId op = {};
+  bool will_finish = false;  // with Unknown: it is logged, so the cluster will write all of it
+  WallTime now = {};         // as in ApplyResult
+};
+
 struct ReadResult {
   Outcome outcome = Outcome::NotWritten;  // Ok, or NotWritten: unavailable
   std::optional<Error> error;
@@ -114,6 +139,7 @@ struct ReadResult {
   std::uint32_t required = 0, asked = 0, answered = 0, agreed = 0, repaired = 0;
   bool from_hint = false;
   std::vector<TraceRow> trace;
+  bool is_degraded = false;  // `level` is ReadOptions::or_level
 };
 
 // A page of a keyspace's keys, in the order of their tokens.
@@ -128,6 +154,7 @@ struct ScanOptions {
   std::string keyspace = "default";
   std::optional<Duration> timeout;
   std::uint64_t before = 0;  // the page ends before this token, as in parley.capnp
+  bool is_background = false;
 };
 struct ScannedKey {
   Bytes key;
@@ -140,6 +167,45 @@ struct ScanPage {
   std::uint64_t count = 0;
   std::uint64_t next = 0;  // where the next page begins; 0: this was the last one
   std::string level;
+};
+
+struct WatchOptions {
+  Bytes prefix = {};
+  // The position of a page; "now" or empty; or "start", for a Reset and all keys first.
+  std::string from = {};
+  std::string keyspace = "default";
+  std::optional<Duration> timeout = {};  // for finding a node, and for noticing that it is silent
+};
+struct FeedEvent {
+  enum class Kind : std::uint8_t {
+    Change,  // of a key, or its state in a scan
+    Reset,   // changes may have been missed, so all keys follow
+    Synced,  // that scan has ended: a key without a Change since the Reset is gone
+  };
+  Kind kind = Kind::Change;
+  Bytes key = {};
+  std::vector<Value> values = {};  // none: deleted or expired
+  Bytes context = {};              // as in ReadResult
+};
+struct FeedPage {
+  std::vector<FeedEvent> events;
+  std::string position;  // after all of them
+};
+
+struct SubscribeOptions {
+  std::vector<Bytes> channels = {};
+  std::vector<Bytes> patterns = {};  // as ScanOptions::pattern
+  std::string keyspace = "default";
+  std::optional<Duration> timeout = {};  // as in WatchOptions
+};
+struct ChannelMessage {
+  Bytes channel, payload;
+  std::optional<Bytes> pattern = {};  // that it matched; nullopt: its channel was named
+};
+struct MessagePage {
+  std::vector<ChannelMessage> messages;
+  // Messages before these may be lost, because the reader was too slow or had to subscribe again.
+  bool has_gap = false;
 };
 
 }  // namespace parley::client
