@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <charconv>
 #include "base/codec.h"
 
 namespace parley {
@@ -10,24 +11,33 @@ const char* to_text(ValueType type) {
   switch (type) {
     case ValueType::Hash: return "hash";
     case ValueType::Set: return "set";
+    case ValueType::Counter: return "counter";
+    case ValueType::CrdtSet: return "crdt-set";
     case ValueType::String: break;
   }
   return "string";
 }
 
 std::optional<ValueType> parse_value_type(std::string_view text) {
-  for (const ValueType type : {ValueType::String, ValueType::Hash, ValueType::Set}) {
+  for (const ValueType type : {ValueType::String, ValueType::Hash, ValueType::Set,
+                               ValueType::Counter, ValueType::CrdtSet}) {
     if (text == to_text(type)) return type;
   }
   return std::nullopt;
 }
 
 Result<std::vector<ByteView>> decode_collection(ValueType type, ByteView stored) {
-  if (type != ValueType::Hash && type != ValueType::Set) return invalid("not a hash or a set");
+  if (type == ValueType::String || type > kMaxValueType) return invalid("not a hash or a set");
   const auto malformed = [type](const char* why) {
     return invalid(std::string("the value is not a valid ") + to_text(type) + ": " + why);
   };
-  if (stored.empty()) return malformed("it is empty");
+  if (type == ValueType::Counter) {
+    std::int64_t number = 0;
+    std::from_chars(stored.data(), stored.data() + stored.size(), number);
+    if (std::to_string(number) != stored) return malformed("it is no whole number of 64 bits");
+    return std::vector{stored};
+  }
+  if (stored.empty() && type != ValueType::CrdtSet) return malformed("it is empty");
   std::vector<ByteView> strings;
   std::optional<ByteView> previous;
   for (ByteReader in(stored); in.left() > 0;) {
@@ -41,6 +51,7 @@ Result<std::vector<ByteView>> decode_collection(ValueType type, ByteView stored)
 }
 
 Bytes encode_collection(ValueType type, const std::vector<ByteView>& strings) {
+  if (type == ValueType::Counter) return Bytes(strings.at(0));
   const std::size_t step = type == ValueType::Hash ? 2 : 1;
   PARLEY_CHECK(strings.size() % step == 0);
   std::vector<std::size_t> order(strings.size() / step);

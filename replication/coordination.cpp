@@ -1,5 +1,6 @@
 #include "replication/coordination.h"
 
+#include "base/collection.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
@@ -68,6 +69,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
     mint.written = next_stamp(after_mark(world.cluster_time().now, mark), 0);
   }
   mint.type = request.type;
+  mint.update = write.update;
   mint.work = world.rpc.fence().token();
   if (request.value && !request.expiry.is_never()) {
     mint.expires = expiry_time(request.expiry, world.loop.wall());
@@ -85,19 +87,32 @@ std::optional<Error> key_trouble(const ReplicationOptions& options, ByteView key
                "the key is longer than " + std::to_string(options.key_bytes_most()) + " bytes"};
 }
 
+std::optional<Error> write_trouble(const ReplicationOptions& options, const WriteRequest& request) {
+  if (auto error = key_trouble(options, request.key)) return error;
+  const ByteView value = request.value ? ByteView(*request.value) : "";
+  if (value.size() > options.value_bytes_most()) {
+    return Error{ErrorCode::TooLarge, "the value is larger than " +
+                                          std::to_string(options.value_bytes_most()) + " bytes"};
+  }
+  if (request.type == ValueType::String) return std::nullopt;
+  if (!request.value) return invalid("only a value has a type");
+  const auto strings = decode_collection(request.type, value);
+  return strings ? std::nullopt : std::optional(strings.error());
+}
+
 std::optional<Error> lack_of_layout(const membership::View& view) {
   if (view.layout != nullptr) return std::nullopt;
   const auto older = view.lacking(membership::Feature::Layout);
   if (older.empty()) {
     return Error{ErrorCode::NotReady,
-                 "serial operations, hashes and sets begin once the upgrade has ended, which needs "
+                 "serial operations, typed values, batches and feeds begin once the upgrade has "
+                 "ended, which needs "
                  "all members up",
                  1000};
   }
-  return Error{
-      ErrorCode::Unsupported,
-      "the node at " + to_text(older.front()->record.peer()) +
-          " runs a version without serial operations, hashes and sets: upgrade or remove it first"};
+  return Error{ErrorCode::Unsupported, "the node at " + to_text(older.front()->record.peer()) +
+                                           " runs a version without serial operations, typed "
+                                           "values, batches and feeds: upgrade or remove it first"};
 }
 
 Error not_ready() { return {ErrorCode::NotReady, "this node is not serving yet", 500}; }

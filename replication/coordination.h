@@ -51,6 +51,7 @@ struct Coordination {
   CoordinationMetrics& metrics;
   DivergenceObserver* observer = nullptr;
   Leader* leader = nullptr;
+  const OpenBatches* open_batches = nullptr;
   std::size_t writes_here = 0;  // of which this node may still store a copy or a hint
   std::size_t set_bytes = 0;    // of the version sets that these hold
 
@@ -87,6 +88,7 @@ struct AdmittedWrite {
   CausalContext seen;        // the request's context, opened
   membership::ViewPtr view;  // that it was admitted with
   RequestTrace trace;
+  std::shared_ptr<CrdtUpdate> update;  // as in MintRequest
 };
 
 // Whoever gets a reply may destroy the node at once. So `told` is taken out of its operation first,
@@ -101,6 +103,8 @@ void reply_and_end(std::function<void(Reply)>& told, std::type_identity_t<Reply>
 
 Error not_ready();
 std::optional<Error> key_trouble(const ReplicationOptions& options, ByteView key);
+// What is wrong with the key, the value or its type.
+std::optional<Error> write_trouble(const ReplicationOptions& options, const WriteRequest& request);
 // Released nodes can read neither serial records nor types, and a layout keeps such nodes out.
 std::optional<Error> lack_of_layout(const membership::View& view);
 // ClockSkew, if the write needs this node's clock for a stamp or an expiry, and that will not do.

@@ -191,7 +191,19 @@ void OperationSet::apply(ApplyRequest request, std::function<void(ApplyReply)> d
 void OperationSet::lead_here(SerialRequest request, std::function<void(SerialReply)> done) {
   const Level level = request.write.level;
   Asker<SerialReply> asker{std::move(done), std::nullopt, request.bytes()};
+  if (request.kind == SerialRequest::Kind::Crdt)
+    return run<CrdtOperation>(std::move(asker), level, std::move(request), PassOn::No);
   run<LeaderCall>(std::move(asker), level, std::move(request), PassOn::No);
+}
+
+// In the metrics it is one write, in the keyspace of its first key.
+void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> done) {
+  WriteRequest& first = request.writes.at(0);
+  first.others_left = request.others_left;
+  auto asker = client(RequestCounts::Op::Write, first, std::move(done));
+  for (const WriteRequest& write : request.writes) asker.bytes += value_bytes(write);
+  const Level level = first.level;
+  run<BatchOperation>(std::move(asker), level, std::move(request));
 }
 
 void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done) {

@@ -12,6 +12,7 @@
 
 #include "base/lifetime.h"
 #include "base/pool.h"
+#include "replication/batch/batch_coordinator.h"
 #include "replication/coordinator.h"
 #include "replication/keyspace_counts.h"
 #include "replication/pace.h"
@@ -35,6 +36,7 @@ class OperationSet final : public Coordinator {
   void apply(ApplyRequest request, std::function<void(ApplyReply)> done) override;
   // Of a serial request that another node has passed here.
   void lead_here(SerialRequest request, std::function<void(SerialReply)> done);
+  void batch(BatchRequest request, std::function<void(BatchReply)> done) override;
   void scan(ScanRequest request, std::function<void(ScanReply)> done) override;
   void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
                std::function<void(InspectReply)> done) override;
@@ -96,7 +98,8 @@ class OperationSet final : public Coordinator {
   Pace pace_;
   std::tuple<Shelf<WriteOperation, WriteReply>, Shelf<ReadOperation, ReadReply>,
              Shelf<ScanOperation, ScanReply>, Shelf<InspectOperation, InspectReply>,
-             Shelf<ApplyOperation, ApplyReply>, Shelf<LeaderCall, SerialReply>>
+             Shelf<ApplyOperation, ApplyReply>, Shelf<LeaderCall, SerialReply>,
+             Shelf<CrdtOperation, SerialReply>, Shelf<BatchOperation, BatchReply>>
       shelves_;
   bool buries_ = false;    // in a later turn
   bool starting_ = false;  // replies wait: none comes inside the call that asks for it

@@ -184,7 +184,8 @@ struct CoordinatePutReply {
 }
 
 struct LeadRequest {
-  kind @0 :UInt8;         # 0 read, 1 only absorb `plain`, 2 put, delete or touch, 3 commands
+  kind @0 :UInt8;         # 0 read, 1 only absorb `plain`, 2 put, delete or touch, 3 commands,
+                          # 4 open a batch, 5 commands that update a CRDT
   write @1 :Data;         # a CoordinatePutRequest
   plain @2 :Data;         # a version set
   commands @3 :Data;      # as in serial/command_bytes.h

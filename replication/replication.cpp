@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "replication/batch/batch_finisher.h"
 #include "replication/expiry/sweeper.h"
 #include "replication/hints/store_hint_minter.h"
 #include "replication/operation_set.h"
@@ -39,7 +40,8 @@ class StoreReplication final : public Replication {
             [this] {
               const auto view = world_.view();
               return view != nullptr && view->layout != nullptr;
-            })),
+            },
+            &open_batches_)),
         hints_(world_),
         minter_(world_, hints_, identity.id, epochs_),
         latencies_(world_.options.latency_half_life()),
@@ -48,6 +50,7 @@ class StoreReplication final : public Replication {
         parts_{world_,     *replica_,    hints_,  minter_, peers_,
                latencies_, slow_owners_, random_, metrics_},
         leader_(parts_),
+        batches_(parts_, open_batches_),
         coordinator_(parts_),
         service_(
             world_, *replica_, hints_, latencies_, slow_owners_,
@@ -59,6 +62,7 @@ class StoreReplication final : public Replication {
             }),
         retry_timer_(world_.loop) {
     parts_.leader = &leader_;
+    parts_.open_batches = &open_batches_;
     // A new hint copies the other hints of its key.
     minter_.on_mint = [this] { sweeper_.note_unsettled(); };
   }
@@ -67,6 +71,7 @@ class StoreReplication final : public Replication {
   HintLog& hints() override { return hints_; }
   Sweeper& sweeper() override { return sweeper_; }
   Coordinator& coordinator() override { return coordinator_; }
+  BatchFinisher* batches() override { return &batches_; }
   NodeLatencies latencies() const override { return latencies_.latencies(); }
   std::uint64_t served() const override { return latencies_.served_count(); }
   void observe(DivergenceObserver* observer) override { parts_.observer = observer; }
@@ -106,6 +111,7 @@ class StoreReplication final : public Replication {
   const StorageId storage_;
   const std::shared_ptr<EpochLease> epochs_;
   Sweeper sweeper_;
+  OpenBatches open_batches_;
   std::unique_ptr<Replica> replica_;
   StoreHintLog hints_;
   StoreHintMinter minter_;
@@ -115,6 +121,7 @@ class StoreReplication final : public Replication {
   CoordinationMetrics metrics_;
   Coordination parts_;
   Leader leader_;
+  BatchFinisher batches_;
   OperationSet coordinator_;
   ReplicaService service_;
   runtime::Timer retry_timer_;

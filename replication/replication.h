@@ -15,6 +15,8 @@
 
 namespace parley::replication {
 
+class BatchFinisher;
+
 // Replica + HintLog + Coordinator + the service that answers other nodes' replication verbs.
 // `storage_id` and the durable epoch lease live in the store's named values; `Damaged` if
 // unreadable.
@@ -25,6 +27,7 @@ class Replication {
   virtual HintLog& hints() = 0;
   virtual Sweeper& sweeper() = 0;
   virtual Coordinator& coordinator() = 0;
+  virtual BatchFinisher* batches() { return nullptr; }  // null: this one has no batches
   // As measured up to now.
   virtual NodeLatencies latencies() const = 0;
   // Mints, merges and reads that this node's disk did for clients, since the start.

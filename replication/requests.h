@@ -158,7 +158,7 @@ struct ApplyReply : WriteReply {
 // of its key finds. Of a write only keyspace, key, value, level, touch, expiry and type count. A
 // level below a majority is raised.
 struct BatchRequest {
-  std::vector<WriteRequest> writes;
+  std::vector<WriteRequest> writes;  // at least one
   Instant deadline;
   OpId op = {};              // nil: the coordinator makes one. See base/batch.h
   bool is_retry = false;     // another attempt under this op-id may have been carried out

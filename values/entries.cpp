@@ -144,7 +144,7 @@ std::size_t edit_entries(KeyState& state, ValueType type, std::vector<EntryEdit>
   }
   if (count == 0 && !has_set_field) return 0;
   out.raw(in.rest());
-  if (out.bytes().empty()) {
+  if (out.bytes().empty() && type != ValueType::CrdtSet) {
     erase(state);
   } else {
     store(state, type, out.take());

@@ -17,7 +17,7 @@ struct EntryEdit {
   std::optional<ByteView> value;  // as above; nullopt removes the entry
 };
 // Counts the entries that were added or removed. The last edit of a name wins, and the key is
-// deleted with its last entry.
+// deleted with its last entry, unless it is a CRDT set.
 std::size_t edit_entries(KeyState& state, ValueType type, std::vector<EntryEdit> edits);
 
 // Whole commands, which check the type themselves: HDEL and SREM, HSCAN and SSCAN.

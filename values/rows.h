@@ -23,6 +23,7 @@ std::vector<Row> string_rows();
 std::vector<Row> hash_rows();
 std::vector<Row> set_rows();
 std::vector<Row> condition_rows();
+std::vector<Row> crdt_rows();
 std::vector<Row> lock_rows();
 std::vector<Row> script_rows();
 

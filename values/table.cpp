@@ -50,7 +50,7 @@ std::span<const Row> rows() {
   static const std::vector<Row> all = [] {
     std::vector<Row> joined;
     for (const auto& part : {string_rows(), condition_rows(), key_rows(), hash_rows(), set_rows(),
-                             lock_rows(), script_rows()}) {
+                             crdt_rows(), lock_rows(), script_rows()}) {
       joined.insert(joined.end(), part.begin(), part.end());
     }
     return joined;
@@ -73,10 +73,16 @@ Result<Effect> check(std::span<const Command> commands) {
                      std::to_string(kMaxCommandBytes / 1_MiB) + " MiB; send less at once"};
   }
   Effect effect = Effect::Reads;
+  const Row* other = nullptr;
   for (const Command& command : commands) {
     const auto row = row_for(command);
     if (!row) return row.error();
     effect = std::max(effect, (*row)->effect);
+    if ((*row)->group != "crdt") other = *row;
+  }
+  if (effect == Effect::Merges && other != nullptr) {
+    return invalid("an update of a counter or CRDT set cannot share a step with " +
+                   std::string(other->name) + ": send them apart");
   }
   return effect;
 }

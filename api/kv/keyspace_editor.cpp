@@ -29,6 +29,8 @@ bool is_unused_database(const membership::View& view, std::string_view name) {
 
 Status KeyspaceEditor::Edit::apply(membership::Layout& layout, Random ids, WallTime now) const {
   const Error outdated{ErrorCode::NotReady, "the keyspaces have just changed: try again", 100};
+  if (!truncates && *names.begin() == membership::kSystemKeyspace)
+    return membership::create_system_keyspace(layout, ids.id<KeyspaceId>());
   if (!layout.redis_compat) return outdated;
   for (const std::string& name : names) {
     const auto id = ids.id<KeyspaceId>();

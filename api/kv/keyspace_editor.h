@@ -36,6 +36,9 @@ class KeyspaceEditor {
 
   // Those that exist stay as they are. The error is never Unknown, since no data is at stake.
   void create_databases(Names names, Then done);
+  void create_system(Then done) {
+    create_databases({std::string(membership::kSystemKeyspace)}, std::move(done));
+  }
   // All that exist, in one step. Errors: those of LayoutProposer::propose().
   void truncate(Names names, Allowed allowed, Then done);
 

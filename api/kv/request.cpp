@@ -21,6 +21,10 @@ replication::ApplyReply refused_apply(Error error, std::optional<replication::Le
   return {refused_write(std::move(error), level)};
 }
 
+replication::BatchReply refused_batch(Error error) {
+  return {refused_write(std::move(error), std::nullopt)};
+}
+
 replication::ReadReply refused_read(Error error, std::optional<replication::Level> level) {
   replication::ReadReply reply;
   reply.outcome = replication::Outcome::NotWritten;
@@ -55,7 +59,7 @@ Operation operation_of(const std::vector<Command>& commands) {
 Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& view,
                                                         std::string_view name) {
   const auto* found = view.keyspace(name.empty() ? std::string_view("default") : name);
-  if (found != nullptr) return found;
+  if (found != nullptr && !found->is_system()) return found;
   return Error{ErrorCode::NotFound,
                "there is no keyspace \"" + std::string(name.substr(0, 64)) + "\"", 0};
 }

@@ -23,6 +23,7 @@
 #include "membership/driver/gossiper.h"
 #include "repair/purge/purge.h"
 #include "repair/repair.h"
+#include "replication/batch/batch_finisher.h"
 #include "replication/replication.h"
 #include "runtime/rpc/rpc.h"
 
@@ -391,7 +392,8 @@ client::NodeInfo WiredNode::info() const {
   return info;
 }
 
-void WiredNode::view_changed(const membership::ViewPtr&) {
+void WiredNode::view_changed(const membership::ViewPtr& view) {
+  if (view != nullptr) replication_->batches()->view_changed(*view);
   change_->view_changed();
   purge_->view_changed();
   if (users_) users_->catch_up();

@@ -66,6 +66,7 @@ Result<client::KeyspaceList> KeyspaceAdmin::list() const {
   if (view == nullptr) return no_view_yet();
   client::KeyspaceList out;
   for (const membership::KeyspaceRecord& keyspace : view->keyspaces) {
+    if (keyspace.is_system()) continue;
     (keyspace.is_dropped() ? out.trash : out.keyspaces).push_back(keyspace_info(keyspace));
   }
   std::ranges::sort(out.keyspaces, {}, &client::KeyspaceInfo::name);

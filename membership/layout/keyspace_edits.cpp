@@ -35,9 +35,10 @@ Status check_new_name(const Layout& layout, std::string_view name) {
     return invalid("a keyspace is named by 1 to " + std::to_string(kMaxNameBytes) +
                    " lower-case letters, digits, '-' or '_', not " + in_quotes(name));
   }
-  if (name == "status" || name == "system")
+  if (name == "status" || name == kSystemKeyspace)
     return invalid("the name " + in_quotes(name) + " is reserved: choose another one");
-  if (layout.keyspaces.size() - trash_size(layout) >= kMaxKeyspaces) {
+  const std::size_t hidden = find_keyspace(layout, kSystemKeyspace) != nullptr ? 1 : 0;
+  if (layout.keyspaces.size() - trash_size(layout) - hidden >= kMaxKeyspaces) {
     return invalid("a cluster has at most " + std::to_string(kMaxKeyspaces) +
                    " keyspaces: drop one first");
   }
@@ -130,6 +131,12 @@ Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId
   return Done{};
 }
 
+Status create_system_keyspace(Layout& layout, const KeyspaceId& id) {
+  if (find_keyspace(layout, kSystemKeyspace) != nullptr) return Done{};
+  return give_number(
+      layout, layout.keyspaces.emplace_back(KeyspaceRecord{id, std::string(kSystemKeyspace), 1}));
+}
+
 Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSettings& settings) {
   KeyspaceRecord* keyspace = find_live(layout, name);
   if (keyspace == nullptr) return not_found(name);
@@ -155,7 +162,7 @@ Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId
   std::erase_if(layout.keyspaces,
                 [name](const auto& one) { return one.is_truncated && one.name == name; });
   KeyspaceRecord* keyspace = find_live(layout, name);
-  if (keyspace == nullptr) return not_found(name);
+  if (keyspace == nullptr || keyspace->is_system()) return not_found(name);
   KeyspaceRecord old = *keyspace;
   old.is_truncated = true;
   // If it comes back, it must not share the rights of the keyspace that goes on.
@@ -173,7 +180,7 @@ Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId
 Status drop_keyspace(Layout& layout, std::string_view name, WallTime now) {
   if (name == "default") return invalid("the keyspace 'default' cannot be dropped: truncate it");
   KeyspaceRecord* keyspace = find_live(layout, name);
-  if (keyspace == nullptr) return not_found(name);
+  if (keyspace == nullptr || keyspace->is_system()) return not_found(name);
   put_in_trash(layout, *keyspace, now);
   if (make_room_in_trash(layout)) return Done{};
   return Error{ErrorCode::Refused, "the trash holds " + std::to_string(kMaxTrash) +

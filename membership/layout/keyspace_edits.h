@@ -30,6 +30,8 @@ const KeyspaceRecord* find_keyspace(const Layout& layout, std::string_view name)
 // Errors: InvalidArgument, Exists.
 Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId& id,
                        const KeyspaceSettings& settings);
+// Changes nothing if it exists. It does not count against kMaxKeyspaces.
+Status create_system_keyspace(Layout& layout, const KeyspaceId& id);
 // Another factor begins a change, and the earlier one aborts it. Errors: InvalidArgument, NotFound,
 // NotReady (another change is under way).
 Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSettings& settings);

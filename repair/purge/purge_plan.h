@@ -6,7 +6,7 @@
 // (runtime/rpc/fence.h).
 //
 //   Drain    New writes get later times, and earlier work ends.
-//   Deliver  Hints, and records of former owners, go to the owners.
+//   Deliver  Open batches, hints, and records of former owners go to the owners.
 //   Compare  Each owner takes from all others. Now every owner has every tombstone.
 //   The same three again, for what was copied from an owner before it had the tombstone.
 //   Erase    Each owner erases by itself.

@@ -1,4 +1,5 @@
 #include "repair/purge/step_work.h"
+#include "replication/batch/batch_finisher.h"
 
 namespace parley::repair {
 namespace {
@@ -21,6 +22,8 @@ std::string StepWork::advance() {
   if (delivers_) {
     // Hints that were admitted before the fence rose have to be on the disk first.
     if (!has_listed_hints_ && !drain()) return "it waits for earlier requests to end";
+    if (!has_listed_hints_ && !finish_batches())
+      return "it finishes open batches, for which their keys' owners need room";
     if (std::string waits = deliver_hints(); !waits.empty()) return waits;
     if (world_.repair.hurry_cleanup())
       return "it hands keys over that it no longer owns, for which their owners need room";
@@ -34,6 +37,17 @@ std::string StepWork::advance() {
     world_.replication.replica().after_merges(alive_.guard([this] { has_merged_ = true; }));
   }
   return has_merged_ ? "" : "it waits for its disk";
+}
+
+// An open batch holds versions as a hint does, and replaying it may make hints.
+bool StepWork::finish_batches() {
+  replication::BatchFinisher* const batches = world_.replication.batches();
+  if (batches == nullptr) return true;
+  if (!has_hurried_batches_ && !batches->hurry()) return false;
+  has_hurried_batches_ = true;
+  if (!batches->has_hurried()) return true;
+  drains_left_ = kDrains;
+  return false;
 }
 
 bool StepWork::drain() {

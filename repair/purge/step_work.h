@@ -25,12 +25,14 @@ class StepWork {
   };
   std::string deliver_hints();
   bool is_delivered(const NodeId& target, Backlog& backlog);
+  bool finish_batches();
   bool drain();
   std::string address_of(const NodeId& node) const;
 
   const PurgeWorld& world_;
   const bool delivers_, compares_;
   std::map<NodeId, Backlog> backlogs_;  // by the target of the hints
+  bool has_hurried_batches_ = false;
   bool has_listed_hints_ = false;
   int drains_left_;
   bool awaits_merges_ = false, has_merged_ = false;

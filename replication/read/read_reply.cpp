@@ -15,7 +15,7 @@ std::vector<ReadValue> read_values(const VersionSet& set, WallTime now) {
     values.push_back({one.value, to_text(one.dot), expires,
                       expires == kNoExpiry ? 0 : expires.millis - now.millis, one.type()});
   };
-  if (set.siblings().size() != 1) {
+  if (set.siblings().size() != 1 || is_crdt(set.siblings().front().type())) {
     for (const Sibling& one : live_siblings(set, now)) add(one);
   } else if (is_live(set.siblings().front(), now)) {
     add(set.siblings().front());

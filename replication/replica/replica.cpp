@@ -5,6 +5,8 @@
 
 #include "base/lifetime.h"
 #include "base/prefetch.h"
+#include "replication/batch/open_batches.h"
+#include "replication/crdt/crdt_update.h"
 #include "replication/expiry/sweeper.h"
 #include "replication/version/deleted.h"
 #include "replication/version/epoch_lease.h"
@@ -99,13 +101,15 @@ class StoreReplica final : public Replica {
   StoreReplica(const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
                std::shared_ptr<EpochLease> epochs,
                std::function<void(const storage::RecordKey&)> met_damage, Logger log,
-               MetricRegistry& metrics, Sweeper* sweeper, std::function<bool()> has_layout)
+               MetricRegistry& metrics, Sweeper* sweeper, std::function<bool()> has_layout,
+               OpenBatches* batches)
       : store_(store),
         storage_id_(storage_id),
         epochs_(std::move(epochs)),
         limits_{options.siblings_most(), options.set_bytes_most()},
         met_damage_(std::move(met_damage)),
         sweeper_(sweeper),
+        batches_(batches),
         has_layout_(std::move(has_layout)),
         log_(log),
         damaged_replaced_(metrics, "replica_damaged_replaced_total",
@@ -209,7 +213,8 @@ class StoreReplica final : public Replica {
       const bool replaced = local.condition == storage::Condition::Missing &&
                             found.condition != storage::Condition::Missing;
       mint->before = found.digest;
-      mint->decision = decide_mint(std::move(local), mint->request, own, *epochs, limits);
+      mint->decision = (mint->request.update ? decide_crdt_update : decide_mint)(
+          std::move(local), mint->request, own, *epochs, limits);
       std::optional<Bytes> out;
       if (!mint->decision) return out;
       mint->replaced = replaced;
@@ -326,6 +331,7 @@ class StoreReplica final : public Replica {
 
   void note_times(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
     if (sweeper_ != nullptr && times != SweepTimes{}) sweeper_->stored(keyspace, token, times);
+    if (batches_ != nullptr) batches_->stored(keyspace, token, times.purge == kNeverPurged);
   }
 
   void note_replaced(const storage::RecordKey& key) {
@@ -399,7 +405,7 @@ class StoreReplica final : public Replica {
     if (merge->decision->forgotten) return raise(*merge->decision->forgotten, merge);
     if (merge->replaced) note_replaced(merge->key);
     if (merge->decision->discarded) discarded_.add();
-    note_times(merge->key.keyspace, merge->key.token, merge->times);
+    if (merge->decision->changed) note_times(merge->key.keyspace, merge->key.token, merge->times);
     if (merge->brings_tombstone) sweeper_->note_unsettled();
     merge->done(
         storage::Updated{updated->before, updated->changed, updated->digest, merge->met_promise});
@@ -429,6 +435,7 @@ class StoreReplica final : public Replica {
   const MintLimits limits_;
   const std::function<void(const storage::RecordKey&)> met_damage_;
   Sweeper* const sweeper_;  // null: nothing expires or is purged
+  OpenBatches* const batches_;
   const std::function<bool()> has_layout_;
   std::set<storage::RecordKey> written_off_;
   std::shared_ptr<MergeBatch> merges_ = std::make_shared<MergeBatch>();  // that begin now
@@ -448,10 +455,10 @@ std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
                                       Logger log, MetricRegistry& metrics, Sweeper* sweeper,
-                                      std::function<bool()> has_layout) {
+                                      std::function<bool()> has_layout, OpenBatches* batches) {
   return std::make_unique<StoreReplica>(options, store, storage_id, std::move(epochs),
                                         std::move(met_damage), log, metrics, sweeper,
-                                        std::move(has_layout));
+                                        std::move(has_layout), batches);
 }
 
 }  // namespace parley::replication

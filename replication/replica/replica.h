@@ -45,6 +45,8 @@ struct LastWriter {
   Stamp seen = 0;
 };
 
+struct CrdtUpdate;
+
 struct MintRequest {
   storage::RecordKey key;
   std::optional<Bytes> value;  // nullopt: a delete
@@ -59,6 +61,7 @@ struct MintRequest {
   Stamp written = 0;      // of what may be purged, unless it has the stamp of a last writer
   runtime::WorkToken work = {};
   ValueType type = ValueType::String;
+  std::shared_ptr<CrdtUpdate> update = {};  // it makes the value of what the record holds
 };
 
 class Replica {
@@ -126,6 +129,7 @@ class Replica {
   virtual void after_merges(std::function<void()> done) = 0;
 };
 
+class OpenBatches;
 class Sweeper;
 class EpochLease;
 // All but `options` and `epochs` are borrowed for the Replica's life. Updates that wait in the
@@ -136,6 +140,6 @@ std::unique_ptr<Replica> make_replica(
     const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
     std::shared_ptr<EpochLease> epochs, std::function<void(const storage::RecordKey&)> met_damage,
     Logger log, MetricRegistry& metrics, Sweeper* sweeper = nullptr,
-    std::function<bool()> has_layout = [] { return true; });
+    std::function<bool()> has_layout = [] { return true; }, OpenBatches* batches = nullptr);
 
 }  // namespace parley::replication

@@ -29,8 +29,7 @@ Result<LeadRequest> decode_lead_request(ByteView bytes) {
     if (!write || !plain) return std::nullopt;
     SerialRequest serial{Kind{in.getKind()},    write->take_write(), std::move(*plain), {},
                          {in.getFirstSentMs()}, in.getIsRetry()};
-    if (serial.kind > Kind::Commands ||
-        !decode_commands(bytes_of(in.getCommands()), serial.commands))
+    if (serial.kind > Kind::Crdt || !decode_commands(bytes_of(in.getCommands()), serial.commands))
       return std::nullopt;
     return LeadRequest{std::move(write->copy), std::move(serial)};
   });

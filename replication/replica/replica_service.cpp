@@ -158,7 +158,8 @@ Instant ReplicaService::own_deadline(const runtime::RpcRequest& rpc) const {
 
 void ReplicaService::lead(const runtime::RpcRequest& rpc, LeadRequest&& request,
                           const storage::RecordKey&, runtime::Responder respond) {
-  if (request.serial.kind == SerialRequest::Kind::Commands) {
+  if (request.serial.kind == SerialRequest::Kind::Commands ||
+      request.serial.kind == SerialRequest::Kind::Crdt) {
     const auto effect = values::check(request.serial.commands);
     if (!effect) return respond(Error{ErrorCode::Unsupported, effect.error().message});
   }

@@ -38,6 +38,12 @@ void ApplyOperation::start() {
       request_.keyspace, std::move(request_.key), {}, request_.level, {}, {}, request_.op,
       request_.deadline, request_.trace};
   serial.write.expiry = request_.default_expiry;
+  if (*effect_ == values::Effect::Merges) {
+    serial.kind = SerialRequest::Kind::Crdt;
+    crdt_ = std::make_unique<CrdtOperation>(parts_, std::move(serial), PassOn::Yes,
+                                            std::move(reply_), std::move(ended_));
+    return crdt_->start();
+  }
   call_
       .emplace(parts_, std::move(serial), PassOn::Yes,
                [this](SerialReply&& reply) {

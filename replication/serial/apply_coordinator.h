@@ -1,11 +1,12 @@
 // ApplyOperation: one client's commands on a key. If they only read, they run here on what a read
-// at their level finds. Otherwise they go to the key's leader.
+// at their level finds. An update of a CRDT goes to any owner, and all else to the key's leader.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <optional>
 
+#include "replication/crdt/crdt_coordinator.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/serial/leader_call.h"
 
@@ -30,6 +31,7 @@ class ApplyOperation {
   std::function<void()> ended_;
   std::unique_ptr<ReadOperation> read_;
   std::optional<LeaderCall> call_;
+  std::unique_ptr<CrdtOperation> crdt_;
   runtime::Timer deadline_timer_;
   Lifetime alive_;
 };

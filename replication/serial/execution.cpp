@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "replication/batch/batch_record.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/expiry/touch.h"
 #include "replication/serial/command_bytes.h"
 #include "replication/serial/key_state_of.h"
 #include "replication/version/context_token.h"
+#include "replication/version/crdt.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
@@ -127,6 +129,7 @@ SerialReply Execution::run(const SerialRequest& request) {
   reply.touched = std::move(applied->touched);
   reply.replies = std::move(applied->replies);
   if (request.kind == SerialRequest::Kind::Read ||
+      (request.kind == SerialRequest::Kind::OpenBatch && !reply.has_changed) ||
       (reply.error && reply.error->code == ErrorCode::ConditionFailed))
     reply.set = set_;
   if (applied->dot.counter == 0) return reply;
@@ -140,6 +143,7 @@ Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
                                                  const CausalContext& seen) {
   using Kind = SerialRequest::Kind;
   if (request.kind == Kind::Absorb) return absorbed(request.write);
+  if (request.kind == Kind::OpenBatch) return open_batch(request.write);
   if (request.kind == Kind::Read) {
     if (auto error = unreadable()) return std::move(*error);
     return Applied{};
@@ -171,6 +175,26 @@ Execution::Applied Execution::absorbed(const WriteRequest& write) {
   auto value = own->tombstone ? std::nullopt : std::optional(own->value);
   return {.has_changed = true,
           .dot = replace_all(std::move(value), own->type(), expiry_item(*own).expires)};
+}
+
+// The record itself shows an earlier attempt, until a purge passes the time at which it was begun.
+Result<Execution::Applied> Execution::open_batch(const WriteRequest& write) {
+  if (!set_.empty()) return Applied{.has_changed = set_.siblings().front().op == write.op};
+  const auto batch = BatchRecord::decode(write.value ? ByteView(*write.value) : "");
+  if (!batch) return batch.error();
+  if (batch->begun <= time_.mark) return batch_is_too_old();
+  proposal_.needed_until = std::max(proposal_.needed_until, batch->needed_until);
+  add_version({{}, write.value, {}, write.op}, 0);
+  return Applied{.has_changed = true};
+}
+
+Status Execution::update_crdt(values::KeyState& state) {
+  VersionSet before = set_;
+  replace_all(std::move(state.value), state.type, state.expires);
+  Status stored =
+      store_crdt(set_.siblings_to_edit().front(), before, state, settings_.limits.set_bytes_most);
+  if (!stored) set_ = std::move(before);
+  return stored;
 }
 
 std::optional<Error> Execution::unreadable() const {
@@ -235,7 +259,9 @@ Result<Execution::Applied> Execution::run_commands(const SerialRequest& request)
     proposal_.fence = state.fence;
     applied.has_changed = true;
   }
-  if (state.change == Change::Value) {
+  if (state.change == Change::Value && is_crdt(state.type) && request.updates_crdt()) {
+    if (const Status stored = update_crdt(state); !stored) return Applied{stored.error()};
+  } else if (state.change == Change::Value) {
     proposal_.counter = std::max(proposal_.counter, state.token - 1);
     applied.dot = replace_all(std::move(state.value), state.type, state.expires);
     return applied;

@@ -44,6 +44,8 @@ class Execution {
   Result<Applied> put(const WriteRequest& write, const CausalContext& seen);
   Result<Applied> touch(const WriteRequest& write);
   Result<Applied> run_commands(const SerialRequest& request);
+  Result<Applied> open_batch(const WriteRequest& write);
+  Status update_crdt(values::KeyState& state);
   Applied absorbed(const WriteRequest& write);
   std::optional<Error> unreadable() const;
 

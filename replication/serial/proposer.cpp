@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
 
 namespace parley::replication {
@@ -58,6 +59,20 @@ RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,
   execution.finish();
   round.work = execution.work();
   return round;
+}
+
+std::optional<Error> refusal_for_crdt(const VersionSet& own,
+                                      std::span<const SerialRequest* const> requests,
+                                      WallTime now) {
+  const auto is_mistaken = [](const SerialRequest* one) {
+    return one->kind == SerialRequest::Kind::Commands && !one->updates_crdt();
+  };
+  if (own.serial() != nullptr || !holds_crdt(own, now) ||
+      !std::ranges::all_of(requests, is_mistaken))
+    return std::nullopt;
+  return invalid(
+      "WRONGTYPE the key holds a counter or CRDT set, which takes no conditions or serial "
+      "commands: use its own commands, or delete it first");
 }
 
 Vote vote_of(const VersionSet& held, const Ballot& promise, const Proposal::Id& proposal) {

@@ -44,6 +44,11 @@ RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,
                            std::span<const SerialRequest* const> requests,
                            const RoundSettings& settings);
 
+// A round would make the key serial, and a CRDT would need a majority from then on. A mistaken
+// command must not do that.
+std::optional<Error> refusal_for_crdt(const VersionSet& own,
+                                      std::span<const SerialRequest* const> requests, WallTime now);
+
 enum class Vote : std::uint8_t { Yes, Preempted, Forgotten };
 // Of an owner that has merged a record with this promise and proposal, and now holds `held`.
 Vote vote_of(const VersionSet& held, const Ballot& promise, const Proposal::Id& proposal);

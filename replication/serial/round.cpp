@@ -81,7 +81,9 @@ Result<VersionSet> Round::decide(const VersionSet& own) {
   std::vector<const SerialRequest*> asked;
   asked.reserve(requests_.size());
   for (const PendingPtr& one : requests_) asked.push_back(one->request.get());
-  RoundDecision round = decide_round(own, memory_, asked, settings());
+  const RoundSettings now = settings();
+  if (auto refusal = refusal_for_crdt(own, asked, now.time.now)) return std::move(*refusal);
+  RoundDecision round = decide_round(own, memory_, asked, now);
   parts_.leader->throttle().spend(round.work);
   phase_ = round.phase;
   promise_ = round.record.promise;

@@ -13,9 +13,11 @@ struct SerialRequest {
   // The numbers travel.
   enum class Kind : std::uint8_t {
     Read,
-    Absorb,    // nothing but `plain`
-    Write,     // a put, delete or touch
-    Commands,  // `write.expiry` is their default
+    Absorb,     // nothing but `plain`
+    Write,      // a put, delete or touch
+    Commands,   // `write.expiry` is their default
+    OpenBatch,  // stores `write.value`, a BatchRecord, unless the key has any version
+    Crdt,       // commands that any owner runs without a round: see crdt/crdt_coordinator.h
   };
   Kind kind = Kind::Read;
   WriteRequest write;  // has key, level, op-id and deadline for every kind
@@ -29,7 +31,11 @@ struct SerialRequest {
   bool needs_room() const {
     if (kind != Kind::Commands) return write.value.has_value();
     const auto effect = values::check(commands);
-    return !effect || *effect == values::Effect::Writes;
+    return !effect || *effect >= values::Effect::Writes;
+  }
+  bool updates_crdt() const {
+    const auto effect = values::check(commands);
+    return effect && *effect == values::Effect::Merges;
   }
   std::size_t bytes() const {
     return plain.value_bytes() + (write.value ? write.value->size() : 0) +
@@ -39,7 +45,7 @@ struct SerialRequest {
 
 // `now` is set if, and only if, the request came as far as a proposal that was chosen.
 struct SerialReply : ApplyReply {
-  VersionSet set = {};  // for a read and a failed condition: the key at that point
+  VersionSet set = {};  // the key, for a read, a failed condition or a batch that was there
 
   static SerialReply failure(Error why) {
     SerialReply reply;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/codec.h"
+#include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
 #include "replication/version/sent_write.h"
 
@@ -85,6 +86,7 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now) {
     const WallTime expires = expiry_item(shown).expires;
     if (expires != kNoExpiry && is_live(sibling, expires)) shown.items = sibling.items;
   }
+  join_crdts(out);
   return out;
 }
 

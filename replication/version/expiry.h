@@ -40,6 +40,7 @@ WallTime first_expiry(const VersionSet& set);
 // From then on it has no value.
 WallTime last_expiry(const VersionSet& set);
 // What a reader gets. A write that was minted twice shows once, with the later of its times.
+// CRDTs are joined.
 std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now);
 
 // Gives every live value this expiry time.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "replication/version/batch_dot.h"
 #include "replication/version/expiry.h"
 #include "replication/version/serial_record.h"
 
@@ -25,6 +26,8 @@ inline WallTime purge_time(const Sibling& sibling) {
 inline WallTime purge_time(const VersionSet& set) {
   WallTime latest{1};
   for (const Sibling& sibling : set.siblings()) latest = std::max(latest, purge_time(sibling));
+  if (latest == kNeverPurged) return latest;
+  latest = std::max(latest, last_batch_time(set.context()));
   if (const SerialRecord* record = set.serial()) {
     // A value in the plain part would come back beside the first proposal after the purge.
     latest = std::max({latest, record->promise.time, record->proposal.needed_until,

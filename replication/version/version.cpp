@@ -12,6 +12,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "base/items.h"
+#include "replication/version/batch_dot.h"
 #include "replication/version/expiry.h"
 #include "replication/version/sent_write.h"
 #include "replication/version/serial_record.h"
@@ -113,6 +114,15 @@ Bytes digest_of(ByteView value) {
   ByteWriter out(sizeof(std::uint64_t));
   out.number(hash64(value));
   return out.take();
+}
+
+// A batch with a slow clock may replace a write that in turn has replaced an unfinished batch with
+// a greater counter. Then each covers the other, and the slow one came last.
+std::vector<Sibling> least_batch_write(std::vector<Sibling> all, const std::vector<Sibling>& more) {
+  all.insert(all.end(), more.begin(), more.end());
+  std::erase_if(all, [](const Sibling& one) { return one.dot.actor != batch_actor(); });
+  if (all.empty()) return all;
+  return {*std::ranges::min_element(all, {}, &Sibling::dot)};
 }
 
 const Sibling& last_writer(const Sibling& a, const Sibling& b) {
@@ -283,6 +293,7 @@ bool VersionSet::merge(const VersionSet& other) {
       ++theirs;
     }
   }
+  if (out.empty()) out = least_batch_write(siblings_, other.siblings_);
   siblings_ = std::move(out);
   context_.merge(other.context_);
   return false;

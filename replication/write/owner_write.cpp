@@ -49,10 +49,14 @@ void OwnerWrite::start() {
       });
 }
 
-void OwnerWrite::start_touch(const VersionSet& set) {
+void OwnerWrite::start_with(Bytes set) {
   deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
-  minted_.emplace().set = set.encode();
+  minted_.emplace().set = std::move(set);
   here_.holds(minted_->set.size());
+  if (!plan_.self) {
+    stored_ = Error{ErrorCode::Unavailable, "no owner has stored it"};
+    return fan_out();
+  }
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "write");
   parts_.replica.merge(plan_.key, minted_->set, write_.request.durability,
                        alive_.guard([this, row](const Result<storage::Updated>& merged) {

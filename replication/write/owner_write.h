@@ -26,8 +26,9 @@ class OwnerWrite {
   OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan, const Lifetime& alive,
              Events events);
   void start();
-  // Instead of start(): mints nothing, and gives all owners this set, whose values were touched.
-  void start_touch(const VersionSet& set);
+  // Instead of start(): mints nothing, and gives all owners this encoded set. For that the
+  // coordinator need not be one of them.
+  void start_with(Bytes set);
   // What was written, if it met a promise at a majority level. Then `ok` does not hold until the
   // key's leader has absorbed it, since that may be proposing without a look at the others.
   const Bytes* set_for_leader() const {

@@ -1,6 +1,5 @@
 #include "replication/write/write_coordinator.h"
 
-#include "base/collection.h"
 #include "base/final_error.h"
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
@@ -34,17 +33,9 @@ void WriteOperation::start() {
 }
 
 std::optional<Error> WriteOperation::inadmissible(const membership::View& view) {
-  const auto& options = parts_.world.options;
-  if (auto error = key_trouble(options, write_.request.key)) return error;
-  if (write_.request.value && write_.request.value->size() > options.value_bytes_most()) {
-    return Error{ErrorCode::TooLarge, "the value is larger than " +
-                                          std::to_string(options.value_bytes_most()) + " bytes"};
-  }
+  if (auto error = write_trouble(parts_.world.options, write_.request)) return error;
   if (write_.request.type != ValueType::String) {
     if (auto error = lack_of_layout(view)) return error;
-    const std::optional<Bytes>& value = write_.request.value;
-    const auto strings = decode_collection(write_.request.type, value ? ByteView(*value) : "");
-    if (!strings) return strings.error();
   }
   if (write_.request.context) {
     auto seen = open_context(view.cluster_key, write_.request.keyspace, write_.request.key,
@@ -121,7 +112,7 @@ void WriteOperation::mint_here() {
                            if (finished_) ended_();
                          }});
   if (touch_ && touch_->step == TouchDecision::Step::Store) {
-    return owner_write_->start_touch(std::exchange(touch_->set, {}));
+    return owner_write_->start_with(std::exchange(touch_->set, {}).encode());
   }
   owner_write_->start();
 }

@@ -1,0 +1,79 @@
+// Access::batch: each write is planned like a single one, and all are admitted together.
+
+#include "api/kv/access.h"
+#include "api/kv/keyspace_editor.h"
+#include "base/batch.h"
+#include "replication/batch/batch_record.h"
+#include "replication/coordination.h"
+
+namespace parley::api::kv {
+namespace {
+
+Result<std::size_t> batch_bytes(const Batch& batch) {
+  if (batch.writes.empty()) return invalid("a batch needs at least one write");
+  std::size_t bytes = 0;
+  for (const BatchWrite& write : batch.writes)
+    bytes += write.key.size() + (write.value ? write.value->size() : 0);
+  if (batch.writes.size() <= kMaxBatchWrites && bytes <= kMaxBatchBytes) return bytes;
+  return Error{ErrorCode::TooLarge, "a batch has at most " + std::to_string(kMaxBatchWrites) +
+                                        " writes and " + std::to_string(kMaxBatchBytes / 1_MiB) +
+                                        " MiB of keys and values: send less at once"};
+}
+
+replication::WriteRequest batch_write_request(const Plan& plan, BatchWrite&& write) {
+  const bool takes_default = write.value && !plan.options.ignores_default_ttl;
+  replication::WriteRequest request{
+      plan.keyspace, std::move(write.key), std::move(write.value), plan.level, {}, {}, {},
+      plan.deadline};
+  request.expiry = write.expiry.value_or(takes_default ? plan.default_expiry : Expiry::never());
+  request.touch = write.is_touch ? replication::Touch::Yes : replication::Touch::No;
+  request.type = write.type;
+  return request;
+}
+
+}  // namespace
+
+void Access::batch(const CallerPtr& caller, const Options& options, Batch&& wanted,
+                   Then<replication::BatchReply> done, Duration waited) {
+  const auto answer = [done = std::move(done), op = wanted.op](replication::BatchReply reply) {
+    if (reply.op.is_nil()) reply.op = op;
+    done(std::move(reply));
+  };
+  if (const Status known = authorize(*caller, Right::Login); !known)
+    return answer(refused_batch(known.error()));
+  const auto bytes = batch_bytes(wanted);
+  if (!bytes) return answer(refused_batch(bytes.error()));
+  const auto serving = view();
+  if (!serving) return answer(refused_batch(serving.error()));
+
+  replication::BatchRequest request{{}, {}, wanted.op, wanted.is_retry, options.others_left};
+  for (BatchWrite& write : wanted.writes) {
+    auto planned = plan(*caller, write.keyspace, Operation::Write, options);
+    if (!planned)
+      return answer(refused_batch(replication::of_write(request.writes.size(), planned.error())));
+    if (request.writes.empty()) {
+      if (auto refusal = may_shed(waited) ? shed(*caller, *planned, waited) : std::nullopt)
+        return answer(refused_batch(*refusal));
+      request.deadline = planned->deadline;
+    }
+    request.writes.push_back(batch_write_request(*planned, std::move(write)));
+  }
+  if (auto error = replication::lack_of_layout(**serving)) return answer(refused_batch(*error));
+  auto ticket = admit(caller, request.writes.size(), *bytes);
+  if (!ticket) return answer(refused_batch(ticket.error()));
+
+  auto run = [this, request = std::move(request), ticket = std::move(*ticket),
+              answer](const Status& has_log) mutable {
+    if (!has_log) return answer(refused_batch(has_log.error()));
+    world_.coordinator.batch(std::move(request),
+                             [held = std::move(ticket), answer](replication::BatchReply&& reply) {
+                               held->answered();
+                               answer(std::move(reply));
+                             });
+  };
+  if (world_.editor == nullptr || (*serving)->keyspace(membership::kSystemKeyspace) != nullptr)
+    return run(Done{});
+  world_.editor->create_system(alive_.guard(std::move(run)));
+}
+
+}  // namespace parley::api::kv

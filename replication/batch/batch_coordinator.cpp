@@ -1,0 +1,219 @@
+#include "replication/batch/batch_coordinator.h"
+
+#include <map>
+
+#include "base/batch.h"
+#include "replication/batch/open_batches.h"
+#include "replication/serial/result_log.h"
+#include "replication/version/purgeable.h"
+
+namespace parley::replication {
+
+std::optional<Error> batch_trouble(const ReplicationOptions& options,
+                                   const std::vector<WriteRequest>& writes) {
+  std::map<std::pair<KeyspaceId, ByteView>, std::size_t> places;
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    const WriteRequest& write = writes[i];
+    if (auto error = write_trouble(options, write)) return of_write(i, *error);
+    if (write.value && write.touch != Touch::No)
+      return of_write(i, invalid("a touch has no value"));
+    if (write.is_delete() && write.uses_expiry())
+      return of_write(i, invalid("a delete takes no expiry"));
+    if (const Status valid = check_expiry(write.expiry); !valid) return of_write(i, valid.error());
+    const auto [place, is_first] = places.try_emplace({write.keyspace, write.key}, i);
+    if (is_first) continue;
+    return of_write(i, invalid("its key is that of write " + std::to_string(place->second + 1) +
+                               ", and a batch names each key once"));
+  }
+  return std::nullopt;
+}
+
+BatchOperation::BatchOperation(Coordination& parts, BatchRequest&& request,
+                               std::function<void(BatchReply&&)> reply, std::function<void()> ended)
+    : parts_(parts),
+      request_(std::move(request)),
+      reply_(std::move(reply)),
+      ended_(std::move(ended)),
+      timer_(parts.world.loop) {}
+
+void BatchOperation::start() {
+  if (auto error = batch_trouble(parts_.world.options, request_.writes)) return finish(error);
+  view_ = parts_.world.view();
+  const auto* system = view_ != nullptr ? view_->keyspace(membership::kSystemKeyspace) : nullptr;
+  if (system == nullptr) return finish(not_ready());
+  log_ = system->id;
+  for (std::size_t i = 0; i < request_.writes.size(); ++i) {
+    if (view_->keyspace(request_.writes[i].keyspace) == nullptr)
+      return finish(of_write(i, {ErrorCode::NotFound, "its keyspace is gone"}));
+  }
+  record_.digest = batch_digest(request_.writes, *view_);
+  if (request_.op.is_nil()) {
+    request_.op = make_batch_id(parts_.world.cluster_time().now, parts_.random.id<OpId>());
+    request_.is_retry = false;
+  }
+  begin();
+}
+
+// It raises the levels of all writes, also if one of them is refused.
+std::optional<Error> BatchOperation::plan_writes() {
+  std::optional<Error> first;
+  for (std::size_t i = 0; i < request_.writes.size(); ++i) {
+    WriteRequest& write = request_.writes[i];
+    auto plan = plan_replicas(*view_, write.keyspace, write.key, write.level);
+    if (!plan || plan->required > plan->majority || write.level.kind == Level::Kind::All) {
+      exceeds_majority_ = true;
+    } else if (write.level != Level{} && write.level.kind != Level::Kind::Serial) {
+      write.level = {};
+      plan = plan_replicas(*view_, write.keyspace, write.key, write.level);
+    }
+    auto error = plan ? plan->refusal : plan.error();
+    if (!error) error = stamp_trouble(parts_.world, *plan, write);
+    if (error && !first) first = of_write(i, *error);
+  }
+  return first;
+}
+
+void BatchOperation::begin() {
+  const Instant now = parts_.world.loop.now();
+  const membership::ClusterTime time = parts_.world.cluster_time();
+  if (auto error = plan_writes()) {
+    const bool lacks_clocks = error->code == ErrorCode::ClockSkew &&
+                              time.source == membership::ClusterTime::Source::Unconfirmed;
+    if (!lacks_clocks || !clock_wait_.pauses_again(now, request_.deadline)) return refuse(*error);
+    return timer_.after(ClockWait::kPause, [this] { begin(); });
+  }
+  if (time_of_batch_id(request_.op) > WallTime{time.now.millis + ResultLog::kClockToleranceMs})
+    return refuse(
+        {ErrorCode::ClockSkew, "the time in the batch's op-id is in the future: check the clock"});
+  if (parts_.open_batches->size() >= OpenBatches::kMaxOpen)
+    return refuse({ErrorCode::Overloaded, "too many batches are unfinished", 1000});
+  // With less time left, the outcome would be likely to be unknown.
+  read_all(false, request_.deadline - (request_.deadline - now) / 3, &BatchOperation::log);
+}
+
+void BatchOperation::read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)()) {
+  unread_ = request_.writes.size();
+  for (std::size_t i = 0; i < request_.writes.size(); ++i) {
+    WriteRequest& write = request_.writes[i];
+    const auto done = [this, i, &write, then](ReadReply&& read) {
+      if (read.error && !trouble_) trouble_ = of_write(i, *read.error);
+      write.is_serial = read.is_serial || write.level.kind == Level::Kind::Serial;
+      if (--unread_ == 0) parts_.world.loop.post(alive_.guard([this, then] { (this->*then)(); }));
+    };
+    ReadRequest read{write.keyspace, write.key, at_own_level ? write.level : Level{}, deadline};
+    reads_.emplace_back(parts_, std::move(read), false, done, [] {}).start();
+  }
+}
+
+void BatchOperation::log() {
+  if (trouble_) return refuse(*trouble_);
+  const WallTime mark = parts_.world.rpc.fence().numbers().mark;
+  const WallTime now = after_mark(parts_.world.cluster_time().now, mark);
+  const auto sent = time_of_batch_id(request_.op);
+  record_.begun = std::min(now, sent.value_or(now));
+  record_.needed_until =
+      std::max(now, sent.value_or(WallTime{now.millis + ResultLog::kCallersIdMs}));
+  const BatchStamp stamp{request_.op, now, mark, parts_.random.next()};
+  for (WriteRequest& write : request_.writes) {
+    record_.writes.push_back(decide_batch_write(write, *view_->keyspace(write.keyspace),
+                                                reads_.front().merged(), stamp));
+    reads_.pop_front();
+    write.value.reset();
+  }
+  SerialRequest open =
+      batch_log_request(SerialRequest::Kind::OpenBatch, log_, request_.op, request_.deadline);
+  if (open.write.value.emplace(record_.encode()).size() > BatchRecord::kMaxBytes) {
+    return refuse({ErrorCode::TooLarge,
+                   "with the values whose expiry it changes, the batch exceeds " +
+                       std::to_string(BatchRecord::kMaxBytes / 1_MiB) + " MiB: send less at once"});
+  }
+  ask_log(std::move(open));
+}
+
+void BatchOperation::refuse(Error error) {
+  if (!request_.is_retry) return finish(std::move(error));
+  trouble_ = std::move(error);
+  ask_log(batch_log_request(SerialRequest::Kind::Read, log_, request_.op, request_.deadline));
+}
+
+void BatchOperation::ask_log(SerialRequest request) {
+  log_call_
+      .emplace(parts_, std::move(request), PassOn::Yes,
+               [this](SerialReply&& reply) { on_log(std::move(reply)); })
+      .start();
+}
+
+void BatchOperation::on_log(SerialReply&& reply) {
+  if (!reply.error) {
+    if (reply.has_changed) return replay(true);
+    if (!reply.set.empty()) return continue_earlier(reply.set.siblings().front());
+    const auto sent = time_of_batch_id(request_.op);
+    if (!sent || *sent > parts_.world.rpc.fence().numbers().mark)
+      return finish(trouble_.value_or(not_ready()));
+  }
+  Error error = reply.error.value_or(batch_is_too_old());
+  if (error.code != ErrorCode::ClockSkew) error.message.insert(0, "the batch log failed: ");
+  if (request_.is_retry || reply.outcome == Outcome::Unknown)
+    error = {ErrorCode::Unknown, error.message + "; either all of its writes take effect or none"};
+  finish(std::move(error));
+}
+
+void BatchOperation::continue_earlier(const Sibling& logged) {
+  auto earlier =
+      logged.tombstone ? BatchRecord{logged.op, {}, {}} : BatchRecord::decode(logged.value);
+  if (!earlier) return finish(Error{ErrorCode::Unknown, earlier.error().message});
+  if (earlier->digest != record_.digest) {
+    return finish(
+        invalid("the op-id is that of another batch: a retry repeats the same writes, and a new "
+                "batch has an id of its own"));
+  }
+  trouble_.reset();
+  record_ = std::move(*earlier);
+  if (!logged.tombstone) return replay(false);
+  // A majority has all writes. A read at a higher level repairs as many replicas as it needs.
+  exceeds_majority_ ? read_all(true, request_.deadline, &BatchOperation::answer_logged)
+                    : answer_logged();
+}
+
+// Only the attempt that has logged the batch lets a leader replace or touch what came after its
+// read. Any other may run when the batch has long been acknowledged.
+void BatchOperation::replay(bool is_own) {
+  std::vector<WriteRequest> wanted(request_.writes.size());
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    const WriteRequest& write = request_.writes[i];
+    wanted[i].level = write.level;
+    wanted[i].is_serial = write.is_serial;
+    if (!is_own) continue;
+    wanted[i].op = request_.op;
+    wanted[i].replaces_all = true;
+    wanted[i].touch = write.touch;
+    wanted[i].expiry = write.expiry;
+  }
+  const auto written = [this](const Status& status) {
+    if (!status) trouble_ = status.error();
+    answer_logged();
+  };
+  replay_.emplace(parts_, log_, request_.op, written, ended_)
+      .start(std::exchange(record_, {}), std::move(wanted), request_.deadline);
+}
+
+void BatchOperation::answer_logged() {
+  if (!trouble_) return finish(std::nullopt);
+  finish(Error{ErrorCode::Unknown,
+               trouble_->message + "; the batch is logged, and all of it will be written"},
+         true);
+}
+
+void BatchOperation::finish(std::optional<Error> error, bool is_logged) {
+  BatchReply reply{{}, request_.op, is_logged, parts_.world.cluster_time().now};
+  reply.outcome = !error                              ? Outcome::Ok
+                  : error->code == ErrorCode::Unknown ? Outcome::Unknown
+                                                      : Outcome::NotWritten;
+  reply.error = std::move(error);
+  reply.level = request_.writes.front().level;
+  reply_and_end(reply_, std::move(reply), alive_, [this] {
+    if (!replay_) ended_();
+  });
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,57 @@
+// BatchOperation: one attempt at a client's atomic batch. It reads all keys, logs the versions that
+// replace what it found, and replays the log's record, which may be that of an earlier attempt.
+//
+// Until the record is proposed, the outcome of a first attempt is not_written. Once it is chosen,
+// the batch will finish. A retry says not_written only if it has seen that there is no record.
+#pragma once
+
+#include <list>
+
+#include "replication/batch/batch_replay.h"
+#include "replication/read/read_coordinator.h"
+
+namespace parley::replication {
+
+// What is wrong with a batch, whatever the state of the cluster.
+std::optional<Error> batch_trouble(const ReplicationOptions& options,
+                                   const std::vector<WriteRequest>& writes);
+
+class BatchOperation {
+ public:
+  BatchOperation(Coordination& parts, BatchRequest&& request,
+                 std::function<void(BatchReply&&)> reply, std::function<void()> ended);
+
+  void start();
+
+ private:
+  std::optional<Error> plan_writes();
+  void begin();
+  void read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)());
+  void log();
+  void refuse(Error error);
+  void ask_log(SerialRequest request);
+  void on_log(SerialReply&& reply);
+  void continue_earlier(const Sibling& logged);
+  void replay(bool is_own);
+  void answer_logged();
+  void finish(std::optional<Error> error, bool is_logged = false);
+
+  Coordination& parts_;
+  BatchRequest request_;
+  std::function<void(BatchReply&&)> reply_;
+  std::function<void()> ended_;
+  membership::ViewPtr view_;
+  KeyspaceId log_;
+  BatchRecord record_;
+  bool exceeds_majority_ = false;  // some write's level does
+  ClockWait clock_wait_;
+  std::list<ReadOperation> reads_;
+  std::size_t unread_ = 0;
+  std::optional<Error> trouble_;  // why this attempt cannot log the batch, or meet its levels
+  std::optional<LeaderCall> log_call_;
+  std::optional<BatchReplay> replay_;
+  runtime::Timer timer_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::replication

@@ -1,0 +1,171 @@
+#include "replication/crdt/crdt_coordinator.h"
+
+#include "replication/serial/leader.h"
+#include "replication/version/purgeable.h"
+#include "replication/write/pass_ledger.h"
+
+namespace parley::replication {
+
+CrdtOperation::CrdtOperation(Coordination& parts, SerialRequest&& request, PassOn pass_on,
+                             std::function<void(SerialReply&&)> reply, std::function<void()> ended)
+    : parts_(parts),
+      request_(std::move(request)),
+      pass_on_(pass_on),
+      reply_(std::move(reply)),
+      ended_(std::move(ended)),
+      timer_(parts.world.loop) {}
+
+void CrdtOperation::start() {
+  WriteRequest& write = request_.write;
+  if (pass_on_ == PassOn::Yes && !write.op.is_nil() && request_.first_sent.millis == 0) {
+    return finish(SerialReply::failure(
+        invalid("an update of a counter or CRDT set takes no op-id, since it would count again if "
+                "it were repeated: INCRBY and SADD can be retried")));
+  }
+  if (request_.is_retry) {
+    return finish(SerialReply::failure(
+        {ErrorCode::Unknown,
+         "an earlier attempt may have counted, so the update is not repeated"}));
+  }
+  if (pass_on_ == PassOn::Yes) write.op = parts_.random.id<OpId>();
+  if (write.level.kind == Level::Kind::Any) write.level.kind = Level::Kind::One;
+  plan_and_ask();
+}
+
+std::optional<Error> CrdtOperation::make_plan() {
+  const WriteRequest& write = request_.write;
+  const auto view = parts_.world.view();
+  if (auto error = view == nullptr ? not_ready() : lack_of_layout(*view)) return error;
+  if (parts_.world.accepts_writes && !parts_.world.accepts_writes())
+    return Error{ErrorCode::NotReady, "this node takes no writes now", 1000};
+  auto plan = plan_replicas(*view, write.keyspace, write.key, write.level);
+  if (!plan) return plan.error();
+  plan_ = std::move(*plan);
+  if (plan_.conflict_rule == membership::ConflictRule::Siblings) return plan_.refusal;
+  return invalid(
+      "counters and CRDT sets need a keyspace that keeps siblings, and here the last writer wins: "
+      "create one with parley keyspace create");
+}
+
+void CrdtOperation::plan_and_ask() {
+  if (auto error = make_plan()) return finish(SerialReply::failure(*error));
+  if (request_.write.level.kind == Level::Kind::Serial) return ask_leader();
+  if (pass_on_ == PassOn::No && !plan_.self)
+    return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
+  if (!request_.write.expiry.is_never() && !is_usable(parts_.world.cluster_time(), plan_) &&
+      clock_wait_.pauses_again(parts_.world.loop.now(), request_.write.deadline))
+    return timer_.after(ClockWait::kPause, [this] { plan_and_ask(); });
+  unasked_ = plan_.asking_order();
+  ask_next();
+}
+
+void CrdtOperation::ask_next() {
+  const PlannedOwner& to = plan_.owners[unasked_.front()];
+  unasked_.erase(unasked_.begin());
+  if (to.self) return read_here();
+  parts_.peers.ask_leader(to, plan_, request_, alive_.guard([this](Result<SerialReply>&& answer) {
+    if (answer) return on_answer(std::move(*answer));
+    if (was_never_begun(answer.error().code))
+      return on_answer(SerialReply::failure(answer.error()));
+    finish(SerialReply::failure(
+        {ErrorCode::Unknown,
+         answer.error().message + "; it was sent, and counts once or not at all"}));
+  }));
+}
+
+void CrdtOperation::read_here() {
+  const auto mint_in_turn = [this] {
+    timer_.at(request_.write.deadline, [this] {
+      finish(SerialReply::failure(
+          {ErrorCode::Overloaded, "commands of other requests left it no time", 100}));
+    });
+    parts_.leader->throttle().run(alive_.guard([this] { mint_here(); }));
+  };
+  if (plan_.required == 1) return mint_in_turn();
+  const auto then = [this, mint_in_turn](ReadReply&& read) {
+    if (!read.error) return read.is_serial ? ask_leader() : mint_in_turn();
+    read.error->message.insert(0, "not written, as the read before it failed: ");
+    on_answer(SerialReply::failure(*read.error));
+  };
+  const WriteRequest& write = request_.write;
+  read_ = std::make_unique<ReadOperation>(
+      parts_, ReadRequest{write.keyspace, write.key, write.level, write.deadline}, false, then,
+      [] {});
+  read_->start();
+}
+
+void CrdtOperation::mint_here() {
+  timer_.cancel();
+  const ReplicationWorld& world = parts_.world;
+  const membership::ClusterTime time = world.cluster_time();
+  const bool is_unconfirmed = time.source == membership::ClusterTime::Source::Unconfirmed;
+  update_ = std::make_shared<CrdtUpdate>(
+      CrdtUpdate{request_.commands, plan_.required > 1 ? read_->merged() : VersionSet{},
+                 after_mark(time.now, world.rpc.fence().numbers().mark),
+                 is_unconfirmed && world.clock_trouble && world.clock_trouble(),
+                 request_.write.expiry, world.options.value_bytes_most()});
+  WriteRequest write = request_.write;
+  write.value.emplace();
+  is_writing_ = true;
+  write_ = std::make_unique<DirectWrite>(
+      parts_, std::move(write), [this](WriteReply&& written) { on_minted(std::move(written)); },
+      [this] {
+        is_writing_ = false;
+        if (!reply_) ended_();
+      });
+  auto count_work =
+      alive_.guard([this] { parts_.leader->throttle().spend(std::exchange(update_->work, 0)); });
+  write_->mint(update_);
+  count_work();
+}
+
+void CrdtOperation::on_minted(WriteReply&& written) {
+  // The record had to come from the disk.
+  if (update_->work > 0) parts_.leader->throttle().spend(std::exchange(update_->work, 0));
+  if (written.error && written.error->code == ErrorCode::SerialKey) return ask_leader();
+  SerialReply reply{{std::move(written)}};
+  reply.has_changed = !reply.error;
+  if (reply.error && reply.error->code == ErrorCode::ConditionFailed) reply.error.reset();
+  if (!reply.error) {
+    reply.outcome = Outcome::Ok;
+    reply.is_decided = true;
+    reply.replies = std::move(update_->replies);
+  }
+  on_answer(std::move(reply));
+}
+
+void CrdtOperation::ask_leader() {
+  SerialRequest serial{SerialRequest::Kind::Commands, request_.write, {}, request_.commands};
+  serial.write.op = {};  // so that the call makes one, with its time
+  leader_call_ =
+      std::make_unique<LeaderCall>(parts_, std::move(serial), PassOn::Yes,
+                                   [this](SerialReply&& reply) { finish(std::move(reply)); });
+  leader_call_->start();
+}
+
+void CrdtOperation::on_answer(SerialReply&& answer) {
+  if (!answer.error || answer.outcome == Outcome::Unknown || pass_on_ == PassOn::No)
+    return finish(std::move(answer));
+  ErrorCode& code = answer.error->code;
+  if (parts_.world.loop.now() + kWrongRingPause < request_.write.deadline) {
+    if (code == ErrorCode::WrongRing)
+      return timer_.after(kWrongRingPause, [this] { plan_and_ask(); });
+    const bool others_may_differ =
+        is_own_trouble(code) || code == ErrorCode::Unreachable || code == ErrorCode::Unavailable;
+    if (others_may_differ && !unasked_.empty()) return ask_next();
+  }
+  if (code == ErrorCode::Unreachable || code == ErrorCode::WrongRing) code = ErrorCode::Unavailable;
+  finish(std::move(answer));
+}
+
+void CrdtOperation::finish(SerialReply&& reply) {
+  alive_.reset();
+  timer_.cancel();
+  if (!reply.level) reply.level = request_.write.level;
+  if (reply.required == 0) reply.required = plan_.required;
+  reply_and_end(reply_, std::move(reply), alive_, [this] {
+    if (!is_writing_) ended_();
+  });
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,50 @@
+#include "replication/crdt/crdt_update.h"
+
+#include "replication/expiry/clock_rule.h"
+#include "replication/serial/key_state_of.h"
+#include "replication/version/crdt.h"
+#include "replication/version/write_context.h"
+#include "values/table.h"
+
+namespace parley::replication {
+
+Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& request,
+                                        const StorageId& own, EpochSource& epochs,
+                                        const MintLimits& limits) {
+  const bool is_refused =
+      local.condition == storage::Condition::Damaged || local.set.serial() != nullptr;
+  if (is_refused) return decide_mint(std::move(local), request, own, epochs, limits);
+  CrdtUpdate& update = *request.update;
+  VersionSet before = std::move(update.read);
+  before.merge(local.set);
+  if (!std::ranges::all_of(before.siblings(), &Sibling::is_understood))
+    return Error{ErrorCode::Unsupported, "the value was written by a later version of Parley"};
+  // It might take a live value for expired, and replace it.
+  if (update.is_clock_wrong && first_expiry(before) != kNoExpiry) return unconfirmed_clock();
+
+  values::KeyState state = key_state_of(request.key.key, before, update.now);
+  state.default_expiry = update.default_expiry;
+  state.max_value_bytes = update.max_value_bytes;
+  auto replies = values::run(update.commands, state);
+  constexpr std::size_t kJoinWork = 16;  // for each byte
+  update.work = state.work + kJoinWork * before.value_bytes();
+  if (!replies) return replies.error();
+  update.replies = std::move(*replies);
+  if (state.change == values::KeyState::Change::None) return Error{ErrorCode::ConditionFailed, {}};
+
+  MintRequest write = request;
+  write.value = std::move(state.value);
+  write.seen = context_of_read(before);
+  write.type = state.type;
+  write.expires = state.expires;
+  write.written = state.expires == kNoExpiry ? 0 : next_stamp(update.now, 0);
+  auto decision = decide_mint(std::move(local), write, own, epochs, limits);
+  if (!decision) return decision;
+  const auto made =
+      std::ranges::find(decision->set.siblings_to_edit(), decision->dot, &Sibling::dot);
+  if (const Status stored = store_crdt(*made, before, state, limits.set_bytes_most); !stored)
+    return stored.error();
+  return decision;
+}
+
+}  // namespace parley::replication

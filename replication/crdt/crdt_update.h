@@ -1,0 +1,29 @@
+// What an owner mints for commands that update a CRDT. Pure.
+#pragma once
+
+#include <vector>
+
+#include "replication/version/mint.h"
+
+namespace parley::replication {
+
+struct CrdtUpdate {
+  std::vector<Command> commands;
+  VersionSet read;  // what the other owners had, as far as the level asks them
+  WallTime now;
+  bool is_clock_wrong = false;
+  Expiry default_expiry = {};
+  std::size_t max_value_bytes = 1_MiB;
+
+  // Set by the decision.
+  std::vector<CommandReply> replies = {};
+  std::size_t work = 0;
+};
+
+// For a request with an update. Errors: those of decide_mint(), ClockSkew, and ConditionFailed if
+// the commands have their replies and change nothing.
+Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& request,
+                                        const StorageId& own, EpochSource& epochs,
+                                        const MintLimits& limits);
+
+}  // namespace parley::replication
