@@ -430,6 +430,8 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
 Result<client::KeyspaceInfo> ClusterAdminService::keyspace(const std::string& name) {
   const auto view = ready_view();
   if (!view) return view.error();
+  // `keyspace alter system --rf` asks here how far it is.
+  if (const auto* named = (*view)->keyspace(name)) return keyspace_info(*named);
   const auto found = kv::find_keyspace(**view, name);
   if (!found) return found.error();
   return keyspace_info(**found);

@@ -145,7 +145,11 @@ Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSetti
         "the conflict rule of a keyspace cannot change: create another keyspace, and import the "
         "keys");
   }
+  KeyspaceRecord unaltered = *keyspace;
   if (Status valid = apply_settings(*keyspace, settings); !valid) return valid;
+  unaltered.version = keyspace->version;
+  if (keyspace->is_system() && *keyspace != unaltered)
+    return invalid("the keyspace 'system' holds the log of batches: only its factor can change");
   if (!settings.factor || *settings.factor == keyspace->factor_after()) return Done{};
   if (keyspace->later_factor == 0) {
     if (Status idle = check_no_change(layout); !idle) return idle;

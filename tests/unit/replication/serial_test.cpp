@@ -2,7 +2,7 @@
 #include "membership/layout/layout.h"
 #include "replication/serial/proposer.h"
 #include "replication/version/purgeable.h"
-#include "tests/unit/replication/test_cluster.h"
+#include "tests/unit/replication/layout_cluster.h"
 
 namespace parley::replication::test {
 namespace {
@@ -108,21 +108,8 @@ TEST_CASE("result log: callers' op-ids stay for ten minutes, and too many are re
   CHECK(ResultLog(log.encode(), {{601'000}}).find({random.id<OpId>()}).ok());
 }
 
-struct Serial : Cluster {
-  explicit Serial(bool last_writer = false) {
-    if (last_writer) let_the_last_writer_win();
-    base.layout = std::make_shared<membership::Layout>();
-    publish();
-  }
-  ApplyRequest wanting(std::vector<Command> commands, const std::string& level = "quorum") const {
-    return {keyspace(), "k", std::move(commands), *parse_level(level), world.now() + 2s};
-  }
-  ApplyReply apply(std::size_t at, ApplyRequest wanted) {
-    std::optional<ApplyReply> got;
-    coordinator(at).apply(std::move(wanted), [&](ApplyReply reply) { got = std::move(reply); });
-    REQUIRE(world.run_until([&] { return got.has_value(); }, 3s));
-    return got.value();
-  }
+struct Serial : LayoutCluster {
+  using LayoutCluster::LayoutCluster;
   std::int64_t incr(std::size_t at) {
     const ApplyReply reply = apply(at, wanting({{"INCR"}}));
     INFO(reply.error.value_or(Error{}).message);
@@ -130,19 +117,6 @@ struct Serial : Cluster {
     return reply.replies.at(0).integer;
   }
   int copies_sent() { return std::exchange(nodes[own[0]].rpc->calls[Verb::StoreCopy], 0); }
-  void down(std::size_t i) {
-    kill(i);
-    publish();
-  }
-  void up(std::size_t i) {
-    seed += nodes.size();
-    start(i);
-    publish();
-    world.run_for(3s);
-  }
-
-  const std::vector<std::size_t> own = owners("k");
-  const std::size_t other = others("k")[0];
 };
 
 TEST_CASE("serial: takes two rounds at first, and then one for all that wait", "[serial]") {
