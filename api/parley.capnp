@@ -61,12 +61,14 @@
 #   value               0 B to 1 MiB*
 #   context             64 KiB
 #   siblings of a key   64*, and 4 MiB* in all; merging replicas may exceed this
-#   batch               1024 items; 4 MiB of keys, values and contexts if it has more than one
+#   batch               100 writes; 2 MiB of keys and values
+#   putMany, getMany    1024 items; 4 MiB of keys, values and contexts if it has more than one
 #   getMany's values    7 MiB in one reply; see there
 #   apply               1024 commands and 5 MiB; 8 MiB of replies
 #   message             8 MiB to a node and 33 MiB from it, in at most 16 segments, nested 32 deep
 #                       (64 from a node). A message over these limits ends the connection.
-#   calls               1024* under way on one connection; each item of a batch counts as one
+#   calls               1024* under way on one connection; each of many items counts as one
+#   streams             1024 feeds and subscriptions on one connection
 #   deadline            60 s*
 #
 #   Send a Finish for every answer that you have read, as every implementation does when you drop
@@ -162,7 +164,7 @@ enum ErrorCode {
   notFound @19;          # + there is no such keyspace, node or other thing that was named
   staleCopy @20;         # the node's data directory is an old copy
   clockSkew @21;         # the node cannot rely on its clock (last writer wins, or expiry),
-                         # or on Apply.firstSentMs
+                         # or on Apply.firstSentMs or the time in Batch.opId
   unauthenticated @22;   # there is no login, or its password is not valid on this node
   permissionDenied @23;  # + the user lacks the right
   exists @24;            # + the name is taken
@@ -186,8 +188,8 @@ interface KeyValue {
   get @2 (key :Data, options :ReadOptions) -> (result :ReadResult) $right(read);
 
   # There is one result for each item, in the same order. Items do not depend on each other, and may
-  # have different outcomes. If the batch as a whole is refused, `failure` says why, `results` is
-  # empty, and nothing was written. Batches are not traced.
+  # have different outcomes. If the call as a whole is refused, `failure` says why, `results` is
+  # empty, and nothing was written. Such calls are not traced.
   putMany @3 (writes :List(Write), options :WriteOptions)
       -> (results :List(WriteResult), failure :Failure) $right(write);
   # As putMany. One reply holds at most 7 MiB of values, versions and contexts. Keys that do not
@@ -224,6 +226,105 @@ interface KeyValue {
   # and always wait for the disks. The key is then *serial* until it is deleted and purged: put,
   # delete and expire need a majority too. Older nodes answer as they do to putExpiring.
   apply @10 (request :Apply, options :WriteOptions) -> (result :ApplyResult) $right(read);
+
+  # Writes in any keyspaces that are all carried out, each once, or none ever is. There is no
+  # isolation: readers may see a part of them for a while. Each replaces all that its key holds. They
+  # need a majority or the level, whichever is more, and the right for each of their keyspaces.
+  batch @11 (request :Batch, options :WriteOptions) -> (result :BatchResult) $right(write);
+
+  # Follows the keys that begin with `prefix`. `position` is that of a page, from any node; "now" or
+  # empty; or "start", for a reset and all keys first. The first watch turns the keyspace's feed on.
+  watch @12 (prefix :Data, position :Text, options :ReadOptions)
+      -> (pages :Feed, failure :Failure) $right(read);
+
+  # Sends up to 1 MiB to the subscribers on all nodes, at most once. Nothing is stored. Channels
+  # belong to the keyspace, and have names of up to 1 KiB. `receivers` counts the subscriptions that
+  # matched on the nodes that answered in time. After a failure nothing was published.
+  publish @13 (channel :Data, payload :Data, options :WriteOptions)
+      -> (receivers :UInt32, failure :Failure) $right(write);
+  # 1 to 1024 channels and patterns (as in Scan). A message comes once for each that it matches.
+  subscribe @14 (channels :List(Data), patterns :List(Data), options :ReadOptions)
+      -> (pages :Subscription, failure :Failure) $right(read);
+}
+
+# The latest state of every changed key at least once, and never an older state after a newer one.
+#
+# Release the capability to stop. A feed also ends with its first failure, with its connection, and
+# when it is not read for 5 minutes. To go on without a gap, call watch() at any node with the
+# position of the last page that you have handled. Do so too after cancelling a next(), whose page
+# may be lost.
+interface Feed {
+  # One call at a time. It answers as soon as there are events, or else after maxWaitMs (60 s at
+  # most). The first call does not wait: its position tells where "now" is. The right to read is
+  # checked again for each page.
+  next @0 (maxWaitMs :UInt32) -> (page :Page, failure :Failure) $right(login);
+
+  struct Page {
+    events @0 :List(Event);
+    position @1 :Text;                  # after all of them; it also advances without events
+  }
+  struct Event {
+    kind @0 :Kind;                      # Skip an event whose kind you do not know.
+    key @1 :Data;
+    values @2 :List(ReadResult.Value);  # none: deleted or expired
+    context @3 :Data;                   # as in ReadResult
+  }
+  enum Kind {
+    change @0;           # of a key, or its state in a scan
+    reset @1;            # Changes may have been missed, so all keys follow.
+    synced @2;           # That scan has ended. A key without a change since the reset is gone.
+  }
+}
+
+# It ends as a Feed does, and as `overloaded` when too many messages wait for it. These are lost,
+# and so is what is published until you subscribe again.
+interface Subscription {
+  # As Feed.next, but the first call waits too.
+  next @0 (maxWaitMs :UInt32) -> (page :Page, failure :Failure) $right(login);
+
+  struct Page {
+    messages @0 :List(Message);
+  }
+  struct Message {
+    channel @0 :Data;
+    payload @1 :Data;
+    pattern @2 :Data;    # that it matched; absent if the channel itself was subscribed to
+  }
+}
+
+struct Batch {
+  writes @0 :List(Item);       # 1 to 100, and no key twice
+  # There are three ways to have a batch written at most once:
+  #   1. Leave both fields out, and repeat a call only with BatchResult.opId and isRetry.
+  #   2. Send 16 random bytes, the same in each retry. They are remembered for at least 10 minutes.
+  #   3. For retries at any later time, put the time into them: bytes 0 to 5 are the milliseconds
+  #      since 1970, highest first, bytes 6 and 7 are 0x8b and 0xa7, and the top bits of byte 8 are
+  #      1 and 0. A retry whose id may be forgotten ends as `unknown`. A first attempt with a wrong
+  #      time may be refused as clockSkew: if no other is open, make a new id from BatchResult.nowMs.
+  # Other writes under an id that is remembered are refused as invalidArgument.
+  opId @1 :Data;
+  isRetry @2 :Bool;            # Another attempt may be or may have been carried out.
+
+  struct Item {
+    keyspace @0 :Text;         # absent or empty: that of the options
+    key @1 :Data;
+    union {
+      value @2 :Data;          # a put
+      delete @3 :Void;
+      touch @4 :Void;          # only gives the key the expiry
+    }
+    expiry @5 :Expiry;         # absent: the keyspace's default, which `never` overrides here
+    type @6 :ValueType;
+  }
+}
+
+struct BatchResult {
+  # It has the outcome, the failure, and the level of the first write. After `unknown` all writes
+  # appear or none. A message about one write begins "write N: ", counted from 1.
+  receipt @0 :WriteResult;
+  opId @1 :Data;               # may be empty after a refusal
+  willFinish @2 :Bool;         # with `unknown`: it is logged, so the cluster will write all of it
+  nowMs @3 :Int64;             # as in ApplyResult
 }
 
 struct Apply {
@@ -242,6 +343,13 @@ struct Apply {
   #   IDS count               On the key "id:NAME". The first of up to 65536 consecutive ids.
   #
   # So compare-and-set is [["IFVERSION", version], ["PUT", value]].
+  #
+  # These are for counters and sets that merge by themselves (CRDTs). They need no leader and work
+  # at any level, in keyspaces with siblings. A list that updates one holds no other commands. Send
+  # it in the first of the ways below: after `unknown` it counts once or not at all.
+  #
+  #   ADD number, TOTAL       Both reply with the total.
+  #   ADDMEMBER member..., REMOVEMEMBER member..., MEMBERS
   commands @1 :List(List(Data));
 
   # There are three ways to have the commands applied at most once:
@@ -291,6 +399,8 @@ enum ValueType {
   string @0;
   hash @1;
   set @2;
+  counter @3;            # a CRDT; its bytes are decimal text
+  crdtSet @4;            # a CRDT in the form of a set, but it may be empty
 }
 
 # From when on a value counts as deleted, by the clocks of the nodes.
@@ -368,6 +478,7 @@ struct WriteOptions {
   # A put whose expiry is absent or `never` gets the keyspace's KeyspaceInfo.ttlMs, unless this is
   # set. Then its value stays for ever.
   ignoresDefaultTtl @7 :Bool;
+  isBackground @8 :Bool;  # Under overload the call is refused before others are.
 }
 
 # As in WriteOptions.
@@ -378,6 +489,10 @@ struct ReadOptions {
   trace @3 :Bool;
   othersLeft @4 :Bool;
   needs @5 :UInt8;
+  isBackground @6 :Bool;
+  # For get and getMany: a lower level that will do if `level` cannot be met. Absent or `default`:
+  # there is none. Older nodes ignore it, as they do isBackground.
+  orLevel @7 :Level;
 }
 
 # The receipt. It tells what is known of every replica when the answer leaves, whatever the outcome.
@@ -433,6 +548,7 @@ struct ReadResult {
   repaired @10 :UInt32;        # replicas that were brought up to date before this answer
   fromHint @11 :Bool;          # No replica answered, and this comes from hints (level `any`).
   trace @12 :List(TraceRow);   # as in WriteResult
+  isDegraded @13 :Bool;        # `level` is ReadOptions.orLevel.
 
   struct Value {
     value @0 :Data;

@@ -1,4 +1,4 @@
-// ApplyRetries: how commands that write are sent again, so that they apply at most once. Pure.
+// ApplyRetries: how commands and batches are sent again, so that they apply at most once. Pure.
 //
 // A round is one CallPlan over the nodes. Another round follows if the outcome is still open, since
 // the key's leader remembers results, or if the client's clock was wrong. An attempt is open from

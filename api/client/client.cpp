@@ -6,6 +6,7 @@
 #include "api/schema/client_codec.h"
 #include "api/schema/commands.h"
 #include "base/address.h"
+#include "base/batch.h"
 
 namespace parley::client {
 
@@ -29,6 +30,38 @@ Status check_condition(const Condition& condition) {
                "the condition is empty: set if_absent, if_version or fence"};
 }
 
+Status check_levels(const ReadOptions& options) {
+  const Status valid = check_level_text(options.level);
+  return valid ? check_level_text(options.or_level) : valid;
+}
+
+// Whether it can be sent. The node checks the rest.
+Status check_atomic_batch(const std::vector<BatchWrite>& writes) {
+  if (message_bytes(writes) > kRequestBytesMost) {
+    return Error{ErrorCode::TooLarge, "a batch has at most " + std::to_string(kMaxBatchWrites) +
+                                          " writes and " + std::to_string(kMaxBatchBytes) +
+                                          " bytes"};
+  }
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    if (writes[i].is_touch && writes[i].value) {
+      return invalid("write " + std::to_string(i + 1) + ": a touch takes no value");
+    }
+  }
+  return Done{};
+}
+
+NumberResult update_crdt(Client& client, Bytes key, const char* name, std::vector<Bytes> arguments,
+                         WriteOptions options) {
+  if (!options.expiry.is_never()) {
+    return refused<NumberResult>(invalid("an update of a CRDT takes no expiry: call expire()"),
+                                 options.level);
+  }
+  arguments.emplace(arguments.begin(), name);
+  std::vector<Command> commands;
+  commands.push_back(std::move(arguments));
+  return number_result(client.apply(std::move(key), std::move(commands), std::move(options)));
+}
+
 }  // namespace
 
 void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult> done,
@@ -50,7 +83,7 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
 }
 
 void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done) {
-  Status sound = check_level_text(options.level);
+  Status sound = check_levels(options);
   if (sound.ok()) sound = check_size(key.size());
   if (!sound) {
     return answer_later(std::move(done), refused<ReadResult>(sound.error(), options.level));
@@ -79,6 +112,37 @@ void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options opt
              options = std::move(options), limit,
              done = leaving(1, std::move(done))](ClientCore& core) mutable {
     start(core, std::move(key), std::move(commands), std::move(options), limit, std::move(done));
+  });
+}
+
+void Client::Thread::batch(std::vector<BatchWrite> writes, WriteOptions options,
+                           Then<BatchResult> done) {
+  Status valid = check_level_text(options.level);
+  if (valid.ok()) valid = check_atomic_batch(writes);
+  if (valid.ok() && !enter(1)) valid = too_many();
+  if (!valid) {
+    auto result = refused<BatchResult>(valid.error(), options.level);
+    result.op = options.op;
+    return answer_later(std::move(done), std::move(result));
+  }
+  const Duration limit = timeout(options.timeout);
+  on_thread([writes = std::move(writes), options = std::move(options), limit,
+             done = leaving(1, std::move(done))](ClientCore& core) mutable {
+    run_batch(core, std::move(writes), std::move(options), limit, std::move(done));
+  });
+}
+
+void Client::Thread::publish(Bytes channel, Bytes payload, WriteOptions options,
+                             Then<NumberResult> done) {
+  Status valid = check_size(channel.size() + payload.size());
+  if (valid.ok() && !enter(1)) valid = too_many();
+  if (!valid) return answer_later(std::move(done), refused<NumberResult>(valid.error(), ""));
+  const Duration limit = timeout(options.timeout);
+  on_thread([channel = std::move(channel), payload = std::move(payload),
+             options = std::move(options), limit,
+             done = leaving(1, std::move(done))](ClientCore& core) mutable {
+    core.run(publish_call(std::move(channel), std::move(payload), std::move(options), limit,
+                          std::move(done)));
   });
 }
 
@@ -128,7 +192,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
 
 void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
                                Then<std::vector<ReadResult>> done) {
-  Status sound = check_level_text(options.level);
+  Status sound = check_levels(options);
   for (const Bytes& key : keys) {
     if (sound.ok()) sound = check_size(key.size());
   }
@@ -203,6 +267,11 @@ void Client::query_async(Bytes key, std::vector<Command> commands, ReadOptions o
                  run_query);
 }
 
+void Client::batch_async(std::vector<BatchWrite> writes, WriteOptions options,
+                         Then<BatchResult> done) {
+  thread_->batch(std::move(writes), std::move(options), std::move(done));
+}
+
 WriteResult Client::put(Bytes key, Bytes value, WriteOptions options) {
   Answer<WriteResult> answer;
   put_async(std::move(key), std::move(value), std::move(options), answer.slot());
@@ -264,6 +333,43 @@ NumberResult Client::increment(Bytes key, std::int64_t by, WriteOptions options)
 NumberResult Client::ids(std::uint32_t count, const std::string& sequence, WriteOptions options) {
   return number_result(
       apply(sequence_key(sequence), {Command{"IDS", std::to_string(count)}}, std::move(options)));
+}
+
+BatchResult Client::batch(std::vector<BatchWrite> writes, WriteOptions options) {
+  Answer<BatchResult> answer;
+  batch_async(std::move(writes), std::move(options), answer.slot());
+  return answer.wait();
+}
+
+NumberResult Client::add(Bytes key, std::int64_t by, WriteOptions options) {
+  return update_crdt(*this, std::move(key), "ADD", {std::to_string(by)}, std::move(options));
+}
+
+NumberResult Client::total(Bytes key, ReadOptions options) {
+  return number_result(query(std::move(key), {Command{"TOTAL"}}, std::move(options)));
+}
+
+NumberResult Client::add_members(Bytes key, std::vector<Bytes> members, WriteOptions options) {
+  return update_crdt(*this, std::move(key), "ADDMEMBER", std::move(members), std::move(options));
+}
+
+NumberResult Client::remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options) {
+  return update_crdt(*this, std::move(key), "REMOVEMEMBER", std::move(members), std::move(options));
+}
+
+MembersResult Client::members(Bytes key, ReadOptions options) {
+  MembersResult out{
+      with_reply_error(query(std::move(key), {Command{"MEMBERS"}}, std::move(options)))};
+  if (out.replies.empty()) return out;
+  out.members.reserve(out.replies.back().items.size());
+  for (const CommandReply& member : out.replies.back().items) out.members.push_back(member.text);
+  return out;
+}
+
+NumberResult Client::publish(Bytes channel, Bytes payload, WriteOptions options) {
+  Answer<NumberResult> answer;
+  thread_->publish(std::move(channel), std::move(payload), std::move(options), answer.slot());
+  return answer.wait();
 }
 
 ScanPage Client::scan(ScanOptions options) {

@@ -104,8 +104,8 @@ class Client {
   NumberResult remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
   MembersResult members(Bytes key, ReadOptions options = {});
 
-  // To each Subscription on all nodes, at most once. The number counts the receivers at the node
-  // that was asked. Of the options only keyspace and timeout count.
+  // To each Subscription on all nodes, at most once. The number counts the receivers on the nodes
+  // that answered. Of the options only keyspace and timeout count.
   NumberResult publish(Bytes channel, Bytes payload, WriteOptions options = {});
 
   void put_async(Bytes key, Bytes value, WriteOptions options,

@@ -2,6 +2,7 @@
 #include "api/client/apply_retries.h"
 #include "api/client/client_requests.h"
 #include "api/schema/client_codec.h"
+#include "api/schema/commands.h"
 
 namespace parley::client {
 namespace {
@@ -14,16 +15,19 @@ struct ApplyJob {
   Then<ApplyResult> done;
   bool read_only = false;
   bool mints_op = false;
+  bool updates_crdt = false;  // no op-id makes it harmless to repeat
 };
 
 class ApplyCall final : public ClientCall {
  public:
   ApplyCall(ClientCore& core, ApplyJob job, Duration timeout, Duration delay = {})
-      : ClientCall({.purpose = job.read_only ? Purpose::Read : Purpose::Write,
-                    .slot = slot_of(ring::token_of(job.key)),
-                    .timeout = timeout,
-                    .to_leader = !job.read_only || job.options.level == "serial",
-                    .delay = delay}),
+      : ClientCall(
+            {.purpose = job.read_only ? Purpose::Read : Purpose::Write,
+             .slot = slot_of(ring::token_of(job.key)),
+             .timeout = timeout,
+             .hedging = !job.updates_crdt,
+             .to_leader = (!job.read_only && !job.updates_crdt) || job.options.level == "serial",
+             .delay = delay}),
         core_(core),
         job_(std::move(job)) {}
 
@@ -47,7 +51,7 @@ class ApplyCall final : public ClientCall {
   }
   void finish(const CallPlan::Ending& ending) override {
     ApplyResult result = settled(results_, ending, job_.options.level);
-    if (job_.read_only) return job_.done(std::move(result));
+    if (job_.read_only || job_.updates_crdt) return job_.done(std::move(result));
     const auto pause = job_.retries.end_round(std::move(result), core_.now());
     if (!pause || core_.is_closing()) return job_.done(job_.retries.take_result());
     const Duration left = job_.retries.deadline() - core_.now();
@@ -60,6 +64,7 @@ class ApplyCall final : public ClientCall {
     write_commands(job_.commands, out);
     const auto marks = job_.retries.send(core_.cluster_time());
     if (job_.read_only) return out.setReadOnly(true);
+    if (job_.updates_crdt && job_.mints_op) return;
     if (job_.mints_op) {
       // An op-id never goes with two times.
       if (!marks.is_retry) job_.options.op = core_.mint_op();
@@ -81,6 +86,7 @@ void run_apply(ClientCore& core, Bytes key, std::vector<Command> commands, Write
   ApplyJob job{std::move(key), std::move(commands), std::move(options),
                ApplyRetries(core.now(), timeout), std::move(done)};
   job.mints_op = job.options.op.is_nil();
+  job.updates_crdt = updates_crdt(job.commands);
   core.run(std::make_unique<ApplyCall>(core, std::move(job), timeout));
 }
 
@@ -91,6 +97,7 @@ void run_query(ClientCore& core, Bytes key, std::vector<Command> commands, ReadO
   job.options.level = std::move(options.level);
   job.options.keyspace = std::move(options.keyspace);
   job.options.trace = options.trace;
+  job.options.is_background = options.is_background;
   job.read_only = true;
   core.run(std::make_unique<ApplyCall>(core, std::move(job), timeout));
 }

@@ -95,8 +95,9 @@ void ClientCore::ask(Running& running, Instant now) {
     note_wait(running, i);
   }
   const auto& terms = running.call->terms();
-  const auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed,
-                                   running.call->keyspace(), terms.to_leader);
+  auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed,
+                             running.call->keyspace(), terms.to_leader);
+  running.call->reorder(order);
   const auto endpoint = running.plan.pick(order);
   if (!endpoint) return running.plan.exhausted();
   if (running.plan.adds_load()) {

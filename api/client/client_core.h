@@ -48,6 +48,8 @@ class ClientCall {
   virtual void finish(const CallPlan::Ending& ending) = 0;
   // Empty: it is about no key.
   virtual std::string_view keyspace() const { return {}; }
+  // May change the order in which the router would ask the nodes.
+  virtual void reorder(std::vector<Endpoint>&) const {}
 
   const Terms& terms() const { return terms_; }
   // Of the attempt that is sent next.
@@ -76,6 +78,7 @@ class ClientCore {
   OpId mint_op() { return random_.id<OpId>(); }
   // Where the call for this slot would best go; equal answers may share a message.
   std::optional<Endpoint> home(Slot slot) const { return router_.home(slot, loop_.now()); }
+  runtime::Loop& loop() const { return loop_; }
   Instant now() const { return loop_.now(); }
   // The time that a node told last, plus what has passed since. At first this machine's clock.
   WallTime cluster_time() const;

@@ -179,6 +179,46 @@ class ScanCall final : public ClientCall {
   std::map<std::size_t, ScanPage> pages_;
 };
 
+// One channel goes through one node, which keeps its messages in order.
+class PublishCall final : public ClientCall {
+ public:
+  PublishCall(Bytes channel, Bytes payload, std::string keyspace, Duration timeout,
+              Then<NumberResult> done)
+      : ClientCall({.purpose = Purpose::Write,
+                    .slot = home_slot(channel),
+                    .timeout = timeout,
+                    .hedging = false,
+                    .to_leader = true}),
+        channel_(std::move(channel)),
+        payload_(std::move(payload)),
+        keyspace_(std::move(keyspace)),
+        done_(std::move(done)) {}
+
+  kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
+                            std::uint32_t timeout_ms) override {
+    auto request = to.key_value().publishRequest(room_for(1, channel_.size() + payload_.size()));
+    request.setChannel(data_of(channel_));
+    request.setPayload(data_of(payload_));
+    auto options = request.initOptions();
+    options.setKeyspace(text_for(keyspace_));
+    options.setTimeoutMs(timeout_ms);
+    return request.send().then([this, attempt](auto&& response) -> Verdict {
+      if (auto failure = read_failure(response.getFailure())) {
+        return {Outcome::NotWritten, std::move(failure)};
+      }
+      results_[attempt].number = response.getReceivers();
+      return {Outcome::Ok, std::nullopt};
+    });
+  }
+  void finish(const CallPlan::Ending& ending) override { done_(settled(results_, ending, "")); }
+
+ private:
+  const Bytes channel_, payload_;
+  const std::string keyspace_;
+  const Then<NumberResult> done_;
+  std::map<std::size_t, NumberResult> results_;
+};
+
 // What both kinds of batch share: a list of results, or one failure for all of them.
 template <typename T>
 class ManyCall : public ClientCall {
@@ -335,6 +375,12 @@ std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration t
 
 std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, Then<ScanPage> done) {
   return std::make_unique<ScanCall>(std::move(options), timeout, std::move(done));
+}
+
+std::unique_ptr<ClientCall> publish_call(Bytes channel, Bytes payload, WriteOptions options,
+                                         Duration timeout, Then<NumberResult> done) {
+  return std::make_unique<PublishCall>(std::move(channel), std::move(payload),
+                                       std::move(options.keyspace), timeout, std::move(done));
 }
 
 std::unique_ptr<ClientCall> write_many_call(std::vector<PutItem> items, std::vector<OpId> ops,

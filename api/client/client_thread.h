@@ -1,5 +1,5 @@
-// The thread of one Client, and the door to it: Client::Thread. Apart from Lock, the only place of
-// the library where threads meet.
+// The thread of one Client, and the door to it: Client::Thread. Apart from locks and streams, the
+// only place of the library where threads meet.
 #pragma once
 
 #include <atomic>
@@ -87,6 +87,8 @@ class Client::Thread {
   template <typename Options, typename Run>
   void apply(Bytes key, std::vector<Command> commands, Options options, Then<ApplyResult> done,
              Run start);
+  void batch(std::vector<BatchWrite> writes, WriteOptions options, Then<BatchResult> done);
+  void publish(Bytes channel, Bytes payload, WriteOptions options, Then<NumberResult> done);
   void scan(ScanOptions options, Then<ScanPage> done);
   void write_many(std::vector<PutItem> items, WriteOptions options,
                   Then<std::vector<WriteResult>> done);

@@ -163,6 +163,7 @@ void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
   out.setDurability(options.memory_durability ? schema::Durability::MEMORY
                                               : schema::Durability::FSYNC);
   out.setIgnoresDefaultTtl(options.ignores_default_ttl);
+  out.setIsBackground(options.is_background);
   out.setTimeoutMs(timeout_ms);
   out.setTrace(options.trace);
 }
@@ -172,6 +173,8 @@ void write_options(const ReadOptions& options, std::uint32_t timeout_ms,
   out.setKeyspace(text_for(options.keyspace));
   write_level(options.level, out.initLevel());
   if (options.level == "serial") out.setNeeds(kNeedsSerial);
+  if (!options.or_level.empty()) write_level(options.or_level, out.initOrLevel());
+  out.setIsBackground(options.is_background);
   out.setTimeoutMs(timeout_ms);
   out.setTrace(options.trace);
 }
@@ -221,6 +224,7 @@ ReadResult read_result(schema::ReadResult::Reader in) {
   out.agreed = in.getAgreed();
   out.repaired = in.getRepaired();
   out.from_hint = in.getFromHint();
+  out.is_degraded = in.getIsDegraded();
   out.trace = read_trace(in.getTrace());
   return out;
 }

@@ -96,6 +96,15 @@ void write_replies(const std::vector<CommandReply>& replies,
                    capnp::List<schema::CommandReply>::Builder out);
 ApplyResult read_result(schema::ApplyResult::Reader in);
 
+std::size_t message_bytes(const std::vector<BatchWrite>& writes);
+// `default_expiry`, unless it is never, is for puts and touches that name none.
+void write_batch(const std::vector<BatchWrite>& writes, const Expiry& default_expiry,
+                 schema::Batch::Builder out);
+BatchResult read_result(schema::BatchResult::Reader in);
+
+FeedPage read_page(schema::Feed::Page::Reader in);
+MessagePage read_page(schema::Subscription::Page::Reader in);
+
 WriteResult read_result(schema::WriteResult::Reader in);
 ReadResult read_result(schema::ReadResult::Reader in);
 Topology read_topology(schema::Topology::Reader in);

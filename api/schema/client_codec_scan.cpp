@@ -20,6 +20,7 @@ void write_options(const ScanOptions& options, std::uint32_t timeout_ms,
   ReadOptions shared;
   shared.keyspace = options.keyspace;
   shared.level = options.level;
+  shared.is_background = options.is_background;
   write_options(shared, timeout_ms, out);
 }
 

@@ -52,6 +52,16 @@ std::vector<Command> increment_commands(std::int64_t by, const Expiry& expiry) {
   return out;
 }
 
+bool updates_crdt(const std::vector<Command>& commands) {
+  return std::ranges::any_of(commands, [](const Command& command) {
+    const auto is = [&command](std::string_view name) {
+      return std::ranges::equal(command.front(), name,
+                                [](char any, char lower) { return (any | 0x20) == lower; });
+    };
+    return !command.empty() && (is("add") || is("addmember") || is("removemember"));
+  });
+}
+
 ApplyResult with_reply_error(ApplyResult result) {
   const auto failed =
       std::ranges::find(result.replies, CommandReply::Kind::Error, &CommandReply::kind);

@@ -3,13 +3,14 @@
 //
 // The rule: a question has one owner, from the message that asks it until its Return has left and
 // its Finish has come, whichever is last; and whatever names a question goes to its owner. The
-// short way becomes the owner of a put, delete, get or apply, if it is free, if nobody owns the
-// question's id, and if the target is the KeyValue service, as keyValue() gave it to this client,
-// who still has a reference to it or names that answer. It also gets every call on an answer of its
-// own: no such answer holds a capability, so it refuses them. All else is the library's, which is
-// always right and only dearer: what is not known here, what is malformed, and all questions of a
-// client from the moment on when it has too many that are not finished. An id that is asked with
-// while the short way owns it ends the connection, as the library ends it for its own ids.
+// short way becomes the owner of a put, delete, get, apply or batch, if it is free, if nobody owns
+// the question's id, and if the target is the KeyValue service, as keyValue() gave it to this
+// client, who still has a reference to it or names that answer. It also gets every call on an
+// answer of its own: no such answer holds a capability, so it refuses them. All else is the
+// library's, which is always right and only dearer: what is not known here, what is malformed, and
+// all questions of a client from the moment on when it has too many that are not finished. An id
+// that is asked with while the short way owns it ends the connection, as the library ends it for
+// its own ids.
 #pragma once
 
 #include <capnp/rpc.capnp.h>
@@ -31,6 +32,7 @@ class CallSorter {
     Delete,
     Get,
     Apply,
+    Batch,
     NoCapability,  // an exception
     Cancelled,     // `canceled`, now: the question is over
     // The short way's, with nothing to do: a Finish of what was answered.
@@ -53,7 +55,7 @@ class CallSorter {
   Sorted sort(capnp::rpc::Message::Reader message, bool free);
   // The same for a Finish of this question, if it is the short way's; else nothing has happened.
   std::optional<Sorted> finish_ours(std::uint32_t id);
-  // Put, Delete, Get or Apply, if the call is one that the short way takes when it is free.
+  // One from Put to Batch, if the call is one that the short way takes when it is free.
   std::optional<Way> way_if_free(capnp::rpc::Call::Reader call);
   // The short way cannot read the question after all: it becomes the library's.
   void give_up(const Sorted& asked);

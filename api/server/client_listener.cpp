@@ -169,7 +169,10 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
   state_->access.on_shed = lifetime_.guard([this] { shed_.add(); });
 }
 
-ClientListener::~ClientListener() { state_->open = false; }
+ClientListener::~ClientListener() {
+  state_->open = false;
+  state_->end_streams();
+}
 
 Result<std::unique_ptr<ClientListener>> ClientListener::open(const Endpoint& at, KvWorld world,
                                                              ClusterAdmin& admin,
@@ -331,6 +334,7 @@ void ClientListener::forget(std::uint64_t session) {
 void ClientListener::drain() {
   listener_.reset();
   state_->access.drain();
+  state_->end_streams();
 }
 
 }  // namespace parley::api

@@ -8,11 +8,43 @@
 namespace parley::api {
 namespace {
 
+bool knows_needs(std::uint8_t needs) { return (needs & ~client::kNeedsSerial) == 0; }
+
 // For the bits of `needs` that a later version of the client library may set.
 Error unknown_needs() {
   return {ErrorCode::Unsupported,
           "this node's version of Parley does not know all that the call needs, and did nothing: "
           "upgrade the node"};
+}
+
+Status read_own_options(schema::WriteOptions::Reader in, kv::Options& out) {
+  out.ignores_default_ttl = in.getIgnoresDefaultTtl();
+  if (in.getDurability() == schema::Durability::MEMORY) {
+    out.durability = storage::Durability::Memory;
+  } else if (in.getDurability() != schema::Durability::FSYNC) {
+    return Error{ErrorCode::Unsupported, "unknown durability", 0};
+  }
+  return Done{};
+}
+
+Status read_own_options(schema::ReadOptions::Reader in, kv::Options& out) {
+  if (!in.hasOrLevel()) return Done{};
+  const auto level = read_level(in.getOrLevel());
+  if (!level) return level.error();
+  out.or_level = *level;
+  return Done{};
+}
+
+template <typename Reader>
+Status read_call_options(Reader in, kv::Options& out) {
+  const auto level = read_level(in.getLevel());
+  if (!level) return level.error();
+  out.level = *level;
+  out.timeout = kv::timeout_in_ms(in.getTimeoutMs());
+  out.trace = in.getTrace();
+  out.others_left = in.getOthersLeft();
+  out.is_background = in.getIsBackground();
+  return read_own_options(in, out);
 }
 
 // Whether the replies and values fit a message, and the client reads quickly enough for them.
@@ -44,37 +76,30 @@ void ServeState::require_open() const {
   }
 }
 
+void ServeState::end_streams() const {
+  for (const auto& end : streams) end({ErrorCode::NotReady, "this node is stopping"});
+}
+
 template <typename Reader>
-KvCalls::Planned KvCalls::plan(Reader in, kv::Operation operation, kv::Options options) const {
-  const auto level = read_level(in.getLevel());
-  if (level) options.level = *level;
-  options.timeout = kv::timeout_in_ms(in.getTimeoutMs());
-  options.trace = in.getTrace();
-  options.others_left = in.getOthersLeft();
+KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation) const {
+  kv::Options options;
+  const Status valid = read_call_options(in, options);
   const auto keyspace = in.getKeyspace();
   Planned out{access().plan(*caller_, {keyspace.begin(), keyspace.size()}, operation, options),
               options.level};
-  if (out.plan && !level) out.plan = level.error();
-  if (out.plan) out.level = out.plan->level;
-  if ((in.getNeeds() & ~client::kNeedsSerial) != 0) out.plan = unknown_needs();
+  if (out.plan && valid) out.level = out.plan->level;
+  if (out.plan && !valid) out.plan = valid.error();
+  if (!knows_needs(in.getNeeds())) out.plan = unknown_needs();
   return out;
 }
 
 KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options,
                                kv::Operation operation) const {
-  const bool in_memory = options.getDurability() == schema::Durability::MEMORY;
-  Planned out =
-      plan(options, operation,
-           {.durability = in_memory ? storage::Durability::Memory : storage::Durability::Fsync,
-            .ignores_default_ttl = options.getIgnoresDefaultTtl()});
-  if (out.plan && !in_memory && options.getDurability() != schema::Durability::FSYNC) {
-    out.plan = Error{ErrorCode::Unsupported, "unknown durability", 0};
-  }
-  return out;
+  return plan_any(options, operation);
 }
 
 KvCalls::Planned KvCalls::plan(schema::ReadOptions::Reader options, kv::Operation operation) const {
-  return plan(options, operation, {});
+  return plan_any(options, operation);
 }
 
 KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,
@@ -101,6 +126,22 @@ KvCalls::Apply KvCalls::read_apply(schema::KeyValue::ApplyParams::Reader params)
   Apply out{plan(params.getOptions(), operation), std::move(wanted)};
   if (out.plan && !valid) out.plan = valid.error();
   return out;
+}
+
+KvCalls::Batch KvCalls::read_batch(schema::KeyValue::BatchParams::Reader params) const {
+  const auto options = params.getOptions();
+  Batch out;
+  if (access().needs_login(*caller_)) out.valid = access().authorize(*caller_, Right::Login);
+  if (out.valid) out.valid = read_call_options(options, out.options);
+  if (out.valid)
+    out.valid = api::read_batch(params.getRequest(), options.getKeyspace(), out.wanted);
+  if (!knows_needs(options.getNeeds())) out.valid = unknown_needs();
+  return out;
+}
+
+void KvCalls::start_batch(Batch&& call, kv::Access::Then<replication::BatchReply> done) const {
+  if (!call.valid) return done(kv::refused_batch(call.valid.error()));
+  access().batch(caller_, call.options, std::move(call.wanted), std::move(done), call.waited);
 }
 
 void KvCalls::start_apply(Apply&& call, kv::Access::Then<replication::ApplyReply> done) const {

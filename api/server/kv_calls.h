@@ -5,6 +5,8 @@
 #include <capnp/common.h>
 
 #include <array>
+#include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -22,9 +24,14 @@ struct ServeState {
   bool open = true;
   // Where one small answer at a time is built (short_way.h). All zero between two.
   std::array<capnp::word, 1024> scratch{};
+  // For each feed and subscription, what ends it.
+  using Streams = std::list<std::function<void(const Error&)>>;
+  Streams streams;
 
   // DISCONNECTED once closed: capnp may dispatch a call that it took before.
   void require_open() const;
+  // They let go of the node, and their clients go on at another one.
+  void end_streams() const;
 };
 using ServeStatePtr = std::shared_ptr<ServeState>;
 
@@ -54,6 +61,15 @@ class KvCalls {
   Read read_get(capnp::Data::Reader key, schema::ReadOptions::Reader options) const;
   Apply read_apply(schema::KeyValue::ApplyParams::Reader params) const;
 
+  // Access plans it, for each of its keyspaces.
+  struct Batch {
+    Status valid = Done{};
+    kv::Options options;
+    kv::Batch wanted;
+    Duration waited{};  // for its turn
+  };
+  Batch read_batch(schema::KeyValue::BatchParams::Reader params) const;
+
   // True: the node sheds the call, which is a refusal now. `waited`: how long, for its turn.
   bool shed_if_due(Planned& call, Duration waited) const {
     if (!access().may_shed(waited) || !call.plan) return false;
@@ -74,6 +90,7 @@ class KvCalls {
     }
   }
   void start_apply(Apply&& call, kv::Access::Then<replication::ApplyReply> done) const;
+  void start_batch(Batch&& call, kv::Access::Then<replication::BatchReply> done) const;
 
   const ServeStatePtr& state() const { return state_; }
   kv::Access& access() const { return state_->access; }
@@ -81,7 +98,7 @@ class KvCalls {
 
  private:
   template <typename Reader>
-  Planned plan(Reader in, kv::Operation operation, kv::Options options) const;
+  Planned plan_any(Reader in, kv::Operation operation) const;
 
   ServeStatePtr state_;
   kv::CallerPtr caller_;

@@ -1,6 +1,7 @@
 #include "api/server/kv_codec.h"
 
 #include "api/schema/client_codec.h"
+#include "base/batch.h"
 #include "base/collection.h"
 #include "values/table.h"
 
@@ -92,6 +93,28 @@ Status read_commands(capnp::List<capnp::List<capnp::Data>>::Reader in, std::vect
   return Done{};
 }
 
+Status read_batch_item(schema::Batch::Item::Reader in, capnp::Text::Reader default_keyspace,
+                       kv::BatchWrite& out) {
+  constexpr std::size_t kMaxNameBytes = 256;
+  const auto keyspace = in.getKeyspace().size() > 0 ? in.getKeyspace() : default_keyspace;
+  if (keyspace.size() > kMaxNameBytes) return invalid("the name of its keyspace is too long");
+  out.keyspace = client::text_of(keyspace);
+  out.key = bytes_of(in.getKey());
+  if (in.hasExpiry()) {
+    const auto expiry = client::read_expiry(in.getExpiry());
+    if (!expiry) return expiry.error();
+    out.expiry = *expiry;
+  }
+  out.is_touch = in.isTouch();
+  if (in.isTouch() || in.isDelete()) return Done{};
+  if (!in.isValue()) {
+    return Error{ErrorCode::Unsupported, "this node does not know that kind of write: upgrade it"};
+  }
+  const Bytes& value = out.value.emplace(client::view_of(in.getValue()));
+  if (in.getType() == schema::ValueType::STRING) return Done{};
+  return read_collection_type(in.getType(), value, out.type);
+}
+
 std::size_t bytes_of_values(const std::vector<replication::ReadValue>& values) {
   std::size_t bytes = 0;
   for (const auto& value : values) bytes += value.value.size() + value.version.size() + 64;
@@ -161,6 +184,31 @@ Status read_apply(schema::Apply::Reader in, kv::Apply& out) {
   return read_commands(in.getCommands(), out.commands);
 }
 
+Status read_batch(schema::Batch::Reader in, capnp::Text::Reader keyspace, kv::Batch& out) {
+  out.is_retry = in.getIsRetry();
+  if (Status read = read_op_id(in.getOpId(), out.op); !read) return read;
+  if (out.op.is_nil() && out.is_retry) return invalid("isRetry needs an op-id");
+  const auto too_large = [] {
+    return Error{ErrorCode::TooLarge, "a batch has at most " + std::to_string(kMaxBatchWrites) +
+                                          " writes and " + std::to_string(kMaxBatchBytes) +
+                                          " bytes"};
+  };
+  const auto writes = in.getWrites();
+  if (writes.size() > kMaxBatchWrites) return too_large();
+  out.writes.resize(writes.size());
+  std::size_t bytes = 0;
+  for (unsigned i = 0; i < writes.size(); ++i) {
+    const auto item = writes[i];
+    bytes += item.getKey().size() + (item.isValue() ? item.getValue().size() : 0);
+    if (bytes > kMaxBatchBytes) return too_large();
+    if (const Status read = read_batch_item(item, keyspace, out.writes[i]); !read) {
+      return Error{read.error().code,
+                   "write " + std::to_string(i + 1) + ": " + read.error().message};
+    }
+  }
+  return Done{};
+}
+
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out) {
   out.setOutcome(to_schema(reply.outcome));
   if (reply.error) client::write_failure(*reply.error, out.initFailure());
@@ -210,6 +258,7 @@ void write_result(const replication::ReadReply& reply, schema::ReadResult::Build
   out.setAgreed(count(reply.agreed));
   out.setRepaired(count(reply.repaired));
   out.setFromHint(reply.from_hint);
+  out.setIsDegraded(reply.is_degraded);
   if (!reply.trace.empty()) write_trace(reply.trace, out.initTrace(count(reply.trace.size())));
 }
 
@@ -219,6 +268,13 @@ void write_result(const replication::ApplyReply& reply, schema::ApplyResult::Bui
   if (!reply.values.empty()) write_values(reply.values, out.initValues(count(reply.values.size())));
   out.setHasChanged(reply.has_changed);
   out.setIsDecided(reply.is_decided);
+  out.setNowMs(reply.now.millis);
+}
+
+void write_result(const replication::BatchReply& reply, schema::BatchResult::Builder out) {
+  write_result(reply, out.initReceipt());
+  if (!reply.op.is_nil()) out.setOpId(data_of(reply.op.view()));
+  out.setWillFinish(reply.will_finish);
   out.setNowMs(reply.now.millis);
 }
 

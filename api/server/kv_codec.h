@@ -17,12 +17,15 @@ void write_level(const replication::Level& level, schema::Level::Builder out);
 // `is_delete`: no value. InvalidArgument for an op-id that is not 16 bytes.
 Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out);
 Status read_apply(schema::Apply::Reader in, kv::Apply& out);
+// `keyspace` is for writes that name none.
+Status read_batch(schema::Batch::Reader in, capnp::Text::Reader keyspace, kv::Batch& out);
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out);
 void write_values(const std::vector<replication::ReadValue>& values,
                   capnp::List<schema::ReadResult::Value>::Builder out);
 void write_result(const replication::ReadReply& reply, schema::ReadResult::Builder out);
 void write_result(const replication::ApplyReply& reply, schema::ApplyResult::Builder out);
+void write_result(const replication::BatchReply& reply, schema::BatchResult::Builder out);
 
 // What a reply takes in a message, about.
 std::size_t reply_bytes(const replication::WriteReply& reply);

@@ -106,6 +106,16 @@ kj::Promise<void> KvService::apply(ApplyContext context) {
   });
 }
 
+kj::Promise<void> KvService::batch(BatchContext context) {
+  calls_.state()->require_open();
+  auto reply = later<replication::BatchReply>([&](auto done) {
+    calls_.start_batch(calls_.read_batch(context.getParams()), std::move(done));
+  });
+  return reply.then([context](replication::BatchReply&& done) mutable {
+    write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
+  });
+}
+
 kj::Promise<void> KvService::get(GetContext context) {
   calls_.state()->require_open();
   const auto params = context.getParams();

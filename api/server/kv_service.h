@@ -26,6 +26,11 @@ class KvService final : public Guarded<schema::KeyValue> {
   kj::Promise<void> putManyExpiring(PutManyExpiringContext context) override;
   kj::Promise<void> expire(ExpireContext context) override;
   kj::Promise<void> apply(ApplyContext context) override;
+  kj::Promise<void> batch(BatchContext context) override;
+  // kv_streams.cpp
+  kj::Promise<void> watch(WatchContext context) override;
+  kj::Promise<void> publish(PublishContext context) override;
+  kj::Promise<void> subscribe(SubscribeContext context) override;
 
  private:
   // The whole call: put and delete differ in nothing else.
@@ -40,8 +45,10 @@ class KvService final : public Guarded<schema::KeyValue> {
     client::write_failure(error, context.getResults().initFailure());
     return kj::READY_NOW;
   }
+  Result<kv::Plan> plan_stream(schema::ReadOptions::Reader options, kv::Operation operation) const;
 
   const KvCalls calls_;
+  const std::shared_ptr<char> streams_ = std::make_shared<char>();  // each holds a reference
 };
 
 }  // namespace parley::api

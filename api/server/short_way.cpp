@@ -61,6 +61,7 @@ struct ShortWay::Question {
   std::optional<KvCalls::Write> write;
   std::optional<KvCalls::Read> read;
   std::optional<KvCalls::Apply> apply;
+  std::optional<KvCalls::Batch> batch;
 
   KvCalls::Planned* call() {
     if (write) return &*write;
@@ -101,7 +102,8 @@ Result<runtime::MessageDoor::Fate> ShortWay::judge(ByteView message, bool reader
   }
   KvCalls::Planned* const call = question.call();
   const bool is_shed = call != nullptr && calls_.shed_if_due(*call, waited);
-  if (call != nullptr && !free && !is_shed) {
+  if (question.batch) question.batch->waited = waited;
+  if ((call != nullptr || question.batch) && !free && !is_shed) {
     sorter_.give_up(question.sorted);
     return Fate::Left;
   }
@@ -144,6 +146,9 @@ void ShortWay::read(capnp::rpc::Message::Reader message, bool free, Question& qu
     case Way::Apply:
       question.apply = calls_.read_apply(params().getAs<schema::KeyValue::ApplyParams>());
       return;
+    case Way::Batch:
+      question.batch = calls_.read_batch(params().getAs<schema::KeyValue::BatchParams>());
+      return;
     default: return;
   }
 }
@@ -179,6 +184,10 @@ void ShortWay::carry_out(Question& question, std::size_t words) {
       return calls_.start_apply(
           std::move(*question.apply),
           answer_to<schema::KeyValue::ApplyResults, replication::ApplyReply>(asked, words));
+    case Way::Batch:
+      return calls_.start_batch(
+          std::move(*question.batch),
+          answer_to<schema::KeyValue::BatchResults, replication::BatchReply>(asked, words));
     case Way::NoCapability:
       if (sorter_.answer(asked)) {
         send_exception(asked.question,
