@@ -13,6 +13,7 @@
 #include "api/node/seed_book.h"
 #include "api/node/self_description.h"
 #include "api/node/store_state_keeper.h"
+#include "api/pubsub/broker.h"
 #include "api/server/cluster_admin_rows.h"
 #include "api/server/cluster_admin_service.h"
 #include "api/server/fault_desk.h"
@@ -154,6 +155,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<SlotSumService> slot_sums_;
   std::unique_ptr<KeyspaceAdmin> keyspaces_;
   std::unique_ptr<ClusterAdminService> admin_;
+  std::unique_ptr<pubsub::Broker> broker_;
   std::unique_ptr<Listeners> listeners_;
   runtime::Timer drain_timer_;
   Lifetime lifetime_;
@@ -335,6 +337,8 @@ Status WiredNode::build_face() {
       ClusterAdminWorld{loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_,
                         [this] { return info(); }, faults_.get(), change_->for_admin(),
                         purge_.get(), user_admin_.get(), keyspaces_.get(), slot_sums_.get()});
+  broker_ = std::make_unique<pubsub::Broker>(
+      loop_, *rpc_, [this] { return view(); }, metrics_);
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), *admin_, security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});
@@ -348,7 +352,8 @@ KvWorld WiredNode::kv_world() const {
           [this] { return change_->joins() ? nullptr : serving_view(); },
           [this] { return not_ready().value_or("this node has failed"); },
           security_.authenticator(),
-          editor_.get()};
+          editor_.get(),
+          broker_.get()};
 }
 
 // Some may have moved to where only their names lead.

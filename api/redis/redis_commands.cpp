@@ -97,8 +97,8 @@ const std::map<std::string, RedisRow>& rows() {
                                              "Describes the commands."}}};
     for (const auto& table :
          {connection_commands(), data_commands(), database_commands(), expiry_commands(),
-          info_commands(), receipt_commands(), scan_commands(), script_commands(),
-          transaction_commands(), transfer_commands(), wait_commands()}) {
+          info_commands(), pubsub_commands(), receipt_commands(), scan_commands(),
+          script_commands(), transaction_commands(), transfer_commands(), wait_commands()}) {
       for (const RedisRow& row : table) PARLEY_CHECK(out.emplace(row.word.name, row).second);
     }
     // Those that have a row by now need no leader in their plain forms.
@@ -146,6 +146,12 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   const RedisWord& word = found->second.word;
   if (call.words.size() < word.least || call.words.size() > word.most) {
     return session.refuse(call, wrong_arguments(name));
+  }
+  if (session.only_listens() && !name.ends_with("SUBSCRIBE") && name != "PING" && name != "QUIT" &&
+      name != "RESET") {
+    return session.refuse(call, "ERR Can't execute '" + lower_case(name) +
+                                    "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+                                    "RESET are allowed in this context");
   }
   const bool uses_keys = right == Right::Read || right == Right::Write;
   if (uses_keys && database == DatabaseState::OutOfRange) {

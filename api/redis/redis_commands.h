@@ -28,6 +28,7 @@ std::vector<RedisRow> data_commands();
 std::vector<RedisRow> database_commands();
 std::vector<RedisRow> expiry_commands();
 std::vector<RedisRow> info_commands();
+std::vector<RedisRow> pubsub_commands();
 std::vector<RedisRow> receipt_commands();
 std::vector<RedisRow> scan_commands();
 std::vector<RedisRow> script_commands();
@@ -41,6 +42,16 @@ void get_command(RedisSession& session, RedisCall&& call);
 void table_command(RedisSession& session, RedisCall&& call);
 // Adds the command to the open transaction.
 void queue_command(RedisSession& session, RedisCall&& call);
+// The error line if the transaction cannot have several keys, or else empty.
+std::string why_no_batch(const RedisSession& session, const RedisTransaction& transaction);
+void exec_as_batch(RedisSession& session, const RedisExecPtr& exec, const kv::Plan& plan);
+// Publishes the messages of the steps, and answers. Takes the replies of their commands, in order.
+void finish_exec(RedisSession& session, const RedisExecPtr& exec, std::span<CommandReply> replies);
+CommandReply publish_reply(const Result<std::size_t>& matches);
+Bytes encode_messages(const RedisSession& session, const std::vector<pubsub::Delivery>& all);
+// Keeps the receipt, and leaves it to `then` to answer the call.
+void apply_and_note(RedisSession& session, const RedisCall& call, const kv::Plan& plan,
+                    kv::Apply&& wanted, std::function<void(replication::ApplyReply&)> then);
 // Keeps the receipt, and answers the call with what `say` makes of the reply.
 void apply_commands(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
                     kv::Apply&& wanted, std::function<Bytes(replication::ApplyReply&)> say);

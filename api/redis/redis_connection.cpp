@@ -28,6 +28,10 @@ void echo_command(RedisSession& session, RedisCall&& call) {
 }
 
 void ping_command(RedisSession& session, RedisCall&& call) {
+  if (session.only_listens()) {
+    call.words.resize(2);
+    return call.done(session.answer().array(2).bytes("pong").bytes(call.words[1]).take());
+  }
   if (call.words.size() == 2) return echo_command(session, std::move(call));
   call.done(session.answer().text("PONG").take());
 }
@@ -40,6 +44,7 @@ void quit_command(RedisSession& session, RedisCall&& call) {
 void reset_command(RedisSession& session, RedisCall&& call) {
   session.caller->login.password_hash.clear();
   session.terms = {};
+  session.subscriber.reset();
   session.end_transaction();
   call.done(session.answer().text("RESET").take());
 }

@@ -56,7 +56,7 @@ class OpenRedisPort final : public RedisPort {
     facts_.accepted = number;
     visits_[number] =
         std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_, facts_,
-                                     scripts_, [this, number] { end(number); });
+                                     scripts_, message_gate_, [this, number] { end(number); });
   }
 
   bool take_place(std::uint64_t number, const std::string& host) {
@@ -90,6 +90,7 @@ class OpenRedisPort final : public RedisPort {
   RedisPortFacts facts_;
   RedisMeters meters_;
   RedisScripts scripts_{{}, replication::CommandThrottle(access_.loop())};
+  CallGate message_gate_{{.bytes_most = 128_MiB}};
   Counter displaced_, refused_;
   Gauge open_;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;

@@ -61,11 +61,27 @@ struct RedisCall {
   Part part = Part::None;
 };
 
+// A transaction that is being carried out. Its connection may have begun the next one.
+struct RedisExec {
+  RedisCall call;
+  RedisTransaction transaction;
+  RespAnswer out;
+  kv::TicketPtr ticket = {};
+  std::optional<kv::Plan> publish_plan = {};
+  std::vector<CommandReply> replies = {};  // one for each step
+  std::size_t awaited = 0;
+
+  void fail(const std::string& line) {
+    call.done(out.error(publish_plan ? line + "; nothing was published" : line).take());
+  }
+};
+using RedisExecPtr = std::shared_ptr<RedisExec>;
+
 // What all connections of a port share for their scripts.
 struct RedisScripts {
   ScriptCache cache;
-  replication::CommandThrottle throttle;  // of those without a key, which the port runs itself
-  std::uint64_t runs = 0;                 // of the same, for their seeds
+  replication::CommandThrottle throttle;  // of the scripts and commands that the port runs itself
+  std::uint64_t runs = 0;                 // of such scripts, for their seeds
 };
 
 struct RedisSession {
@@ -78,6 +94,8 @@ struct RedisSession {
   ~RedisSession() { caller->has_left = true; }
 
   RespAnswer answer() const { return RespAnswer(terms.protocol); }
+  // In RESP2 a client could not tell the replies of most commands from messages.
+  bool only_listens() const { return subscriber && terms.protocol == 2; }
   // Whether the cluster has a keyspace for each database; nullopt: the node does not serve yet.
   std::optional<bool> redis_compat() const;
   void refuse(const RedisCall& call, std::string_view line);
@@ -124,6 +142,9 @@ struct RedisSession {
   std::optional<RedisWatch> watch;
   // The error line of a WATCH. Its client may send EXEC before it reads that.
   std::string watch_failure;
+
+  std::unique_ptr<pubsub::Subscriber> subscriber;  // null without subscriptions
+  std::function<void()> on_messages;
 
   WrittenCopies copies;     // of writes since the last WAIT, or before it if there were none
   bool was_waited = false;  // for these, and there was no write since

@@ -85,6 +85,12 @@ Result<ByteView> script_of(const std::vector<Bytes>& words, ScriptCache& scripts
 Result<RedisStep> step_of(const RedisWord& word, const std::vector<Bytes>& words,
                           ScriptCache& scripts) {
   if (word.is_script) return script_step(word, words, scripts);
+  if (word.kind == RedisKind::Publishes) {
+    pubsub::Message message{words[1], words[2]};
+    const Status fits = pubsub::check_size(message);
+    if (!fits) return invalid("TOOLARGE written=no: " + fits.error().message);
+    return RedisStep{.reply = RedisStep::Reply::Known, .message = std::move(message)};
+  }
   if (word.name == "UNWATCH") return known_step(CommandReply::Kind::Status, "OK");
   if (word.name == "PING" || word.name == "ECHO") {
     return words.size() == 1 ? known_step(CommandReply::Kind::Status, "PONG")

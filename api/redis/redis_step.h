@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "api/pubsub/message.h"
 #include "api/redis/redis_words.h"
 #include "api/redis/script_cache.h"
 #include "values/table.h"
@@ -29,6 +30,7 @@ struct RedisStep {
   std::vector<Command> commands = {};
   Reply reply = Reply::Same;
   CommandReply known = {};
+  std::optional<pubsub::Message> message = {};  // of PUBLISH
 };
 
 // The number of the words has been checked. An error's message is a whole line for the client.

@@ -8,34 +8,42 @@ namespace parley::api {
 namespace {
 
 // WAIT is only about commands that have changed their key, or may have.
-void note_applied(RedisSession& session, const RedisCall& call, const Bytes& key,
+void note_applied(RedisSession& session, std::uint64_t write, unsigned database, const Bytes& key,
                   const replication::ApplyReply& reply) {
-  if (call.number == 0) return;
+  if (write == 0) return;
   if (reply.outcome != replication::Outcome::Ok || reply.has_changed) {
-    return session.note(call.number, call.database, key, reply);
+    return session.note(write, database, key, reply);
   }
   const auto failed =
       std::ranges::find(reply.replies, CommandReply::Kind::Error, &CommandReply::kind);
-  if (failed == reply.replies.end()) return session.keep_receipt(call.number, key, reply, "");
-  session.keep_receipt(call.number, key, kv::refused_write({}, reply.level),
+  if (failed == reply.replies.end()) return session.keep_receipt(write, key, reply, "");
+  session.keep_receipt(write, key, kv::refused_write({}, reply.level),
                        ByteView(failed->text).substr(0, RedisSession::kKeyKeptMost));
 }
 
 }  // namespace
 
-void apply_commands(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
-                    kv::Apply&& wanted, std::function<Bytes(replication::ApplyReply&)> say) {
-  call.words.clear();
-  auto then = [&session, call = std::move(call), key = wanted.key, count = wanted.commands.size(),
-               say = std::move(say)](replication::ApplyReply reply) {
+void apply_and_note(RedisSession& session, const RedisCall& call, const kv::Plan& plan,
+                    kv::Apply&& wanted, std::function<void(replication::ApplyReply&)> then) {
+  auto note = [&session, write = call.number, database = call.database, key = wanted.key,
+               count = wanted.commands.size(),
+               then = std::move(then)](replication::ApplyReply reply) {
     if (reply.outcome == replication::Outcome::Ok && reply.replies.size() != count) {
       reply.outcome = replication::Outcome::Unknown;
       reply.error = Error{ErrorCode::Unknown, "the replies of the commands were lost"};
     }
-    note_applied(session, call, key, reply);
-    call.done(say(reply));
+    note_applied(session, write, database, key, reply);
+    then(reply);
   };
-  session.access.apply(plan, std::move(wanted), session.alive.guard(std::move(then)));
+  session.access.apply(plan, std::move(wanted), session.alive.guard(std::move(note)));
+}
+
+void apply_commands(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
+                    kv::Apply&& wanted, std::function<Bytes(replication::ApplyReply&)> say) {
+  auto then = [done = std::move(call.done), say = std::move(say)](replication::ApplyReply& reply) {
+    done(say(reply));
+  };
+  apply_and_note(session, call, plan, std::move(wanted), std::move(then));
 }
 
 void table_command(RedisSession& session, RedisCall&& call) {

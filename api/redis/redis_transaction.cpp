@@ -1,5 +1,5 @@
-// MULTI, EXEC and WATCH. The queue takes steps on any keys. Only exec_command() demands that they
-// are all on one, and has them applied as one list.
+// MULTI, EXEC and WATCH. Steps on one key are applied as one list, and redis_batch.cpp carries out
+// those on several. Messages are published after the writes.
 #include "api/redis/redis_transaction.h"
 
 #include <algorithm>
@@ -54,17 +54,6 @@ void watch_command(RedisSession& session, RedisCall&& call) {
   apply_commands(session, std::move(call), *plan, std::move(wanted), std::move(say));
 }
 
-// `replies`: those of all commands of the steps, in order.
-Bytes exec_answer(RespAnswer out, const std::vector<RedisStep>& steps,
-                  std::span<CommandReply> replies) {
-  out.array(steps.size());
-  for (const RedisStep& step : steps) {
-    out.reply(reply_of(step, replies.first(step.keys.size())));
-    replies = replies.subspan(step.keys.size());
-  }
-  return out.take();
-}
-
 // Clients try again after that, which would not help if a condition in the queue has failed. Only
 // the message tells these apart.
 bool is_failure_of_watch(const Error& error, const RedisTransaction& transaction) {
@@ -78,27 +67,51 @@ bool is_failure_of_watch(const Error& error, const RedisTransaction& transaction
          (!transaction.may_have_conditions || error.message.find(kMessage) != kMessage.npos);
 }
 
-void exec_on_one_key(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
-                     RedisTransaction&& transaction, const std::optional<RedisWatch>& watch) {
-  const auto ticket =
-      session.access.admit(session.caller, 1, transaction.room ? 0 : transaction.bytes);
-  if (!ticket) return session.refuse(call, error_line(ticket.error(), "no"));
-  kv::Apply wanted{call.words[call.key_word], {}};
+void exec_on_one_key(RedisSession& session, const RedisExecPtr& exec, const kv::Plan& plan,
+                     const std::optional<RedisWatch>& watch) {
+  kv::Apply wanted{exec->call.words[exec->call.key_word], {}};
   if (watch) wanted.commands.push_back({"IFUNCHANGED", watch->tag});
   const std::size_t conditions = wanted.commands.size();
-  for (RedisStep& step : transaction.steps) {
+  for (RedisStep& step : exec->transaction.steps) {
     std::ranges::move(step.commands, std::back_inserter(wanted.commands));
   }
-  auto say = [transaction = std::move(transaction), ticket = *ticket, conditions,
-              out = session.answer()](replication::ApplyReply& reply) mutable {
+  auto then = [&session, exec, conditions](replication::ApplyReply& reply) {
     if (reply.outcome == replication::Outcome::Ok) {
-      return exec_answer(out, transaction.steps, std::span(reply.replies).subspan(conditions));
+      return finish_exec(session, exec, std::span(reply.replies).subspan(conditions));
     }
-    const bool was_changed =
-        conditions > 0 && reply.error && is_failure_of_watch(*reply.error, transaction);
-    return (was_changed ? out.no_array() : out.error(error_line(reply))).take();
+    if (conditions > 0 && reply.error && is_failure_of_watch(*reply.error, exec->transaction)) {
+      return exec->call.done(exec->out.no_array().take());
+    }
+    exec->fail(error_line(reply));
   };
-  apply_commands(session, std::move(call), plan, std::move(wanted), std::move(say));
+  apply_and_note(session, exec->call, plan, std::move(wanted), std::move(then));
+}
+
+// Everything that may refuse the messages for good is checked before the writes.
+void begin_exec(RedisSession& session, RedisCall&& call, RedisTransaction& queued,
+                std::size_t keys) {
+  std::optional<kv::Plan> plan, publish_plan;
+  if (keys > 0) {
+    plan = session.plan_in(membership::redis_keyspace(call.database), call,
+                           queued.writes ? kv::Operation::Write : kv::Operation::Read);
+    if (!plan) return;
+  }
+  if (queued.publishes) {
+    publish_plan = session.plan(call, kv::Operation::Write);
+    if (!publish_plan) return;
+  }
+  Result<kv::TicketPtr> ticket = kv::TicketPtr();
+  if (plan || publish_plan)
+    ticket = session.access.admit(session.caller, 1, queued.room ? 0 : queued.bytes);
+  if (!ticket) return session.refuse(call, error_line(ticket.error(), "no"));
+  call.part = RedisCall::Part::None;  // a later refusal must not end the next transaction
+  const auto exec = std::make_shared<RedisExec>(
+      RedisExec{std::move(call), std::move(queued), session.answer(), *ticket, publish_plan});
+  const std::optional<RedisWatch> watch = session.watch;
+  session.end_transaction();
+  if (!plan) return finish_exec(session, exec, {});
+  if (keys > 1) return exec_as_batch(session, exec, *plan);
+  exec_on_one_key(session, exec, *plan, watch);
 }
 
 void exec_command(RedisSession& session, RedisCall&& call) {
@@ -110,38 +123,31 @@ void exec_command(RedisSession& session, RedisCall&& call) {
     call.key_word = call.words.size();
     call.words.emplace_back(keys.front());
   }
-  const std::optional<RedisWatch> watch = session.watch;
+  const std::optional<RedisWatch>& watch = session.watch;
   if (!queued.failure.empty()) {
     return session.refuse(call,
                           "EXECABORT Transaction discarded because of previous errors. "
                           "written=no; the first: " +
                               queued.failure);
   }
-  if (keys.empty()) {
-    Bytes answer = exec_answer(session.answer(), queued.steps, {});
-    session.end_transaction();
-    return call.done(std::move(answer));
-  }
   const bool has_commands =
       std::ranges::any_of(queued.steps, [](const RedisStep& step) { return !step.keys.empty(); });
   if (watch && !has_commands) call.database = watch->database;
   if (keys.size() > 1 || (watch && watch->database != call.database)) {
-    return session.refuse(call, cross_slot_line("a transaction"));
+    const std::string why = why_no_batch(session, queued);
+    if (!why.empty()) return session.refuse(call, why);
   }
-  if (resolve_database(session) == DatabaseState::OutOfRange) {
+  if ((!keys.empty() || queued.publishes) &&
+      resolve_database(session) == DatabaseState::OutOfRange) {
     return session.refuse(call, kNoSuchDatabaseLine);
   }
-  const auto plan = session.plan_in(membership::redis_keyspace(call.database), call,
-                                    queued.writes ? kv::Operation::Write : kv::Operation::Read);
-  if (!plan) return;
-  RedisTransaction transaction = std::move(queued);
-  session.end_transaction();
-  exec_on_one_key(session, std::move(call), *plan, std::move(transaction), watch);
+  begin_exec(session, std::move(call), queued, keys.size());
 }
 
 Status add_to_queue(RedisSession& session, RedisTransaction& transaction, RedisStep&& step) {
   transaction.commands += std::max<std::size_t>(step.commands.size(), 1);
   transaction.bytes += sizeof(step) + values::size_of(step.commands) + step.known.text.size();
+  if (step.message) transaction.bytes += step.message->size();
   for (const Bytes& key : step.keys) transaction.bytes += key.size();
   for (const Command& command : step.commands) transaction.bytes += command.size() * sizeof(Bytes);
   if (transaction.commands > RedisTransaction::kMaxCommands ||
@@ -161,6 +167,30 @@ Status add_to_queue(RedisSession& session, RedisTransaction& transaction, RedisS
 
 }  // namespace
 
+void finish_exec(RedisSession& session, const RedisExecPtr& exec, std::span<CommandReply> replies) {
+  const auto count_down = [exec] {
+    if (--exec->awaited > 0) return;
+    exec->out.reply({.kind = CommandReply::Kind::Array, .items = std::move(exec->replies)});
+    exec->call.done(exec->out.take());
+  };
+  const std::optional<kv::Plan>& plan = exec->publish_plan;
+  exec->awaited = 1;
+  exec->replies.reserve(exec->transaction.steps.size());
+  for (RedisStep& step : exec->transaction.steps) {
+    CommandReply& reply =
+        exec->replies.emplace_back(reply_of(step, replies.first(step.keys.size())));
+    replies = replies.subspan(step.keys.size());
+    if (!step.message || !plan) continue;
+    ++exec->awaited;
+    session.access.publish(*plan, std::move(*step.message),
+                           [&reply, count_down](const Result<std::size_t>& matches) {
+                             reply = publish_reply(matches);
+                             count_down();
+                           });
+  }
+  count_down();
+}
+
 void queue_command(RedisSession& session, RedisCall&& call) {
   const RedisWord& word = *word_of(call.words[0]);
   auto step = step_of(word, call.words, session.scripts.cache);
@@ -168,6 +198,7 @@ void queue_command(RedisSession& session, RedisCall&& call) {
   if (session.transaction && session.transaction->failure.empty()) {
     RedisTransaction& transaction = *session.transaction;
     transaction.writes = transaction.writes || word.writes();
+    if (step->message) transaction.publishes = true;
     if (word.name.starts_with("PARLEY.")) transaction.may_have_conditions = true;
     const Status added = add_to_queue(session, transaction, std::move(*step));
     if (!added) return session.refuse(call, error_line(added.error(), "no"));
@@ -182,12 +213,12 @@ std::vector<RedisRow> transaction_commands() {
        {"MULTI", 1, 1, 0, RedisKind::Steers},
        multi_command,
        "transactions",
-       "Begins a transaction on one key."},
+       "Begins a transaction."},
       {Right::Login,
        {"EXEC", 1, 1, 0, RedisKind::Commits},
        exec_command,
        "transactions",
-       "Carries out the commands since MULTI as one step."},
+       "Carries out the commands since MULTI, all or none."},
       {Right::Login,
        {"DISCARD", 1, 1, 0, RedisKind::Steers},
        discard_command,

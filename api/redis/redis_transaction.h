@@ -30,7 +30,7 @@ struct RedisTransaction {
 
   std::vector<RedisStep> steps = {};
   std::size_t commands = 0, bytes = 0;
-  bool writes = false;
+  bool writes = false, publishes = false;
   bool may_have_conditions = false;  // no command of Redis is one
   std::optional<Instant> large_since = {};
   kv::TicketPtr room = {};

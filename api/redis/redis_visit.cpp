@@ -14,7 +14,7 @@ constexpr std::size_t kValueBytes = 256_KiB;  // of a value, while nobody has se
 constexpr std::size_t kUnsentMost = 1_MiB;    // before its answers wait here
 constexpr std::size_t kSmallAnswer = 16_KiB;
 constexpr std::size_t kSmallPart = RespReader::kLineMost;  // of a command that is not whole
-constexpr Duration kLook = 20ms;
+constexpr Duration kLook = 20ms, kQuickLook = 1ms;
 constexpr Duration kStuckMost = 30s;
 constexpr const char* kReplyDropped =
     "UNKNOWN written=maybe: it was carried out, but this node has no room for its reply";
@@ -28,9 +28,10 @@ bool is_http(const std::vector<Bytes>& words) {
 
 RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
                        std::uint64_t number, RedisMeters& meters, const RedisPortFacts& port,
-                       RedisScripts& scripts, std::function<void()> ended)
+                       RedisScripts& scripts, CallGate& message_gate, std::function<void()> ended)
     : access_(work.access()),
       meters_(meters),
+      message_gate_(message_gate),
       ended_(std::move(ended)),
       host_(connection->remote().address),
       connection_(std::move(connection)),
@@ -40,6 +41,7 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
       transaction_timer_(access_.loop()),
       session_(work, port, scripts, number) {
   session_.caller->login.connection = connection_->login_state();
+  session_.on_messages = [this] { go_on(); };
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },
                          [this](const Error&) { end(); });
 }
@@ -58,9 +60,13 @@ void RedisVisit::receive(ByteView bytes) {
 // Whoever is in this call already goes on with what another one has changed.
 void RedisVisit::go_on() {
   if (is_over_ || std::exchange(going_on_, true)) return;
+  if (session_.subscriber) {
+    if (const auto& failure = session_.subscriber->failure()) return drop_subscriber(*failure);
+  }
   bool more = true;
   while (more && !closing_) {
     more = send_ready();
+    more = send_messages() || more;
     while (!closing_ && read_next() && may_begin()) {
       begin();
       more = true;
@@ -93,11 +99,19 @@ void RedisVisit::watch_sending() {
     leaving_.pop_front();
   }
   const bool blocked = unsent >= kUnsentMost;
-  if (!blocked || unsent < unsent_last_) stuck_since_.reset();
+  const bool lags = blocked || (session_.subscriber && !leaving_.empty());
+  if (!lags || unsent < unsent_last_) stuck_since_.reset();
   unsent_last_ = unsent;
-  if (blocked && !stuck_since_) stuck_since_ = access_.loop().now();
-  if (blocked && access_.loop().now() - *stuck_since_ > kStuckMost) return end();
-  if (blocked || !leaving_.empty()) timer_.after(kLook, [this] { go_on(); });
+  if (lags && !stuck_since_) stuck_since_ = access_.loop().now();
+  const Duration stuck = stuck_since_ ? access_.loop().now() - *stuck_since_ : Duration{};
+  if (stuck > kStuckMost) {
+    if (!session_.subscriber) return end();
+    return drop_subscriber({ErrorCode::Overloaded, "this subscriber has stopped reading"});
+  }
+  const bool has_messages = waiting_messages() > 0;
+  if (blocked || has_messages || !leaving_.empty()) {
+    timer_.after(has_messages && lags && stuck < kLook ? kQuickLook : kLook, [this] { go_on(); });
+  }
   connection_->set_reading(!next_ && !blocked && !closing_);
 }
 
@@ -137,6 +151,7 @@ bool RedisVisit::read_next() {
   partial_timer_.cancel();
   next_ = std::move(**read);
   next_word_ = word_of(next_->words.front());
+  earlier_messages_ = waiting_messages();
   return true;
 }
 
@@ -165,9 +180,18 @@ bool RedisVisit::may_begin() const {
   if (under_way_ > 0 && bytes_under_way_ + expected_bytes() > kBytesAtOnce) return false;
   if (connection_->unsent_bytes() >= kUnsentMost) return false;
   if (session_.awaits_keyspace || (under_way_ > 0 && runs_alone_)) return false;
+  if (session_.subscriber && (earlier_messages_ > 0 || session_.subscriber->failure()))
+    return false;
   if (next_word_ == nullptr) return true;
+  // Whoever hears a message expects to find what its publisher wrote before.
+  if (next_is(RedisKind::Publishes) ||
+      (next_is(RedisKind::Commits) && session_.transaction && session_.transaction->publishes)) {
+    return under_way_ == publishing_;
+  }
   if (next_word_->kind == RedisKind::Waits || next_word_->runs_alone()) return under_way_ == 0;
   const auto keys = next_keys();
+  // Each write of a batch counts as a call of this connection.
+  if (next_is(RedisKind::Commits) && keys.size() > 1 && keys_.size() > kAtOnceMost) return false;
   return keys_.empty() || std::none_of(keys.begin(), keys.end(),
                                        [this](ByteView key) { return keys_.contains(Bytes(key)); });
 }
@@ -184,6 +208,8 @@ void RedisVisit::begin() {
   for (const ByteView key : next_keys()) slot->keys.emplace_back(key);
   keys_.insert(slot->keys.begin(), slot->keys.end());
   slot->bytes = expected_bytes();
+  slot->publishes = next_is(RedisKind::Publishes);
+  if (slot->publishes) ++publishing_;
   ++under_way_;
   bytes_under_way_ += slot->bytes;
   RedisCommand command = std::move(*next_);
@@ -209,6 +235,7 @@ void RedisVisit::begin() {
 
 void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   --under_way_;
+  if (slot->publishes) --publishing_;
   bytes_under_way_ -= slot->bytes;
   if (slot->reads)
     value_bytes_ =
@@ -219,6 +246,8 @@ void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   if (answer.size() > kSmallAnswer) {
     const auto room = access_.extend(session_.caller, 0, answer.size());
     if (!room) {
+      // Its client would be wrong about its subscriptions.
+      if (slot->command.ends_with("SUBSCRIBE")) closing_ = session_.has_quit = true;
       answer = RespAnswer(2)
                    .error(slot->may_write ? kReplyDropped : error_line(room.error(), ""))
                    .take();
@@ -247,6 +276,40 @@ bool RedisVisit::send_ready() {
   if (slots_.empty()) quiet_since_ = access_.loop().now();
   connection_->send(std::move(out));
   return true;
+}
+
+std::size_t RedisVisit::waiting_messages() const {
+  return session_.subscriber ? session_.subscriber->waiting() : 0;
+}
+
+// Messages fill only half of the buffer, so replies that are ready have left before them, and
+// commands are still read.
+bool RedisVisit::send_messages() {
+  if (waiting_messages() == 0) return false;
+  const std::size_t unsent = connection_->unsent_bytes();
+  if (unsent >= kUnsentMost / 2) return false;
+  const std::size_t bytes = std::max(session_.subscriber->next_bytes(), kSmallAnswer);
+  const bool is_small = unsent < kSmallAnswer && bytes == kSmallAnswer;
+  if (!is_small && !message_gate_.extend(session_.caller, 0, bytes)) return false;
+  const auto messages = session_.subscriber->take(bytes);
+  earlier_messages_ -= std::min(earlier_messages_, messages.size());
+  Bytes out = encode_messages(session_, messages);
+  if (out.empty()) return true;
+  if (!is_small) {
+    const auto room = message_gate_.extend(session_.caller, 0, std::min(bytes, out.size()));
+    leaving_.push_back({out.size(), *room});
+    leaving_bytes_ += out.size();
+  }
+  stuck_since_.reset();
+  connection_->send(std::move(out));
+  return true;
+}
+
+// As in Redis it is told nothing, since clients would take an error for the reply to a command.
+void RedisVisit::drop_subscriber(const Error& why) {
+  meters_.note_error("SUBSCRIBE", RespAnswer(2).error(error_line(why, "")).take(), host_,
+                     access_.loop().now());
+  end();
 }
 
 void RedisVisit::end() {

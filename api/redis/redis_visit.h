@@ -16,12 +16,13 @@ namespace parley::api {
 
 class RedisVisit {
  public:
-  // `ended` comes at most once, in a later turn.
+  // `ended` comes at most once, in a later turn. `message_gate` counts the messages that wait in
+  // connections, so that slow subscribers take no room from commands.
   RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
              RedisMeters& meters, const RedisPortFacts& port, RedisScripts& scripts,
-             std::function<void()> ended);
+             CallGate& message_gate, std::function<void()> ended);
 
-  bool busy() const { return !slots_.empty(); }
+  bool busy() const { return !slots_.empty() || session_.subscriber; }
   Instant quiet_since() const { return quiet_since_; }
   bool has_asked() const { return has_asked_; }
   const std::string& host() const { return host_; }
@@ -33,7 +34,7 @@ class RedisVisit {
     std::vector<Bytes> keys;
     kv::TicketPtr ticket;  // of the command, and then of its answer
     std::optional<Bytes> answer;
-    bool reads = false, may_write = false;
+    bool reads = false, may_write = false, publishes = false;
     std::size_t bytes = 0;  // of the command, and those expected of its answer
   };
 
@@ -48,6 +49,9 @@ class RedisVisit {
   void begin();
   void answered(const std::shared_ptr<Slot>& slot, Bytes answer);
   bool send_ready();
+  std::size_t waiting_messages() const;
+  bool send_messages();
+  void drop_subscriber(const Error& why);
   void watch_sending();
   void watch_partial();
   void watch_transaction();
@@ -55,6 +59,7 @@ class RedisVisit {
 
   kv::Access& access_;
   RedisMeters& meters_;
+  CallGate& message_gate_;
   const std::function<void()> ended_;
   const std::string host_;
   std::unique_ptr<runtime::Connection> connection_;
@@ -64,6 +69,9 @@ class RedisVisit {
   std::deque<std::shared_ptr<Slot>> slots_;  // in the order of the commands
   std::multiset<Bytes> keys_;                // of commands that have not ended
   std::size_t under_way_ = 0, bytes_under_way_ = 0;
+  std::size_t publishing_ = 0;  // of the commands under way
+  std::size_t earlier_messages_ =
+      0;                         // they came before the next command, and leave before it begins
   std::size_t value_bytes_ = 0;  // how large the next answer to a read may be
   bool runs_alone_ = false;      // the command that began last
   bool closing_ = false, going_on_ = false, is_over_ = false;

@@ -17,7 +17,7 @@ constexpr std::string_view kNotAll =
 constexpr std::string_view kOneKeyspace =
     "all databases have the same keys here, as the cluster is not set to redis-compat";
 constexpr std::string_view kOtherType = "a value is a string, a hash or a set here";
-constexpr std::string_view kNoMessages = "no messages are passed on here";
+constexpr std::string_view kNoShards = "channels have no shards here: use PUBLISH and SUBSCRIBE";
 constexpr std::string_view kNoFunctions = "there are no functions here: use EVAL";
 constexpr std::string_view kNoRedis = "it is about the inside of a Redis server, and this is none";
 
@@ -52,9 +52,7 @@ constexpr std::array<Refused, 20> kRefused = {{
      "ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE ZUNION XINFO XLEN XPENDING XRANGE XREAD XREVRANGE "
      "GEODIST GEOHASH GEOPOS GEORADIUS_RO GEORADIUSBYMEMBER_RO GEOSEARCH PFCOUNT PFSELFTEST",
      kOtherType, Writes::No},
-    {"PSUBSCRIBE PUBLISH PUBSUB PUNSUBSCRIBE SPUBLISH SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE "
-     "UNSUBSCRIBE",
-     kNoMessages, Writes::No},
+    {"SPUBLISH SSUBSCRIBE SUNSUBSCRIBE", kNoShards, Writes::No},
     {"LINSERT LMOVE LPOP LPUSH LPUSHX LREM LSET LTRIM RPOP RPOPLPUSH RPUSH RPUSHX BLMOVE BLPOP "
      "BRPOP BRPOPLPUSH ZADD ZDIFFSTORE ZINCRBY ZINTERSTORE ZPOPMAX ZPOPMIN ZRANGESTORE ZREM "
      "ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZUNIONSTORE BZPOPMAX BZPOPMIN XACK XADD "

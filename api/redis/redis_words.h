@@ -19,12 +19,13 @@ enum class RedisKind : std::uint8_t {
   Reads,   // its answer is as large as the values that it finds
   Writes,  // there is a receipt of it
   ReadsAndWrites,
-  Lists,    // it reads keys that its words do not name
-  Imports,  // it writes such keys, and there is a receipt of it
-  Flushes,  // the same, but it is served only where databases are keyspaces
-  Steers,   // what becomes of other commands depends on it: there is always room for it
-  Watches,  // later commands have to see what it has seen
-  Commits,  // it has the keys and the size of the transaction, and finds room by itself
+  Lists,      // it reads keys that its words do not name
+  Imports,    // it writes such keys, and there is a receipt of it
+  Flushes,    // the same, but it is served only where databases are keyspaces
+  Steers,     // what becomes of other commands depends on it: there is always room for it
+  Watches,    // later commands have to see what it has seen
+  Commits,    // it has the keys and the size of the transaction, and finds room by itself
+  Publishes,  // it waits for all earlier commands but those of its kind
 };
 
 struct RedisWord {

@@ -237,6 +237,10 @@ RespAnswer& RespAnswer::reply(const CommandReply& value) {
 
 RespAnswer& RespAnswer::array(std::size_t count) { return line('*', std::to_string(count)); }
 
+RespAnswer& RespAnswer::push(std::size_t count) {
+  return line(version_ >= 3 ? '>' : '*', std::to_string(count));
+}
+
 RespAnswer& RespAnswer::map(std::size_t pairs) {
   return version_ >= 3 ? line('%', std::to_string(pairs)) : array(2 * pairs);
 }

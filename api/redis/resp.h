@@ -71,6 +71,7 @@ class RespAnswer {
   // Followed by so many answers, or pairs of them.
   RespAnswer& array(std::size_t count);
   RespAnswer& map(std::size_t pairs);
+  RespAnswer& push(std::size_t count);
   Bytes take() { return std::move(out_); }
 
  private:

@@ -42,20 +42,21 @@ void WrittenCopies::add(const Name& name, const replication::WriteReply& reply) 
   const bool has_room = there == keys_.end()
                             ? keys_.size() < kRememberedMost
                             : there->second.versions.entries().size() < kActorsMost;
-  if (!dot || !has_room || durable == reply.replicas.size()) {
-    others_ = std::min(others_.value_or(durable), durable);
-    return;
-  }
+  if (!dot || !has_room || durable == reply.replicas.size()) return add_unnamed(durable);
   Key& one = keys_.try_emplace(name, Key{{}, durable, 0}).first->second;
   one.versions.add(*dot);
   one.copies = std::min(one.copies, durable);
   one.replicas = reply.replicas.size();
 }
 
+void WrittenCopies::add_unnamed(std::size_t copies) {
+  others_ = std::min(others_.value_or(copies), copies);
+}
+
 void WrittenCopies::flushed(unsigned database) {
   auto at = keys_.lower_bound({database, {}});
   for (; at != keys_.end() && at->first.database == database; at = keys_.erase(at)) {
-    others_ = std::min(others_.value_or(at->second.copies), at->second.copies);
+    add_unnamed(at->second.copies);
   }
 }
 

@@ -22,6 +22,8 @@ class WrittenCopies {
   };
 
   void add(const Name& name, const replication::WriteReply& reply);
+  // Of writes whose versions are not known.
+  void add_unnamed(std::size_t copies);
   // It was emptied, so nothing more can be learnt about the writes to it.
   void flushed(unsigned database);
   // Each of the writes is on so many disks at least; 0: there was none.

@@ -1,0 +1,37 @@
+// Broker: publish and subscribe on one node. Every message goes to every member, so a subscription
+// holds at once and nobody has to be told of it. Nothing is stored or sent again. Protocols reach
+// it through kv::Access. A driver.
+#pragma once
+
+#include "api/pubsub/forwarder.h"
+#include "api/pubsub/subscriptions.h"
+#include "replication/serial/command_throttle.h"
+
+namespace parley::api::pubsub {
+
+class Broker {
+ public:
+  Broker(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership::ViewPtr()> view,
+         MetricRegistry& metrics);
+  ~Broker();
+
+  // As kv::Access::publish.
+  void publish(Message&& message, std::function<void(Result<std::size_t>)> done);
+  Subscriptions& subscriptions() { return subscriptions_; }
+
+ private:
+  void receive(const runtime::RpcRequest& request, const runtime::Responder& respond);
+  void deliver(MessagePtr message, std::function<void(std::size_t)> done);
+
+  runtime::Loop& loop_;
+  runtime::Rpc& rpc_;
+  Counter published_;
+  Subscriptions subscriptions_;
+  Forwarder forwarder_;
+  replication::CommandThrottle throttle_;  // since a message may meet many patterns and subscribers
+  std::size_t throttled_bytes_ = 0;
+  std::map<NodeId, std::pair<Generation, std::uint64_t>> last_parcels_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::api::pubsub

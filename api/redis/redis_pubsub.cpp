@@ -1,0 +1,161 @@
+// PUBLISH, SUBSCRIBE and their relatives.
+#include <utility>
+
+#include "api/redis/redis_commands.h"
+#include "base/glob.h"
+#include "base/text.h"
+
+namespace parley::api {
+namespace {
+
+using pubsub::Match;
+
+void publish_command(RedisSession& session, RedisCall&& call) {
+  const auto plan = session.plan(call, kv::Operation::Write);
+  if (!plan) return;
+  session.access.publish(*plan, {std::move(call.words[1]), std::move(call.words[2])},
+                         [done = std::move(call.done),
+                          out = session.answer()](const Result<std::size_t>& matches) mutable {
+                           done(out.reply(publish_reply(matches)).take());
+                         });
+}
+
+std::int64_t subscriptions_of(const RedisSession& session) {
+  return session.subscriber ? static_cast<std::int64_t>(session.subscriber->subscriptions()) : 0;
+}
+
+template <Match Kind>
+void subscribe_command(RedisSession& session, RedisCall&& call) {
+  if (!session.subscriber) {
+    const auto plan = session.plan(call, kv::Operation::Read);
+    if (!plan) return;
+    auto made = session.access.subscribe(
+        session.caller, *plan, {.wake = session.on_messages, .hears_all_databases = true});
+    if (!made) return session.refuse(call, error_line(made.error(), ""));
+    session.subscriber = std::move(*made);
+  }
+  const auto names = std::span(call.words).subspan(1);
+  RespAnswer out = session.answer();
+  std::set<ByteView> added;
+  for (const Bytes& name : names) {
+    if (!session.subscriber->has(Kind, name)) added.insert(name);
+    out.push(3).bytes(lower_case(call.words[0])).bytes(name);
+    out.number(subscriptions_of(session) + std::ssize(added));
+  }
+  const Status subscribed = session.subscriber->add(Kind, names);
+  if (subscribed) return call.done(out.take());
+  if (subscriptions_of(session) == 0) session.subscriber.reset();
+  session.refuse(call, error_line(subscribed.error(), ""));
+}
+
+template <Match Kind>
+void unsubscribe_command(RedisSession& session, RedisCall&& call) {
+  const std::string command = lower_case(call.words[0]);
+  std::vector<Bytes> names(call.words.begin() + 1, call.words.end());
+  if (names.empty() && session.subscriber) names = session.subscriber->names(Kind);
+  RespAnswer out = session.answer();
+  if (names.empty()) out.push(3).bytes(command).nothing().number(subscriptions_of(session));
+  for (const Bytes& name : names) {
+    if (session.subscriber) session.subscriber->remove(Kind, name);
+    out.push(3).bytes(command).bytes(name).number(subscriptions_of(session));
+  }
+  if (subscriptions_of(session) == 0) session.subscriber.reset();
+  call.done(out.take());
+}
+
+void list_channels(RedisSession& session, const RedisCall& call) {
+  auto names = session.access.subscribed_names(*session.caller, Match::Channel);
+  if (call.words.size() == 3) {
+    if (call.words[2].size() > Glob::kBytesMost) {
+      return session.refuse(call, "TOOLARGE: a pattern has at most 256 bytes");
+    }
+    const Glob pattern(call.words[2]);
+    std::erase_if(names, [&pattern](ByteView name) { return !pattern.matches(name); });
+  }
+  RespAnswer out = session.answer();
+  out.array(names.size());
+  for (const ByteView name : names) out.bytes(name);
+  call.done(out.take());
+}
+
+void pubsub_command(RedisSession& session, RedisCall&& call) {
+  const std::string what = capitals(call.words[1].substr(0, 64));
+  const auto names = std::span(call.words).subspan(2);
+  if ((what == "CHANNELS" && names.size() > 1) || (what == "NUMPAT" && !names.empty())) {
+    return session.refuse(call, wrong_arguments("pubsub|" + what));
+  }
+  if (what == "CHANNELS") return list_channels(session, call);
+  RespAnswer out = session.answer();
+  if (what == "NUMPAT") {
+    out.number(std::ssize(session.access.subscribed_names(*session.caller, Match::Pattern)));
+    return call.done(out.take());
+  }
+  if (what != "NUMSUB") {
+    return session.refuse(call, "NOTSUPPORTED PUBSUB " + what + ": use CHANNELS, NUMSUB or NUMPAT");
+  }
+  out.array(2 * names.size());
+  std::map<ByteView, std::size_t> counts;  // so that a repeated name costs nothing
+  for (const Bytes& name : names) {
+    const auto [count, is_new] = counts.try_emplace(name);
+    if (is_new) count->second = session.access.count_subscribers(*session.caller, name);
+    out.bytes(name).number(static_cast<std::int64_t>(count->second));
+  }
+  call.done(out.take());
+}
+
+}  // namespace
+
+CommandReply publish_reply(const Result<std::size_t>& matches) {
+  if (!matches) return {CommandReply::Kind::Error, 0, error_line(matches.error(), "")};
+  return {CommandReply::Kind::Integer, static_cast<std::int64_t>(*matches)};
+}
+
+Bytes encode_messages(const RedisSession& session, const std::vector<pubsub::Delivery>& all) {
+  RespAnswer out = session.answer();
+  for (const auto& [message, pattern] : all) {
+    // Nothing may follow the reply that has ended its subscription.
+    if (pattern && session.subscriber->has(Match::Pattern, *pattern)) {
+      out.push(4).bytes("pmessage").bytes(*pattern).bytes(message->channel).bytes(message->payload);
+    } else if (!pattern && session.subscriber->has(Match::Channel, message->channel)) {
+      out.push(3).bytes("message").bytes(message->channel).bytes(message->payload);
+    }
+  }
+  return out.take();
+}
+
+std::vector<RedisRow> pubsub_commands() {
+  return {
+      {Right::Write,
+       {"PUBLISH", 3, 3, 0, RedisKind::Publishes},
+       publish_command,
+       "pubsub",
+       "Sends a message to the subscribers of all nodes."},
+      {Right::Read,
+       {"SUBSCRIBE", 2, kAnyNumber, 0, RedisKind::Waits},
+       subscribe_command<Match::Channel>,
+       "pubsub",
+       "Listens to channels."},
+      {Right::Read,
+       {"PSUBSCRIBE", 2, kAnyNumber, 0, RedisKind::Waits},
+       subscribe_command<Match::Pattern>,
+       "pubsub",
+       "Listens to the channels that match patterns."},
+      {Right::Login,
+       {"UNSUBSCRIBE", 1, kAnyNumber, 0, RedisKind::Waits},
+       unsubscribe_command<Match::Channel>,
+       "pubsub",
+       "Takes back SUBSCRIBE."},
+      {Right::Login,
+       {"PUNSUBSCRIBE", 1, kAnyNumber, 0, RedisKind::Waits},
+       unsubscribe_command<Match::Pattern>,
+       "pubsub",
+       "Takes back PSUBSCRIBE."},
+      {Right::Read,
+       {"PUBSUB", 2, kAnyNumber, 0, RedisKind::Reads},
+       pubsub_command,
+       "pubsub",
+       "Lists and counts the subscriptions of this node."},
+  };
+}
+
+}  // namespace parley::api
