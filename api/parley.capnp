@@ -1003,6 +1003,7 @@ struct InspectResult {
     notReady @9 :Bool;         # It answers, but serves nothing now: it starts, or rebuilds itself.
     expiresMs @10 :Int64;      # the earliest expiry time of its values, perhaps past; 0: none
     isSerial @11 :Bool;        # Writes of the key need a majority.
+    type @12 :ValueType;       # of its first value
   }
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/json/row_json.h"
+#include "base/collection.h"
 
 namespace parley::api {
 
@@ -66,6 +67,7 @@ Json inspect_json(const client::InspectResult& result) {
                     {"damaged", row.damaged},
                     {"not_ready", row.not_ready}});
     if (row.is_serial) rows.back()["serial"] = true;
+    if (row.type != ValueType::String) rows.back()["type"] = to_text(row.type);
     put_expiry(rows.back(), {row.expires_ms});
   }
   return {{"replicas", std::move(rows)}, {"diverged", result.diverged}};

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/command.h"
 
 namespace parley::client {
 
@@ -80,6 +81,7 @@ struct InspectRow {
   bool not_ready = false;       // it answers, and serves nothing now
   std::int64_t expires_ms = 0;  // the earliest expiry time of its values, perhaps past; 0: none
   bool is_serial = false;       // writes of the key need a majority
+  ValueType type = ValueType::String;  // of its first value
 };
 // What a replica has of a key, or why it did not say.
 enum class CopyState : std::uint8_t { NoAnswer, NotReady, Damaged, Nothing, Deleted, Present };

@@ -83,6 +83,7 @@ void write_struct(const InspectRow& in, schema::InspectResult::Row::Builder out)
   out.setTombstone(in.tombstone);
   out.setExpiresMs(in.expires_ms);
   out.setIsSerial(in.is_serial);
+  out.setType(static_cast<schema::ValueType>(in.type));
   out.setReachable(in.reachable);
   out.setDamaged(in.damaged);
   out.setNotReady(in.not_ready);
@@ -99,6 +100,7 @@ InspectRow read_struct(schema::InspectResult::Row::Reader in) {
   out.tombstone = in.getTombstone();
   out.expires_ms = in.getExpiresMs();
   out.is_serial = in.getIsSerial();
+  out.type = static_cast<ValueType>(in.getType());
   out.reachable = in.getReachable();
   out.damaged = in.getDamaged();
   out.not_ready = in.getNotReady();

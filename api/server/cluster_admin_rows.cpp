@@ -160,6 +160,7 @@ Result<client::InspectResult> inspect_result(const replication::InspectReply& re
     one.tombstone = row.tombstone;
     one.expires_ms = row.expires.millis;
     one.is_serial = row.is_serial;
+    one.type = row.type;
     one.reachable = row.reachable;
     one.damaged = row.damaged;
     one.not_ready = row.not_ready;
