@@ -1090,6 +1090,7 @@ struct KeyspaceInfo {
   laterFactor @8 :UInt32;      # what replicationFactor is changing to; 0: it is not changing
   droppedAtMs @9 :Int64;       # since 1970; 0: it is not in the trash
   isTruncated @10 :Bool;       # A truncation put it there.
+  feedBytes @11 :UInt64;       # of changed keys that each node keeps; 0: there is no feed
 }
 
 struct KeyspaceList {
@@ -1106,6 +1107,7 @@ struct KeyspaceSettings {
   readLevel @2 :Level;
   writeLevel @3 :Level;
   ttlMs @4 :Int64 = -1;          # up to 3650 days; 0: none
+  feedBytes @5 :Int64 = -1;      # 1 KiB to 64 GiB; 0: no feed
 }
 
 # How long things took, where older measurements count less. The time that a peer needs for its disk

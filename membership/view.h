@@ -101,6 +101,7 @@ struct KeyspaceRecord {
   std::uint32_t earlier_factor = 0, later_factor = 0;  // 0: the factor is not changing
   WallTime dropped_at = {};                            // 0: it is not in the trash
   bool is_truncated = false;                           // a truncation put it there
+  std::uint64_t feed_bytes = 0;                        // of each node's log; 0: no feed
   bool operator==(const KeyspaceRecord&) const = default;
 
   bool is_system() const { return name == kSystemKeyspace; }

@@ -100,6 +100,7 @@ struct ReadRequest {
   bool trace = false;
   bool others_left = false;  // as in WriteRequest
   bool at_once = false;      // the answer may come inside the call
+  bool wants_fingerprint = false;
 };
 
 struct ReadValue {
@@ -124,7 +125,8 @@ struct ReadReply {
   std::vector<TraceRow> trace;  // as in WriteReply
   bool has_expired = false;     // nothing was found, but a value that has expired
   bool is_serial = false;
-  bool is_degraded = false;  // `level` is the fallback that the client allowed
+  bool is_degraded = false;       // `level` is the fallback that the client allowed
+  std::uint64_t fingerprint = 0;  // if it was asked for (version/fingerprint.h)
 };
 
 // Commands on one key, as one step. If they only read, that is a read at the level. Otherwise the

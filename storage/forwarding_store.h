@@ -51,6 +51,7 @@ class ForwardingStore : public Store {
     return store_->take_slot_digests(keyspace);
   }
   Inventory& inventory() override { return store_->inventory(); }
+  ChangeLogs* change_logs() override { return store_->change_logs(); }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override {

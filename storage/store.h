@@ -150,6 +150,8 @@ class RecordObserver {
 template <typename T>
 using Completion = std::function<void(Result<T>)>;
 
+class ChangeLogs;
+
 class Store {
  public:
   virtual ~Store() = default;
@@ -218,6 +220,7 @@ class Store {
   // The store only adds to it. After the survey, callers take out what they are about to deal with:
   // a keyspace comes back with each new record or hint that is committed afterwards.
   virtual Inventory& inventory() = 0;
+  virtual ChangeLogs* change_logs() { return nullptr; }
 
   // --- hints: at most one per (target, key) ---
   // `decide` sees the hint that is there. `sole` is sticky once true until the hint is erased.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "runtime/loop.h"
+#include "storage/changes/change_rows.h"
 #include "storage/memtable/record_memory.h"
 #include "storage/sqlite/sqlite_statement.h"
 #include "storage/store.h"
@@ -50,11 +51,16 @@ struct PutNamed {
 struct MarkRecord {
   RecordKey key;
 };
+struct ConfigureLogs {
+  std::shared_ptr<const WantedLogs> wanted;
+  Completion<bool> done;
+};
 // From the copier (sqlite_checkpoints.h).
 struct LogCopied {
   std::optional<SqliteError> error;
 };
-using WriteRequest = std::variant<AppendRecord, Fold, Maintain, PutNamed, MarkRecord, LogCopied>;
+using WriteRequest =
+    std::variant<AppendRecord, Fold, Maintain, PutNamed, MarkRecord, ConfigureLogs, LogCopied>;
 
 // A row of the table failed its checksum.
 struct RecordMarked {
@@ -81,6 +87,7 @@ struct Delivery {
   std::uint64_t commits = 0;                // after it (Store::commits)
   std::size_t journal_bytes = 0;            // that it wrote there
   std::optional<std::uint64_t> undone_era;  // the disk was full: records up to it are undone
+  std::optional<LogHeads> logs;             // if they have changed
 };
 
 // Prefetches a record that the writer will reach soon. The loop made it, often on another

@@ -44,6 +44,7 @@ struct KvWorld {
   auth::Authenticator* authenticator = nullptr;  // null: the node has no secret
   kv::KeyspaceEditor* editor = nullptr;          // null: the node knows no layouts
   pubsub::Broker* broker = nullptr;              // null: it passes no messages on
+  replication::Feed* feed = nullptr;
 };
 
 namespace kv {

@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "base/feed_size.h"
 #include "membership/layout/keyspace_edits.h"
 
 namespace parley::api::kv {
@@ -9,12 +10,16 @@ namespace {
 
 constexpr Duration kEditTimeout = 3s, kCreationPause = 250ms;
 
-Error not_created(const std::string& name, const Error& why) {
+Error not_edited(const std::string& need, const Error& why) {
   const bool timed_out = why.code == ErrorCode::Unknown;
   return {timed_out ? ErrorCode::Unavailable : why.code,
-          "the keyspace " + name + " has to be created first: " +
+          need + " first: " +
               (timed_out ? "no majority of the nodes agreed in time, so try again" : why.message),
           why.retry_after_ms};
+}
+
+Error not_created(const std::string& name, const Error& why) {
+  return not_edited("the keyspace " + name + " has to be created", why);
 }
 
 }  // namespace
@@ -28,6 +33,12 @@ bool is_unused_database(const membership::View& view, std::string_view name) {
 }
 
 Status KeyspaceEditor::Edit::apply(membership::Layout& layout, Random ids, WallTime now) const {
+  if (kind == Kind::EnableFeed) {
+    const auto* there = membership::find_keyspace(layout, *names.begin());
+    if (there != nullptr && there->feed_bytes > 0) return Done{};
+    return membership::alter_keyspace(layout, *names.begin(), {.feed_bytes = kDefaultFeedBytes});
+  }
+  const bool truncates = kind == Kind::Truncate;
   const Error outdated{ErrorCode::NotReady, "the keyspaces have just changed: try again", 100};
   if (!truncates && *names.begin() == membership::kSystemKeyspace)
     return membership::create_system_keyspace(layout, ids.id<KeyspaceId>());
@@ -51,11 +62,18 @@ Status KeyspaceEditor::Edit::apply(membership::Layout& layout, Random ids, WallT
 void KeyspaceEditor::create_databases(Names names, Then done) {
   if (names.empty()) return done(Done{});
   if (loop_.now() < retry_at_) return done(not_created(*names.begin(), last_failure_));
-  enqueue({false, std::move(names)}, std::move(done));
+  enqueue({Edit::Kind::Create, std::move(names)}, std::move(done));
 }
 
 void KeyspaceEditor::truncate(Names names, Allowed allowed, Then done) {
-  enqueue({true, std::move(names), std::move(allowed)}, std::move(done));
+  enqueue({Edit::Kind::Truncate, std::move(names), std::move(allowed)}, std::move(done));
+}
+
+void KeyspaceEditor::enable_feed(const std::string& name, Then done) {
+  enqueue({Edit::Kind::EnableFeed, {name}}, [name, done = std::move(done)](const Status& status) {
+    done(status ? status
+                : not_edited("the feed of " + name + " has to be turned on", status.error()));
+  });
 }
 
 void KeyspaceEditor::enqueue(const Edit& edit, Then done) {
@@ -76,9 +94,9 @@ void KeyspaceEditor::propose(const Edit& edit) {
   auto then = [this, edit,
                earlier = queues_[edit].size()](const Result<membership::LayoutPtr>& chosen) {
     // Whoever asked later may have written after this truncation, and needs another one.
-    const std::size_t served = edit.truncates ? earlier : queues_[edit].size();
+    const std::size_t served = edit.kind == Edit::Kind::Truncate ? earlier : queues_[edit].size();
     if (chosen) return finish(edit, served, Done{});
-    if (edit.truncates) return finish(edit, served, chosen.error());
+    if (edit.kind != Edit::Kind::Create) return finish(edit, served, chosen.error());
     last_failure_ = chosen.error();
     retry_at_ = loop_.now() + kCreationPause;
     finish(edit, served, not_created(*edit.names.begin(), last_failure_));

@@ -1,6 +1,6 @@
 // KeyspaceEditor: the edits of the layout that applications cause. It creates the keyspace of a
-// Redis database at its first use, and truncates keyspaces. All clients that want the same edit
-// share their proposals. A driver; loop thread only.
+// Redis database at its first use, turns feeds on, and truncates keyspaces. All clients that want
+// the same edit share their proposals. A driver; loop thread only.
 #pragma once
 
 #include <compare>
@@ -41,10 +41,13 @@ class KeyspaceEditor {
   }
   // All that exist, in one step. Errors: those of LayoutProposer::propose().
   void truncate(Names names, Allowed allowed, Then done);
+  // With the default size, unless it is on. The error is never Unknown.
+  void enable_feed(const std::string& name, Then done);
 
  private:
   struct Edit {
-    bool truncates = false;
+    enum class Kind : std::uint8_t { Create, Truncate, EnableFeed };
+    Kind kind = Kind::Create;
     Names names;
     Allowed allowed = {};
     auto operator<=>(const Edit&) const = default;

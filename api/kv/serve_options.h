@@ -29,6 +29,13 @@ struct ServeOptions : OptionGroup {
       {1, 65536},
       "One client connection may have this many calls in progress. Further calls are refused "
       "as overloaded."};
+  CountOption max_followers{
+      *this,
+      "max_followers",
+      256,
+      {1, 4096},
+      "This many clients may follow change feeds at one node. Further ones are refused as "
+      "overloaded."};
   DurationOption first_message_most{
       *this,
       "first_message_timeout",

@@ -20,11 +20,13 @@
 #include "api/server/keyspace_admin.h"
 #include "api/server/slot_sums.h"
 #include "api/server/user_admin.h"
+#include "base/hash.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
 #include "repair/purge/purge.h"
 #include "repair/repair.h"
 #include "replication/batch/batch_finisher.h"
+#include "replication/feed/feed.h"
 #include "replication/replication.h"
 #include "runtime/rpc/rpc.h"
 
@@ -144,6 +146,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<runtime::Rpc> rpc_;
   std::unique_ptr<membership::Gossiper> gossiper_;
   std::unique_ptr<replication::Replication> replication_;
+  std::unique_ptr<replication::Feed> feed_;
   std::unique_ptr<repair::Repair> repair_;
   std::unique_ptr<repair::Purge> purge_;
   std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
@@ -268,6 +271,11 @@ Status WiredNode::build_floors() {
       random_.fork("replication"));
   if (!replication.ok()) return replication.error();
   replication_ = std::move(*replication);
+  feed_ = std::make_unique<replication::Feed>(
+      replication::LogService::World{
+          loop_, *rpc_, store_->change_logs(), [this] { return serving_view(); },
+          hash64(random_.secret("feed"), identity_.generation), identity_.rebuilding},
+      replication_->coordinator(), config_.replication.key_bytes_most(), metrics_);
   repair_ = repair::make_repair(
       {config_.repair, loop_, *rpc_, *store_, replication_->replica(), replication_->hints(),
        [this] { return view(); }, log_.on_floor("repair"), metrics_,
@@ -353,7 +361,8 @@ KvWorld WiredNode::kv_world() const {
           [this] { return not_ready().value_or("this node has failed"); },
           security_.authenticator(),
           editor_.get(),
-          broker_.get()};
+          broker_.get(),
+          feed_.get()};
 }
 
 // Some may have moved to where only their names lead.
@@ -398,6 +407,7 @@ client::NodeInfo WiredNode::info() const {
 }
 
 void WiredNode::view_changed(const membership::ViewPtr& view) {
+  if (view) feed_->view_changed(*view);
   if (view != nullptr) replication_->batches()->view_changed(*view);
   change_->view_changed();
   purge_->view_changed();

@@ -138,6 +138,7 @@ struct KeyspaceInfo {
   std::uint32_t later_factor = 0;  // what the factor is changing to; 0: it is not changing
   std::int64_t dropped_at_ms = 0;  // since 1970; 0: it is not in the trash
   bool is_truncated = false;       // a truncation put it there
+  std::uint64_t feed_bytes = 0;    // of changed keys that each node keeps; 0: there is no feed
 };
 struct KeyspaceList {
   std::vector<KeyspaceInfo> keyspaces;  // sorted by name
@@ -149,7 +150,8 @@ struct KeyspaceSettings {
   std::uint32_t replication_factor = 0;
   std::string conflict_rule = {};  // "siblings" or "lww"
   std::string read_level = {}, write_level = {};
-  std::optional<std::int64_t> ttl_ms = {};  // 0: none
+  std::optional<std::int64_t> ttl_ms = {};       // 0: none
+  std::optional<std::uint64_t> feed_bytes = {};  // 0: no feed
   bool operator==(const KeyspaceSettings&) const = default;
 };
 

@@ -344,6 +344,7 @@ void write_struct(const KeyspaceInfo& in, schema::KeyspaceInfo::Builder out) {
   out.setReplicationFactor(in.replication_factor);
   out.setVersion(in.version);
   out.setTtlMs(in.ttl_ms);
+  out.setFeedBytes(in.feed_bytes);
   out.setLaterFactor(in.later_factor);
   out.setDroppedAtMs(in.dropped_at_ms);
   out.setIsTruncated(in.is_truncated);
@@ -359,6 +360,7 @@ KeyspaceInfo read_struct(schema::KeyspaceInfo::Reader in) {
   out.replication_factor = in.getReplicationFactor();
   out.version = in.getVersion();
   out.ttl_ms = in.getTtlMs();
+  out.feed_bytes = in.getFeedBytes();
   out.later_factor = in.getLaterFactor();
   out.dropped_at_ms = in.getDroppedAtMs();
   out.is_truncated = in.getIsTruncated();
@@ -382,12 +384,16 @@ void write_struct(const KeyspaceSettings& in, schema::KeyspaceSettings::Builder 
   write_level(in.read_level, out.initReadLevel());
   write_level(in.write_level, out.initWriteLevel());
   if (in.ttl_ms) out.setTtlMs(*in.ttl_ms);
+  if (in.feed_bytes)
+    out.setFeedBytes(*in.feed_bytes > INT64_MAX ? INT64_MAX
+                                                : static_cast<std::int64_t>(*in.feed_bytes));
 }
 
 KeyspaceSettings read_struct(schema::KeyspaceSettings::Reader in) {
   KeyspaceSettings out{in.getReplicationFactor(), text_of(in.getConflictRule()),
                        read_level(in.getReadLevel()), read_level(in.getWriteLevel())};
   if (in.getTtlMs() != -1) out.ttl_ms = in.getTtlMs();
+  if (in.getFeedBytes() != -1) out.feed_bytes = static_cast<std::uint64_t>(in.getFeedBytes());
   return out;
 }
 

@@ -226,6 +226,7 @@ client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record) {
   out.replication_factor = record.factor_before();
   out.later_factor = record.later_factor;
   out.ttl_ms = record.ttl_ms;
+  out.feed_bytes = record.feed_bytes;
   out.dropped_at_ms = record.dropped_at.millis;
   out.is_truncated = record.is_truncated;
   out.version = record.version;

@@ -29,7 +29,7 @@ Status parse_default_level(const std::string& text, std::optional<membership::Le
 }
 
 Result<membership::KeyspaceSettings> parse_settings(const client::KeyspaceSettings& in) {
-  membership::KeyspaceSettings out{.ttl_ms = in.ttl_ms};
+  membership::KeyspaceSettings out{.ttl_ms = in.ttl_ms, .feed_bytes = in.feed_bytes};
   if (in.replication_factor != 0) out.factor = in.replication_factor;
   if (!in.conflict_rule.empty()) {
     out.conflict_rule = membership::parse_conflict_rule(in.conflict_rule);

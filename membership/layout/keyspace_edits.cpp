@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/expiry.h"
+#include "base/feed_size.h"
 #include "base/text.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/level_code.h"
@@ -64,7 +65,11 @@ Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings
   keyspace.read_level = settings.read_level.value_or(keyspace.read_level);
   keyspace.write_level = settings.write_level.value_or(keyspace.write_level);
   keyspace.ttl_ms = settings.ttl_ms.value_or(keyspace.ttl_ms);
+  keyspace.feed_bytes = settings.feed_bytes.value_or(keyspace.feed_bytes);
   ++keyspace.version;
+  if (keyspace.feed_bytes != 0 &&
+      (keyspace.feed_bytes < kMinFeedBytes || keyspace.feed_bytes > kMaxFeedBytes))
+    return invalid(std::string("the size of a feed is ") + kFeedSizes);
   if (keyspace.ttl_ms != 0) {
     if (Status valid = check_expiry({Expiry::Kind::After, keyspace.ttl_ms}); !valid) return valid;
   }
@@ -120,7 +125,9 @@ Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId
       return std::tuple(one.factor_after(), one.conflict_rule, one.read_level, one.write_level,
                         one.ttl_ms);
     };
-    if (settings_of(*there) == settings_of(made)) return Done{};
+    // A watch may have turned the feed on since.
+    const bool has_that_feed = !settings.feed_bytes || there->feed_bytes == made.feed_bytes;
+    if (settings_of(*there) == settings_of(made) && has_that_feed) return Done{};
     return Error{ErrorCode::Exists,
                  "the keyspace " + in_quotes(name) +
                      " exists with other settings: parley keyspace list shows them"};

@@ -21,6 +21,7 @@ struct KeyspaceSettings {
   std::optional<ConflictRule> conflict_rule = {};
   std::optional<LevelCode> read_level = {}, write_level = {};
   std::optional<std::int64_t> ttl_ms = {};
+  std::optional<std::uint64_t> feed_bytes = {};
 };
 
 // None from the trash.

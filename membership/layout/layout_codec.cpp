@@ -25,7 +25,7 @@ auto fields(Is<LayoutMember> auto& v) {
 auto fields(Is<KeyspaceRecord> auto& v) {
   return std::tie(v.id, v.name, v.version, v.replication_factor, v.conflict_rule, v.read_level,
                   v.write_level, v.number, v.ttl_ms, v.first_id, v.earlier_factor, v.later_factor,
-                  v.dropped_at.millis, v.is_truncated);
+                  v.dropped_at.millis, v.is_truncated, v.feed_bytes);
 }
 auto fields(Is<Layout> auto& v) {
   return std::tie(v.version, v.epoch, v.stage, v.hands_over, v.members, v.keyspaces,

@@ -10,6 +10,8 @@
 
 namespace parley::replication {
 
+class Feed;
+
 struct WatchRequest {
   Bytes prefix;
   // A position, which any node can go on from; "now" or empty; or "start", for a reset and a scan.

@@ -4,6 +4,7 @@
 
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
+#include "replication/version/fingerprint.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
@@ -42,6 +43,7 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
   reply.values = read_values(set, now);
   reply.found = !reply.values.empty();
   reply.has_expired = !reply.found && has_expiry(set);
+  if (request.wants_fingerprint) reply.fingerprint = state_fingerprint(request.key, set);
   if (!set.empty()) {
     reply.context = seal_context(view.cluster_key, request.keyspace, request.key,
                                  {context_of_read(set), set.stamp()});

@@ -27,6 +27,7 @@ const char* to_text(Verb verb) {
     case Verb::CoordinateExpiry: return "coordinate_expiry";
     case Verb::Lead: return "lead";
     case Verb::ListCopies: return "list_copies";
+    case Verb::ListChanges: return "list_changes";
     case Verb::Purge: return "purge";
     case Verb::SyncCompare: return "sync_compare";
     case Verb::SyncList: return "sync_list";

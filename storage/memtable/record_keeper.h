@@ -55,6 +55,7 @@ class RecordKeeper {
   // While the store is idle, everything is flushed.
   void set_idle(bool is_idle);
   bool is_flushed() const { return plan_.is_flushed() && trim_to_ == 0; }
+  bool has_uncommitted() const { return uncommitted_bytes_ > 0; }
   DiskBudget budget() { return room_.look(uncommitted_bytes_, memory_.growing_bytes()); }
   bool has_heavy_fold() const { return plan_.is_heavy(fold_pressure()); }
   // What can be known at once; nullptr: the reader would have to be asked. Valid until the

@@ -172,4 +172,12 @@ bool SqliteReader::read(ListTokens& request, Answers& answers) {
   return true;
 }
 
+bool SqliteReader::read(ListLog& request, Answers& answers) {
+  LogPage page = read_log_page(connection_, request.range);
+  answers.push_back({0, [done = std::move(request.done), page = std::move(page)]() mutable {
+                       done(std::move(page));
+                     }});
+  return true;
+}
+
 }  // namespace parley::storage

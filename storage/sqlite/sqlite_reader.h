@@ -48,7 +48,11 @@ struct ListTokens {
   RecordKey after;
   Completion<TokenPage> done;
 };
-using ReadRequest = std::variant<GetRecord, ListSlot, ListRecords, ListTokens>;
+struct ListLog {
+  LogRange range;
+  Completion<LogPage> done;
+};
+using ReadRequest = std::variant<GetRecord, ListSlot, ListRecords, ListTokens, ListLog>;
 
 class SqliteReader {
  public:
@@ -76,6 +80,7 @@ class SqliteReader {
   bool read(ListSlot& request, Answers& answers);
   bool read(ListRecords& request, Answers& answers);
   bool read(ListTokens& request, Answers& answers);
+  bool read(ListLog& request, Answers& answers);
   Result<TokenPage> list_tokens(const RecordKey& after);
   std::vector<ListedRecord> list_table(const ListRecords& request);
   void fail(std::deque<ReadRequest>& queue, Answers& answers, const SqliteError& error);

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "storage/batch_queue.h"
+#include "storage/changes/change_keeper.h"
 #include "storage/disk/data_directory.h"
 #include "storage/hints/hint_keeper.h"
 #include "storage/maintenance.h"
@@ -57,6 +58,7 @@ class SqliteStore final : public Store {
   void when_surveyed(const std::function<void()>& done) override;
   std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override;
   Inventory& inventory() override { return records_.memory().inventory(); }
+  ChangeLogs* change_logs() override { return &changes_; }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override;
@@ -113,6 +115,8 @@ class SqliteStore final : public Store {
   std::unique_ptr<SqliteGlance> glance_;  // loop only; may be none
   RecordKeeper records_;                  // loop only
   HintKeeper hints_;                      // loop only
+  ChangeKeeper changes_{writer_.changes(), records_world(),
+                        [this] { return !holds_data_ && !records_.has_uncommitted(); }};
   // Last, so that the threads end before what they use.
   std::unique_ptr<BatchQueue<WriteRequest>> writes_;
   std::unique_ptr<BatchQueue<ReadRequest>> reads_;
@@ -348,6 +352,7 @@ void SqliteStore::deliver(const std::shared_ptr<Shared>& shared, Delivery& deliv
   for (const Answer& answer : delivery.answers) records += answer.records;
   if (!records_.commit(records)) return;
   if (delivery.journal_bytes > 0) holds_data_ = true;
+  if (delivery.logs) changes_.committed(std::move(*delivery.logs));
   if (delivery.commits > 0) records_.wrote(delivery.commits, delivery.journal_bytes);
   if (delivery.journal_bytes > 0) maintenance_.wrote(delivery.journal_bytes);
   for (const Answer& answer : delivery.answers) {

@@ -134,6 +134,7 @@ void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
 // A copy of the directory that lacks what was committed after it was taken is told from the others'
 // knowledge of this number. So it counts what clients may miss: records and hints.
 void SqliteWriter::commit(const Group& group) {
+  changes_.before_commit(budget_.room() > 0);
   std::uint64_t count = commits();
   if (!group.journal.bytes().empty()) {
     rows_->append_journal(++count, group.journal.bytes());
@@ -186,6 +187,7 @@ void SqliteWriter::roll_back_full(Group& group, std::deque<WriteRequest>& queue)
       return bury(group, queue);
     }
   }
+  changes_.after_rollback();
   room_.found_none("write");
   measured_ = {};  // the log may have grown
   Delivery delivery;
@@ -234,6 +236,7 @@ void SqliteWriter::deliver(Delivery delivery) {
 void SqliteWriter::deliver_committed(Group& group) {
   Delivery delivery;
   delivery.journal_bytes = group.journal.bytes().size();
+  if (changes_.after_commit()) delivery.logs = changes_.heads();
   std::size_t updates = 0;
   for (Finished& finished : group.finished) {
     updates += std::max<std::size_t>(finished.records, 1);
@@ -256,6 +259,7 @@ void SqliteWriter::apply(AppendRecord& request, Group& group) {
   if (request.version) {
     append_entry(group.journal, request.version);
     group.bytes += entry_bytes(request.version);
+    changes_.add(request.version);
   }
   if (group.finished.empty() || group.finished.back().records == 0) group.finished.emplace_back();
   ++group.finished.back().records;
@@ -345,6 +349,14 @@ void SqliteWriter::apply(PutNamed& request, Group& group) {
     done(Done{});
   };
   group.finished.push_back(std::move(finished));
+}
+
+void SqliteWriter::apply(ConfigureLogs& request, Group& group) {
+  const bool has_more = changes_.configure(*request.wanted);
+  group.finished.emplace_back().answer = [done = std::move(request.done),
+                                          has_more](const Error* error) {
+    error == nullptr ? done(has_more) : done(*error);
+  };
 }
 
 void SqliteWriter::apply(MarkRecord& request, Group& group) {

@@ -11,6 +11,7 @@
 #include "base/codec.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "storage/changes/change_writer.h"
 #include "storage/disk/disk_room.h"
 #include "storage/sqlite/sqlite_checkpoints.h"
 #include "storage/sqlite/sqlite_rows.h"
@@ -50,6 +51,7 @@ class SqliteWriter {
   void close();
 
   const Connection& connection() const { return connection_; }
+  ChangeWriter& changes() { return changes_; }
   // From any thread.
   std::uint64_t bytes_on_disk() const { return bytes_on_disk_.load(std::memory_order_relaxed); }
   std::uint64_t commits() const { return commits_.load(std::memory_order_relaxed); }  // store.h
@@ -93,6 +95,7 @@ class SqliteWriter {
   void apply(Maintain& request, Group& group);
   void apply(PutNamed& request, Group& group);
   void apply(MarkRecord& request, Group& group);
+  void apply(ConfigureLogs& request, Group& group);
   void apply(LogCopied&, Group&) {}  // heard before
   void found_damaged(const RecordKey& key);
   Maintained maintain(bool is_idle);
@@ -107,6 +110,7 @@ class SqliteWriter {
   Statement begin_, commit_;
   std::unique_ptr<WriterRows> rows_;
   TableWriter table_;
+  ChangeWriter changes_{connection_};
   DiskRoom& room_;
   const World world_;
   const Logger log_;

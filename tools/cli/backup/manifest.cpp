@@ -93,7 +93,13 @@ Json saved_keyspace_json(const SavedKeyspace& keyspace) {
           {"read_level", settings.read_level},
           {"write_level", settings.write_level},
           {"ttl_ms", settings.ttl_ms.value_or(0)},
+          {"feed_bytes", settings.feed_bytes.value_or(0)},
           {"parts", std::move(parts)}};
+}
+
+// A restore turns no feed off, since somebody may be following it.
+std::optional<std::uint64_t> feed_setting(std::uint64_t bytes) {
+  return bytes == 0 ? std::nullopt : std::optional(bytes);
 }
 
 SavedKeyspace read_saved_keyspace(const Json& json) {
@@ -105,6 +111,7 @@ SavedKeyspace read_saved_keyspace(const Json& json) {
   json.at("read_level").get_to(out.settings.read_level);
   json.at("write_level").get_to(out.settings.write_level);
   out.settings.ttl_ms = json.at("ttl_ms").get<std::int64_t>();
+  out.settings.feed_bytes = feed_setting(json.value("feed_bytes", std::uint64_t{0}));
   expect(is_name(out.name) && json.at("parts").size() == kParts);  // the name goes into paths
   out.parts.reserve(kParts);
   for (const Json& part : json.at("parts")) out.parts.push_back(read_part(part));
@@ -142,7 +149,11 @@ std::uint64_t Manifest::bytes() const {
 
 client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace) {
   return {keyspace.later_factor != 0 ? keyspace.later_factor : keyspace.replication_factor,
-          keyspace.conflict_rule, keyspace.read_level, keyspace.write_level, keyspace.ttl_ms};
+          keyspace.conflict_rule,
+          keyspace.read_level,
+          keyspace.write_level,
+          keyspace.ttl_ms,
+          feed_setting(keyspace.feed_bytes)};
 }
 
 std::string part_name(const std::string& keyspace, std::size_t number, const Part& part) {

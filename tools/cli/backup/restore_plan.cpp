@@ -47,7 +47,9 @@ Result<TargetStep> plan_target(const std::string& saved, const client::KeyspaceS
                    "with --replace, or " +
                    beside);
   }
-  return settings_of(there) == settings ? TargetStep::Keep : TargetStep::Alter;
+  client::KeyspaceSettings present = settings_of(there);
+  if (!settings.feed_bytes) present.feed_bytes.reset();
+  return present == settings ? TargetStep::Keep : TargetStep::Alter;
 }
 
 ImportStep plan_row(const Row& row, const client::ReadResult& there, const ImportTerms& terms,

@@ -127,7 +127,8 @@ class Restore {
     const client::KeyspaceSettings& wanted = target.settings;
     // A cluster with members of an earlier version can do this much.
     if (settings_of(*now).replication_factor == wanted.replication_factor &&
-        now->later_factor == 0 && now->ttl_ms == wanted.ttl_ms)
+        now->later_factor == 0 && now->ttl_ms == wanted.ttl_ms &&
+        now->feed_bytes == wanted.feed_bytes.value_or(now->feed_bytes))
       return client_.set_consistency(target.name, wanted.read_level, wanted.write_level);
     // A level that is a number is valid only once there are so many replicas.
     client::KeyspaceSettings possible = settings_with_factor(wanted, now->replication_factor);

@@ -2,6 +2,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/feed_size.h"
+#include "base/option.h"
 #include "base/text.h"
 #include "tools/cli/line/level_word.h"
 
@@ -27,6 +29,8 @@ void declare_settings(CLI::App& verb, TypedKeyspace& typed, bool is_new) {
                   : "Fail unless the keyspace has this rule, which cannot change");
   add_word(verb, "--ttl", "TIME", typed.ttl,
            "Give this TTL, such as 30d or never, to puts that name none" + usual("never"));
+  add_word(verb, "--feed", "SIZE", typed.feed,
+           "Log changed keys for watch up to this size, such as 64MiB or off" + usual("off"));
   add_word(verb, "--read", "LEVEL", typed.read, "Set the default level of reads" + usual("quorum"));
   add_word(verb, "--write", "LEVEL", typed.write,
            "Set the default level of writes" + usual("quorum"));
@@ -40,6 +44,13 @@ std::optional<std::string> understand_default_level(const char* option,
   if (!level) return option + (": " + level.error().message);
   out = std::move(*level);
   return std::nullopt;
+}
+
+std::optional<std::uint64_t> parse_feed_size(const std::string& text) {
+  if (lower_case(trimmed(text)) == "off") return 0;
+  OptionGroup group("keyspace");
+  CountOption size(group, "feed_bytes", kDefaultFeedBytes, {kMinFeedBytes, kMaxFeedBytes}, "");
+  return size.set_text(text) ? std::optional(size()) : std::nullopt;
 }
 
 std::optional<std::string> understand_settings(const TypedKeyspace& typed,
@@ -58,6 +69,11 @@ std::optional<std::string> understand_settings(const TypedKeyspace& typed,
     const auto ttl = parse_ttl(*typed.ttl);
     if (!ttl) return "--ttl: " + ttl.error().message;
     out.ttl_ms = ttl->millis;
+  }
+  if (typed.feed) {
+    out.feed_bytes = parse_feed_size(*typed.feed);
+    if (!out.feed_bytes)
+      return std::string("--feed must be off or ") + kFeedSizes + ", not '" + *typed.feed + "'";
   }
   if (auto wrong = understand_default_level("--read", typed.read, out.read_level)) return wrong;
   return understand_default_level("--write", typed.write, out.write_level);
@@ -78,7 +94,7 @@ void declare_keyspace_verbs(CLI::App& app, TypedKeyspace& typed, CommandLine& li
   declare_settings(*create, typed, true);
   create->footer("Example:\n  parley keyspace create carts --rf 5 --conflicts lww --ttl 30d");
   keyspace->add_subcommand("list", "List the keyspaces, and those in the trash")->fallthrough();
-  CLI::App* alter = add("alter", "KEYSPACE", "Change the factor, the TTL or the default levels");
+  CLI::App* alter = add("alter", "KEYSPACE", "Change the factor, TTL, feed or default levels");
   declare_settings(*alter, typed, false);
   alter->add_flag("--no-wait", line.keyspaces.no_wait,
                   "Start the change of the factor and return at once");
@@ -100,7 +116,7 @@ std::optional<std::string> understand_keyspace(const TypedKeyspace& typed, Comma
   KeyspaceWords& words = line.keyspaces;
   if (auto wrong = understand_settings(typed, words.settings)) return wrong;
   if (line.verb == "keyspace alter" && words.settings == client::KeyspaceSettings())
-    return "keyspace alter wants --rf, --ttl, --read or --write";
+    return "keyspace alter wants --rf, --ttl, --feed, --read or --write";
   if (words.no_wait && !typed.factor) return "--no-wait goes with --rf";
   if ((line.verb == "keyspace drop" || line.verb == "keyspace erase") && !line.yes)
     return line.verb + " is destructive: repeat it with --yes";

@@ -17,7 +17,7 @@ namespace parley::cli {
 inline constexpr std::uint32_t kMaxReplicationFactor = 7;
 
 struct TypedKeyspace {
-  std::optional<std::string> factor, rule, read, write, ttl, new_name, on_or_off;
+  std::optional<std::string> factor, rule, read, write, ttl, feed, new_name, on_or_off;
 };
 
 void declare_keyspace_verbs(CLI::App& app, TypedKeyspace& typed, CommandLine& line);

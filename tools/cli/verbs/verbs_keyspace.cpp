@@ -22,6 +22,7 @@ Json keyspace_json(const KeyspaceInfo& keyspace) {
                {"read", level_json(keyspace.read_level)},
                {"write", level_json(keyspace.write_level)},
                {"ttl_ms", keyspace.ttl_ms == 0 ? Json() : Json(keyspace.ttl_ms)},
+               {"feed_bytes", keyspace.feed_bytes == 0 ? Json() : Json(keyspace.feed_bytes)},
                {"version", keyspace.version}};
   if (keyspace.dropped_at_ms != 0) {
     json["dropped_at"] = rfc3339_text({keyspace.dropped_at_ms});
@@ -38,11 +39,15 @@ Json keyspaces_json(const std::vector<KeyspaceInfo>& keyspaces) {
 
 void print_keyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
   Rows rows = {{"KEYSPACE", "RF", "RULE", "READ", "WRITE", "TTL"}};
+  const bool has_feeds =
+      std::ranges::any_of(keyspaces, [](const auto& one) { return one.feed_bytes > 0; });
+  if (has_feeds) rows.back().emplace_back("FEED");
   for (const KeyspaceInfo& one : keyspaces) {
     std::string factor = std::to_string(one.replication_factor);
     if (one.later_factor != 0) factor += "->" + std::to_string(one.later_factor);
     rows.push_back({one.name, factor, one.conflict_rule, one.read_level, one.write_level,
                     one.ttl_ms == 0 ? "never" : ttl_text(one.ttl_ms)});
+    if (has_feeds) rows.back().push_back(one.feed_bytes == 0 ? "off" : bytes_text(one.feed_bytes));
   }
   print_table(rows);
 }

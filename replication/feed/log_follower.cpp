@@ -1,0 +1,306 @@
+#include "replication/feed/log_follower.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/final_error.h"
+#include "base/text.h"
+#include "replication/coordination.h"
+
+namespace parley::replication {
+namespace {
+
+constexpr Level kFeedLevel{Level::Kind::Quorum, 0};
+constexpr Duration kViewCheck = 250ms, kFollowRetry = 100ms;
+// Between two requests to a log that was at its end, so that busy writers wake it less often.
+constexpr Duration kPollPause = 5ms, kStartingPause = 20ms;
+constexpr Duration kMaxOpening = 1s;
+// An empty page is put off for so long while events may be about to come.
+constexpr Duration kCatchUpGrace = 500ms;
+constexpr Duration kMaxRoundTime = 100ms;  // after which no further read begins
+constexpr std::size_t kFeedPageBytes = 1_MiB, kMaxFeedReads = 32;
+
+Error too_few_logs() {
+  return {ErrorCode::Unavailable,
+          "this node reaches the change logs of no majority of the members: try another node"};
+}
+
+// Whatever a read or a scan has met, the follower can go on later.
+Error retryable(const std::string& what, const std::optional<Error>& why) {
+  Error error = why.value_or(Error{});
+  if (is_final(error.code)) error.code = ErrorCode::Unavailable;
+  error.message = what + ": " + error.message;
+  return error;
+}
+
+}  // namespace
+
+LogFollower::LogFollower(Feed& feed, FollowRequest request, std::optional<Position> from)
+    : feed_(feed),
+      loop_(feed.world_.loop),
+      presence_(feed.presence_),
+      request_(std::move(request)),
+      timer_(loop_) {
+  if (from) {
+    backlog_ = Backlog(std::move(*from));
+  } else {
+    reopen(request_.from == "start");
+  }
+}
+
+void LogFollower::next(Duration max_wait, std::function<void(Result<FeedPage>)> done) {
+  PARLEY_CHECK(!done_);
+  done_ = std::move(done);
+  deadline_ = loop_.now() + (is_first_ ? Duration{0} : max_wait);
+  wake();
+}
+
+void LogFollower::wake_at(Instant time) {
+  if (!done_ || (timer_.pending() && wake_at_ <= time)) return;
+  wake_at_ = time;
+  timer_.at(time, [this] { step(); });
+}
+
+// Only this answers the client, which may destroy the follower. So nothing follows give() or
+// fail().
+void LogFollower::step() {
+  if (loop_.now() < retry_at_) return wake_at(retry_at_);
+  if (is_enabling_ || round_.open > 0 || !follow_view()) return;
+  if (opening_) return open(*opening_);
+  if (!end_round()) return;
+  poll_logs();
+  scan();
+  round_ = {backlog_.begin_round(loop_.now()), loop_.now()};
+  // Reads that give no events may go on for long.
+  if (round_.reads.empty() || loop_.now() >= deadline_ + kCatchUpGrace) return wait();
+  read_more();
+}
+
+// False: the step is over.
+bool LogFollower::follow_view() {
+  const auto view = feed_.world_.view();
+  if (view != nullptr && view == view_) return true;
+  const auto* keyspace = view ? view->keyspace(request_.keyspace) : nullptr;
+  if (keyspace == nullptr) {
+    fail(view ? Error{ErrorCode::NotFound, "the keyspace '" + request_.keyspace + "' was dropped"}
+              : not_ready());
+    return false;
+  }
+  FeedFacts facts = feed_facts(*view, *keyspace);
+  // This node may not have heard of the truncation that the position is from.
+  const Position& position = backlog_.position();
+  const bool may_lag = position.keyspace != facts.keyspace && position.layout > facts.layout;
+  if (!is_enabled_ && (keyspace->feed_bytes == 0 || may_lag)) {
+    enable();
+    return false;
+  }
+  is_enabled_ = true;
+  if (keyspace->feed_bytes == 0) {
+    fail({ErrorCode::Refused,
+          "the feed of '" + request_.keyspace + "' was turned off: a new watch turns it on again"});
+    return false;
+  }
+  if (opening_) {
+    if (facts.keyspace != facts_.keyspace || facts.departed != facts_.departed)
+      reopen(opening_->scans);
+  } else if (!backlog_.adapt(facts, feed_.world_.rpc.fence().numbers().mark)) {
+    reset();
+  }
+  view_ = view;
+  keyspace_ = keyspace->id;
+  facts_ = std::move(facts);
+  std::erase_if(sources_, [this](const auto& one) { return !facts_.members.contains(one.first); });
+  return true;
+}
+
+void LogFollower::enable() {
+  if (const auto failure = std::exchange(failure_, std::nullopt)) return fail(*failure);
+  is_enabling_ = true;
+  request_.enable(alive_.guard([this](const Status& enabled) {
+    is_enabling_ = false;
+    is_enabled_ = enabled.ok();
+    if (!enabled) failure_ = enabled.error();
+    wake();
+  }));
+}
+
+void LogFollower::reopen(bool scans) {
+  work_.reset();
+  sources_.clear();
+  round_ = {};
+  is_scanning_ = false;
+  failure_.reset();
+  opening_ = Opening{.scans = scans, .horizon = feed_.world_.rpc.fence().numbers().horizon};
+}
+
+void LogFollower::reset() {
+  feed_.resets_.add();
+  reopen(true);
+}
+
+void LogFollower::open(Opening& opening) {
+  if (!opening.until) opening.until = loop_.now() + kMaxOpening;
+  const Instant until = *opening.until;
+  poll_logs();
+  if (opening.ends.size() + count(Source::State::Failed) < sources_.size() && loop_.now() < until)
+    return wake_at(until);
+  const bool scans = opening.scans;
+  if (2 * opening.ends.size() <= sources_.size()) {
+    reopen(scans);
+    return fail(too_few_logs());
+  }
+  Position position = first_position(facts_, opening.ends, opening.horizon);
+  if (scans) position.scan = 0;
+  backlog_ = Backlog(std::move(position));
+  opening_.reset();
+  sources_.clear();  // a late answer would not continue its cursor
+  give(std::vector<FeedEvent>(scans ? 1 : 0, {FeedEvent::Kind::Reset}));
+}
+
+void LogFollower::poll_logs() {
+  for (const auto& [member, node] : facts_.members) {
+    Source& source = sources_[member];
+    if (opening_ && opening_->ends.contains(member)) continue;
+    const membership::Member* known = view_->find(node);
+    if (node != view_->self && (known == nullptr || !known->serves())) {
+      source.state = Source::State::Failed;
+      continue;
+    }
+    if (source.is_asked || (!opening_ && !backlog_.has_room(member))) continue;
+    if (loop_.now() < source.due) {
+      wake_at(source.due);
+      continue;
+    }
+    source.is_asked = true;
+    source.due = loop_.now() + kPollPause;
+    source.call =
+        feed_.logs_.ask(*view_, node,
+                        {keyspace_, opening_ ? std::nullopt : backlog_.listed_to(member),
+                         request_.prefix, source.state == Source::State::AtEnd},
+                        source.alive.guard([this, tag = member](Result<ChangesReply> reply) {
+                          on_listed(tag, std::move(reply));
+                        }));
+  }
+}
+
+void LogFollower::on_listed(MemberTag member, Result<ChangesReply> reply) {
+  wake();
+  Source& source = sources_.at(member);
+  source.is_asked = false;
+  if (!reply) {
+    // The feed has just been turned on, and that node is about to begin its log.
+    const bool is_starting = opening_ && reply.error().code == ErrorCode::NotReady;
+    source.state = is_starting ? Source::State::Starting : Source::State::Failed;
+    source.due = loop_.now() + (is_starting ? kStartingPause : kFollowRetry);
+    return;
+  }
+  if (reply->page.is_lost) return reset();
+  source.state = reply->page.is_last ? Source::State::AtEnd : Source::State::Behind;
+  if (!reply->page.is_last) source.due = {};
+  if (opening_) {
+    opening_->ends[member] = reply->page.next;
+  } else {
+    backlog_.add(member, std::move(*reply), loop_.now());
+  }
+}
+
+std::size_t LogFollower::count(Source::State state) const {
+  return static_cast<std::size_t>(
+      std::ranges::count(sources_, state, [](const auto& one) { return one.second.state; }));
+}
+
+// It asks only for keys. Their events come from reads, like all others, and so are in order.
+void LogFollower::scan() {
+  const auto from = backlog_.scan_from();
+  if (!from || std::exchange(is_scanning_, true)) return;
+  feed_.coordinator_.scan({keyspace_,
+                           *from,
+                           {request_.prefix, {}},
+                           ScanWants::Keys,
+                           storage::kLogPageEntries,
+                           kFeedLevel,
+                           loop_.now() + request_.read_timeout},
+                          work_.guard([this](ScanReply page) {
+                            is_scanning_ = false;
+                            wake();
+                            if (page.outcome == Outcome::Ok) return backlog_.add(std::move(page));
+                            failure_ = retryable("the scan cannot go on", page.error);
+                          }));
+}
+
+void LogFollower::read_more() {
+  const Instant now = loop_.now();
+  while (round_.next < round_.reads.size() && round_.open < window_ &&
+         round_.bytes < kFeedPageBytes &&
+         (round_.next == 0 || now < round_.begun + kMaxRoundTime)) {
+    const std::size_t index = round_.next++;
+    ++round_.open;
+    feed_.reads_.add();
+    ReadRequest read{keyspace_, round_.reads[index].key, kFeedLevel, now + request_.read_timeout};
+    read.wants_fingerprint = true;
+    feed_.coordinator_.read(std::move(read), work_.guard([this, index](ReadReply reply) {
+      on_read(index, std::move(reply));
+    }));
+  }
+  if (round_.open == 0) wake();
+}
+
+void LogFollower::on_read(std::size_t index, ReadReply reply) {
+  --round_.open;
+  Backlog::Read& read = round_.reads[index];
+  std::size_t bytes = read.key.size() + reply.context.size();
+  for (const ReadValue& value : reply.values) bytes += value.value.size();
+  window_ = std::clamp<std::size_t>(std::min(window_ + 1, kFeedPageBytes / (2 * bytes + 1)), 1,
+                                    kMaxFeedReads);
+  if (reply.outcome != Outcome::Ok) {
+    failure_ = retryable(
+        "the key " + key_text(ByteView(read.key).substr(0, 64)) + " has changed and cannot be read",
+        reply.error);
+  } else if (round_.bytes < kFeedPageBytes) {
+    round_.bytes += bytes;
+    read.reply = std::move(reply);
+  }
+  read_more();
+}
+
+// False: the client is answered.
+bool LogFollower::end_round() {
+  auto events = backlog_.end_round(std::exchange(round_, {}).reads, loop_.now());
+  const auto failure = std::exchange(failure_, std::nullopt);
+  if (!events.empty()) {
+    give(std::move(events));
+    return false;
+  }
+  if (failure) fail(*failure);
+  return !failure;
+}
+
+void LogFollower::wait() {
+  const bool is_idle = backlog_.is_empty() && count(Source::State::Behind) == 0;
+  const Instant until = is_idle ? deadline_ : deadline_ + kCatchUpGrace;
+  // Silence must not look as if nothing had changed.
+  if (is_idle && 2 * count(Source::State::Failed) >= sources_.size()) return fail(too_few_logs());
+  if (loop_.now() >= until) return give({});
+  wake_at(std::min({until, loop_.now() + kViewCheck, backlog_.next_due().value_or(until)}));
+}
+
+void LogFollower::give(std::vector<FeedEvent> events) {
+  timer_.cancel();
+  is_first_ = false;
+  feed_.events_.add(events.size());
+  FeedPage page{std::move(events),
+                encode_position(backlog_.position(), request_.keyspace, request_.prefix)};
+  std::exchange(done_, nullptr)(std::move(page));
+}
+
+void LogFollower::fail(Error error) {
+  timer_.cancel();
+  round_ = {};
+  retry_at_ = loop_.now() + kFollowRetry;
+  // The next call asks them before it counts them as failed.
+  std::erase_if(sources_,
+                [](const auto& one) { return one.second.state == Source::State::Failed; });
+  std::exchange(done_, nullptr)(std::move(error));
+}
+
+}  // namespace parley::replication

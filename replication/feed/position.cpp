@@ -1,0 +1,131 @@
+#include "replication/feed/position.h"
+
+#include <algorithm>
+
+#include "base/codec.h"
+#include "base/hash.h"
+#include "membership/layout/layout.h"
+
+namespace parley::replication {
+namespace {
+
+constexpr std::uint8_t kPositionForm = 1;
+constexpr std::size_t kMaxPositionText = 32_KiB;
+constexpr storage::LogCursor kSkippedLog{UINT64_MAX, 0};
+
+std::uint32_t position_check(ByteView bytes, std::string_view keyspace, ByteView prefix) {
+  return static_cast<std::uint32_t>(hash64(bytes, hash64(prefix, hash64(keyspace))));
+}
+
+}  // namespace
+
+MemberTag member_tag(const NodeId& node) { return hash64(node.view()); }
+
+FeedFacts feed_facts(const membership::View& view, const membership::KeyspaceRecord& keyspace) {
+  FeedFacts facts{hash64(keyspace.id.view(), hash64(view.cluster.view())),
+                  static_cast<std::uint32_t>(view.layout->version.number)};
+  for (const membership::LayoutMember& member : view.layout->members) {
+    if (!member.has_joined) continue;
+    if (member.record.ring.has_left()) {
+      facts.departed.insert(member_tag(member.record.node));
+    } else {
+      facts.members.emplace(member_tag(member.record.node), member.record.node);
+    }
+  }
+  facts.copies = static_cast<std::uint8_t>(
+      std::min<std::size_t>(keyspace.factor_before(), facts.members.size()));
+  return facts;
+}
+
+Position first_position(const FeedFacts& facts, const std::map<MemberTag, storage::LogCursor>& ends,
+                        WallTime horizon) {
+  Position out{facts.keyspace,
+               facts.layout,
+               static_cast<std::uint32_t>(facts.departed.size()),
+               facts.copies,
+               0,
+               horizon};
+  for (const auto& [member, node] : facts.members) {
+    auto& cursor = out.cursors[member];
+    if (const auto end = ends.find(member); end != ends.end()) {
+      cursor = end->second;
+    } else if (out.skipped < facts.copies / 2) {
+      ++out.skipped;
+    } else {
+      cursor.emplace();
+    }
+  }
+  return out;
+}
+
+bool adapt_position(Position& position, const FeedFacts& facts, WallTime purge_mark) {
+  if (position.keyspace != facts.keyspace) return false;
+  position.layout = std::max(position.layout, facts.layout);
+  for (const MemberTag member : facts.departed) {
+    const auto gone = position.cursors.extract(member);
+    if (gone && !gone.mapped()) --position.skipped;
+  }
+  if (facts.departed.size() > position.departed) {
+    // The unread rest of a log is gone. The others have to show all that it did.
+    if (purge_mark > position.horizon || position.skipped > 0) return false;
+    position.departed = static_cast<std::uint32_t>(facts.departed.size());
+  }
+  for (const auto& [member, node] : facts.members)
+    position.cursors.try_emplace(member, storage::LogCursor{});
+  position.max_copies = std::max(position.max_copies, facts.copies);
+  // The owners whose logs are followed have to meet every majority that a read has asked.
+  return 2 * (facts.copies - position.skipped) >= position.max_copies;
+}
+
+std::string encode_position(const Position& position, std::string_view keyspace, ByteView prefix) {
+  ByteWriter out;
+  out.number(kPositionForm);
+  out.number(position.keyspace);
+  out.number(position.layout);
+  out.number(position.departed);
+  out.number(position.max_copies);
+  out.number(position.skipped);
+  out.number(static_cast<std::uint64_t>(position.horizon.millis));
+  out.number(static_cast<std::uint16_t>(position.cursors.size()));
+  for (const auto& [member, cursor] : position.cursors) {
+    out.number(member);
+    out.number(cursor.value_or(kSkippedLog).offset);
+    out.number(cursor.value_or(kSkippedLog).chain);
+  }
+  out.number(std::uint8_t{position.scan.has_value()});
+  if (position.scan) out.number(*position.scan);
+  out.number(static_cast<std::uint8_t>(position.recent.size()));
+  for (const std::uint64_t fingerprint : position.recent) out.number(fingerprint);
+  out.number(position_check(out.bytes(), keyspace, prefix));
+  return to_base64url(out.bytes());
+}
+
+Result<Position> decode_position(std::string_view text, std::string_view keyspace,
+                                 ByteView prefix) {
+  const Bytes bytes = text.size() > kMaxPositionText ? "" : from_base64url(text).value_or("");
+  ByteReader in(bytes);
+  const auto form = in.number<std::uint8_t>();
+  Position out{in.number<std::uint64_t>(), in.number<std::uint32_t>(), in.number<std::uint32_t>(),
+               in.number<std::uint8_t>(), in.number<std::uint8_t>()};
+  out.horizon.millis = static_cast<std::int64_t>(in.number<std::uint64_t>());
+  for (auto left = in.number<std::uint16_t>(); left > 0 && in.ok(); --left) {
+    auto& cursor = out.cursors[in.number<MemberTag>()];
+    cursor = storage::LogCursor{in.number<std::uint64_t>(), in.number<std::uint32_t>()};
+    if (cursor == kSkippedLog) cursor.reset();
+  }
+  if (in.number<std::uint8_t>() != 0) out.scan = in.number<Token>();
+  out.recent.resize(in.number<std::uint8_t>());
+  for (std::uint64_t& fingerprint : out.recent) fingerprint = in.number<std::uint64_t>();
+  const ByteView checked = ByteView(bytes).substr(0, bytes.size() - in.left());
+  const auto check = in.number<std::uint32_t>();
+  if (form != kPositionForm || !in.complete() || out.recent.size() > Position::kMaxRecent)
+    return invalid("a watch begins at now, at start, or at a position that an earlier one gave");
+  if (check != position_check(checked, keyspace, prefix)) {
+    return invalid(
+        "the position is damaged, or is for another keyspace or prefix: give the same ones as "
+        "before, or begin at start");
+  }
+  return out;
+}
+
+}  // namespace parley::replication
