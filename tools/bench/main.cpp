@@ -11,8 +11,10 @@
 #include "replication/version/context_token.h"
 #include "replication/version/version.h"
 #include "ring/ring.h"
+#include "tools/bench/batch_bench.h"
 #include "tools/bench/cluster_bench.h"
 #include "tools/bench/load/command.h"
+#include "tools/bench/watch_bench.h"
 
 namespace parley::bench {
 namespace {
@@ -21,6 +23,8 @@ constexpr const char* kHelp = R"(parley-bench: measure Parley on this machine
 
   parley-bench load [OPTIONS]              Put load on nodes; see load --help
   parley-bench --cluster [SECONDS [NAME]]  Load five nodes by the client library
+  parley-bench batch [SECONDS]             Compare a batch of ten with ten puts
+  parley-bench watch [SECONDS]             Time writes until a follower has them
   parley-bench [OPTIONS]                   Run the micro-benchmarks
 
 The micro-benchmarks take the options of Google Benchmark:)";
@@ -121,12 +125,29 @@ void context_token(benchmark::State& state) {
 }
 BENCHMARK(context_token);
 
+// `argv` begins with the verb.
+int run_for_seconds(int (*run)(Duration), long seconds, int argc, char** argv) {
+  char* end = nullptr;
+  if (argc >= 2) seconds = std::strtol(argv[1], &end, 10);
+  if (argc > 2 || (end != nullptr && *end != '\0') || seconds < 1 || seconds > 3600) {
+    std::fprintf(stderr, "usage: parley-bench %s [SECONDS], from 1 to 3600\n", argv[0]);
+    return 2;
+  }
+  return run(std::chrono::seconds(seconds));
+}
+
 }  // namespace
 }  // namespace parley::bench
 
 int main(int argc, char** argv) {
   if (argc >= 2 && std::strcmp(argv[1], "load") == 0) {
     return parley::bench::run_load(argc - 1, argv + 1);
+  }
+  if (argc >= 2 && std::strcmp(argv[1], "batch") == 0) {
+    return parley::bench::run_for_seconds(parley::bench::run_batch_bench, 10, argc - 1, argv + 1);
+  }
+  if (argc >= 2 && std::strcmp(argv[1], "watch") == 0) {
+    return parley::bench::run_for_seconds(parley::bench::run_watch_bench, 30, argc - 1, argv + 1);
   }
   if (argc >= 2 && std::strcmp(argv[1], "--cluster") == 0) {
     return parley::bench::run_cluster_bench(argc >= 3 ? std::atof(argv[2]) : 3.0,
