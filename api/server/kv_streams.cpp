@@ -79,6 +79,12 @@ std::size_t stream_page_bytes(const Deliveries& page, std::size_t overhead) {
   return bytes;
 }
 
+// A follower has its pages admitted itself.
+Status admit_stream_page(const KvCalls&, const replication::FeedPage&) { return Done{}; }
+Status admit_stream_page(const KvCalls& calls, const Deliveries& page) {
+  return calls.access().admit_answer(*calls.caller(), stream_page_bytes(page, 0));
+}
+
 void write_stream_page(const replication::FeedPage& page, schema::Feed::Page::Builder out) {
   static_assert(static_cast<int>(replication::FeedEvent::Kind::Synced) ==
                 static_cast<int>(schema::Feed::Kind::SYNCED));
@@ -147,9 +153,7 @@ class StreamService final : public Guarded<Interface> {
   void answer(const Result<Page>& page, Context& context) {
     calls_.state()->require_open();
     waiting_ = nullptr;
-    const Status room =
-        page ? calls_.access().admit_answer(*calls_.caller(), stream_page_bytes(*page, 0))
-             : Status(page.error());
+    const Status room = page ? admit_stream_page(calls_, *page) : Status(page.error());
     if (!room) {
       end(room.error());
       return client::write_failure(room.error(), context.getResults().initFailure());
