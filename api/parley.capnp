@@ -249,10 +249,10 @@ interface KeyValue {
 
 # The latest state of every changed key at least once, and never an older state after a newer one.
 #
-# Release the capability to stop. A feed also ends with its first failure, with its connection, and
-# when it is not read for 5 minutes. To go on without a gap, call watch() at any node with the
-# position of the last page that you have handled. Do so too after cancelling a next(), whose page
-# may be lost.
+# Release the capability to stop. A feed also ends with its connection, when it is not read for 5
+# minutes, and with any failure but `unavailable` and `overloaded`. To go on without a gap, call
+# watch() at any node with the position of the last page that you have handled. Do so too after
+# cancelling a next(), whose page may be lost.
 interface Feed {
   # One call at a time. It answers as soon as there are events, or else after maxWaitMs (60 s at
   # most). The first call does not wait: its position tells where "now" is. The right to read is
@@ -276,8 +276,8 @@ interface Feed {
   }
 }
 
-# It ends as a Feed does, and as `overloaded` when too many messages wait for it. These are lost,
-# and so is what is published until you subscribe again.
+# It ends as a Feed does, but with every failure. `overloaded` says that too many messages waited
+# for it. These are lost, and so is what is published until you subscribe again.
 interface Subscription {
   # As Feed.next, but the first call waits too.
   next @0 (maxWaitMs :UInt32) -> (page :Page, failure :Failure) $right(login);

@@ -1,5 +1,5 @@
 // A stream is opened by a call of the ClientCore, which finds a node and brings the first page.
-// Further pages are pulled from that node. After any failure the stream is opened anew.
+// Further pages are pulled from that node. When it fails, the stream is opened anew.
 #include "api/client/page_source.h"
 
 #include <algorithm>
@@ -22,6 +22,9 @@ struct FeedProtocol {
     out.setPosition(text_for(options.from));
     return out;
   }
+  static bool survives(ErrorCode code) {
+    return code == ErrorCode::Unavailable || code == ErrorCode::Overloaded;
+  }
   // True: the reader has to get this page.
   static bool take(Page& page, Options& options, bool) {
     options.from = page.position;
@@ -43,6 +46,7 @@ struct SubscriptionProtocol {
     write(options.patterns, out.initPatterns(count(options.patterns.size())));
     return out;
   }
+  static bool survives(ErrorCode) { return false; }
   static bool take(Page& page, Options&, bool is_reopened) {
     page.has_gap = is_reopened;
     return page.has_gap || !page.messages.empty();
@@ -144,7 +148,7 @@ class ResumingStream final : public PageSource<typename Protocol::Page> {
   };
   // A node answers at least this often, so that its silence is noticed.
   static constexpr Duration kMaxPull = 1s;
-  static constexpr Duration kMinPause = 50ms, kMaxPause = 1s;
+  static constexpr Duration kMinPause = 50ms, kMaxPause = 1s, kMinStay = 500ms, kMaxStay = 30s;
   static constexpr std::size_t kMaxFailed = 16;
 
   void open() {
@@ -176,34 +180,57 @@ class ResumingStream final : public PageSource<typename Protocol::Page> {
 
   void pull() {
     const Duration wait = std::clamp<Duration>(wait_until_ - core_.now(), 0s, kMaxPull);
-    timer_.after(wait + timeout_, [this] { pulled(lost("it has stopped answering")); });
-    // In a turn of its own, since a promise cannot destroy itself.
-    const auto hand_over = [this](Result<Page>&& page) {
-      timer_.cancel();
-      core_.loop().post(
-          lifetime_.guard([this, page = std::move(page)]() mutable { pulled(std::move(page)); }));
+    timer_.after(wait + timeout_, [this] { lost("it has stopped answering"); });
+    auto answered = [this](Result<Page>&& page) {
+      hand_over([this, page = std::move(page)]() mutable { pulled(std::move(page)); });
+    };
+    auto broke = [this](kj::Exception&& exception) {
+      hand_over([this, why = std::string(exception.getDescription().cStr())] { lost(why); });
     };
     pulling_ = pull_page<Page>(*remote_, wait)
-                   .then([hand_over](Result<Page>&& page) { hand_over(std::move(page)); },
-                         [this, hand_over](kj::Exception&& exception) {
-                           hand_over(lost(exception.getDescription().cStr()));
-                         })
+                   .then(kj::mv(answered), kj::mv(broke))
                    .eagerlyEvaluate(nullptr);
   }
 
+  // In a turn of its own, since a promise cannot destroy itself.
+  void hand_over(std::function<void()> task) {
+    timer_.cancel();
+    core_.loop().post(lifetime_.guard(std::move(task)));
+  }
+
   void pulled(Result<Page> page) {
-    pulling_ = nullptr;
     if (!page) {
-      remote_.reset();
-      std::erase(failed_, node_);
-      if (failed_.size() == kMaxFailed) failed_.erase(failed_.begin());
-      failed_.push_back(node_);
-      return retry(page.error());
+      const Error& error = page.error();
+      if (!Protocol::survives(error.code) || is_time_to_move()) leave_node();
+      return is_final(error.code) ? answer(error) : retry(error);
     }
     outage_.reset();
     const bool has_news = Protocol::take(*page, options_, false);
     if (has_news || core_.now() >= wait_until_) return answer(std::move(page));
     pull();
+  }
+
+  void lost(const std::string& why) {
+    leave_node();
+    retry({ErrorCode::Unavailable, to_text(node_) + ": " + why});
+  }
+
+  void leave_node() {
+    pulling_ = nullptr;
+    remote_.reset();
+    std::erase(failed_, node_);
+    if (failed_.size() == kMaxFailed) failed_.erase(failed_.begin());
+    failed_.push_back(node_);
+  }
+
+  // A key without a quorum fails at every node, and each new node repeats the events behind it. So
+  // while failures last, the stream moves ever less often.
+  bool is_time_to_move() {
+    const Instant now = core_.now();
+    if (now < stay_until_) return false;
+    stay_ = now < stay_until_ + kMaxStay ? std::clamp(stay_ * 2, kMinStay, kMaxStay) : kMinStay;
+    stay_until_ = now + stay_;
+    return true;
   }
 
   void retry(const Error& error) {
@@ -213,19 +240,17 @@ class ResumingStream final : public PageSource<typename Protocol::Page> {
     const Duration pause = outage_->pause;
     const Duration told = std::chrono::milliseconds(error.retry_after_ms);
     outage_->pause = std::clamp(std::max(pause * 2, told), kMinPause, kMaxPause);
-    timer_.after(std::min(pause, left), [this] { open(); });
+    timer_.after(std::min(pause, left), [this] { remote_ != nullptr ? pull() : open(); });
   }
 
-  Error lost(const std::string& why) const {
-    return {ErrorCode::Unavailable, to_text(node_) + ": " + why};
-  }
   void answer(Result<Page> page) { std::exchange(done_, nullptr)(std::move(page)); }
 
   ClientCore& core_;
   Options options_;
   const Duration timeout_;
   Then<Result<Page>> done_;
-  Instant wait_until_{};
+  Instant wait_until_{}, stay_until_{};
+  Duration stay_{};
   std::optional<Outage> outage_;
   std::vector<Endpoint> failed_;  // where it broke off, the latest last: they are asked last
   bool has_opened_ = false;

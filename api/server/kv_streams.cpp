@@ -1,5 +1,6 @@
 // KeyValue.watch, publish and subscribe, and the capabilities from which clients pull pages.
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "api/server/kv_codec.h"
@@ -155,7 +156,9 @@ class StreamService final : public Guarded<Interface> {
     waiting_ = nullptr;
     const Status room = page ? admit_stream_page(calls_, *page) : Status(page.error());
     if (!room) {
-      end(room.error());
+      const ErrorCode code = room.error().code;
+      const bool may_pass = code == ErrorCode::Unavailable || code == ErrorCode::Overloaded;
+      if (!may_pass || !std::is_same_v<Interface, schema::Feed>) end(room.error());
       return client::write_failure(room.error(), context.getResults().initFailure());
     }
     auto results = context.getResults(room_for(256 + stream_page_bytes(*page, 64)));

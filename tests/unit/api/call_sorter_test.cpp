@@ -76,6 +76,8 @@ TEST_CASE("call sorter: put, delete and get go the short way once the service is
                                                 {fake::kGetMany, Way::Library},
                                                 {5, Way::Library},
                                                 {10, Way::Apply},
+                                                {11, Way::Batch},
+                                                {12, Way::Library},
                                                 {99, Way::Library}};
   for (const auto& [number, way] : ways) {
     INFO("method " << number);

@@ -62,6 +62,9 @@ TEST_CASE("client: says which node is too old for a call", "[api][client][leave]
   auto writes = (*client)->put_batch({{"a", "v", {}}, {"b", "v", {}}}, typed);
   writes.push_back((*client)->put("k", "v", typed));
   writes.push_back((*client)->put_if("k", "v", {.if_absent = true}));
+  writes.push_back((*client)->batch({{"", "k", "v"}}));
+  writes.push_back((*client)->publish("news", "v"));
+  CHECK(client::Watch(**client).next().error().code == ErrorCode::Unsupported);
   for (const auto& one : writes) CHECK(one.error.value_or(Error{}).code == ErrorCode::Unsupported);
   CHECK_FALSE((*client)->set_consistency("default", "", "serial").ok());
 }
