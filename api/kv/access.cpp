@@ -2,11 +2,15 @@
 
 #include <algorithm>
 
+#include "api/kv/background_queue.h"
+#include "api/kv/fallback_read.h"
 #include "api/kv/keyspace_editor.h"
+#include "values/table.h"
 
 namespace parley::api::kv {
 namespace {
 
+using replication::Coordinator;
 using replication::Level;
 using replication::Outcome;
 using replication::ReadReply;
@@ -29,6 +33,16 @@ replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_onc
   PARLEY_CHECK(plan.operation == Operation::Read || plan.operation == Operation::Write);
   return {plan.keyspace,      std::move(key),           plan.level, plan.deadline,
           plan.options.trace, plan.options.others_left, at_once};
+}
+
+// nullopt: it is the level itself.
+Result<std::optional<Level>> fallback_of(const Plan& plan, Level wanted, std::size_t replicas) {
+  if (plan.operation != Operation::Read)
+    return invalid("only a get can fall back to a lower level: leave the fallback out");
+  if (const Status lower = check_fallback(plan.level, wanted, replicas); !lower)
+    return lower.error();
+  if (!plan.options.takes_hints && wanted.kind == Level::Kind::Any) wanted.kind = Level::Kind::One;
+  return wanted == plan.level ? std::nullopt : std::optional(wanted);
 }
 
 }  // namespace
@@ -106,12 +120,27 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
   if (!options.takes_hints && operation != Operation::Write && out.level.kind == Level::Kind::Any) {
     out.level.kind = Level::Kind::One;
   }
+  if (options.or_level) {
+    const auto fallback = fallback_of(out, *options.or_level, (*found)->replication_factor);
+    if (!fallback) return fallback.error();
+    out.options.or_level = *fallback;
+  }
+  if (is_queued(options)) {
+    if (gate_.is_half_full() && world_.background->has_min_share())
+      return world_.background->refuse();
+  } else if (world_.background != nullptr) {
+    world_.background->note_foreground();
+  }
   out.timeout = timeout(options.timeout);
   restart_timeout(out);
   return out;
 }
 
 std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration waited) {
+  if (is_queued(plan.options) && may_shed(waited) && world_.background->is_shared() &&
+      world_.background->has_min_share()) {
+    return world_.background->refuse();
+  }
   const Instant now = world_.loop.now();
   const Duration left = plan.deadline - now;
   const auto pause = shedding_.refuses({waited, left, gate_.calls(), caller.calls,
@@ -129,11 +158,31 @@ std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration wai
                to_millis(pause.value_or(Shedding::kPauseLeast))};
 }
 
+void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
+  auto send = alive_.guard([this, queued = is_queued(plan.options)](
+                               replication::ReadRequest request, Then<ReadReply> then) {
+    if (!queued) return world_.coordinator.read(std::move(request), std::move(then));
+    world_.background->submit(&Coordinator::read, std::move(request), 1, std::move(then));
+  });
+  auto request = read_request(plan, std::move(key), false);
+  if (!plan.options.or_level) return send(std::move(request), std::move(done));
+  read_with_fallback(world_.loop, std::move(send), std::move(request), *plan.options.or_level,
+                     alive_.guard([this, done = std::move(done)](ReadReply reply) {
+                       if (reply.is_degraded && world_.degraded_reads != nullptr)
+                         world_.degraded_reads->add();
+                       done(std::move(reply));
+                     }));
+}
+
 void Access::read(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
+  if (plan.options.or_level || plan.options.is_background)
+    return read_degradable(plan, std::move(key), std::move(done));
   world_.coordinator.read(read_request(plan, std::move(key), true), std::move(done));
 }
 
 void Access::read_later(const Plan& plan, Bytes key, Then<ReadReply> done) {
+  if (plan.options.or_level || plan.options.is_background)
+    return read_degradable(plan, std::move(key), std::move(done));
   if (plan.level.kind != Level::Kind::One) {
     return world_.coordinator.read(read_request(plan, std::move(key), false), std::move(done));
   }
@@ -151,41 +200,48 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
   if (write.value && write.expiry.is_never() && !plan.options.ignores_default_ttl) {
     write.expiry = plan.default_expiry;
   }
-  world_.coordinator.write(
-      {.keyspace = plan.keyspace,
-       .key = std::move(write.key),
-       .value = std::move(write.value),
-       .level = plan.level,
-       .context = write.context.empty() ? std::nullopt : std::optional(std::move(write.context)),
-       .durability = plan.options.durability,
-       .op = write.op,
-       .deadline = plan.deadline,
-       .trace = plan.options.trace,
-       .others_left = plan.options.others_left,
-       .touch = write.touch,
-       .expiry = write.expiry,
-       .type = write.type,
-       .replaces_all = write.replaces_all,
-       .is_serial = write.is_serial},
-      std::move(done));
+  const auto request = [&]() -> replication::WriteRequest {
+    return {
+        .keyspace = plan.keyspace,
+        .key = std::move(write.key),
+        .value = std::move(write.value),
+        .level = plan.level,
+        .context = write.context.empty() ? std::nullopt : std::optional(std::move(write.context)),
+        .durability = plan.options.durability,
+        .op = write.op,
+        .deadline = plan.deadline,
+        .trace = plan.options.trace,
+        .others_left = plan.options.others_left,
+        .touch = write.touch,
+        .expiry = write.expiry,
+        .type = write.type,
+        .replaces_all = write.replaces_all,
+        .is_serial = write.is_serial};
+  };
+  if (!is_queued(plan.options)) return world_.coordinator.write(request(), std::move(done));
+  const std::size_t cost = BackgroundQueue::cost_of(write.value ? write.value->size() : 0);
+  world_.background->submit(&Coordinator::write, request(), cost, std::move(done));
 }
 
 void Access::apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyReply> done) {
   PARLEY_CHECK(plan.operation == Operation::Write ||
                plan.operation == operation_of(wanted.commands));
-  world_.coordinator.apply(
-      {.keyspace = plan.keyspace,
-       .key = std::move(wanted.key),
-       .commands = std::move(wanted.commands),
-       .level = plan.level,
-       .deadline = plan.deadline,
-       .op = wanted.op,
-       .first_sent = wanted.first_sent,
-       .is_retry = wanted.is_retry,
-       .default_expiry = plan.options.ignores_default_ttl ? Expiry::never() : plan.default_expiry,
-       .trace = plan.options.trace,
-       .others_left = plan.options.others_left},
-      std::move(done));
+  replication::ApplyRequest request{
+      .keyspace = plan.keyspace,
+      .key = std::move(wanted.key),
+      .commands = std::move(wanted.commands),
+      .level = plan.level,
+      .deadline = plan.deadline,
+      .op = wanted.op,
+      .first_sent = wanted.first_sent,
+      .is_retry = wanted.is_retry,
+      .default_expiry = plan.options.ignores_default_ttl ? Expiry::never() : plan.default_expiry,
+      .trace = plan.options.trace,
+      .others_left = plan.options.others_left};
+  if (!is_queued(plan.options))
+    return world_.coordinator.apply(std::move(request), std::move(done));
+  const std::size_t cost = BackgroundQueue::cost_of(values::size_of(request.commands));
+  world_.background->submit(&Coordinator::apply, std::move(request), cost, std::move(done));
 }
 
 struct Access::Updating {
@@ -259,7 +315,9 @@ void Access::scan(const Plan& plan, replication::ScanRequest page,
   page.level = plan.level;
   page.deadline = plan.deadline;
   page.others_left = plan.options.others_left;
-  world_.coordinator.scan(std::move(page), std::move(done));
+  if (!is_queued(plan.options)) return world_.coordinator.scan(std::move(page), std::move(done));
+  world_.background->submit(&Coordinator::scan, std::move(page), BackgroundQueue::kScanCost,
+                            std::move(done));
 }
 
 void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done) {

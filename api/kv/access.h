@@ -21,6 +21,7 @@
 #include "api/kv/update.h"
 #include "api/pubsub/subscriber.h"
 #include "base/lifetime.h"
+#include "base/metric.h"
 #include "replication/coordinator.h"
 #include "replication/feed/follower.h"
 #include "runtime/loop.h"
@@ -28,8 +29,9 @@
 namespace parley::api {
 
 namespace kv {
+class BackgroundQueue;
 class KeyspaceEditor;
-}
+}  // namespace kv
 
 namespace pubsub {
 class Broker;
@@ -45,6 +47,8 @@ struct KvWorld {
   kv::KeyspaceEditor* editor = nullptr;          // null: the node knows no layouts
   pubsub::Broker* broker = nullptr;              // null: it passes no messages on
   replication::Feed* feed = nullptr;
+  kv::BackgroundQueue* background = nullptr;  // null: all requests have the same priority
+  Counter* degraded_reads = nullptr;
 };
 
 namespace kv {
@@ -79,8 +83,8 @@ class Access {
 
   // --- Planning ---
 
-  // The timeout begins now. Errors: those of authorize(), the caller's refusal, NotReady, and
-  // NotFound for the keyspace.
+  // The timeout begins now. Errors: those of authorize(), the caller's refusal, NotReady,
+  // NotFound for the keyspace, InvalidArgument for the fallback, and Overloaded in the background.
   Result<Plan> plan(const Caller& caller, std::string_view keyspace, Operation operation,
                     const Options& options) const;
   void restart_timeout(Plan& plan) const { plan.deadline = world_.loop.now() + plan.timeout; }
@@ -190,6 +194,11 @@ class Access {
  private:
   struct Updating;
   Result<KeyspaceId> rights_id(std::string_view name) const;
+  bool is_queued(const Options& options) const {
+    return options.is_background && world_.background != nullptr;
+  }
+  // For a plan with a fallback, or in the background. `done` comes in a later turn.
+  void read_degradable(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);
   void write_next(const std::shared_ptr<Updating>& it);
 
   const KvWorld world_;

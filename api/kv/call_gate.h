@@ -79,6 +79,9 @@ class CallGate {
     }
     return std::make_shared<Ticket>(totals_, connection, calls, bytes);
   }
+  bool is_half_full() const {
+    return totals_->calls >= limits_.calls_most / 2 || totals_->bytes >= limits_.bytes_most / 2;
+  }
   bool is_closed() const { return closed_; }
   // From a connection's stream: what was written to it, and what its client leaves unread.
   void note_output(kv::Caller& connection, std::size_t written, std::size_t unread) {

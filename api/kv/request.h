@@ -30,7 +30,7 @@ struct Options {
   bool takes_hints = true;           // its answer can say that a value comes from a hint
   bool ignores_default_ttl = false;  // a put without an expiry stays, whatever its keyspace says
   std::optional<replication::Level> or_level = {};  // for a get that cannot meet its level
-  bool is_background = false;  // under overload it is refused before others are
+  bool is_background = false;  // it gives way to others: see background_queue.h
 };
 
 // For protocols in which 0 means the default.

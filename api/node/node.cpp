@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/kv/background_queue.h"
 #include "api/kv/keyspace_editor.h"
 #include "api/node/changes/ring_changes.h"
 #include "api/node/earlier_place.h"
@@ -99,7 +100,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   Status build_users();
   Status build_face();
   void announce();
-  KvWorld kv_world() const;
+  KvWorld kv_world();
   void fail(const Error& error);
   void refused(const membership::Refusal& refusal);
   void begin_entry();
@@ -136,6 +137,9 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   const Gauge ready_{metrics_, "ready",
                      "1 while this node should get clients; /readyz says why not.",
                      [this] { return not_ready() ? 0.0 : 1.0; }};
+  Counter degraded_reads_{
+      metrics_, "degraded_reads_total",
+      "Reads that were answered at the fallback level that their client allowed."};
 
   std::unique_ptr<storage::Store> store_;
   StoreStateKeeper keeper_;
@@ -159,6 +163,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<KeyspaceAdmin> keyspaces_;
   std::unique_ptr<ClusterAdminService> admin_;
   std::unique_ptr<pubsub::Broker> broker_;
+  std::unique_ptr<kv::BackgroundQueue> background_;
   std::unique_ptr<Listeners> listeners_;
   runtime::Timer drain_timer_;
   Lifetime lifetime_;
@@ -347,13 +352,15 @@ Status WiredNode::build_face() {
                         purge_.get(), user_admin_.get(), keyspaces_.get(), slot_sums_.get()});
   broker_ = std::make_unique<pubsub::Broker>(
       loop_, *rpc_, [this] { return view(); }, metrics_);
+  background_ = std::make_unique<kv::BackgroundQueue>(
+      loop_, replication_->coordinator(), config_.replication.in_flight_most(), metrics_);
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), *admin_, security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});
   return listeners_->open();
 }
 
-KvWorld WiredNode::kv_world() const {
+KvWorld WiredNode::kv_world() {
   return {config_.serve,
           loop_,
           replication_->coordinator(),
@@ -362,7 +369,9 @@ KvWorld WiredNode::kv_world() const {
           security_.authenticator(),
           editor_.get(),
           broker_.get(),
-          feed_.get()};
+          feed_.get(),
+          background_.get(),
+          &degraded_reads_};
 }
 
 // Some may have moved to where only their names lead.

@@ -1,5 +1,6 @@
 #include "tests/unit/api/fake_cluster.h"
 
+#include "base/batch.h"
 #include "base/glob.h"
 #include "ring/ring.h"
 #include "values/table.h"
@@ -72,6 +73,29 @@ void Coordinator::apply(replication::ApplyRequest request,
   ++applies;
   if (on_apply) return on_apply(std::move(request), std::move(done));
   loop_.post([this, request = std::move(request), done = std::move(done)] { done(run(request)); });
+}
+
+void Coordinator::batch(replication::BatchRequest request,
+                        std::function<void(replication::BatchReply)> done) {
+  ++batches;
+  if (on_batch) return on_batch(std::move(request), std::move(done));
+  loop_.post([this, request = std::move(request), done = std::move(done)] {
+    for (const replication::WriteRequest& one : request.writes) {
+      Attributes& kept = attributes[one.key];
+      ++kept.changes;
+      if (one.touch != replication::Touch::No) continue;
+      kept.type = one.type;
+      kept.expires = {};
+      values.erase(one.key);
+      if (one.value) values[one.key] = *one.value;
+    }
+    replication::BatchReply reply;
+    reply.outcome = replication::Outcome::Ok;
+    if (!request.writes.empty()) reply.level = request.writes.front().level;
+    reply.now = loop_.wall();
+    reply.op = request.op.is_nil() ? make_batch_id(reply.now, {}) : request.op;
+    done(std::move(reply));
+  });
 }
 
 replication::ApplyReply Coordinator::run(const replication::ApplyRequest& request) {

@@ -29,6 +29,8 @@ class Coordinator final : public replication::Coordinator {
       std::function<void(replication::ReadRequest, std::function<void(replication::ReadReply)>)>;
   using Apply =
       std::function<void(replication::ApplyRequest, std::function<void(replication::ApplyReply)>)>;
+  using Batch =
+      std::function<void(replication::BatchRequest, std::function<void(replication::BatchReply)>)>;
 
   explicit Coordinator(runtime::Loop& loop) : loop_(loop) {}
 
@@ -41,12 +43,14 @@ class Coordinator final : public replication::Coordinator {
              std::function<void(replication::ApplyReply)> done) override;
   // What apply() does without `on_apply`: it runs the real table. Every version is "v1".
   replication::ApplyReply run(const replication::ApplyRequest& request);
+  void batch(replication::BatchRequest request,
+             std::function<void(replication::BatchReply)> done) override;
   // In the order of tokens, as a real one does.
   void scan(replication::ScanRequest request,
             std::function<void(replication::ScanReply)> done) override;
   void inspect(KeyspaceId, Bytes, Instant,
                std::function<void(replication::InspectReply)> done) override;
-  std::size_t in_flight() const override { return 0; }
+  std::size_t in_flight() const override { return running; }
   std::size_t writes_in_flight() const override { return 0; }
   bool is_full() const override { return full; }
   std::size_t writes_here() const override { return 0; }
@@ -58,6 +62,7 @@ class Coordinator final : public replication::Coordinator {
   Write on_write;
   Read on_read;
   Apply on_apply;
+  Batch on_batch;
   std::function<replication::ScanReply(const replication::ScanRequest&)> on_scan;
   std::map<Bytes, Bytes> values;
   struct Attributes {
@@ -66,8 +71,9 @@ class Coordinator final : public replication::Coordinator {
     std::uint64_t fence = 0, changes = 0, token = 0;
   };
   std::map<Bytes, Attributes> attributes;
-  bool full = false;  // what is_full() says; requests are still served
-  std::atomic<int> writes{0}, reads{0}, applies{0};
+  std::size_t running = 0;  // what in_flight() says
+  bool full = false;        // what is_full() says; requests are still served
+  std::atomic<int> writes{0}, reads{0}, applies{0}, batches{0};
   std::vector<OpId> ops() {  // of the writes so far; for any thread
     const std::lock_guard lock(mutex_);
     return ops_;

@@ -30,6 +30,10 @@ class CountedCoordinator final : public replication::Coordinator {
              std::function<void(replication::ApplyReply)> done) override {
     counted().apply(std::move(request), std::move(done));
   }
+  void batch(replication::BatchRequest request,
+             std::function<void(replication::BatchReply)> done) override {
+    counted().batch(std::move(request), std::move(done));
+  }
   void scan(replication::ScanRequest request,
             std::function<void(replication::ScanReply)> done) override {
     counted().scan(std::move(request), std::move(done));

@@ -1,0 +1,111 @@
+#include "api/kv/fallback_read.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <utility>
+
+#include "base/final_error.h"
+
+namespace parley::api::kv {
+namespace {
+
+using replication::Level;
+using replication::ReadReply;
+using replication::ReadRequest;
+
+// Names have their order even where so few replicas make them the same.
+bool is_above(const Level& fallback, const Level& level, std::size_t replicas) {
+  using Kind = Level::Kind;
+  if (fallback.kind == Kind::Serial || level.kind == Kind::Any) return fallback != level;
+  if (fallback.kind == Kind::Number || level.kind == Kind::Number)
+    return required_replicas(fallback, replicas) > required_replicas(level, replicas);
+  constexpr std::array kOrder = {Kind::Any, Kind::One, Kind::Quorum, Kind::Serial, Kind::All};
+  return std::ranges::find(kOrder, fallback.kind) > std::ranges::find(kOrder, level.kind);
+}
+
+// The callbacks of its reads keep it alive.
+class FallbackRead : public std::enable_shared_from_this<FallbackRead> {
+ public:
+  FallbackRead(runtime::Loop& loop, std::function<void(ReadRequest, ReadDone)> read, ReadDone done)
+      : loop_(loop), read_(std::move(read)), done_(std::move(done)) {}
+
+  void start(ReadRequest request, Level fallback) {
+    lower_ = request;
+    lower_.level = fallback;
+    timer_ = loop_.start_timer(begun_ + (request.deadline - begun_) / 2, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->fall_back();
+    });
+    read_(std::move(request),
+          [self = shared_from_this()](ReadReply reply) { self->on_first(std::move(reply)); });
+  }
+
+ private:
+  void cancel_timer() { loop_.cancel_timer(std::exchange(timer_, runtime::TimerId::None)); }
+
+  void fall_back() {
+    cancel_timer();
+    const auto delay = std::chrono::duration_cast<std::chrono::microseconds>(loop_.now() - begun_);
+    read_(lower_, [self = shared_from_this(), delay](ReadReply reply) {
+      for (replication::TraceRow& row : reply.trace) {
+        row.sent_us += delay.count();
+        if (row.answered_us >= 0) row.answered_us += delay.count();
+      }
+      self->on_fallback(std::move(reply));
+    });
+  }
+
+  void on_first(ReadReply reply) {
+    if (!reply.error || is_final(reply.error->code)) return finish(std::move(reply));
+    first_ = std::move(reply);
+    timer_ != runtime::TimerId::None ? fall_back() : finish_if_both_failed();
+  }
+
+  void on_fallback(ReadReply reply) {
+    if (reply.error) {
+      lower_error_ = std::move(reply.error);
+      return finish_if_both_failed();
+    }
+    reply.is_degraded = true;
+    reply.trace.insert(reply.trace.begin(), first_.trace.begin(), first_.trace.end());
+    finish(std::move(reply));
+  }
+
+  void finish_if_both_failed() {
+    if (!first_.error || !lower_error_) return;
+    first_.error->message +=
+        "; the fallback to " + to_text(lower_.level) + " failed too: " + lower_error_->message;
+    finish(std::move(first_));
+  }
+
+  void finish(ReadReply reply) {
+    cancel_timer();
+    if (done_) std::exchange(done_, nullptr)(std::move(reply));
+  }
+
+  runtime::Loop& loop_;
+  const std::function<void(ReadRequest, ReadDone)> read_;
+  ReadDone done_;
+  const Instant begun_ = loop_.now();
+  ReadRequest lower_;
+  ReadReply first_;  // once it has failed
+  std::optional<Error> lower_error_;
+  // No Timer, since a posted reply may hold this until the loop itself is destroyed.
+  runtime::TimerId timer_ = runtime::TimerId::None;
+};
+
+}  // namespace
+
+Status check_fallback(const Level& level, const Level& fallback, std::size_t replicas) {
+  if (!is_above(fallback, level, replicas)) return Done{};
+  return invalid("the fallback " + to_text(fallback) + " demands more than the level " +
+                 to_text(level) + ": choose a lower fallback, or a higher level");
+}
+
+void read_with_fallback(runtime::Loop& loop, std::function<void(ReadRequest, ReadDone)> read,
+                        ReadRequest request, Level fallback, ReadDone done) {
+  std::make_shared<FallbackRead>(loop, std::move(read), std::move(done))
+      ->start(std::move(request), fallback);
+}
+
+}  // namespace parley::api::kv

@@ -1,0 +1,24 @@
+// A read that may fall back to a lower level. It does so when its own level fails, or has not
+// answered in half of the time. In that case both reads go on, and the first success counts, so a
+// fallback never takes time from the level that was asked for.
+#pragma once
+
+#include <functional>
+
+#include "replication/requests.h"
+#include "runtime/loop.h"
+
+namespace parley::api::kv {
+
+// InvalidArgument if `fallback` demands more than `level` does of so many replicas.
+Status check_fallback(const replication::Level& level, const replication::Level& fallback,
+                      std::size_t replicas);
+
+using ReadDone = std::function<void(replication::ReadReply)>;
+// `read` must answer in a later turn.
+void read_with_fallback(runtime::Loop& loop,
+                        std::function<void(replication::ReadRequest, ReadDone)> read,
+                        replication::ReadRequest request, replication::Level fallback,
+                        ReadDone done);
+
+}  // namespace parley::api::kv
