@@ -37,16 +37,18 @@ Json put_json(const client::WriteResult& result) {
 }
 
 Json get_json(const client::ReadResult& result) {
-  return {{"found", result.found},
-          {"values", values_json(result.values)},
-          {"context", to_base64url(result.context)},
-          {"level", level_json(result.level)},
-          {"required", result.required},
-          {"asked", result.asked},
-          {"answered", result.answered},
-          {"agreed", result.agreed},
-          {"repaired", result.repaired},
-          {"from_hint", result.from_hint}};
+  Json json = {{"found", result.found},
+               {"values", values_json(result.values)},
+               {"context", to_base64url(result.context)},
+               {"level", level_json(result.level)},
+               {"required", result.required},
+               {"asked", result.asked},
+               {"answered", result.answered},
+               {"agreed", result.agreed},
+               {"repaired", result.repaired},
+               {"from_hint", result.from_hint}};
+  if (result.is_degraded) json["degraded"] = true;
+  return json;
 }
 
 std::string json_text(const Json& json) {

@@ -13,7 +13,7 @@ namespace {
 
 Json collection_json(ValueType type, const std::vector<ByteView>& strings, bool is_base64) {
   const auto text = [is_base64](ByteView one) { return is_base64 ? to_base64(one) : Bytes(one); };
-  if (type == ValueType::Set) {
+  if (type != ValueType::Hash) {
     Json::array_t members;
     members.reserve(strings.size());
     for (const ByteView member : strings) members.emplace_back(text(member));
@@ -28,6 +28,8 @@ Json collection_json(ValueType type, const std::vector<ByteView>& strings, bool 
 }
 
 Error wrong_shape(ValueType type) {
+  if (type == ValueType::Counter)
+    return invalid("the value of a counter must be a whole number of 64 bits");
   return invalid(type == ValueType::Hash
                      ? R"(the value of a hash must be an object of strings, such as {"age":"7"})"
                      : R"(the value of a set must be a list of strings, such as ["a","7"])");
@@ -38,8 +40,17 @@ Result<ValueType> type_field_of(const Json& object) {
   if (field == object.end() || field->is_null()) return ValueType::String;
   const auto type = parse_value_type(
       field->is_string() ? lower_case(trimmed(field->get_ref<const std::string&>())) : "");
-  if (!type) return invalid("a value is a string, hash or set, and this 'type' is not known");
+  if (!type)
+    return invalid(
+        "a value is a string, hash or set, or a counter or crdt-set, and this 'type' is not known");
   return *type;
+}
+
+Result<Bytes> stored_counter(const Json& json, bool is_base64) {
+  Bytes text = json.is_string() ? json.get<std::string>() : json_text(json);
+  if (is_base64 || !decode_collection(ValueType::Counter, text))
+    return wrong_shape(ValueType::Counter);
+  return text;
 }
 
 }  // namespace
@@ -48,6 +59,10 @@ void put_value(Json& object, const client::Value& value, bool forces_base64) {
   if (value.type != ValueType::String) {
     object["type"] = to_text(value.type);
     if (const auto strings = decode_collection(value.type, value.value)) {
+      if (value.type == ValueType::Counter) {
+        object["value"] = integer_json(std::stoll(value.value));
+        return;
+      }
       const bool is_base64 = forces_base64 || !std::ranges::all_of(*strings, is_utf8);
       object[is_base64 ? "value_base64" : "value"] =
           collection_json(value.type, *strings, is_base64);
@@ -59,9 +74,11 @@ void put_value(Json& object, const client::Value& value, bool forces_base64) {
 }
 
 Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64) {
+  if (type == ValueType::Counter) return stored_counter(json, is_base64);
   const bool is_hash = type == ValueType::Hash;
   if (is_hash ? !json.is_object() : !json.is_array()) return wrong_shape(type);
-  if (json.empty()) return invalid(std::string("a ") + to_text(type) + " cannot be empty");
+  if (json.empty() && !is_crdt(type))
+    return invalid(std::string("a ") + to_text(type) + " cannot be empty");
   std::vector<ByteView> strings;
   strings.reserve(json.size() * (is_hash ? 2 : 1));
   for (auto item = json.begin(); item != json.end(); ++item) {
@@ -82,15 +99,17 @@ Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64
   return invalid("a field of the hash is there twice");
 }
 
-Result<std::optional<TypedValue>> take_value(const Json& object) {
+Result<std::optional<TypedValue>> take_value(const Json& object, bool is_foreign) {
   auto bytes = take_bytes(object, "value");
+  const auto type = type_field_of(object);
   if (bytes) {
     std::optional<Bytes>& found = *bytes;
-    return found ? std::optional(TypedValue{std::move(*found)}) : std::nullopt;
+    if (!found) return std::optional<TypedValue>();
+    if (is_foreign || !type || *type != ValueType::Counter)
+      return std::optional(TypedValue{std::move(*found)});
   }
   const bool is_base64 = object.contains("value_base64");
   if (is_base64 && object.contains("value")) return bytes.error();
-  const auto type = type_field_of(object);
   if (!type || *type == ValueType::String) return bytes.error();
   auto stored =
       stored_collection(*type, object.at(is_base64 ? "value_base64" : "value"), is_base64);
@@ -104,7 +123,7 @@ Status check_type_field(const Json& object) {
   if (*type == ValueType::String) return Done{};
   const auto value = object.find(object.contains("value") ? "value" : "value_base64");
   if (value == object.end()) return invalid("the field 'type' must stand beside a value");
-  if (!value->is_structured()) return wrong_shape(*type);
+  if (*type != ValueType::Counter && !value->is_structured()) return wrong_shape(*type);
   return Done{};
 }
 
@@ -124,7 +143,7 @@ Json values_json(const std::vector<client::Value>& values) {
 }
 
 std::string value_text(const client::Value& value) {
-  if (value.type == ValueType::String) return value.value;
+  if (is_plain_text(value.type)) return value.value;
   Json json;
   put_value(json, value);
   return json_text(json.contains("value") ? json.at("value") : json);
@@ -168,6 +187,28 @@ Json apply_json(const client::ApplyResult& result) {
     json["found"] = !result.values.empty();
     json["values"] = values_json(result.values);
   }
+  return json;
+}
+
+Json batch_json(const client::BatchResult& result) {
+  Json json = {{"outcome", put_json(result).at("outcome")},
+               {"op_id", result.op.is_nil() ? Json() : Json(to_text(result.op))},
+               {"level", level_json(result.level)}};
+  if (result.outcome == client::Outcome::Unknown) json["will_finish"] = result.will_finish;
+  return json;
+}
+
+Json event_json(const client::FeedEvent& event) {
+  using Kind = client::FeedEvent::Kind;
+  Json json;
+  if (event.kind != Kind::Change) {
+    json["event"] = event.kind == Kind::Reset ? "reset" : "synced";
+    return json;
+  }
+  json["event"] = event.values.empty() ? "delete" : "put";
+  put_bytes(json, "key", event.key);
+  json["values"] = values_json(event.values);
+  json["context"] = to_base64url(event.context);
   return json;
 }
 

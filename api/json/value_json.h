@@ -1,7 +1,8 @@
 // Values of any type, and the replies of commands, as JSON. Pure.
 //
 // A hash is an object of strings, and a set is a list of strings. If one of the strings is not
-// UTF-8, all of them are base64, and the field is value_base64.
+// UTF-8, all of them are base64, and the field is value_base64. A CRDT set is like a set, and a
+// counter is what integer_json() gives.
 #pragma once
 
 #include <optional>
@@ -17,18 +18,24 @@ struct TypedValue {
   ValueType type = ValueType::String;
 };
 
+// Its stored form is what people read.
+constexpr bool is_plain_text(ValueType type) {
+  return type == ValueType::String || type == ValueType::Counter;
+}
+
 // Under value or value_base64, after "type" unless it is a string.
 void put_value(Json& object, const client::Value& value, bool forces_base64 = false);
-// The reverse. nullopt: neither field is there. Beside a string "type" is not looked at, since
-// other programs have fields of that name. All errors are InvalidArgument.
-Result<std::optional<TypedValue>> take_value(const Json& object);
+// The reverse. nullopt: neither field is there. Beside a string "type" can only mean a counter,
+// and nothing in a foreign object, since other programs have fields of that name. All errors are
+// InvalidArgument.
+Result<std::optional<TypedValue>> take_value(const Json& object, bool is_foreign = false);
 // Of what stands under either field.
 Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64);
 // For objects that have only Parley's fields: "type" must fit the value, if it is there.
 Status check_type_field(const Json& object);
 // With versions and expiry, as in the answer to a read.
 Json values_json(const std::vector<client::Value>& values);
-// For people: a string as it is, and a hash or set as JSON on one line.
+// For people: a string or counter as it is, and a hash or set as JSON on one line.
 std::string value_text(const client::Value& value);
 
 // A number, or a decimal string from 2^53 on, where many parsers would round it.
@@ -39,5 +46,10 @@ Json reply_json(const CommandReply& reply);
 // The receipt of put_json(), with "changed" and "replies" if it is ok, and with "found" and
 // "values" if a condition has failed.
 Json apply_json(const client::ApplyResult& result);
+// "outcome", "op_id" (null if it got none), "level", and with unknown "will_finish".
+Json batch_json(const client::BatchResult& result);
+// "event" is put, delete, reset or synced. The first two have the key, and "values" and "context"
+// as in the answer to a read.
+Json event_json(const client::FeedEvent& event);
 
 }  // namespace parley::api

@@ -187,7 +187,7 @@ class CsvRows final : public RowReader {
     if (name.empty()) return ValueType::String;
     const auto type = parse_value_type(name);
     if (layout_.columns.has_base64()) {
-      if (!type) return invalid("value_type must be string, hash or set");
+      if (!type) return invalid("value_type must be string, hash or set, or counter or crdt-set");
       return *type;
     }
     if (type && *type != ValueType::String) {

@@ -30,9 +30,9 @@ bool has_own_fields(const ImportOptions& options) {
          (export_field_of(names[0]) == "key" && export_field_of(names[1]) == "value");
 }
 
-Status take_values(const Json& json, Row& row) {
+Status take_values(const Json& json, bool is_foreign, Row& row) {
   const auto several = json.find("values");
-  auto one = take_value(json);
+  auto one = take_value(json, is_foreign);
   if (!one) return one.error();
   if (one->has_value() == (several != json.end())) return invalid("a value is wanted, or values");
   const auto common = take_expiry(json);
@@ -44,7 +44,7 @@ Status take_values(const Json& json, Row& row) {
   if (!several->is_array() || several->empty()) return invalid("values must be a list");
   for (const Json& item : *several) {
     if (!item.is_object()) return invalid("each of the values must be an object with a value");
-    auto value = take_value(item);
+    auto value = take_value(item, is_foreign);
     if (!value) return value.error();
     if (!*value) return invalid("each of the values must be an object with a value");
     const auto own = take_expiry(item);
@@ -86,7 +86,7 @@ Row json_row(const Json& json, std::size_t line, const ImportOptions& options) {
     auto value = picked_bytes(json, options.columns[1]);
     if (!value) return wrong_row(line, value.error().message);
     add_value(row, {std::move(*value)});
-  } else if (const Status taken = take_values(json, row); !taken) {
+  } else if (const Status taken = take_values(json, picks, row); !taken) {
     return wrong_row(line, taken.error().message);
   }
   return row;

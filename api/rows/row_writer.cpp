@@ -74,7 +74,7 @@ std::string json_line(const client::ScannedKey& row) {
 
 // The cells value and value_base64. A hash or set stands there as the JSON of that field.
 std::pair<Bytes, Bytes> value_cells(const client::Value& value) {
-  if (value.type == ValueType::String) {
+  if (is_plain_text(value.type)) {
     if (fits_a_cell(value.value)) return {value.value, ""};
     return {"", to_base64(value.value)};
   }

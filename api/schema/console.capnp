@@ -165,7 +165,7 @@ struct Key {
     version @2 :Text;
     digest @3 :Text;
     hintsPending @4 :Float64;
-    type @5 :Text;              # "hash" or "set"; not given for a string
+    type @5 :Text;              # such as "hash" or "counter"; not given for a string
   }
 }
 
