@@ -6,7 +6,9 @@
 #include <string>
 #include <utility>
 
+#include "api/http/atomic_batch.h"
 #include "api/http/batch_run.h"
+#include "api/http/feed_streams.h"
 #include "api/http/http_login.h"
 #include "api/http/kv_reply.h"
 #include "api/http/kv_work.h"
@@ -50,10 +52,21 @@ void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders& out) 
   note("Parley-Fence", out.fence);
 }
 
+// "default" of "/v1/default:watch". No name of a keyspace has a colon.
+std::optional<std::string> keyspace_before(std::string_view suffix, std::string_view target) {
+  const auto segment = batch_keyspace(target);
+  if (!segment) return std::nullopt;
+  const auto name = uri_decoded(*segment);
+  if (!name || name->size() <= suffix.size() || !name->ends_with(suffix)) return std::nullopt;
+  return name->substr(0, name->size() - suffix.size());
+}
+
 // What a path takes, as the header Allow says it.
 std::string methods_of(std::string_view target) {
   if (target.substr(0, target.find('?')) == kStatusPath) return "GET, HEAD";
-  return batch_keyspace(target) ? "GET, HEAD, POST" : "GET, HEAD, POST, PUT, DELETE, PATCH";
+  if (!batch_keyspace(target)) return "GET, HEAD, POST, PUT, DELETE, PATCH";
+  if (keyspace_before(kAtomicBatchSuffix, target)) return "POST";
+  return keyspace_before(kWatchSuffix, target) ? "GET" : "GET, HEAD, POST";
 }
 
 HttpReply wrong_method(const std::string& taken) {
@@ -90,6 +103,7 @@ struct Request {
   std::optional<HttpReply> early;  // nothing is to be carried out
   Task task{Right::Admin};
   kv::TicketPtr place, body, answer;
+  bool is_reconnect = false;  // of an EventSource
 };
 
 class Site final : public HttpSite {
@@ -98,6 +112,7 @@ class Site final : public HttpSite {
        kj::Timer& timer)
       : access_(std::move(world), limits_of(terms)),
         work_(access_, admin),
+        streams_(access_, timer, (terms.connections_most + 1) / 2),
         terms_(terms),
         at_(at),
         names_(!is_loopback_address(at.address)),
@@ -108,6 +123,7 @@ class Site final : public HttpSite {
     op_id_ = headers.add("Parley-Op-Id");
     origin_ = headers.add("Origin");
     fetch_site_ = headers.add("Sec-Fetch-Site");
+    last_event_ = headers.add("Last-Event-ID");
     table_ = headers.build();
   }
 
@@ -116,7 +132,11 @@ class Site final : public HttpSite {
 
   const kj::HttpHeaderTable& header_table() const override { return *table_; }
   std::function<void()> give_up;  // empty: somebody asked for the port
-  kv::Access& access() const { return work_.access(); }
+  void drain() {
+    access_.drain();
+    streams_.drain();
+  }
+  std::size_t requests_under_way() const { return access_.gate().calls() + streams_.size(); }
   kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,
                                 const kj::HttpHeaders& headers,
                                 kj::AsyncInputStream& body) override;
@@ -141,6 +161,9 @@ class Site final : public HttpSite {
                        const kj::HttpHeaders& headers);
   Result<Task> batch_task(const kv::CallerPtr& caller, std::string_view target,
                           const kj::HttpHeaders& headers);
+  Result<Task> atomic_task(const kv::CallerPtr& caller, Result<AtomicBatchRequest> request);
+  Result<Task> watch_task(const kv::CallerPtr& caller, const std::string& keyspace,
+                          Result<replication::WatchRequest> wanted);
   Result<Task> list_task(const kv::CallerPtr& caller, std::string_view target);
   Result<Task> status_task(std::string_view target);
   Result<Task> task_of(const kv::CallerPtr& caller, KvRequest request);
@@ -152,13 +175,14 @@ class Site final : public HttpSite {
 
   kv::Access access_;
   KvWork work_;
+  FeedStreams streams_;
   const HttpApiTerms terms_;
   const Endpoint at_;
   // Host may be a local name: whoever may reach other addresses than loopback may read and write
   // everything anyway.
   const bool names_;
   kj::Timer& timer_;
-  kj::HttpHeaderId accept_, context_, op_id_, origin_, fetch_site_;
+  kj::HttpHeaderId accept_, context_, op_id_, origin_, fetch_site_, last_event_;
   kj::Own<kj::HttpHeaderTable> table_;
 };
 
@@ -212,13 +236,19 @@ std::optional<HttpReply> Site::answer_early(const kv::Caller& caller, kj::HttpMe
 Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
                            std::string_view target, const kj::HttpHeaders& headers) {
   const auto verb = verb_of(method, target);
+  const auto atomic = verb ? std::nullopt : keyspace_before(kAtomicBatchSuffix, target);
   KvHeaders given{header(headers, accept_), header(headers, context_), header(headers, op_id_)};
   Status known = Done{};
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
-    if (known) known = check_header({name.begin(), name.size()}, verb);
+    const std::string_view text(name.begin(), name.size());
+    if (known) known = atomic ? check_atomic_batch_header(text) : check_header(text, verb);
     note_precondition(name, value, given);
   });
   if (!known) return known.error();
+  if (atomic) return atomic_task(caller, read_atomic_batch(*atomic, query_of(target), given.op_id));
+  if (const auto name = keyspace_before(kWatchSuffix, target))
+    return watch_task(caller, *name,
+                      read_watch_request(query_of(target), header(headers, last_event_)));
   if (!verb) return batch_task(caller, target, headers);
   if (target.substr(0, target.find('?')) == kStatusPath) return status_task(target);
   if (batch_keyspace(target)) return list_task(caller, target);
@@ -231,8 +261,11 @@ Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view targ
                               const kj::HttpHeaders& headers) {
   const auto name = uri_decoded(*batch_keyspace(target));
   if (!name) return name.error();
+  std::string query(query_of(target));
+  const auto priority = take_parameter(query, "priority");
   // Each item gets a plan of its own. This one refuses early what would keep all of them out.
-  const auto plan = access_.plan(*caller, *name, kv::Operation::Read, {});
+  const auto plan = access_.plan(*caller, *name, kv::Operation::Read,
+                                 {.is_background = priority && *priority == "background"});
   if (!plan) return plan.error();
   Task task(Right::Read, *name);
   task.writes = true;
@@ -246,6 +279,28 @@ Result<Task> Site::batch_task(const kv::CallerPtr& caller, std::string_view targ
     if (!room) return refusal_reply(room.error(), true);
     return run_batch({work_, caller, terms_.value_bytes_most()}, std::move(*batch))
         .attach(std::move(*room));
+  };
+  return task;
+}
+
+Result<Task> Site::atomic_task(const kv::CallerPtr& caller, Result<AtomicBatchRequest> request) {
+  if (!request) return request.error();
+  Task task(Right::Login);  // only the body tells the keyspaces
+  task.writes = true;
+  task.body_most = kBatchBytesMost;
+  task.too_large = "the JSON of a batch has at most " + std::to_string(kBatchBytesMost) + " bytes";
+  task.run = [this, caller, request = std::move(*request)](const Bytes& body) {
+    return run_atomic_batch(access_, caller, request, body);
+  };
+  return task;
+}
+
+Result<Task> Site::watch_task(const kv::CallerPtr& caller, const std::string& keyspace,
+                              Result<replication::WatchRequest> wanted) {
+  if (!wanted) return wanted.error();
+  Task task(Right::Read, keyspace);
+  task.run = [this, caller, keyspace, wanted = std::move(*wanted)](const Bytes&) {
+    return streams_.watch(caller, keyspace, wanted);
   };
   return task;
 }
@@ -296,8 +351,13 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
                                     const kj::HttpHeaders& headers, kj::AsyncInputStream& body) {
   const auto request = std::make_shared<Request>();
   request->caller->login.connection = asked_over;
+  request->is_reconnect = header(headers, last_event_) &&
+                          keyspace_before(kWatchSuffix, url.cStr()) &&
+                          header(headers, accept_) == "text/event-stream";
   if (const Status known = log_in(access_, *request->caller, headers); !known) {
-    return refuse_login(refusal_reply(known.error(), may_write(method)), headers, body);
+    HttpReply reply = refusal_reply(known.error(), may_write(method));
+    if (request->is_reconnect) invite_reconnect(reply);
+    return refuse_login(std::move(reply), headers, body);
   }
   request->early = answer_early(*request->caller, method, url, headers);
   if (!request->early) {
@@ -322,6 +382,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
           // Counted until the client has it. What was begun before the node stops is still told.
           const auto room = access_.extend(request->caller, 1, ready.body.size());
           if (!room && !is_told) ready = refusal_reply(room.error());
+          if (request->is_reconnect) invite_reconnect(ready);
           ready.held = room ? *room : request->place;
           // Else the client's next request would be cut off.
           ready.is_last = access_.gate().is_closed();
@@ -386,8 +447,8 @@ class ServedApi final : public HttpApi {
             kj::Timer& timer)
       : site(at, std::move(world), admin, terms, timer) {}
   ~ServedApi() noexcept override = default;
-  void drain() override { site.access().drain(); }
-  std::size_t requests_under_way() const override { return site.access().gate().calls(); }
+  void drain() override { site.drain(); }
+  std::size_t requests_under_way() const override { return site.requests_under_way(); }
 
   Site site;
   std::unique_ptr<HttpPort> port;

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "api/http/body_stream.h"
+
 namespace parley::api {
 namespace {
 
@@ -127,16 +129,32 @@ kj::Promise<void> HttpConnection::send(HttpReply reply) {
   awaits_body_ = false;
   // A stranger would be cut off in some later request.
   if (runtime::is_stranger(login_) || head_.error || !head_.method || reply.is_last ||
-      !body_.has_ended_cleanly()) {
+      reply.stream || !body_.has_ended_cleanly()) {
     head_.keeps_alive = false;
   }
   if (!head_.keeps_alive || head_.is_http_1_0) {
     reply.headers.emplace_back("Connection", head_.keeps_alive ? "keep-alive" : "close");
   }
+  if (reply.stream && !head_.is_http_1_0)
+    reply.headers.emplace_back("Transfer-Encoding", "chunked");
   auto bytes = kj::heap<Bytes>(reply_head(reply, world_.clock.wall()));
   if (head_.method != kj::HttpMethod::HEAD) *bytes += reply.body;
   auto written = stream_->write(bytes->data(), bytes->size());
-  return written.attach(kj::mv(bytes), std::move(reply.held));
+  if (!reply.stream) return written.attach(kj::mv(bytes), std::move(reply.held));
+  return written.then([this, &body = *reply.stream] { return send_stream(body); })
+      .attach(kj::mv(bytes), std::shared_ptr(reply.stream));
+}
+
+kj::Promise<void> HttpConnection::send_stream(BodyStream& body) {
+  return body.next().then([this, &body](Bytes&& piece) {
+    const bool is_last = piece.empty();
+    if (!head_.is_http_1_0) piece = kj::str(kj::hex(piece.size()), "\r\n").cStr() + piece + "\r\n";
+    auto bytes = kj::heap<Bytes>(std::move(piece));
+    auto written = stream_->write(bytes->data(), bytes->size());
+    written = written.attach(kj::mv(bytes));
+    if (is_last) return written;
+    return written.then([this, &body] { return send_stream(body); });
+  });
 }
 
 kj::Maybe<std::uint64_t> HttpConnection::tryGetLength() {

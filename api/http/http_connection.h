@@ -44,6 +44,7 @@ class HttpConnection final : private kj::AsyncInputStream {
   kj::Promise<void> serve_requests();
   kj::Promise<HttpReply> ask_site();
   kj::Promise<void> send(HttpReply reply);
+  kj::Promise<void> send_stream(BodyStream& body);
 
   const World world_;
   kj::Own<kj::AsyncIoStream> stream_;

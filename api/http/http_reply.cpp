@@ -51,7 +51,7 @@ const char* status_text(unsigned status) {
 std::string reply_head(const HttpReply& reply, WallTime now) {
   static const kj::HttpHeaderTable table;
   kj::HttpHeaders headers(table);
-  if (reply.status != 304)
+  if (reply.status != 304 && !reply.stream)
     headers.set(kj::HttpHeaderId::CONTENT_LENGTH, kj::str(reply.body.size()));
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, reply.type);
   headers.set(kj::HttpHeaderId::DATE, http_date(now));

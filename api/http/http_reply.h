@@ -13,13 +13,16 @@ namespace parley::api {
 inline constexpr const char* kPlainText = "text/plain; charset=utf-8";
 inline constexpr const char* kJsonType = "application/json";
 
+class BodyStream;
+
 struct HttpReply {
   unsigned status = 200;
   const char* type = kPlainText;
   std::string body;
   std::vector<std::pair<const char*, std::string>> headers = {};  // besides Content-Type
   bool is_last = false;                                           // the connection ends after it
-  std::shared_ptr<void> held = {};  // let go once the client has the answer
+  std::shared_ptr<void> held = {};          // let go once the client has the answer
+  std::shared_ptr<BodyStream> stream = {};  // in place of `body`; the connection ends after it
 };
 
 // "Not Found".

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "api/http/kv_request.h"
-#include "api/json/result_json.h"
+#include "api/json/value_json.h"
 #include "base/collection.h"
 
 namespace parley::api {
@@ -62,11 +62,17 @@ HttpReply found_reply(client::ReadResult& result, bool json, const Preconditions
     return error_reply(412, {ErrorCode::ConditionFailed, "the key has another version"},
                        get_json(result));
   }
-  const bool is_raw = !json && value.type == ValueType::String;
+  const bool is_raw = !json && is_plain_text(value.type);
   const char* type = is_raw ? "application/octet-stream" : kJsonType;
   if (conditions.if_none_match && conditions.if_none_match->matches(value.version))
     return {304, type, ""};
   return {200, type, is_raw ? std::move(value.value) : json_text(get_json(result)) + "\n"};
+}
+
+HttpReply failed_write_reply(const client::WriteResult& result, const Json& receipt) {
+  const Error error = result.error.value_or(Error{ErrorCode::Internal, "failed"});
+  const bool unknown = result.outcome == client::Outcome::Unknown;
+  return error_reply(unknown ? 504 : status_of(error.code), error, receipt);
 }
 
 }  // namespace
@@ -141,6 +147,7 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
   out.answered = static_cast<std::uint32_t>(reply.answered);
   out.agreed = static_cast<std::uint32_t>(reply.agreed);
   out.repaired = static_cast<std::uint32_t>(reply.repaired);
+  out.is_degraded = reply.is_degraded;
   out.from_hint = reply.from_hint;
   return out;
 }
@@ -153,12 +160,17 @@ HttpReply write_reply(const replication::WriteReply& reply, bool is_put) {
     if (reply.touched) receipt["found"] = reply.touched->values > 0;
     out = {receipt.value("found", true) ? 200U : 404U, kJsonType, json_text(receipt) + "\n"};
   } else {
-    const Error error = result.error.value_or(Error{ErrorCode::Internal, "failed"});
-    const bool unknown = result.outcome == client::Outcome::Unknown;
-    out = error_reply(unknown ? 504 : status_of(error.code), error, receipt);
+    out = failed_write_reply(result, receipt);
   }
   add_version_headers(result, is_put && out.status == 200, out);
   return out;
+}
+
+HttpReply atomic_batch_reply(const replication::BatchReply& reply) {
+  const client::BatchResult result{result_of(reply), reply.op, reply.will_finish};
+  const Json receipt = batch_json(result);
+  if (result.outcome != client::Outcome::Ok) return failed_write_reply(result, receipt);
+  return {200, kJsonType, json_text(receipt) + "\n"};
 }
 
 HttpReply read_reply(const replication::ReadReply& reply, bool json,
@@ -184,6 +196,7 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json,
       out.headers.emplace_back("Parley-TTL-Ms", std::to_string(value.ttl_ms));
     }
   }
+  if (result.is_degraded) out.headers.emplace_back("Parley-Degraded", "true");
   if (result.from_hint) out.headers.emplace_back("Parley-From-Hint", "true");
   tell_context(result.context, result.level, out);
   return out;

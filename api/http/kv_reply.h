@@ -23,6 +23,7 @@ void add_version_headers(const client::WriteResult& result, bool has_value, Http
 
 HttpReply write_reply(const replication::WriteReply& reply, bool is_put = false);
 HttpReply update_reply(kv::Updated updated, bool is_put = false);
+HttpReply atomic_batch_reply(const replication::BatchReply& reply);
 // Of the answer to a write that is not ok.
 inline bool may_be_written(const HttpReply& reply) {
   return reply.status >= 500 && reply.status != 503;

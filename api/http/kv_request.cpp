@@ -36,6 +36,8 @@ Status read_path(std::string_view path, KvRequest& out) {
 Status read_parameter(const std::string& name, const std::string& text, KvRequest& out) {
   if (name == "level") return read_level(text, out.options.level);
   if (name == "timeout") return read_timeout(text, out.options.timeout);
+  if (name == "or") return read_level(text, out.options.or_level, "or");
+  if (name == "priority") return read_priority(text, out.options.is_background);
   if (name == "ttl" || name == "expires_at") return read_expiry_field(name, text, out.expiry);
   if (const auto action = action_named(name)) {
     if (out.action != KvAction::Commands)
@@ -64,7 +66,7 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
 Status read_query(std::string_view query, KvRequest& out) {
   std::vector<std::string> known = {"level", "timeout"};
   if (out.verb == KvVerb::Get) {
-    known.insert(known.end(), {"format", "inspect", "endpoints"});
+    known.insert(known.end(), {"format", "inspect", "endpoints", "or"});
   } else if (out.verb == KvVerb::Post) {
     known.insert(known.end(), {"incr", "ids", "lock", "renew", "unlock", "ttl"});
   } else {
@@ -72,6 +74,7 @@ Status read_query(std::string_view query, KvRequest& out) {
     known.emplace_back("durability");
     if (out.verb != KvVerb::Delete) known.insert(known.end(), {"ttl", "expires_at"});
   }
+  known.emplace_back("priority");
   return read_parameters(query, known, [&out](const std::string& name, const std::string& text) {
     return read_parameter(name, text, out);
   });
@@ -114,10 +117,7 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
     out.context = *context;
   }
   if (headers.op_id) {
-    const auto bytes = parse_uuid(trimmed(*headers.op_id));
-    const auto op = bytes ? OpId::from_bytes(*bytes) : std::nullopt;
-    if (!op || op->is_nil()) return invalid("the op-id must be a UUID");
-    out.op = *op;
+    if (Status read = read_op_id(*headers.op_id, out.op); !read) return read;
   }
   if (out.context && (out.blind || out.replace)) {
     return invalid("the context says what to replace: leave out blind and replace");
@@ -133,6 +133,14 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
 }
 
 }  // namespace
+
+Status read_op_id(std::string_view text, OpId& out) {
+  const auto bytes = parse_uuid(trimmed(text));
+  const auto op = bytes ? OpId::from_bytes(*bytes) : std::nullopt;
+  if (!op || op->is_nil()) return invalid("the op-id must be a UUID");
+  out = *op;
+  return Done{};
+}
 
 Status check_header(std::string_view name, std::optional<KvVerb> verb) {
   const std::string known = lower_case(name);

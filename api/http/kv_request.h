@@ -64,6 +64,7 @@ struct KvRequest {
 // A header that would have to be ignored, although its sender relies on it, is refused. `verb`:
 // nullopt of a batch.
 Status check_header(std::string_view name, std::optional<KvVerb> verb);
+Status read_op_id(std::string_view text, OpId& out);
 // NotFound: there is no such path. InvalidArgument, BadContext: with one line that says what is
 // wrong with it.
 Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const KvHeaders& headers);

@@ -63,9 +63,10 @@ Status read_parameters(std::string_view query, const std::vector<std::string>& k
   return Done{};
 }
 
-Status read_level(const std::string& text, std::optional<replication::Level>& out) {
+Status read_level(const std::string& text, std::optional<replication::Level>& out,
+                  const char* name) {
   const auto level = replication::parse_level(lower_case(text));
-  if (!level) return invalid("level: " + level.error().message);
+  if (!level) return invalid(std::string(name) + ": " + level.error().message);
   out = *level;
   return Done{};
 }
@@ -75,6 +76,13 @@ Status read_timeout(const std::string& text, std::optional<Duration>& out) {
   if (!timeout) return invalid("timeout: " + timeout.error().message);
   if (*timeout < 1ms) return invalid("timeout must be 1ms or more");
   out = *timeout;
+  return Done{};
+}
+
+Status read_priority(const std::string& text, bool& is_background) {
+  if (text != "normal" && text != "background")
+    return invalid("priority must be normal or background");
+  is_background = text == "background";
   return Done{};
 }
 

@@ -33,8 +33,10 @@ Status read_parameters(std::string_view query, const std::vector<std::string>& k
 // Takes the parameter of that name out of the query. Empty: it is not there.
 Result<std::string> take_parameter(std::string& query, std::string_view name);
 
-Status read_level(const std::string& text, std::optional<replication::Level>& out);
+Status read_level(const std::string& text, std::optional<replication::Level>& out,
+                  const char* name = "level");
 Status read_timeout(const std::string& text, std::optional<Duration>& out);
+Status read_priority(const std::string& text, bool& is_background);
 // One without a value is on.
 Status read_switch(const std::string& name, const std::string& text, bool& out);
 

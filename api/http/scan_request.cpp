@@ -44,6 +44,7 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   replication::ScanRequest& scan = out.scan;
   if (name == "level") return read_level(text, out.options.level);
   if (name == "timeout") return read_timeout(text, out.options.timeout);
+  if (name == "priority") return read_priority(text, out.options.is_background);
   if (name == "from") return read_number(name, text, scan.from);
   if (name == "limit") return read_number(name, text, scan.rows_most);
   if (name == "prefix") scan.filter.prefix = text;
@@ -65,13 +66,13 @@ Result<ListRequest> read_list_request(std::string_view target) {
   if (!keyspace) return keyspace.error();
   out.keyspace = *keyspace;
   out.scan.rows_most = 0;
-  const Status read =
-      read_parameters(query_of(target),
-                      {"level", "timeout", "from", "limit", "prefix", "match", "values", "count",
-                       "format", "skip_siblings", "spreadsheet", "with_expiry", "with_types"},
-                      [&out](const std::string& name, const std::string& text) {
-                        return read_parameter(name, text, out);
-                      });
+  const Status read = read_parameters(
+      query_of(target),
+      {"level", "timeout", "from", "limit", "prefix", "match", "values", "count", "format",
+       "skip_siblings", "spreadsheet", "with_expiry", "with_types", "priority"},
+      [&out](const std::string& name, const std::string& text) {
+        return read_parameter(name, text, out);
+      });
   if (!read) return read.error();
   const bool is_csv = out.format == RowFormat::Csv || out.format == RowFormat::Tsv;
   if (is_csv && out.scan.wants != ScanWants::Values)
@@ -146,9 +147,10 @@ HttpReply ListAnswer::take() {
         " expires: use the format jsonl, or add a column for that by the option with_expiry");
   }
   if (!typed_.empty()) {
-    return conflict_reply("the key " + key_text(typed_) +
-                          " is a hash or set: use the format jsonl, or add a column for that by "
-                          "the option with_types");
+    return conflict_reply(
+        "the key " + key_text(typed_) +
+        " is a hash, set or counter: use the format jsonl, or add a column for that by "
+        "the option with_types");
   }
   if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
   const std::string warning = writer_.warning("the parameter spreadsheet");
