@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/client/page_source.h"
 #include "api/schema/client_codec.h"
 #include "tests/sim/history/key_names.h"
 
@@ -71,9 +72,9 @@ client::WriteResult Door::write(client::PutItem item, const std::string& level, 
 }
 
 client::ApplyResult Door::apply(const std::string& key, std::vector<Command> commands,
-                                const OpId& op) {
+                                const OpId& op, const std::string& level) {
   client::WriteOptions options;
-  options.level = "quorum";
+  options.level = level;
   options.op = op;
   options.keyspace = keyspace_name(key);
   auto result = await<client::ApplyResult>(world_, [&](auto done) {
@@ -84,6 +85,22 @@ client::ApplyResult Door::apply(const std::string& key, std::vector<Command> com
   out.outcome = client::Outcome::Unknown;
   out.error = never_ended();
   return out;
+}
+
+Result<client::FeedPage> Door::follow(const std::string& from) {
+  const auto stream = open_stream(core_, client::WatchOptions{{}, from}, kTimeout);
+  client::FeedPage all;
+  for (const Instant limit = world_.now() + kEndMost; world_.now() < limit;) {
+    const Instant begun = world_.now();
+    auto page = await<Result<client::FeedPage>>(world_, [&](auto done) {
+                  stream->next(kTimeout, done);
+                }).value_or(never_ended());
+    if (!page) return page;
+    all.position = page->position;
+    if (page->events.empty() && world_.now() - begun > kTimeout / 2) return all;
+    all.events.insert(all.events.end(), page->events.begin(), page->events.end());
+  }
+  return never_ended();
 }
 
 template <typename T>

@@ -22,9 +22,13 @@ class Door {
   client::ScanPage list(const client::ScanOptions& options);
   // Under this op-id.
   client::WriteResult write(client::PutItem item, const std::string& level, const OpId& op);
-  // At `quorum`. With a nil op-id the library mints one.
+  // With a nil op-id the library mints one.
   client::ApplyResult apply(const std::string& key, std::vector<Command> commands,
-                            const OpId& op = {});
+                            const OpId& op = {}, const std::string& level = "quorum");
+  // The pages of one stream, up to the first that has waited in vain, as one page.
+  Result<client::FeedPage> follow(const std::string& from);
+  // For calls that let no time pass.
+  client::ClientCore& core() { return core_; }
   OpId mint_op() { return core_.mint_op(); }
   Result<client::InspectResult> inspect(const std::string& key);
   // The members as this node sees them.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/run/sessions.h"
@@ -237,19 +238,24 @@ RunReport run_seed(const RunOptions& options) {
         Sessions::are_in(options.seed) ? std::make_unique<Sessions>(scene) : nullptr;
     const auto serial =
         SerialClients::are_in(options) ? std::make_unique<SerialClients>(scene) : nullptr;
+    const auto eventual =
+        EventualClients::are_in(options) ? std::make_unique<EventualClients>(scene) : nullptr;
     const auto users = scene.security ? std::make_unique<Users>(scene) : nullptr;
     if (users) users->start();
     work(scene);
     if (users) users->stop();
     if (sessions) sessions->stop();
     if (serial) serial->stop();
+    if (eventual) eventual->stop();
     settle(scene, serial.get());
     if (scene.layouts) scene.pass(kOrderTimeout);
     // After this edit no earlier order can take effect.
     if (scene.provide_keyspaces()) scene.finish_joining();
     if (scene.scratch && scene.report.violations.empty()) scene.scratch->must_vanish();
     if (serial && scene.report.violations.empty()) serial->must_recover(sessions != nullptr);
+    if (eventual) eventual->must_finish();
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
+    if (eventual) eventual->must_stay();
     if (scene.report.violations.empty()) end(scene);
     if (users && scene.report.violations.empty()) users->must_agree();
     if (serial) serial->judge();

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/units.h"
 #include "membership/view.h"
+#include "tests/sim/eventual/eventual_counts.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/run/told.h"
@@ -52,6 +53,7 @@ struct RunReport {
   RingChanges changes;
   std::uint64_t purged = 0;  // rows, while faults went on
   SerialCounts serial;
+  EventualCounts eventual;
   Duration virtual_time{};
   // As they were in the end, drawn or given.
   Mode mode = Mode::Safety;

@@ -15,7 +15,11 @@ namespace parley::sim {
 
 class SerialClients {
  public:
-  static bool are_in(const RunOptions& run) { return run.seed > 5'000'000 && Layouts::are_in(run); }
+  // They take most of a run's time, so only a quarter of the seeds with batches have them.
+  static bool are_in(const RunOptions& run) {
+    return run.seed > 5'000'000 && (run.seed <= 6'000'000 || run.seed % 8 < 2) &&
+           Layouts::are_in(run);
+  }
 
   explicit SerialClients(Scene& scene);
   ~SerialClients();

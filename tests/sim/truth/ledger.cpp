@@ -20,6 +20,7 @@ constexpr Duration kClockKnownOffMost = 10s;
 
 void Ledger::judge(const Change& change, Instant now) {
   last_change_ = now;
+  if (on_record) on_record(change.key, change.after);
   // A record is only ever merged into or written onto: what it has seen, it has seen for good.
   if (!change.after.context().covers(change.before.context())) {
     history_.fail("forgets", change.key, change.node + " stores a version set that has seen less");
@@ -40,6 +41,7 @@ void Ledger::judge_session(const Change& change, const repair::PurgeState& state
   last_change_ = last_mint_ = now;
   const bool is_cleanup = change.after.empty() && purge_time(change.before) > state.numbers.horizon;
   if (is_serial_key(change.key) && !is_cleanup) on_serial_key(change.key, change.after);
+  if (on_record && !is_cleanup) on_record(change.key, change.after);
   if (change.after.empty()) return purges.erased(change.key, change.before, state);
   const std::string version = purges.resurrected(change.key, change.after, state);
   if (version.empty()) return;
@@ -136,7 +138,7 @@ void Ledger::judge_hint(const std::string& holder, const storage::HintKey& key,
                         const replication::VersionSet& before,
                         const replication::VersionSet& after) {
   if (is_serial_key(key.record.key)) on_serial_key(key.record.key, after);
-  if (may_be_purged(key.record.key)) return;
+  if (is_purgeable(key.record.key)) return;
   judge_stamps({holder, key.record.key, before, after});
   for (const auto& sibling : after.siblings()) hinted_.insert(sibling.dot);
   if (after.context().covers(before.context())) return;
@@ -210,7 +212,7 @@ void Ledger::hint_erased(const std::string& holder, const storage::HintKey& key)
   const auto hint = hints_.extract({holder, key});
   if (on_hint_gone) on_hint_gone(holder, hint_name(address_of(key.target), key.record.key));
   const auto target = addresses_.find(key.target);
-  if (hint.empty() || may_be_purged(key.record.key) || target == addresses_.end()) return;
+  if (hint.empty() || is_purgeable(key.record.key) || target == addresses_.end()) return;
   if (history_.losses().is_away(target->second)) return;
   const auto& there = stored_[{target->second, key.record.key}];
   for (const auto& [actor, counter] : hint.mapped().entries()) {

@@ -106,6 +106,14 @@ class Ledger {
   void judge_session(const Change& change, const repair::PurgeState& state, Instant now);
   // A record or hint of a serial key is decided. The set is empty if a purge erases the record.
   std::function<void(const std::string& key, const replication::VersionSet&)> on_serial_key;
+  // Any record is decided. Only runs with batches have this.
+  std::function<void(const std::string& key, const replication::VersionSet&)> on_record;
+  bool is_batch_log(const std::string& key) const {
+    return on_record && !history_.replicas.contains(keyspace_of(key));
+  }
+  bool is_purgeable(const std::string& key) const {
+    return may_be_purged(key) || is_batch_log(key);
+  }
   PurgeLedger purges;
   // Nodes that leave, by the layouts that they have saved last.
   std::set<std::string> leavers;

@@ -142,7 +142,7 @@ class LedgerTap final : public storage::ForwardingStore {
              const std::optional<Bytes>& next) {
     Change& change = *decided;
     if (change.key.starts_with(kScratchKey)) return;
-    if (may_be_purged(change.key)) {
+    if (ledger_.is_purgeable(change.key)) {
       if (!next) return;
       change.after = decoded(*next);
       return ledger_.judge_session({node_.address, change.key, own(), before, change.after},
@@ -160,7 +160,7 @@ class LedgerTap final : public storage::ForwardingStore {
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {
-    if (may_be_purged(change->key) && !is_serial_key(change->key)) return done;
+    if (ledger_.is_purgeable(change->key) && !is_serial_key(change->key)) return done;
     return [this, change = std::move(change),
             done = std::move(done)](Result<storage::Updated> result) {
       auto& [key, durability, after, erases, is_durable] = *change;

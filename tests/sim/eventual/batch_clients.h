@@ -1,0 +1,58 @@
+// Clients that visit groups of keys in all keyspaces. They send batches, repeat them under their
+// ids, and in between read the keys, replace or delete them, and make them serial.
+#pragma once
+
+#include "tests/sim/eventual/batch_history.h"
+#include "tests/sim/eventual/client_host.h"
+
+namespace parley::sim {
+
+class BatchClients {
+ public:
+  explicit BatchClients(ClientHost& host);
+
+  void start();
+  // One more batch, at once.
+  void rush();
+  // A store is given a record of their keys, or of the batch log.
+  void stored(const std::string& key, const replication::VersionSet& set);
+  void logged(const std::string& key, const replication::VersionSet& set);
+
+  // After healing: no batch stays open, and each has all of its effect or none.
+  void must_finish();
+  void delete_some();
+  void retry_some();
+  void count();
+
+ private:
+  using Group = std::vector<std::string>;
+  struct Batch {
+    BatchOp& op;
+    OpId id = {};
+    int unrefused = 0;         // attempts
+    std::string outcome = {};  // of the first one
+  };
+  const Group& draw_group();
+  void visit(const Group& group, std::uint64_t steps);
+  void send(const Group& group, const std::function<void()>& done);
+  void attempt(Batch& batch, const std::function<void()>& done);
+  void answered(Batch& batch, const client::BatchResult& result);
+  void read(const std::string& key, std::optional<BatchOp::Kind> then);
+  void write(const std::string& key, BatchOp::Kind kind, Instant begun,
+             const std::optional<Bytes>& context);
+  void judge(const std::string& key, const client::ReadResult& result, Instant begun);
+  std::string log_key(const Batch& batch) const;
+  bool has_lost_log(const std::string& key) const;
+  bool is_open(const Batch& batch);
+  void must_close(Batch& batch, Instant limit);
+
+  ClientHost& host_;
+  BatchHistory history_;
+  std::vector<Group> groups_;
+  std::size_t used_groups_ = 0;
+  std::deque<Batch> batches_;
+  std::uint32_t log_keyspace_ = 0;
+  std::set<OpId> committed_;  // a store had a write, or the end of the record in the log
+};
+
+}  // namespace parley::sim

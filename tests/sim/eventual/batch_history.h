@@ -1,0 +1,57 @@
+// What was written to the keys of batches, and whether a read at a majority can be true. It goes by
+// real time and by values, each of which names its operation. Pure.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "tests/sim/history/records.h"
+
+namespace parley::sim {
+
+// A batch, or a single write to one of their keys. Instant::max(): it has not happened.
+struct BatchOp {
+  enum class Kind : std::uint8_t { Put, Delete, Touch };
+  struct Write {
+    Kind kind = Kind::Put;
+    // The ends of the first read that showed its value, and of the first that lacked it for good.
+    Instant seen = Instant::max(), gone = Instant::max();
+    std::optional<replication::Dot> dot = {};
+  };
+
+  std::size_t number = 0;
+  std::map<std::string, Write> writes;  // by key
+  Instant begun{};                      // with a context: when the read for it began
+  Instant finished = Instant::max();    // a majority has all of it, and none of it comes later
+  bool is_batch = true;
+  bool has_effect = true;     // false: it is known to have had none so far
+  bool is_committed = false;  // a reply or a store has shown that the batch is logged
+
+  Bytes value() const { return std::to_string(number); }
+  // What its touches set, which no run lives to see.
+  WallTime expiry() const { return {4'000'000'000'000 + static_cast<std::int64_t>(number)}; }
+  std::string name() const { return (is_batch ? "batch " : "write ") + value(); }
+};
+
+class BatchHistory {
+ public:
+  BatchOp& add(std::map<std::string, BatchOp::Write> writes, Instant begun);
+  const std::vector<BatchOp*>& ops_of(const std::string& key) { return by_key_[key]; }
+
+  // A store is given this sibling.
+  std::optional<Violation> stored(const std::string& key, const replication::Sibling& sibling);
+  std::optional<Violation> read(const std::string& key, const std::vector<client::Value>& values,
+                                Instant begun, Instant now);
+
+ private:
+  struct Shown;
+  BatchOp* writer_of(const std::string& key, const Bytes& value);
+  std::string judge_shown(const BatchOp& op, const Shown& shown);
+  bool may_be_replaced(const BatchOp& op, const Shown& shown);
+  bool lacks_touch(const BatchOp& touch, const Shown& shown);
+
+  std::deque<BatchOp> ops_;
+  std::map<std::string, std::vector<BatchOp*>> by_key_;
+};
+
+}  // namespace parley::sim

@@ -1,0 +1,172 @@
+#include "tests/sim/eventual/client_host.h"
+
+#include "tests/sim/truth/converge.h"
+
+namespace parley::sim {
+
+ClientHost::ClientHost(Scene& run)
+    : scene(run), random(run.draw("eventual clients")), node_(run.world.node("127.0.13.1")) {
+  auto& on_lose_most = scene.nemesis->on_lose_most;
+  on_lose_most = alive.guard([this, tell_others = on_lose_most](const auto& names) {
+    tell_others(names);
+    lose_at_once(names);
+  });
+  if (scene.has(Fault::ClientCut)) cut_a_link();
+}
+
+void ClientHost::after(Duration max_pause, const std::function<void()>& task) {
+  const auto pause = std::chrono::duration_cast<Duration>(max_pause * random.unit());
+  node_.loop().start_timer(node_.loop().now() + pause, alive.guard(task));
+}
+
+void ClientHost::work_after(Duration max_pause, const std::function<void()>& task) {
+  after(max_pause, [this, task] {
+    if (!is_stopped) task();
+  });
+}
+
+// A short one ends a call at any of its steps.
+Duration ClientHost::draw_timeout() {
+  return one_in(5) ? std::chrono::milliseconds(3 + random.below(50)) : Door::kTimeout;
+}
+
+std::string ClientHost::make_key(const std::string& name, std::uint32_t keyspace) {
+  std::string key = full_key(keyspace, name + "-" + std::to_string(random.below(1000)));
+  scene.listings.may_appear(key);
+  return key;
+}
+
+// Replies get lost, or an attempt arrives long after its retry.
+void ClientHost::cut_a_link() {
+  std::string from = node_.address();
+  std::string to = scene.nodes[random.below(scene.nodes.size())]->address();
+  if (one_in(2)) std::swap(from, to);
+  scene.world.cut_one_way(from, to);
+  after(4s, [this, from, to] { scene.world.heal(from, to); });
+  work_after(15s, [this] { cut_a_link(); });
+}
+
+client::ClientCore& ClientHost::any_core() {
+  std::vector<Endpoint> endpoints;
+  for (const auto& node : scene.nodes) {
+    if (!scene.is_lost(*node)) endpoints.push_back(node->client_endpoint());
+  }
+  if (!one_in(3)) endpoints = {endpoints[random.below(endpoints.size())]};
+  auto& core = cores_[endpoints];
+  if (!core) {
+    core =
+        std::make_unique<client::ClientCore>(endpoints, endpoints.size() > 1, node_.loop(),
+                                             node_.network(), Random(random.next()), scene.login());
+  }
+  return *core;
+}
+
+void ClientHost::read(const std::string& key, const std::string& level,
+                      const client::Then<client::ReadResult>& done) {
+  any_core().run(client::read_call(bare_key(key), {level, keyspace_name(key), {}}, Door::kTimeout,
+                                   alive.guard(done)));
+}
+
+void ClientHost::write(const client::PutItem& item, const client::Then<client::WriteResult>& done) {
+  const client::WriteOptions options{
+      "quorum", {}, false, random.id<OpId>(), keyspace_name(item.key), {}};
+  any_core().run(client::write_call({bare_key(item.key), item.value, item.context}, options,
+                                    Door::kTimeout, alive.guard(done)));
+}
+
+void ClientHost::apply(const std::string& key, const Command& command, const std::string& level,
+                       const client::Then<client::ApplyResult>& done) {
+  const Call call{now(), draw_timeout()};
+  client::run_apply(any_core(), bare_key(key), {command},
+                    {level, {}, false, {}, keyspace_name(key), {}}, call.timeout,
+                    alive.guard([this, key, call, done](const client::ApplyResult& result) {
+                      scene.history.check_deadline(key, "a command", call, now());
+                      done(result);
+                    }));
+}
+
+std::vector<const SimProcess*> ClientHost::owners(const std::string& key) const {
+  std::vector<const SimProcess*> out;
+  for (const NodeId& owner : scene.layouts->ledger().owners(key)) {
+    const auto node =
+        std::ranges::find(scene.nodes, scene.ledger.address_of(owner), &SimProcess::name);
+    if (node != scene.nodes.end() && !scene.is_lost(**node)) out.push_back(node->get());
+  }
+  return out;
+}
+
+bool ClientHost::has_majority(const std::string& key) const {
+  return 2 * owners(key).size() > scene.layouts->ledger().owners(key).size();
+}
+
+bool ClientHost::is_readable(const std::string& key) {
+  return has_majority(key) &&
+         !(scene.history.has_lost_only_copy(key) && has_only_damaged_copies(scene, key));
+}
+
+// It asks all owners that are left, so afterwards they have the same.
+std::optional<client::ReadResult> ClientHost::must_read(const std::string& key) {
+  const std::string level = std::to_string(owners(key).size());
+  for (const Instant limit = now() + kSettleTimeout; has_majority(key); scene.pass(1s)) {
+    auto result = scene.door(scene.witness()).read(key, level);
+    if (!result.error) return result;
+    if (!is_readable(key) || !scene.report.violations.empty()) break;
+    if (now() >= limit)
+      scene.fail("available", key, "a read is refused after healing: " + result.error->message);
+  }
+  return std::nullopt;
+}
+
+// Amid a change it is not known who holds a key.
+void ClientHost::lose_at_once(const std::vector<std::string>& names) {
+  const LayoutLedger& layouts = scene.layouts->ledger();
+  const auto loses_most = [&](const std::vector<NodeId>& all) {
+    const auto is_lost = [&](const NodeId& owner) {
+      return std::ranges::count(names, scene.ledger.address_of(owner)) > 0;
+    };
+    return 2 * std::ranges::count_if(all, is_lost) > std::ssize(all);
+  };
+  for (const auto& [key, since] : first_use_) {
+    if (!layouts.newest() || !is_settled(*layouts.newest()) || loses_most(layouts.owners(key)))
+      lost_keys_.insert(key);
+  }
+}
+
+bool ClientHost::is_excused(const std::string& key) const {
+  const auto use = first_use_.find(key);
+  if (use == first_use_.end()) return false;
+  const History& history = scene.history;
+  return lost_keys_.contains(key) || history.has_old_copy(key, use->second) ||
+         (history.has_lost_only_copy(key) && history.is_void(key, use->second));
+}
+
+void ClientHost::judge(const std::string& topic, const std::string& what, bool is_excused,
+                       const std::optional<Violation>& violation) {
+  if (violation && scene.ledger.purges.has_kept_old_disk)
+    is_excused = is_excused || violation->rule == "resurrected" || violation->rule == "older";
+  count(topic, what + (is_excused ? " excused" : " judged"));
+  if (!violation) return;
+  if (is_excused && violation->rule != "ghost") return count(topic, "excuses needed");
+  tell(violation->key, violation->rule + ": " + violation->what);
+  if (failed_keys_.insert(violation->key).second) scene.report.violations.push_back(*violation);
+}
+
+void ClientHost::tell(const std::string& key, const std::string& line) {
+  if (scene.options.watch == key) scene.changes.push_back({now(), line});
+}
+
+std::string text_of(const client::WriteResult& result) {
+  return text_of(result.outcome) + (result.error ? ": " + result.error->message : "");
+}
+
+std::string text_of(const std::vector<client::Value>& values) {
+  std::string out = "{";
+  for (const client::Value& one : values) {
+    out += " " + one.value.substr(0, 20);
+    if (one.expires.millis != 0) out += " until " + std::to_string(one.expires.millis);
+  }
+  std::erase_if(out, [](char c) { return c < ' '; });
+  return out + " }";
+}
+
+}  // namespace parley::sim

@@ -1,0 +1,75 @@
+// The machine of batch clients, CRDT clients and followers: their connections, and what lost disks
+// excuse.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "tests/sim/run/scene.h"
+
+namespace parley::sim {
+
+class ClientHost {
+ public:
+  static constexpr Duration kSettleTimeout = 120s;
+
+  explicit ClientHost(Scene& run);
+  ~ClientHost() { alive.reset(); }
+  ClientHost(const ClientHost&) = delete;
+  ClientHost& operator=(const ClientHost&) = delete;
+
+  Instant now() const { return scene.world.now(); }
+  bool one_in(std::uint64_t n) { return random.below(n) == 0; }
+  void after(Duration max_pause, const std::function<void()>& task);
+  // The same, unless the clients have stopped by then.
+  void work_after(Duration max_pause, const std::function<void()>& task);
+  Duration draw_timeout();
+  std::string make_key(const std::string& name, std::uint32_t keyspace);
+
+  // For one node, or with the library's routing.
+  client::ClientCore& any_core();
+  void read(const std::string& key, const std::string& level,
+            const client::Then<client::ReadResult>& done);
+  // At `quorum`.
+  void write(const client::PutItem& item, const client::Then<client::WriteResult>& done);
+  void apply(const std::string& key, const Command& command, const std::string& level,
+             const client::Then<client::ApplyResult>& done);
+
+  // After healing. A node that is gone for good or a rotten only copy can make a key unreadable.
+  bool has_majority(const std::string& key) const;
+  bool is_readable(const std::string& key);
+  // nullopt: it is unreadable, or the run has failed as `available`.
+  std::optional<client::ReadResult> must_read(const std::string& key);
+  std::vector<const SimProcess*> owners(const std::string& key) const;
+
+  // A key is in use from when a store first has it.
+  void stored(const std::string& key) { first_use_.try_emplace(key, now()); }
+  // The cases of "Damage" in docs/evaluate/limits.md have struck since then.
+  bool is_excused(const std::string& key) const;
+  // Counts one of `what`, and fails unless that is excused.
+  void judge(const std::string& topic, const std::string& what, bool is_excused,
+             const std::optional<Violation>& violation);
+  void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
+    scene.report.eventual.count(topic, what, more);
+  }
+  void tell(const std::string& key, const std::string& line);
+
+  Scene& scene;
+  Random random;
+  bool is_stopped = false;
+  Lifetime alive;
+
+ private:
+  void cut_a_link();
+  void lose_at_once(const std::vector<std::string>& names);
+
+  fake::Node& node_;
+  std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
+  std::map<std::string, Instant> first_use_;
+  std::set<std::string> lost_keys_, failed_keys_;
+};
+
+std::string text_of(const client::WriteResult& result);
+std::string text_of(const std::vector<client::Value>& values);
+
+}  // namespace parley::sim

@@ -1,0 +1,155 @@
+#include "tests/sim/eventual/crdt_clients.h"
+
+#include "base/collection.h"
+
+namespace parley::sim {
+namespace {
+
+// The keys in use move on, so that some are fresh after a disk was lost.
+constexpr std::size_t kCrdtKeys = 32, kCrdtKeysInUse = 6, kBurstsOfKey = 8, kCrdtMembers = 3;
+
+std::optional<std::set<std::size_t>> crdt_elements(const std::vector<client::Value>& values) {
+  std::set<std::size_t> elements;
+  if (values.empty()) return elements;
+  const auto strings = decode_collection(values.front().type, values.front().value);
+  if (values.size() > 1 || !strings) return std::nullopt;
+  if (values.front().type == ValueType::Counter)
+    return CrdtHistory::elements_in(std::stoll(values.front().value));
+  for (const ByteView member : *strings) elements.insert(std::stoul(Bytes(member)));
+  return elements;
+}
+
+}  // namespace
+
+// Where the last writer wins, all updates are refused. Only a few keys are there.
+CrdtClients::CrdtClients(ClientHost& host) : host_(host) {
+  for (std::uint32_t i = 0; keys_.size() < kCrdtKeys; ++i) {
+    const std::uint32_t keyspace = 1 + i % host.scene.layouts->keyspaces();
+    if (host.scene.history.is_lww(full_key(keyspace, "")) && !host.one_in(16)) continue;
+    keys_.push_back({host.make_key("crdt" + std::to_string(keys_.size()), keyspace), host.one_in(2),
+                     host.one_in(4), host.one_in(6), host.one_in(3)});
+  }
+}
+
+void CrdtClients::start() {
+  host_.work_after(600ms, [this] {
+    rush();
+    start();
+  });
+}
+
+void CrdtClients::rush() {
+  Key& key = keys_[(bursts_++ / kBurstsOfKey + host_.random.below(kCrdtKeysInUse)) % kCrdtKeys];
+  if (key.is_deleted && host_.one_in(3)) {
+    read(key, true);
+    if (!host_.one_in(4)) return;
+  }
+  for (std::uint64_t i = host_.random.below(3); i < 3; ++i)
+    host_.work_after(host_.one_in(2) ? 1ms : 15ms, [this, &key] { update(key); });
+  host_.work_after(100ms, [this, &key] { read(key, false); });
+}
+
+std::string CrdtClients::draw_level(const Key& key) {
+  if (key.has_only_majorities || host_.one_in(3)) return host_.one_in(6) ? "all" : "quorum";
+  return host_.one_in(6) ? "any" : "one";
+}
+
+void CrdtClients::update(Key& key) {
+  const std::size_t element =
+      key.is_counter ? key.history.ops().size() : host_.random.below(kCrdtMembers);
+  if (element >= CrdtHistory::kMaxCounterUpdates) return;
+  const bool adds = key.is_counter || host_.random.below(5) < 3;
+  const std::string level = key.is_serial && host_.one_in(6) ? "serial" : draw_level(key);
+  CrdtOp& op = key.history.add({adds ? CrdtOp::Kind::Add : CrdtOp::Kind::Remove, element,
+                                host_.now(), level != "one" && level != "any"});
+  const Command command =
+      key.is_counter ? Command{"ADD", std::to_string(CrdtHistory::amount_of(element))}
+                     : Command{adds ? "ADDMEMBER" : "REMOVEMEMBER", std::to_string(element)};
+  const std::string text = command[0] + " of element " + std::to_string(element) + " at " + level;
+  host_.tell(key.name, text);
+  host_.apply(key.name, command, level, [this, &key, &op, text](const auto& result) {
+    host_.tell(key.name, text + " is " + text_of(result) + " " + result.version);
+    host_.count("CRDTs", std::string("updates ") + text_of(result.outcome));
+    ended(key, op, result);
+    if (result.error) return;
+    const CommandReply& reply = result.replies.at(0);
+    if (reply.kind != CommandReply::Kind::Integer)
+      return host_.scene.fail("receipt", key.name, text + " is answered " + reply.text);
+    if (op.kind == CrdtOp::Kind::Remove && reply.integer == 0) op.has_effect = false;
+    if (!key.is_counter) return;
+    judge(key, {{std::to_string(reply.integer), {}, {}, 0, ValueType::Counter}},
+          op.is_majority ? op.begun : Instant::min());
+  });
+}
+
+void CrdtClients::ended(Key& key, CrdtOp& op, const client::WriteResult& result) {
+  op.has_effect = result.outcome != client::Outcome::NotWritten;
+  if (result.error) return;
+  op.acked = host_.now();
+  if (op.is_majority) op.stored = op.acked;
+  if (!op.is_majority) key.receipts.emplace_back(&op, result.replicas);
+  op.dot = parse_dot(result.version);
+  if (op.dot && !op.seen && key.contexts.contains(*op.dot)) op.seen = key.contexts[*op.dot];
+}
+
+void CrdtClients::stored(const std::string& key, const replication::VersionSet& set) {
+  auto& contexts = std::ranges::find(keys_, key, &Key::name)->contexts;
+  for (const auto& sibling : set.siblings()) contexts.try_emplace(sibling.dot, set.context());
+}
+
+void CrdtClients::read(Key& key, bool then_deletes) {
+  const bool is_majority = then_deletes || !host_.one_in(4);
+  const Instant begun = is_majority ? host_.now() : Instant::min();
+  host_.read(key.name, is_majority ? "quorum" : "one", [=, this, &key](const auto& result) {
+    if (result.error) return;
+    judge(key, result.values, begun);
+    if (!then_deletes || !result.found) return;
+    CrdtOp& op = key.history.add({CrdtOp::Kind::Delete, 0, begun});
+    op.seen = vector_of(result.context);
+    host_.write({key.name, std::nullopt, result.context}, [this, &key, &op](const auto& deleted) {
+      host_.tell(key.name, "a delete is " + text_of(deleted));
+      ended(key, op, deleted);
+    });
+  });
+}
+
+// A disk that loses data excuses no update that counts twice.
+void CrdtClients::judge(const Key& key, const std::vector<client::Value>& values, Instant begun) {
+  host_.tell(key.name, "a read shows " + text_of(values));
+  const auto elements = crdt_elements(values);
+  auto violation = elements ? key.history.read(*elements, begun)
+                            : Violation{"twice", "", "no updates add up to " + text_of(values)};
+  if (violation) violation->key = key.name;
+  host_.judge("CRDTs", "reads", elements && host_.is_excused(key.name), violation);
+}
+
+bool CrdtClients::lasts(const CrdtOp& op,
+                        const std::vector<client::ReplicaReceipt>& receipts) const {
+  const History& history = host_.scene.history;
+  return history.losses().none() || std::ranges::any_of(receipts, [&](const auto& one) {
+           return one.state == "durable" &&
+                  !history.losses().reach(history.names.name(one.node, one.address), op.begun);
+         });
+}
+
+void CrdtClients::must_count() {
+  for (Key& key : keys_) {
+    for (const auto& [op, receipts] : key.receipts) {
+      if (lasts(*op, receipts)) op->stored = host_.now();
+      if (op->stored == Instant::max()) host_.count("CRDTs", "updates only on a lost disk");
+    }
+    // An earlier owner may still have to hand over what it alone has.
+    const Instant limit = host_.now() + ClientHost::kSettleTimeout;
+    for (; const auto result = host_.must_read(key.name); host_.scene.pass(2s)) {
+      const auto elements = crdt_elements(result->values);
+      const bool is_behind = elements && key.history.read(*elements, host_.now());
+      if (is_behind && host_.now() < limit && !host_.is_excused(key.name)) continue;
+      judge(key, result->values, host_.now());
+      break;
+    }
+    host_.count("CRDTs", "adds that had to win", key.history.winning_adds());
+    if (!host_.scene.report.violations.empty()) return;
+  }
+}
+
+}  // namespace parley::sim

@@ -1,0 +1,43 @@
+// Clients that update counters and CRDT sets at any level and node, several at nearly the same
+// moment. Some keys are deleted now and then, and some are serial.
+#pragma once
+
+#include "tests/sim/eventual/client_host.h"
+#include "tests/sim/eventual/crdt_history.h"
+
+namespace parley::sim {
+
+class CrdtClients {
+ public:
+  explicit CrdtClients(ClientHost& host);
+
+  void start();
+  // A few more updates, at once.
+  void rush();
+  void stored(const std::string& key, const replication::VersionSet& set);
+  // After healing: every acknowledged update counts.
+  void must_count();
+
+ private:
+  struct Key {
+    std::string name;
+    bool is_counter = false, is_deleted = false, is_serial = false, has_only_majorities = false;
+    CrdtHistory history = {};
+    // What the first store that had a version knew then.
+    std::map<replication::Dot, replication::VersionVector> contexts = {};
+    // Of updates that were acknowledged below a majority.
+    std::vector<std::pair<CrdtOp*, std::vector<client::ReplicaReceipt>>> receipts = {};
+  };
+  std::string draw_level(const Key& key);
+  void update(Key& key);
+  void ended(Key& key, CrdtOp& op, const client::WriteResult& result);
+  void read(Key& key, bool then_deletes);
+  void judge(const Key& key, const std::vector<client::Value>& values, Instant begun);
+  bool lasts(const CrdtOp& op, const std::vector<client::ReplicaReceipt>& receipts) const;
+
+  ClientHost& host_;
+  std::vector<Key> keys_;
+  std::size_t bursts_ = 0;
+};
+
+}  // namespace parley::sim

@@ -1,0 +1,82 @@
+#include "tests/sim/eventual/crdt_history.h"
+
+#include <algorithm>
+
+namespace parley::sim {
+namespace {
+
+bool aims_at(const CrdtOp& op, const CrdtOp& add) {
+  return op.has_effect && (op.kind == CrdtOp::Kind::Delete ||
+                           (op.kind == CrdtOp::Kind::Remove && op.element == add.element));
+}
+
+bool has_read(const CrdtOp& op, const CrdtOp& earlier) {
+  return op.is_majority && earlier.stored < op.begun;
+}
+
+}  // namespace
+
+std::int64_t CrdtHistory::amount_of(std::size_t element) {
+  return (element % 2 == 0 ? 1 : -1) * (std::int64_t{1} << (2 * element));
+}
+
+std::optional<std::set<std::size_t>> CrdtHistory::elements_in(std::int64_t total) {
+  std::set<std::size_t> elements;
+  for (std::size_t i = 0; total != 0; ++i) {
+    const std::int64_t times = total & 3;
+    if (times > 1) return std::nullopt;
+    if (times == 1) elements.insert(i);
+    total = (total - times) / -4;
+  }
+  return elements;
+}
+
+bool CrdtHistory::may_be_removed(const CrdtOp& add) const {
+  return std::ranges::any_of(ops_, [&](const CrdtOp& op) {
+    if (!aims_at(op, add) || op.acked < add.begun) return false;
+    return !op.seen || !add.dot || op.seen->covers(*add.dot);
+  });
+}
+
+// An update that races with a delete may undo it, and with it the removals that it has replaced.
+bool CrdtHistory::is_removed(const CrdtOp& add, Instant by) const {
+  const auto is_undone = [this](const CrdtOp& op) {
+    const auto races = [&](const CrdtOp& other) {
+      return other.has_effect && other.kind != CrdtOp::Kind::Delete && !has_read(op, other) &&
+             !has_read(other, op);
+    };
+    return op.kind == CrdtOp::Kind::Delete && op.has_effect && std::ranges::any_of(ops_, races);
+  };
+  const auto removes = [&](const CrdtOp& op) {
+    return aims_at(op, add) && has_read(op, add) && op.stored < by;
+  };
+  return std::ranges::any_of(ops_, removes) && std::ranges::none_of(ops_, is_undone);
+}
+
+std::optional<Violation> CrdtHistory::read(const std::set<std::size_t>& elements,
+                                           Instant begun) const {
+  std::set<std::size_t> added, kept;
+  for (const CrdtOp& op : ops_) {
+    if (op.kind != CrdtOp::Kind::Add || !op.has_effect) continue;
+    added.insert(op.element);
+    if (!is_removed(op, begun)) kept.insert(op.element);
+    if (op.stored < begun && !elements.contains(op.element) && !may_be_removed(op))
+      return Violation{"lost", "", "a read lacks element " + std::to_string(op.element)};
+  }
+  for (const std::size_t element : elements) {
+    if (kept.contains(element)) continue;
+    return Violation{added.contains(element) ? "resurrected" : "ghost", "",
+                     "a read has element " + std::to_string(element)};
+  }
+  return std::nullopt;
+}
+
+std::size_t CrdtHistory::winning_adds() const {
+  return static_cast<std::size_t>(std::ranges::count_if(ops_, [this](const CrdtOp& add) {
+    const auto races = [&](const CrdtOp& op) { return aims_at(op, add) && op.acked >= add.begun; };
+    return add.kind == CrdtOp::Kind::Add && add.stored != Instant::max() && !may_be_removed(add) &&
+           std::ranges::any_of(ops_, races);
+  }));
+}
+
+}  // namespace parley::sim

@@ -1,0 +1,48 @@
+// The updates of one counter or CRDT set, and whether a read can be true. A counter is judged as a
+// set: update i adds (-4)^i, so a total tells which updates it counts, and how often. Pure.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "tests/sim/history/records.h"
+
+namespace parley::sim {
+
+// Instant::max(): it has not happened.
+struct CrdtOp {
+  enum class Kind : std::uint8_t { Add, Remove, Delete };
+  Kind kind = Kind::Add;
+  std::size_t element = 0;
+  Instant begun{};
+  bool is_majority = true;  // its level
+  Instant acked = Instant::max();
+  Instant stored = Instant::max();  // a majority has it
+  bool has_effect = true;           // false: it was refused, or found nothing to remove
+  std::optional<replication::Dot> dot = {};
+  std::optional<replication::VersionVector> seen = {};  // it knew of nothing else
+};
+
+class CrdtHistory {
+ public:
+  static constexpr std::size_t kMaxCounterUpdates = 30;
+  static std::int64_t amount_of(std::size_t element);
+  // nullopt: some update counts several times.
+  static std::optional<std::set<std::size_t>> elements_in(std::int64_t total);
+
+  CrdtOp& add(const CrdtOp& op) { return ops_.emplace_back(op); }
+  const std::deque<CrdtOp>& ops() const { return ops_; }
+
+  // The violation names no key. Below a majority, `begun` is Instant::min().
+  std::optional<Violation> read(const std::set<std::size_t>& elements, Instant begun) const;
+  // Acknowledged adds that a later or concurrent removal has not seen, and no other has.
+  std::size_t winning_adds() const;
+
+ private:
+  bool may_be_removed(const CrdtOp& add) const;
+  bool is_removed(const CrdtOp& add, Instant by) const;
+
+  std::deque<CrdtOp> ops_;
+};
+
+}  // namespace parley::sim

@@ -1,0 +1,45 @@
+// How much of the promises of batches, CRDTs and the feed was checked.
+#pragma once
+
+#include <cstdint>
+#include <istream>
+#include <map>
+#include <ostream>
+#include <string>
+
+namespace parley::sim {
+
+class EventualCounts {
+ public:
+  void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
+    topics_[topic][what] += more;
+  }
+
+  // Between the processes of parley-sim, at the end of a line.
+  void write(std::ostream& out) const {
+    for (const auto& [topic, counts] : topics_) {
+      for (const auto& [what, n] : counts) out << " " << topic << " " << n << what << ",";
+    }
+  }
+  void add(std::istream& in) {
+    std::string topic, what;
+    for (std::uint64_t n = 0; in >> topic >> n && std::getline(in, what, ',');)
+      count(topic, what, n);
+  }
+
+  // A line for each topic.
+  std::string text() const {
+    std::string out;
+    for (const auto& [topic, counts] : topics_) {
+      out += topic + ":";
+      for (const auto& [what, n] : counts) out += " " + std::to_string(n) + " " + what + ",";
+      out.back() = '\n';
+    }
+    return out;
+  }
+
+ private:
+  std::map<std::string, std::map<std::string, std::uint64_t>> topics_;
+};
+
+}  // namespace parley::sim

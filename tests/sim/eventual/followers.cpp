@@ -1,0 +1,134 @@
+#include "tests/sim/eventual/followers.h"
+
+#include "base/feed_size.h"
+#include "membership/layout/keyspace_edits.h"
+
+namespace parley::sim {
+
+Followers::Followers(ClientHost& host) : host_(host), followers_(3) {
+  for (Follower& one : followers_) {
+    one.keyspace += static_cast<std::uint32_t>(host.random.below(host.scene.layouts->keyspaces()));
+    one.options = {host.one_in(3)   ? ""
+                   : host.one_in(3) ? "crdt"
+                                    : "batch",
+                   host.one_in(3) ? "start" : "now", keyspace_name(one.keyspace)};
+  }
+}
+
+void Followers::start() {
+  for (Follower& one : followers_) host_.after(10s, [this, &one] { pull(one); });
+  if (host_.one_in(2)) resize_log();
+}
+
+void Followers::resize_log() {
+  const std::string& name = followers_[host_.random.below(followers_.size())].options.keyspace;
+  membership::KeyspaceSettings settings;
+  settings.feed_bytes = host_.one_in(5) ? 0 : kMinFeedBytes;
+  host_.scene.witness().propose(
+      [name, settings](auto& layout) { return alter_keyspace(layout, name, settings); },
+      [](const auto&) {});
+  host_.work_after(40s, [this] { resize_log(); });
+}
+
+void Followers::pull(Follower& follower) {
+  if (has_ended_) return;
+  if (!follower.stream) {
+    follower.stream = open_stream(host_.any_core(), follower.options, Door::kTimeout);
+    host_.count("feed", "streams opened");
+  }
+  follower.stream->next(2s, [this, &follower](const Result<client::FeedPage>& page) {
+    follower.last_error = page ? "" : ": " + page.error().message;
+    if (page) take(follower, *page);
+    const bool is_fickle = !host_.is_stopped;
+    if (page ? is_fickle && host_.one_in(8) : host_.one_in(2)) follower.stream.reset();
+    const Duration pause = is_fickle && host_.one_in(50) ? 30'000ms : page ? 200ms : 1000ms;
+    host_.after(host_.one_in(2) ? 1ms : pause, [this, &follower] { pull(follower); });
+  });
+}
+
+void Followers::take(Follower& follower, const client::FeedPage& page) {
+  using enum client::FeedEvent::Kind;
+  if (!follower.before) follower.before = contexts_;
+  const std::string name = "follower " + std::to_string(&follower - followers_.data());
+  for (const client::FeedEvent& event : page.events) {
+    if (event.kind == Reset && follower.options.from != "start") host_.count("feed", "resets");
+    if (event.kind != Change) {
+      event.kind == Reset ? follower.mirror.reset() : follower.mirror.synced();
+      host_.tell(host_.scene.options.watch.value_or(""),
+                 name + (event.kind == Reset ? " is reset" : " has synced"));
+      continue;
+    }
+    const std::string key = full_key(follower.keyspace, event.key);
+    const std::string text = name + " gets " + text_of(event.values);
+    host_.tell(key, text);
+    const auto context = vector_of(event.context);
+    if (!context || !is_followed(follower, key))
+      return host_.scene.fail("phantom", key, text + ", outside its prefix or without a context");
+    std::optional<Violation> violation;
+    if (!follower.mirror.change(key, event.values, *context))
+      violation = {"older", key, text + " after a newer state"};
+    if (is_judged(key)) host_.judge("feed", "events", host_.is_excused(key), violation);
+  }
+  follower.options.from = page.position;
+}
+
+void Followers::stored(const std::string& key, const replication::VersionSet& set) {
+  contexts_[key].merge(set.context());
+}
+
+bool Followers::is_followed(const Follower& follower, const std::string& key) const {
+  return keyspace_of(key) == follower.keyspace && key.starts_with(follower.options.prefix);
+}
+
+// Values that expire change without a write, and those with durability `memory` may go back.
+bool Followers::is_judged(const std::string& key) const {
+  return is_batch_key(key) || is_crdt_key(key) ||
+         (!may_be_purged(key) && host_.scene.workload.memory == 0);
+}
+
+// The feed skips nothing, so it stops at what nobody can read. A scan needs every range.
+bool Followers::is_blocked(const Follower& follower) {
+  Scene& scene = host_.scene;
+  const auto is_lost = [&scene](const auto& node) { return scene.is_lost(*node); };
+  const auto is_unreadable = [&](const auto& one) {
+    return keyspace_of(one.first) == follower.keyspace && !host_.is_readable(one.first);
+  };
+  return scene.history.replicas.at(follower.keyspace).min <= 2 &&
+         (std::ranges::any_of(scene.nodes, is_lost) ||
+          std::ranges::any_of(contexts_, is_unreadable));
+}
+
+void Followers::must_learn(const Follower& follower, const std::string& key, Instant limit) {
+  for (; const auto result = host_.must_read(key); host_.scene.pass(2s)) {
+    const auto context = vector_of(result->context);
+    const bool is_unchanged = context && follower.before && follower.before->contains(key) &&
+                              follower.before->at(key).covers(*context);
+    if (is_unchanged && !follower.mirror.tracks(key)) return;
+    std::optional<Violation> violation;
+    if (!follower.mirror.has(key, result->values)) {
+      violation = {"unheard", key,
+                   "follower " + std::to_string(&follower - followers_.data()) + " never gets " +
+                       text_of(result->values) + follower.last_error};
+    }
+    if (!violation || host_.now() >= limit || host_.is_excused(key))
+      return host_.judge("feed", "final states", host_.is_excused(key), violation);
+  }
+}
+
+void Followers::must_catch_up() {
+  const Instant limit = host_.now() + ClientHost::kSettleTimeout;
+  for (const Follower& follower : followers_) {
+    if (is_blocked(follower)) {
+      host_.count("feed", "followers excused");
+      continue;
+    }
+    for (const auto& [key, context] : contexts_) {
+      if (is_followed(follower, key) && is_judged(key) && host_.scene.report.violations.empty())
+        must_learn(follower, key, limit);
+    }
+  }
+  has_ended_ = true;
+  for (Follower& follower : followers_) follower.stream.reset();
+}
+
+}  // namespace parley::sim

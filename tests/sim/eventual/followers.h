@@ -1,0 +1,44 @@
+// Followers of the feed. They fall asleep, and go on from their position at other nodes. Some logs
+// are so small that they are trimmed meanwhile, and some are turned off for a moment.
+#pragma once
+
+#include "api/client/page_source.h"
+#include "tests/sim/eventual/client_host.h"
+#include "tests/sim/eventual/feed_mirror.h"
+
+namespace parley::sim {
+
+class Followers {
+ public:
+  explicit Followers(ClientHost& host);
+
+  void start();
+  void stored(const std::string& key, const replication::VersionSet& set);
+  // After healing each one comes to the final state of its keys, and ends.
+  void must_catch_up();
+
+ private:
+  using Contexts = std::map<std::string, replication::VersionVector>;
+  struct Follower {
+    std::uint32_t keyspace = 1;
+    client::WatchOptions options;
+    std::unique_ptr<client::PageSource<client::FeedPage>> stream;
+    std::optional<Contexts> before;  // what stores had been given when its first page came
+    FeedMirror mirror;
+    std::string last_error;
+  };
+  void resize_log();
+  void pull(Follower& follower);
+  void take(Follower& follower, const client::FeedPage& page);
+  bool is_followed(const Follower& follower, const std::string& key) const;
+  bool is_judged(const std::string& key) const;
+  bool is_blocked(const Follower& follower);
+  void must_learn(const Follower& follower, const std::string& key, Instant limit);
+
+  ClientHost& host_;
+  std::vector<Follower> followers_;
+  Contexts contexts_;  // all that any store was given
+  bool has_ended_ = false;
+};
+
+}  // namespace parley::sim
