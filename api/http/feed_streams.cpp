@@ -94,6 +94,7 @@ class FeedStreams::Stream final : public BodyStream {
           .then([this](bool) { return chunk(); });
     }
     room_.reset();
+    all_.access_.note_output(*caller_, caller_->on_the_way, 0);
     return fetch().then([this](Status&& got) -> kj::Promise<Bytes> {
       if (got) return chunk();
       if (!retries(got.error().code)) return end(got.error());

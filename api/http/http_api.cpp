@@ -17,6 +17,7 @@
 #include "api/http/request_body.h"
 #include "api/http/request_head.h"
 #include "api/server/connection_room.h"
+#include "base/batch.h"
 
 namespace parley::api {
 namespace {
@@ -78,7 +79,8 @@ HttpReply wrong_method(const std::string& taken) {
 
 CallLimits limits_of(const HttpApiTerms& terms) {
   CallLimits limits;
-  limits.calls_most = 2 * terms.connections_most;  // a request, and the answer that is being read
+  // A request, and the answer that is being read. Each write of an atomic batch is a call too.
+  limits.calls_most = 2 * terms.connections_most + kMaxBatchWrites;
   limits.bytes_most = 128_MiB;
   return limits;
 }

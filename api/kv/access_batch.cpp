@@ -1,6 +1,7 @@
 // Access::batch: each write is planned like a single one, and all are admitted together.
 
 #include "api/kv/access.h"
+#include "api/kv/background_queue.h"
 #include "api/kv/keyspace_editor.h"
 #include "base/batch.h"
 #include "replication/batch/batch_record.h"
@@ -62,14 +63,18 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
   auto ticket = admit(caller, request.writes.size(), *bytes);
   if (!ticket) return answer(refused_batch(ticket.error()));
 
-  auto run = [this, request = std::move(request), ticket = std::move(*ticket),
-              answer](const Status& has_log) mutable {
+  const std::size_t cost = request.writes.size() + BackgroundQueue::cost_of(*bytes);
+  auto run = [this, cost, queued = is_queued(options), request = std::move(request),
+              ticket = std::move(*ticket), answer](const Status& has_log) mutable {
     if (!has_log) return answer(refused_batch(has_log.error()));
-    world_.coordinator.batch(std::move(request),
-                             [held = std::move(ticket), answer](replication::BatchReply&& reply) {
-                               held->answered();
-                               answer(std::move(reply));
-                             });
+    Then<replication::BatchReply> then = [held = std::move(ticket),
+                                          answer](replication::BatchReply&& reply) {
+      held->answered();
+      answer(std::move(reply));
+    };
+    if (!queued) return world_.coordinator.batch(std::move(request), std::move(then));
+    world_.background->submit(&replication::Coordinator::batch, std::move(request), cost,
+                              std::move(then));
   };
   if (world_.editor == nullptr || (*serving)->keyspace(membership::kSystemKeyspace) != nullptr)
     return run(Done{});
