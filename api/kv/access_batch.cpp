@@ -4,6 +4,7 @@
 #include "api/kv/background_queue.h"
 #include "api/kv/keyspace_editor.h"
 #include "base/batch.h"
+#include "base/final_error.h"
 #include "replication/batch/batch_record.h"
 #include "replication/coordination.h"
 
@@ -36,8 +37,12 @@ replication::WriteRequest batch_write_request(const Plan& plan, BatchWrite&& wri
 
 void Access::batch(const CallerPtr& caller, const Options& options, Batch&& wanted,
                    Then<replication::BatchReply> done, Duration waited) {
-  const auto answer = [done = std::move(done), op = wanted.op](replication::BatchReply reply) {
+  const auto answer = [done = std::move(done), op = wanted.op,
+                       is_retry = wanted.is_retry](replication::BatchReply reply) {
     if (reply.op.is_nil()) reply.op = op;
+    if (is_retry && reply.outcome == replication::Outcome::NotWritten && reply.error &&
+        !is_final(reply.error->code))
+      reply.error->message += "; that holds for this attempt only, so keep the op-id for the next";
     done(std::move(reply));
   };
   if (const Status known = authorize(*caller, Right::Login); !known)

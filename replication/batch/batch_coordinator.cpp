@@ -9,6 +9,23 @@
 
 namespace parley::replication {
 
+namespace {
+
+// A wrong time would stay in the counters of all its keys.
+Error batch_lacks_clocks() {
+  return {ErrorCode::ClockSkew,
+          "a batch needs the clocks of most members to agree, and this node has not heard enough "
+          "that do: check that they are up and on time"};
+}
+
+Error batch_record_too_large() {
+  return {ErrorCode::TooLarge, "with the values whose expiry it changes, the batch exceeds " +
+                                   std::to_string(BatchRecord::kMaxBytes / 1_MiB) +
+                                   " MiB: send less at once"};
+}
+
+}  // namespace
+
 std::optional<Error> batch_trouble(const ReplicationOptions& options,
                                    const std::vector<WriteRequest>& writes) {
   std::map<std::pair<KeyspaceId, ByteView>, std::size_t> places;
@@ -76,10 +93,11 @@ std::optional<Error> BatchOperation::plan_writes() {
 void BatchOperation::begin() {
   const Instant now = parts_.world.loop.now();
   const membership::ClusterTime time = parts_.world.cluster_time();
-  if (auto error = plan_writes()) {
-    const bool lacks_clocks = error->code == ErrorCode::ClockSkew &&
-                              time.source == membership::ClusterTime::Source::Unconfirmed;
-    if (!lacks_clocks || !clock_wait_.pauses_again(now, request_.deadline)) return refuse(*error);
+  const bool lacks_clocks = time.source == membership::ClusterTime::Source::Unconfirmed;
+  const auto error = plan_writes();
+  if (error && !(lacks_clocks && error->code == ErrorCode::ClockSkew)) return refuse(*error);
+  if (lacks_clocks) {
+    if (!clock_wait_.pauses_again(now, request_.deadline)) return refuse(batch_lacks_clocks());
     return timer_.after(ClockWait::kPause, [this] { begin(); });
   }
   if (time_of_batch_id(request_.op) > WallTime{time.now.millis + ResultLog::kClockToleranceMs})
@@ -93,22 +111,41 @@ void BatchOperation::begin() {
 
 void BatchOperation::read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)()) {
   unread_ = request_.writes.size();
+  reads_.resize(unread_);
   for (std::size_t i = 0; i < request_.writes.size(); ++i) {
     WriteRequest& write = request_.writes[i];
     const auto done = [this, i, &write, then](ReadReply&& read) {
       if (read.error && !trouble_) trouble_ = of_write(i, *read.error);
       write.is_serial = read.is_serial || write.level.kind == Level::Kind::Serial;
-      if (--unread_ == 0) parts_.world.loop.post(alive_.guard([this, then] { (this->*then)(); }));
+      parts_.world.loop.post(alive_.guard([this, i, then] {
+        end_read(i);
+        if (--unread_ == 0) (this->*then)();
+      }));
     };
     ReadRequest read{write.keyspace, write.key, at_own_level ? write.level : Level{}, deadline};
-    reads_.emplace_back(parts_, std::move(read), false, done, [] {}).start();
+    reads_[i].operation =
+        std::make_unique<ReadOperation>(parts_, std::move(read), false, done, [] {});
+    reads_[i].operation->start();
   }
+}
+
+// Values may be large, and only a touch needs them.
+void BatchOperation::end_read(std::size_t index) {
+  const auto read = std::move(reads_[index].operation);
+  if (trouble_ || log_call_) return;
+  const bool is_touch = request_.writes[index].touch != Touch::No;
+  reads_[index].set = is_touch ? read->merged() : read->merged().without_values();
+  touched_bytes_ += reads_[index].set.value_bytes();
+  if (touched_bytes_ > BatchRecord::kMaxBytes) trouble_ = batch_record_too_large();
 }
 
 void BatchOperation::log() {
   if (trouble_) return refuse(*trouble_);
+  const membership::ClusterTime time = parts_.world.cluster_time();
+  if (time.source == membership::ClusterTime::Source::Unconfirmed)
+    return refuse(batch_lacks_clocks());
   const WallTime mark = parts_.world.rpc.fence().numbers().mark;
-  const WallTime now = after_mark(parts_.world.cluster_time().now, mark);
+  const WallTime now = after_mark(time.now, mark);
   const auto sent = time_of_batch_id(request_.op);
   record_.begun = std::min(now, sent.value_or(now));
   record_.needed_until =
@@ -116,17 +153,14 @@ void BatchOperation::log() {
   const BatchStamp stamp{request_.op, now, mark, parts_.random.next()};
   for (WriteRequest& write : request_.writes) {
     record_.writes.push_back(decide_batch_write(write, *view_->keyspace(write.keyspace),
-                                                reads_.front().merged(), stamp));
-    reads_.pop_front();
+                                                reads_[record_.writes.size()].set, stamp));
     write.value.reset();
   }
+  reads_.clear();
   SerialRequest open =
       batch_log_request(SerialRequest::Kind::OpenBatch, log_, request_.op, request_.deadline);
-  if (open.write.value.emplace(record_.encode()).size() > BatchRecord::kMaxBytes) {
-    return refuse({ErrorCode::TooLarge,
-                   "with the values whose expiry it changes, the batch exceeds " +
-                       std::to_string(BatchRecord::kMaxBytes / 1_MiB) + " MiB: send less at once"});
-  }
+  if (open.write.value.emplace(record_.encode()).size() > BatchRecord::kMaxBytes)
+    return refuse(batch_record_too_large());
   ask_log(std::move(open));
 }
 
@@ -175,7 +209,7 @@ void BatchOperation::continue_earlier(const Sibling& logged) {
                     : answer_logged();
 }
 
-// Only the attempt that has logged the batch lets a leader replace or touch what came after its
+// Only the attempt that has logged the batch lets a leader touch what came after its
 // read. Any other may run when the batch has long been acknowledged.
 void BatchOperation::replay(bool is_own) {
   std::vector<WriteRequest> wanted(request_.writes.size());
@@ -184,8 +218,6 @@ void BatchOperation::replay(bool is_own) {
     wanted[i].level = write.level;
     wanted[i].is_serial = write.is_serial;
     if (!is_own) continue;
-    wanted[i].op = request_.op;
-    wanted[i].replaces_all = true;
     wanted[i].touch = write.touch;
     wanted[i].expiry = write.expiry;
   }

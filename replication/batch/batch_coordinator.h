@@ -2,10 +2,12 @@
 // replace what it found, and replays the log's record, which may be that of an earlier attempt.
 //
 // Until the record is proposed, the outcome of a first attempt is not_written. Once it is chosen,
-// the batch will finish. A retry says not_written only if it has seen that there is no record.
+// the batch will finish. A retry that cannot log it still looks for the record of an earlier
+// attempt.
 #pragma once
 
-#include <list>
+#include <memory>
+#include <vector>
 
 #include "replication/batch/batch_replay.h"
 #include "replication/read/read_coordinator.h"
@@ -24,9 +26,15 @@ class BatchOperation {
   void start();
 
  private:
+  struct Read {
+    std::unique_ptr<ReadOperation> operation;
+    VersionSet set;  // once that has ended
+  };
+
   std::optional<Error> plan_writes();
   void begin();
   void read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)());
+  void end_read(std::size_t index);
   void log();
   void refuse(Error error);
   void ask_log(SerialRequest request);
@@ -45,8 +53,8 @@ class BatchOperation {
   BatchRecord record_;
   bool exceeds_majority_ = false;  // some write's level does
   ClockWait clock_wait_;
-  std::list<ReadOperation> reads_;
-  std::size_t unread_ = 0;
+  std::vector<Read> reads_;  // one for each write
+  std::size_t unread_ = 0, touched_bytes_ = 0;
   std::optional<Error> trouble_;  // why this attempt cannot log the batch, or meet its levels
   std::optional<LeaderCall> log_call_;
   std::optional<BatchReplay> replay_;

@@ -53,12 +53,14 @@ Result<BatchRecord> BatchRecord::decode(ByteView bytes) {
 OpId batch_digest(const std::vector<WriteRequest>& writes, const membership::View& view) {
   ByteWriter all;
   for (const WriteRequest& write : writes) {
-    all.raw(view.keyspace(write.keyspace)->rights_id().view());
+    // The keyspace may be truncated, or get another TTL, before a retry.
+    const membership::KeyspaceRecord& keyspace = *view.keyspace(write.keyspace);
+    const bool has_default_ttl = write.value && write.expiry.millis == keyspace.ttl_ms;
+    all.raw(keyspace.rights_id().view());
     all.sized(write.key);
     all.number(write.value ? hash64(*write.value) : static_cast<std::uint64_t>(write.touch));
     all.number(static_cast<std::uint8_t>(write.type));
-    all.number(static_cast<std::uint8_t>(write.expiry.kind));
-    all.number(static_cast<std::uint64_t>(write.expiry.millis));
+    all.number(static_cast<std::uint64_t>(has_default_ttl ? -1 : write.expiry.millis));
   }
   const Bytes digest = sha256(all.bytes());
   ByteReader in(digest);

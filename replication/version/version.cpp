@@ -319,7 +319,7 @@ VersionSet VersionSet::without_values() const {
     return VersionSet(std::move(record));
   }
   VersionSet out = *this;
-  for (Sibling& sibling : out.siblings_) sibling.value.clear();
+  for (Sibling& sibling : out.siblings_) Bytes().swap(sibling.value);
   if (out.visible().size() == visible().size()) return out;
   // An op-id has several values here, which stay apart by their digests.
   for (std::size_t i = 0; i < siblings_.size(); ++i) {

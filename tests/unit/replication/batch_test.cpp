@@ -125,6 +125,26 @@ TEST_CASE("batch: deletes and touches (plain and serial keys)", "[batch]") {
   CHECK(c.all() == "3");
 }
 
+TEST_CASE("batch: resets a serial counter once, without a conflict (it is being raised)",
+          "[batch]") {
+  Batches c(GENERATE(false, true));
+  REQUIRE_FALSE(c.put(0, "k", "100000", "serial").error);
+  std::vector<std::int64_t> counts;
+  std::function<void()> raise = [&] {
+    c.coordinator(c.own[0]).apply(c.wanting({{"INCR"}}), [&](const ApplyReply& reply) {
+      counts.push_back(reply.replies.at(0).integer);
+      if (counts.size() < 200) raise();
+    });
+  };
+  for (int i = 0; i < 4; ++i) raise();
+  BatchRequest wanted = c.writing("0");
+  if (GENERATE(false, true)) wanted.writes[0].value.reset();
+  REQUIRE_FALSE(c.batch(c.other, wanted).error);
+  c.world.run_for(10s);
+  CHECK(std::ranges::count(counts, 0) == 0);
+  CHECK(std::ranges::count(counts, 1) == 1);
+}
+
 TEST_CASE("batch dots: two sets that cover each other keep a value, and the counter delays a purge",
           "[batch]") {
   const Dot plain{{{{1}}, 1}, 5};
