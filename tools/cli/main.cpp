@@ -13,6 +13,7 @@
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/security/verbs_security.h"
 #include "tools/cli/serial/verbs_serial.h"
+#include "tools/cli/stream/stream_options.h"
 #include "tools/cli/transfer/whole_file.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/scan_options.h"
@@ -50,6 +51,12 @@ const Verbs& cluster_verbs() {
                                {"incr", increment},
                                {"apply", apply_commands},
                                {"id", print_ids},
+                               {"counter", apply_commands},
+                               {"crdt-set", apply_commands},
+                               {"batch", atomic_batch},
+                               {"watch", watch_keys},
+                               {"publish", publish},
+                               {"subscribe", subscribe},
                                {"conflicts", conflicts},
                                {"scan", scan},
                                {"count", count},
@@ -130,7 +137,8 @@ int run(const CommandLine& line) {
   if (verb == nullptr) return kInternal;
   client::ClientOptions options = client_options(line);
   // A person who names a node wants that node to coordinate. What takes long goes on without it.
-  options.learn_ring = is_scan_verb(line.verb) || is_backup_verb(line.verb);
+  options.learn_ring =
+      is_scan_verb(line.verb) || is_backup_verb(line.verb) || is_stream_verb(line.verb);
   auto client = client::Client::make(std::move(options));
   if (!client.ok()) return fail(line, client.error());
   return (*verb)(**client, line);

@@ -18,7 +18,7 @@ auto patiently(Patience& patience, const Call& call) {
     auto result = call();
     if (result) patience.moved();
     if (result || result.error().code == ErrorCode::Unsupported ||
-        !patience.try_again(result.error().code))
+        !patience.try_again(result.error()))
       return result;
   }
 }
@@ -26,6 +26,7 @@ auto patiently(Patience& patience, const Call& call) {
 inline Result<client::ScanPage> scan_at_quorum(client::Client& client, Patience& patience,
                                                client::ScanOptions options) {
   options.level = "quorum";
+  options.is_background = true;
   return patiently(patience, [&]() -> Result<client::ScanPage> {
     if (patience.is_over()) return out_of_time();
     options.timeout = patience.question();

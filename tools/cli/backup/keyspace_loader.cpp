@@ -36,8 +36,10 @@ std::vector<client::ReadResult> KeyspaceLoader::read_keys() const {
   std::vector<Bytes> keys;
   keys.reserve(rows_.size());
   for (const Row& row : rows_) keys.push_back(row.key);
-  return world_.client.get_batch(std::move(keys),
-                                 {"quorum", world_.keyspace, world_.patience.question()});
+  return world_.client.get_batch(std::move(keys), {.level = "quorum",
+                                                   .keyspace = world_.keyspace,
+                                                   .timeout = world_.patience.question(),
+                                                   .is_background = true});
 }
 
 client::WriteOptions KeyspaceLoader::write_options() const {
@@ -46,6 +48,7 @@ client::WriteOptions KeyspaceLoader::write_options() const {
   options.keyspace = world_.keyspace;
   options.timeout = world_.patience.question();
   options.ignores_default_ttl = true;
+  options.is_background = true;
   return options;
 }
 
@@ -96,7 +99,7 @@ Status KeyspaceLoader::attempt() {
     } else {
       // A node may not have heard of a new keyspace yet.
       if (error->code == ErrorCode::NotFound) error->code = ErrorCode::NotReady;
-      status = *error;
+      if (status || status.error().code != ErrorCode::Overloaded) status = *error;
       left.push_back(std::move(rows_[i]));
     }
   }

@@ -22,6 +22,7 @@
 #include "tools/cli/security/security_options.h"
 #include "tools/cli/serial/serial_options.h"
 #include "tools/cli/shell/shell_options.h"
+#include "tools/cli/stream/stream_options.h"
 #include "tools/cli/tuning/tuning_options.h"
 #include "tools/cli/verbs/change_options.h"
 #include "tools/cli/verbs/conflict_options.h"
@@ -48,6 +49,7 @@ struct Typed {
   TypedKeyspace keyspace;
   TypedSecurity security;
   TypedSerial serial;
+  TypedStream stream;
   std::vector<std::string> help;
 };
 
@@ -93,6 +95,28 @@ CLI::App* declare_keyed(CLI::App& app, const char* name, const char* doc, Typed&
   return verb;
 }
 
+void declare_level(CLI::App& verb, Typed& typed, CommandLine& line) {
+  verb.add_option("-c,--consistency", typed.level,
+                  "Use this level: serial, all, quorum, one, any or a number of replicas [the "
+                  "keyspace's default]")
+      ->type_name("LEVEL");
+  verb.add_flag("--trace", line.trace, "Show which replicas were asked, and when each answered");
+}
+
+void declare_crdt_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
+  const auto add = [&](CLI::App* group, const char* name, const char* doc) {
+    declare_level(*declare_keyed(*group, name, doc, typed, line)->fallthrough(), typed, line);
+    group->require_subcommand(1);
+  };
+  CLI::App* counter = app.add_subcommand("counter", "Use a counter that merges after a partition");
+  add(counter, "add", "Add to the counter, and print the total that one replica knows");
+  add(counter, "get", "Print the total");
+  CLI::App* set = app.add_subcommand("crdt-set", "Use a set that merges after a partition");
+  add(set, "add", "Add members, and print how many were new");
+  add(set, "remove", "Remove members, and print how many were there");
+  add(set, "get", "List the members");
+}
+
 void declare_data_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
   CLI::App* put = declare_keyed(app, "put", "Write a value", typed, line);
   put->add_option("VALUE", typed.value,
@@ -108,13 +132,10 @@ void declare_data_verbs(CLI::App& app, Typed& typed, CommandLine& line) {
   CLI::App* incr = declare_keyed(app, "incr", "Add to a counter, and print the sum", typed, line);
   CLI::App* apply =
       declare_keyed(app, "apply", "Run commands on one key as one step, such as HSET", typed, line);
-  for (CLI::App* verb : {put, del, get, ttl, expire, incr, apply}) {
-    verb->add_option("-c,--consistency", typed.level,
-                     "Use this level: serial, all, quorum, one, any or a number of replicas [the "
-                     "keyspace's default]")
-        ->type_name("LEVEL");
-    verb->add_flag("--trace", line.trace, "Show which replicas were asked, and when each answered");
-  }
+  for (CLI::App* verb : {put, del, get, ttl, expire, incr, apply})
+    declare_level(*verb, typed, line);
+  get->add_option("--or", line.or_level, "Fall back to this level if that of -c cannot be met")
+      ->type_name("LEVEL");
   for (CLI::App* verb : {put, del}) {
     verb->add_option("--context", typed.context,
                      "Replace the values of the read that printed this context")
@@ -193,7 +214,8 @@ int understand_globals(const Typed& typed, CommandLine& line) {
   else
     return usage_error(typed, "-o must be table, json or raw, not '" + typed.output + "'");
   std::string usual = usual_local_timeout(line.verb);
-  if (changes_keyspaces(line.verb)) usual = "10s";
+  // The first batch and the first watch change keyspaces too.
+  if (changes_keyspaces(line.verb) || line.verb == "batch" || line.verb == "watch") usual = "10s";
   // A round compares everything with everyone: unless told otherwise it may take its time.
   if (usual.empty()) usual = line.verb == "repair" && line.wait ? "60s" : "2s";
   const auto timeout = parse_duration(typed.timeout.empty() ? usual : typed.timeout);
@@ -234,7 +256,7 @@ int understand_level(const Typed& typed, const char* option, const std::string& 
 bool needs_key(const std::string& verb) {
   return verb == "put" || verb == "get" || verb == "del" || verb == "ttl" || verb == "expire" ||
          verb == "incr" || verb == "apply" || verb == "inspect" || verb == "endpoints" ||
-         verb == "consistency explain";
+         verb == "consistency explain" || is_crdt_verb(verb);
 }
 
 int understand_keyed(const Typed& typed, CommandLine& line) {
@@ -267,7 +289,8 @@ int understand_keyed(const Typed& typed, CommandLine& line) {
     if (!value.ok()) return usage_error(typed, value.error().message);
     line.value = std::move(*value);
   }
-  return understand_level(typed, "-c", typed.level, line.level);
+  const int done = understand_level(typed, "--or", line.or_level, line.or_level);
+  return done >= 0 ? done : understand_level(typed, "-c", typed.level, line.level);
 }
 
 // "hints drop": the verb and what stands under it.
@@ -300,7 +323,10 @@ void declare(CLI::App& app, Typed& typed, CommandLine& line) {
   app.formatter(help::help_format());
   declare_globals(app, typed, line);
   declare_data_verbs(app, typed, line);
+  declare_crdt_verbs(app, typed, line);
+  declare_batch(app, typed.level, line);
   declare_serial(app, typed.serial, line);
+  declare_streams(app, typed.stream, line);
   declare_scan_verbs(app, typed.scan, typed.level, line);
   declare_backup_verbs(app, line);
   declare_expiry(app, typed.expiry);
@@ -407,7 +433,8 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
   if (line.verb == "completion" && line.completion != "bash" && line.completion != "zsh") {
     return usage_error(typed, "completion is for bash or zsh, not '" + line.completion + "'");
   }
-  if (line.verb == "shell") return understand_level(typed, "-c", typed.level, line.level);
+  if (line.verb == "shell" || line.verb == "batch")
+    return understand_level(typed, "-c", typed.level, line.level);
   if (line.verb == "consistency set") {
     if (line.read_level.empty() && line.write_level.empty()) {
       return usage_error(typed, "consistency set wants --read LEVEL, --write LEVEL or both");
@@ -420,6 +447,7 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
     return wrong ? usage_error(typed, *wrong) : -1;
   }
   if (const auto wrong = understand_fault(typed.fault, line)) return usage_error(typed, *wrong);
+  if (const auto wrong = understand_stream(typed.stream, line)) return usage_error(typed, *wrong);
   if (const auto wrong = understand_backup(line)) return usage_error(typed, *wrong);
   if (const auto why = understand_keyspace(typed.keyspace, line)) return usage_error(typed, *why);
   if (const auto wrong = understand_change(line)) return usage_error(typed, *wrong);

@@ -60,7 +60,7 @@ struct KeyspaceWords {
   std::optional<bool> redis_compat;  // nullopt: it is only shown
 };
 
-// scan, count, export, import, compact
+// scan, count, export, import, batch, compact
 struct ScanWords {
   Bytes prefix, pattern;
   std::uint64_t limit = 0;  // 0: all
@@ -81,7 +81,7 @@ struct BackupWords {
   bool missing = false, full = false;
 };
 
-// The conditions of put and del; incr, id, apply, lock
+// The conditions of put and del; incr, id, apply, lock, counter, crdt-set
 struct SerialWords {
   client::Condition condition;
   OpId op;  // nil: none was given
@@ -95,6 +95,21 @@ struct SerialWords {
   bool has_condition() const {
     return condition.if_absent || !condition.if_version.empty() || condition.fence.has_value();
   }
+};
+
+// watch, subscribe
+struct StreamWords {
+  Bytes prefix;
+  std::string from, position_file;
+  std::vector<std::string> only;     // names of events; empty: all
+  std::uint64_t limit = 0;           // 0: none
+  std::vector<std::string> program;  // with its arguments
+  std::string program_path;
+  std::uint32_t attempts = 5;
+  Duration exec_timeout = 60s;
+  bool skips = false;  // an event whose attempts have all failed
+  std::vector<Bytes> channels;
+  bool has_patterns = false;  // in place of channels
 };
 
 struct ShellWords {
@@ -116,7 +131,8 @@ struct CommandLine {
   Bytes value;
   ValueType value_type = ValueType::String;  // of a sibling that is written back
   std::string keyspace = "default";
-  std::string level;  // empty: the keyspace's default
+  std::string level;     // empty: the keyspace's default
+  std::string or_level;  // get
   std::optional<Bytes> context;
   std::optional<Expiry> expiry;
   bool memory_durability = false;
@@ -136,6 +152,7 @@ struct CommandLine {
   KeyspaceWords keyspaces;
   ScanWords scan;
   SerialWords serial;
+  StreamWords stream;
   BackupWords backup;
   client::User user;         // user add, user remove
   std::string new_password;  // user add; empty: one is made

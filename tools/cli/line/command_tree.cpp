@@ -106,6 +106,8 @@ std::vector<std::string> words_of_type(const std::string& type,
                                        const std::vector<std::string>& keyspaces) {
   if (type == "LEVEL") return {"serial", "all", "quorum", "one", "any"};
   if (type == "COMMAND") return command_names();
+  if (type == "POSITION") return {"now", "start"};
+  if (type == "EVENTS") return {"put", "delete", "reset", "synced"};
   if (type == "KEYSPACE") return keyspaces;
   if (type.find('|') == std::string::npos) return {};
   return split(type, "|");

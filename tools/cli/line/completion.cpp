@@ -58,7 +58,7 @@ struct Cases {
   std::string verbs, values, words;
 
   std::string offer_of(const std::string& type) const {
-    if (type == "FILE") return dialect.files;
+    if (type == "FILE" || type == "PROGRAM") return dialect.files;
     if (type == "DIRECTORY") return dialect.folders;
     if (type == "KEYSPACE") return R"sh(_parley_offer "$(_parley_keyspaces "${typed[0]}")")sh";
     const std::string said = joined(words_of_type(type, {}));

@@ -31,7 +31,8 @@ bool changes_something(const CommandLine& line) {
   if (changes_ring) return line.yes || line.change.aborts;
   if (verb == "topology abort" || is_serial_write(line)) return true;
   return verb == "put" || verb == "import" || verb == "restore" || verb == "del" ||
-         verb == "expire" || verb == "hints drop" || verb == "consistency set";
+         verb == "expire" || verb == "batch" || verb == "publish" || verb == "hints drop" ||
+         verb == "consistency set";
 }
 
 // `parley ring | head -1`: whoever reads has what he wanted.

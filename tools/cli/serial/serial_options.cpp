@@ -6,6 +6,7 @@
 
 #include "base/option.h"
 #include "base/text.h"
+#include "tools/cli/line/text_option.h"
 #include "tools/cli/serial/command_list.h"
 #include "values/key_state.h"
 #include "values/limits.h"
@@ -14,14 +15,6 @@ namespace parley::cli {
 namespace {
 
 constexpr Duration kMinLease = 1s, kMaxLease = std::chrono::hours(24);
-
-// An empty word, as an unset variable leaves it, must not count as an absent option.
-void add_text_option(CLI::App& verb, const char* name, const char* type,
-                     std::optional<std::string>& text, const char* help) {
-  verb.add_option_function<std::string>(
-          name, [&text](const std::string& word) { text = word; }, help)
-      ->type_name(type);
-}
 
 template <typename Integer>
 std::optional<Integer> typed_integer(std::string_view text) {
@@ -47,6 +40,24 @@ void declare_lock(CLI::App& app, TypedSerial& typed, CommandLine& line) {
       "$PARLEY_LOCK_TOKEN to whatever it changes, as with put --fence.\n"
       "The exit code is that of the command, 6 if another holder has the lock, and 5\n"
       "if the lock was lost while the command ran.");
+}
+
+void declare_crdt_arguments(CLI::App& app, TypedSerial& typed) {
+  add_text_option(*app.get_subcommand("counter")->get_subcommand("add"), "AMOUNT", "", typed.by,
+                  "The number to add, which may be negative [1]");
+  for (const char* name : {"add", "remove"}) {
+    CLI::App* verb = app.get_subcommand("crdt-set")->get_subcommand(name);
+    verb->add_option("MEMBER", typed.members, "The members")->required()->type_name("");
+  }
+}
+
+Command crdt_command(const TypedSerial& typed, const CommandLine& line) {
+  if (line.verb == "counter add") return {"ADD", std::to_string(line.serial.by)};
+  if (line.verb == "counter get") return {"TOTAL"};
+  if (line.verb == "crdt-set get") return {"MEMBERS"};
+  Command command = {line.verb == "crdt-set add" ? "ADDMEMBER" : "REMOVEMEMBER"};
+  command.insert(command.end(), typed.members.begin(), typed.members.end());
+  return command;
 }
 
 std::optional<std::string> understand_condition(const TypedSerial& typed, CommandLine& line) {
@@ -94,6 +105,10 @@ std::optional<std::string> understand_lock(const TypedSerial& typed, const Typed
 
 }  // namespace
 
+bool is_crdt_verb(const std::string& verb) {
+  return verb.starts_with("counter ") || verb.starts_with("crdt-set ");
+}
+
 void declare_serial(CLI::App& app, TypedSerial& typed, CommandLine& line) {
   CLI::App *put = app.get_subcommand("put"), *del = app.get_subcommand("del");
   put->add_flag("--if-absent", line.serial.condition.if_absent,
@@ -119,11 +134,12 @@ void declare_serial(CLI::App& app, TypedSerial& typed, CommandLine& line) {
       ->type_name("N");
   id->add_option("--name", line.serial.name, "Take them from this sequence [default]")
       ->type_name("NAME");
-  for (CLI::App* verb : {put, del, incr, apply, id}) {
+  for (CLI::App* verb : {put, del, incr, apply, id, app.get_subcommand("batch")}) {
     add_text_option(*verb, "--op-id", "UUID", typed.op_id,
                     "Name the operation, so that repeating it within 10 minutes applies it once");
   }
   declare_lock(app, typed, line);
+  declare_crdt_arguments(app, typed);
   for (CLI::App* verb : {id, app.get_subcommand("lock")}) {
     verb->add_option("-k,--keyspace", line.keyspace, "Use this keyspace [default]")
         ->type_name("KEYSPACE");
@@ -147,6 +163,7 @@ std::optional<std::string> understand_serial(const TypedSerial& typed, const Typ
     return "-n must be between 1 and " + std::to_string(values::kMaxIdsAtOnce);
   if (line.verb == "put" || line.verb == "del") return understand_condition(typed, line);
   if (line.verb == "lock") return understand_lock(typed, words, serial);
+  if (is_crdt_verb(line.verb)) serial.commands = {crdt_command(typed, line)};
   if (line.verb != "apply") return std::nullopt;
   auto commands = read_commands(words, line.input_taken);
   if (!commands) return commands.error().message;

@@ -6,9 +6,11 @@
 #include <cstdio>
 
 #include "api/json/value_json.h"
+#include "api/schema/commands.h"
 #include "base/text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/trace_output.h"
+#include "tools/cli/serial/serial_options.h"
 #include "tools/cli/verbs/verbs_data.h"
 #include "values/table.h"
 
@@ -23,6 +25,15 @@ Json applied_json(const client::ApplyResult& result) {
   return json;
 }
 
+Json replies_json(const CommandLine& line, const client::ApplyResult& result) {
+  Json json = applied_json(result);
+  if (!is_crdt_verb(line.verb) || result.replies.empty()) return json;
+  json.erase("replies");
+  const bool counts = line.verb == "crdt-set add" || line.verb == "crdt-set remove";
+  json[counts ? "count" : "value"] = api::reply_json(result.replies.front());
+  return json;
+}
+
 void print_details(const CommandLine& line, const client::ApplyResult& result) {
   if (line.output == OutputForm::Json) return;
   if (!result.trace.empty()) std::fputs(trace_text("trace", result.trace).c_str(), stderr);
@@ -32,6 +43,9 @@ void print_details(const CommandLine& line, const client::ApplyResult& result) {
 
 const char* advice_after_unknown(const CommandLine& line) {
   if (line.verb == "id") return "ask again: the ids of this attempt are only skipped";
+  if (client::updates_crdt(line.serial.commands)) {
+    return "it counts once or not at all, and repeating it would be a second update";
+  }
   if (!line.serial.op.is_nil()) {
     return "repeat it with the same --op-id within 10 minutes of the first attempt: it is applied "
            "at most once";
@@ -115,7 +129,7 @@ void print_reply(const CommandLine& line, const CommandReply& reply, bool is_alo
 }  // namespace
 
 bool is_serial_write(const CommandLine& line) {
-  if (line.verb != "apply") {
+  if (line.serial.commands.empty()) {
     return line.verb == "incr" || line.verb == "id" || line.serial.has_condition();
   }
   const auto effect = values::check(line.serial.commands);
@@ -175,7 +189,7 @@ ExitCode apply_commands(client::Client& client, const CommandLine& line) {
   }
   if (const CommandReply* reply = first_error(result))
     return print_reply_error(line, result, *reply);
-  if (line.output == OutputForm::Json) print_json(applied_json(result));
+  if (line.output == OutputForm::Json) print_json(replies_json(line, result));
   if (!is_alone || result.has_changed || result.replies.front().kind != ReplyKind::Nil) return kOk;
   print_note("parley: the reply is nil");
   return kNegative;

@@ -1,4 +1,4 @@
-// The verbs that a key's leader decides.
+// The verbs that run commands on a key.
 #pragma once
 
 #include "api/client.h"
@@ -11,6 +11,7 @@ namespace parley::cli {
 ExitCode write_if(client::Client& client, const CommandLine& line);
 ExitCode increment(client::Client& client, const CommandLine& line);
 ExitCode print_ids(client::Client& client, const CommandLine& line);
+// Also for counter and crdt-set.
 ExitCode apply_commands(client::Client& client, const CommandLine& line);
 // Whether the line is one of these four, and may write.
 bool is_serial_write(const CommandLine& line);

@@ -15,6 +15,7 @@
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/serial/verbs_serial.h"
 #include "tools/cli/shell/shell_words.h"
+#include "tools/cli/stream/stream_options.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/scan_options.h"
 #include "tools/cli/verbs/verbs_conflicts.h"
@@ -192,6 +193,8 @@ int ShellSession::run_verb(Words words) {
   if (ended >= 0) return ended;
   const auto* verb = find_verb(verbs_, line.verb);
   if (verb == nullptr) return refuse("'" + line.verb + "' is not for a shell");
+  if (!line.stream.program.empty())
+    return refuse("--exec runs a program, so it is not for this shell");
   const auto client = client_for(line);
   if (!client) return fail(line, client.error());
   if ((is_scan_verb(line.verb) || line.verb == "ttl" || line.verb == "expire") &&
@@ -199,11 +202,11 @@ int ShellSession::run_verb(Words words) {
     line.level = line.verb == "import" || line.verb == "expire" ? write_level_ : read_level_;
   }
   const bool is_serial = is_serial_write(line);
-  if ((is_serial || line.verb == "apply") && line.level.empty()) {
+  if ((is_serial || !line.serial.commands.empty()) && line.level.empty()) {
     line.level = is_serial ? write_level_ : read_level_;
   }
   const bool data = line.verb == "get" || line.verb == "put" || line.verb == "del" ||
-                    (line.verb == "conflicts" && !line.key.empty());
+                    line.verb == "batch" || (line.verb == "conflicts" && !line.key.empty());
   const int code = data && !is_serial ? run_data_verb(**client, line) : (*verb)(**client, line);
   // With the kept context, the next put would stand beside what was just written.
   if (is_serial && (code == kOk || code == kUnknown)) contexts_.forget(line.keyspace, line.key);
@@ -225,6 +228,11 @@ int ShellSession::run_data_verb(client::Client& client, CommandLine& line) {
     return line.verb == "get" ? print_read(line, read) : show_conflict(line, read);
   }
   if (line.level.empty()) line.level = write_level_;
+  if (line.verb == "batch") {
+    return write_batch(client, line, [this](const client::BatchWrite& write) {
+      if (!write.is_touch) contexts_.forget(write.keyspace, write.key);
+    });
+  }
   const Bytes* kept = contexts_.find(line.keyspace, line.key);
   // What --take numbers are the values of the read that it makes itself.
   if (kept != nullptr && !line.context && !line.replace && !line.blind && !line.conflicts.take) {
@@ -250,10 +258,12 @@ int ShellSession::run_data_verb(client::Client& client, CommandLine& line) {
 // Other endpoints or another deadline are for the one line that names them.
 Result<client::Client*> ShellSession::client_for(const CommandLine& line) {
   const bool as_usual = line.endpoints == shell_.endpoints && line.timeout == shell_.timeout &&
-                        line.credentials == shell_.credentials;
+                        line.credentials == shell_.credentials && !is_stream_verb(line.verb);
   auto& place = as_usual ? client_ : once_;
   if (place == nullptr) {
-    auto made = client::Client::make(client_options(line));
+    client::ClientOptions options = client_options(line);
+    options.learn_ring = is_stream_verb(line.verb);
+    auto made = client::Client::make(std::move(options));
     if (!made) return made.error();
     place = std::move(*made);
   }

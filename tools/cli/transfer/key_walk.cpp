@@ -19,6 +19,7 @@ client::ScanOptions options_of(const CommandLine& line, client::ScanWants wants)
   options.pattern = line.scan.pattern;
   options.level = line.level;
   options.keyspace = line.keyspace;
+  options.is_background = is_background_verb(line.verb);
   return options;
 }
 
@@ -36,7 +37,7 @@ Walked walk_keys(client::Client& client, const CommandLine& line, client::ScanWa
     options.timeout = patience.question();
     const client::ScanPage page = client.scan(options);
     if (page.error) {
-      if (patience.try_again(page.error->code)) continue;
+      if (patience.try_again(*page.error)) continue;
       out.error = page.error;
       out.connected = page.connected;
       return out;

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <thread>
+#include <utility>
 
 #include "base/final_error.h"
 #include "base/units.h"
@@ -12,10 +14,17 @@
 
 namespace parley::cli {
 
+// Its requests give way to others under overload.
+inline bool is_background_verb(const std::string& verb) {
+  return verb == "import" || verb == "export" || verb == "backup" || verb == "restore";
+}
+
 class Patience {
  public:
   explicit Patience(const CommandLine& line)
-      : whole_(line.timeout_given ? line.timeout : Duration::max()), first_(line.timeout) {}
+      : whole_(line.timeout_given ? line.timeout : Duration::max()),
+        first_(line.timeout),
+        is_background_(is_background_verb(line.verb)) {}
 
   // Something was done: the next step may take its time.
   void moved() {
@@ -29,8 +38,9 @@ class Patience {
   }
   bool is_over() const { return since(begun_) >= whole_; }
   // Waits a little; false: it makes no sense to ask again.
-  bool try_again(ErrorCode code) const {
-    if (is_final(code) || !has_moved_ || since(last_) > kSilence || is_over()) return false;
+  bool try_again(const Error& error) {
+    if (is_background_ && error.code == ErrorCode::Overloaded) return give_way(error);
+    if (is_final(error.code) || !has_moved_ || since(last_) > kSilence || is_over()) return false;
     std::this_thread::sleep_for(kPause);
     return true;
   }
@@ -41,11 +51,23 @@ class Patience {
   static Duration since(Clock::time_point then) {
     return std::chrono::duration_cast<Duration>(Clock::now() - then);
   }
+  // A busy cluster is not silent, so only --timeout ends this.
+  bool give_way(const Error& error) {
+    const Duration pause = std::clamp<Duration>(error.retry_after_ms * 1ms, kPause, kQuestion);
+    if (pause >= whole_ - since(begun_)) return false;
+    if (!std::exchange(has_given_way_, true)) {
+      std::fprintf(stderr, "the cluster is busy, so this waits: %s\n", error.message.c_str());
+    }
+    std::this_thread::sleep_for(pause);
+    moved();
+    return true;
+  }
 
   const Duration whole_, first_;
+  const bool is_background_;
   const Clock::time_point begun_ = Clock::now();
   Clock::time_point last_ = begun_;
-  bool has_moved_ = false;
+  bool has_moved_ = false, has_given_way_ = false;
 };
 
 }  // namespace parley::cli

@@ -19,6 +19,8 @@ void declare_expiry(CLI::App& app, TypedExpiry& typed) {
   add("incr", "--ttl", typed.ttl, "Let a new counter expire after this time [the keyspace's TTL]");
   add("import", "--ttl", typed.ttl,
       "Give this TTL to rows that have no expiry [the keyspace's TTL]");
+  add("batch", "--ttl", typed.ttl,
+      "Give this TTL to values that have no expiry [the keyspace's TTL]");
   add("conflicts", "--ttl", typed.ttl,
       "Give this TTL to the result [that of the value taken, or the longest of those merged]");
   for (const char* verb : {"put", "expire"}) {

@@ -52,6 +52,19 @@ std::optional<std::string> understand_export(const TypedScan& typed, ScanWords& 
 
 }  // namespace
 
+void declare_batch(CLI::App& app, std::string& level, CommandLine& line) {
+  CLI::App* batch = app.add_subcommand("batch", "Write up to 100 keys, all or none");
+  batch->add_option("FILE", line.scan.file, "The writes as JSON Lines, or - for standard input")
+      ->required()
+      ->type_name("FILE");
+  declare_shared(*batch, level, line);
+  batch->footer(R"(There is no isolation: readers may see a part of a batch for a while.
+A level below quorum is raised. Each line is one write:
+  {"key":"order:7","value":"paid"}
+  {"key":"cart:7","delete":true}
+  {"keyspace":"sessions","key":"ann","touch":true,"ttl":"1h"})");
+}
+
 void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, CommandLine& line) {
   CLI::App* scan = app.add_subcommand("scan", "List keys, in the order of their tokens");
   scan->add_option("--limit", typed.limit, "Set the maximum number of keys [all]")->type_name("N");
@@ -80,7 +93,7 @@ void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, Com
   out->add_flag("--with-expiry", line.scan.export_options.with_expiry,
                 "Add the column expires_at to CSV, which otherwise leaves expiring keys out");
   out->add_flag("--with-types", line.scan.export_options.with_types,
-                "Add the column value_type to CSV, which otherwise leaves hashes and sets out");
+                "Add the column value_type to CSV, which otherwise holds only strings");
   out->add_flag("--spreadsheet", line.scan.export_options.spreadsheet,
                 "Mark cells such as =1+1 and 007 so that a spreadsheet keeps them text");
   for (CLI::App* verb : {scan, count, out}) declare_filter(*verb, line);

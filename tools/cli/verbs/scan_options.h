@@ -1,4 +1,4 @@
-// The command lines of `parley scan`, `count`, `export` and `import`.
+// The command lines of `parley scan`, `count`, `export`, `import` and `batch`.
 #pragma once
 
 #include <optional>
@@ -19,6 +19,7 @@ struct TypedScan {
 };
 
 // `level`: where -c goes.
+void declare_batch(CLI::App& app, std::string& level, CommandLine& line);
 void declare_scan_verbs(CLI::App& app, TypedScan& typed, std::string& level, CommandLine& line);
 bool is_scan_verb(const std::string& verb);
 // What is wrong with the options; nullopt: nothing.

@@ -24,6 +24,10 @@ ExitCode scan(client::Client& client, const CommandLine& line);
 ExitCode count(client::Client& client, const CommandLine& line);
 ExitCode export_keys(client::Client& client, const CommandLine& line);
 ExitCode import_keys(client::Client& client, const CommandLine& line);
+ExitCode atomic_batch(client::Client& client, const CommandLine& line);
+ExitCode watch_keys(client::Client& client, const CommandLine& line);
+ExitCode publish(client::Client& client, const CommandLine& line);
+ExitCode subscribe(client::Client& client, const CommandLine& line);
 ExitCode inspect(client::Client& client, const CommandLine& line);
 ExitCode endpoints(client::Client& client, const CommandLine& line);
 

@@ -8,6 +8,7 @@
 
 #include "api/json/row_json.h"
 #include "api/json/value_json.h"
+#include "base/collection.h"
 #include "base/last_to_expire.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
@@ -21,6 +22,7 @@ namespace parley::cli {
 client::ReadOptions read_options(const CommandLine& line) {
   client::ReadOptions options;
   options.level = line.level;
+  options.or_level = line.or_level;
   options.keyspace = line.keyspace;
   options.trace = line.trace;
   options.timeout = line.timeout;
@@ -324,6 +326,9 @@ ExitCode print_read(const CommandLine& line, const client::ReadResult& result) {
     receipt.erase("values");
     return fail_read(line, *result.error, result.connected, std::move(receipt));
   }
+  if (result.is_degraded) {
+    print_note("parley: warning: fell back to level " + result.level + ", so this may be stale");
+  }
   if (line.output == OutputForm::Json) {
     print_json(receipt);
   } else {
@@ -398,11 +403,16 @@ ExitCode inspect(client::Client& client, const CommandLine& line) {
         {"REPLICA", "STATE", "DIGEST", "TOMB", "HINTS", "VERSION", "CONTEXT"}};
     const bool expires = std::ranges::any_of(result->replicas, &client::InspectRow::expires_ms);
     if (expires) rows.back().emplace_back("EXPIRES");
+    const bool has_types = std::ranges::any_of(
+        result->replicas, [](const auto& row) { return row.type != ValueType::String; });
+    if (has_types) rows.back().emplace_back("TYPE");
     for (const auto& row : result->replicas) {
       rows.push_back({row.address, state_column(row), row.digest, row.tombstone ? "yes" : "no",
                       std::to_string(row.hints_pending), row.version, row.context});
       if (expires)
         rows.back().push_back(row.expires_ms == 0 ? "-" : rfc3339_text({row.expires_ms}));
+      const bool has_value = client::copy_state(row) == client::CopyState::Present;
+      if (has_types) rows.back().emplace_back(has_value ? to_text(row.type) : "-");
     }
     print_table(rows);
     std::fprintf(stderr, "%s\n", summary_of(*result));

@@ -1,6 +1,7 @@
-// get, put and del for those who go on with what was answered.
+// get, put, del and batch for those who go on with what was answered.
 #pragma once
 
+#include <functional>
 #include <optional>
 
 #include "api/client.h"
@@ -30,6 +31,9 @@ ExitCode print_read(const CommandLine& line, const client::ReadResult& result);
 // `left`: of the line's deadline, which an earlier question has begun to use.
 ExitCode write_key(client::Client& client, const CommandLine& line, client::WriteResult& written,
                    std::optional<Duration> left = std::nullopt);
+
+ExitCode write_batch(client::Client& client, const CommandLine& line,
+                     const std::function<void(const client::BatchWrite&)>& may_be_written);
 
 // Where no level is given: the keyspace's default for writes. The exit code when it is not known.
 std::optional<ExitCode> settle_write_level(const Result<client::KeyspaceInfo>& keyspace,

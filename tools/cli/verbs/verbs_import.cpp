@@ -27,6 +27,11 @@ struct Tally {
   std::uint64_t rows() const { return written + unchanged + kept + refused; }
 };
 
+// Under overload the last rows run out of time, which must not hide the cause.
+void keep_reason(std::optional<Error>& why, const Error& error) {
+  if (!why || why->code != ErrorCode::Overloaded) why = error;
+}
+
 class Import {
  public:
   Import(client::Client& client, const CommandLine& line, const ImportTerms& terms)
@@ -67,7 +72,7 @@ class Import {
       attempt(why);
       if (rows_.size() < before) patience_.moved();
       if (rows_.empty()) break;
-      if (!patience_.try_again(why->code)) return give_up(*why);
+      if (!patience_.try_again(*why)) return give_up(*why);
     }
     earlier_lines_.clear();
     bytes_ = 0;
@@ -167,6 +172,7 @@ class Import {
     options.level = line_.level;
     options.keyspace = line_.keyspace;
     options.timeout = patience_.question();
+    options.is_background = true;
     const auto there = client_.get_batch(std::move(keys), options);
     std::vector<client::PutItem> items;
     std::vector<std::size_t> ends;  // of each row's items
@@ -191,7 +197,7 @@ class Import {
       return true;
     }
     if (there.error) {
-      why = there.error;
+      keep_reason(why, *there.error);
       return false;
     }
     ImportStep step = plan_import(row, there, terms_);
@@ -220,6 +226,7 @@ class Import {
     options.level = line_.level;
     options.keyspace = line_.keyspace;
     options.timeout = patience_.question();
+    options.is_background = true;
     const auto results = client_.put_batch(std::move(items), options);
     for (std::size_t i = 0, at = 0; i < rows_.size(); at = ends[i++]) {
       if (at == ends[i]) continue;
@@ -233,7 +240,7 @@ class Import {
         refuse(rows_[i], *error, ends[i] - at > 1 ? "not all written: " : "not written: ");
       } else {
         stays[i] = true;
-        why = error;
+        keep_reason(why, *error);
       }
     }
   }

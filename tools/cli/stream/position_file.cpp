@@ -1,0 +1,49 @@
+#include "tools/cli/stream/position_file.h"
+
+#include <filesystem>
+
+#include "api/json/row_json.h"
+#include "api/rows/json_rows.h"
+#include "base/text.h"
+#include "tools/cli/transfer/text_file.h"
+#include "tools/cli/transfer/whole_file.h"
+
+namespace parley::cli {
+
+Result<std::string> load_position(const CommandLine& line) {
+  const std::string& name = line.stream.position_file;
+  std::error_code error;
+  const auto type = std::filesystem::status(name, error).type();
+  if (type == std::filesystem::file_type::not_found) return std::string();
+  if (error) return invalid("cannot read " + name + ": " + error.message());
+  if (type != std::filesystem::file_type::regular) return invalid(name + " is no ordinary file");
+  const auto file = TextFile::open(name);
+  const auto text = file ? (*file)->read(1_MiB) : file.error();
+  if (!text) return text.error();
+  if (text->empty()) return std::string();
+  const auto json = api::parse_json(*text, 16);
+  const auto field = [&json](const char* field_name) {
+    const auto bytes = json ? api::take_bytes(*json, field_name) : json.error();
+    return bytes ? bytes->value_or("") : "";
+  };
+  if (field("position").empty() || field("keyspace").empty()) {
+    return invalid(name + " is damaged, or was not written by parley watch: name another file");
+  }
+  if (field("keyspace") != line.keyspace || field("prefix") != line.stream.prefix) {
+    return invalid(name + " is for the prefix '" + key_text(field("prefix")) +
+                   "' in the keyspace " + key_text(field("keyspace")) + ": name another file");
+  }
+  return field("position");
+}
+
+Status save_position(const CommandLine& line, const std::string& position) {
+  api::Json json = {{"keyspace", line.keyspace}};
+  api::put_bytes(json, "prefix", line.stream.prefix);
+  json["position"] = position;
+  WholeFile file(line.stream.position_file);
+  Status status = file.open();
+  if (status) status = file.write(api::json_text(json) + "\n");
+  return status ? file.keep() : status;
+}
+
+}  // namespace parley::cli

@@ -1,0 +1,26 @@
+// One run of the program of `watch --exec`. It has a process group of its own, so that a timeout
+// ends its children too, and it is killed if parley dies.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/cli/stream/stream_end.h"
+
+namespace parley::cli {
+
+struct ProgramInput {
+  std::map<std::string, std::optional<std::string>> variables;  // nullopt: it is unset
+  Bytes data;                                                   // standard input
+};
+
+// Looks through PATH, unless the name has a slash.
+Result<std::string> find_program(const std::string& name);
+
+// How it failed, such as "exited with 3"; empty if it succeeded. Error: it could not be started.
+Result<std::string> run_program(const StreamWords& words, const ProgramInput& input,
+                                const StreamEnd& end);
+
+}  // namespace parley::cli
