@@ -46,7 +46,7 @@ std::string zsh_offers(const std::string& typed) {
 }  // namespace
 
 TEST_CASE("completion: bash completes verbs, options and their values", "[completion]") {
-  CHECK(bash_offers("parley s") == "scan\nstatus\nsecret\nshell\n");
+  CHECK(bash_offers("parley s") == "subscribe\nscan\nstatus\nsecret\nshell\n");
   CHECK(bash_offers("parley import CMakeCac") == "CMakeCache.txt\n");
   CHECK(bash_offers("parley import --rep") == "--replace\n");
   CHECK(bash_offers("parley -o json hi") == "hints\n");
@@ -57,6 +57,10 @@ TEST_CASE("completion: bash completes verbs, options and their values", "[comple
   CHECK(bash_offers("parley get k --b") == "\n");
   CHECK(bash_offers("parley apply k HGETA") == "HGETALL\n");
   CHECK(bash_offers("parley apply HGETA") == "\n");
+  CHECK(bash_offers("parley batch CMakeCac") == "CMakeCache.txt\n");
+  CHECK(bash_offers("parley crdt-set ''") == "add\nremove\nget\n");
+  CHECK(bash_offers("parley watch --from ''") == "now\nstart\n");
+  CHECK(bash_offers("parley get k --or o") == "one\n");
   CHECK(bash_offers("parley hints ''") == "drop\n");
   CHECK(bash_offers("parley consistency set --write a") == "all\nany\n");
   CHECK(bash_offers("parley -o ''") == "table\njson\nraw\n");

@@ -126,11 +126,11 @@ TEST_CASE("readme: shows the two commands first", "[readme]") {
 }
 
 TEST_CASE("readme: what stands below a command line is what it prints", "[readme]") {
-  const std::string page =
-      GENERATE("README.md", "docs/start/local-cluster.md", "docs/use/cli.md", "docs/use/shell.md",
-               "docs/use/staleness.md", "docs/start/faults.md", "docs/start/demos.md",
-               "docs/use/http-api.md", "docs/use/keyspaces.md", "docs/use/conditions.md",
-               "docs/use/locks.md");
+  const std::string page = GENERATE(
+      "README.md", "docs/start/local-cluster.md", "docs/use/cli.md", "docs/use/shell.md",
+      "docs/use/staleness.md", "docs/start/faults.md", "docs/start/demos.md",
+      "docs/use/http-api.md", "docs/use/keyspaces.md", "docs/use/conditions.md",
+      "docs/use/locks.md", "docs/use/batches.md", "docs/use/watch.md", "docs/use/crdts.md");
   INFO(page);
   const OwnCluster cluster;  // for what it leaves behind
   const auto steps = steps_of(page);
