@@ -7,6 +7,7 @@
 
 #include "api/http/http_api.h"
 #include "api/json/result_json.h"
+#include "membership/layout/layout.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/http_world.h"
 
@@ -44,6 +45,7 @@ struct ApiWorld {
     membership::KeyspaceRecord keyspace;
     keyspace.name = "default";
     out->keyspaces = {keyspace};
+    out->layout = std::make_shared<membership::Layout>();
     return out;
   }
 

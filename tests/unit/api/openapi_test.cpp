@@ -94,7 +94,9 @@ TEST_CASE("openapi: it has the fields of a request in a batch", "[api][http_api]
 TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   const Json schemas = document().at("components").at("schemas");
   CHECK(names_of(put_json({})) == names_of(schemas.at("Receipt").at("properties")));
-  CHECK(names_of(get_json({})) == names_of(schemas.at("Values").at("properties")));
+  client::ReadResult degraded;
+  degraded.is_degraded = true;
+  CHECK(names_of(get_json(degraded)) == names_of(schemas.at("Values").at("properties")));
   replication::ScanReply page;
   page.rows = {{"k", {{"v", ""}}}};
   ListAnswer answer(page, {});
@@ -149,8 +151,9 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   const bool puts = method == "PUT", posts = method == "POST";
   const std::string line = method + " " + target + (method == "PATCH" ? "?ttl=1h&" : "");
   const bool is_of_key = target.ends_with("/k");
-  const char* posted =
-      is_of_key ? R"({"commands":[["APPEND","v"]]})" : R"({"requests":[{"key":"k"}]})";
+  const char* posted = is_of_key                    ? R"({"commands":[["APPEND","v"]]})"
+                       : target.ends_with(":batch") ? R"({"key":"k","value":"v"})"
+                                                    : R"({"requests":[{"key":"k"}]})";
   const std::string sound = puts ? fake::with_length(3) : posts ? fake::with_text(posted) : "\r\n";
   std::set<std::string> seen;
   const auto ask = [&](fake::ApiWorld& http, const std::string& query, const std::string& rest) {
@@ -197,8 +200,14 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
     reply.outcome = replication::Outcome::Unknown;
     http.node.loop().post([done, reply] { done(reply); });
   };
+  http.coordinator.on_batch = [&http](const auto&, const auto& done) {
+    replication::BatchReply reply;
+    reply.outcome = replication::Outcome::Unknown;
+    http.node.loop().post([done, reply] { done(reply); });
+  };
   ask(http, "", sound);
   http.api->drain();
+  ask(http, "", "Accept: text/event-stream\r\nLast-Event-ID: p\r\n" + sound);
   ask(http, "", sound);
   return seen;
 }

@@ -271,11 +271,14 @@ std::vector<Rule> api_model() {
         R"(POST /v1/default|{"requests":[{"method":"PATCH","key":"k","ttl":"1h"}]})",
         R"(POST /v1/default/k|{"commands":[["GET"],["DEL"]]})", "POST /v1/default/k?incr",
         "POST /v1/default/id:k?ids", "POST /v1/default/lock:k?lock=me",
+        R"(POST /v1/other:batch|{"keyspace":"default","key":"k","value":"v"})",
+        R"(POST /v1/default:batch|{"key":"k","delete":true})",
         R"(POST /v1/default?format=jsonl|{"key":"k","value":"v"})",
         "POST /v1/default?format=csv|key,value\nk,v\n"}},
       {kNeighbours,
        {"GET /v1/other/k", "PUT /v1/other/k|v", "GET /v1/other",
         R"(POST /v1/other|{"requests":[{"key":"k","value":"v"}]})"}},
+      {kReaders, {"GET /v1/default:watch"}, false},
       {kObservers, {"GET /v1/status", "HEAD /v1/status"}},
       {kAdmins, {"POST /v1/give-up-port"}},
       {kUsers, {"GET /", "GET /v1/missing/k", "OPTIONS /v1/default/k"}, false}};
@@ -328,9 +331,12 @@ TEST_CASE("rights: the model has each operation of the OpenAPI document", "[api]
     for (const auto& one : rule.requests)
       modelled.insert(lower_case(one.substr(0, one.find_first_of("?|"))));
   }
-  const std::map<std::string, std::string> examples = {{"/v1/{keyspace}/{key}", "/v1/default/k"},
-                                                       {"/v1/{keyspace}", "/v1/default"},
-                                                       {"/v1/status", "/v1/status"}};
+  const std::map<std::string, std::string> examples = {
+      {"/v1/{keyspace}/{key}", "/v1/default/k"},
+      {"/v1/{keyspace}", "/v1/default"},
+      {"/v1/{keyspace}:batch", "/v1/default:batch"},
+      {"/v1/{keyspace}:watch", "/v1/default:watch"},
+      {"/v1/status", "/v1/status"}};
   const auto document = nlohmann::json::parse(std::ifstream(source_dir() + "/docs/openapi.json"));
   for (const auto& path : document.at("paths").items()) {
     for (const auto& method : path.value().items()) {
