@@ -1,6 +1,7 @@
 // Dynamo's cart: items are added on both sides of a cut, in a cluster that keeps siblings and in
-// one where the last writer wins.
+// one where the last writer wins. The first also keeps the cart as CRDTs.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <set>
 #include <sstream>
@@ -57,6 +58,63 @@ class Shop {
   client::ReadResult read_;
 };
 
+void cut_off_first_owner(Scene& scene, const Side& owners) {
+  const Side others = scene.others_than(owners);
+  const Side small = {owners[0], others[0]}, large = {owners[1], owners[2], others[1]};
+  scene.stage.claim(
+      scene.cut_apart(small, large),
+      "the network falls apart: " + Scene::names(small) + " | " + Scene::names(large));
+}
+
+void heal_until_equal(Scene& scene, std::vector<std::string> keys) {
+  scene.stage.claim(scene.heal_all() && scene.cluster.wait_settled(seconds(40)),
+                    "the network heals, and all see all again");
+  scene.claim_equal(*scene.client({0}), std::move(keys), seconds(30));
+}
+
+// The cart as a set and a counter that merge by themselves. No shop reads before it writes.
+class MergingCart {
+ public:
+  explicit MergingCart(Scene& scene) : scene_(scene) {}
+
+  void fill(std::size_t node, const std::string& level, const std::vector<Bytes>& items) {
+    const auto shop = scene_.client({node});
+    bool is_taken = true;
+    for (const Bytes& item : items) {
+      is_taken = is_taken && !shop->add_members(items_, {item}, write_at(level)).error &&
+                 !shop->add(count_, 1, write_at(level)).error;
+    }
+    scene_.stage.claim(is_taken, fmt::format("{}, at {}, adds and counts {}: ok", Scene::name(node),
+                                             level, fmt::join(items, " and ")));
+  }
+
+  // The same purchases through the same cut.
+  Cart shop_through_a_cut() {
+    Stage& stage = scene_.stage;
+    const Side owners = scene_.owners_of(items_);
+    stage.say(items_ + " lives on " + Scene::names(owners));
+    count_ = scene_.find_key("count:", owners);
+    if (owners.size() != 3 || count_.empty()) return {};
+    scene_.watch({items_});
+    fill(owners[0], "all", {"book"});
+    cut_off_first_owner(scene_, owners);
+    fill(owners[0], "one", {"lamp", "pen"});
+    fill(owners[1], "one", {"chair", "desk"});
+    heal_until_equal(scene_, {items_, count_});
+    const auto shop = scene_.client({0});
+    stage.claim(scene_.traffic.get(*shop, items_, read_at("quorum")).values.size() == 1,
+                "a shop reads one cart, and has nothing to resolve");
+    const std::int64_t total = shop->total(count_).number;
+    stage.claim(total == 5, fmt::format("the counter has counted each item once: {}", total));
+    const std::vector<Bytes> members = shop->members(items_).members;
+    return {members.begin(), members.end()};
+  }
+
+ private:
+  Scene& scene_;
+  std::string items_ = "items:ann", count_;
+};
+
 // What is left of five purchases, two of them on each side of a cut. nullopt: the stage is broken.
 std::optional<Cart> shop_through_a_cut(Stage& stage, Scene& scene, std::size_t values_left) {
   if (!scene.start()) return std::nullopt;
@@ -70,17 +128,13 @@ std::optional<Cart> shop_through_a_cut(Stage& stage, Scene& scene, std::size_t v
   };
   Shop before(scene, {owners[0]}, "all");
   buy(before, "a shop", "book");
-  const Side small = {owners[0], others[0]}, large = {owners[1], owners[2], others[1]};
-  stage.claim(scene.cut_apart(small, large),
-              "the network falls apart: " + Scene::names(small) + " | " + Scene::names(large));
+  cut_off_first_owner(scene, owners);
   Shop here(scene, {owners[0]}, "one"), there(scene, {owners[1]}, "quorum");
   buy(here, "the small side, at one,", "lamp");
   buy(here, "the small side, at one,", "pen");
   buy(there, "the large side, at quorum,", "chair");
   buy(there, "the large side, at quorum,", "desk");
-  stage.claim(scene.heal_all() && scene.cluster.wait_settled(seconds(40)),
-              "the network heals, and all see all again");
-  scene.claim_equal(*scene.client({0}), {kCart}, seconds(30));
+  heal_until_equal(scene, {kCart});
   Shop after(scene, {others[1]}, "quorum");
   after.open();
   stage.claim(after.siblings() == values_left, values_left == 1
@@ -90,10 +144,13 @@ std::optional<Cart> shop_through_a_cut(Stage& stage, Scene& scene, std::size_t v
   return after.open();
 }
 
-std::string side_by_side(const Cart& bought, const Cart& siblings, const Cart& lww) {
-  std::string out = fmt::format("{:<8} {:<14} {}\n", "bought", "siblings", "lww");
+std::string side_by_side(const Cart& bought, const Cart& siblings, const Cart& merged,
+                         const Cart& lww) {
+  std::string out =
+      fmt::format("{:<8} {:<14} {:<14} {}\n", "bought", "siblings", "CRDT set", "lww");
   for (const std::string& item : bought) {
-    out += fmt::format("{:<8} {:<14} {}\n", item, siblings.contains(item) ? "there" : "LOST",
+    out += fmt::format("{:<8} {:<14} {:<14} {}\n", item, siblings.contains(item) ? "there" : "LOST",
+                       merged.contains(item) ? "there" : "LOST",
                        lww.contains(item) ? "there" : "LOST");
   }
   return out;
@@ -103,12 +160,15 @@ std::string side_by_side(const Cart& bought, const Cart& siblings, const Cart& l
 
 void play_shopping_cart(Stage& stage) {
   std::optional<Cart> siblings, lww;
+  Cart merged;
   {
     stage.title("First in a cluster that keeps siblings, as Parley does unless told otherwise");
     Scene scene(stage, 5);
     siblings = shop_through_a_cut(stage, scene, 2);
+    if (!siblings) return;
+    stage.title("Again, with a set and a counter that merge by themselves (CRDTs)");
+    merged = MergingCart(scene).shop_through_a_cut();
   }
-  if (!siblings) return;
   {
     stage.title("Then in a cluster where the last writer wins: parleyd --conflict-rule lww");
     Scene scene(stage, 5, {"--conflict-rule", "lww"});
@@ -117,13 +177,15 @@ void play_shopping_cart(Stage& stage) {
   if (!lww) return;
   const Cart bought = {"book", "lamp", "pen", "chair", "desk"};
   stage.title("Side by side");
-  stage.show(side_by_side(bought, *siblings, *lww));
+  stage.show(side_by_side(bought, *siblings, merged, *lww));
   stage.claim(*siblings == bought, "siblings: all five items");
+  stage.claim(merged == bought, "CRDT set: all five items");
   stage.claim(*lww == Cart{"book", "chair", "desk"},
               "lww: lamp and pen were acknowledged, and are gone");
   stage.verdict(
       "Two sides that cannot hear each other both say yes; somebody must put together what they "
-      "said. Siblings leave that to those who know what a cart is, and nothing is lost. Where the "
+      "said. Siblings leave that to those who know what a cart is, and nothing is lost. A CRDT set "
+      "has the rule built in, so the nodes do it. Where the "
       "last writer wins, the clock decides whose purchases are thrown away; the nodes count it "
       "(replica_discarded_total), but no shop is told.");
 }
