@@ -99,7 +99,7 @@ Status read_batch_item(schema::Batch::Item::Reader in, capnp::Text::Reader defau
   const auto keyspace = in.getKeyspace().size() > 0 ? in.getKeyspace() : default_keyspace;
   if (keyspace.size() > kMaxNameBytes) return invalid("the name of its keyspace is too long");
   out.keyspace = client::text_of(keyspace);
-  out.key = bytes_of(in.getKey());
+  out.key = client::bytes_of(in.getKey());
   if (in.hasExpiry()) {
     const auto expiry = client::read_expiry(in.getExpiry());
     if (!expiry) return expiry.error();
