@@ -161,6 +161,26 @@ std::vector<RandomCommand> RandomRedis::commands(std::size_t count) {
   return out;
 }
 
+std::vector<RandomCommand> RandomRedis::batches(std::size_t count) {
+  constexpr const char* kPlainForms =
+      "SET value|SET value EX ex|SET value PXAT pxat|SETEX ex value|PSETEX px value|MSET value|DEL|"
+      "UNLINK|EXPIRE ex|PEXPIREAT pxat|PERSIST|GETEX PX px|GETEX PERSIST|GET|GET|MGET|EXISTS|TYPE|"
+      "TTL|PEXPIRETIME|STRLEN|GETRANGE index index|HGETALL|SMEMBERS|PUBLISH value";
+  std::vector<RandomCommand> out;
+  while (out.size() < count) {
+    out.push_back(next(false));
+    out.push_back({{"MULTI"}, "MULTI"});
+    for (auto i = 4 + random_.below(6); i > 0; --i) {
+      Command words;
+      expand(pick(kPlainForms), words);
+      words.insert(words.begin() + 1, key_ + pick("|b|c"));
+      out.push_back({words, words[0]});
+    }
+    out.push_back({{"EXEC"}, "EXEC"});
+  }
+  return out;
+}
+
 std::vector<RandomCommand> fixed_scripts(const Bytes& key) {
   std::vector<RandomCommand> out;
   for (const char* source : {

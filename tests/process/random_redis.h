@@ -1,4 +1,4 @@
-// Random commands on one key, valid and not, whose replies do not depend on chance.
+// Random commands, valid and not, whose replies do not depend on chance.
 #pragma once
 
 #include <string_view>
@@ -25,6 +25,8 @@ class RandomRedis {
 
   // Single commands, scripts, and whole transactions.
   std::vector<RandomCommand> commands(std::size_t count);
+  // Transactions of plain commands on three keys, with any other commands between them.
+  std::vector<RandomCommand> batches(std::size_t count);
 
  private:
   RandomCommand next(bool is_watched);

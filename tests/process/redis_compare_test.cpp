@@ -115,6 +115,25 @@ void compare(const std::string& redis, const std::string& parley, bool in_resp3,
   FAIL_CHECK(history << "but Parley says " << found[first]);
 }
 
+// Byte by byte, since commands and replies are not paired here.
+void compare_subscriptions(const std::string& host) {
+  const std::string commands =
+      "ECHO begin\nUNSUBSCRIBE\nPUNSUBSCRIBE x\nSUBSCRIBE\nSUBSCRIBE a b a\nPSUBSCRIBE a* \"\"\n"
+      "PING\nPING x\nGET none\nPUBLISH a 1\nUNSUBSCRIBE b c\nPUBLISH b 2\nPUNSUBSCRIBE \"\"\n"
+      "UNSUBSCRIBE\nUNSUBSCRIBE\nPUBLISH a 3\nPUNSUBSCRIBE\nPING\nSUBSCRIBE a\nRESET\nPUBLISH a "
+      "4\n";
+  for (const std::string& request :
+       {commands, "HELLO 3\n" + commands,
+        std::string("HELLO 3\nECHO begin\nSUBSCRIBE a\nPSUBSCRIBE b*\nPUBSUB CHANNELS\n"
+                    "PUBSUB CHANNELS b*\nPUBSUB NUMSUB a b\nPUBSUB NUMPAT\nPUBSUB NUMPAT x\n")}) {
+    const auto answer_at = [&](int port) {
+      const Bytes answer = send_tcp(host, port, request + "QUIT\n", 120s).answer;
+      return answer.substr(answer.find("begin"));
+    };
+    CHECK(answer_at(kParleyPort) == answer_at(kRedisPort));
+  }
+}
+
 TEST_CASE("redis: random commands, transactions and scripts get the replies of Redis", "[redis]") {
   // The checker in Debian's redis-tools is the server, if it is called by that name.
   const RunResult checker = local::run({"sh", "-c", "command -v redis-check-rdb"});
@@ -128,7 +147,8 @@ TEST_CASE("redis: random commands, transactions and scripts get the replies of R
 
   LocalClusterOptions options;
   options.nodes = 3;
-  options.flags = {"--redis-port", std::to_string(kParleyPort), "--conflict-rule", "lww"};
+  options.flags = {"--redis-port", std::to_string(kParleyPort), "--conflict-rule", "lww",
+                   "--redis-compat"};
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
   const std::string host = cluster.address(0);
@@ -145,12 +165,15 @@ TEST_CASE("redis: random commands, transactions and scripts get the replies of R
   for (std::size_t i = 0; i < options.nodes; ++i) REQUIRE(serves(cluster.address(i), kParleyPort));
 
   for (const RandomCommand& script : fixed_scripts("scripts")) compare(host, host, false, {script});
+  compare_subscriptions(host);
   const char* wanted = std::getenv("PARLEY_COMPARE_SEEDS");
   const std::uint64_t seeds = wanted != nullptr ? std::stoull(wanted) : 18;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     CAPTURE(seed);
     compare(host, cluster.address(seed / 6 % 3), seed % 2 == 0,
             RandomRedis(seed, "key" + std::to_string(seed)).commands(100));
+    compare(host, cluster.address(seed % 3), seed % 2 == 0,
+            RandomRedis(seed, "batch" + std::to_string(seed)).batches(50));
   }
 }
 

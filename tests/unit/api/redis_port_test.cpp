@@ -321,11 +321,11 @@ TEST_CASE("redis: clients recognize what they are told about themselves", "[api]
 TEST_CASE("redis: a command of Redis that is not served is refused by its name", "[api][redis]") {
   RedisWorld redis;
   for (const char* name : {"REPLICAOF", "MONITOR", "LLEN", "SUNION", "ZRANGE", "XREAD", "GETBIT",
-                           "OBJECT", "PSUBSCRIBE", "FCALL_RO", "BITOP"}) {
+                           "OBJECT", "SPUBLISH", "FCALL_RO", "BITOP"}) {
     INFO(name);
     CHECK(starts(redis.ask(std::string(name) + " a b\r\n"), "-NOTSUPPORTED " + std::string(name)));
   }
-  CHECK(has(redis.ask("SUBSCRIBE news\r\n"), "no messages"));
+  CHECK(has(redis.ask("SSUBSCRIBE news\r\n"), "no shards"));
   CHECK(redis.ask("CLUSTER INFO\r\n") == "-ERR This instance has cluster support disabled\r\n");
   CHECK(starts(redis.ask("nonsense\r\n"), "-ERR unknown command 'NONSENSE'"));
   CHECK(redis.ask("SET a 1\r\nEXPIRETIME a\r\nPEXPIRETIME x\r\n") == "+OK\r\n:-1\r\n:-2\r\n");

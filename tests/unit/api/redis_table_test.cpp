@@ -1,5 +1,6 @@
 // The commands of values/table.h on the Redis port: alone, in transactions and in scripts.
 #include "api/redis/script_cache.h"
+#include "membership/layout/layout.h"
 #include "tests/unit/api/redis_world.h"
 #include "values/script/script.h"
 
@@ -102,6 +103,77 @@ TEST_CASE("redis transaction: its commands are one request", "[api][redis]") {
   redis.say("MULTI;MSET k 1;INCR k;PING;MGET k k;EXISTS k k;UNLINK k;SADD k m;MGET k;INCR k");
   CHECK(starts(redis.say("EXEC"), "*9 +OK :2 +PONG *2 $1 2 $1 2 :2 :1 :1 *1 $-1 -WRONGTYPE"));
   CHECK(redis.coordinator.applies == 1);
+}
+
+struct BatchTalk : Talk {
+  BatchTalk() {
+    view->redis_compat = true;
+    view->layout = std::make_shared<membership::Layout>();
+    coordinator.on_batch = [this](const replication::BatchRequest& request, const auto& done) {
+      batches.push_back(request.writes);
+      replication::BatchReply reply;
+      reply.outcome = Outcome::Ok;
+      node.loop().start_timer(node.loop().now() + 1ms, [done, reply] { done(reply); });
+    };
+  }
+  static std::string set_many(int first, int count) {
+    std::string line = "MSET";
+    for (int i = first; i < first + count; ++i) line += " " + std::to_string(i) + " v";
+    return line;
+  }
+  std::vector<std::vector<replication::WriteRequest>> batches;
+};
+
+TEST_CASE("redis transaction: several keys are one batch, with one write a key", "[api][redis]") {
+  BatchTalk redis;
+  redis.view->keyspaces[0].ttl_ms = 7;
+  redis.say("MSET c old d old;MULTI;SET a 1 EX 5;SET a 2;SET b 1 EXAT 9000000000;PEXPIRE c 50");
+  CHECK(redis.say("DEL d e;MGET a c d;EXEC") ==
+        "+QUEUED +QUEUED *6 +OK +OK +OK :1 :1 *3 $1 2 $3 old $-1 ");
+  CHECK(redis.say("MULTI;EXISTS c e;EXEC") == "+OK +QUEUED *1 :1 ");
+  REQUIRE(redis.batches.size() == 1);
+  const auto& writes = redis.batches[0];
+  REQUIRE(writes.size() == 4);
+  CHECK((writes[0].value == "2" && writes[0].expiry == Expiry::after(7ms)));
+  CHECK(writes[1].expiry == Expiry::at({9'000'000'000'000}));
+  CHECK((writes[2].touch == replication::Touch::Yes && writes[2].expiry == Expiry::after(50ms)));
+  CHECK(writes[3].is_delete());
+}
+
+TEST_CASE("redis transaction: a pipeline of full batches is paced, not refused", "[api][redis]") {
+  BatchTalk redis;
+  std::string lines;
+  for (int i = 0; i < 12; ++i) lines += "MULTI;" + BatchTalk::set_many(100 * i, 100) + ";EXEC;";
+  CHECK_FALSE(has(redis.say(lines), "-"));
+  CHECK(redis.batches.size() == 12);
+}
+
+TEST_CASE("redis transaction: what no batch can do is refused as a whole", "[api][redis]") {
+  BatchTalk redis;
+  for (const std::string line : {"INCR b", "SET b 1 nx", "EXPIRE b 1 GT", "HSET b f v", "GETDEL b",
+                                 "EVAL_RO return 1 b", "PARLEY.IFABSENT b", "PARLEY.ADD b 1"}) {
+    const std::string answer = redis.say("MULTI;SET a 1;" + line + ";EXEC");
+    CHECK(has(answer, "-CROSSSLOT written=no"));
+    CHECK(has(answer, line.substr(0, line.find(' ')) + " takes one key"));
+  }
+  CHECK(redis.coordinator.applies == 0);
+  CHECK(has(redis.say("WATCH a;MULTI;MSET a 1 b 1;EXEC"), "with WATCH takes one key"));
+  CHECK(has(redis.say("MULTI;" + BatchTalk::set_many(0, 101) + ";EXEC"), "-TOOLARGE written=no"));
+  redis.hold({{"x", "v1"}, {"y", "v2"}});
+  // The refusal comes when the next transaction has begun, and must not end that one.
+  CHECK(has(redis.say("MULTI;MSET a 1 b 1;EXEC;MULTI"), "+QUEUED -CONFLICT siblings=2 written=no"));
+  CHECK(redis.say("SET a 1") == "+QUEUED ");
+  CHECK(redis.batches.empty());
+}
+
+TEST_CASE("redis table: CRDTs have commands and types of their own", "[api][redis]") {
+  Talk redis;
+  CHECK(redis.say("PARLEY.ADD c 5;PARLEY.TOTAL c;PARLEY.ADDMEMBER s m;PARLEY.MEMBERS s") ==
+        ":5 :5 :1 *1 $1 m ");
+  CHECK(redis.say("TYPE c;TYPE s;MGET c s;SCAN 0 TYPE crdt-set") ==
+        "+counter +crdt-set *2 $-1 $-1 *2 $1 0 *1 $1 s ");
+  for (const char* line : {"GET c", "INCR c", "SMEMBERS s"})
+    CHECK(starts(redis.say(line), "-WRONGTYPE"));
 }
 
 TEST_CASE("redis transaction: nothing is written (several keys, or a refused command)",

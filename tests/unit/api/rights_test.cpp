@@ -183,6 +183,12 @@ std::vector<Rule> redis_model() {
         "PARLEY.RECEIPT", "PARLEY.LEVEL", "SWAPDB 0 1", "UNHEARD"},
        false},
       {kReaders, {"WAIT 0 1", "WAITAOF 0 0 1", "SCRIPT LOAD return", "EVALSHA_RO x 1 k"}, false},
+      {kUsers, {"UNSUBSCRIBE", "PUNSUBSCRIBE"}, false},
+      {kReaders, {"SUBSCRIBE c", "PSUBSCRIBE c", "PUBSUB NUMPAT"}, false},
+      {kWriters, {"PUBLISH c m", "MULTI \nPUBLISH c m\nEXEC"}, false},
+      {kReaders, {"PARLEY.TOTAL k", "PARLEY.MEMBERS k", "MULTI \nMGET k l\nEXEC"}},
+      {kWriters, each_with("PARLEY.ADD PARLEY.ADDMEMBER PARLEY.REMOVEMEMBER", "k 1")},
+      {kWriters, {"MULTI \nMSET k 1 l 1\nEXEC"}},
       {kWriters, {"SCRIPT FLUSH", "EVALSHA x 1 k"}, false},
       {kReaders, each_with("WATCH HGETALL HKEYS HVALS HLEN SMEMBERS SCARD SRANDMEMBER "
                            "PARLEY.IFABSENT PARLEY.IFPRESENT PARLEY.CHANGETAG",
