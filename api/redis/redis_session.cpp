@@ -37,6 +37,10 @@ std::string error_line(const Error& error, std::string_view written) {
     return (error.code == ErrorCode::Unauthenticated ? "NOAUTH " : "NOPERM ") +
            (written.empty() ? "" : "written=" + std::string(written) + ": ") + error.message;
   }
+  // A leader refuses a CRDT before it runs any command.
+  if (error.code == ErrorCode::InvalidArgument && error.message.starts_with("WRONGTYPE ")) {
+    return error.message;
+  }
   std::string line = capitals(to_text(error.code));
   std::erase(line, '_');
   if (!written.empty()) line += " written=" + std::string(written);

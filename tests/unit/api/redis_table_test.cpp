@@ -26,11 +26,11 @@ struct Talk : fake::RedisWorld {
     std::ranges::replace(answer, '\n', ' ');
     return answer;
   }
-  void fail(Outcome outcome, ErrorCode code) {
-    coordinator.on_apply = [this, outcome, code](const auto&, const auto& done) {
+  void fail(Outcome outcome, ErrorCode code, const char* why = "why") {
+    coordinator.on_apply = [this, outcome, code, why](const auto&, const auto& done) {
       ApplyReply reply;
       reply.outcome = outcome;
-      reply.error = Error{code, "why"};
+      reply.error = Error{code, why};
       node.loop().post([done, reply] { done(reply); });
     };
   }
@@ -174,6 +174,8 @@ TEST_CASE("redis table: CRDTs have commands and types of their own", "[api][redi
         "+counter +crdt-set *2 $-1 $-1 *2 $1 0 *1 $1 s ");
   for (const char* line : {"GET c", "INCR c", "SMEMBERS s"})
     CHECK(starts(redis.say(line), "-WRONGTYPE"));
+  redis.fail(Outcome::NotWritten, ErrorCode::InvalidArgument, "WRONGTYPE at the leader");
+  CHECK(redis.say("INCR c") == "-WRONGTYPE at the leader ");
 }
 
 TEST_CASE("redis transaction: nothing is written (several keys, or a refused command)",
