@@ -78,16 +78,32 @@ TEST_CASE("keyspaces: keys are kept apart, truncated, dropped and brought back",
   cluster.edit("undrop carts");
   CHECK(cluster.run("get k -k carts").out == "later");
   CHECK(cluster.json("keyspace alter carts --ttl never").at("ttl_ms").is_null());
+  CHECK(cluster.json("keyspace alter carts --feed 2MiB").at("feed_bytes") == 2 << 20);
+  CHECK(cluster.json("keyspace alter carts --feed off").at("feed_bytes").is_null());
   cluster.edit("drop saved --yes");
   cluster.edit("erase saved --yes");
 
   const Json before = cluster.json("keyspace list");
-  for (const char* wrong :
-       {"create Big", "create status", "create system", "create x --rf 0", "create x --rf 8",
-        "create x --rf many", "create x --ttl 0s", "create x --conflicts crdt", "create x --read 4",
-        "create x --read 65521", "alter carts", "alter carts --conflicts siblings",
-        "alter x --rf 2", "truncate", "truncate x", "drop carts", "drop default --yes",
-        "undrop saved", "erase carts --yes"}) {
+  for (const char* wrong : {"create Big",
+                            "create status",
+                            "create system",
+                            "create x --rf 0",
+                            "create x --rf 8",
+                            "create x --rf many",
+                            "create x --ttl 0s",
+                            "create x --conflicts crdt",
+                            "create x --read 4",
+                            "create x --read 65521",
+                            "create x --feed 64",
+                            "alter carts",
+                            "alter carts --conflicts siblings",
+                            "alter x --rf 2",
+                            "truncate",
+                            "truncate x",
+                            "drop carts",
+                            "drop default --yes",
+                            "undrop saved",
+                            "erase carts --yes"}) {
     CHECK(std::ranges::count(cluster.run(std::string("keyspace ") + wrong, 2).err, '\n') == 1);
   }
   for (const char* wrong : {"redis-compat maybe", "status -k x", "ring -k x"})

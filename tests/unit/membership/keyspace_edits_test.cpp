@@ -46,6 +46,18 @@ struct Catalogue {
   Layout layout = first_layout({}, {.id = id(), .name = "default"});
 };
 
+TEST_CASE("keyspace edits: a feed stays until it is turned off", "[keyspace_edits]") {
+  Catalogue all;
+  CHECK(all.create("a", {.feed_bytes = 1}) == "invalid_argument");
+  CHECK(all.create("a", {.feed_bytes = 1_MiB}) == "ok");
+  CHECK(all.create("a") == "ok");
+  CHECK(all.create("a", {.feed_bytes = 0}) == "exists");
+  CHECK(all.truncate("a") == "ok");
+  CHECK(all.at("a").feed_bytes == 1_MiB);
+  CHECK(all.alter("a", {.feed_bytes = 0}) == "ok");
+  CHECK(all.at("a").feed_bytes == 0);
+}
+
 TEST_CASE("keyspace edits: a name has one winner", "[keyspace_edits]") {
   Catalogue all;
   REQUIRE(all.create("carts", {.factor = 5}) == "ok");

@@ -52,7 +52,8 @@ Layout full_layout() {
                               4,
                               5,
                               {123},
-                              true});
+                              true,
+                              4096});
   return layout;
 }
 
