@@ -60,6 +60,36 @@ class TakenPort {
   const int fd_;
 };
 
+TEST_CASE("http api: a watch resumes at another node, and hears of a batch and a counter",
+          "[http_api]") {
+  LocalCluster cluster(nodes(3));
+  REQUIRE(cluster.start());
+  const auto watch = [&](std::size_t i, const std::string& rest, const std::string& until) {
+    return send_tcp(cluster.address(i), kPort,
+                    "GET /v1/default:watch?from=now " + rest + "\r\nHost: localhost\r\n\r\n", 30s,
+                    until)
+        .answer;
+  };
+  const std::string opening = watch(0, "HTTP/1.1", "\n\n\r\n");
+  REQUIRE_THAT(opening, Catch::Matchers::StartsWith("HTTP/1.1 200"));
+  const std::string chunk = opening.substr(opening.find("\r\n\r\n") + 4);
+  CHECK(chunk.substr(chunk.find('\n') + std::stoul(chunk, nullptr, 16) - 1, 4) == "\n\n\r\n");
+  const std::string id = chunk.substr(chunk.find("id: ") + 4);
+  const auto post = [&](const std::string& path, const std::string& body) {
+    return http_ask(cluster.address(1), kPort, "POST", path + "?timeout=30s", body).status;
+  };
+  CHECK(post("/v1/default:batch", R"({"key":"n","type":"counter","value":5})") == 200);
+  CHECK(post("/v1/default/n", R"({"commands":[["ADD",2]]})") == 200);
+  CHECK(get(cluster, 2, "n").body == "7");
+  const std::string event = R"("key":"n","values":[{"type":"counter","value":7,)";
+  const std::string resumed =
+      watch(2, "HTTP/1.0\r\nLast-Event-ID: " + id.substr(0, id.find('\n')), event);
+  INFO(resumed);
+  CHECK(resumed.find(event) != resumed.npos);
+  CHECK(resumed.find("\r\n\r\nretry: ") != resumed.npos);
+  CHECK(get_path(cluster, 0, "/v1/default:watch?from=yesterday").status == 400);
+}
+
 TEST_CASE("http api: says what the command line says", "[http_api]") {
   LocalCluster cluster(nodes(3));
   REQUIRE(cluster.start());

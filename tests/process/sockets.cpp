@@ -29,7 +29,7 @@ int left(Clock::time_point deadline) {
 }  // namespace
 
 Exchange send_tcp(const std::string& address, int port, const std::string& bytes,
-                  std::chrono::milliseconds patience) {
+                  std::chrono::milliseconds patience, const std::string& until) {
   Exchange out;
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const sockaddr_in to = to_sockaddr(address, port);
@@ -38,6 +38,7 @@ Exchange send_tcp(const std::string& address, int port, const std::string& bytes
   std::size_t sent = 0;
   fcntl(fd, F_SETFL, O_NONBLOCK);
   while (out.connected && !out.closed_by_peer && Clock::now() < deadline) {
+    if (!until.empty() && out.answer.find(until) != std::string::npos) break;
     const bool more = sent < bytes.size();
     pollfd ready{fd, static_cast<short>(POLLIN | (more ? POLLOUT : 0)), 0};
     poll(&ready, 1, left(deadline));

@@ -6,7 +6,7 @@
 
 namespace parley::process_test {
 
-// Connects, sends, reads until the peer closes or `patience` has passed; what was read.
+// Connects, sends, and reads until the peer closes, `patience` has passed or `until` has come.
 // `connected` is false when the connection was refused.
 struct Exchange {
   bool connected = false;
@@ -14,7 +14,8 @@ struct Exchange {
   std::string answer;
 };
 Exchange send_tcp(const std::string& address, int port, const std::string& bytes,
-                  std::chrono::milliseconds patience = std::chrono::milliseconds(300));
+                  std::chrono::milliseconds patience = std::chrono::milliseconds(300),
+                  const std::string& until = {});
 void send_udp(const std::string& address, int port, const std::string& bytes);
 // The whole answer to GET `path`; status 0 when there was none.
 struct HttpAnswer {

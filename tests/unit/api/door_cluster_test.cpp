@@ -91,6 +91,25 @@ std::vector<std::string> three_keys(const Cluster& cluster, const std::string& p
   return keys;
 }
 
+TEST_CASE("doors: a get falls back to the one replica in reach (the cut is not detected)",
+          "[api][doors]") {
+  Cluster cluster;
+  const auto owners = cluster.owners("k");
+  const std::size_t near = owners[GENERATE(0U, 1U, 2U)];
+  const std::size_t asked = GENERATE(false, true) ? near : cluster.others("k")[0];
+  Doors doors(cluster, asked);
+  REQUIRE(starts(doors.http("PUT /v1/default/k?level=all", "v"), "HTTP/1.1 200 "));
+  const std::string get = "GET /v1/default/k?format=json&timeout=800ms";
+  check_level(json_in(doors.http(get + "&or=one")), "quorum");
+  for (const std::size_t owner : owners) {
+    if (owner != near) cluster.world.cut(Cluster::address(asked), Cluster::address(owner));
+  }
+  const std::string answer = doors.http(get + "&or=one");
+  CHECK((starts(answer, "HTTP/1.1 200 ") && has(answer, "Parley-Degraded: true")));
+  check_level(json_in(answer), "one");
+  CHECK(starts(doors.http(get), "HTTP/1.1 503 "));
+}
+
 TEST_CASE("doors: each level gives the same answer at both ports (0 to 3 replicas killed)",
           "[api][doors]") {
   const std::size_t killed = GENERATE(0U, 1U, 2U, 3U);

@@ -203,6 +203,7 @@ struct SecuredWorld {
     view->keyspaces[0].name = "default";
     view->keyspaces[1].name = "other";
     view->ring = ring::Ring::build({});
+    view->layout = std::make_shared<membership::Layout>();
     const KeyspaceId usual = view->keyspaces[0].id = {{1}}, other = view->keyspaces[1].id = {{2}};
     for (const auto& user : std::vector<api::auth::User>{{.name = "reader", .read = {usual}},
                                                          {.name = "writer", .write = {usual}},

@@ -1,4 +1,4 @@
-// Hashes and sets in exports, and in files that people have edited.
+// Hashes, sets and counters in exports, and in files that people have edited.
 #include "api/http/batch.h"
 #include "api/rows/json_rows.h"
 #include "api/rows/row_writer.h"
@@ -19,8 +19,11 @@ TEST_CASE("typed rows: each format gives back type and bytes, also to a batch", 
   for (std::size_t i = 0; i < many.size(); ++i) many[i] = std::to_string(i);
   const std::vector<Bytes> odd = {"", "a,\"b\"\r\n\t;", "key", "=1", "value", Bytes("é\0", 3)},
                            binary = {"\xff", "text", "f", ""};
-  std::vector<client::Value> values = {{R"({"a":"b"})", ""}, {"", ""}};
-  for (const ValueType type : {ValueType::Hash, ValueType::Set})
+  std::vector<client::Value> values = {
+      {R"({"a":"b"})", ""}, {"", ""}, typed(ValueType::CrdtSet, {})};
+  for (const char* total : {"0", "-7", "9223372036854775807"})
+    values.push_back(typed(ValueType::Counter, {total}));
+  for (const ValueType type : {ValueType::Hash, ValueType::Set, ValueType::CrdtSet})
     values.insert(values.end(), {typed(type, odd), typed(type, binary), typed(type, many)});
   RowWriter writer({row_format_of(format).value_or(RowFormat::JsonLines), has_all_options,
                     has_all_options, true});
@@ -48,6 +51,9 @@ TEST_CASE("typed rows: an edited line is read as it is meant, or refused", "[api
       {R"("type":"hash","value":"{}")", "1 !the value of a hash must be"},
       {R"("type":"set","value":[])", "1 !a set cannot be empty"},
       {R"("type":"set","value_base64":["?"])", "1 !each string in value_base64"},
+      {R"("type":"counter","value":"7")", "1 k=7 counter"},
+      {R"("type":"counter","value":1.5)", "1 !the value of a counter must be"},
+      {R"("type":"counter","value":9223372036854775808)", "1 !the value of a counter must be"},
       {R"("type":"list","value":["a"])", "1 !a value is a string, hash or set"},
       {R"("type":"set","values":[{"value":"a"}])", "1 !the field 'type' must stand"}};
   for (const auto& [fields, read] : cases)
@@ -61,6 +67,7 @@ TEST_CASE("typed rows: an edited line is read as it is meant, or refused", "[api
 
 TEST_CASE("typed rows: the types of other programs change no value", "[api][rows]") {
   CHECK(rows_of(R"({"key":"k","type":"hash","value":"v"})", "key,value") == "1 k=v");
+  CHECK(rows_of(R"({"key":"k","type":"counter","value":"7"})", "key,value") == "1 k=7");
   CHECK(rows_of("key,value,key_base64,value_base64,type\nk,v,,,set\n") == "2 k=v");
   CHECK(rows_of("key,value,value_type\nk,7,integer\n") == "2 k=7");
   CHECK(rows_of("key,value,value_type\nk,[],set\n").starts_with("2 k=[]; ?line 2: value_type is"));
