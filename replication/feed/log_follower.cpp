@@ -19,10 +19,19 @@ constexpr Duration kMaxOpening = 1s;
 constexpr Duration kCatchUpGrace = 500ms;
 constexpr Duration kMaxRoundTime = 100ms;  // after which no further read begins
 constexpr std::size_t kFeedPageBytes = 1_MiB, kMaxFeedReads = 32;
+// While logs have more, a page is put off for so long. Otherwise a hot key would fill each listing,
+// and a slow client would get little else.
+constexpr Duration kMaxGathering = 100ms;
+
+std::size_t event_size(ByteView key, ByteView context, const std::vector<ReadValue>& values) {
+  std::size_t bytes = key.size() + context.size();
+  for (const ReadValue& value : values) bytes += value.value.size();
+  return bytes;
+}
 
 Error too_few_logs() {
   return {ErrorCode::Unavailable,
-          "this node reaches the change logs of no majority of the members: try another node"};
+          "this node reaches the change logs of too few members: try another node"};
 }
 
 // Whatever a read or a scan has met, the follower can go on later.
@@ -71,6 +80,8 @@ void LogFollower::step() {
   poll_logs();
   scan();
   round_ = {backlog_.begin_round(loop_.now()), loop_.now()};
+  round_.reads.resize(std::min(round_.reads.size(), Backlog::kRoundKeys - events_.size()));
+  round_.bytes = event_bytes_;
   // Reads that give no events may go on for long.
   if (round_.reads.empty() || loop_.now() >= deadline_ + kCatchUpGrace) return wait();
   read_more();
@@ -128,6 +139,8 @@ void LogFollower::reopen(bool scans) {
   work_.reset();
   sources_.clear();
   round_ = {};
+  events_.clear();
+  event_bytes_ = 0;
   is_scanning_ = false;
   failure_.reset();
   opening_ = Opening{.scans = scans, .horizon = feed_.world_.rpc.fence().numbers().horizon};
@@ -154,7 +167,8 @@ void LogFollower::open(Opening& opening) {
   backlog_ = Backlog(std::move(position));
   opening_.reset();
   sources_.clear();  // a late answer would not continue its cursor
-  give(std::vector<FeedEvent>(scans ? 1 : 0, {FeedEvent::Kind::Reset}));
+  if (scans) events_.push_back({FeedEvent::Kind::Reset});
+  give();
 }
 
 void LogFollower::poll_logs() {
@@ -231,7 +245,7 @@ void LogFollower::scan() {
 void LogFollower::read_more() {
   const Instant now = loop_.now();
   while (round_.next < round_.reads.size() && round_.open < window_ &&
-         round_.bytes < kFeedPageBytes &&
+         round_.bytes < max_page_bytes_ &&
          (round_.next == 0 || now < round_.begun + kMaxRoundTime)) {
     const std::size_t index = round_.next++;
     ++round_.open;
@@ -248,47 +262,74 @@ void LogFollower::read_more() {
 void LogFollower::on_read(std::size_t index, ReadReply reply) {
   --round_.open;
   Backlog::Read& read = round_.reads[index];
-  std::size_t bytes = read.key.size() + reply.context.size();
-  for (const ReadValue& value : reply.values) bytes += value.value.size();
+  const std::size_t bytes = event_size(read.key, reply.context, reply.values);
   window_ = std::clamp<std::size_t>(std::min(window_ + 1, kFeedPageBytes / (2 * bytes + 1)), 1,
                                     kMaxFeedReads);
   if (reply.outcome != Outcome::Ok) {
     failure_ = retryable(
         "the key " + key_text(ByteView(read.key).substr(0, 64)) + " has changed and cannot be read",
         reply.error);
-  } else if (round_.bytes < kFeedPageBytes) {
+  } else if (round_.bytes < max_page_bytes_) {
     round_.bytes += bytes;
     read.reply = std::move(reply);
   }
   read_more();
 }
 
+// A later event of a key replaces the earlier one.
+void LogFollower::gather(std::vector<FeedEvent> events) {
+  const std::ptrdiff_t earlier = std::ssize(events_);
+  if (earlier == 0) gather_until_ = loop_.now() + kMaxGathering;
+  for (FeedEvent& event : events) {
+    const auto end = events_.begin() + earlier;
+    const auto same = std::ranges::find(events_.begin(), end, event.key, &FeedEvent::key);
+    FeedEvent& place = same == end ? events_.emplace_back() : *same;
+    event_bytes_ -= event_size(place.key, place.context, place.values);
+    place = std::move(event);
+    event_bytes_ += event_size(place.key, place.context, place.values);
+  }
+}
+
 // False: the client is answered.
 bool LogFollower::end_round() {
-  auto events = backlog_.end_round(std::exchange(round_, {}).reads, loop_.now());
+  gather(backlog_.end_round(std::exchange(round_, {}).reads, loop_.now()));
   const auto failure = std::exchange(failure_, std::nullopt);
-  if (!events.empty()) {
-    give(std::move(events));
+  const bool has_room = events_.size() < Backlog::kRoundKeys && event_bytes_ < max_page_bytes_;
+  const bool expects_more = count(Source::State::Behind) > 0 && loop_.now() < gather_until_;
+  if (!events_.empty() && (failure || !has_room || !expects_more)) {
+    give();
     return false;
   }
   if (failure) fail(*failure);
   return !failure;
 }
 
+// From half of the members, or from so many that are up that they may be all owners of a key.
+bool LogFollower::is_cut_off() const {
+  const auto unreached = std::ranges::count_if(sources_, [this](const auto& one) {
+    const membership::Member* member = view_->find(facts_.members.at(one.first));
+    return one.second.state == Source::State::Failed && member != nullptr && member->serves();
+  });
+  return unreached >= facts_.copies || 2 * count(Source::State::Failed) >= sources_.size();
+}
+
 void LogFollower::wait() {
   const bool is_idle = backlog_.is_empty() && count(Source::State::Behind) == 0;
   const Instant until = is_idle ? deadline_ : deadline_ + kCatchUpGrace;
   // Silence must not look as if nothing had changed.
-  if (is_idle && 2 * count(Source::State::Failed) >= sources_.size()) return fail(too_few_logs());
-  if (loop_.now() >= until) return give({});
+  if (is_idle && is_cut_off()) return fail(too_few_logs());
+  if (loop_.now() >= until) return give();
+  if (!events_.empty()) wake_at(gather_until_);
   wake_at(std::min({until, loop_.now() + kViewCheck, backlog_.next_due().value_or(until)}));
 }
 
-void LogFollower::give(std::vector<FeedEvent> events) {
+void LogFollower::give() {
   timer_.cancel();
   is_first_ = false;
-  feed_.events_.add(events.size());
-  FeedPage page{std::move(events),
+  feed_.events_.add(events_.size());
+  if (std::exchange(event_bytes_, 0) >= max_page_bytes_)
+    max_page_bytes_ = std::min(2 * max_page_bytes_, kFeedPageBytes);
+  FeedPage page{std::exchange(events_, {}),
                 encode_position(backlog_.position(), request_.keyspace, request_.prefix)};
   std::exchange(done_, nullptr)(std::move(page));
 }

@@ -52,9 +52,11 @@ class LogFollower final : public Follower {
   void scan();
   void read_more();
   void on_read(std::size_t index, ReadReply reply);
+  void gather(std::vector<FeedEvent> events);
   bool end_round();
+  bool is_cut_off() const;
   void wait();
-  void give(std::vector<FeedEvent> events);
+  void give();
   void fail(Error error);
 
   Feed& feed_;
@@ -74,6 +76,13 @@ class LogFollower final : public Follower {
   Round round_;
   std::size_t window_ = 4;  // reads at once
   std::optional<Error> failure_;
+
+  std::vector<FeedEvent> events_;  // of the next page, which the position has passed already
+  std::size_t event_bytes_ = 0;
+  Instant gather_until_ = {};
+  // It doubles with each full page. So even a client that loses its connection after a few events
+  // gets a new position each time.
+  std::size_t max_page_bytes_ = 32_KiB;
 
   std::function<void(Result<FeedPage>)> done_;  // empty: the client does not wait
   bool is_first_ = true;

@@ -240,11 +240,25 @@ TEST_CASE_METHOD(FeedCluster, "feed: a member that is down at first causes no re
 }
 
 TEST_CASE_METHOD(FeedCluster, "feed: a node that is cut off says so", "[feed]") {
+  base.keyspaces[0].replication_factor = 1;
+  publish();
   begin();
+  refuse(own[0], runtime::Verb::ListChanges, ErrorCode::Overloaded);
+  watch(position);
+  CHECK(drain() == "unavailable");
   for (const std::size_t i : own) crash(i);
   CHECK(drain() == "unavailable");
   watch("now");
   CHECK(drain() == "unavailable");
+}
+
+TEST_CASE_METHOD(FeedCluster, "feed: a hot key does not keep others out of a page", "[feed]") {
+  base.keyspaces[0].replication_factor = 5;
+  begin();
+  for (int i = 0; i < 100; ++i) set(Bytes(1_KiB, 'h'), "v");  // several listings
+  set("k", "v");
+  watch(position);
+  CHECK(page().ends_with("h=v k=v "));
 }
 
 TEST_CASE_METHOD(FeedCluster, "feed: a gap gives a reset and a scan", "[feed]") {
@@ -270,7 +284,7 @@ TEST_CASE_METHOD(FeedCluster, "feed: a gap gives a reset and a scan", "[feed]") 
 }
 
 TEST_CASE_METHOD(FeedCluster, "feed: a scan has bounded pages, and resumes after each", "[feed]") {
-  for (int i = 0; i < 12; ++i) set(std::to_string(i), Bytes(300_KiB, 'v'));
+  for (int i = 0; i < 12; ++i) set(std::to_string(i), Bytes(10_KiB, 'v'));
   watch("start");
   CHECK(page() == "reset ");
   std::ptrdiff_t keys = 0;
@@ -279,7 +293,7 @@ TEST_CASE_METHOD(FeedCluster, "feed: a scan has bounded pages, and resumes after
     one = page();
     REQUIRE(one.ends_with(' '));
     REQUIRE(keys <= 12);
-    CHECK(one.size() < 1_MiB + 301_KiB);
+    CHECK(one.size() < 43_KiB);
   }
   CHECK(keys == 12);
 }
