@@ -32,7 +32,9 @@ case $wanted in
     # The first proposal is the decision, and everybody carries out that one.
     parley apply "$tx" SETNX "$proposal" >/dev/null
     result=$(parley apply -c serial "$tx" GET)
-    for key; do parley apply -- "$key" EVAL "$finish" "$tx" "$result" >/dev/null; done ;;
+    code=0  # a key that fails must not keep the others reserved
+    for key; do parley apply -- "$key" EVAL "$finish" "$tx" "$result" >/dev/null || code=$?; done
+    [ $code = 0 ] || exit $code ;;
   *) usage ;;
 esac
 echo "$result"

@@ -108,6 +108,10 @@ TEST_CASE("tcc recipe: all keys give their amount or none (empty cancel, late tr
   CHECK(shop.run("recipe cancel short a b") == "cancel\n");
   CHECK(left() == untouched);
 
+  reserve("wrong");
+  shop.run("parley put text hello; recipe cancel wrong text a b", 2);
+  CHECK(left() == untouched);
+
   for (int i = 0; i < 2; ++i) reserve("died");
   CHECK(shop.run("recipe confirm died a") == "confirm\n");  // as if it had died before b
   CHECK(shop.run("recipe cancel died a b", 1) == "confirm\n");
