@@ -4,7 +4,7 @@
 set -e
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-# A batch has at most 1,000 lines and 8 MiB.
+# A request has at most 1,000 lines and 8 MiB.
 LC_ALL=C awk -v folder="$folder" '
   NR % 1000 == 1 || bytes + length($0) >= 8388608 { close(part); part = folder "/part" NR; bytes = 0 }
   { bytes += length($0) + 1; print > part }'

@@ -89,9 +89,11 @@ TEST_CASE("notify recipe: a notice is delivered or set aside (failing receivers,
 
 TEST_CASE("tcc recipe: all keys give their amount or none (empty cancel, late try, races)") {
   const RecipeCluster shop("tcc.sh");
-  const std::string untouched = "10\n50\n", sold = "8\n20\n";
+  const std::string untouched = "10 50", sold = "8 20";
   const auto fill = [&] { shop.ok("parley apply a HSET free 10; parley apply b HSET free 50"); };
-  const auto left = [&] { return shop.ok("parley apply a HGET free; parley apply b HGET free"); };
+  const auto left = [&] {
+    return shop.ok("parley apply a HGET free") + " " + shop.ok("parley apply b HGET free");
+  };
   const auto reserve = [&](const std::string& id) {
     CHECK(shop.run("recipe try " + id + " a 2; recipe try " + id + " b 30") ==
           "reserved\nreserved\n");
