@@ -78,7 +78,7 @@ class FeedStreams::Stream final : public BodyStream {
 
   kj::Promise<Status> fetch() {
     using Page = Result<replication::FeedPage>;
-    if (all_.gate_.is_closed()) return Status(node_is_stopping());
+    if (all_.access_.gate().is_closed()) return Status(node_is_stopping());
     return later<Page>([this](auto done) { follower_->next(kHeartbeat, std::move(done)); })
         .exclusiveJoin(all_.drained_.addBranch().then([] { return Page(node_is_stopping()); }))
         .then([this](Page&& page) { return page ? take(std::move(*page)) : page.error(); });
@@ -109,7 +109,7 @@ class FeedStreams::Stream final : public BodyStream {
   Status take(replication::FeedPage page) {
     failing_since_.reset();
     if (const std::size_t bytes = feed_page_bytes(page); bytes > kEventChunkBytes) {
-      auto room = all_.gate_.extend(caller_, 0, bytes);
+      auto room = all_.access_.extend(caller_, 0, bytes);
       has_lost_page_ = !room;
       if (!room) return Error{ErrorCode::Overloaded, "too many events wait to be read", 1000};
       room_ = std::move(*room);
@@ -123,7 +123,7 @@ class FeedStreams::Stream final : public BodyStream {
 
   bool retries(ErrorCode code) {
     if (is_final(code) || code == ErrorCode::Unauthenticated || has_lost_page_ ||
-        all_.gate_.is_closed())
+        all_.access_.gate().is_closed())
       return false;
     const Instant now = all_.access_.loop().now();
     if (!failing_since_) failing_since_ = now;
@@ -167,10 +167,11 @@ class FeedStreams::Stream final : public BodyStream {
   bool has_lost_page_ = false, has_ended_ = false;
 };
 
-FeedStreams::FeedStreams(kv::Access& access, kj::Timer& timer, std::size_t max_streams)
-    : access_(access),
+// The further call is for the admission of each page.
+FeedStreams::FeedStreams(KvWorld world, kj::Timer& timer, std::size_t max_streams)
+    : access_(std::move(world), {.calls_most = max_streams + 1, .bytes_most = kMaxHeldPageBytes}),
       timer_(timer),
-      gate_({.calls_most = max_streams, .bytes_most = kMaxHeldPageBytes}) {}
+      max_streams_(max_streams) {}
 
 kj::Promise<HttpReply> FeedStreams::watch(const kv::CallerPtr& caller, const std::string& keyspace,
                                           replication::WatchRequest wanted) {
@@ -186,8 +187,8 @@ kj::Promise<HttpReply> FeedStreams::watch(const kv::CallerPtr& caller, const std
 
 kj::Promise<HttpReply> FeedStreams::stream(const kv::CallerPtr& caller, const std::string& keyspace,
                                            std::unique_ptr<replication::Follower> follower) {
-  auto place = gate_.extend(caller, 1, 0);
-  if (!place) {
+  auto place = access_.extend(caller, 1, 0);
+  if (!place || size() > max_streams_) {
     return refusal_reply({ErrorCode::Overloaded,
                           "half of serve.max_api_connections are watching: ask another node",
                           1000});
@@ -204,7 +205,7 @@ kj::Promise<HttpReply> FeedStreams::stream(const kv::CallerPtr& caller, const st
 }
 
 void FeedStreams::drain() {
-  gate_.close();
+  access_.drain();
   drain_.fulfiller->fulfill();
 }
 

@@ -1,6 +1,6 @@
 // FeedStreams: GET /v1/KEYSPACE:watch, the change feed as server-sent events. A stream asks for its
-// next page only when the last one is sent. Streams have limits of their own, so that slow readers
-// take no room from other requests. A driver; loop thread only. It outlives its streams.
+// next page only when the last one is sent. Streams have an Access of their own, so that slow
+// readers take no room from other requests. A driver; loop thread only. It outlives its streams.
 #pragma once
 
 #include <kj/async.h>
@@ -22,7 +22,7 @@ void invite_reconnect(HttpReply& reply);
 
 class FeedStreams {
  public:
-  FeedStreams(kv::Access& access, kj::Timer& timer, std::size_t max_streams);
+  FeedStreams(KvWorld world, kj::Timer& timer, std::size_t max_streams);
 
   kj::Promise<HttpReply> watch(const kv::CallerPtr& caller, const std::string& keyspace,
                                replication::WatchRequest wanted);
@@ -31,14 +31,14 @@ class FeedStreams {
                                 std::unique_ptr<replication::Follower> follower);
   // Each stream ends after the page that it is sending.
   void drain();
-  std::size_t size() const { return gate_.calls(); }
+  std::size_t size() const { return access_.gate().calls(); }
 
  private:
   class Stream;
 
-  kv::Access& access_;
+  kv::Access access_;
   kj::Timer& timer_;
-  CallGate gate_;
+  const std::size_t max_streams_;
   kj::PromiseFulfillerPair<void> drain_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> drained_ = drain_.promise.fork();
 };

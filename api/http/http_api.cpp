@@ -112,9 +112,9 @@ class Site final : public HttpSite {
  public:
   Site(const Endpoint& at, KvWorld world, ClusterAdmin& admin, const HttpApiTerms& terms,
        kj::Timer& timer)
-      : access_(std::move(world), limits_of(terms)),
+      : access_(world, limits_of(terms)),
         work_(access_, admin),
-        streams_(access_, timer, (terms.connections_most + 1) / 2),
+        streams_(std::move(world), timer, (terms.connections_most + 1) / 2),
         terms_(terms),
         at_(at),
         names_(!is_loopback_address(at.address)),

@@ -46,7 +46,7 @@ struct WatchedNode : fake::SecuredWorld {
   }
 
   std::deque<Result<Page>> script = {Page{{}, "first"}};
-  FeedStreams streams{access, kj.timer(), 1};
+  FeedStreams streams{kv, kj.timer(), 1};
 };
 
 TEST_CASE_METHOD(WatchedNode, "events: no key or value breaks the framing", "[api][http_api]") {
