@@ -1,4 +1,5 @@
 // Batches, CRDTs and the feed on whole nodes, at steps that seeds hardly ever meet.
+#include "api/client/page_source.h"
 #include "base/batch.h"
 #include "tests/sim/cases/directed_cluster.h"
 #include "tests/sim/run/option_draw.h"
@@ -194,6 +195,25 @@ TEST_CASE("CRDTs: both sides of a cut count, and an add wins over a later remova
   CHECK(members.front().text == "kept");
 }
 
+TEST_CASE("CRDTs: an update counts once (its owner dies before it answers)") {
+  DirectedCluster cluster("ABCD", 3, [](auto& node) { node.disk_delay = [] { return 20ms; }; });
+  const std::string key = cluster.key_of("ABC");
+  std::string owner;
+  cluster.is_lost = [&](const Request& request) {
+    if (request.verb == Verb::StoreCopy) owner = request.from;
+    return false;
+  };
+  const auto outcome = std::make_shared<Outcome>();
+  client::run_apply(cluster.door('D').core(), key, {{"ADD", "1"}}, {}, Door::kTimeout,
+                    [outcome](const auto& result) { *outcome = result.outcome; });
+  REQUIRE(cluster.comes_true([&] { return !owner.empty(); }));
+  cluster.pass(10ms);
+  cluster.kill(std::string(owner));
+  cluster.pass(Door::kTimeout);
+  CHECK(*outcome == Outcome::Unknown);
+  CHECK(cluster.read('D', key, "quorum") == "1");
+}
+
 // The events after the position, which moves on.
 std::string follow(DirectedCluster& cluster, char at, std::string& position) {
   using enum client::FeedEvent::Kind;
@@ -222,6 +242,23 @@ TEST_CASE("feed: a follower does not go back at a node that is behind") {
   CHECK(follow(cluster, 'A', position) == "gone ");
   cluster.kill("A");
   CHECK(follow(cluster, 'C', earlier) == "gone ");
+}
+
+TEST_CASE("feed: a position stays before a key that could not be read") {
+  DirectedCluster cluster("ABC");
+  std::string position = "now";
+  REQUIRE(follow(cluster, 'A', position).empty());
+  for (const char* key : {"first", "second"}) REQUIRE(cluster.write('A', key, "all", key));
+  cluster.is_lost = [](const Request& request) { return names(request, "first"); };
+  const auto stream =
+      open_stream(cluster.door('A').core(), client::WatchOptions{{}, position}, 10s);
+  std::vector<Result<client::FeedPage>> pages;
+  stream->next(1s, [&](const auto& page) { pages.push_back(page); });
+  REQUIRE(cluster.comes_true([&] { return !pages.empty(); }));
+  REQUIRE(pages[0].ok());
+  REQUIRE(pages[0]->events.size() == 1);
+  cluster.heal();
+  CHECK(follow(cluster, 'B', pages[0]->position).find("first") != std::string::npos);
 }
 
 TEST_CASE("feed: a purged delete is told by a reset if its log has left the cluster") {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "replication/version/serial_record.h"
-
 namespace parley::sim {
 
 struct BatchHistory::Shown {
@@ -37,8 +35,6 @@ std::optional<Violation> BatchHistory::stored(const std::string& key,
   BatchOp* op = writer_of(key, sibling.value);
   if (op == nullptr || !op->is_batch) return std::nullopt;
   op->is_committed = true;
-  // To replace what came after the batch's read, a leader gives the write a version of its own.
-  if (sibling.dot.actor == replication::serial_actor()) return std::nullopt;
   if (std::exchange(op->writes.at(key).dot, sibling.dot).value_or(sibling.dot) == sibling.dot)
     return std::nullopt;
   return Violation{"twice", key, op->name() + " gets a second version"};

@@ -6,7 +6,7 @@ namespace parley::sim {
 namespace {
 
 // The keys in use move on, so that some are fresh after a disk was lost.
-constexpr std::size_t kCrdtKeys = 32, kCrdtKeysInUse = 6, kBurstsOfKey = 8, kCrdtMembers = 3;
+constexpr std::size_t kCrdtKeys = 32, kCrdtKeysInUse = 6, kBurstsOfKey = 8;
 
 std::optional<std::set<std::size_t>> crdt_elements(const std::vector<client::Value>& values) {
   std::set<std::size_t> elements;
@@ -44,6 +44,7 @@ void CrdtClients::rush() {
     read(key, true);
     if (!host_.one_in(4)) return;
   }
+  if (host_.one_in(3)) ++key.member;
   for (std::uint64_t i = host_.random.below(3); i < 3; ++i)
     host_.work_after(host_.one_in(2) ? 1ms : 15ms, [this, &key] { update(key); });
   host_.work_after(100ms, [this, &key] { read(key, false); });
@@ -55,8 +56,7 @@ std::string CrdtClients::draw_level(const Key& key) {
 }
 
 void CrdtClients::update(Key& key) {
-  const std::size_t element =
-      key.is_counter ? key.history.ops().size() : host_.random.below(kCrdtMembers);
+  const std::size_t element = key.is_counter ? key.history.ops().size() : key.member;
   if (element >= CrdtHistory::kMaxCounterUpdates) return;
   const bool adds = key.is_counter || host_.random.below(5) < 3;
   const std::string level = key.is_serial && host_.one_in(6) ? "serial" : draw_level(key);
@@ -136,7 +136,8 @@ void CrdtClients::must_count() {
   for (Key& key : keys_) {
     for (const auto& [op, receipts] : key.receipts) {
       if (lasts(*op, receipts)) op->stored = host_.now();
-      if (op->stored == Instant::max()) host_.count("CRDTs", "updates only on a lost disk");
+      if (op->has_effect && op->stored == Instant::max())
+        host_.count("CRDTs", "updates only on a lost disk");
     }
     // An earlier owner may still have to hand over what it alone has.
     const Instant limit = host_.now() + ClientHost::kSettleTimeout;

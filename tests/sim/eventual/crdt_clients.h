@@ -22,6 +22,7 @@ class CrdtClients {
   struct Key {
     std::string name;
     bool is_counter = false, is_deleted = false, is_serial = false, has_only_majorities = false;
+    std::size_t member = 0;  // that updates of a set name now; earlier ones keep their outcome
     CrdtHistory history = {};
     // What the first store that had a version knew then.
     std::map<replication::Dot, replication::VersionVector> contexts = {};
