@@ -1,6 +1,8 @@
 // Batches, CRDTs, fallback levels and background requests, as they are typed.
 #include <fstream>
+#include <list>
 
+#include "tests/process/metrics.h"
 #include "tests/process/script_cluster.h"
 #include "tests/process/secured_cluster.h"
 
@@ -116,6 +118,24 @@ TEST_CASE("crdts: they survive export, import, backup and restore", "[crdts]") {
   at.ok("parley counter add n; parley crdt-set add empty z; parley restore saved --replace");
   REQUIRE(at.terminate(0) == 0);
   CHECK(at.ok("parley export - --data-dir " + at.data_dir(0) + " | sort") == all);
+}
+
+TEST_CASE("background: transfers wait for a busy node, which still serves others", "[background]") {
+  ScriptCluster at(
+      {.nodes = 1, .flags = {"--allow-faults", "--set", "replication.max_in_flight=16"}});
+  at.ok(R"(seq -f '{"key":"%g","value":""}' 500 >rows; parley put k v; parley backup saved
+           parley del k; parley put live v; parley fault slow-disk $N0 4s)");
+  std::list<local::Process> transfers;
+  for (const std::string words :
+       {"import rows", "export out", "backup again", "restore saved --missing"}) {
+    transfers.emplace_back(at.script("exec \"$PARLEY\" " + words + " 2>>err"), "", "");
+    REQUIRE(eventually(30s, [&] { return metric_of_all(at, "parley_background_waiting") > 0; }));
+  }
+  CHECK(at.ok("parley get live") == "v");
+  CHECK(eventually(60s, [&] { return at.sh("grep -c 'so this waits' err").out == "4\n"; }));
+  at.ok("parley fault heal");
+  for (local::Process& transfer : transfers) CHECK(transfer.wait(60s) == 0);
+  CHECK(at.ok("parley count") == "502\n");
 }
 
 TEST_CASE("batch: it needs its rights, as CRDTs and streams do (a secured cluster)", "[batch]") {
