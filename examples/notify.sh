@@ -14,6 +14,7 @@ case ${1-}:$# in
       parley put -k undelivered -c quorum --replace -- "$PARLEY_KEY" -
     fi
     # With the context, a notice that has replaced this one in the meantime stays.
-    parley del -k notices -c quorum --context "$PARLEY_CONTEXT" -- "$PARLEY_KEY" ;;
+    [ -z "$PARLEY_CONTEXT" ] ||  # it is empty until the last sibling
+      parley del -k notices -c quorum --context "$PARLEY_CONTEXT" -- "$PARLEY_KEY" ;;
   *) sed -n 2,3p "$0" >&2; exit 2 ;;
 esac

@@ -17,6 +17,7 @@ case ${1-}:$# in
     # The message may be there before its order. Then this fails, and the watch tries again.
     order=$(parley get -k orders -c quorum -- "$PARLEY_KEY")
     "$DELIVER" "$PARLEY_KEY" "$order"
-    parley del -k outbox -c quorum --context "$PARLEY_CONTEXT" -- "$PARLEY_KEY" ;;
+    [ -z "$PARLEY_CONTEXT" ] ||  # it is empty until the last sibling
+      parley del -k outbox -c quorum --context "$PARLEY_CONTEXT" -- "$PARLEY_KEY" ;;
   *) sed -n 2,4p "$0" >&2; exit 2 ;;
 esac

@@ -228,6 +228,8 @@ void BatchSender::group_ended(RunningList::iterator at, const std::vector<std::s
   } else {
     running.back_off = std::clamp(running.back_off * 2, kBackOffLeast, kBackOffMost);
     running.not_before = now + running.back_off;
+    // The node may never take so many at once.
+    running.group_most = std::min(running.group_most, (group.size() + 1) / 2);
   }
   // Half of the time that is left stays for another try.
   const std::chrono::milliseconds told(

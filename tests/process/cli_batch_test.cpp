@@ -54,12 +54,15 @@ TEST_CASE("batch: an error names its line, and nothing is written", "[batch]") {
 
 TEST_CASE("batch: the op-id that is printed after unknown writes it once", "[batch]") {
   const ScriptCluster at({.nodes = 1, .flags = {"--allow-faults"}});
-  at.ok(kTwoWrites + "head -1 two | parley batch -; parley fault slow-disk $N0 3s");
+  at.ok(kTwoWrites + "head -1 two | parley batch -; parley fault slow-disk $N0 300ms");
   RunResult first;
-  REQUIRE(eventually(30s, [&] {
-    first = at.sh("parley batch two --timeout 4s");
+  // Up to some timeout nothing is written, and from a later one on all is.
+  int attempt = 0;
+  REQUIRE(eventually(60s, [&] {
+    first = at.sh("parley batch two --timeout " + std::to_string(500 + attempt++ % 8 * 200) + "ms");
     return first.exit_code == 5;
   }));
+  INFO(first.err);
   const std::string option = first.err.substr(first.err.rfind(" --op-id "));
   at.ok("parley fault heal; parley batch two" + option);
   at.ok("parley put a later; parley batch two" + option);
@@ -121,8 +124,9 @@ TEST_CASE("crdts: they survive export, import, backup and restore", "[crdts]") {
 }
 
 TEST_CASE("background: transfers wait for a busy node, which still serves others", "[background]") {
-  ScriptCluster at(
-      {.nodes = 1, .flags = {"--allow-faults", "--set", "replication.max_in_flight=16"}});
+  ScriptCluster at({.nodes = 1,
+                    .flags = {"--allow-faults", "--set", "replication.max_in_flight=16", "--set",
+                              "serve.max_calls=64"}});
   at.ok(R"(seq -f '{"key":"%g","value":""}' 500 >rows; parley put k v; parley backup saved
            parley del k; parley put live v; parley fault slow-disk $N0 4s)");
   std::list<local::Process> transfers;

@@ -139,6 +139,19 @@ TEST_CASE("watch --exec: after its attempts it stops before the event, or skips 
           "did not end within 50ms");
 }
 
+TEST_CASE("watch --exec: a worker that stops within a page repeats only what changed", "[watch]") {
+  const ScriptCluster at({.nodes = 1});
+  at.ok("for key in a b c d; do parley put $key old; done");
+  write_handler(at, "mkdir busy && echo $PARLEY_KEY $(cat) >>seen");
+  const std::string one = "rm -rf busy; parley " + kWorker + "--position-file p --attempts 1";
+  for (int run = 0; run < 3; ++run) at.ends(one, 1);
+  CHECK(at.ok("sort -u seen | wc -l") == "3\n");
+  at.ends("parley put $(head -c1 seen) new; " + one, 1);
+  at.ok("grep new seen; parley keyspace alter default --feed off");
+  at.ends(one, 1);  // after a reset all keys come again
+  CHECK(at.ok("grep -c new seen") == "2\n");
+}
+
 TEST_CASE("watch --exec: one signal lets the command finish, and two kill it", "[watch]") {
   const ScriptCluster at({.nodes = 1});
   at.ok("mkfifo gate");

@@ -10,17 +10,17 @@
 
 namespace parley::cli {
 
-Result<std::string> load_position(const CommandLine& line) {
+Result<WatchProgress> load_position(const CommandLine& line) {
   const std::string& name = line.stream.position_file;
   std::error_code error;
   const auto type = std::filesystem::status(name, error).type();
-  if (type == std::filesystem::file_type::not_found) return std::string();
+  if (type == std::filesystem::file_type::not_found) return WatchProgress{};
   if (error) return invalid("cannot read " + name + ": " + error.message());
   if (type != std::filesystem::file_type::regular) return invalid(name + " is no ordinary file");
   const auto file = TextFile::open(name);
   const auto text = file ? (*file)->read(1_MiB) : file.error();
   if (!text) return text.error();
-  if (text->empty()) return std::string();
+  if (text->empty()) return WatchProgress{};
   const auto json = api::parse_json(*text, 16);
   const auto field = [&json](const char* field_name) {
     const auto bytes = json ? api::take_bytes(*json, field_name) : json.error();
@@ -33,13 +33,14 @@ Result<std::string> load_position(const CommandLine& line) {
     return invalid(name + " is for the prefix '" + key_text(field("prefix")) +
                    "' in the keyspace " + key_text(field("keyspace")) + ": name another file");
   }
-  return field("position");
+  return WatchProgress{field("position"), HandledPuts::decode(field("handled"))};
 }
 
-Status save_position(const CommandLine& line, const std::string& position) {
+Status save_position(const CommandLine& line, const WatchProgress& progress) {
   api::Json json = {{"keyspace", line.keyspace}};
   api::put_bytes(json, "prefix", line.stream.prefix);
-  json["position"] = position;
+  json["position"] = progress.position;
+  json["handled_base64"] = to_base64(progress.puts.encode());
   WholeFile file(line.stream.position_file);
   Status status = file.open();
   if (status) status = file.write(api::json_text(json) + "\n");

@@ -4,12 +4,19 @@
 #include <string>
 
 #include "tools/cli/line/command_line.h"
+#include "tools/cli/stream/handled_puts.h"
 
 namespace parley::cli {
 
-// Empty: the file is absent or empty. InvalidArgument: it is not that of this watch.
-Result<std::string> load_position(const CommandLine& line);
+struct WatchProgress {
+  std::string position;  // all events before it are handled
+  HandledPuts puts;
+  bool operator==(const WatchProgress&) const = default;
+};
+
+// Without a position: the file is absent or empty. InvalidArgument: it is not that of this watch.
+Result<WatchProgress> load_position(const CommandLine& line);
 // Atomic and durable.
-Status save_position(const CommandLine& line, const std::string& position);
+Status save_position(const CommandLine& line, const WatchProgress& progress);
 
 }  // namespace parley::cli

@@ -49,52 +49,69 @@ bool print_to_stream(const StreamEnd& end, std::string_view text, std::optional<
 // The functions that return bool tell whether the watch goes on.
 class WatchRun {
  public:
-  WatchRun(client::Client& client, const CommandLine& line, std::string from)
+  WatchRun(client::Client& client, const CommandLine& line, const WatchProgress& saved)
       : line_(line),
         words_(line.stream),
-        watch_(client, {words_.prefix, std::move(from), line.keyspace}) {}
+        watch_(client, {words_.prefix, saved.position.empty() ? words_.from : saved.position,
+                        line.keyspace}),
+        progress_(saved),
+        saved_(saved) {}
 
   ExitCode run() {
-    while (take_page()) {
+    for (bool has_begun = false; take_page(has_begun); has_begun = true) {
     }
     save();
     ExitCode code = has_given_up_ ? kNegative : kOk;
     if (failure_) code = failed(line_, *failure_);
-    if (position_ != saved_) print_note("go on with --from " + position_);
+    if (progress_.position != saved_.position)
+      print_note("go on with --from " + progress_.position);
     return end_.finish(line_, code);
   }
 
  private:
-  bool is_unsaved() const { return !words_.position_file.empty() && position_ != saved_; }
+  bool is_unsaved() const {
+    return !words_.position_file.empty() && !progress_.position.empty() && progress_ != saved_;
+  }
   bool is_at_limit() const { return words_.limit != 0 && handled_ >= words_.limit; }
 
-  bool take_page() {
-    const bool has_begun = !position_.empty();
+  bool take_page(bool has_begun) {
     const auto page = next_page<client::FeedPage>(
         watch_, end_, is_unsaved() ? kSaveInterval : kPageWait, has_begun, failure_);
     if (!page) return false;
     // A new position is on disk before anybody relies on it.
-    if (!has_begun && page->events.empty()) position_ = page->position;
+    if (!has_begun && page->events.empty()) progress_.position = page->position;
     if (!has_begun && !save()) return false;
     if (!has_begun) print_note("watching the keyspace " + line_.keyspace);
+    if (!forget_outdated(*page)) return false;
     const std::uint64_t before = handled_;
     for (const client::FeedEvent& event : page->events) {
       if (!handle(event)) return false;
     }
-    position_ = page->position;
+    progress_.position = page->position;
     const bool has_news = !has_begun || handled_ > before, runs = !words_.program.empty();
     // A program that runs again costs more than a line that is printed again.
     if (((has_news && runs) || StreamClock::now() >= next_save_) && !save()) return false;
     if (has_news && !runs && line_.output == OutputForm::Json) {
-      const Json json = {{"event", "position"}, {"position", position_}};
+      const Json json = {{"event", "position"}, {"position", progress_.position}};
       if (!print_to_stream(end_, api::json_text(json) + "\n", failure_)) return false;
     } else if (has_news && line_.verbose) {
-      print_note("position " + position_);
+      print_note("position " + progress_.position);
     }
     return !is_at_limit();
   }
 
+  // Changes of the expiry can bring an old state back, which must not be skipped after a crash.
+  bool forget_outdated(const client::FeedPage& page) {
+    bool has_forgotten = false;
+    for (const client::FeedEvent& event : page.events) {
+      if (!progress_.puts.contains(event)) has_forgotten |= progress_.puts.forget_for(event);
+    }
+    return !has_forgotten || save();
+  }
+
   bool handle(const client::FeedEvent& event) {
+    if (progress_.puts.contains(event)) return true;
+    progress_.puts.forget_for(event);
     if (!words_.only.empty() && std::ranges::count(words_.only, name_of_event(event)) == 0) {
       return true;
     }
@@ -110,7 +127,8 @@ class WatchRun {
       if (skipped_ > skipped) input.variables["PARLEY_CONTEXT"] = "";  // so that sibling stays
       if (!deliver(subject, input)) return false;
     }
-    return true;
+    if (!words_.position_file.empty()) progress_.puts.add(event);
+    return StreamClock::now() < next_save_ || save();
   }
 
   bool deliver(const std::string& subject, ProgramInput& input) {
@@ -141,8 +159,8 @@ class WatchRun {
 
   bool save() {
     if (!is_unsaved()) return true;
-    const Status status = save_position(line_, position_);
-    if (status) saved_ = position_;
+    const Status status = save_position(line_, progress_);
+    if (status) saved_ = progress_;
     if (!status && !failure_) failure_ = status.error();
     next_save_ = StreamClock::now() + kSaveInterval;
     return status.ok();
@@ -152,7 +170,7 @@ class WatchRun {
   const StreamWords& words_;
   client::Watch watch_;
   StreamEnd end_{[this] { watch_.stop(); }};
-  std::string position_, saved_;  // all events before them are handled
+  WatchProgress progress_, saved_;
   StreamClock::time_point next_save_;
   std::uint64_t handled_ = 0, skipped_ = 0;
   bool has_given_up_ = false;
@@ -185,9 +203,9 @@ std::optional<Error> print_messages(client::Subscription& subscription, const Co
 }  // namespace
 
 ExitCode watch_keys(client::Client& client, const CommandLine& line) {
-  const auto saved = line.stream.position_file.empty() ? std::string() : load_position(line);
+  const auto saved = line.stream.position_file.empty() ? WatchProgress{} : load_position(line);
   if (!saved) return fail(line, saved.error());
-  return WatchRun(client, line, saved->empty() ? line.stream.from : *saved).run();
+  return WatchRun(client, line, *saved).run();
 }
 
 ExitCode subscribe(client::Client& client, const CommandLine& line) {
