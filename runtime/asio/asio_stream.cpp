@@ -1,5 +1,7 @@
 #include "runtime/asio/asio_stream.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -255,6 +257,8 @@ std::unique_ptr<Connection> make_stream(AsioCore& core, tcp::socket socket,
   // Peers that vanish without a word are noticed by whoever uses the stream; this is for those
   // that nobody uses.
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
+  constexpr int kIdleSeconds = 300;  // by default a lost subscriber would keep its place for hours
+  ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kIdleSeconds, sizeof(int));
   auto stream = std::make_shared<Stream>(core, socket.release(ignored), remote);
   stream->begin();
   return std::make_unique<StreamConnection>(std::move(stream));
