@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "tests/process/script_cluster.h"
+#include "tests/process/secured_cluster.h"
 #include "tests/process/typing_terminal.h"
 
 using namespace parley;
@@ -206,4 +207,20 @@ TEST_CASE("watch: it outlasts its node and the whole cluster, as subscribe does"
   wait_for_text(at, "news.err", "may have been lost");
   CHECK(eventually(
       60s, [&] { return at.sh("parley publish sport goal; grep goal news").exit_code == 0; }));
+}
+
+TEST_CASE("watch: followers are limited, and end with their right (a secured cluster)", "[watch]") {
+  SecuredCluster cluster(1, {"--set", "serve.max_followers=1"});
+  cluster.start();
+  cluster.add_user("viewer", "--read default");
+  const std::string request =
+      "GET /v1/default:watch HTTP/1.1\r\nHost: db\r\nAuthorization: Bearer " +
+      cluster.first_line("viewer.pw") + "\r\n\r\n";
+  HeldConnection first(cluster.nodes().address(0), kApiPort, cluster.client_tls());
+  REQUIRE_THAT(first.ask(request, "heartbeat"), Catch::Contains("heartbeat"));
+  HeldConnection second(cluster.nodes().address(0), kApiPort, cluster.client_tls());
+  CHECK_THAT(second.ask(request, "}"), Catch::Contains("serve.max_followers"));
+  cluster.ok("operator user remove viewer --yes; operator put k hidden");
+  CHECK_THAT(first.ask("", "event: end"), !Catch::Contains("hidden"));
+  CHECK(eventually(30s, [&] { return cluster.metric_at(0, "parley_feed_followers") == 0; }));
 }
