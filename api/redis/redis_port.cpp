@@ -22,7 +22,8 @@ class OpenRedisPort final : public RedisPort {
  public:
   OpenRedisPort(KvWorld world, ClusterAdmin& admin, std::size_t connections_most, const Logger& log,
                 MetricRegistry& metrics)
-      : access_(std::move(world), limits_of(connections_most)),
+      : message_access_(world, limits_of(connections_most)),
+        access_(std::move(world), limits_of(connections_most)),
         work_(access_, admin),
         facts_{metrics, 0, connections_most, access_.loop().now()},
         meters_(metrics, log),
@@ -56,7 +57,7 @@ class OpenRedisPort final : public RedisPort {
     facts_.accepted = number;
     visits_[number] =
         std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_, facts_,
-                                     scripts_, message_gate_, [this, number] { end(number); });
+                                     scripts_, message_access_, [this, number] { end(number); });
   }
 
   bool take_place(std::uint64_t number, const std::string& host) {
@@ -85,12 +86,12 @@ class OpenRedisPort final : public RedisPort {
     return true;
   }
 
-  kv::Access access_;
+  kv::Access message_access_, access_;
   KvWork work_;
   RedisPortFacts facts_;
   RedisMeters meters_;
   RedisScripts scripts_{{}, replication::CommandThrottle(access_.loop())};
-  CallGate message_gate_{{.bytes_most = 128_MiB}};
+
   Counter displaced_, refused_;
   Gauge open_;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;

@@ -28,10 +28,11 @@ bool is_http(const std::vector<Bytes>& words) {
 
 RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
                        std::uint64_t number, RedisMeters& meters, const RedisPortFacts& port,
-                       RedisScripts& scripts, CallGate& message_gate, std::function<void()> ended)
+                       RedisScripts& scripts, kv::Access& message_access,
+                       std::function<void()> ended)
     : access_(work.access()),
       meters_(meters),
-      message_gate_(message_gate),
+      message_access_(message_access),
       ended_(std::move(ended)),
       host_(connection->remote().address),
       connection_(std::move(connection)),
@@ -290,13 +291,13 @@ bool RedisVisit::send_messages() {
   if (unsent >= kUnsentMost / 2) return false;
   const std::size_t bytes = std::max(session_.subscriber->next_bytes(), kSmallAnswer);
   const bool is_small = unsent < kSmallAnswer && bytes == kSmallAnswer;
-  if (!is_small && !message_gate_.extend(session_.caller, 0, bytes)) return false;
+  if (!is_small && !message_access_.extend(session_.caller, 0, bytes)) return false;
   const auto messages = session_.subscriber->take(bytes);
   earlier_messages_ -= std::min(earlier_messages_, messages.size());
   Bytes out = encode_messages(session_, messages);
   if (out.empty()) return true;
   if (!is_small) {
-    const auto room = message_gate_.extend(session_.caller, 0, std::min(bytes, out.size()));
+    const auto room = message_access_.extend(session_.caller, 0, std::min(bytes, out.size()));
     leaving_.push_back({out.size(), *room});
     leaving_bytes_ += out.size();
   }

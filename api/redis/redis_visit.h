@@ -16,11 +16,11 @@ namespace parley::api {
 
 class RedisVisit {
  public:
-  // `ended` comes at most once, in a later turn. `message_gate` counts the messages that wait in
+  // `ended` comes at most once, in a later turn. `message_access` counts the messages that wait in
   // connections, so that slow subscribers take no room from commands.
   RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
              RedisMeters& meters, const RedisPortFacts& port, RedisScripts& scripts,
-             CallGate& message_gate, std::function<void()> ended);
+             kv::Access& message_access, std::function<void()> ended);
 
   bool busy() const { return !slots_.empty() || session_.subscriber; }
   Instant quiet_since() const { return quiet_since_; }
@@ -59,7 +59,7 @@ class RedisVisit {
 
   kv::Access& access_;
   RedisMeters& meters_;
-  CallGate& message_gate_;
+  kv::Access& message_access_;
   const std::function<void()> ended_;
   const std::string host_;
   std::unique_ptr<runtime::Connection> connection_;
