@@ -151,6 +151,15 @@ TEST_CASE("streams: a watch misses nothing, and a subscription tells of its gap 
   write("3");
   restart_all_nodes(cluster);
   hear("3");
+
+  std::jthread waiting([&watch] {
+    while (watch.next(1h).ok() || !watch.is_stopped()) {
+    }
+  });
+  CHECK(error_text_of(writer->put("other", "")).empty());
+  watch.stop();
+  waiting.join();
+  CHECK(watch.next().error().code == ErrorCode::Refused);
 }
 
 TEST_CASE("crdts: each update of both sides counts once (a cut, then a kill)", "[crdt][crash]") {

@@ -90,7 +90,9 @@ std::vector<std::pair<Bytes, Bytes>> orders(const std::string& who, const Bytes&
 
 std::vector<Rule> rpc_model(const std::string& keyspace) {
   return {{keyspace == "other" ? kNeighbours : kWriters,
-           split_list("put delete putMany putExpiring putManyExpiring expire")},
+           split_list("put delete putMany putExpiring putManyExpiring expire batch")},
+          {keyspace == "other" ? kNeighbours : kWriters, {"publish"}, false},
+          {keyspace == "other" ? kNeighbours : kReaders, {"watch", "subscribe"}, false},
           {keyspace == "other" ? kNeighbours : kReaders,
            split_list("get getMany apply scan endpoints inspect conflicts slotSums")},
           {kUsers, {"topology", "keyspace"}, false},
