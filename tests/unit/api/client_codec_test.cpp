@@ -28,6 +28,16 @@ Golden golden_of(capnp::MessageBuilder& message) {
   return {view.size(), hash64(view)};
 }
 
+// What a node that knows no orLevel sees of ReadOptions.
+Golden golden_without_fallback(capnp::MessageBuilder& message) {
+  capnp::MallocMessageBuilder earlier;
+  const auto all = message.getRoot<capnp::AnyStruct>().asReader();
+  auto known = earlier.initRoot<capnp::AnyPointer>().initAsAnyStruct(1, 2);
+  std::copy_n(all.getDataSection().begin(), sizeof(capnp::word), known.getDataSection().begin());
+  for (const unsigned i : {0U, 1U}) known.getPointerSection()[i].set(all.getPointerSection()[i]);
+  return golden_of(earlier);
+}
+
 // Writes, compares with the golden, and reads it back.
 template <typename Schema, typename Struct>
 Struct through(const Struct& in, const Golden& golden) {
@@ -87,7 +97,7 @@ TEST_CASE("client codec: ring, addresses and keyspaces go through whole", "[api]
   CHECK(address.address == "127.0.0.1");
   CHECK(address.node == "n1");
   const auto keyspace = through<schema::KeyspaceInfo>(
-      KeyspaceInfo{"default", "id", "siblings", "quorum", "2", 3, 9}, {144, 0xd3b851bb6269b702});
+      KeyspaceInfo{"default", "id", "siblings", "quorum", "2", 3, 9}, {152, 0x345cf5730c9d77f4});
   CHECK(keyspace.name == "default");
   CHECK(keyspace.id == "id");
   CHECK(keyspace.conflict_rule == "siblings");
@@ -306,7 +316,7 @@ TEST_CASE("codec: a trace means the same at both ends", "[api][golden]") {
   CHECK(asked_write.getRoot<schema::WriteOptions>().getTrace());
   CHECK(asked_read.getRoot<schema::ReadOptions>().getTrace());
   CHECK(golden_of(asked_write) == Golden{56, 0xb584236867ac4009});
-  CHECK(golden_of(asked_read) == Golden{56, 0x6827d3b24c344b9e});
+  CHECK(golden_without_fallback(asked_read) == Golden{56, 0x6827d3b24c344b9e});
 }
 
 TEST_CASE("client codec: a row of conflicts goes through whole", "[api][golden]") {
@@ -339,13 +349,7 @@ TEST_CASE("codec: options, levels and failures are frozen", "[api][golden][parle
   read.level = "any";
   capnp::MallocMessageBuilder message;
   write_options(read, 70000, message.initRoot<schema::ReadOptions>());
-  // What a node sees of it that knows no orLevel.
-  capnp::MallocMessageBuilder earlier;
-  const auto all = message.getRoot<capnp::AnyStruct>().asReader();
-  auto known = earlier.initRoot<capnp::AnyPointer>().initAsAnyStruct(1, 2);
-  std::copy_n(all.getDataSection().begin(), sizeof(capnp::word), known.getDataSection().begin());
-  for (const unsigned i : {0U, 1U}) known.getPointerSection()[i].set(all.getPointerSection()[i]);
-  CHECK(golden_of(earlier) == Golden{56, 0xf41887fea0ed44ff});
+  CHECK(golden_without_fallback(message) == Golden{56, 0xf41887fea0ed44ff});
   const auto level_golden = [](const std::string& text) {
     capnp::MallocMessageBuilder level;
     write_level(text, level.initRoot<schema::Level>());

@@ -125,8 +125,9 @@ struct ScriptedCluster : runtime::KjPair, Script {
     return got->front();
   }
   BatchResult batch(const WriteOptions& options = {}) {
-    return result_of<BatchResult>(
-        [&](const auto& done) { run_batch(core, {{"", "k", "v"}}, options, 2s, done); });
+    return result_of<BatchResult>([&](const auto& done) {
+      run_batch(core, {{"", "k", "v"}}, options, 2s, done);
+    });
   }
   Result<FeedPage> next(PageSource<FeedPage>& watch) {
     return result_of<Result<FeedPage>>([&](const auto& done) { watch.next(10s, done); });
@@ -135,7 +136,8 @@ struct ScriptedCluster : runtime::KjPair, Script {
 
 TEST_CASE("client batch: retries keep the id, and say that they are retries", "[api][resume]") {
   ScriptedCluster cluster;
-  cluster.failures = {GENERATE(kSilence, kBreak, ErrorCode::Unknown), ErrorCode::ClockSkew};
+  cluster.failures = {GENERATE(as<ErrorCode>(), kSilence, kBreak, ErrorCode::Unknown),
+                      ErrorCode::ClockSkew};
   const bool is_chosen = GENERATE(false, true);
   WriteOptions options;
   if (is_chosen) options.op.octets[0] = 1;
@@ -170,17 +172,19 @@ TEST_CASE("client batch: later refusals do not take back that it will finish", "
 
 TEST_CASE("client: an update of a CRDT is sent again only after a refusal", "[api][resume]") {
   ScriptedCluster cluster;
-  cluster.failures = {ErrorCode::NotReady, GENERATE(kSilence, kBreak, ErrorCode::Unknown)};
+  cluster.failures = {ErrorCode::NotReady,
+                      GENERATE(as<ErrorCode>(), kSilence, kBreak, ErrorCode::Unknown)};
   const Command update = {GENERATE(as<Bytes>(), "ADD", "addMember", "removemember"), "1"};
-  const auto result = cluster.result_of<ApplyResult>(
-      [&](const auto& done) { run_apply(cluster.core, "k", {{"TOTAL"}, update}, {}, 2s, done); });
+  const auto result = cluster.result_of<ApplyResult>([&](const auto& done) {
+    run_apply(cluster.core, "k", {{"TOTAL"}, update}, {}, 2s, done);
+  });
   CHECK(result.outcome == Outcome::Unknown);
   CHECK(cluster.calls.size() == 2);
 }
 
 TEST_CASE("client: a message is published again only after a refusal", "[api][resume]") {
   ScriptedCluster cluster;
-  cluster.failures = {ErrorCode::NotReady, GENERATE(kSilence, kBreak)};
+  cluster.failures = {ErrorCode::NotReady, GENERATE(as<ErrorCode>(), kSilence, kBreak)};
   const auto result = cluster.result_of<NumberResult>(
       [&](const auto& done) { cluster.core.run(publish_call("news", "v", {}, 2s, done)); });
   CHECK(result.outcome == Outcome::Unknown);
@@ -192,14 +196,16 @@ TEST_CASE("client watch: it goes on at another node, from its last position", "[
   const auto watch = open_stream(cluster.core, WatchOptions{}, 2s);
   CHECK(cluster.next(*watch)->events.empty());
   CHECK(cluster.next(*watch)->position == "1");
-  cluster.failures = {GENERATE(kSilence, kBreak, ErrorCode::Unavailable), ErrorCode::NotReady};
+  cluster.failures = {GENERATE(as<ErrorCode>(), kSilence, kBreak, ErrorCode::Unavailable),
+                      ErrorCode::NotReady};
   CHECK(cluster.next(*watch)->position == "2");
   REQUIRE(cluster.calls.size() == 3);
   CHECK(cluster.calls.back().node == 3);
   CHECK(cluster.calls.back().position == "1");
 }
 
-TEST_CASE("client watch: lasting failures are reported, and it seldom opens anew", "[api][resume]") {
+TEST_CASE("client watch: lasting failures are reported, and it seldom opens anew",
+          "[api][resume]") {
   ScriptedCluster cluster;
   const auto watch = open_stream(cluster.core, WatchOptions{}, 2s);
   REQUIRE(cluster.next(*watch).ok());
