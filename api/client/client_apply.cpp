@@ -27,7 +27,8 @@ class ApplyCall final : public ClientCall {
              .timeout = timeout,
              .hedging = !job.updates_crdt,
              .to_leader = (!job.read_only && !job.updates_crdt) || job.options.level == "serial",
-             .delay = delay}),
+             .delay = delay,
+             .skips_slow_dial = job.updates_crdt}),
         core_(core),
         job_(std::move(job)) {}
 

@@ -15,6 +15,7 @@ struct BatchJob {
   bool mints_op = false;
   bool was_refused = false;
   std::optional<Error> will_finish = {};  // what a node said that knew the batch to be logged
+  std::vector<Endpoint> unsure = {};  // they said Unknown, as one that is cut off does to a retry
 };
 
 // It goes to the leader of the batch's log record, whose key is the op-id.
@@ -29,6 +30,11 @@ class BatchCall final : public ClientCall {
         core_(core),
         job_(std::move(job)) {}
 
+  void reorder(std::vector<Endpoint>& order) const override {
+    for (const Endpoint& node : job_.unsure) {
+      if (std::erase(order, node) > 0) order.push_back(node);
+    }
+  }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     const std::size_t bytes = 256 + message_bytes(job_.writes);
@@ -37,13 +43,14 @@ class BatchCall final : public ClientCall {
     auto options = request.initOptions();
     write_options(job_.options, timeout_ms, options);
     options.setOthersLeft(others_left());
-    return request.send().then([this, attempt](auto&& response) {
+    return request.send().then([this, attempt, node = to.endpoint()](auto&& response) {
       const BatchResult result = read_result(response.getResult());
       if (result.now.millis > 0) core_.note_cluster_time(result.now);
       if (result.outcome == Outcome::NotWritten) {
         job_.retries.refused();
         job_.was_refused = true;
       }
+      if (result.outcome == Outcome::Unknown) job_.unsure.push_back(node);
       if (result.will_finish) job_.will_finish = result.error;
       results_[attempt].level = result.level;
       results_[attempt].now = result.now;

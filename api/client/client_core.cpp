@@ -77,12 +77,23 @@ void ClientCore::advance(Running& running) {
     const CallPlan::Step step = running.plan.step(loop_.now());
     switch (step.what) {
       case CallPlan::What::Ask: ask(running, loop_.now()); break;
-      case CallPlan::What::Wait:
-        running.timer.at(step.until, [this, &running] { advance(running); });
-        return;
+      case CallPlan::What::Wait: return wait(running, step.until);
       case CallPlan::What::End: return end(running);
     }
   }
+}
+
+void ClientCore::wait(Running& running, Instant until) {
+  // Without hedging, only the last attempt can be live.
+  const bool may_skip = running.call->terms().skips_slow_dial && !running.sent_at.back() &&
+                        running.others_left.back();
+  if (!may_skip) return running.timer.at(until, [this, &running] { advance(running); });
+  running.timer.at(std::min(until, loop_.now() + running.plan.patience()), [this, &running] {
+    if (running.sent_at.back()) return advance(running);
+    const std::size_t attempt = running.attempts.size() - 1;
+    const std::string node = to_text(running.plan.endpoint(attempt));
+    ready(running, attempt, Error{ErrorCode::Unreachable, node + ": no connection in time"});
+  });
 }
 
 void ClientCore::ask(Running& running, Instant now) {
@@ -113,7 +124,7 @@ void ClientCore::ask(Running& running, Instant now) {
 }
 
 void ClientCore::ready(Running& running, std::size_t attempt, const Status& status) {
-  if (running.ended) return;
+  if (running.ended || !running.plan.is_live(attempt)) return;
   const Endpoint& endpoint = running.plan.endpoint(attempt);
   if (!status) {
     router_.failed(endpoint, loop_.now());

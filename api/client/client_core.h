@@ -36,6 +36,8 @@ class ClientCall {
     bool is_timed = false;
     bool to_leader = false;
     Duration delay{};  // before the first attempt; it is part of the timeout
+    // In place of hedging: a node that is slow to connect is given up for the next one.
+    bool skips_slow_dial = false;
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;
@@ -90,6 +92,7 @@ class ClientCore {
   using RunningList = std::list<std::unique_ptr<Running>>;
 
   void advance(Running& running);
+  void wait(Running& running, Instant until);
   void ask(Running& running, Instant now);
   void ready(Running& running, std::size_t attempt, const Status& status);
   void note_wait(const Running& running, std::size_t attempt);

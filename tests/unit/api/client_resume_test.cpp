@@ -146,6 +146,7 @@ TEST_CASE("client batch: retries keep the id, and say that they are retries", "[
   CHECK_FALSE(result.will_finish);
   CHECK((result.op == options.op) == is_chosen);
   REQUIRE(cluster.calls.size() == 3);
+  CHECK(cluster.calls[1].node == 2);
   for (std::size_t i = 0; i < cluster.calls.size(); ++i) {
     CHECK(cluster.calls[i].op == result.op);
     CHECK(cluster.calls[i].is_retry == (is_chosen || i > 0));
@@ -180,6 +181,18 @@ TEST_CASE("client: an update of a CRDT is sent again only after a refusal", "[ap
   });
   CHECK(result.outcome == Outcome::Unknown);
   CHECK(cluster.calls.size() == 2);
+}
+
+TEST_CASE("client: an update of a CRDT is sent once (connections come late)", "[api][resume]") {
+  ScriptedCluster cluster;
+  cluster.world.set_latency(1s, 1s);
+  ClientCore core(cluster.nodes, false, cluster.here.loop(), cluster.there.network(), Random(2));
+  cluster.result_of<ApplyResult>([&](const auto& done) {
+    run_apply(core, "k", {{"ADD", "1"}}, {}, 7s, done);
+  });
+  cluster.world.run_for(10s);
+  REQUIRE(cluster.calls.size() == 1);
+  CHECK(cluster.calls[0].node == 3);
 }
 
 TEST_CASE("client: a message is published again only after a refusal", "[api][resume]") {
