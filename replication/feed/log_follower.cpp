@@ -263,6 +263,12 @@ void LogFollower::on_read(std::size_t index, ReadReply reply) {
   --round_.open;
   Backlog::Read& read = round_.reads[index];
   const std::size_t bytes = event_size(read.key, reply.context, reply.values);
+  if (reply.error && reply.error->code == ErrorCode::Overloaded && index > 0) {
+    // Its own reads may be what fills the node. A later round has this key again.
+    window_ = std::max<std::size_t>(window_ / 2, 1);
+    round_.next = round_.reads.size();
+    return read_more();
+  }
   window_ = std::clamp<std::size_t>(std::min(window_ + 1, kFeedPageBytes / (2 * bytes + 1)), 1,
                                     kMaxFeedReads);
   if (reply.outcome != Outcome::Ok) {

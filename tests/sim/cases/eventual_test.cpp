@@ -228,6 +228,20 @@ std::string follow(DirectedCluster& cluster, char at, std::string& position) {
   return out;
 }
 
+// The first page of a new stream at A.
+std::string keys_of_page(DirectedCluster& cluster, std::string& position) {
+  const auto stream =
+      open_stream(cluster.door('A').core(), client::WatchOptions{{}, position}, 10s);
+  std::vector<Result<client::FeedPage>> pages;
+  stream->next(1s, [&](const auto& page) { pages.push_back(page); });
+  REQUIRE(cluster.comes_true([&] { return !pages.empty(); }));
+  if (!pages[0]) FAIL(pages[0].error().message);
+  position = pages[0]->position;
+  std::string keys;
+  for (const auto& event : pages[0]->events) keys += event.key;
+  return keys;
+}
+
 TEST_CASE("feed: a follower does not go back at a node that is behind") {
   DirectedCluster cluster("ABC");
   std::string position = "now";
@@ -250,15 +264,22 @@ TEST_CASE("feed: a position stays before a key that could not be read") {
   REQUIRE(follow(cluster, 'A', position).empty());
   for (const char* key : {"first", "second"}) REQUIRE(cluster.write('A', key, "all", key));
   cluster.is_lost = [](const Request& request) { return names(request, "first"); };
-  const auto stream =
-      open_stream(cluster.door('A').core(), client::WatchOptions{{}, position}, 10s);
-  std::vector<Result<client::FeedPage>> pages;
-  stream->next(1s, [&](const auto& page) { pages.push_back(page); });
-  REQUIRE(cluster.comes_true([&] { return !pages.empty(); }));
-  REQUIRE(pages[0].ok());
-  REQUIRE(pages[0]->events.size() == 1);
+  REQUIRE(keys_of_page(cluster, position) == "second");
   cluster.heal();
-  CHECK(follow(cluster, 'B', pages[0]->position).find("first") != std::string::npos);
+  CHECK(follow(cluster, 'B', position).find("first") != std::string::npos);
+}
+
+TEST_CASE("feed: a follower catches up (its node takes two requests at once)") {
+  DirectedCluster cluster("ABC", 3, [](SimProcess& node) {
+    REQUIRE(node.config().set_option("replication.max_in_flight", "2").ok());
+  });
+  std::string position = "now";
+  REQUIRE(follow(cluster, 'A', position).empty());
+  // The third page begins with two reads that give no event.
+  for (const char key : std::string("abcdabefab")) REQUIRE(cluster.write('A', {key}, "all"));
+  std::string keys;
+  for (int page = 0; page < 6; ++page) keys += keys_of_page(cluster, position);
+  CHECK(std::set(keys.begin(), keys.end()).size() == 6);
 }
 
 TEST_CASE("feed: a purged delete is told by a reset if its log has left the cluster") {

@@ -75,7 +75,7 @@ void CrdtClients::update(Key& key) {
     const CommandReply& reply = result.replies.at(0);
     if (reply.kind != CommandReply::Kind::Integer)
       return host_.scene.fail("receipt", key.name, text + " is answered " + reply.text);
-    if (op.kind == CrdtOp::Kind::Remove && reply.integer == 0) op.has_effect = false;
+    if (op.kind == CrdtOp::Kind::Remove) op.has_effect = result.has_changed;
     if (!key.is_counter) return;
     judge(key, {{std::to_string(reply.integer), {}, {}, 0, ValueType::Counter}},
           op.is_majority ? op.begun : Instant::min());

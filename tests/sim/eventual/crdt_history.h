@@ -18,7 +18,7 @@ struct CrdtOp {
   bool is_majority = true;  // its level
   Instant acked = Instant::max();
   Instant stored = Instant::max();  // a majority has it
-  bool has_effect = true;           // false: it was refused, or found nothing to remove
+  bool has_effect = true;           // false: it was refused, or found no set to remove from
   std::optional<replication::Dot> dot = {};
   std::optional<replication::VersionVector> seen = {};  // it knew of nothing else
 };
