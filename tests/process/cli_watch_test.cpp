@@ -147,10 +147,14 @@ TEST_CASE("watch --exec: a worker that stops within a page repeats only what cha
   const std::string one = "rm -rf busy; parley " + kWorker + "--position-file p --attempts 1";
   for (int run = 0; run < 3; ++run) at.ends(one, 1);
   CHECK(at.ok("sort -u seen | wc -l") == "3\n");
-  at.ends("parley put $(head -c1 seen) new; " + one, 1);
-  at.ok("grep new seen; parley keyspace alter default --feed off");
-  at.ends(one, 1);  // after a reset all keys come again
-  CHECK(at.ok("grep -c new seen") == "2\n");
+  at.ok("parley put $(head -c1 seen) new");
+  write_handler(at, "! grep new");
+  CHECK(at.ends(one, 1) == "new\n");
+  at.ok("parley keyspace alter default --feed off");
+  // A page of the unfinished scan may come before the reset, after which all keys come again.
+  write_handler(at, "echo $PARLEY_EVENT");
+  const Stream again(at, "again", "watch --position-file p --exec ./handler");
+  wait_for_text(at, "again", "reset\nput\nput\nput\nput\nsynced\n");
 }
 
 TEST_CASE("watch --exec: one signal lets the command finish, and two kill it", "[watch]") {

@@ -253,6 +253,14 @@ int understand_level(const Typed& typed, const char* option, const std::string& 
   return -1;
 }
 
+int understand_default_levels(const Typed& typed, CommandLine& line) {
+  if (line.read_level.empty() && line.write_level.empty()) {
+    return usage_error(typed, "consistency set wants --read LEVEL, --write LEVEL or both");
+  }
+  const int done = understand_level(typed, "--read", line.read_level, line.read_level);
+  return done >= 0 ? done : understand_level(typed, "--write", line.write_level, line.write_level);
+}
+
 bool needs_key(const std::string& verb) {
   return verb == "put" || verb == "get" || verb == "del" || verb == "ttl" || verb == "expire" ||
          verb == "incr" || verb == "apply" || verb == "inspect" || verb == "endpoints" ||
@@ -435,13 +443,7 @@ int read_command_line(int argc, char** argv, CommandLine& line) {
   }
   if (line.verb == "shell" || line.verb == "batch")
     return understand_level(typed, "-c", typed.level, line.level);
-  if (line.verb == "consistency set") {
-    if (line.read_level.empty() && line.write_level.empty()) {
-      return usage_error(typed, "consistency set wants --read LEVEL, --write LEVEL or both");
-    }
-    done = understand_level(typed, "--read", line.read_level, line.read_level);
-    if (done < 0) done = understand_level(typed, "--write", line.write_level, line.write_level);
-  }
+  if (line.verb == "consistency set") return understand_default_levels(typed, line);
   if (is_tuning_verb(line.verb)) {
     const auto wrong = understand_tuning(typed.tuning, line);
     return wrong ? usage_error(typed, *wrong) : -1;
