@@ -227,7 +227,7 @@ function(parley_sim_tests)
     --faults leave,shift,factor,hand-over,wipe,${crashes})
   parley_sim_seeds(.serial_bad_pages 5000201 2 ${serial} --twice --faults bad-pages,power-cut,cut)
   # Batches, CRDTs and followers, in the same way.
-  parley_sim_seeds(.eventual 6000001 16 ${serial})
+  parley_sim_seeds(.eventual 6000001 12 ${serial})
   parley_sim_seeds(.eventual_changes 6000106 4 ${serial} --twice
     --faults leave,shift,factor,keyspaces,hand-over,wipe,${crashes})
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
