@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "base/expiry.h"
 #include "replication/version/mint.h"
 
 namespace parley::replication {
