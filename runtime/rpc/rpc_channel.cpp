@@ -9,8 +9,8 @@ namespace parley::runtime {
 namespace {
 
 constexpr std::int64_t kRetryAfterMs = 100;
-// A dial older than this when the peer is heard of again has probably lost its first packet, and
-// the next comes a second after it: a new dial is faster.
+// A dial that began before its peer was heard of again, and takes this long, has probably lost its
+// first packet. The next comes a second after it: a new dial is faster.
 constexpr Duration kDialFresh = 50ms;
 
 }  // namespace
@@ -225,21 +225,31 @@ void RpcChannel::on_identity_changed() {
 void RpcChannel::on_peer_recovered() {
   const Instant now = context_->loop.now();
   redial_.on_recovered();
-  if (dialling_ && now - dial_began_ > kDialFresh) {
-    if (link_) std::exchange(link_, nullptr)->close();
-    return dial();
-  }
+  if (dialling_) return replace_slow_dial(attempt_);
   // Alive by its datagrams and silent here, for longer than between two heartbeats: a stream that a
   // partition left half open.
   const Duration silence_max = context_->options.silence_max();
-  if (link_ && !dialling_ && link_->silent_for() > link_->patience(silence_max) * 2 / 3) {
+  if (link_ && link_->silent_for() > link_->patience(silence_max) * 2 / 3) {
     std::exchange(link_, nullptr)->close();
     for (const std::uint64_t id : calls_that_were(true)) {
       finish_later(id, Error{ErrorCode::NoAnswer, "the connection to " + to_text(to_) +
                                                       " had gone silent and was dialled anew"});
     }
   }
-  if (!link_ && !dialling_ && (!waiting_.empty() || redial_.wanted_lately(now))) dial();
+  if (!link_ && (!waiting_.empty() || redial_.wanted_lately(now))) dial();
+}
+
+void RpcChannel::replace_slow_dial(std::uint64_t attempt) {
+  if (!dialling_ || attempt != attempt_) return;
+  const Instant due = dial_began_ + kDialFresh;
+  if (context_->loop.now() < due) {
+    context_->loop.start_timer(due, [weak = weak_from_this(), attempt] {
+      if (const auto self = weak.lock()) self->replace_slow_dial(attempt);
+    });
+    return;
+  }
+  if (link_) std::exchange(link_, nullptr)->close();
+  dial();
 }
 
 void RpcChannel::tend() {

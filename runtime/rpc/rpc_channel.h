@@ -56,6 +56,8 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   // Over link_, which has greeted; unless somebody else than the one who is meant is at its end.
   void transmit(std::uint64_t id, Call& call, Instant now);
   void dial();
+  // Dials anew if this attempt is slow, now or as soon as it turns out to be.
+  void replace_slow_dial(std::uint64_t attempt);
   void on_dialled(std::uint64_t attempt, Result<std::unique_ptr<Connection>> outcome);
   void on_dial_failed(const std::string& why);
   void on_deadline(std::uint64_t id);

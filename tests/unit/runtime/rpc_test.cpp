@@ -387,6 +387,20 @@ TEST_CASE("rpc: a dial begun during the cut does not hold up recovery") {
   CHECK(t.world.now() - start < 20ms);
 }
 
+TEST_CASE("rpc: a dial begun just before the cut heals does not fail later calls") {
+  Two t;
+  t.world.cut("127.0.0.1", "127.0.0.2");
+  Call before, after;
+  before.start(t.a, t.b.at, 5s);
+  t.world.run_for(GENERATE(5ms, 30ms, 50ms));
+  t.world.heal_all();
+  t.a.rpc->peer_recovered(t.b.at);
+  const Instant start = t.world.now();
+  after.start(t.a, t.b.at, 5s);
+  CHECK(t.finish(after).ok());
+  CHECK(t.world.now() - start < 70ms);
+}
+
 TEST_CASE("rpc: work that expired in a stopped node's buffers is never done") {
   Two t;
   t.warm_up();
