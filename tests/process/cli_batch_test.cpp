@@ -88,7 +88,14 @@ TEST_CASE("crdts: both sides of a partition count, and get falls back there", "[
   at.ok("parley -e $N1 counter add n -4 -c one; parley -e $N1 crdt-set remove s a b -c one");
   at.ok("parley fault heal");
   REQUIRE(at.wait_settled(60s));
-  CHECK(at.ok("parley counter get n -c all; parley crdt-set get s -c all") == "7\na\nc\n");
+  // A suspect counts as up, but may not be connected yet. The first answer must be the right one.
+  RunResult merged;
+  REQUIRE(eventually(10s, [&] {
+    merged = at.sh("parley counter get n -c all; parley crdt-set get s -c all");
+    return merged.exit_code != 4;
+  }));
+  CHECK(merged.exit_code == 0);
+  CHECK(merged.out == "7\na\nc\n");
   CHECK(at.ok("parley get n; parley get s") == R"(7["a","c"])");
   CHECK(at.ok("parley conflicts -o json").find("\"key\"") == std::string::npos);
 }
