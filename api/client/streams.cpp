@@ -55,7 +55,7 @@ class BlockingStream : public std::enable_shared_from_this<BlockingStream<Page>>
   }
 
   void stop() {
-    const auto self = this->shared_from_this();
+    const auto self = this->weak_from_this().lock();  // cannot throw: destructors call this
     const std::lock_guard lock(mutex_);
     if (std::exchange(is_stopped_, true)) return;
     thread_.on_thread([self](ClientCore&) { self->source_.reset(); });

@@ -26,12 +26,12 @@ struct ServedStreams : runtime::KjPair {
   auto subscribe() {
     auto request = service.subscribeRequest();
     request.initChannels(1).set(0, client::data_of("news"));
-    return await(request.send());
+    return await(request.send().then([](auto&& reply) { return kj::mv(reply); }));
   }
   std::uint32_t publish() {
     auto request = service.publishRequest();
     request.setChannel(client::data_of("news"));
-    return await(request.send()).getReceivers();
+    return await(request.send().then([](auto&& reply) { return reply.getReceivers(); }));
   }
   kj::Promise<Code> wait_on(schema::Subscription::Client& pages) {
     auto request = pages.nextRequest();
