@@ -233,6 +233,8 @@ function(parley_sim_tests)
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
            COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1)
+  # A restored disk brings a layout that copies chose in a closed network, and gives it up.
+  add_test(NAME sim.seeds.layout_of_copies COMMAND parley-sim --seed 7001017 --shrink 0)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --faults copies,kill,cut,pause,power-cut)

@@ -216,6 +216,7 @@ std::optional<DiskImage> Copies::take(const SimProcess& node) {
     scene_.standing.is_replaced(node);
     // It may start where nobody reaches it who knows that it is old (docs/evaluate/limits.md).
     scene_.history.went_back(node.name(), scene_.world.now());
+    if (scene_.layouts) scene_.layouts->on_copy_restored(node.name());
     return copy->process->disk().durable_image();
   }
   return std::nullopt;

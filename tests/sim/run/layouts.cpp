@@ -66,6 +66,7 @@ bool Layouts::has_owned(const std::string& node, const std::string& key,
 
 void Layouts::saved(const std::string& node, ByteView state) {
   const auto decoded = membership::decode_state(state);
+  if (decoded && node == restored_.node && !restored_.layout) restored_.layout = decoded->layout;
   if (!decoded || !decoded->layout || decoded->cluster_name != api::NodeConfig{}.cluster) return;
   // A founder may lose its power before anybody has heard of its cluster.
   if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = {};
@@ -79,6 +80,8 @@ void Layouts::saved(const std::string& node, ByteView state) {
 }
 
 void Layouts::note(const std::string& node, const LayoutPtr& layout) {
+  const LayoutPtr brought = restored_.layout.value_or(layout);
+  if (node == restored_.node && brought && *brought == *layout) return;
   const LayoutPtr last = ledger_.newest();
   const auto news = ledger_.add(layout);
   if (news == LayoutLedger::News::Fork && scene_.report.violations.empty())

@@ -2,6 +2,7 @@
 // the checks of all layouts that nodes save.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -32,6 +33,10 @@ class Layouts {
   std::string change_factor(SimProcess& at, Random& random);
   std::string drop_or_provide(SimProcess& at, Random& random);
 
+  // This node gets the disk of a copy, whose layout other copies may have chosen among themselves.
+  // That layout is judged only if another node takes it.
+  void on_copy_restored(const std::string& node) { restored_ = {node, std::nullopt}; }
+
   // Fails as `receipt`.
   void judge(const WriteRecord& write, const client::WriteResult& result);
   // Soon all have one layout, without a change that is under way or missed. Fails as `layout`.
@@ -45,6 +50,10 @@ class Layouts {
     std::uint32_t factor = 0, other_factor = 0;
     membership::ConflictRule rule{};
   };
+  struct Restored {
+    std::string node;
+    std::optional<membership::LayoutPtr> layout;  // known from its first save on; null if none
+  };
   void draw_keyspaces();
   void saved(const std::string& node, ByteView state);
   void note(const std::string& node, const membership::LayoutPtr& layout);
@@ -56,6 +65,7 @@ class Layouts {
   std::vector<Drawn> drawn_;  // by number, from 1 on
   ClusterId cluster_;
   LayoutLedger ledger_;
+  Restored restored_;
 };
 
 }  // namespace parley::sim

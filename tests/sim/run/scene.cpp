@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 
+#include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/history/levels.h"
 #include "tests/sim/run/option_draw.h"
 #include "tests/sim/run/sessions.h"
@@ -161,6 +162,9 @@ void Scene::make_nodes() {
   const bool has_racks =
       options.seed >= Nemesis::kFirstWithMoves && draw("has racks").below(2) == 0;
   const std::uint64_t racks = 2 + draw("racks").below(3);
+  // Batches leave many rows, and a core must scan them and serve in the seconds of liveness.h.
+  const bool scans_fast = report.mode == Mode::Liveness && EventualClients::are_in(options);
+  const std::uint64_t max_scan_ms = scans_fast ? kSurveyMsMost / 10 : kSurveyMsMost;
   for (const Endpoint& seed : all) {
     nodes.push_back(std::make_unique<SimProcess>(world, kj, vfs, seed.address, seeds,
                                                  draw("node " + seed.address), log_.get()));
@@ -187,7 +191,7 @@ void Scene::make_nodes() {
     }
     if (options.seed >= kFirstWithSurveys) {
       nodes.back()->survey_time =
-          std::chrono::milliseconds(draw("survey of " + seed.address).below(kSurveyMsMost));
+          std::chrono::milliseconds(draw("survey of " + seed.address).below(max_scan_ms));
     }
     endpoints_.push_back(nodes.back()->client_endpoint());
     truth.add(seed.address, "/" + seed.address, nodes.back()->disk());
