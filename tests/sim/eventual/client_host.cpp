@@ -100,8 +100,7 @@ bool ClientHost::has_majority(const std::string& key) const {
 }
 
 bool ClientHost::is_readable(const std::string& key) {
-  return has_majority(key) &&
-         !(scene.history.has_lost_only_copy(key) && has_only_damaged_copies(scene, key));
+  return has_majority(key) && !has_only_damaged_copies(scene, key);
 }
 
 // It asks all owners that are left, so afterwards they have the same.

@@ -82,8 +82,7 @@ void SerialClients::must_recover(bool has_purges) {
     Key& key = keys_[i];
     if (!has_majority(key, nodes)) continue;
     // A key whose only copy has rotted can be neither compared nor read, but it can be deleted.
-    const bool is_readable =
-        scene_.history.losses().none() || !has_only_damaged_copies(scene_, key.name);
+    const bool is_readable = !has_only_damaged_copies(scene_, key.name);
     for (; is_readable && !has_converged(key); scene_.pass(500ms)) {
       if (scene_.world.now() >= limit)
         return scene_.fail("converge", key.name, "the replicas differ long after healing");

@@ -41,8 +41,7 @@ std::uint64_t useless_hints(const Scene& scene) {
 
 // Its only copy has rotted, and nobody has written it since.
 bool is_beyond_repair(Scene& scene, const std::string& key) {
-  if (may_be_purged(key))
-    return !scene.history.losses().none() && has_only_damaged_copies(scene, key);
+  if (may_be_purged(key)) return has_only_damaged_copies(scene, key);
   if (!scene.history.has_lost_only_copy(key)) return false;
   return std::ranges::any_of(scene.history.owners(key), [&](const std::string& owner) {
     if (lost_nodes(scene).contains(owner)) return true;
@@ -86,6 +85,7 @@ std::string wrong_members(Scene& scene, const SimProcess& node) {
 }  // namespace
 
 bool has_only_damaged_copies(Scene& scene, const std::string& key) {
+  if (scene.history.losses().none()) return false;  // damage that no fault explains is a bug
   std::set<storage::Condition> found;
   for (const auto& node : scene.nodes) {
     if (scene.is_lost(*node)) continue;
