@@ -40,6 +40,7 @@ void Swim::learn(Instant now, const Endpoint& endpoint, const Claim& claim, Swim
   if (!next_probe_) next_probe_ = now + options_.probe_interval;
   if (!next_dead_probe_) next_dead_probe_ = now + options_.dead_probe_interval;
   probe(now, claim.node, out);
+  probes_.at(sequence_).is_first = true;
 }
 
 void Swim::forget(const NodeId& node) {

@@ -183,8 +183,9 @@ class Swim {
     Instant sent, indirect_at, ends_at;
     Instant asked_at{}, knock_at{};  // since asked_others
     bool asked_others = false;
-    bool counts = true;   // a failure accuses; false for members believed down
-    bool blamed = false;  // has cost its step of our health
+    bool counts = true;     // a failure accuses; false for members believed down
+    bool is_first = false;  // sent when the member became known
+    bool blamed = false;    // has cost its step of our health
     std::size_t helpers = 0;
     std::set<NodeId> owing;  // helpers of which neither ack nor nack has come
 

@@ -201,6 +201,14 @@ void Swim::end_probes(Instant now, SwimOutbox& out) {
   for (auto at = probes_.begin(); at != probes_.end();) {
     Probe& probe = at->second;
     if (!probe.asked_others && now >= probe.indirect_at) {
+      // It may have started after the ping. Asking others about each such member of a large cluster
+      // would connect nearly all with all, so it gets another ping first.
+      if (probe.is_first && peers_.size() > kProbesAtOnce &&
+          peers_.at(probe.target).last_heard >= probe.sent) {
+        again.push_back(probe.target);
+        at = probes_.erase(at);
+        continue;
+      }
       if (probe.counts) {
         ask_others(now, at->first, probe, out);
       } else {

@@ -99,12 +99,13 @@ class Story {
     CHECK(cluster_.convicted_wrongly.empty());
     const double bytes = rate(cluster_.traffic.bytes - before.bytes);
     CHECK(bytes < 600);
+    const double heartbeats = rate(cluster_.world.stream_bytes_sent() - streams);
+    CHECK(heartbeats < 4000);  // a start leaves few connections
     table_ += fmt::format(
         "| nobody fails, {} % loss: a node's datagrams and bytes a second; heartbeats on its "
         "streams "
         "| {:.2f}; {:.0f} B; {:.0f} B |\n",
-        loss * 100, rate(cluster_.traffic.datagrams - before.datagrams), bytes,
-        rate(cluster_.world.stream_bytes_sent() - streams));
+        loss * 100, rate(cluster_.traffic.datagrams - before.datagrams), bytes, heartbeats);
   }
 
   // `machine`: silence; else their kernels refuse.
@@ -230,7 +231,7 @@ TEST_CASE("big cluster: loses many at once and takes one back", "[big_membership
   WARN(story.table());
 }
 
-// By hand: twice the minute that CI has for it.
+// By hand: it takes too long for CI.
 TEST_CASE("big cluster: all of it with a thousand members", "[.big_all]") {
   Story story(1000);
   story.start_again();
