@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "repair/hint_route.h"
+#include "repair/hints/hint_route.h"
 #include "repair/ownership.h"
 #include "ring/ring.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
-#include "repair/slot_index.h"
+#include "repair/anti_entropy/slot_index.h"
 #include "repair/sync_codec.h"
 #include "storage/store.h"
 

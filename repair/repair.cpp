@@ -2,14 +2,14 @@
 
 #include <utility>
 
-#include "repair/anti_entropy.h"
-#include "repair/damage_mender.h"
-#include "repair/damage_watch.h"
-#include "repair/hint_delivery.h"
-#include "repair/keyspace_eraser.h"
+#include "repair/anti_entropy/anti_entropy.h"
+#include "repair/anti_entropy/sync_service.h"
+#include "repair/cleanup/keyspace_eraser.h"
+#include "repair/cleanup/surplus.h"
+#include "repair/damage/damage_mender.h"
+#include "repair/damage/damage_watch.h"
+#include "repair/hints/hint_delivery.h"
 #include "repair/read_repair.h"
-#include "repair/surplus.h"
-#include "repair/sync_service.h"
 
 namespace parley::repair {
 namespace {

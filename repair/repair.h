@@ -11,8 +11,8 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "membership/layout/source.h"
-#include "repair/comparisons.h"
-#include "repair/copied.h"
+#include "repair/anti_entropy/comparisons.h"
+#include "repair/anti_entropy/copied.h"
 #include "repair/world.h"
 #include "replication/observers.h"
 

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/result.h"
-#include "repair/merkle.h"
+#include "repair/anti_entropy/merkle.h"
 #include "storage/store.h"
 
 namespace parley::repair {

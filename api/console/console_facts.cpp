@@ -9,7 +9,7 @@
 #include "api/console/console_links.h"
 #include "api/schema/client_codec.h"
 #include "api/schema/console.capnp.h"
-#include "api/server/cluster_admin_rows.h"
+#include "api/server/admin/cluster_admin_rows.h"
 #include "base/collection.h"
 #include "base/metric.h"
 #include "ring/ring.h"

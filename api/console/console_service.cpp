@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
-#include "api/server/cluster_admin_rows.h"
+#include "api/server/admin/cluster_admin_rows.h"
 
 namespace parley::api {
 namespace {

@@ -12,7 +12,7 @@
 #include "api/console/console_lines.h"
 #include "api/console/work_tally.h"
 #include "api/kv/access.h"
-#include "api/server/cluster_admin.h"
+#include "api/server/admin/cluster_admin.h"
 #include "base/lifetime.h"
 #include "runtime/loop.h"
 

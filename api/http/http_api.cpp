@@ -16,7 +16,7 @@
 #include "api/http/query.h"
 #include "api/http/request_body.h"
 #include "api/http/request_head.h"
-#include "api/server/connection_room.h"
+#include "api/server/listener/connection_room.h"
 #include "base/batch.h"
 
 namespace parley::api {

@@ -10,7 +10,7 @@
 #include "api/http/http_port.h"
 #include "api/http/page_guard.h"
 #include "api/kv/access.h"
-#include "api/server/cluster_admin.h"
+#include "api/server/admin/cluster_admin.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/kj/kj_port.h"

@@ -10,7 +10,7 @@
 #include "api/http/body_framing.h"
 #include "api/http/http_port.h"
 #include "api/http/request_head.h"
-#include "api/server/connection_room.h"
+#include "api/server/listener/connection_room.h"
 #include "runtime/loop.h"
 
 namespace parley::api {

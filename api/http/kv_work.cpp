@@ -8,7 +8,7 @@
 #include "api/http/apply_request.h"
 #include "api/http/kv_reply.h"
 #include "api/json/cluster_json.h"
-#include "api/server/cluster_admin_rows.h"
+#include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/later.h"
 #include "values/table.h"
 

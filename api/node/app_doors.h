@@ -8,7 +8,7 @@
 #include "api/http/http_api.h"
 #include "api/node/node_config.h"
 #include "api/redis/redis_port.h"
-#include "api/server/connection_room.h"
+#include "api/server/listener/connection_room.h"
 
 namespace parley::api {
 

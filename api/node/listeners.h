@@ -8,7 +8,7 @@
 #include "api/console/http_service.h"
 #include "api/node/app_doors.h"
 #include "api/node/node_security.h"
-#include "api/server/client_listener.h"
+#include "api/server/listener/client_listener.h"
 
 namespace parley::api {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/server/connection_room.h"
+#include "api/server/listener/connection_room.h"
 #include "base/address.h"
 
 namespace parley::api {

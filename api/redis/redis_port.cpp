@@ -6,7 +6,7 @@
 
 #include <set>
 #include "api/redis/redis_visit.h"
-#include "api/server/connection_room.h"
+#include "api/server/listener/connection_room.h"
 
 namespace parley::api {
 namespace {

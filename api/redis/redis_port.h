@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "api/kv/access.h"
-#include "api/server/cluster_admin.h"
+#include "api/server/admin/cluster_admin.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/network.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/server/connection_room.h"
+#include "api/server/listener/connection_room.h"
 
 namespace parley::api {
 namespace {

@@ -62,7 +62,7 @@ Result<std::string> decode_change_reply(ByteView bytes);
 // How far a node is with a change of the ring.
 struct PeerTaken {
   bool has_all = false;  // that it needs of this step
-  // In slots: those that it gains, and those that it keeps (repair/copied.h).
+  // In slots: those that it gains, and those that it keeps (repair/anti_entropy/copied.h).
   std::uint32_t gains = 0, filled = 0, keeps = 0, kept_filled = 0;
   Duration since{0};  // it heard of the change
   std::uint32_t filled_first = 0;

@@ -78,7 +78,7 @@ void Sweeper::lower_all(DueKeyspaces& due) {
   for (const auto keyspace : world_.store.inventory().with_records) due.lower_all(keyspace);
 }
 
-// Their records are erased as a whole (repair/keyspace_eraser.h).
+// Their records are erased as a whole (repair/cleanup/keyspace_eraser.h).
 void Sweeper::forget_erased() {
   const auto view = world_.view();
   if (view == nullptr) return;

@@ -1,5 +1,5 @@
 // HintLog: version sets kept here for absent replicas, within caps. Keeping only; sending them is
-// repair/hint_delivery.
+// repair/hints/hint_delivery.
 #pragma once
 
 #include <functional>

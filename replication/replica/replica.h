@@ -114,8 +114,8 @@ class Replica {
   using Edit = std::function<Result<VersionSet>(const VersionSet&)>;
   virtual void rewrite(const storage::RecordKey& key, Edit edit, storage::Purpose purpose,
                        std::function<void(Bytes)> edited, std::function<void(Status)> stored) = 0;
-  // Merges what enough other owners hold together (repair/damage_mending.h): a damaged local record
-  // is replaced by it. Errors as merge, never Damaged.
+  // Merges what enough other owners hold together (repair/damage/damage_mending.h): a damaged local
+  // record is replaced by it. Errors as merge, never Damaged.
   virtual void mend(const storage::RecordKey& key, Bytes encoded_set,
                     std::function<void(Result<storage::Updated>)> done) = 0;
   // No owner holds anything of this damaged record: the next mint or merge takes it for missing.

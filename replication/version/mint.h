@@ -15,7 +15,7 @@
 //
 // A damaged record may have held an acked write, so nothing is minted or merged onto it: a sound
 // record that lacks the write would count in a majority again. Only what enough other owners hold
-// together replaces it (repair/damage_mending.h), or the word that nobody holds anything.
+// together replaces it (repair/damage/damage_mending.h), or the word that nobody holds anything.
 #pragma once
 
 #include <cstdint>

@@ -48,11 +48,11 @@ enum class Verb : std::uint16_t {
   PeerTaken = 70,         // what it still needs of a change of the ring
   PeerConflicts = 72,     // keys of which it holds several live values, paged
   PeerRingHistory = 73,   // the rings that it has seen
-  // api/server/user_service
+  // api/server/users/user_service
   PeerUsers = 74,  // exchange users and revocations
   // api/node/changes
   PeerProgress = 75,  // from whom it has copied in this step of a change
-  // api/server/slot_sums
+  // api/server/admin/slot_sums
   PeerSlotSums = 76,  // digests of its slots, for a backup
   // replication/feed
   ListChanges = 77,  // the keys that have changed there since a position

@@ -110,7 +110,7 @@ bool bypasses_access(const std::string& path, const std::string& line) {
   if (path.starts_with("api/kv/")) return false;
   std::string code = code_of(line);
   if (path == "api/node/node.cpp") code = std::regex_replace(code, wiring, "");
-  if (path == "api/server/cluster_admin_rows.cpp") code = std::regex_replace(code, shown, "");
+  if (path == "api/server/admin/cluster_admin_rows.cpp") code = std::regex_replace(code, shown, "");
   return std::regex_search(code, reserved);
 }
 
@@ -134,12 +134,12 @@ TEST_CASE("tree: a forbidden include between two rooms is found") {
     const std::string line = "#include \"" + included + "\"";
     return forbidden_includes({path, {line}}, table) == std::vector<std::string>{line};
   };
-  CHECK(finds("api/client/planted.cpp", "api/server/kv_service.h"));
+  CHECK(finds("api/client/planted.cpp", "api/server/key_value/kv_service.h"));
   CHECK(finds("api/client/planted.cpp", "api/node/node_config.h"));
   CHECK(finds("api/client/planted.cpp", "replication/level.h"));
   CHECK(finds("api/schema/planted.h", "api/client.h"));
   CHECK(finds("api/server/planted.cpp", "api/console/console.h"));
-  CHECK(finds("tools/cli/planted.cpp", "api/server/kv_service.h"));
+  CHECK(finds("tools/cli/planted.cpp", "api/server/key_value/kv_service.h"));
   CHECK(finds("api/planted.cpp", "base/bytes.h"));          // in no room
   CHECK(finds("api/client/planted.cpp", "api/planted.h"));  // nor is this
   CHECK_FALSE(finds("api/client/planted.cpp", "api/schema/requests.h"));

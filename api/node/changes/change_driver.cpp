@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/server/change_report.h"
+#include "api/server/changes/change_report.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/placement.h"
 

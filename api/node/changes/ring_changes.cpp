@@ -1,6 +1,6 @@
 #include "api/node/changes/ring_changes.h"
 
-#include "api/server/change_plan.h"
+#include "api/server/changes/change_plan.h"
 #include "membership/topology/removal.h"
 
 namespace parley::api {

@@ -7,7 +7,7 @@
 #include "api/node/consent/own_change.h"
 #include "api/node/consent/ring_removal.h"
 #include "api/node/ring_history.h"
-#include "api/server/change_desk.h"
+#include "api/server/changes/change_desk.h"
 
 namespace parley::api {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "api/server/change_report.h"
+#include "api/server/changes/change_report.h"
 #include "membership/consent/removal_steps.h"
 
 namespace parley::api {

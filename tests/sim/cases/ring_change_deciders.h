@@ -11,7 +11,7 @@
 
 #include "membership/records/records.h"
 #include "membership/view.h"
-#include "repair/shared_cache.h"
+#include "repair/anti_entropy/shared_cache.h"
 #include "replication/replica_plan.h"
 #include "tests/catch.h"
 

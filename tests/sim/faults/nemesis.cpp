@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/server/fault_desk.h"
+#include "api/server/admin/fault_desk.h"
 #include "base/check.h"
 #include "base/hash.h"
 

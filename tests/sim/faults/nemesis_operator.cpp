@@ -1,7 +1,7 @@
 // Faults that an operator puts on a node, by the code that does so in production.
 #include <array>
 
-#include "api/server/fault_desk.h"
+#include "api/server/admin/fault_desk.h"
 #include "tests/sim/faults/nemesis.h"
 
 namespace parley::sim {

@@ -220,7 +220,8 @@ void Ledger::hint_erased(const std::string& holder, const storage::HintKey& key)
     if (there.covers(last) ||
         holders(key.record.key, last) >= history_.replicas_of(key.record.key).min)
       continue;
-    // A leaver waits for no particular owner (repair/hint_route.h), but another node must have it.
+    // A leaver waits for no particular owner (repair/hints/hint_route.h), but another node must
+    // have it.
     const auto has_it = [&](const auto& node) {
       return node.second != holder && stored_[{node.second, key.record.key}].covers(last);
     };

@@ -4,12 +4,12 @@
 #include <string_view>
 #include <utility>
 
-#include "api/server/connection_room.h"
+#include "api/server/listener/connection_room.h"
 
 namespace parley::sim {
 namespace {
 
-constexpr double kDamagedWaitingMost = 1024;  // repair/damage_mender
+constexpr double kDamagedWaitingMost = 1024;  // repair/damage/damage_mender
 
 std::string line_of(const std::string& name, double is, double most) {
   std::ostringstream out;

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "api/node/node_store.h"
-#include "api/server/fault_desk.h"
+#include "api/server/admin/fault_desk.h"
 #include "base/check.h"
 #include "storage/sqlite/sqlite_settings.h"
 

@@ -1,4 +1,4 @@
-#include "api/server/call_sorter.h"
+#include "api/server/key_value/call_sorter.h"
 
 #include <kj/exception.h>
 

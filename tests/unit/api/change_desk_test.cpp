@@ -1,5 +1,5 @@
 // An operator's word on its way from the node that is asked to the one that is meant.
-#include "api/server/change_desk.h"
+#include "api/server/changes/change_desk.h"
 
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"

@@ -1,4 +1,4 @@
-#include "api/server/change_plan.h"
+#include "api/server/changes/change_plan.h"
 
 #include "tests/catch.h"
 

@@ -3,7 +3,7 @@
 
 #include "api/client/apply_retries.h"
 #include "api/schema/client_codec.h"
-#include "api/server/kv_codec.h"
+#include "api/server/key_value/kv_codec.h"
 #include "base/collection.h"
 #include "tests/unit/api/served_client.h"
 

@@ -4,7 +4,7 @@
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 
-#include "api/server/kv_codec.h"
+#include "api/server/key_value/kv_codec.h"
 #include "base/hash.h"
 #include "tests/catch.h"
 

@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "api/server/client_listener.h"
+#include "api/server/listener/client_listener.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/kj/kj_port.h"
 

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "api/redis/redis_commands.h"
-#include "api/server/before_login.h"
+#include "api/server/listener/before_login.h"
 #include "base/codec.h"
 #include "base/text.h"
 #include "tests/catch.h"

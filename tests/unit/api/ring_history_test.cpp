@@ -1,7 +1,7 @@
 // What a node remembers of earlier rings, and what operators are told of the present one.
 #include "api/node/ring_history.h"
 
-#include "api/server/change_report.h"
+#include "api/server/changes/change_report.h"
 #include "tests/catch.h"
 
 namespace parley::api {

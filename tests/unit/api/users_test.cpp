@@ -1,5 +1,5 @@
 // The table of users, logins, the audit log, and how the table spreads.
-#include "api/server/user_service.h"
+#include "api/server/users/user_service.h"
 #include "base/hash.h"
 #include "tests/catch.h"
 #include "tests/fake/fault_vfs.h"

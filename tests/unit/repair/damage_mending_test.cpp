@@ -1,6 +1,6 @@
 // The decider, and a model: what a majority acked stays in every majority's answers, whatever is
 // damaged and mended, for as long as one sound copy of it is left.
-#include "repair/damage_mending.h"
+#include "repair/damage/damage_mending.h"
 
 #include <cstdlib>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "repair/hint_delivery.h"
+#include "repair/hints/hint_delivery.h"
 
 #include "tests/catch.h"
 #include "tests/unit/repair/repair_cluster.h"

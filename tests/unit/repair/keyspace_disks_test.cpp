@@ -2,7 +2,7 @@
 #include "membership/layout/keyspace_edits.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/placement.h"
-#include "repair/slot_index.h"
+#include "repair/anti_entropy/slot_index.h"
 #include "replication/expiry/sweeper.h"
 #include "replication/version/mint.h"
 #include "tests/unit/repair/repairing_cluster.h"

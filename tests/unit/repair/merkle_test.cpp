@@ -1,11 +1,11 @@
-#include "repair/merkle.h"
+#include "repair/anti_entropy/merkle.h"
 
 #include <map>
 #include <set>
 #include <string>
 
 #include "base/random.h"
-#include "repair/key_join.h"
+#include "repair/anti_entropy/key_join.h"
 #include "repair/sync_codec.h"
 #include "ring/ring.h"
 #include "tests/catch.h"

@@ -1,4 +1,4 @@
-#include "repair/sync_schedule.h"
+#include "repair/anti_entropy/sync_schedule.h"
 
 #include <set>
 #include <vector>

@@ -14,7 +14,7 @@
 //
 // Step 2 needs owners that have forgotten nothing, and majorities that meet. So a node counts only
 // if it serves, has fetched the slot, knows of no damaged record, and has the placement of
-// the node that asks. A hand-over needs both majorities (api/server/slot_agreement.h).
+// the node that asks. A hand-over needs both majorities (api/server/admin/slot_agreement.h).
 //
 // Neither step depends on when the rows were saved. So the parts of an interrupted backup are
 // judged like those of a finished one, and a resumed backup is as new as its last run. Nor does

@@ -1,0 +1,405 @@
+#include "api/server/admin/admin_service.h"
+
+#include <functional>
+#include <memory>
+#include <type_traits>
+#include <utility>
+
+#include "api/schema/client_codec.h"
+#include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/admin/keyspace_admin.h"
+#include "api/server/admin/slot_sums.h"
+#include "api/server/later.h"
+#include "api/server/users/user_admin.h"
+
+namespace parley::api {
+
+using client::count;
+using client::text_of;
+using client::write_failure;
+using client::write_rows;
+using client::write_struct;
+
+namespace {
+
+template <typename Context, typename T, typename Write>
+kj::Promise<void> answer_now(Context& context, const Result<T>& result, Write write) {
+  if (result)
+    write(*result, context.getResults());
+  else
+    write_failure(result.error(), context.getResults().initFailure());
+  return kj::READY_NOW;
+}
+
+// Of what several nodes were asked.
+constexpr auto kWriteGathered = [](const auto& gathered, auto out) {
+  write_rows(gathered.rows, out.initRows(count(gathered.rows.size())));
+  client::write_texts(gathered.no_answer, out.initNoAnswer(count(gathered.no_answer.size())));
+};
+
+Error no_keyspace_admin() { return {ErrorCode::Unsupported, "this node manages no keyspaces"}; }
+
+}  // namespace
+
+Duration AdminService::timeout(std::uint32_t timeout_ms) const {
+  return state_->access.timeout(kv::timeout_in_ms(timeout_ms));
+}
+
+// `begin` starts the work with a callback; `write` puts the value into the results.
+template <typename T, typename Context, typename Begin, typename Write>
+kj::Promise<void> AdminService::answer_later(Context context, Begin begin, Write write) {
+  state_->require_open();
+  const auto ticket = state_->access.admit(caller_, 1, 0);
+  if (!ticket) {
+    write_failure(ticket.error(), context.getResults().initFailure());
+    return kj::READY_NOW;
+  }
+  auto answer = later<Result<T>>([&](auto done) {
+    begin(context.getParams(),
+          [done, held = *ticket](Result<T> result) { done(std::move(result)); });
+  });
+  return answer.then([context, write](Result<T>&& result) mutable {
+    if (result)
+      write(*result, context.getResults());
+    else
+      write_failure(result.error(), context.getResults().initFailure());
+  });
+}
+
+kj::Promise<void> AdminService::status(StatusContext context) {
+  return answer_later<client::ClusterStatus>(
+      context,
+      [this](auto in, auto done) {
+        const auto then = [keyspaces = admin_.keyspace_admin(), name = text_of(in.getKeyspace()),
+                           done](Result<client::ClusterStatus> status) {
+          if (!status || name.empty() || keyspaces == nullptr) return done(std::move(status));
+          done(keyspaces->with_shares_of(name, std::move(*status)));
+        };
+        admin_.status(timeout(in.getTimeoutMs()), then);
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initStatus()); });
+}
+
+kj::Promise<void> AdminService::ring(RingContext context) {
+  state_->require_open();
+  return answer_now(context, admin_.ring(),
+                    [](const auto& value, auto out) { write_struct(value, out.initRing()); });
+}
+
+kj::Promise<void> AdminService::info(InfoContext context) {
+  state_->require_open();
+  write_struct(admin_.info(), context.getResults().initInfo());
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> AdminService::gossip(GossipContext context) {
+  state_->require_open();
+  const auto rows = admin_.gossip();
+  write_rows(rows, context.getResults().initRows(count(rows.size())));
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> AdminService::endpoints(EndpointsContext context) {
+  state_->require_open();
+  const auto in = context.getParams();
+  const auto replicas = admin_.endpoints(text_of(in.getKeyspace()), client::bytes_of(in.getKey()));
+  return answer_now(context, replicas, [](const auto& rows, auto out) {
+    write_rows(rows, out.initReplicas(count(rows.size())));
+  });
+}
+
+kj::Promise<void> AdminService::inspect(InspectContext context) {
+  return answer_later<client::InspectResult>(
+      context,
+      [this](auto in, auto done) {
+        const auto plan =
+            state_->access.plan(*caller_, text_of(in.getKeyspace()), kv::Operation::Inspect,
+                                {.timeout = kv::timeout_in_ms(in.getTimeoutMs())});
+        if (!plan) return done(plan.error());
+        state_->access.inspect(*plan, client::bytes_of(in.getKey()),
+                               [done](const auto& reply) { done(inspect_result(reply)); });
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initResult()); });
+}
+
+kj::Promise<void> AdminService::slotSums(SlotSumsContext context) {
+  return answer_later<client::SlotSums>(
+      context,
+      [this](auto in, auto done) {
+        SlotSumService* sums = admin_.slot_sums();
+        if (sums == nullptr) return done(Error{ErrorCode::Unsupported, "there are no slot sums"});
+        sums->gather(text_of(in.getKeyspace()), in.getFirst(), in.getCount(),
+                     timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const client::SlotSums& sums, auto out) {
+        out.setKeyspaceId(client::text_for(sums.keyspace_id));
+        auto slots = out.initSlots(count(sums.slots.size()));
+        for (unsigned i = 0; i < slots.size(); ++i) {
+          slots[i].setSum(sums.slots[i].sum);
+          slots[i].setWitness(sums.slots[i].witness);
+        }
+      });
+}
+
+kj::Promise<void> AdminService::hints(HintsContext context) {
+  return answer_later<client::Gathered<client::HintRow>>(
+      context,
+      [this](auto in, auto done) { admin_.hints(timeout(in.getTimeoutMs()), std::move(done)); },
+      kWriteGathered);
+}
+
+kj::Promise<void> AdminService::dropHints(DropHintsContext context) {
+  return answer_later<std::uint64_t>(
+      context,
+      [this](auto in, auto done) {
+        admin_.drop_hints(text_of(in.getTarget()), timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](std::uint64_t dropped, auto out) { out.setDropped(dropped); });
+}
+
+kj::Promise<void> AdminService::repair(RepairContext context) {
+  return answer_later<std::uint64_t>(
+      context,
+      [this](auto in, auto done) {
+        admin_.repair(in.getWait(), timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](std::uint64_t keys, auto out) { out.setKeys(keys); });
+}
+
+kj::Promise<void> AdminService::repairStatus(RepairStatusContext context) {
+  return answer_later<client::Gathered<client::RepairRow>>(
+      context,
+      [this](auto in, auto done) {
+        admin_.repair_status(timeout(in.getTimeoutMs()), std::move(done));
+      },
+      kWriteGathered);
+}
+
+kj::Promise<void> AdminService::conflicts(ConflictsContext context) {
+  return answer_later<client::ConflictPage>(
+      context,
+      [this](auto in, auto done) {
+        admin_.conflicts(text_of(in.getKeyspace()), client::bytes_of(in.getAfter()), in.getLimit(),
+                         timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const client::ConflictPage& page, auto out) {
+        write_rows(page.rows, out.initRows(count(page.rows.size())));
+        out.setNext(client::data_of(page.next));
+        client::write_texts(page.no_answer, out.initNoAnswer(count(page.no_answer.size())));
+      });
+}
+
+kj::Promise<void> AdminService::keyspace(KeyspaceContext context) {
+  state_->require_open();
+  const auto found = admin_.keyspace(text_of(context.getParams().getName()));
+  return answer_now(context, found,
+                    [](const auto& value, auto out) { write_struct(value, out.initKeyspace()); });
+}
+
+kj::Promise<void> AdminService::setConsistency(SetConsistencyContext context) {
+  return answer_later<client::KeyspaceInfo>(
+      context,
+      [this](auto in, auto done) {
+        admin_.set_consistency(text_of(in.getName()), client::read_level(in.getReadLevel()),
+                               client::read_level(in.getWriteLevel()), timeout(in.getTimeoutMs()),
+                               std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initKeyspace()); });
+}
+
+kj::Promise<void> AdminService::keyspaces(KeyspacesContext context) {
+  state_->require_open();
+  const KeyspaceAdmin* admin = admin_.keyspace_admin();
+  return answer_now(context, admin != nullptr ? admin->list() : no_keyspace_admin(),
+                    [](const auto& value, auto out) { write_struct(value, out.initList()); });
+}
+
+template <typename T, typename Context, typename Begin>
+kj::Promise<void> AdminService::change_keyspaces(Context context, Begin begin) {
+  return answer_later<T>(
+      context,
+      [this, begin](auto in, auto done) {
+        if (admin_.keyspace_admin() == nullptr) return done(no_keyspace_admin());
+        begin(*admin_.keyspace_admin(), in, timeout(in.getTimeoutMs()), done);
+      },
+      []([[maybe_unused]] const auto& value, [[maybe_unused]] auto out) {
+        if constexpr (!std::is_same_v<T, Done>) write_struct(value, out.initKeyspace());
+      });
+}
+
+kj::Promise<void> AdminService::createKeyspace(CreateKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.create(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::alterKeyspace(AlterKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.alter(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::truncateKeyspace(TruncateKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.truncate(text_of(in.getName()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::dropKeyspace(DropKeyspaceContext context) {
+  return change_keyspaces<Done>(context,
+                                [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+                                  admin.drop(text_of(in.getName()), time, done);
+                                });
+}
+
+kj::Promise<void> AdminService::undropKeyspace(UndropKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(
+      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+        admin.undrop(text_of(in.getName()), text_of(in.getNewName()), time, done);
+      });
+}
+
+kj::Promise<void> AdminService::eraseKeyspace(EraseKeyspaceContext context) {
+  return change_keyspaces<Done>(context,
+                                [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+                                  admin.erase(text_of(in.getName()), time, done);
+                                });
+}
+
+kj::Promise<void> AdminService::setRedisCompat(SetRedisCompatContext context) {
+  return change_keyspaces<Done>(context,
+                                [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+                                  admin.set_redis_compat(in.getEnabled(), time, done);
+                                });
+}
+
+kj::Promise<void> AdminService::faults(FaultsContext context) {
+  state_->require_open();
+  return answer_now(context, admin_.faults(), [](const auto& rows, auto out) {
+    write_rows(rows, out.initRows(count(rows.size())));
+  });
+}
+
+kj::Promise<void> AdminService::injectFault(InjectFaultContext context) {
+  state_->require_open();
+  const auto spec = client::read_struct(context.getParams().getFault());
+  return answer_now(context, admin_.inject_fault(spec),
+                    [](std::uint64_t id, auto out) { out.setId(id); });
+}
+
+kj::Promise<void> AdminService::healFaults(HealFaultsContext context) {
+  state_->require_open();
+  const auto in = context.getParams();
+  return answer_now(context,
+                    admin_.heal_faults(in.getId(), text_of(in.getPeer()), text_of(in.getNote())),
+                    [](std::uint64_t healed, auto out) { out.setHealed(healed); });
+}
+
+kj::Promise<void> AdminService::latencies(LatenciesContext context) {
+  state_->require_open();
+  return answer_now(context, admin_.latencies(),
+                    [](const auto& value, auto out) { write_struct(value, out.initLatencies()); });
+}
+
+kj::Promise<void> AdminService::changeRing(ChangeRingContext context) {
+  return answer_later<client::RingPlan>(
+      context,
+      [this](auto in, auto done) {
+        const auto order = client::read_struct(in.getOrder());
+        if (!order) {
+          return done(Error{ErrorCode::Unsupported, "this version does not know that order"});
+        }
+        admin_.change_ring(*order, timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initPlan()); });
+}
+
+kj::Promise<void> AdminService::ringChange(RingChangeContext context) {
+  return answer_later<client::RingChange>(
+      context,
+      [this](auto in, auto done) {
+        admin_.ring_change(timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) {
+        write_struct(value, out.initChange());
+        client::write_texts(value.no_answer, out.initNoAnswer(count(value.no_answer.size())));
+      });
+}
+
+kj::Promise<void> AdminService::purge(PurgeContext context) {
+  return answer_later<client::PurgeStatus>(
+      context,
+      [this](auto in, auto done) {
+        admin_.purge({in.getTargetMs()}, timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initStatus()); });
+}
+
+kj::Promise<void> AdminService::ringHistory(RingHistoryContext context) {
+  return answer_later<client::Gathered<client::RingEvent>>(
+      context,
+      [this](auto in, auto done) {
+        admin_.ring_history(timeout(in.getTimeoutMs()), std::move(done));
+      },
+      kWriteGathered);
+}
+
+// Under --insecure anybody could else add an admin, who would stay when the cluster is secured.
+Result<UserAdmin*> AdminService::user_admin() const {
+  if (admin_.user_admin() == nullptr) {
+    return Error{ErrorCode::Refused, "this node has no users: start all nodes with --secret-file"};
+  }
+  if (state_->access.needs_login(*caller_)) return admin_.user_admin();
+  return Error{ErrorCode::Unauthenticated,
+               "users are managed only over TLS: add --secret-file, or log in as an admin"};
+}
+
+kj::Promise<void> AdminService::users(UsersContext context) {
+  return answer_later<client::Gathered<client::User>>(
+      context,
+      [this](auto in, auto done) {
+        const auto users = user_admin();
+        if (!users) return done(users.error());
+        (*users)->list(timeout(in.getTimeoutMs()), std::move(done));
+      },
+      kWriteGathered);
+}
+
+kj::Promise<void> AdminService::addUser(AddUserContext context) {
+  return answer_later<client::UserChange>(
+      context,
+      [this](auto in, auto done) {
+        const auto users = user_admin();
+        if (!users) return done(users.error());
+        (*users)->add(client::read_struct(in.getUser()), client::bytes_of(in.getPasswordHash()),
+                      timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initChange()); });
+}
+
+kj::Promise<void> AdminService::removeUser(RemoveUserContext context) {
+  return answer_later<client::UserChange>(
+      context,
+      [this](auto in, auto done) {
+        const auto users = user_admin();
+        if (!users) return done(users.error());
+        (*users)->remove(text_of(in.getName()), timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initChange()); });
+}
+
+kj::Promise<void> AdminService::security(SecurityContext context) {
+  using Rows = std::vector<client::NodeSecurity>;
+  return answer_later<Rows>(
+      context,
+      [this](auto in, auto done) {
+        if (admin_.user_admin() == nullptr) return done(Rows());
+        admin_.user_admin()->security(timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const Rows& rows, auto out) { write_rows(rows, out.initRows(count(rows.size()))); });
+}
+
+}  // namespace parley::api

@@ -1,0 +1,162 @@
+#include "api/server/admin/keyspace_admin.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/server/admin/cluster_admin_rows.h"
+#include "base/text.h"
+#include "membership/layout/keyspace_edits.h"
+#include "membership/layout/proposer.h"
+#include "replication/level.h"
+
+namespace parley::api {
+namespace {
+
+using membership::Layout;
+using membership::LayoutProposer;
+using membership::LayoutPtr;
+
+Error no_view_yet() { return {ErrorCode::NotReady, "not a member of a cluster yet", 500}; }
+
+Status parse_default_level(const std::string& text, std::optional<membership::LevelCode>& code) {
+  if (text.empty()) return Done{};
+  const auto level = replication::parse_level(text);
+  if (!level) return level.error();
+  if (level->number > membership::kMaxFactor)
+    return invalid("level " + text + " is above any replication factor");
+  code = replication::level_code(*level);
+  return Done{};
+}
+
+Result<membership::KeyspaceSettings> parse_settings(const client::KeyspaceSettings& in) {
+  membership::KeyspaceSettings out{.ttl_ms = in.ttl_ms, .feed_bytes = in.feed_bytes};
+  if (in.replication_factor != 0) out.factor = in.replication_factor;
+  if (!in.conflict_rule.empty()) {
+    out.conflict_rule = membership::parse_conflict_rule(in.conflict_rule);
+    if (!out.conflict_rule) {
+      return invalid("the conflict rule is siblings or lww, not '" +
+                     key_text(in.conflict_rule.substr(0, 64)) + "'");
+    }
+  }
+  Status valid = parse_default_level(in.read_level, out.read_level);
+  if (valid) valid = parse_default_level(in.write_level, out.write_level);
+  if (!valid) return valid.error();
+  return out;
+}
+
+LayoutProposer::Chosen answer_with_keyspace(const std::string& name,
+                                            const KeyspaceAdmin::Changed& done) {
+  return [name, done](const Result<LayoutPtr>& layout) {
+    if (!layout) return done(layout.error());
+    const auto* keyspace = membership::find_keyspace(**layout, name);
+    if (keyspace != nullptr) return done(keyspace_info(*keyspace));
+    done(Error{ErrorCode::Unknown, "it was done, but somebody has dropped '" + name + "' since"});
+  };
+}
+
+LayoutProposer::Chosen answer_with_status(const KeyspaceAdmin::Finished& done) {
+  return
+      [done](const Result<LayoutPtr>& layout) { done(layout ? Status(Done{}) : layout.error()); };
+}
+
+}  // namespace
+
+Result<client::KeyspaceList> KeyspaceAdmin::list() const {
+  const auto view = gossiper_.view();
+  if (view == nullptr) return no_view_yet();
+  client::KeyspaceList out;
+  for (const membership::KeyspaceRecord& keyspace : view->keyspaces) {
+    if (keyspace.is_system()) continue;
+    (keyspace.is_dropped() ? out.trash : out.keyspaces).push_back(keyspace_info(keyspace));
+  }
+  std::ranges::sort(out.keyspaces, {}, &client::KeyspaceInfo::name);
+  std::ranges::sort(out.trash, {}, &client::KeyspaceInfo::dropped_at_ms);
+  out.redis_compat = view->redis_compat;
+  return out;
+}
+
+Result<client::ClusterStatus> KeyspaceAdmin::with_shares_of(const std::string& name,
+                                                            client::ClusterStatus status) const {
+  const auto view = gossiper_.view();
+  if (view == nullptr) return no_view_yet();
+  const auto keyspace = kv::find_keyspace(*view, name);
+  if (!keyspace) return keyspace.error();
+  for (const NodeId& node : view->ring->nodes()) {
+    const auto row = std::ranges::find(status.nodes, to_text(node), &client::StatusRow::node);
+    if (row == status.nodes.end()) continue;
+    row->owns = view->ring->owned_share(node, (*keyspace)->replication_factor);
+  }
+  return status;
+}
+
+void KeyspaceAdmin::propose(membership::LayoutEdit edit, Duration timeout,
+                            LayoutProposer::Chosen done) {
+  LayoutProposer* proposer = gossiper_.layouts();
+  if (proposer == nullptr) {
+    return done(Error{ErrorCode::Unsupported, "this node has only one keyspace: upgrade it"});
+  }
+  // The rest of the time is for telling the other members.
+  proposer->propose({std::move(edit), timeout - timeout / 3}, std::move(done));
+}
+
+void KeyspaceAdmin::create(const std::string& name, const client::KeyspaceSettings& settings,
+                           Duration timeout, const Changed& done) {
+  const auto parsed = parse_settings(settings);
+  if (!parsed) return done(parsed.error());
+  const auto edit = [name, id = random_.id<KeyspaceId>(), wanted = *parsed](Layout& layout) {
+    return membership::create_keyspace(layout, name, id, wanted);
+  };
+  // A wrong name or setting is told as such, even if there is no majority.
+  Layout empty;
+  if (const Status valid = edit(empty); !valid) return done(valid.error());
+  propose(edit, timeout, answer_with_keyspace(name, done));
+}
+
+void KeyspaceAdmin::alter(const std::string& name, const client::KeyspaceSettings& settings,
+                          Duration timeout, const Changed& done) {
+  const auto parsed = parse_settings(settings);
+  if (!parsed) return done(parsed.error());
+  const auto edit = [name, wanted = *parsed](Layout& layout) {
+    return membership::alter_keyspace(layout, name, wanted);
+  };
+  propose(edit, timeout, answer_with_keyspace(name, done));
+}
+
+void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const Changed& done) {
+  const WallTime now = gossiper_.cluster_time().now;
+  const auto edit = [name, id = random_.id<KeyspaceId>(), now](Layout& layout) {
+    return membership::truncate_keyspace(layout, name, id, now);
+  };
+  propose(edit, timeout, answer_with_keyspace(name, done));
+}
+
+void KeyspaceAdmin::drop(const std::string& name, Duration timeout, const Finished& done) {
+  const auto edit = [name, now = gossiper_.cluster_time().now](Layout& layout) {
+    return membership::drop_keyspace(layout, name, now);
+  };
+  propose(edit, timeout, answer_with_status(done));
+}
+
+void KeyspaceAdmin::undrop(const std::string& name, const std::string& new_name, Duration timeout,
+                           const Changed& done) {
+  const std::string& later_name = new_name.empty() ? name : new_name;
+  const auto edit = [name, later_name](Layout& layout) {
+    return membership::undrop_keyspace(layout, name, later_name);
+  };
+  propose(edit, timeout, answer_with_keyspace(later_name, done));
+}
+
+void KeyspaceAdmin::erase(const std::string& name, Duration timeout, const Finished& done) {
+  const auto edit = [name](Layout& layout) { return membership::erase_keyspace(layout, name); };
+  propose(edit, timeout, answer_with_status(done));
+}
+
+void KeyspaceAdmin::set_redis_compat(bool enabled, Duration timeout, const Finished& done) {
+  const auto edit = [enabled](Layout& layout) -> Status {
+    layout.redis_compat = enabled;
+    return Done{};
+  };
+  propose(edit, timeout, answer_with_status(done));
+}
+
+}  // namespace parley::api

@@ -1,0 +1,207 @@
+#include "api/server/changes/change_desk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/server/admin/cluster_admin_rows.h"
+#include "membership/layout/ring_edits.h"
+#include "membership/member.h"
+#include "membership/topology/removal.h"
+
+namespace parley::api {
+namespace {
+
+bool is_of_lost(RingWord word) {
+  return word == RingWord::TellRemoval || word == RingWord::Remove || word == RingWord::Keep ||
+         word == RingWord::Recover;
+}
+
+bool is_shift(RingWord word) { return word == RingWord::TellShift || word == RingWord::Shift; }
+
+ring::ShiftWish wish_of(const RingOrder& order) { return {order.rack, order.vnodes}; }
+
+bool begins(RingWord word) {
+  return word == RingWord::Leave || word == RingWord::Shift || word == RingWord::Remove ||
+         word == RingWord::Recover;
+}
+
+// With a layout, any member can abort the change of a node that is down.
+bool aborts_for(const membership::View& view, RingWord word, const NodeId& node) {
+  const bool aborts = word == RingWord::Undo || word == RingWord::Stay;
+  return aborts && view.layout != nullptr && !view.is_up(node);
+}
+
+Status check_layout(const membership::View& view) {
+  if (view.layout == nullptr) return Done{};
+  if (view.change && view.change->is_of_factor()) return membership::check_no_change(*view.layout);
+  std::size_t voters = 0, up = 0;
+  for (const membership::LayoutMember& member : view.layout->members) {
+    if (!member.votes()) continue;
+    ++voters;
+    if (view.is_up(member.record.node)) ++up;
+  }
+  if (2 * up > voters) return Done{};
+  return Error{ErrorCode::Unavailable, "a majority of the members has to be up"};
+}
+
+// An order may be repeated: then the ring may have changed by that very order.
+Status check_ring(const membership::View& view, const RingOrder& order,
+                  const std::vector<NodeId>& nodes) {
+  if (order.ring.empty() || order.ring == digest_text(view.ring->digest())) return Done{};
+  const bool is_repeated = std::any_of(nodes.begin(), nodes.end(), [&](const NodeId& node) {
+    const ring::RingRecord& ring = view.find(node)->record.ring;
+    if (is_shift(order.word)) return ring.shifts() || ring::has_wish(ring, wish_of(order));
+    return is_of_lost(order.word) ? ring.is_removed() : ring.goes();
+  });
+  if (is_repeated || !begins(order.word)) return Done{};
+  return Error{ErrorCode::Refused,
+               "the ring has changed since that plan was made: look at the new plan first"};
+}
+
+// What can be told before anybody is asked.
+Status obstacle_to(const membership::View& view, const RingOrder& order,
+                   const std::vector<NodeId>& nodes) {
+  for (const membership::Member* member : view.lacking(membership::Feature::Changes)) {
+    const bool is_lost = is_of_lost(order.word) &&
+                         std::find(nodes.begin(), nodes.end(), member->record.node) != nodes.end();
+    if (!is_lost && !member->record.ring.is_removed()) return too_old(member->record);
+  }
+  if (is_of_lost(order.word)) return membership::check_majority(view, nodes);
+  if (is_shift(order.word) && !order.rack.empty() && !view.ring->spreads()) {
+    return Error{ErrorCode::Refused, membership::kRacksDoNotCount};
+  }
+  return check_layout(view);
+}
+
+}  // namespace
+
+Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
+                                                   const RingOrder& order) {
+  if (order.word == RingWord::TellJoin) return std::vector<NodeId>();
+  if (is_of_lost(order.word)) {
+    auto lost = find_lost(view, order.nodes);
+    if (!lost) return lost.error();
+    for (const NodeId& node : *lost) {
+      const membership::Member& member = *view.find(node);
+      // One that is to be kept may be back already, and one that is out stays out.
+      const bool may_be_up = order.word == RingWord::Keep || member.record.ring.is_out();
+      if (may_be_up || !view.is_up(node)) continue;
+      return Error{ErrorCode::Refused, member.record.address +
+                                           " is up: to let it leave, use parley decommission " +
+                                           member.record.address};
+    }
+    return lost;
+  }
+  if (order.nodes.size() > 1) {
+    return Error{ErrorCode::InvalidArgument, "only one node can change at a time"};
+  }
+  const auto node = find_leaver(view, order.nodes.empty() ? "" : order.nodes.front());
+  if (!node) return node.error();
+  const membership::NodeRecord& record = view.find(*node)->record;
+  if (view.is_up(*node)) {
+    if (!record.has(membership::Feature::Changes)) return too_old(record);
+    return std::vector{*node};
+  }
+  if (aborts_for(view, order.word, *node)) return std::vector{*node};
+  const std::string& address = record.address;
+  const char* what = is_shift(order.word)           ? "take another place"
+                     : order.word == RingWord::Undo ? "take its change back"
+                                                    : "leave";
+  return Error{ErrorCode::Unavailable,
+               "the node at " + address + " is down, and only one that is up can " + what +
+                   ": start it, or if it is lost, use parley remove " + address};
+}
+
+void ChangeDesk::bring(const membership::ViewPtr& view, const RingOrder& order, Duration timeout,
+                       Done done) {
+  auto nodes = find_nodes(*view, order);
+  if (const Status sound = check_wish(wish_of(order)); nodes.ok() && !sound.ok()) {
+    nodes = sound.error();
+  }
+  if (nodes.ok()) {
+    if (const Status same = check_ring(*view, order, *nodes); !same.ok()) nodes = same.error();
+  }
+  if (!nodes) {
+    return world_.loop.post(
+        lifetime_.guard([done = std::move(done), error = nodes.error()] { done(error); }));
+  }
+  const Place errand =
+      errands_.insert(errands_.end(), {view, order, *nodes, std::move(done), {}, {}, {}});
+  if (nodes->empty() || is_of_lost(order.word) || nodes->front() == view->self ||
+      aborts_for(*view, order.word, nodes->front())) {
+    return ask_here(errand);
+  }
+  ask_there(errand, view->find(nodes->front())->record.peer(), timeout);
+}
+
+void ChangeDesk::ask_here(Place errand) {
+  const std::uint64_t bytes = world_.bytes_on_disk();
+  const RingWord word = errand->order.word;
+  const bool are_lost =
+      is_of_lost(word) ||
+      (!errand->nodes.empty() && aborts_for(*errand->view, word, errand->nodes.front()));
+  errand->bytes = are_lost ? planner_.likely_bytes(*errand->view, errand->nodes, bytes) : bytes;
+  auto heeded = lifetime_.guard([this, errand](Result<std::string> state) {
+    errand->state = std::move(state);
+    finish(errand);
+  });
+  if (are_lost) return world_.ring.heed_lost(errand->nodes, word, std::move(heeded));
+  const bool tells = errand->order.word == RingWord::TellJoin;
+  if (tells) return heeded(std::string());
+  RingOrder order = errand->order;
+  if (order.word == RingWord::TellShift) order.word = RingWord::Tell;
+  order.nodes.clear();
+  world_.ring.heed(order, std::move(heeded));
+}
+
+void ChangeDesk::ask_there(Place errand, const Endpoint& peer, Duration timeout) {
+  runtime::CallOptions options;
+  options.timeout = timeout;
+  options.callee = errand->nodes.front();
+  RingOrder order = errand->order;
+  if (order.word == RingWord::TellShift) order.word = RingWord::Tell;
+  errand->calls.push_back(
+      world_.rpc.call(peer, runtime::Verb::PeerLoad, {}, options,
+                      lifetime_.guard([this, errand](const Result<Bytes>& answer) {
+                        const auto load = answer ? decode_load_reply(*answer) : PeerLoad{};
+                        errand->bytes = load ? load->bytes_on_disk : 0;
+                        finish(errand);
+                      })));
+  errand->calls.push_back(
+      world_.rpc.call(peer, runtime::Verb::PeerChange, encode_change_request(order), options,
+                      lifetime_.guard([this, errand](const Result<Bytes>& answer) {
+                        errand->state = answer ? decode_change_reply(*answer) : answer.error();
+                        finish(errand);
+                      })));
+}
+
+client::RingPlan ChangeDesk::plan_of(const Errand& errand) {
+  const auto wish = wish_of(errand.order);
+  if (errand.nodes.empty()) return planner_.join(*errand.view, wish, *errand.bytes);
+  if (is_shift(errand.order.word)) {
+    return planner_.shift(*errand.view, errand.nodes.front(), wish, *errand.bytes);
+  }
+  return planner_.leave(*errand.view, errand.nodes, *errand.bytes);
+}
+
+// A call's handle cannot be destroyed inside its own callback.
+void ChangeDesk::finish(Place errand) {
+  if (!errand->state || !errand->bytes) return;
+  world_.loop.post(lifetime_.guard([this, errand] {
+    const Errand over = std::move(*errand);
+    errands_.erase(errand);
+    if (!*over.state) return over.done(over.state->error());
+    client::RingPlan plan = plan_of(over);
+    plan.state = **over.state;
+    plan.ring = digest_text(over.view->ring->digest());
+    const Status free = obstacle_to(*over.view, over.order, over.nodes);
+    if (!free.ok()) plan.obstacle = free.error().message;
+    // The node that shifts is ahead of what is known here.
+    const bool was_shifting =
+        is_shift(over.order.word) && over.view->find(over.nodes.front())->record.ring.shifts();
+    if (was_shifting && plan.state.empty()) plan.state = "the others have still to hear of it";
+    over.done(std::move(plan));
+  }));
+}
+
+}  // namespace parley::api

@@ -1,0 +1,350 @@
+#include "api/server/changes/change_plan.h"
+
+#include <algorithm>
+#include <set>
+
+#include "api/server/admin/cluster_admin_rows.h"
+#include "base/address.h"
+#include "base/text.h"
+
+namespace parley::api {
+namespace {
+
+using membership::Member;
+using membership::View;
+using ring::RingRecord;
+using ring::RingStatus;
+
+constexpr std::size_t kVnodesMost = 1024;
+
+std::size_t factor_of(const View& view) {
+  const auto* keyspace = view.keyspace(std::string_view("default"));
+  return keyspace == nullptr ? 0 : keyspace->replication_factor;
+}
+
+// Owned under the earlier ring only.
+double losses(const ring::Shares& shares) {
+  return std::max(0.0, shares.before + shares.gains - shares.after);
+}
+
+bool has(const std::vector<NodeId>& nodes, const NodeId& node) {
+  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+std::vector<RingRecord> records_of(const View& view) {
+  std::vector<RingRecord> records;
+  for (const Member& member : view.members) records.push_back(member.record.ring);
+  return records;
+}
+
+void set_status(std::vector<RingRecord>& records, const std::vector<NodeId>& nodes,
+                RingStatus status) {
+  for (RingRecord& record : records) {
+    if (has(nodes, record.node)) record.status = status;
+  }
+}
+
+// As if these had not begun to leave, or had left. One that has not joined yet owns nothing.
+std::vector<RingRecord> records_with(const View& view, const std::vector<NodeId>& leavers,
+                                     bool with) {
+  auto records = records_of(view);
+  for (RingRecord& record : records) {
+    if (!has(leavers, record.node)) continue;
+    record.status = with && !record.comes() ? RingStatus::Normal : RingStatus::Left;
+  }
+  return records;
+}
+
+// Whom the others remove already, beside these.
+std::vector<NodeId> removed_beside(const View& view, const std::vector<NodeId>& leavers) {
+  std::vector<NodeId> out;
+  for (const Member& member : view.members) {
+    const bool leaves = has(leavers, member.record.node);
+    if (member.record.ring.is_removed() && !leaves) out.push_back(member.record.node);
+  }
+  return out;
+}
+
+std::vector<RingRecord> records_at(const View& view, const NodeId& node, const ring::Stand& stand) {
+  auto records = records_of(view);
+  for (RingRecord& record : records) {
+    if (record.node != node) continue;
+    record.status = RingStatus::Normal;
+    record.rack = stand.rack;
+    record.slots = stand.slots;
+  }
+  return records;
+}
+
+std::uint64_t bytes_of(double share, double of_share, std::uint64_t bytes) {
+  return of_share <= 0 ? 0
+                       : static_cast<std::uint64_t>(share / of_share * static_cast<double>(bytes));
+}
+
+client::RingPlanRow row_of(const View& view, const Member& member, const ring::Shares& shares) {
+  client::RingPlanRow row;
+  row.address = member.record.address;
+  row.node = to_text(member.record.node);
+  row.serves = member.record.serves && view.is_up(member.record.node);
+  row.owns = shares.before;
+  row.owns_after = shares.after;
+  return row;
+}
+
+const ring::Shares& at(const std::map<NodeId, ring::Shares>& shares, const NodeId& node) {
+  static const ring::Shares kNone;
+  const auto found = shares.find(node);
+  return found == shares.end() ? kNone : found->second;
+}
+
+void count_copies(client::RingPlan& plan, const ring::Ring& before, const ring::Ring& after,
+                  const View& view) {
+  const auto copies = [](const ring::Ring& ring, std::size_t factor) {
+    return static_cast<std::uint32_t>(std::min(factor, ring.nodes().size()));
+  };
+  plan.copies = copies(before, factor_of(view));
+  plan.copies_after = copies(after, factor_of(view));
+  plan.has_layout = view.layout != nullptr;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (keyspace.is_dropped()) continue;
+    plan.keyspaces.push_back({keyspace.name, copies(before, keyspace.factor_before()),
+                              copies(after, keyspace.factor_before())});
+  }
+  std::ranges::sort(plan.keyspaces, {}, &client::RingPlanKeyspace::name);
+}
+
+void count_losses(client::RingPlan& plan, const View& view, const ring::Ring& ring,
+                  const std::vector<NodeId>& gone, bool are_lost) {
+  // A node that rebuilds itself may have forgotten what it acknowledged together with a lost one.
+  std::vector<NodeId> unsure = gone;
+  for (const Member& member : view.members) {
+    const membership::NodeRecord& record = member.record;
+    if (are_lost && !record.serves && !has(gone, record.node)) unsure.push_back(record.node);
+  }
+  std::map<std::size_t, ring::LostShares> by_factor;
+  for (client::RingPlanKeyspace& keyspace : plan.keyspaces) {
+    const std::size_t factor = view.keyspace(keyspace.name)->factor_before();
+    const bool is_new = !by_factor.contains(factor);
+    ring::LostShares& lost = by_factor[factor];
+    if (is_new) lost = ring::shares_without(ring, gone, factor);
+    if (is_new && unsure != gone) lost.most = ring::shares_without(ring, unsure, factor).most;
+    keyspace.lost_most = lost.most;
+    keyspace.lost_all = lost.all;
+    plan.lost_some = std::max(plan.lost_some, lost.some);
+    plan.lost_most = std::max(plan.lost_most, lost.most);
+    plan.lost_all = std::max(plan.lost_all, lost.all);
+  }
+}
+
+// With nodes that own keys, where replicas are spread over racks.
+std::uint32_t count_racks(const std::vector<RingRecord>& records, const ring::Ring& ring) {
+  std::set<std::string> racks;
+  for (const RingRecord& record : records) {
+    if (ring.spreads() && has(ring.nodes(), record.node)) racks.insert(record.rack);
+  }
+  return static_cast<std::uint32_t>(racks.size());
+}
+
+bool is_named(const membership::NodeRecord& record, const std::string& text) {
+  const auto endpoint = parse_endpoint(text);
+  return canonical_address(text) == record.peer().address || endpoint == record.peer() ||
+         endpoint == record.client() || text == to_text(record.node);
+}
+
+}  // namespace
+
+const ChangePlanner::ByNode& ChangePlanner::shares(const Ring& before, const Ring& after,
+                                                   std::size_t factor) {
+  const std::pair both(before, after);
+  if (std::exchange(compared_, both) != both) shares_.clear();
+  if (!shares_.contains(factor)) shares_[factor] = ring::compare_shares(*before, *after, factor);
+  return shares_[factor];
+}
+
+ChangePlanner::ByNode ChangePlanner::data_shares(const View& view, const Ring& before,
+                                                 const Ring& after) {
+  ByNode out;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    for (const auto& [node, one] : shares(before, after, keyspace.replication_factor)) {
+      ring::Shares& sum = out[node];
+      sum = {sum.before + one.before, sum.after + one.after, sum.gains + one.gains};
+    }
+  }
+  return out;
+}
+
+client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId>& leavers,
+                                      std::uint64_t bytes_on_disk) {
+  const std::size_t factor = factor_of(view);
+  const std::vector<NodeId> removed = removed_beside(view, leavers);
+  auto records = records_with(view, leavers, true);
+  const Ring at_first = shelf_.get(records);
+  set_status(records, removed, RingStatus::Left);
+  const Ring before = shelf_.get(records);
+  set_status(records, leavers, RingStatus::Left);
+  const Ring after = shelf_.get(records);
+  const std::uint32_t racks = count_racks(records, *before),
+                      racks_after = count_racks(records, *after);
+  const ByNode& by_node = shares(before, after, factor);
+  const ByNode data = data_shares(view, before, after);
+  double share = 0;
+  for (const NodeId& leaver : leavers) share += at(data, leaver).before;
+  client::RingPlan plan;
+  plan.node = to_text(leavers.front());
+  if (const Member* member = view.find(leavers.front())) plan.address = member->record.address;
+  count_copies(plan, *before, *after, view);
+  plan.racks = racks;
+  plan.racks_after = racks_after;
+  const bool are_lost = !view.is_up(leavers.front());  // several can be removed
+  for (const Member& member : view.members) {
+    const membership::NodeRecord& record = member.record;
+    if (has(leavers, record.node)) continue;
+    const bool waits =
+        are_lost && (plan.has_layout || record.ring.is_removed() || ring::rests(record.ring));
+    if (record.ring.moves() && !waits) plan.moving = record.address;
+    if (!record.ring.owns() || record.ring.is_removed()) continue;
+    auto row = row_of(view, member, at(by_node, record.node));
+    row.gains_bytes = bytes_of(at(data, record.node).gains, share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses(at(data, record.node)), share, bytes_on_disk);
+    plan.others.push_back(std::move(row));
+  }
+  sort_by_address(plan.others);
+  std::vector<NodeId> gone = leavers;
+  gone.insert(gone.end(), removed.begin(), removed.end());
+  count_losses(plan, view, *at_first, gone, are_lost);
+  return plan;
+}
+
+std::uint64_t ChangePlanner::likely_bytes(const View& view, const std::vector<NodeId>& lost,
+                                          std::uint64_t bytes_here) {
+  const std::size_t factor = factor_of(view);
+  const Ring ring = shelf_.get(records_with(view, lost, true));
+  double share = 0;
+  for (const NodeId& node : lost) share += ring->owned_share(node, factor);
+  return bytes_of(share, ring->owned_share(view.self, factor), bytes_here);
+}
+
+client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
+                                      const ring::ShiftWish& wish, std::uint64_t bytes_on_disk) {
+  const std::size_t factor = factor_of(view);
+  const Member& mover = *view.find(node);
+  RingRecord record = mover.record.ring;
+  client::RingPlan plan;
+  plan.address = mover.record.address;
+  plan.node = to_text(node);
+  plan.is_over = !record.shifts() && ring::has_wish(record, wish);
+  if (!record.shifts()) record.way = ring::plan_shift(records_of(view), node, wish, factor);
+  // Requests count among earlier and later owners, so one pass is enough.
+  if (view.layout != nullptr && record.way.size() > 1) record.way.erase(record.way.begin());
+  // Where it comes from, where it goes, and whether it has to give all away between.
+  if (record.status == RingStatus::Shifted) record.swap_stand();
+  const bool gives_all = record.way.size() > 1;
+  const auto now = records_at(view, node, record.stand());
+  const auto then = record.way.empty() ? now : records_at(view, node, record.way.back());
+  const Ring before = shelf_.get(now), after = shelf_.get(then);
+  ByNode first;
+  if (gives_all) first = shares(before, shelf_.get(records_with(view, {node}, false)), factor);
+  const ByNode& by_node = shares(before, after, factor);
+  const ByNode data = data_shares(view, before, after);
+  count_copies(plan, *before, *after, view);
+  plan.racks = count_racks(now, *before);
+  plan.racks_after = count_racks(then, *after);
+  const ring::Shares& own = at(data, node);
+  for (const Member& member : view.members) {
+    const NodeId& other = member.record.node;
+    if (other != node && member.record.ring.moves()) plan.moving = member.record.address;
+    if (!member.record.ring.owns()) continue;
+    auto row = row_of(view, member, at(by_node, other));
+    const double gains = at(gives_all && other != node ? first : data, other).gains;
+    const ring::Shares& held = at(data, other);
+    const double share = std::max(own.before, own.after);
+    row.gains_bytes = bytes_of(gains, share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses({held.before, held.after, gains}), share, bytes_on_disk);
+    if (other == node) {
+      plan.own = std::move(row);
+    } else {
+      plan.others.push_back(std::move(row));
+    }
+  }
+  sort_by_address(plan.others);
+  return plan;
+}
+
+client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wish,
+                                     std::uint64_t bytes_here) {
+  const std::size_t factor = factor_of(view);
+  RingRecord joiner;
+  joiner.node.octets.fill(0xff);  // no node has this id
+  joiner.status = RingStatus::Normal;
+  joiner.rack = wish.rack.empty() ? membership::NodeRecord().rack : wish.rack;
+  joiner.spreads = view.ring->spreads();
+  joiner.slots = ring::allocate_slots(
+      *view.ring, joiner.node, wish.vnodes == 0 ? ring::kVnodesUsual : wish.vnodes, joiner.rack);
+  auto records = records_of(view);
+  const Ring before = shelf_.get(records);
+  records.push_back(joiner);
+  const Ring after = shelf_.get(records);
+  const ByNode& by_node = shares(before, after, factor);
+  const ByNode data = data_shares(view, before, after);
+  client::RingPlan plan;
+  count_copies(plan, *before, *after, view);
+  for (const Member& member : view.members) {
+    const bool joins_too = plan.has_layout && member.record.ring.comes();
+    if (member.record.ring.moves() && !joins_too) plan.moving = member.record.address;
+    if (!member.record.ring.owns()) continue;
+    const ring::Shares owned = at(data, member.record.node);
+    auto row = row_of(view, member, at(by_node, member.record.node));
+    row.loses_bytes = bytes_of(losses(owned), at(data, view.self).before, bytes_here);
+    plan.others.push_back(std::move(row));
+  }
+  sort_by_address(plan.others);
+  plan.own.serves = true;
+  plan.own.owns_after = at(by_node, joiner.node).after;
+  plan.own.gains_bytes =
+      bytes_of(at(data, joiner.node).after, at(data, view.self).before, bytes_here);
+  return plan;
+}
+
+Result<NodeId> find_leaver(const View& view, const std::string& text, bool is_up) {
+  if (text.empty()) return Error{ErrorCode::InvalidArgument, "no node is named"};
+  std::vector<const Member*> found;
+  for (const Member& member : view.members) {
+    if (is_named(member.record, text)) found.push_back(&member);
+  }
+  const auto is_meant = [&view, is_up](const Member* member) {
+    return view.is_up(member->record.node) == is_up;
+  };
+  if (std::any_of(found.begin(), found.end(), is_meant)) {
+    std::erase_if(found, [&is_meant](const Member* member) { return !is_meant(member); });
+  }
+  const std::string quoted = "\"" + text.substr(0, 64) + "\"";
+  if (found.empty()) return Error{ErrorCode::NotFound, "no node has the address or id " + quoted};
+  if (found.size() == 1) return found.front()->record.node;
+  return Error{ErrorCode::InvalidArgument,
+               "several nodes have the address " + quoted + ": name one by its id"};
+}
+
+Result<std::vector<NodeId>> find_lost(const View& view, const std::vector<std::string>& texts) {
+  std::vector<NodeId> out;
+  for (const std::string& text : texts) {
+    const auto node = find_leaver(view, text, false);
+    if (!node) return node.error();
+    if (!has(out, *node)) out.push_back(*node);
+  }
+  if (out.empty()) return Error{ErrorCode::InvalidArgument, "no node is named"};
+  return out;
+}
+
+Status check_wish(const ring::ShiftWish& wish) {
+  if (wish.vnodes > kVnodesMost) {
+    return Error{ErrorCode::InvalidArgument, "a node has 1 to " + std::to_string(kVnodesMost) +
+                                                 " virtual nodes, not " +
+                                                 std::to_string(wish.vnodes)};
+  }
+  if (wish.rack.empty() || is_name(wish.rack)) return Done{};
+  return Error{ErrorCode::InvalidArgument, "a rack is named by 1 to " +
+                                               std::to_string(kNameBytesMost) +
+                                               " letters, digits, '-', '_' or '.'"};
+}
+
+}  // namespace parley::api

@@ -1,0 +1,229 @@
+#include "api/server/changes/change_report.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <tuple>
+
+#include "api/server/admin/cluster_admin_rows.h"
+#include "membership/layout/change_progress.h"
+#include "ring/shares.h"
+
+namespace parley::api {
+namespace {
+
+using client::RingChange;
+using client::RingChangeKind;
+using membership::Member;
+using membership::View;
+
+constexpr const char* kFullDisk = "; the disk is full on ";
+constexpr Duration kJudgedLeast = 1s;  // before that, nobody can say how quick it is
+
+// Who changes, or who rebuilds itself while nobody does.
+const Member* find_mover(const View& view) {
+  if (view.change) return view.find(view.change->node());
+  const auto found = std::find_if(view.members.begin(), view.members.end(), [](const Member& one) {
+    return one.is_up() && !one.record.serves && one.record.ring.owns();
+  });
+  return found == view.members.end() ? nullptr : &*found;
+}
+
+RingChangeKind kind_of(const View& view) {
+  if (!view.change) return RingChangeKind::Rebuild;
+  if (view.change->is_of_factor()) return RingChangeKind::Factor;
+  if (view.change->is_shift()) return RingChangeKind::Shift;
+  if (view.change->is_removal()) return RingChangeKind::Removal;
+  return view.change->is_leave() ? RingChangeKind::Leave : RingChangeKind::Join;
+}
+
+bool can_end(const ring::RingRecord& record) {
+  if (record.status == ring::RingStatus::Dropped || record.has_left()) return false;
+  // One that had to give all away first has no earlier place any more.
+  const bool is_made = record.status == ring::RingStatus::Shifted;
+  return !record.shifts() || !(is_made ? record.way.front().slots : record.slots).empty();
+}
+
+// While lost nodes are removed, the change that they held up is not named.
+void name_movers(const View& view, RingChange& change) {
+  if (!view.change) return;
+  for (const Member& member : view.members) {
+    const membership::NodeRecord& record = member.record;
+    if (!record.ring.moves() || record.ring.is_removed() != view.change->is_removal()) continue;
+    if (view.layout == nullptr && record.node != view.change->node()) continue;
+    change.nodes.push_back({record.address, to_text(record.node)});
+  }
+  sort_by_address(change.nodes);
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (keyspace.later_factor == 0) continue;
+    change.keyspace = keyspace.name;
+    change.factor = keyspace.factor_before();
+    change.factor_after = keyspace.factor_after();
+  }
+}
+
+void add(std::string& list, const std::string& one) { list += (list.empty() ? "" : ", ") + one; }
+
+// In a join or a rebuild only the node that gains keys has to say that it has all. At each step of
+// other changes all compare again, also those that gain nothing.
+bool is_waited_for(const View& view, const Member& member, const PeerTaken& taken) {
+  if (!view.change || view.change->is_join()) return taken.gains > 0;
+  const bool gives_all = member.record.node == view.change->node() && !view.change->is_shift();
+  return member.record.ring.owns() && !gives_all;
+}
+
+std::vector<std::string> awaited_full_disks(const View& view,
+                                            const PeerAnswers<PeerTaken>& answers) {
+  std::vector<std::string> out;
+  for (const auto& [node, taken] : answers) {
+    if (!taken || !taken->is_full || taken->has_all) continue;
+    const Member& member = *view.find(node);
+    if (is_waited_for(view, member, *taken)) out.push_back(member.record.address);
+  }
+  return out;
+}
+
+// Whom all wait for. A node that rebuilds itself or joins is not waited for, but works.
+std::string absent_text(const View& view, const Member& mover) {
+  std::string down;
+  for (const Member& member : view.members) {
+    const membership::NodeRecord& record = member.record;
+    const bool is_up = view.is_up(record.node);
+    if (record.node == mover.record.node ? is_up || record.ring.is_removed()
+                                         : !record.ring.owns() || record.ring.is_removed()) {
+      continue;
+    }
+    const bool must_serve = record.node != mover.record.node && !mover.record.ring.is_removed();
+    if (!is_up || (must_serve && !record.serves)) add(down, record.address);
+  }
+  return down.empty() ? "" : "it waits until all nodes serve: " + down;
+}
+
+std::string copying_text(const View& view, const RingChange& change,
+                         const PeerAnswers<PeerTaken>& answers) {
+  std::string left;
+  for (const auto& [node, taken] : answers) {
+    const Member& member = *view.find(node);
+    const bool lacks = taken && !taken->has_all && is_waited_for(view, member, *taken);
+    if (lacks) add(left, member.record.address);
+  }
+  if (left.empty() && change.rows.empty() && !change.no_answer.empty()) {
+    return "how much is copied is not known: not all nodes answer";
+  }
+  if (left.empty()) return "all data is copied";
+  return (change.is_last ? "the last changes are still to come to " : "data is copied to ") + left;
+}
+
+// Nodes that are down are not asked. Those that gain keys are added to `silent`, and nothing of
+// their share counts as copied. Returns that share, in slots.
+double gains_of_down(const View& view, std::vector<std::string>& silent) {
+  const auto* keyspace = view.keyspace(std::string_view("default"));
+  const bool all_up = std::all_of(view.members.begin(), view.members.end(),
+                                  [](const Member& member) { return member.is_up(); });
+  if (!view.change || keyspace == nullptr || all_up) return 0;
+  double gains = 0;
+  for (const auto& [node, shares] : ring::compare_shares(
+           view.change->before(), view.change->after(), keyspace->replication_factor)) {
+    const Member* member = view.find(node);
+    if (shares.gains <= 0 || member == nullptr || view.is_up(node)) continue;
+    if (member->record.ring.is_removed()) continue;  // it is the next to go
+    gains += shares.gains;
+    silent.push_back(member->record.address);
+  }
+  return gains * static_cast<double>(kSlotCount);
+}
+
+}  // namespace
+
+std::string full_disks_text(const std::vector<std::string>& addresses) {
+  if (addresses.empty()) return {};
+  std::string list;
+  for (const std::string& address : addresses) add(list, address);
+  return kFullDisk + list + ": it goes on when there is room";
+}
+
+RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers,
+                         std::string state) {
+  RingChange out;
+  const Member* mover = find_mover(view);
+  out.no_answer = silent_of(view, answers);
+  out.has_layout = view.layout != nullptr;
+  const bool is_of_layout = out.has_layout && view.change != nullptr;
+  if (mover == nullptr && !is_of_layout) return out;
+  out.kind = kind_of(view);
+  if (mover != nullptr) {
+    out.address = mover->record.address;
+    out.node = to_text(mover->record.node);
+  }
+  name_movers(view, out);
+  out.is_last = view.change && view.change->is_made();
+  out.can_end = is_of_layout || (view.change && can_end(mover->record.ring));
+  const std::string blocked =
+      is_of_layout ? membership::blocked_by(view) : absent_text(view, *mover);
+  // Where few keys are, most slots have none.
+  double keeps = 0, kept_filled = 0;
+  for (const auto& [node, taken] : answers) {
+    if (!taken) continue;
+    keeps += taken->keeps;
+    kept_filled += taken->kept_filled;
+  }
+  const double density = keeps > 0 ? kept_filled / keeps : 1;
+  const bool leaves_down_behind = is_of_layout && blocked.empty();
+  double wanted = leaves_down_behind ? 0 : gains_of_down(view, out.no_answer) * density, there = 0;
+  for (const auto& [node, taken] : answers) {
+    if (!taken || taken->gains == 0) continue;
+    const double expected = taken->gains * density;
+    const double filled = taken->has_all ? expected : std::min<double>(taken->filled, expected);
+    wanted += expected;
+    there += filled;
+    out.rows.push_back({view.find(node)->record.address, to_text(node),
+                        static_cast<double>(taken->gains) / static_cast<double>(kSlotCount),
+                        expected > 0 ? filled / expected : 1, taken->has_all});
+    const double copied = filled - taken->filled_first;
+    if (taken->has_all || copied <= 0 || taken->since < kJudgedLeast) continue;
+    const double left = static_cast<double>(to_millis(taken->since)) * (expected - filled) / copied;
+    out.left_ms = std::max(out.left_ms, static_cast<std::int64_t>(left));
+  }
+  out.copied = wanted > 0 ? there / wanted : (out.no_answer.empty() ? 1 : 0);
+  sort_by_address(out.rows);
+  const auto full = awaited_full_disks(view, answers);
+  if (!full.empty()) out.left_ms = -1;
+  if (state.empty()) state = blocked.empty() ? copying_text(view, out, answers) : blocked;
+  if (state.find(kFullDisk) == std::string::npos) state += full_disks_text(full);
+  out.state = std::move(state);
+  return out;
+}
+
+std::vector<client::RingEvent> history_report(
+    const PeerAnswers<std::vector<PeerRingEvent>>& answers) {
+  using client::RingEventKind;
+  // A node joins once and goes once. It may come to the same stand several times.
+  using What = std::tuple<NodeId, RingEventKind, std::uint64_t>;
+  std::map<std::pair<What, std::size_t>, PeerRingEvent> first;
+  for (const auto& [node, events] : answers) {
+    if (!events) continue;
+    std::map<What, std::size_t> times;
+    for (const PeerRingEvent& event : *events) {
+      const bool is_removed = event.what == RingEventKind::Removed;
+      const bool shifts = event.what == RingEventKind::Shifted;
+      const What what{event.node, is_removed ? RingEventKind::Left : event.what,
+                      shifts ? event.ring_digest : 0};
+      PeerRingEvent& held = first.emplace(std::pair(what, times[what]++), event).first->second;
+      // Whoever was away at the end of a removal knows only that the node is gone.
+      const bool was_removed = is_removed || held.what == RingEventKind::Removed;
+      if (event.at < held.at) held = event;
+      if (was_removed) held.what = RingEventKind::Removed;
+    }
+  }
+  std::vector<client::RingEvent> out;
+  out.reserve(first.size());
+  for (const auto& [what, event] : first) {
+    out.push_back({event.at.millis, event.what, event.address, to_text(event.node), event.rack,
+                   event.vnodes, event.nodes, digest_text(event.ring_digest)});
+  }
+  std::stable_sort(out.begin(), out.end(),
+                   [](const auto& a, const auto& b) { return a.at_ms < b.at_ms; });
+  return out;
+}
+
+}  // namespace parley::api

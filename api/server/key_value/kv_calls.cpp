@@ -1,0 +1,165 @@
+#include "api/server/key_value/kv_calls.h"
+
+#include <kj/debug.h>
+
+#include "api/schema/client_codec.h"
+#include "api/server/key_value/kv_codec.h"
+
+namespace parley::api {
+namespace {
+
+bool knows_needs(std::uint8_t needs) { return (needs & ~client::kNeedsSerial) == 0; }
+
+// For the bits of `needs` that a later version of the client library may set.
+Error unknown_needs() {
+  return {ErrorCode::Unsupported,
+          "this node's version of Parley does not know all that the call needs, and did nothing: "
+          "upgrade the node"};
+}
+
+Status read_own_options(schema::WriteOptions::Reader in, kv::Options& out) {
+  out.ignores_default_ttl = in.getIgnoresDefaultTtl();
+  if (in.getDurability() == schema::Durability::MEMORY) {
+    out.durability = storage::Durability::Memory;
+  } else if (in.getDurability() != schema::Durability::FSYNC) {
+    return Error{ErrorCode::Unsupported, "unknown durability", 0};
+  }
+  return Done{};
+}
+
+Status read_own_options(schema::ReadOptions::Reader in, kv::Options& out) {
+  if (!in.hasOrLevel()) return Done{};
+  const auto level = read_level(in.getOrLevel());
+  if (!level) return level.error();
+  out.or_level = *level;
+  return Done{};
+}
+
+template <typename Reader>
+Status read_call_options(Reader in, kv::Options& out) {
+  const auto level = read_level(in.getLevel());
+  if (!level) return level.error();
+  out.level = *level;
+  out.timeout = kv::timeout_in_ms(in.getTimeoutMs());
+  out.trace = in.getTrace();
+  out.others_left = in.getOthersLeft();
+  out.is_background = in.getIsBackground();
+  return read_own_options(in, out);
+}
+
+// Whether the replies and values fit a message, and the client reads quickly enough for them.
+Status admit_replies(kv::Access& access, kv::Caller& caller, const replication::ApplyReply& reply) {
+  constexpr std::size_t kAlwaysAdmitted = 4_KiB, kMaxBytes = 30_MiB;
+  const std::size_t bytes = reply_bytes(reply);
+  if (bytes <= kAlwaysAdmitted || (reply.replies.empty() && reply.values.empty())) return Done{};
+  if (bytes > kMaxBytes) return Error{ErrorCode::TooLarge, "the replies do not fit one message"};
+  return access.admit_answer(caller, kv::reply_bytes_least(reply));
+}
+
+// What has been written cannot be refused any more.
+replication::ApplyReply without_replies(const replication::ApplyReply& reply, const Error& why) {
+  auto out = kv::refused_apply(why, reply.level);
+  if (reply.has_changed) {
+    out.outcome = replication::Outcome::Unknown;
+    out.error = Error{ErrorCode::Unknown,
+                      "the commands were applied, but their replies are lost: " + why.message};
+    out.has_changed = out.is_decided = true;
+  }
+  return out;
+}
+
+}  // namespace
+
+void ServeState::require_open() const {
+  if (!open) {
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "this node has stopped serving"));
+  }
+}
+
+void ServeState::end_streams() const {
+  for (const auto& end : streams) end({ErrorCode::NotReady, "this node is stopping"});
+}
+
+template <typename Reader>
+KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation) const {
+  kv::Options options;
+  const Status valid = read_call_options(in, options);
+  const auto keyspace = in.getKeyspace();
+  Planned out{access().plan(*caller_, {keyspace.begin(), keyspace.size()}, operation, options),
+              options.level};
+  if (out.plan && valid) out.level = out.plan->level;
+  if (out.plan && !valid) out.plan = valid.error();
+  if (!knows_needs(in.getNeeds())) out.plan = unknown_needs();
+  return out;
+}
+
+KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options,
+                               kv::Operation operation) const {
+  return plan_any(options, operation);
+}
+
+KvCalls::Planned KvCalls::plan(schema::ReadOptions::Reader options, kv::Operation operation) const {
+  return plan_any(options, operation);
+}
+
+KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,
+                                   schema::WriteOptions::Reader options) const {
+  Write out{plan(options), {}};
+  if (!out.plan) return out;
+  const Status read = api::read_write(write, is_delete, out.argument);
+  if (!read) out.plan = read.error();
+  return out;
+}
+
+KvCalls::Read KvCalls::read_get(capnp::Data::Reader key,
+                                schema::ReadOptions::Reader options) const {
+  return {plan(options, kv::Operation::Read), client::bytes_of(key)};
+}
+
+KvCalls::Apply KvCalls::read_apply(schema::KeyValue::ApplyParams::Reader params) const {
+  kv::Apply wanted;
+  Status valid = api::read_apply(params.getRequest(), wanted);
+  const auto operation = valid ? kv::operation_of(wanted.commands) : kv::Operation::Read;
+  if (operation == kv::Operation::Write && params.getRequest().getReadOnly()) {
+    valid = Error{ErrorCode::InvalidArgument, "the call is read-only, but a command may write"};
+  }
+  Apply out{plan(params.getOptions(), operation), std::move(wanted)};
+  if (out.plan && !valid) out.plan = valid.error();
+  return out;
+}
+
+KvCalls::Batch KvCalls::read_batch(schema::KeyValue::BatchParams::Reader params) const {
+  const auto options = params.getOptions();
+  Batch out;
+  if (access().needs_login(*caller_)) out.valid = access().authorize(*caller_, Right::Login);
+  if (out.valid) out.valid = read_call_options(options, out.options);
+  if (out.valid)
+    out.valid = api::read_batch(params.getRequest(), options.getKeyspace(), out.wanted);
+  if (!knows_needs(options.getNeeds())) out.valid = unknown_needs();
+  return out;
+}
+
+void KvCalls::start_batch(Batch&& call, kv::Access::Then<replication::BatchReply> done) const {
+  if (!call.valid) return done(kv::refused_batch(call.valid.error()));
+  access().batch(caller_, call.options, std::move(call.wanted), std::move(done), call.waited);
+}
+
+void KvCalls::start_apply(Apply&& call, kv::Access::Then<replication::ApplyReply> done) const {
+  if (!call.plan) return done(kv::refused_apply(call.plan.error(), call.level));
+  std::size_t bytes = call.argument.key.size();
+  for (const Command& command : call.argument.commands) {
+    for (const Bytes& word : command) bytes += sizeof(Bytes) + word.size();
+  }
+  auto ticket = access().admit(caller_, 1, bytes);
+  if (!ticket) return done(kv::refused_apply(ticket.error(), call.level));
+  access().apply(*call.plan, std::move(call.argument),
+                 [calls = *this, ticket = std::move(*ticket),
+                  done = std::move(done)](replication::ApplyReply reply) {
+                   ticket->answered();
+                   if (!calls.state_->open) return done(std::move(reply));
+                   const Status room = admit_replies(calls.access(), *calls.caller_, reply);
+                   done(room ? std::move(reply) : without_replies(reply, room.error()));
+                 });
+}
+
+}  // namespace parley::api

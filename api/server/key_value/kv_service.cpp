@@ -1,0 +1,218 @@
+#include "api/server/key_value/kv_service.h"
+
+#include <kj/debug.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "api/schema/client_codec.h"
+#include "api/server/key_value/kv_codec.h"
+#include "api/server/later.h"
+
+namespace parley::api {
+
+namespace {
+
+using replication::ReadReply;
+using replication::WriteReply;
+
+// Of getMany (parley.capnp). One key's values may be more, and are then read by get().
+constexpr std::size_t kReplyBytesMost = 7_MiB;
+
+// The replies of one batch, once all are in. `begin` is given each index and its callback.
+template <typename Reply, typename Begin>
+kj::Promise<std::vector<Reply>> gather(unsigned items, const kv::TicketPtr& ticket, Begin begin) {
+  struct Batch {
+    std::vector<Reply> replies;
+    std::size_t left;
+    kv::TicketPtr ticket;
+    std::function<void(std::vector<Reply>)> done;
+  };
+  return later<std::vector<Reply>>([&](auto done) {
+    const auto batch =
+        std::make_shared<Batch>(Batch{std::vector<Reply>(items), items, ticket, std::move(done)});
+    for (unsigned i = 0; i < items; ++i) {
+      begin(i, [batch, i](Reply reply) {
+        batch->replies[i] = std::move(reply);
+        if (--batch->left > 0) return;
+        batch->ticket->answered();
+        batch->done(std::move(batch->replies));
+      });
+    }
+  });
+}
+
+Status check_batch(std::size_t items, std::size_t bytes) {
+  if (items > client::kBatchItemsMost) {
+    return Error{ErrorCode::TooLarge,
+                 "a batch of " + std::to_string(items) + " items; the most is " +
+                     std::to_string(client::kBatchItemsMost),
+                 0};
+  }
+  if (items > 1 && bytes > client::kBatchBytesMost) {
+    return Error{ErrorCode::TooLarge,
+                 "a batch of " + std::to_string(bytes) + " bytes; the most is " +
+                     std::to_string(client::kBatchBytesMost),
+                 0};
+  }
+  return Done{};
+}
+
+}  // namespace
+
+template <typename Context>
+kj::Promise<void> KvService::write(Context context, bool is_delete) {
+  calls_.state()->require_open();
+  const auto params = context.getParams();
+  return start_write(context, calls_.read_write(params.getWrite(), is_delete, params.getOptions()));
+}
+
+template <typename Context>
+kj::Promise<void> KvService::start_write(Context context, KvCalls::Write call) {
+  auto reply =
+      later<WriteReply>([&](auto done) { calls_.start(std::move(call), std::move(done)); });
+  return reply.then([context](WriteReply&& done) mutable {
+    write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
+  });
+}
+
+kj::Promise<void> KvService::put(PutContext context) { return write(context, false); }
+kj::Promise<void> KvService::delete_(DeleteContext context) { return write(context, true); }
+kj::Promise<void> KvService::putExpiring(PutExpiringContext context) {
+  return write(context, false);
+}
+
+kj::Promise<void> KvService::expire(ExpireContext context) {
+  calls_.state()->require_open();
+  const auto params = context.getParams();
+  KvCalls::Write call{calls_.plan(params.getOptions()),
+                      {.key = client::bytes_of(params.getKey()), .touch = replication::Touch::Yes}};
+  if (const auto expiry = client::read_expiry(params.getExpiry())) {
+    call.argument.expiry = *expiry;
+  } else {
+    call.plan = expiry.error();
+  }
+  return start_write(context, std::move(call));
+}
+
+kj::Promise<void> KvService::apply(ApplyContext context) {
+  calls_.state()->require_open();
+  auto reply = later<replication::ApplyReply>([&](auto done) {
+    calls_.start_apply(calls_.read_apply(context.getParams()), std::move(done));
+  });
+  return reply.then([context](replication::ApplyReply&& done) mutable {
+    write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
+  });
+}
+
+kj::Promise<void> KvService::batch(BatchContext context) {
+  calls_.state()->require_open();
+  auto reply = later<replication::BatchReply>([&](auto done) {
+    calls_.start_batch(calls_.read_batch(context.getParams()), std::move(done));
+  });
+  return reply.then([context](replication::BatchReply&& done) mutable {
+    write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
+  });
+}
+
+kj::Promise<void> KvService::get(GetContext context) {
+  calls_.state()->require_open();
+  const auto params = context.getParams();
+  auto reply = later<ReadReply>([&](auto done) {
+    calls_.start(calls_.read_get(params.getKey(), params.getOptions()), std::move(done));
+  });
+  return reply.then([context](ReadReply&& done) mutable {
+    write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
+  });
+}
+
+template <typename Context>
+kj::Promise<void> KvService::write_many(Context context) {
+  calls_.state()->require_open();
+  const auto params = context.getParams();
+  const auto writes = params.getWrites();
+  const unsigned items = writes.size();
+  // Before a look at any item: the count itself may be hostile.
+  if (const Status sound = check_batch(items, 0); !sound) return refuse(context, sound.error());
+  std::size_t bytes = 0;
+  for (const auto write : writes) {
+    bytes += write.getKey().size() + write.getValue().size() + write.getContext().size();
+  }
+  if (const Status sound = check_batch(items, bytes); !sound) return refuse(context, sound.error());
+  auto plan = calls_.plan(params.getOptions()).plan;
+  if (!plan) return refuse(context, plan.error());
+  const auto ticket = calls_.access().admit(calls_.caller(), items, bytes);
+  if (!ticket) return refuse(context, ticket.error());
+  if (items == 0) return kj::READY_NOW;
+
+  plan->options.trace = false;  // the traces of a batch have no room in one message
+  auto all = gather<WriteReply>(items, *ticket, [&](unsigned i, auto done) {
+    kv::Write one;
+    const Status read = read_write(writes[i], writes[i].getIsDelete(), one);
+    if (!read) return done(kv::refused_write(read.error(), plan->level));
+    calls_.access().write(*plan, std::move(one), std::move(done));
+  });
+  return all.then([context](std::vector<WriteReply>&& replies) mutable {
+    std::size_t room = 0;
+    for (const WriteReply& reply : replies) room += reply_bytes(reply);
+    auto results =
+        context.getResults(room_for(room)).initResults(static_cast<unsigned>(replies.size()));
+    for (unsigned i = 0; i < replies.size(); ++i) write_result(replies[i], results[i]);
+  });
+}
+
+kj::Promise<void> KvService::putMany(PutManyContext context) { return write_many(context); }
+kj::Promise<void> KvService::putManyExpiring(PutManyExpiringContext context) {
+  return write_many(context);
+}
+
+kj::Promise<void> KvService::getMany(GetManyContext context) {
+  calls_.state()->require_open();
+  const auto params = context.getParams();
+  const auto keys = params.getKeys();
+  const unsigned items = keys.size();
+  if (const Status sound = check_batch(items, 0); !sound) return refuse(context, sound.error());
+  std::size_t bytes = 0;
+  for (const auto key : keys) bytes += key.size();
+  if (const Status sound = check_batch(items, bytes); !sound) return refuse(context, sound.error());
+  auto plan = calls_.plan(params.getOptions(), kv::Operation::Read).plan;
+  if (!plan) return refuse(context, plan.error());
+  const auto ticket = calls_.access().admit(calls_.caller(), items, bytes);
+  if (!ticket) return refuse(context, ticket.error());
+  if (items == 0) return kj::READY_NOW;
+
+  plan->options.trace = plan->options.others_left = false;
+  auto all = gather<ReadReply>(items, *ticket, [&](unsigned i, auto done) {
+    calls_.access().read(*plan, client::bytes_of(keys[i]), std::move(done));
+  });
+  return all.then([state = calls_.state(), caller = calls_.caller(),
+                   context](std::vector<ReadReply>&& replies) mutable {
+    state->require_open();
+    auto results = context.getResults().initResults(static_cast<unsigned>(replies.size()));
+    std::size_t used = 0;
+    for (unsigned i = 0; i < replies.size(); ++i) {
+      const std::size_t more = reply_bytes(replies[i]);
+      const Status room =
+          used + more > kReplyBytesMost
+              ? Error{ErrorCode::Overloaded, "no more room in this reply", 1}
+              : state->access.admit_answer(*caller, kv::reply_bytes_least(replies[i]));
+      if (!room) replies[i] = kv::refused_read(room.error(), replies[i].level);
+      used += reply_bytes(replies[i]);
+      write_result(replies[i], results[i]);
+    }
+  });
+}
+
+kj::Promise<void> KvService::topology(TopologyContext context) {
+  calls_.state()->require_open();
+  const auto view = calls_.access().view();
+  if (!view) return refuse(context, view.error());
+  const auto keyspace =
+      kv::find_keyspace(**view, client::text_of(context.getParams().getKeyspace()));
+  if (!keyspace) return refuse(context, keyspace.error());
+  write_topology(**view, **keyspace, context.getResults().initTopology());
+  return kj::READY_NOW;
+}
+
+}  // namespace parley::api

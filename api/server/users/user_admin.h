@@ -1,0 +1,47 @@
+// UserAdmin: what an operator can ask about users and secrets, in the words of the client library.
+// Each call first learns what the members that are up know. A change needs no other member, and
+// tells which do not have it. `done` may come inside the call. Loop thread only.
+#pragma once
+
+#include "api/schema/admin_rows.h"
+#include "api/schema/users.h"
+#include "api/server/users/user_service.h"
+#include "base/lifetime.h"
+
+namespace parley::api {
+
+namespace kv {
+class KeyspaceEditor;
+}
+
+class UserAdmin {
+ public:
+  template <typename T>
+  using Then = std::function<void(Result<T>)>;
+
+  UserAdmin(UserService& service, std::function<membership::ViewPtr()> view,
+            kv::KeyspaceEditor* editor = nullptr)
+      : service_(service), view_(std::move(view)), editor_(editor) {}
+
+  void list(Duration timeout, const Then<client::Gathered<client::User>>& done);
+  // A right to a Redis database that was never used creates its keyspace, which needs a majority.
+  void add(const client::User& user, const Bytes& password_hash, Duration timeout,
+           const Then<client::UserChange>& done);
+  void remove(const std::string& name, Duration timeout, const Then<client::UserChange>& done);
+  void security(Duration timeout, const Then<std::vector<client::NodeSecurity>>& done);
+
+ private:
+  void add_to_table(const client::User& user, const Bytes& password_hash, Duration timeout,
+                    const Then<client::UserChange>& done);
+  template <typename T, typename Next>
+  void after_pull(Duration timeout, const Then<T>& done, Next next);
+  void push(const membership::ViewPtr& view, const auth::UserTable& table, Duration timeout,
+            const Then<client::UserChange>& done);
+
+  UserService& service_;
+  const std::function<membership::ViewPtr()> view_;
+  kv::KeyspaceEditor* const editor_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::api

@@ -1,0 +1,78 @@
+#include "repair/anti_entropy/peer_sync.h"
+
+#include <utility>
+#include "membership/layout/layout.h"
+
+namespace parley::repair {
+namespace {
+
+// Whoever gains a slot takes it from the earlier owners, so no write has fewer copies afterwards.
+// The other owners need not catch up for that, unless too few nodes remain and nobody gains it.
+// Under a layout, membership/layout/change_progress.h decides whether they have to.
+std::function<bool(Slot)> needed_slots(const membership::View& view,
+                                       const membership::KeyspaceRecord& keyspace) {
+  if (view.change == nullptr) return nullptr;
+  const std::size_t factor = keyspace.factor_before();
+  if (view.layout != nullptr) {
+    return [change = view.change, self = view.self, factor](Slot slot) {
+      return !change->before().owns(self, slot, factor);
+    };
+  }
+  const std::size_t copies = std::min(factor, view.change->before().nodes().size());
+  if (view.change->is_join() || view.change->after().nodes().size() < copies) return nullptr;
+  return [change = view.change, self = view.self, factor](Slot slot) {
+    return change->gains(self, slot, factor);
+  };
+}
+
+}  // namespace
+
+PeerSync::PeerSync(const RepairWorld& world, SlotIndex& index, SharedCache& cache,
+                   const membership::View& view, const SyncPeer& peer,
+                   std::function<void(SyncOutcome)> done)
+    : world_(world),
+      index_(index),
+      next_keyspace_(view.layout != nullptr ? view.layout->next_keyspace_number : 0),
+      done_(std::move(done)) {
+  total_.equal = total_.took_all = total_.took_needed = total_.took_deletes = true;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    Part part{cache.get(view, keyspace.number, peer.node), peer};
+    if (part.shared->empty()) continue;
+    part.peer.keyspace = keyspace.id;
+    if (!peer.eager) part.peer.is_needed = needed_slots(view, keyspace);
+    parts_.push_back(std::move(part));
+  }
+}
+
+void PeerSync::start() {
+  const Part& part = parts_.at(next_++);
+  run_ = std::make_unique<SyncRun>(world_, index_, part.shared, part.peer,
+                                   [this](const SyncOutcome& outcome) { on_ended(outcome); });
+  run_->start();
+}
+
+void PeerSync::add(const SyncOutcome& outcome) {
+  total_.equal = total_.equal && outcome.equal;
+  total_.took_all = total_.took_all && outcome.took_all;
+  total_.took_needed = total_.took_needed && outcome.took_needed;
+  total_.took_deletes = total_.took_deletes && outcome.took_deletes;
+  total_.is_incomplete = total_.is_incomplete || outcome.is_incomplete;
+  total_.pulled += outcome.pulled;
+  total_.pushed += outcome.pushed;
+  total_.damaged_there += outcome.damaged_there;
+  if (outcome.error) total_.error = outcome.error;
+}
+
+void PeerSync::on_ended(const SyncOutcome& outcome) {
+  const auto view = world_.view();
+  const bool is_erased =
+      next_ > 1 && view != nullptr && view->keyspace(parts_[next_ - 1].peer.keyspace) == nullptr;
+  if (!is_erased) add(outcome);
+  if (next_ == 1 && outcome.next_keyspace > next_keyspace_) {
+    add({.error = Error{ErrorCode::WrongRing, "the peer knows a newer keyspace"}});
+  }
+  if ((outcome.went_through || is_erased) && next_ < parts_.size()) return start();
+  std::exchange(done_, nullptr)(total_);
+}
+
+}  // namespace parley::repair

@@ -1,0 +1,102 @@
+// SyncRun: one comparison with one peer, from the first digest to the last key. Driver of
+// SyncSession and KeyJoin.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "repair/anti_entropy/key_join.h"
+#include "repair/anti_entropy/merkle.h"
+#include "repair/sync_codec.h"
+#include "repair/world.h"
+
+namespace parley::repair {
+
+struct SyncPeer {
+  NodeId node;
+  Endpoint endpoint;
+  KeyspaceId keyspace;
+  std::uint64_t ring_digest = 0;
+  bool eager = false;  // this node serves nobody before it has all
+  SyncOrder order = {};
+  // The slots that a change of the ring needs this node to copy. Empty: all.
+  std::function<bool(Slot)> is_needed = nullptr;
+  WallTime purge_mark = {};  // of the purge that waits for this comparison; 0: none
+};
+
+struct SyncOutcome {
+  bool equal = false;  // no difference at all
+  std::uint64_t pulled = 0;
+  std::uint64_t pushed = 0;
+  bool took_all = false;  // all that the peer could give and this node lacked is durable here now
+  bool took_needed = false;   // the same, but for unneeded slots that the disk had no room for
+  bool took_deletes = false;  // as took_all, but for what a purge does not need of a full disk
+  std::uint64_t damaged_there = 0;  // keys met whose copies are damaged at the peer
+  std::optional<Error> error;       // it ended early; what was moved stays moved
+  bool is_incomplete = false;       // the peer said that of itself
+  std::uint32_t next_keyspace = 0;  // of its first answer
+  bool went_through = false;        // all slots were compared, whatever became of single keys
+};
+
+class SyncRun {
+ public:
+  // `done` comes once, in a later turn, and may destroy the run.
+  SyncRun(const RepairWorld& world, SlotIndex& index, std::shared_ptr<SharedSlots> shared,
+          SyncPeer peer, std::function<void(SyncOutcome)> done);
+  void start() { step(); }
+
+ private:
+  void step();
+  void ask_compare();
+  void ask_mine();
+  void ask_theirs();
+  void on_listed(const Status& taken);
+  void join();
+  void settle(std::vector<KeyDifference> differences);
+  bool leaves_out(const Bytes& key);
+  bool is_settled() const;
+  void go_on();
+  void fetch();
+  void on_fetched(Result<FetchReply> reply);
+  bool is_needed_for_purge(const Bytes& key, const Bytes& set);
+  void merge(const Bytes& key, Bytes set);
+  void push();
+  void send(std::vector<FetchedCopy> copies);
+  void on_sent(const std::vector<Bytes>& sent, Result<StoreReply> reply);
+  void note(const Error& error);
+  void finish(std::optional<Error> error);
+  // `decode` runs on the answer; `then` gets the message or the error.
+  template <typename Reply>
+  void call(runtime::Verb verb, Bytes body, Result<Reply> (*decode)(ByteView),
+            std::function<void(Result<Reply>)> then, runtime::CallHandle& handle);
+
+  const RepairWorld& world_;
+  SlotIndex& index_;
+  const std::shared_ptr<SharedSlots> shared_;
+  const SyncPeer peer_;
+  std::function<void(SyncOutcome)> done_;
+
+  SyncSession session_;
+  std::vector<Slot> slots_;  // being listed
+  KeyJoin join_;
+  bool asking_mine_ = false, asking_theirs_ = false;  // for a listing, or for digests
+  std::vector<Bytes> to_fetch_, to_push_;
+  std::set<Bytes> damaged_there_;  // keys, each once
+  std::set<Bytes> absent_here_;    // those of to_fetch_ that have no record here, during a purge
+  std::size_t asked_ = 0;          // keys of to_fetch_ or to_push_ in the batch under way
+  bool moving_ = false;            // that batch, or handing it to the store
+  // Merges without an answer yet, and the bytes of their sets.
+  std::size_t merging_ = 0, merging_bytes_ = 0;
+  std::optional<Error> trouble_;  // the first that did not end the run
+  bool merge_failed_ = false, left_out_ = false, missed_delete_ = false;
+  SyncOutcome outcome_;
+  runtime::CallHandle call_, list_call_;
+  runtime::WorkToken work_ = world_.rpc.fence().token();
+  Lifetime alive_;
+};
+
+}  // namespace parley::repair

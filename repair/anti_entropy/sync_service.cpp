@@ -1,0 +1,231 @@
+#include "repair/anti_entropy/sync_service.h"
+
+#include <algorithm>
+#include <array>
+
+#include "membership/layout/layout.h"
+#include "repair/hints/hint_route.h"
+#include "repair/local_copies.h"
+#include "repair/ownership.h"
+
+namespace parley::repair {
+namespace {
+
+constexpr std::size_t kServedMost = 64;
+constexpr std::size_t kReplyBytesMost = 4_MiB;
+constexpr std::size_t kSmallStoreBytes = 8_KiB;  // as of a read repair: its answer never waits
+constexpr std::array kVerbs = {runtime::Verb::SyncCompare, runtime::Verb::SyncList,
+                               runtime::Verb::SyncFetch, runtime::Verb::SyncStore,
+                               runtime::Verb::DeliverHints};
+
+Error not_yet() { return {ErrorCode::NotReady, "not a member yet", 1000}; }
+Error other_ring() { return {ErrorCode::WrongRing, "the rings differ; compare later"}; }
+// Of a comparison that began in another stage, or with another life of this node.
+bool is_outdated(const runtime::RpcRequest& request, const membership::View& view) {
+  return view.layout != nullptr &&
+         request.ring_digest != SharedCache::question_tag(view, request.from, view.self);
+}
+Error no_keyspace() { return {ErrorCode::NotFound, "no such keyspace here"}; }
+
+}  // namespace
+
+SyncService::SyncService(const RepairWorld& world, SlotIndex& index, SharedCache& cache,
+                         std::function<void(const NodeId&, bool)> compared)
+    : world_(world),
+      index_(index),
+      cache_(cache),
+      compared_(std::move(compared)),
+      pace_(static_cast<double>(world.options.copies_least())),
+      timer_(world.loop) {}
+
+SyncService::~SyncService() {
+  for (const auto verb : kVerbs) world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
+}
+
+void SyncService::start() {
+  serve(runtime::Verb::SyncCompare, &SyncService::compare);
+  serve(runtime::Verb::SyncList, &SyncService::list);
+  serve(runtime::Verb::SyncFetch, &SyncService::fetch);
+  serve(runtime::Verb::SyncStore, &SyncService::store);
+  serve(runtime::Verb::DeliverHints, &SyncService::take_hints);
+}
+
+void SyncService::serve(runtime::Verb verb, Handler handler) {
+  world_.rpc.serve(
+      verb, runtime::Admission::Members,
+      [this, handler](const runtime::RpcRequest& request, const runtime::Responder& respond) {
+        const auto view = world_.view();
+        if (view == nullptr || view->ring == nullptr) {
+          return respond(not_yet());
+        }
+        if (serving_ >= kServedMost) {
+          return respond(Error{ErrorCode::Overloaded, "too many repair requests", 100});
+        }
+        ++serving_;
+        auto answered = alive_.guard([this](const runtime::Responder& to, Result<Bytes> reply) {
+          --serving_;
+          to(std::move(reply));
+        });
+        (this->*handler)(request, view, [answered, respond](Result<Bytes> reply) mutable {
+          answered(respond, std::move(reply));
+        });
+      });
+}
+
+void SyncService::when_free(Instant deadline, const runtime::Responder& respond,
+                            runtime::Task task) {
+  waiting_.push_back({deadline, respond, std::move(task)});
+  if (waiting_.size() == 1) go_on();
+}
+
+bool SyncService::is_urgent() const {
+  const auto view = world_.view();
+  return view != nullptr && view->change != nullptr && view->change->is_made();
+}
+
+void SyncService::charge(CopyPace::Portion portion, Instant begun) {
+  const Instant now = world_.loop.now();
+  portion.took = now - begun;
+  portion.urgent = is_urgent();
+  pace_.done(now, portion);
+}
+
+void SyncService::go_on() {
+  while (!waiting_.empty()) {
+    const Instant now = world_.loop.now();
+    const bool is_late = now >= waiting_.front().deadline;
+    const Duration wait = is_late ? Duration{0} : pace_.wait(now, world_.served());
+    if (wait > Duration{0}) return timer_.after(wait, [this] { go_on(); });
+    const Waiting next = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (is_late) {
+      next.respond(Error{ErrorCode::Expired, "clients came first"});
+    } else {
+      next.task();
+    }
+  }
+}
+
+// Whoever was admitted before shall be in the answer: a node that has started again continues its
+// epochs when it has all that its earlier life sent (docs/decisions/0027).
+void SyncService::compare(const runtime::RpcRequest& request, const membership::ViewPtr&,
+                          const runtime::Responder& respond) {
+  auto asked = decode_compare_request(request.body);
+  if (!asked) return respond(asked.error());
+  if (!index_.is_complete()) {
+    return respond(Error{ErrorCode::NotReady, "still reading its keys after a start", 1000});
+  }
+  const bool is_first = asked->groups.empty();
+  auto answer = alive_.guard([this, asked = std::move(*asked), from = request.from,
+                              ring_digest = request.ring_digest,
+                              respond] { this->answer(asked, from, ring_digest, respond); });
+  if (!is_first) return answer();
+  world_.replica.after_merges(std::move(answer));
+}
+
+void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::uint64_t ring_digest,
+                         const runtime::Responder& respond) {
+  const auto view = world_.view();
+  if (view == nullptr || view->ring == nullptr) return respond(not_yet());
+  const auto keyspace = keyspace_number(*view, asked.keyspace);
+  if (!keyspace) return respond(no_keyspace());
+  const std::uint64_t digest = SharedCache::digest(*view, from);
+  if (ring_digest != SharedCache::question_tag(*view, from, view->self))
+    return respond(other_ring());
+  // Whoever joins takes all that this node acknowledged under the earlier ring. So that must be
+  // over for good, also after a crash.
+  if (digest != view->ring->digest() && !view->ring_saved) {
+    return respond(Error{ErrorCode::WrongRing, "the ring is not on disk yet; compare later"});
+  }
+  const auto shared = cache_.get(*view, *keyspace, from);
+  auto reply = answer_compare(asked, *shared, index_);
+  if (!reply) return respond(reply.error());
+  const auto* self = view->find(view->self);
+  reply->is_incomplete = (self != nullptr && !self->record.serves) || has_damage();
+  if (view->layout != nullptr) reply->next_keyspace = view->layout->next_keyspace_number;
+  // One equal keyspace says nothing of the others.
+  if (asked.groups.empty() && (!reply->equal || view->keyspaces.size() == 1))
+    compared_(from, reply->equal);
+  respond(encode_compare_reply(*reply));
+}
+
+void SyncService::list(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+                       const runtime::Responder& respond) {
+  auto asked = decode_list_request(request.body);
+  if (!asked) return respond(asked.error());
+  const auto keyspace = keyspace_number(*view, asked->keyspace);
+  if (!keyspace) return respond(no_keyspace());
+  if (is_outdated(request, *view)) return respond(other_ring());
+  ListOrder order{*keyspace, std::move(asked->slots), std::move(asked->after),
+                  std::min<std::size_t>(asked->keys_most, kListEntriesMost),
+                  std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
+  when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
+    if (is_sparing()) order.keys_most = std::min(order.keys_most, CopyPace::kListedMost);
+    list_slots(world_.store, index_, alive_, std::move(order),
+               [this, respond, begun = world_.loop.now()](Result<ListReply> reply) {
+                 if (!reply) return respond(reply.error());
+                 charge({.listed = reply->keys.size()}, begun);
+                 respond(encode_list_reply(*reply));
+               });
+  });
+}
+
+void SyncService::fetch(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+                        const runtime::Responder& respond) {
+  auto asked = decode_fetch_request(request.body);
+  if (!asked) return respond(asked.error());
+  const auto keyspace = keyspace_number(*view, asked->keyspace);
+  if (!keyspace) return respond(no_keyspace());
+  if (is_outdated(request, *view)) return respond(other_ring());
+  ReadOrder order{*keyspace, std::move(asked->keys),
+                  std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
+  when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
+    if (is_sparing()) order.keys.resize(std::min(order.keys.size(), CopyPace::kCopiesMost));
+    read_copies(
+        world_.store, alive_, std::move(order),
+        [this, respond, begun = world_.loop.now()](Result<std::vector<FetchedCopy>> copies) {
+          if (!copies) return respond(copies.error());
+          const std::size_t count = copies->size();
+          const Bytes reply = encode_fetch_reply({std::move(*copies)});
+          charge({.copies = count, .bytes = reply.size()}, begun);
+          respond(reply);
+        });
+  });
+}
+
+void SyncService::store(const runtime::RpcRequest& request, const membership::ViewPtr&,
+                        const runtime::Responder& respond) {
+  auto asked = decode_store_request(request.body);
+  if (!asked) return respond(asked.error());
+  // Taken at once, as whoever compares itself with this node has to find it; the answer waits.
+  const std::size_t copies = asked->copies.size(), bytes = request.body.size();
+  merge_all(*asked, true,
+            [this, copies, bytes, begun = world_.loop.now(), deadline = request.deadline,
+             respond](Result<Bytes> reply) {
+              charge({.copies = copies, .bytes = bytes}, begun);
+              if (bytes <= kSmallStoreBytes) return respond(reply);
+              when_free(deadline, respond, [respond, reply = std::move(reply)] { respond(reply); });
+            });
+}
+
+// A hint is over once it is stored, so it must be with an owner of today.
+void SyncService::take_hints(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+                             const runtime::Responder& respond) {
+  if (!takes_hints(*view, request.ring_digest))
+    return respond(Error{ErrorCode::WrongRing, "the layouts differ; deliver later"});
+  const auto asked = decode_store_request(request.body);
+  asked ? merge_all(*asked, false, respond) : respond(asked.error());
+}
+
+void SyncService::merge_all(const StoreRequest& asked, bool early,
+                            const runtime::Responder& respond) {
+  const auto view = world_.view();
+  if (view == nullptr || view->ring == nullptr) return respond(not_yet());
+  const auto keyspace = keyspace_number(*view, asked.keyspace);
+  if (!keyspace) return respond(no_keyspace());
+  merge_copies(
+      world_, alive_, *view, *keyspace, asked.copies,
+      [respond](const StoreReply& reply) { respond(encode_store_reply(reply)); }, early);
+}
+
+}  // namespace parley::repair

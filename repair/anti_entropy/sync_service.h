@@ -1,0 +1,71 @@
+// SyncService: answers the repair verbs of other nodes. Bounded: past so many requests at once it
+// says `overloaded`.
+#pragma once
+
+#include <deque>
+#include <functional>
+
+#include "base/lifetime.h"
+#include "repair/anti_entropy/shared_cache.h"
+#include "repair/copy_pace.h"
+#include "repair/copy_store.h"
+#include "repair/world.h"
+
+namespace parley::repair {
+
+class SyncService {
+ public:
+  // `compared(peer, equal)`: a peer compared itself with this node just now; not equal means that
+  // it goes on to mend the differences.
+  SyncService(const RepairWorld& world, SlotIndex& index, SharedCache& cache,
+              std::function<void(const NodeId&, bool)> compared);
+  ~SyncService();
+  SyncService(const SyncService&) = delete;
+  SyncService& operator=(const SyncService&) = delete;
+
+  void start();
+
+  std::function<bool()> has_damage = [] { return false; };
+
+ private:
+  using Handler = void (SyncService::*)(const runtime::RpcRequest&, const membership::ViewPtr&,
+                                        const runtime::Responder&);
+  struct Waiting {
+    Instant deadline;
+    runtime::Responder respond;
+    runtime::Task task;
+  };
+  void serve(runtime::Verb verb, Handler handler);
+  void compare(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+               const runtime::Responder& respond);
+  void answer(const CompareRequest& asked, const NodeId& from, std::uint64_t ring_digest,
+              const runtime::Responder& respond);
+  void list(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+            const runtime::Responder& respond);
+  void fetch(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+             const runtime::Responder& respond);
+  void store(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+             const runtime::Responder& respond);
+  void take_hints(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+                  const runtime::Responder& respond);
+  void merge_all(const StoreRequest& asked, bool early, const runtime::Responder& respond);
+  // Inside the call, or when CopyPace lets it; in turn. Whoever has given up by then gets no
+  // answer.
+  void when_free(Instant deadline, const runtime::Responder& respond, runtime::Task task);
+  void go_on();
+  bool is_urgent() const;
+  bool is_sparing() const { return pace_.is_in_use() && !is_urgent(); }  // portions are small
+  void charge(CopyPace::Portion portion, Instant begun);
+
+  const RepairWorld& world_;
+  SlotIndex& index_;
+  SharedCache& cache_;
+  std::function<void(const NodeId&, bool)> compared_;
+  std::size_t serving_ = 0;
+  CopyPace pace_;
+  std::deque<Waiting> waiting_;  // some of those that are served
+  runtime::Timer timer_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::repair

@@ -1,0 +1,260 @@
+#include "repair/cleanup/surplus.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "membership/layout/catalog.h"
+#include "membership/placement.h"
+#include "repair/anti_entropy/shared_cache.h"
+#include "repair/local_copies.h"
+#include "repair/ownership.h"
+#include "ring/ring.h"
+
+namespace parley::repair {
+namespace {
+
+constexpr Duration kSettle = 5s;  // after the ring changed
+constexpr Duration kRest = 60s;   // between two passes
+constexpr Duration kPauseLeast = 5ms;
+constexpr std::size_t kKeysMost = 256;  // in one page
+
+// Does `a` come before `b` in the order of listings?
+bool before(const Bytes& a, const Bytes& b) {
+  const Token of_a = ring::token_of(a), of_b = ring::token_of(b);
+  return of_a != of_b ? of_a < of_b : a < b;
+}
+
+}  // namespace
+
+Surplus::Surplus(const RepairWorld& world, SlotIndex& index, CopySender& sender)
+    : world_(world),
+      index_(index),
+      sender_(sender),
+      timer_(world.loop),
+      erased_(world.metrics, "surplus_erased_total",
+              "Records erased here because other nodes own them now.") {}
+
+void Surplus::start() {
+  started_ = true;
+  view_changed();
+}
+
+bool Surplus::is_quiet(const membership::View& view) const {
+  const auto* self = view.find(view.self);
+  return view.ring != nullptr && view.change == nullptr && stage_of(view) == ring_ &&
+         (view.layout != nullptr ? view.ring_saved : view.others_serve()) && self != nullptr &&
+         self->serves() && self->record.ring.owns();
+}
+
+void Surplus::view_changed() {
+  const auto view = world_.view();
+  if (!started_ || view == nullptr || view->ring == nullptr) return;
+  if (page_ != nullptr && !is_quiet(*view)) give_up();
+  if (view->change != nullptr || view->keyspaces.empty()) return;
+  if (stage_of(*view) == ring_ && catalog_id(view->layout) == catalog_) return;
+  catalog_ = catalog_id(view->layout);
+  owned_.clear();
+  for (const auto& keyspace : view->keyspaces)
+    owned_.emplace_back(keyspace.number, owned_slots(*view, keyspace, view->self));
+  if (stage_of(*view) == ring_) return;
+  ring_ = stage_of(*view);
+  page_.reset();
+  at_ = 0;
+  timer_.after(kSettle, [this] { look(); });
+}
+
+bool Surplus::hurry() {
+  if (!index_.is_complete()) return true;
+  if (!next_slot(0)) return false;
+  // The level `all` waits for a node that has missed a change.
+  const auto view = world_.view();
+  is_hurried_ = is_hurried_ || (view != nullptr && view->has_missed_changes);
+  if (page_ == nullptr) look();
+  return true;
+}
+
+std::optional<std::size_t> Surplus::next_slot(std::size_t from) const {
+  for (std::size_t at = from; at < owned_.size() * kSlotCount; ++at) {
+    const auto& [keyspace, owned] = owned_[at / kSlotCount];
+    const auto slot = static_cast<Slot>(at);
+    const auto sums = index_.group_sums(keyspace, group_of(slot));
+    if (sums.empty()) {
+      at |= kGroupSlots - 1;  // the last one of the group
+      continue;
+    }
+    if (sums[slot % kGroupSlots] != 0 && !owned.contains(slot)) return at;
+  }
+  return std::nullopt;
+}
+
+void Surplus::look() {
+  timer_.cancel();
+  const auto view = world_.view();
+  const auto slot = next_slot(at_);
+  const storage::Room room = world_.store.room();
+  is_hurried_ = is_hurried_ || room.free_bytes <= room.disk_bytes / 10;
+  if (view == nullptr || !is_quiet(*view) || !slot) {
+    // Other owners make room too, and may soon take what they have refused.
+    const bool comes_back_soon = is_hurried_ && (has_erased_ || slot.has_value());
+    is_hurried_ = has_erased_ = false;
+    at_ = 0;
+    return timer_.after(comes_back_soon ? kSettle : kRest, [this] { look(); });
+  }
+  at_ = *slot + 1;
+  list(owned_[*slot / kSlotCount].first, static_cast<Slot>(*slot), {});
+}
+
+void Surplus::list(storage::KeyspaceNumber keyspace, Slot slot, Bytes after) {
+  begun_ = world_.loop.now();
+  page_ = std::make_unique<Page>();
+  page_->keyspace = keyspace;
+  page_->slot = slot;
+  page_->work = world_.rpc.fence().token();
+  page_->from = after;
+  ListOrder order{
+      page_->keyspace, {slot}, std::move(after), kKeysMost, world_.options.batch_bytes()};
+  list_slots(world_.store, index_, page_->alive, std::move(order), [this](Result<ListReply> mine) {
+    const auto view = world_.view();
+    if (!mine || mine->keys.empty() || view == nullptr) return next_page();
+    page_->keys = std::move(mine->keys);
+    page_->last = mine->last;
+    page_->stays.assign(page_->keys.size(), false);
+    page_->owners = owners(*view, page_->keyspace, ring::token_of(page_->keys.front().key));
+    begin_owner();
+  });
+}
+
+void Surplus::begin_owner() {
+  if (page_->owners.empty()) return erase();
+  page_->there.clear();
+  page_->after = page_->from;
+  ask_owner();
+}
+
+void Surplus::ask_owner() {
+  const auto view = world_.view();
+  const auto* owner = view == nullptr ? nullptr : view->find(page_->owners.back());
+  const auto* keyspace = view == nullptr ? nullptr : keyspace_record(*view, page_->keyspace);
+  if (owner == nullptr || !owner->serves() || keyspace == nullptr) return give_up();
+  const ListRequest request{keyspace->id,
+                            {page_->slot},
+                            page_->after,
+                            static_cast<std::uint32_t>(world_.options.list_keys()),
+                            static_cast<std::uint32_t>(world_.options.batch_bytes())};
+  const runtime::CallOptions options{
+      world_.options.call_timeout(), runtime::Channel::Bulk,
+      SharedCache::question_tag(*view, owner->record.node, owner->record.node), owner->record.node};
+  call_ =
+      world_.rpc.call(owner->record.peer(), runtime::Verb::SyncList, encode_list_request(request),
+                      options, page_->alive.guard([this](const Result<Bytes>& answer) {
+                        on_listed(answer ? decode_list_reply(*answer) : answer.error());
+                      }));
+}
+
+void Surplus::on_listed(const Result<ListReply>& theirs) {
+  // The call is still on the stack.
+  world_.loop.post(page_->alive.guard([this, theirs] {
+    if (!theirs) return give_up();
+    for (const auto& listed : theirs->keys) page_->there[listed.key] = listed.digest;
+    const bool more = !theirs->last && !theirs->keys.empty() &&
+                      before(theirs->keys.back().key, page_->keys.back().key);
+    if (more) {
+      page_->after = theirs->keys.back().key;
+      return ask_owner();
+    }
+    for (std::size_t i = 0; i < page_->keys.size(); ++i) {
+      const storage::ListedKey& mine = page_->keys[i];
+      const auto there = page_->there.find(mine.key);
+      if (mine.digest == 0) page_->stays[i] = true;  // damaged: nobody can say what it was
+      const bool same = there != page_->there.end() && there->second == mine.digest;
+      if (!same && !page_->stays[i]) page_->lacks.push_back(i);
+    }
+    give();
+  }));
+}
+
+// As much as fits one message.
+void Surplus::give() {
+  if (page_->lacks.empty()) {
+    page_->owners.pop_back();
+    return begin_owner();
+  }
+  ReadOrder order{page_->keyspace, {}, world_.options.batch_bytes()};
+  for (const std::size_t i : page_->lacks) order.keys.push_back(page_->keys[i].key);
+  read_copies(world_.store, page_->alive, std::move(order),
+              [this](Result<std::vector<FetchedCopy>> copies) {
+                if (!copies || copies->empty()) return give_up();
+                send(std::move(*copies));
+              });
+}
+
+void Surplus::send(std::vector<FetchedCopy> copies) {
+  std::vector<KeyedSet> sets;
+  std::vector<std::size_t> sent;
+  for (std::size_t n = 0; n < copies.size(); ++n) {
+    const std::size_t i = page_->lacks[n];
+    page_->stays[i] = copies[n].condition != storage::Condition::Sound;
+    if (page_->stays[i]) continue;
+    sets.push_back({page_->keys[i].key, std::move(copies[n].set)});
+    sent.push_back(i);
+  }
+  page_->lacks.erase(page_->lacks.begin(),
+                     page_->lacks.begin() + static_cast<std::ptrdiff_t>(copies.size()));
+  if (sets.empty()) return give();
+  sender_.send(page_->owners.back(), runtime::Verb::SyncStore, page_->keyspace, std::move(sets),
+               page_->alive.guard([this, sent](const Result<StoreReply>& reply) {
+                 if (!reply) return give_up();
+                 for (std::size_t n = 0; n < sent.size(); ++n) {
+                   page_->stays[sent[n]] = reply->outcomes[n] != StoreOutcome::Stored;
+                 }
+                 give();
+               }));
+}
+
+void Surplus::erase() {
+  auto left = std::make_shared<std::size_t>(1);
+  const auto one_done = [this, left] {
+    if (--*left == 0) next_page();
+  };
+  for (std::size_t i = 0; i < page_->keys.size(); ++i) {
+    const storage::ListedKey& mine = page_->keys[i];
+    if (page_->stays[i]) continue;
+    ++*left;
+    world_.store.update({page_->keyspace, ring::token_of(mine.key), mine.key},
+                        storage::EraseIf{mine.digest}, storage::Durability::Fsync,
+                        page_->alive.guard([this, one_done](const Result<storage::Updated>& gone) {
+                          if (gone && gone->changed) {
+                            erased_.add();
+                            has_erased_ = true;
+                          }
+                          one_done();
+                        }));
+  }
+  one_done();
+}
+
+// Foreground work comes first: it rests for as long as the page took, unless writes need the room.
+void Surplus::next_page() {
+  const bool more = !page_->keys.empty() && !page_->last;
+  const Slot slot = page_->slot;
+  Bytes after = more ? page_->keys.back().key : Bytes();
+  const Duration took = world_.loop.now() - begun_;
+  const Duration pause = is_hurried_ ? Duration{0} : std::max(took, kPauseLeast);
+  timer_.after(pause, [this, more, keyspace = page_->keyspace, slot, after = std::move(after)] {
+    page_.reset();
+    const auto view = world_.view();
+    if (!more || view == nullptr || !is_quiet(*view)) return look();
+    list(keyspace, slot, after);
+  });
+}
+
+// An owner is away: this slot's turn comes again with the next pass.
+void Surplus::give_up() {
+  page_->alive.reset();
+  timer_.after(kPauseLeast, [this] {
+    page_.reset();
+    look();
+  });
+}
+
+}  // namespace parley::repair

@@ -1,0 +1,59 @@
+#include "repair/hints/hint_route.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "repair/ownership.h"
+
+namespace parley::repair {
+namespace {
+
+membership::Owners hint_owners(const membership::View& view, const storage::HintKey& hint) {
+  const auto* keyspace = keyspace_record(view, hint.record.keyspace);
+  if (keyspace == nullptr || view.ring == nullptr) return {};
+  return owners_of(view, *keyspace, slot_of(hint.record.token));
+}
+
+membership::OwnerMask owner_bit(const membership::Owners& owners, const NodeId& node) {
+  const auto at = std::ranges::find(owners.nodes, node);
+  return at == owners.nodes.end() ? 0 : membership::OwnerMask{1} << (at - owners.nodes.begin());
+}
+
+}  // namespace
+
+bool is_emptying(const membership::View& view) {
+  const auto* self = view.find(view.self);
+  return self != nullptr && self->record.ring.status == ring::RingStatus::Emptying;
+}
+
+bool is_target_moving(const membership::View& view, const storage::HintKey& hint) {
+  if (!hands_over(view)) return false;
+  const membership::Owners owners = hint_owners(view, hint);
+  return (owner_bit(owners, hint.target) & (owners.earlier ^ owners.later)) != 0;
+}
+
+HintRoute::HintRoute(const membership::View& view, const storage::HintKey& hint)
+    : owners_(hint_owners(view, hint)) {
+  const membership::OwnerMask target = owner_bit(owners_, hint.target);
+  // A leaver waits for no particular owner: anti-entropy tells the others.
+  if (view.layout == nullptr || !is_emptying(view)) {
+    // By this node's ring the target is still an owner: the two rings have yet to agree.
+    if ((target & owners_.earlier & owners_.later) != 0) return;
+    required_ = target != 0 ? target : owners_.later;
+  }
+  std::ranges::copy_if(owners_.nodes, std::back_inserter(receivers_),
+                       [&view](const NodeId& node) { return view.is_up(node); });
+}
+
+bool HintRoute::is_done() const {
+  return (stored_ & required_) == required_ && (stored_ & owners_.earlier) != 0 &&
+         (stored_ & owners_.later) != 0;
+}
+
+bool HintRoute::stored_by(const NodeId& node) {
+  if (is_done()) return false;
+  stored_ |= owner_bit(owners_, node);
+  return is_done();
+}
+
+}  // namespace parley::repair
