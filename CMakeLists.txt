@@ -224,13 +224,51 @@ function(parley_compile_fastest)
 endfunction()
 parley_compile_fast(parley_api_console parley_api_node)
 
-# A program of tests. Each of its files names things as it likes, so each is compiled by itself.
+# Test files are compiled in groups of five to ten (tests/group.awk). A hash of its name chooses a
+# file's group, so a new file leaves the other groups in ccache. Sets `out` to what is compiled, and
+# the property COMPILED_IN of each test file to the name of its group's source.
+function(parley_group_tests out program)
+  set(tests ${ARGN})
+  list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
+  list(LENGTH tests count)
+  set(sources ${ARGN})
+  if(CMAKE_UNITY_BUILD AND count GREATER 1)
+    list(REMOVE_ITEM sources ${tests})
+    set(groups 1)
+    while(count GREATER 10)
+      math(EXPR groups "${groups} * 2")
+      math(EXPR count "${count} / 2")
+    endwhile()
+    set(names)
+    foreach(test ${tests})
+      cmake_path(ABSOLUTE_PATH test)
+      cmake_path(RELATIVE_PATH test)
+      string(MD5 hash ${test})
+      string(SUBSTRING ${hash} 0 4 hash)
+      math(EXPR group "0x${hash} % ${groups}")
+      list(APPEND group${group} ${test})
+      list(APPEND names group${group})
+      set_source_files_properties(${test} PROPERTIES COMPILED_IN ${program}_group${group}.cpp)
+    endforeach()
+    list(REMOVE_DUPLICATES names)
+    foreach(name ${names})
+      set(joined ${PROJECT_BINARY_DIR}/groups/${program}_${name}.cpp)
+      add_custom_command(OUTPUT ${joined} COMMAND awk -v out=${joined} -f tests/group.awk ${${name}}
+        DEPENDS tests/group.awk ${${name}} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)
+      list(APPEND sources ${joined})
+    endforeach()
+  endif()
+  set(${out} ${sources} PARENT_SCOPE)
+endfunction()
+
 function(parley_test_program name)
-  add_executable(${name} ${ARGN})
+  parley_group_tests(sources ${name} ${ARGN})
+  add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE parley_catch)
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
   parley_compile_fast(${name})
-  if(ARGC GREATER 5)  # for a few files, precompiling costs more than it saves
+  list(LENGTH sources count)
+  if(count GREATER 2)  # for fewer, precompiling costs more than it saves
     target_precompile_headers(${name} PRIVATE tests/precompiled.h)
     # ccache keeps the precompiled header, so it must not depend on the age of files.
     target_compile_options(${name} PRIVATE

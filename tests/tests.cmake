@@ -27,8 +27,7 @@ parley_test_program(test_daemon ${daemon_tests})
 target_link_libraries(test_daemon PRIVATE parley_local parley_daemon)
 if(URING_FOUND)
   target_link_libraries(test_daemon PRIVATE PkgConfig::URING)
-  set_source_files_properties(tests/unit/daemon/uring_calls_test.cpp PROPERTIES
-                              COMPILE_DEFINITIONS PARLEY_HAS_URING SKIP_UNITY_BUILD_INCLUSION ON)
+  target_compile_definitions(test_daemon PRIVATE PARLEY_HAS_URING)
 endif()
 add_test(NAME unit.daemon COMMAND test_daemon)
 
