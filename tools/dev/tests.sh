@@ -152,6 +152,7 @@ tests_of_path() {
     examples/*) echo process.examples ;;
     tests/ | tests/unit/ | tests/fake/*) echo 'unit\..*' ;;
     tests/unit/*) echo "unit.$third" ;;
+    tests/golden/messages/*) echo unit.api ;;
     tests/golden/*) echo unit.membership ;;
     tests/sim/mutants/*.cpp/ | tests/sim/mutants/*.h/ | tests/mutants/*) echo 'sim.mutants\..*' ;;
     tests/sim/mutants/*) echo sim.plant ;;

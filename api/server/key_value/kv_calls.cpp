@@ -17,36 +17,6 @@ Error unknown_needs() {
           "upgrade the node"};
 }
 
-Status read_own_options(schema::WriteOptions::Reader in, kv::Options& out) {
-  out.ignores_default_ttl = in.getIgnoresDefaultTtl();
-  if (in.getDurability() == schema::Durability::MEMORY) {
-    out.durability = storage::Durability::Memory;
-  } else if (in.getDurability() != schema::Durability::FSYNC) {
-    return Error{ErrorCode::Unsupported, "unknown durability", 0};
-  }
-  return Done{};
-}
-
-Status read_own_options(schema::ReadOptions::Reader in, kv::Options& out) {
-  if (!in.hasOrLevel()) return Done{};
-  const auto level = read_level(in.getOrLevel());
-  if (!level) return level.error();
-  out.or_level = *level;
-  return Done{};
-}
-
-template <typename Reader>
-Status read_call_options(Reader in, kv::Options& out) {
-  const auto level = read_level(in.getLevel());
-  if (!level) return level.error();
-  out.level = *level;
-  out.timeout = kv::timeout_in_ms(in.getTimeoutMs());
-  out.trace = in.getTrace();
-  out.others_left = in.getOthersLeft();
-  out.is_background = in.getIsBackground();
-  return read_own_options(in, out);
-}
-
 // Whether the replies and values fit a message, and the client reads quickly enough for them.
 Status admit_replies(kv::Access& access, kv::Caller& caller, const replication::ApplyReply& reply) {
   constexpr std::size_t kAlwaysAdmitted = 4_KiB, kMaxBytes = 30_MiB;
@@ -83,7 +53,7 @@ void ServeState::end_streams() const {
 template <typename Reader>
 KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation) const {
   kv::Options options;
-  const Status valid = read_call_options(in, options);
+  const Status valid = read_options(in, options);
   const auto keyspace = in.getKeyspace();
   Planned out{access().plan(*caller_, {keyspace.begin(), keyspace.size()}, operation, options),
               options.level};
@@ -132,7 +102,7 @@ KvCalls::Batch KvCalls::read_batch(schema::KeyValue::BatchParams::Reader params)
   const auto options = params.getOptions();
   Batch out;
   if (access().needs_login(*caller_)) out.valid = access().authorize(*caller_, Right::Login);
-  if (out.valid) out.valid = read_call_options(options, out.options);
+  if (out.valid) out.valid = read_options(options, out.options);
   if (out.valid)
     out.valid = api::read_batch(params.getRequest(), options.getKeyspace(), out.wanted);
   if (!knows_needs(options.getNeeds())) out.valid = unknown_needs();

@@ -115,6 +115,18 @@ Status read_batch_item(schema::Batch::Item::Reader in, capnp::Text::Reader defau
   return read_collection_type(in.getType(), value, out.type);
 }
 
+template <typename Reader>
+Status read_shared_options(Reader in, kv::Options& out) {
+  const auto level = read_level(in.getLevel());
+  if (!level) return level.error();
+  out.level = *level;
+  out.timeout = kv::timeout_in_ms(in.getTimeoutMs());
+  out.trace = in.getTrace();
+  out.others_left = in.getOthersLeft();
+  out.is_background = in.getIsBackground();
+  return Done{};
+}
+
 std::size_t bytes_of_values(const std::vector<replication::ReadValue>& values) {
   std::size_t bytes = 0;
   for (const auto& value : values) bytes += value.value.size() + value.version.size() + 64;
@@ -152,6 +164,26 @@ void write_level(const replication::Level& level, schema::Level::Builder out) {
     case Kind::Serial: return out.setSerial();
     case Kind::Number: return out.setNumber(level.number);
   }
+}
+
+Status read_options(schema::WriteOptions::Reader in, kv::Options& out) {
+  if (Status read = read_shared_options(in, out); !read) return read;
+  out.ignores_default_ttl = in.getIgnoresDefaultTtl();
+  if (in.getDurability() == schema::Durability::MEMORY) {
+    out.durability = storage::Durability::Memory;
+  } else if (in.getDurability() != schema::Durability::FSYNC) {
+    return Error{ErrorCode::Unsupported, "unknown durability", 0};
+  }
+  return Done{};
+}
+
+Status read_options(schema::ReadOptions::Reader in, kv::Options& out) {
+  if (Status read = read_shared_options(in, out); !read) return read;
+  if (!in.hasOrLevel()) return Done{};
+  const auto level = read_level(in.getOrLevel());
+  if (!level) return level.error();
+  out.or_level = *level;
+  return Done{};
 }
 
 Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out) {
@@ -207,6 +239,24 @@ Status read_batch(schema::Batch::Reader in, capnp::Text::Reader keyspace, kv::Ba
     }
   }
   return Done{};
+}
+
+Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
+  using replication::ScanWants;
+  replication::ScanRequest out;
+  out.from = in.getFrom();
+  if (in.getBefore() > out.from) out.last = in.getBefore() - 1;
+  out.filter = {client::bytes_of(in.getPrefix()), client::bytes_of(in.getPattern())};
+  switch (in.getWants()) {
+    case schema::Scan::Wants::KEYS: out.wants = ScanWants::Keys; break;
+    case schema::Scan::Wants::VALUES: out.wants = ScanWants::Values; break;
+    case schema::Scan::Wants::COUNT: out.wants = ScanWants::Count; break;
+    default:
+      return Error{ErrorCode::Unsupported,
+                   "this version of Parley does not know what the scan wants"};
+  }
+  out.rows_most = kv::rows_wanted(out.wants, in.getLimit());
+  return out;
 }
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out) {

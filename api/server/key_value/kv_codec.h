@@ -14,11 +14,16 @@ namespace parley::api {
 Result<std::optional<replication::Level>> read_level(schema::Level::Reader in);
 void write_level(const replication::Level& level, schema::Level::Builder out);
 
+// The keyspace and `needs` are left to the caller.
+Status read_options(schema::WriteOptions::Reader in, kv::Options& out);
+Status read_options(schema::ReadOptions::Reader in, kv::Options& out);
 // `is_delete`: no value. InvalidArgument for an op-id that is not 16 bytes.
 Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out);
 Status read_apply(schema::Apply::Reader in, kv::Apply& out);
 // `keyspace` is for writes that name none.
 Status read_batch(schema::Batch::Reader in, capnp::Text::Reader keyspace, kv::Batch& out);
+// Unsupported: the scan wants what is not known here.
+Result<replication::ScanRequest> read_scan(schema::Scan::Reader in);
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out);
 void write_values(const std::vector<replication::ReadValue>& values,

@@ -10,25 +10,6 @@ namespace parley::api {
 namespace {
 
 using replication::ScanReply;
-using replication::ScanWants;
-
-// Unsupported: it wants what is not known here.
-Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
-  replication::ScanRequest out;
-  out.from = in.getFrom();
-  if (in.getBefore() > out.from) out.last = in.getBefore() - 1;
-  out.filter = {client::bytes_of(in.getPrefix()), client::bytes_of(in.getPattern())};
-  switch (in.getWants()) {
-    case schema::Scan::Wants::KEYS: out.wants = ScanWants::Keys; break;
-    case schema::Scan::Wants::VALUES: out.wants = ScanWants::Values; break;
-    case schema::Scan::Wants::COUNT: out.wants = ScanWants::Count; break;
-    default:
-      return Error{ErrorCode::Unsupported,
-                   "this version of Parley does not know what the scan wants"};
-  }
-  out.rows_most = kv::rows_wanted(out.wants, in.getLimit());
-  return out;
-}
 
 void write_page(const ScanReply& reply, schema::ScanPage::Builder out) {
   auto rows = out.initRows(static_cast<unsigned>(reply.rows.size()));

@@ -1,0 +1,368 @@
+// The rest of decoded_values.h: the messages of Admin, and those between peers.
+#pragma once
+
+#include "api/schema/peer_admin.h"
+#include "tests/unit/api/decoded_values.h"
+
+namespace parley::samples::decoded {
+
+inline Values status_row(const StatusRow& in) {
+  return {{"address", in.address},
+          {"status", in.status},
+          {"node", in.node},
+          {"rack", in.rack},
+          {"dc", in.dc},
+          {"loadBytes", in.load_bytes},
+          {"owns", in.owns},
+          {"hintsFor", in.hints_for},
+          {"tokens", in.tokens},
+          {"faults", in.faults},
+          {"clientPort", in.client_port},
+          {"freeBytes", in.free_bytes},
+          {"capacityBytes", in.capacity_bytes}};
+}
+inline Values waiting_row(const WaitingRow& in) {
+  return {{"address", in.address}, {"node", in.node}, {"waitsFor", in.waits_for}};
+}
+inline Values purge_status(const PurgeStatus& in) {
+  return {{"erasedToMs", in.erased_to_ms}, {"targetMs", in.target_ms}, {"running", in.running},
+          {"heldUpBy", in.held_up_by},     {"reason", in.reason},      {"oldDisks", in.old_disks}};
+}
+inline Values cluster_status(const ClusterStatus& in) {
+  return {{"nodes", each(in.nodes, status_row)},
+          {"ringDigest", in.ring_digest},
+          {"viewsAgree", in.views_agree},
+          {"clusterName", in.cluster_name},
+          {"clusterId", in.cluster_id},
+          {"noAnswer", in.no_answer},
+          {"spreadsOverRacks", in.spreads_over_racks},
+          {"waiting", each(in.waiting, waiting_row)},
+          {"purge", purge_status(in.purge)},
+          {"layout", in.layout},
+          {"missedChange", in.missed_change}};
+}
+inline Values ring_row(const RingRow& in) {
+  return {{"slot", in.slot}, {"node", in.node}, {"address", in.address}, {"rack", in.rack}};
+}
+inline Values ring_info(const RingInfo& in) {
+  return {{"digest", in.digest}, {"vnodes", each(in.vnodes, ring_row)}};
+}
+inline Values replica_address(const ReplicaAddress& in) {
+  return {{"address", in.address}, {"node", in.node}};
+}
+inline Values inspect_row(const InspectRow& in) {
+  return {{"address", in.address},
+          {"node", in.node},
+          {"version", in.version},
+          {"context", in.context},
+          {"digest", in.digest},
+          {"tombstone", in.tombstone},
+          {"reachable", in.reachable},
+          {"damaged", in.damaged},
+          {"hintsPending", in.hints_pending},
+          {"notReady", in.not_ready},
+          {"expiresMs", in.expires_ms},
+          {"isSerial", in.is_serial},
+          {"type", camel(to_text(in.type))}};
+}
+inline Values inspect_result(const InspectResult& in) {
+  return {{"replicas", each(in.replicas, inspect_row)},
+          {"diverged", in.diverged},
+          {"exists", in.exists}};
+}
+inline Values work_row(const WorkRow& in) {
+  return {{"op", in.op},           {"level", in.level},     {"ok", in.ok},
+          {"refused", in.refused}, {"unknown", in.unknown}, {"secondsSum", in.seconds_sum},
+          {"buckets", in.buckets}};
+}
+inline Values option(const std::pair<std::string, std::string>& in) {
+  return {{"name", in.first}, {"value", in.second}};
+}
+inline Values node_info(const NodeInfo& in) {
+  return {{"node", in.node},
+          {"address", in.address},
+          {"version", in.version},
+          {"clusterName", in.cluster_name},
+          {"clusterId", in.cluster_id},
+          {"storageId", in.storage_id},
+          {"dataDir", in.data_dir},
+          {"clientPort", in.client_port},
+          {"peerPort", in.peer_port},
+          {"httpPort", in.http_port},
+          {"generation", in.generation},
+          {"uptimeMs", in.uptime_ms},
+          {"loadBytes", in.load_bytes},
+          {"hints", in.hints},
+          {"rack", in.rack},
+          {"dc", in.dc},
+          {"ready", in.ready},
+          {"options", each(in.options, option)},
+          {"work", each(in.work, work_row)}};
+}
+inline Values gossip_row(const GossipRow& in) {
+  return {{"node", in.node},
+          {"address", in.address},
+          {"liveness", in.liveness},
+          {"generation", in.generation},
+          {"incarnation", in.incarnation},
+          {"lastHeardMs", in.last_heard_ms},
+          {"rttMs", in.rtt_ms},
+          {"viewDigest", in.view_digest},
+          {"ringDigest", in.ring_digest}};
+}
+inline Values hint_row(const HintRow& in) {
+  return {{"holder", in.holder},     {"target", in.target},        {"targetNode", in.target_node},
+          {"hints", in.hints},       {"soleHints", in.sole_hints}, {"bytes", in.bytes},
+          {"oldestMs", in.oldest_ms}};
+}
+inline Values repair_row(const RepairRow& in) {
+  return {{"holder", in.holder},
+          {"peer", in.peer},
+          {"lastSyncMs", in.last_sync_ms},
+          {"keysLast", in.keys_last},
+          {"keysTotal", in.keys_total},
+          {"running", in.running},
+          {"equal", in.equal}};
+}
+inline Values conflict_row(const ConflictRow& in) {
+  return {{"key", in.key}, {"versions", in.versions}};
+}
+inline Values bucket(const LatencyBucket& in) {
+  return {{"fromMs", in.from_ms}, {"toMs", in.to_ms}, {"weight", in.weight}};
+}
+inline Values peer_latencies(const PeerLatencies& in) {
+  return {{"node", in.node},
+          {"address", in.address},
+          {"writeOut", each(in.write_out, bucket)},
+          {"writeBack", each(in.write_back, bucket)},
+          {"readOut", each(in.read_out, bucket)},
+          {"readBack", each(in.read_back, bucket)}};
+}
+inline Values node_latencies(const NodeLatencies& in) {
+  return {{"node", in.node},
+          {"address", in.address},
+          {"mint", each(in.mint, bucket)},
+          {"merge", each(in.merge, bucket)},
+          {"read", each(in.read, bucket)},
+          {"peers", each(in.peers, peer_latencies)}};
+}
+
+// --- Keyspaces and users ---
+
+inline Values keyspace_info(const KeyspaceInfo& in) {
+  return {{"name", in.name},
+          {"id", in.id},
+          {"conflictRule", in.conflict_rule},
+          {"readLevel", level(in.read_level)},
+          {"writeLevel", level(in.write_level)},
+          {"replicationFactor", in.replication_factor},
+          {"version", in.version},
+          {"ttlMs", in.ttl_ms},
+          {"laterFactor", in.later_factor},
+          {"droppedAtMs", in.dropped_at_ms},
+          {"isTruncated", in.is_truncated},
+          {"feedBytes", in.feed_bytes}};
+}
+inline Values keyspace_list(const KeyspaceList& in) {
+  return {{"keyspaces", each(in.keyspaces, keyspace_info)},
+          {"trash", each(in.trash, keyspace_info)},
+          {"redisCompat", in.redis_compat}};
+}
+inline Values keyspace_settings(const KeyspaceSettings& in) {
+  return {{"replicationFactor", in.replication_factor},
+          {"conflictRule", in.conflict_rule},
+          {"readLevel", level(in.read_level)},
+          {"writeLevel", level(in.write_level)},
+          {"ttlMs", in.ttl_ms.value_or(-1)},
+          {"feedBytes", in.feed_bytes ? Values(*in.feed_bytes) : Values(-1)}};
+}
+inline Values user(const User& in) {
+  return {{"name", in.name},
+          {"read", in.read},
+          {"write", in.write},
+          {"observe", in.observe},
+          {"admin", in.admin}};
+}
+inline Values user_change(const UserChange& in) {
+  return {{"members", in.members}, {"pending", in.pending}};
+}
+inline Values node_security(const NodeSecurity& in) {
+  return {{"address", in.address}, {"fingerprints", in.fingerprints}, {"insecure", in.insecure}};
+}
+
+// --- Changes of the ring ---
+
+inline Values ring_order(const RingOrder& in) {
+  using enum RingWord;
+  const auto word = named(in.word, {{Tell, "tell"},
+                                    {Leave, "leave"},
+                                    {Stay, "stay"},
+                                    {TellRemoval, "tellRemoval"},
+                                    {Remove, "remove"},
+                                    {Keep, "keep"},
+                                    {TellShift, "tellShift"},
+                                    {Shift, "shift"},
+                                    {TellJoin, "tellJoin"},
+                                    {Recover, "recover"},
+                                    {Undo, "undo"}});
+  return {{"word", word},
+          {"nodes", in.nodes},
+          {"rack", in.rack},
+          {"vnodes", in.vnodes},
+          {"ring", in.ring}};
+}
+inline Values plan_row(const RingPlanRow& in) {
+  return {{"address", in.address},       {"node", in.node},
+          {"serves", in.serves},         {"owns", in.owns},
+          {"ownsAfter", in.owns_after},  {"gainsBytes", in.gains_bytes},
+          {"losesBytes", in.loses_bytes}};
+}
+inline Values plan_keyspace(const RingPlanKeyspace& in) {
+  return {{"name", in.name},
+          {"copies", in.copies},
+          {"copiesAfter", in.copies_after},
+          {"lostMost", in.lost_most},
+          {"lostAll", in.lost_all}};
+}
+inline Values ring_plan(const RingPlan& in) {
+  return {{"address", in.address},
+          {"node", in.node},
+          {"state", in.state},
+          {"others", each(in.others, plan_row)},
+          {"copies", in.copies},
+          {"copiesAfter", in.copies_after},
+          {"moving", in.moving},
+          {"own", plan_row(in.own)},
+          {"isOver", in.is_over},
+          {"lostSome", in.lost_some},
+          {"lostMost", in.lost_most},
+          {"lostAll", in.lost_all},
+          {"ring", in.ring},
+          {"obstacle", in.obstacle},
+          {"racks", in.racks},
+          {"racksAfter", in.racks_after},
+          {"hasLayout", in.has_layout},
+          {"keyspaces", each(in.keyspaces, plan_keyspace)}};
+}
+inline Values change_row(const RingChangeRow& in) {
+  return {{"address", in.address},
+          {"node", in.node},
+          {"gains", in.gains},
+          {"copied", in.copied},
+          {"hasAll", in.has_all}};
+}
+inline Values ring_change(const RingChange& in) {
+  using enum RingChangeKind;
+  const auto kind = named(in.kind, {{None, "none"},
+                                    {Join, "join"},
+                                    {Leave, "leave"},
+                                    {Removal, "removal"},
+                                    {Shift, "shift"},
+                                    {Rebuild, "rebuild"},
+                                    {Factor, "factor"}});
+  return {{"kind", kind},
+          {"address", in.address},
+          {"node", in.node},
+          {"state", in.state},
+          {"isLast", in.is_last},
+          {"copied", in.copied},
+          {"leftMs", in.left_ms},
+          {"canEnd", in.can_end},
+          {"rows", each(in.rows, change_row)},
+          {"nodes", each(in.nodes, replica_address)},
+          {"keyspace", in.keyspace},
+          {"factor", in.factor},
+          {"factorAfter", in.factor_after},
+          {"hasLayout", in.has_layout}};
+}
+inline Values ring_event(const RingEvent& in) {
+  using enum RingEventKind;
+  const auto what = named(
+      in.what, {{Joined, "joined"}, {Left, "left"}, {Removed, "removed"}, {Shifted, "shifted"}});
+  return {{"atMs", in.at_ms},      {"what", what},
+          {"address", in.address}, {"node", in.node},
+          {"rack", in.rack},       {"vnodes", in.vnodes},
+          {"nodes", in.nodes},     {"ringDigest", in.ring_digest}};
+}
+
+// --- Faults ---
+
+inline Values fault(const FaultSpec& in) {
+  Values out = {{"forMs", in.for_ms}, {"note", in.note}};
+  if (in.kind == "link") {
+    out["link"] = {{"peer", in.peer},
+                   {"direction", in.direction},
+                   {"traffic", in.traffic},
+                   {"cut", in.cut},
+                   {"drop", in.drop},
+                   {"duplicate", in.duplicate},
+                   {"reorder", in.reorder},
+                   {"corrupt", in.corrupt},
+                   {"delayMs", in.delay_ms},
+                   {"jitterMs", in.jitter_ms},
+                   {"bytesPerSecond", in.bytes_per_second}};
+  }
+  if (in.kind == "slow_disk")
+    out["slowDisk"] = {{"delayMs", in.delay_ms}, {"jitterMs", in.jitter_ms}};
+  if (in.kind == "skew") out["skewMs"] = in.skew_ms;
+  if (in.kind == "pause") out["pause"] = nullptr;
+  return out;
+}
+inline Values fault_row(const FaultRow& in) {
+  return {{"id", in.id}, {"fault", fault(in.spec)}, {"text", in.text}, {"leftMs", in.left_ms}};
+}
+
+// --- Between peers ---
+
+inline Values hint_total(const api::PeerHintTotal& in) {
+  return {{"target", in.target.view()},
+          {"hints", in.hints},
+          {"soleHints", in.sole_hints},
+          {"bytes", in.bytes},
+          {"oldestMs", in.oldest_ms}};
+}
+inline Values sync_row(const api::PeerSyncRow& in) {
+  return {{"peer", in.peer.view()},     {"lastSyncMs", in.last_sync_ms}, {"keysLast", in.keys_last},
+          {"keysTotal", in.keys_total}, {"running", in.running},         {"equal", in.equal}};
+}
+inline Values change_request(const RingOrder& in) {
+  return {{"what", in.word}, {"rack", in.rack}, {"vnodes", in.vnodes}};
+}
+inline Values taken(const api::PeerTaken& in) {
+  return {{"hasAll", in.has_all},
+          {"gains", in.gains},
+          {"filled", in.filled},
+          {"keeps", in.keeps},
+          {"keptFilled", in.kept_filled},
+          {"sinceMs", to_millis(in.since)},
+          {"filledFirst", in.filled_first},
+          {"isFull", in.is_full}};
+}
+inline Values peer_event(const api::PeerRingEvent& in) {
+  return {{"atMs", in.at.millis},   {"what", in.what},
+          {"node", in.node.view()}, {"address", in.address},
+          {"rack", in.rack},        {"vnodes", in.vnodes},
+          {"nodes", in.nodes},      {"ringDigest", in.ring_digest}};
+}
+inline Values load(const api::PeerLoad& in) {
+  return {{"bytes", in.bytes_on_disk},
+          {"faults", in.faults},
+          {"waiting", each(in.waiting, waiting_row)},
+          {"freeBytes", in.free_bytes},
+          {"capacityBytes", in.capacity_bytes}};
+}
+inline Values conflict_question(const api::ConflictQuestion& in) {
+  return {{"keyspace", in.keyspace.view()},
+          {"after", in.after},
+          {"rowsMost", in.rows_most},
+          {"timeMs", to_millis(in.time_most)}};
+}
+inline Values found_conflict(const api::FoundConflict& in) {
+  return {{"key", in.key}, {"set", in.set}};
+}
+inline Values conflict_part(const api::ConflictPart& in) {
+  return {
+      {"rows", each(in.rows, found_conflict)}, {"scannedTo", in.scanned_to}, {"ended", in.ended}};
+}
+
+}  // namespace parley::samples::decoded
