@@ -88,7 +88,10 @@ const std::vector<Setting>& all_settings() {
        "Give a new cluster 16 separate Redis databases, and FLUSHDB. Otherwise their numbers "
        "choose consistency levels."},
       {"rack", Kind::Text, "Put this node into this rack. [default]", "NAME"},
-      {"dc", Kind::Text, "Put this node into this data centre. [default]", "NAME"},
+      {"dc", Kind::Text,
+       "Name the data centre of this node. It places nothing yet: replicas and levels do not "
+       "depend on it. [default]",
+       "NAME"},
       {"vnodes", Kind::Number,
        "Give this node N virtual nodes, from 1 to 1024. Its share of the data grows with them. "
        "[64]",

@@ -163,8 +163,8 @@ tests_of_path() {
       basename -s _test.cpp "tests/sim/$third"/*_test.cpp | sed 's/^/sim./' ;;
     tests/sim/*) echo sim.seeds ;;
     CMakeLists.txt/ | *.cmake/) echo process.install ;;
-    README.md/) echo process.readme ;;
-    docs/*tour.md/) echo process.tour ;;
+    README.md/) echo 'process.(readme|pages)' ;;
+    docs/start/* | docs/use/*) echo process.pages ;;
     docs/*openapi.json/) echo unit.api ;;
     docs/*monitoring/*) echo 'process.(monitoring|metrics_page)' ;;
     docs/*options.md/) echo 'process.(readme|signals)' ;;
