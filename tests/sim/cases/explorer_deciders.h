@@ -18,7 +18,7 @@
 #include "replication/write/write_quorum.h"
 #include "tests/catch.h"
 
-namespace parley::sim {
+namespace parley::sim::key_explorer {
 
 inline constexpr std::size_t kReplicas = 3, kMajority = 2, kClients = 2;
 inline constexpr std::size_t kWritesOfClient = 2, kWritesMost = kClients * kWritesOfClient;
@@ -254,4 +254,4 @@ class Deciders {
   std::unordered_map<std::uint64_t, Reading> read_;
 };
 
-}  // namespace parley::sim
+}  // namespace parley::sim::key_explorer

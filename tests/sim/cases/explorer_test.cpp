@@ -29,7 +29,7 @@
 #include "tests/sim/cases/explorer_deciders.h"
 #include "tests/sim/cases/seen_prints.h"
 
-namespace parley::sim {
+namespace parley::sim::key_explorer {
 namespace {
 
 struct Scope {
@@ -415,4 +415,4 @@ TEST_CASE("explorer: it does not matter where the first write is", "[explorer]")
   }
 }
 
-}  // namespace parley::sim
+}  // namespace parley::sim::key_explorer

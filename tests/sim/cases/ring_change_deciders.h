@@ -15,7 +15,7 @@
 #include "replication/replica_plan.h"
 #include "tests/catch.h"
 
-namespace parley::sim {
+namespace parley::sim::ring_explorer {
 
 // The key is owned by the mover, X and Y, or by X, Y and the spare, where the mover is off the ring
 // or has few slots.
@@ -243,4 +243,4 @@ class RingDeciders {
   ByRecord<ByRecord<bool>> heeds_{};
 };
 
-}  // namespace parley::sim
+}  // namespace parley::sim::ring_explorer

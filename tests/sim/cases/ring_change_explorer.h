@@ -31,7 +31,7 @@
 #include "tests/sim/cases/ring_change_state.h"
 #include "tests/sim/cases/seen_prints.h"
 
-namespace parley::sim {
+namespace parley::sim::ring_explorer {
 
 // A rule that is switched off.
 //
@@ -424,4 +424,4 @@ class RingExplorer {
   bool lost_ = false;
 };
 
-}  // namespace parley::sim
+}  // namespace parley::sim::ring_explorer

@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "tests/sim/cases/ring_change_deciders.h"
 
-namespace parley::sim {
+namespace parley::sim::ring_explorer {
 
 inline bool has(Nodes nodes, std::size_t node) { return (nodes & one(node)) != 0; }
 inline void add(Nodes& nodes, std::size_t node) { nodes |= one(node); }
@@ -119,4 +119,4 @@ inline std::string to_text(const Event& event, bool swapped) {
   return {};
 }
 
-}  // namespace parley::sim
+}  // namespace parley::sim::ring_explorer

@@ -1,7 +1,7 @@
 // A node joins or leaves the ring, in every interleaving (ring_change_explorer.h).
 #include "tests/sim/cases/ring_change_explorer.h"
 
-namespace parley::sim {
+namespace parley::sim::ring_explorer {
 namespace {
 
 struct Weakened {
@@ -146,4 +146,4 @@ TEST_CASE("a changing ring: the exploration loses nothing by what it leaves out"
   }
 }
 
-}  // namespace parley::sim
+}  // namespace parley::sim::ring_explorer

@@ -90,7 +90,7 @@ function(parley_mutant_cases record)
   list(REMOVE_DUPLICATES objects)
   target_link_libraries(test_mutants PRIVATE ${objects})
   target_link_libraries(test_mutants PRIVATE parley_simulator parley_runtime_harness
-                        parley_storage_harness parley_membership_harness parley_repair_harness)
+                        parley_storage_harness parley_membership_harness parley_api_harness)
 endfunction()
 parley_mutant_cases(${CMAKE_CURRENT_LIST_DIR}/mutants.txt)
 
