@@ -26,6 +26,11 @@ int format_of(const std::string& data_dir) {
   return static_cast<unsigned char>(local::read_file(data_dir + "/parley.db").at(63));
 }
 
+// The two releases before 0.3.0 call themselves 0.1.0. They have no layout, expiry or security.
+bool is_before_layouts(const std::string& released) {
+  return says(local::run({released + "/parleyd", "--version"}).out, " 0.1.");
+}
+
 // The first `count` nodes are started, and run the release.
 struct Upgrading : Shrinking {
   Upgrading(const std::string& released, std::size_t all, std::size_t count) : Shrinking(all, 0) {
@@ -124,6 +129,30 @@ void check_purge_is_refused(LocalCluster& cluster, std::size_t upgraded) {
   CHECK(cluster.cli(2, {"purge"}).exit_code != 0);
 }
 
+// Each of the first three nodes coordinates one of everything, and the next one reads it.
+void check_features_work(LocalCluster& cluster) {
+  const auto run = [&](std::size_t i, std::vector<std::string> words, const std::string& in = "") {
+    words.insert(words.end(), {"--timeout", "20s"});
+    const auto result = cluster.cli(i % 3, words, in);
+    CAPTURE(i, words, result.err);
+    REQUIRE(result.exit_code == 0);
+    return result.out;
+  };
+  for (std::size_t i = 0; i < 3; ++i) {
+    const std::string id = run(i, {"id"}), key = "feature-" + id.substr(0, id.size() - 1);
+    run(i, {"put", key, "x", "--ttl", "1h", "--if-absent"});
+    CHECK(run(i + 1, {"apply", key, "TTL"}) != "-1\n");
+    run(i + 1, {"del", key});
+    run(i, {"incr", key, "2"});
+    CHECK(run(i + 1, {"incr", key, "3"}) == "5\n");
+    run(i, {"counter", "add", key + "-counter", "2"});
+    CHECK(run(i + 1, {"counter", "add", key + "-counter", "3"}) == "5\n");
+    run(i, {"batch", "-"}, Json{{"key", key + "-batch"}, {"value", "y"}}.dump());
+    CHECK(says(run(i + 1, {"watch", key + "-batch", "--from", "start", "--limit", "2"}), "\ty"));
+  }
+  run(0, {"purge", "--wait"});
+}
+
 }  // namespace
 
 TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
@@ -139,8 +168,12 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
     await_work(load);
     released_format = cluster.upgrade(i);
     if (i == 2) break;
-    check_expiry_is_refused(cluster, i);
-    check_purge_is_refused(cluster, i);
+    if (is_before_layouts(released)) {
+      check_expiry_is_refused(cluster, i);
+      check_purge_is_refused(cluster, i);
+    } else {
+      check_features_work(cluster);
+    }
     if (released_format > 1) {  // the cluster grows while it has both versions
       cluster.add(cluster.members.size());
       continue;
@@ -209,7 +242,7 @@ TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member
   REQUIRE(cluster.client({0}, 20s)->set_consistency("default", "one", "").ok());
   Load load(cluster, {0, 1, 2});
   for (const std::size_t i : {0U, 1U, 2U}) cluster.upgrade(i);
-  check_keyspaces_are_refused(cluster, 3);
+  if (is_before_layouts(released)) check_keyspaces_are_refused(cluster, 3);
   cluster.upgrade(3);
   create_carts(cluster);
   const auto kept = cluster.client({3}, 20s)->keyspace("default");
@@ -233,6 +266,7 @@ TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member
   CHECK(count_wrong(*cluster.client({2}, 20s, false), carts, "quorum", "carts") == 0);
 
   cluster.use_program(5, released + "/parleyd");
+  if (!is_before_layouts(released)) return cluster.add(5);
   cluster.launch(5);
   CHECK(cluster.process(5)->wait(20s) == 1);
   INFO(cluster.log(5));
@@ -267,7 +301,7 @@ TEST_CASE("beside: a cluster of both versions changes, until its last old member
     std::erase(cluster.members, i);
   }
   cluster.await_members();
-  check_keyspaces_are_refused(cluster, 3);
+  if (is_before_layouts(released)) check_keyspaces_are_refused(cluster, 3);
   cluster.kill9(3);
   std::erase(cluster.members, 3U);
   for (const std::size_t i : cluster.members) {
@@ -295,4 +329,25 @@ TEST_CASE("beside: a released cluster is secured in the restart that upgrades it
   CHECK(get.exit_code > 1);
   CHECK(get.out.empty());
   CHECK(says(get.err, "needs TLS and a login"));
+}
+
+TEST_CASE("beside: a secured cluster is upgraded node by node, and keeps its users", "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_layouts(released)) return;
+  OperatedCluster cluster(3);
+  for (const std::size_t i : cluster.members) cluster.use_program(i, released + "/parleyd");
+  cluster.start_members(Security::Secured);
+  cluster.run_load_as(cluster.add_user("app"));
+  for (const std::size_t i : cluster.members) {
+    cluster.use_program(i, "");
+    cluster.restart(i, Security::Secured);
+    check_features_work(cluster);
+    const std::string password = cluster.add_user("user" + std::to_string(i));
+    for (const std::size_t ask : cluster.members) CHECK(cluster.answer_to(password, ask) == "ok");
+  }
+  cluster.stop_load();
+  const auto status = local::run({released + "/parley", "status", "--secret-file",
+                                  cluster.secret_file(0), "-e", cluster.client_endpoint(0)});
+  INFO(status.err);
+  CHECK(status.exit_code == 0);
 }
