@@ -32,6 +32,8 @@ TEST_CASE("load: every request is answered, and every answer is right", "[load]"
     INFO(line);
     const Json load = Json::parse(line);
     CHECK(load["requests_per_second"] > 0);
+    CHECK(load["sustained_per_second"] > 0);
+    CHECK(load["sustained_per_second"] <= load["requests_per_second"]);
     CHECK(load["server_cpu_us"] > 0);
     CHECK(load["resident_mb"] > 0);
     CHECK(load["p50_ms"] <= load["p999_ms"]);
@@ -39,6 +41,18 @@ TEST_CASE("load: every request is answered, and every answer is right", "[load]"
     CHECK(load["wrong"] == 0);
   }
   CHECK(loads == 10);
+}
+
+TEST_CASE("load: by default the data exceeds the memory, and the rate counts the flush", "[load]") {
+  const auto result = bench({"put", "--value-size", "100kB", "--nodes", "1", "--rounds", "1",
+                             "--seconds", "0.5", "--", "--set", "storage.memory_bytes=16MiB"});
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  CHECK(result.out.starts_with("== 670 keys"));
+  double during_load = 0, sustained = 0;
+  std::istringstream(result.out.substr(result.out.find("8x1") + 3)) >> during_load >> sustained;
+  CHECK(sustained > 0);
+  CHECK(sustained < during_load);
 }
 
 TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {

@@ -10,7 +10,8 @@ namespace {
 
 Row measured(double per_second, double cpu, double disk) {
   Row row;
-  row.values[Row::PerSecond] = per_second;
+  row.values[Row::PerSecond] = 2 * per_second;  // before the flush, which the summary counts
+  row.values[Row::Sustained] = per_second;
   row.values[Row::P99] = 7.126;
   row.values[Row::ServerCpu] = cpu;
   row.values[Row::DiskPerPut] = disk;

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "tools/bench/load/data_size.h"
 #include "tools/bench/load/report.h"
 #include "tools/bench/load/side.h"
 #include "tools/help/help_format.h"
@@ -33,7 +34,7 @@ struct Asked {
   std::vector<std::string> works = {"put", "get", "get:one"};
   std::vector<std::string> shapes = {"64x1", "64x16", "1x1"};
   std::size_t rounds = 3;
-  double seconds = 5, rate = 0;
+  double seconds = 20, rate = 0;
   Population population;
   std::string writes = "replace", durability = "fsync", against, parleyd;
   double reads_percent = 50;
@@ -56,10 +57,11 @@ void add_flags(CLI::App& app, Asked& asked) {
       ->check(CLI::Range(0.1, 1e7));
   app.add_option("--rounds", asked.rounds, "Run this many rounds, and show the medians [3]")
       ->check(CLI::Range(1, 1000));
-  app.add_option("--seconds", asked.seconds, "Run each load for this many seconds [5]")
+  app.add_option("--seconds", asked.seconds, "Run each load for this many seconds [20]")
       ->check(CLI::Range(0.1, 86400.0));
   app.add_option("--keys", asked.population.keys,
-                 "Write this many keys first [100000, or a maximum of 400 MiB]")
+                 "Write this many keys first [four times the nodes' storage.memory_bytes; with "
+                 "--connect 100000, or a maximum of 400 MiB]")
       ->check(CLI::Range(1, 100'000'000));
   app.add_option("--key-size", asked.population.sizes.key, "Use keys of this many bytes [16]")
       ->check(CLI::Range(kKeySizeLeast, std::size_t{4096}));
@@ -99,12 +101,15 @@ void add_flags(CLI::App& app, Asked& asked) {
   app.add_flag("--json", asked.json, "Print one JSON object for each load, and no tables");
 }
 
-// Large values come with fewer keys and fewer requests in flight, unless these are given.
+// Large values come with fewer keys and fewer requests in flight, unless these are given. A running
+// cluster gets little data, since the keys stay there.
 Asked fit_to_size(Asked asked, const CLI::App& app) {
-  constexpr std::uint64_t kDataBytes = 400_MiB, kLargeValue = 64_KiB;
+  constexpr std::uint64_t kMaxBytesLeftBehind = 400_MiB, kLargeValue = 64_KiB;
   Population& population = asked.population;
   if (app.count("--keys") == 0) {
-    population.keys = std::min(population.keys, kDataBytes / population.sizes.value);
+    population.keys = asked.connect.empty()
+                          ? keys_beyond_memory(population.sizes, asked.nodes, asked.flags)
+                          : std::min(population.keys, kMaxBytesLeftBehind / population.sizes.value);
   }
   // An idle node begins to flush within 10 s, unless its file is small.
   if (app.count("--settle") == 0 && population.keys * population.sizes.value >= 4_MiB)

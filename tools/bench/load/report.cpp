@@ -19,6 +19,7 @@ struct Heading {
 };
 constexpr Heading kHeadings[] = {
     {Row::PerSecond, "requests/s", "requests_per_second", 0},
+    {Row::Sustained, "sustained/s", "sustained_per_second", 0},
     {Row::P50, "p50 ms", "p50_ms", 2},
     {Row::P99, "p99 ms", "p99_ms", 2},
     {Row::P999, "p99.9 ms", "p999_ms", 2},
@@ -157,16 +158,17 @@ std::vector<SummaryRow> Report::summary() const {
 
 void Report::print_ratios() const {
   fmt::print("{} / {}, median of the rounds' ratios\n", sides_[0], sides_[1]);
-  fmt::print("{:<{}}{:<{}}{:<{}}  server us  p50 ms  p99 ms  requests/s  disk B/put\n", "",
-             kWorkWidth, "", kWorkWidth, "", kShapeWidth);
+  fmt::print("{:<{}}{:<{}}{:<{}}  server us  p50 ms  p99 ms  requests/s  disk B/put  sustained/s\n",
+             "", kWorkWidth, "", kWorkWidth, "", kShapeWidth);
   for (const auto& [ours, theirs] : pairs_) {
     const auto ratios = ratios_of(ours, theirs);
     const auto ratio = [&ratios](Row::Column column) {
       return ratios ? number(ratios->values[column], 2) : "-";
     };
-    fmt::print("{:<{}}{:<{}}{:<{}}  {:>9}  {:>6}  {:>6}  {:>10}  {:>10}\n", ours.work, kWorkWidth,
-               theirs.work, kWorkWidth, ours.shape, kShapeWidth, ratio(Row::ServerCpu),
-               ratio(Row::P50), ratio(Row::P99), ratio(Row::PerSecond), ratio(Row::DiskPerPut));
+    fmt::print("{:<{}}{:<{}}{:<{}}  {:>9}  {:>6}  {:>6}  {:>10}  {:>10}  {:>11}\n", ours.work,
+               kWorkWidth, theirs.work, kWorkWidth, ours.shape, kShapeWidth, ratio(Row::ServerCpu),
+               ratio(Row::P50), ratio(Row::P99), ratio(Row::PerSecond), ratio(Row::DiskPerPut),
+               ratio(Row::Sustained));
   }
   fmt::print("\n");
 }

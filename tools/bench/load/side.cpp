@@ -186,22 +186,23 @@ Source Side::drawing(const Work& work) {
   };
 }
 
-Duration Side::wait_until_idle(bool wrote) {
+Side::WorkAfterLoad Side::wait_until_idle(bool wrote) {
   const Instant begun = real_now();
   const double settle = wrote && servers_->flushes_when_idle() ? population_.settle : 0;
-  Instant idle_since = begun;
+  WorkAfterLoad work;
   // Twice in a row: on a busy machine they may not have had their turn.
   int idle = 0;
   for (auto before = servers_->used(); before && idle < 2 && !interrupted_;) {
+    const Instant looked = real_now();
     poll(nullptr, 0, static_cast<int>(to_millis(kLook)));
     const auto after = servers_->used();
     const bool works = after && after->cpu - before->cpu >= kIdleShare * to_seconds(kLook);
     idle = works || to_seconds(real_now() - begun) < settle ? 0 : idle + 1;
-    if (works) idle_since = real_now();
-    if (idle_since - begun > kIdleMost) break;
+    if (works) work = {real_now() - begun, work.busy + (real_now() - looked)};
+    if (work.until_idle > kIdleMost) break;
     before = after;
   }
-  return idle_since - begun;
+  return work;
 }
 
 Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
@@ -216,12 +217,14 @@ Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
   if (!figures) return figures.error();
   trouble = Trouble(*figures);
   if (writes_ > 0) trouble.redrawn = static_cast<double>(redrawn_) / static_cast<double>(writes_);
-  const Duration left_over = wait_until_idle(figures->puts > 0);
+  const WorkAfterLoad left_over = wait_until_idle(figures->puts > 0);
   const auto after = servers_->used();
   const double ok = std::max(1.0, static_cast<double>(figures->ok));
   Row row;
   const auto set = [&row](Row::Column column, double value) { row.values[column] = value; };
   set(Row::PerSecond, static_cast<double>(figures->measured) / to_seconds(figures->span));
+  set(Row::Sustained,
+      static_cast<double>(figures->measured) / to_seconds(figures->span + left_over.busy));
   set(Row::P50, in_millis(figures->latencies.at(0.5)));
   set(Row::P99, in_millis(figures->latencies.at(0.99)));
   set(Row::P999, in_millis(figures->latencies.at(0.999)));
@@ -234,7 +237,7 @@ Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
   set(Row::DiskPerPut,
       figures->puts > 0 ? disk / static_cast<double>(figures->puts) : std::nan(""));
   set(Row::Peak, part(after, &Used::peak).value_or(std::nan("")) / 1e6);
-  set(Row::LeftOver, to_seconds(left_over));
+  set(Row::LeftOver, to_seconds(left_over.until_idle));
   return row;
 }
 

@@ -35,7 +35,8 @@ struct Population {
 struct Row {
   enum Column : std::uint8_t {
     PerSecond,
-    P50,  // ms, like the next two
+    Sustained,  // the same, counting the time that the servers worked after the last answer
+    P50,        // ms, like the next two
     P99,
     P999,
     ServerCpu,  // us a request, over all processes, with what they did after the last answer
@@ -85,8 +86,10 @@ class Side {
   Source filling(KeyBook& keys);
   Source drawing(const Work& work);
   bool holds(std::size_t node, KeyBook& keys, const Act& act);
-  // Until the servers do nothing any more; how long that took.
-  Duration wait_until_idle(bool wrote);
+  struct WorkAfterLoad {
+    Duration until_idle{}, busy{};  // a node pauses before it flushes, so the second is shorter
+  };
+  WorkAfterLoad wait_until_idle(bool wrote);
 
   const std::unique_ptr<Servers> servers_;
   const Population population_;

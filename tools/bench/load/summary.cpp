@@ -38,7 +38,7 @@ struct SummaryColumn {
   bool is_compared;
 };
 constexpr SummaryColumn kSummaryColumns[] = {
-    {Row::PerSecond, "requests a second", "", true},
+    {Row::Sustained, "requests a second", "", true},
     {Row::P99, "p99", " ms", false},
     {Row::ServerCpu, "CPU a request", " µs", true},
     {Row::DiskPerPut, "disk writes a put", nullptr, true},
