@@ -29,3 +29,29 @@ expect 0 env CI=true tools/dev/skips.sh "$scratch/log" "$scratch/expected"
 phases='. tools/dev/tests.sh; first() { "$0"; true; }; phase a first; phase b true; end_phases'
 expect 0 bash -c "$phases" true
 expect 1 bash -c "$phases" false
+
+# The shares come in turn, and one that failed comes again.
+export XDG_CACHE_HOME=$scratch/cache
+stubs='. tools/dev/tests.sh; . tools/dev/shares.sh; upgrade_from() { "$0"; }; suite() { phase a "$0"; }
+  git() { echo 7; }'
+turn() { bash -c "$stubs; share=\$(next_share); run_share \$share; echo \$share" "$1"; }
+all=$(bash -c "$stubs; shares")
+first_round=$(for _ in $all; do turn true; done)
+expect 0 test "$(sort <<<"$first_round")" = "$(sort <<<"$all")"
+failed=$(turn false)
+expect 0 test "$(turn true)" = "$failed"
+expect 1 test "$(turn true)" = "$failed"
+parts=$(bash -c "$stubs"'; for part in $(seq $asan_parts); do process_tests $part; done' | tr '|' '\n')
+expect 0 test "$(sort <<<"$parts")" = "$(basename -s _test.cpp tests/process/*_test.cpp | sort)"
+
+# The linters compare with the release, until a later commit has passed.
+lint_base=$PWD/tools/dev/lint_base.sh
+mkdir -p "$scratch/clone/tests/released" && cd "$scratch/clone" && git init -q || exit
+commit() { git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m a && git rev-parse HEAD; }
+release=$(commit) && second=$(commit) && mkdir "tests/released/${release:0:8}" || exit
+touch changed && "$lint_base" --passed && rm changed
+expect 0 test "$("$lint_base")" = "$release"
+"$lint_base" --passed && commit >/dev/null
+expect 0 test "$("$lint_base")" = "$second"
+git checkout -q "$release"
+expect 0 test "$("$lint_base")" = "$release"

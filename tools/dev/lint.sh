@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `./dev lint [--all]`: clang-tidy over the sources that changed since the newest release, or over
+# lint.sh BUILD_DIR JOBS [COMMIT]: clang-tidy over the sources that changed since COMMIT, or over
 # all. Asks the build folder how each is compiled. Fails if it finds anything, and says it once.
 # A source that was clean is not checked again, in any clone, until something that it reads changes.
 set -euo pipefail
@@ -7,23 +7,17 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 build_dir=$1
 jobs=$2
-which=${3:-}
+base=${3:-}
 
 say() { printf '\033[1m==>\033[0m %s\n' "$*" >&2; }
 
 # This build does not compile programs of other people, nor the plugin below.
 sources=('*.cpp' ':!tests/install/' ':!tools/dev/')
 
-# Each released commit has a data directory of that name. A shallow clone may lack the commit.
-newest_release() {
-  # shellcheck disable=SC2046  # names without spaces
-  git rev-list --no-walk --max-count=1 --abbrev-commit $(ls tests/released) -- 2>/dev/null
-}
-
 # A file that was moved, or whose includes followed a move, has no new code.
 changed() {
   git diff --find-renames --diff-filter=AMR --unified=0 --no-prefix --no-ext-diff --no-color \
-    "$release" -- "$@" |
+    "$base" -- "$@" |
     awk '/^\+\+\+ / { file = $2; next } /^[-+]/ && !/^(--- |.#include ")/ && !seen[file]++ { print file }'
   git ls-files --others --exclude-standard -- "$@"
 }
@@ -37,17 +31,11 @@ includers() {
   done
 }
 
-if [ "$which" = --all ]; then
+if [ -z "$base" ]; then
   since="in the tree"
-elif release=$(newest_release); then
-  since="changed since the release $release"
-else
-  since="in the tree, since this clone does not have the released commit"
-  which=--all
-fi
-if [ "$which" = --all ]; then
   files=$(git ls-files -- "${sources[@]}")
 else
+  since="changed since ${base:0:8}"
   files=$({ changed "${sources[@]}"; changed '*.h' | includers; } | sort -u)
 fi
 

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # For `./dev test --beside COMMIT`: builds the programs of a released commit out of this repository's
-# own history, in a folder of their own, and prints where they are.
+# own history, in a folder of their own, and prints where they are. Further arguments go to CMake.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-
 
 say() { printf '\033[1m==>\033[0m %s\n' "$*" >&2; }
 die() { printf 'dev test --beside: %s\n' "$*" >&2; exit 2; }
@@ -19,7 +18,7 @@ if [ ! -d "$folder" ]; then
 fi
 say "building $commit in $folder"
 {
-  cmake -S "$folder" -B "$folder/build" -G Ninja \
+  cmake -S "$folder" -B "$folder/build" -G Ninja "${@:2}" \
     -DCMAKE_PROJECT_parley_INCLUDE="$PWD/tools/dev/released.cmake" &&
     cmake --build "$folder/build" --target parleyd parley app
 } >"$folder.txt" 2>&1 || { tail -n 40 "$folder.txt" >&2; die "$commit cannot be built"; }

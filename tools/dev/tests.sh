@@ -95,7 +95,7 @@ tsan_suite() {
 
 upgrade_from() {
   build_tests -R '^process\.beside$'
-  PARLEY_RELEASED=$(tools/dev/released.sh "$1")
+  PARLEY_RELEASED=$(tools/dev/released.sh "$1" -DPARLEY_WERROR="$(werror)")
   export PARLEY_RELEASED
   run_tests -R '^process\.beside$'
 }
@@ -103,11 +103,11 @@ upgrade_from() {
 # Last, so that the end of a log shows their findings.
 style_phases() {
   phase format check_format
-  phase clang-tidy lint
+  phase lint lint
 }
 
 dev_test() {
-  local release
+  local share
   case "${1:-}" in
     '')
       suite tests -LE slow
@@ -115,13 +115,13 @@ dev_test() {
     --all)
       [ $# -eq 1 ] || die "--all takes no other options"
       suite tests -LE slow
-      suite "slow tests" -L slow -E '^process\.beside$'
-      for release in tests/released/*; do
-        phase "upgrade from ${release##*/}" upgrade_from "${release##*/}"
-      done
-      asan_suite -LE slow
-      tsan_suite
+      for share in $(shares); do run_share "$share"; done
       style_phases ;;
+    --share)
+      share=${2:-$(next_share)}
+      shares | grep -xF -- "$share" >/dev/null || die "the shares are: $(shares | paste -sd ' ')"
+      say "the share $share"
+      run_share "$share" ;;
     --asan) asan_suite -E '^process\.beside$' "${@:2}" ;;
     --tsan) tsan_suite "${@:2}" ;;
     --on)
@@ -169,7 +169,7 @@ tests_of_path() {
     docs/*monitoring/*) echo 'process.(monitoring|metrics_page)' ;;
     docs/*options.md/) echo 'process.(readme|signals)' ;;
     tests/cost/* | tests/heap/* | tests/tidy/*) echo "$second" ;;
-    dev/ | tools/dev/* | tests/*) echo runner ;;
+    dev/ | .ci/* | tools/dev/* | tests/*) echo runner ;;
     *) echo tidy ;;
   esac
 }
