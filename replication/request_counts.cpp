@@ -11,13 +11,14 @@ constexpr std::uint32_t kNumbersCounted = 16;  // as levels with a label of thei
 
 RequestCounts::RequestCounts(MetricRegistry& registry)
     : requests_(registry, "requests_total",
-                "Client requests by outcome; elsewhere: refused, and the client asked another "
-                "node.",
+                "Finished client requests. op is read, write or scan, and a level above 16 is "
+                "other. outcome is ok, not_written, unknown, or elsewhere if the client then asked "
+                "another node.",
                 {"op", "level", "outcome"}),
       latency_(registry, "request_seconds", "From a request's arrival to its reply.",
                {"op", "level"}),
-      replicas_(registry, "replica_acks_total", "Replicas of writes by state at the reply.",
-                {"state"}) {}
+      replicas_(registry, "replica_acks_total",
+                "Replicas in the receipts of writes, by their state.", {"state"}) {}
 
 void RequestCounts::ended(Op op, const Level& level, Outcome outcome, bool elsewhere,
                           Duration took) {

@@ -73,11 +73,12 @@ double start_seconds() {
 ProcessMetrics::ProcessMetrics(MetricRegistry& registry)
     : gauges_{{
           {registry, "process_cpu_seconds_total", "Processor time used.", cpu_seconds, {}, true},
-          {registry, "process_resident_memory_bytes", "Memory in use.", resident_bytes},
-          {registry, "process_virtual_memory_bytes", "Memory reserved.", virtual_bytes},
+          {registry, "process_resident_memory_bytes", "Resident memory.", resident_bytes},
+          {registry, "process_virtual_memory_bytes", "Virtual memory.", virtual_bytes},
           {registry, "process_open_fds", "Files and sockets open.", open_files},
-          {registry, "process_max_fds", "The most that may be open.", open_files_most},
-          {registry, "process_start_time_seconds", "Start, in seconds since 1970.", start_seconds},
+          {registry, "process_max_fds", "The maximum number of open files.", open_files_most},
+          {registry, "process_start_time_seconds", "The start, in seconds since 1970.",
+           start_seconds},
       }} {}
 
 }  // namespace parley::runtime

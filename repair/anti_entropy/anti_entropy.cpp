@@ -73,10 +73,13 @@ AntiEntropy::AntiEntropy(const RepairWorld& world, SlotIndex& index, SharedCache
       cache_(cache),
       schedule_(world.options.sync_interval(), std::move(random), world.loop.now()),
       timer_(world.loop),
-      rounds_total_(world.metrics, "anti_entropy_rounds_total",
-                    "Comparisons that this node began and that ended, by result.", {"result"}),
+      rounds_total_(
+          world.metrics, "anti_entropy_rounds_total",
+          "Comparisons that this node began, and that ended as equal, different or failed.",
+          {"result"}),
       keys_total_(world.metrics, "anti_entropy_keys_total",
-                  "Version sets that anti-entropy begun here moved.", {"direction"}),
+                  "Keys that were pulled or pushed in comparisons that this node began.",
+                  {"direction"}),
       oldest_(world.metrics, "anti_entropy_oldest_sync_seconds",
               "Longest time since a finished comparison, among the nodes that share slots.",
               [this] { return to_seconds(schedule_.oldest(world_.loop.now())); }) {

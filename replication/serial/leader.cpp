@@ -15,7 +15,9 @@ constexpr Duration kMaxBackoff = 250ms;
 Leader::Leader(Coordination& parts)
     : parts_(parts),
       rounds_total_(parts.world.metrics, "serial_rounds_total",
-                    "Rounds of Paxos that this node has led for serial keys.", {"phase", "result"}),
+                    "Rounds of Paxos that this node has led for serial keys. phase is prepare, "
+                    "confirm or propose. result is won, preempted or failed.",
+                    {"phase", "result"}),
       chosen_total_(rounds_total_.with({"propose", "won"})) {}
 
 void Leader::submit(const storage::RecordKey& key, PendingPtr request) {

@@ -19,7 +19,9 @@ PeerNetwork::PeerNetwork(const TlsWorld& world, const crypto::Secrets& secrets,
       context_(crypto::peer_context(secrets)),
       seal_(secrets, kGossipKey),
       dropped_(world.metrics, "gossip_unauthenticated_total",
-               "Datagrams dropped by a node with a secret, by reason.", {"reason"}),
+               "Dropped datagrams: plain, forged (altered, or of another secret), stale (replayed, "
+               "or for another run or address; a few follow each start), or flood (not opened).",
+               {"reason"}),
       acceptor_(world, "peer", [this] { return terms(); }),
       timer_(world.loop) {}
 

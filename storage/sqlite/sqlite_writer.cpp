@@ -46,7 +46,7 @@ Error disk_full_error() {
 
 WriterMetrics::WriterMetrics(MetricRegistry& metrics)
     : commits(metrics, "store_commits_total", "Transactions committed by the store."),
-      updates(metrics, "store_updates_total", "Requests that these transactions held."),
+      updates(metrics, "store_updates_total", "Requests in the committed transactions."),
       damaged(metrics, "store_damaged_total", "Records and hints found with a wrong checksum."),
       checkpoints(metrics, "store_checkpoints_total", "Checkpoints of the write-ahead log."),
       refused(metrics, "store_refused_full_total", "Writes refused because the disk is full."),

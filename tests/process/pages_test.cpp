@@ -1,4 +1,7 @@
 // The commands in the manual do what it shows. To run one page: test_process '[pages]' -c PATH
+#include <filesystem>
+#include <set>
+
 #include "tests/paths.h"
 #include "tests/process/harness.h"
 #include "tests/process/transcript.h"
@@ -6,23 +9,37 @@
 using namespace parley;
 using namespace parley::process_test;
 
+namespace {
+
+// Those for users and operators that have commands. deploy_test.cpp follows that on containers.
+std::set<std::string> pages_with_examples() {
+  std::set<std::string> paths = {"README.md"};
+  for (const std::string folder : {"start", "concepts", "use", "operate"}) {
+    for (const auto& file : std::filesystem::directory_iterator(source_dir() + "/docs/" + folder)) {
+      if (has_examples(local::read_file(file.path().string())))
+        paths.insert(file.path().lexically_relative(source_dir()).string());
+    }
+  }
+  paths.erase("docs/operate/containers.md");
+  return paths;
+}
+
+}  // namespace
+
 TEST_CASE("pages: their commands print what they show", "[pages]") {
-  for (const std::string path :
-       {"README.md", "docs/start/tour.md", "docs/start/local-cluster.md", "docs/use/cli.md",
-        "docs/use/shell.md", "docs/use/staleness.md", "docs/start/faults.md", "docs/start/demos.md",
-        "docs/use/http-api.md", "docs/use/keyspaces.md", "docs/use/conditions.md",
-        "docs/use/locks.md", "docs/use/batches.md", "docs/use/watch.md", "docs/use/crdts.md"}) {
+  const auto paths = pages_with_examples();
+  REQUIRE(paths.size() > 25);
+  for (const std::string& path : paths) {
     DYNAMIC_SECTION(path) {
-      const std::string page = local::read_file(source_dir() + "/" + path);
-      REQUIRE(has_examples(page));
-      for (const Mismatch& one : run_examples(page)) FAIL_CHECK(one.command << "\n" << one.problem);
+      for (const Mismatch& one : run_examples(local::read_file(source_dir() + "/" + path)))
+        FAIL_CHECK(one.command << "\n" << one.problem);
     }
   }
 }
 
 TEST_CASE("pages: wrong numbers and exit codes are found (a planted page)", "[pages]") {
   const std::string page = R"page(
-<!-- test: parley cluster up --nodes 3 && eval "$(parley cluster env)" -->
+<!-- test: . cluster.sh --nodes 3 -->
 ```console
 $ parley incr right 10
 10

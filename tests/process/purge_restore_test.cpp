@@ -1,4 +1,4 @@
-// The ways to restore of docs/operate/operations.md, with backups from before a purge.
+// The ways to restore of docs/operate/recover.md, with backups from before a purge.
 #include <filesystem>
 #include <sstream>
 

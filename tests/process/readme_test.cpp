@@ -106,9 +106,3 @@ TEST_CASE("readme: another project may add the folder and link parley_client", "
   REQUIRE(built.exit_code == 0);
   CHECK(local::run({into + "/part"}).exit_code == 0);
 }
-
-TEST_CASE("readme: docs/operate/options.md lists what parleyd declares", "[readme]") {
-  const RunResult printed = local::run({local::program_folder() + "/parleyd", "--print-options"});
-  REQUIRE(printed.exit_code == 0);
-  CHECK(source_file("docs/operate/options.md").find(printed.out) != std::string::npos);
-}

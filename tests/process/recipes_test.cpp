@@ -1,4 +1,4 @@
-// The recipes in examples/ survive the hard cases that their pages in docs/use/examples/ name.
+// The recipes in examples/ survive the hard cases that docs/use/examples.md names.
 #include <signal.h>
 
 #include <fstream>

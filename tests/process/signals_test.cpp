@@ -67,13 +67,13 @@ std::map<std::string, std::string> greatest_values() {
   return out;
 }
 
-// Those that docs/operate/options.md names as taken by SIGHUP.
+// Those that docs/reference/options.md names as taken by SIGHUP.
 std::vector<std::string> live_options() {
-  const std::string page = local::read_file(source_dir() + "/docs/operate/options.md");
-  const auto begin = page.find("take effect at once"), end = page.find("The options that limit");
-  REQUIRE(begin < end);
+  const std::string page = local::read_file(source_dir() + "/docs/reference/options.md");
+  const auto begin = page.find("## Options that change without a restart");
+  REQUIRE(begin != std::string::npos);
   std::vector<std::string> out;
-  std::istringstream words(page.substr(begin, end - begin));
+  std::istringstream words(page.substr(begin));
   for (std::string word; std::getline(words, word, '`');) {
     const auto dot = word.find('.');
     if (dot != 0 && dot != std::string::npos && word.find(' ') == std::string::npos) {

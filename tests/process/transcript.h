@@ -3,7 +3,8 @@
 //   ```console        Each line after "$ " is a command, and the lines below it are what it prints.
 //                     A line "..." stands for any number of lines.
 //   ```sh             The commands are run, and their output is not compared.
-//   <!-- test: X -->  X is run likewise. It does what the page's text says or assumes.
+//   <!-- test: X -->  X is run likewise. It does what the page's text says or assumes, often with
+//                     the scripts in tests/process/manual.
 //
 // Every command has to exit with 0, so a page shows any other code with `echo "exit $?"`.
 // Addresses that begin with 10.0.0. or 127.0.0. become loopback addresses of this test.

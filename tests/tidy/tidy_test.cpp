@@ -333,17 +333,12 @@ TEST_CASE("tree: the changelog has its shape") {
   CHECK(text.find("## Unreleased") != std::string::npos);
 }
 
-TEST_CASE("tree: each example stands on a page as it is") {
-  const auto text_of = [](const fs::path& path) {
-    std::ifstream in(path);
-    return std::string(std::istreambuf_iterator<char>(in), {});
-  };
-  std::string pages;
-  for (const auto& page : fs::directory_iterator(kRoot / "docs/use/examples"))
-    pages += text_of(page);
+TEST_CASE("tree: docs/use/examples.md links to each example") {
+  std::ifstream in(kRoot / "docs/use/examples.md");
+  const std::string page(std::istreambuf_iterator<char>(in), {});
   for (const auto& example : fs::directory_iterator(kRoot / "examples")) {
     INFO(example.path());
-    CHECK(pages.find(text_of(example)) != std::string::npos);
+    CHECK(page.find("/examples/" + example.path().filename().string() + ")") != page.npos);
   }
 }
 

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "tools/daemon/config_file.h"
 #include "tools/daemon/environment.h"
+#include "tools/daemon/exit_code.h"
 #include "tools/daemon/home_path.h"
 #include "tools/help/help_format.h"
 
@@ -178,7 +179,7 @@ Status apply_words(const Told& told, DaemonConfig& config) {
   return Done{};
 }
 
-// The table of docs/operate/options.md.
+// The table of docs/reference/options.md.
 void print_options(const api::NodeConfig& node) {
   std::printf(
       "| option | default | bounds | what it does | former name |\n|---|---|---|---|---|\n");
@@ -342,7 +343,7 @@ int read_command_line(int argc, char** argv, const std::vector<std::string>& var
     return app.exit(e);
   } catch (const CLI::ParseError& e) {
     std::fprintf(stderr, "parleyd: %s\n", e.what());
-    return 2;
+    return kMisconfigured;
   }
   if (flags.print_options) {
     print_options(config.node);
@@ -354,7 +355,7 @@ int read_command_line(int argc, char** argv, const std::vector<std::string>& var
   const Status done = told ? apply(*told, config) : Status(told.error());
   if (done) return -1;
   std::fprintf(stderr, "parleyd: %s\n", done.error().message.c_str());
-  return 2;
+  return kMisconfigured;
 }
 
 }  // namespace parley::daemon

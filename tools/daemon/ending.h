@@ -4,9 +4,9 @@
 
 #include <optional>
 
-namespace parley::daemon {
+#include "tools/daemon/exit_code.h"
 
-inline constexpr int kRefused = 1;
+namespace parley::daemon {
 
 class Ending {
  public:
@@ -21,7 +21,7 @@ class Ending {
   std::optional<int> exit_code() const {
     if (failed_) return kRefused;
     if (again_ && !stop_) return std::nullopt;
-    return 0;
+    return kStopped;
   }
 
  private:

@@ -30,6 +30,7 @@
 #include "tools/daemon/console_token.h"
 #include "tools/daemon/daemon_config.h"
 #include "tools/daemon/ending.h"
+#include "tools/daemon/exit_code.h"
 #include "tools/daemon/key_files.h"
 #include "tools/daemon/notify_socket.h"
 #include "tools/daemon/reload.h"
@@ -39,8 +40,6 @@
 
 namespace parley::daemon {
 namespace {
-
-constexpr int kFailStop = 70;  // EX_SOFTWARE: the disk can no longer be trusted
 
 void say(const Error& error) { say_last("parleyd: " + error.message); }
 
@@ -340,7 +339,7 @@ int main(int argc, char** argv) {
   const ReadConfig read = [&, again = false](DaemonConfig& config) mutable {
     if (std::exchange(again, true) && configured_by_pipe(argc, argv)) {
       std::fprintf(stderr, "parleyd: --config names a pipe, which can be read only once\n");
-      return 2;
+      return kMisconfigured;
     }
     return read_command_line(argc, argv, variables, config);
   };
@@ -353,7 +352,7 @@ int main(int argc, char** argv) {
   const parley::Logger log(parley::stderr_log(config.log_level), "daemon");
   if (const auto keys = load_keys(config, config.check_only ? parley::Logger() : log); !keys) {
     say(keys.error());
-    return 2;
+    return kMisconfigured;
   }
   if (config.check_only) {
     std::printf("configuration ok\n");

@@ -14,7 +14,7 @@ namespace parley::daemon {
 namespace {
 
 // Read from the NodeConfig whenever they count, and by one floor only. The others went into
-// something that was built at the start, or were told to other nodes (docs/operate/options.md).
+// something that was built at the start, or were told to other nodes (docs/reference/options.md).
 constexpr std::array<std::string_view, 27> kLive = {"serve.max_connections",
                                                     "serve.first_message_timeout",
                                                     "serve.message_timeout",

@@ -152,7 +152,7 @@ tests_of_path() {
     examples/*) echo process.examples ;;
     tests/ | tests/unit/ | tests/fake/*) echo 'unit\..*' ;;
     tests/unit/*) echo "unit.$third" ;;
-    tests/golden/messages/*) echo unit.api ;;
+    tests/golden/messages/*) echo '(unit.api|process.reference)' ;;
     tests/golden/*) echo unit.membership ;;
     tests/sim/mutants/*.cpp/ | tests/sim/mutants/*.h/ | tests/mutants/*) echo 'sim.mutants\..*' ;;
     tests/sim/mutants/*) echo sim.plant ;;
@@ -164,10 +164,10 @@ tests_of_path() {
     tests/sim/*) echo sim.seeds ;;
     CMakeLists.txt/ | *.cmake/) echo process.install ;;
     README.md/) echo 'process.(readme|pages)' ;;
-    docs/start/* | docs/use/*) echo process.pages ;;
-    docs/*openapi.json/) echo unit.api ;;
-    docs/*monitoring/*) echo 'process.(monitoring|metrics_page)' ;;
-    docs/*options.md/) echo 'process.(readme|signals)' ;;
+    docs/start/* | docs/concepts/* | docs/use/* | docs/operate/*) echo process.pages ;;
+    docs/*openapi.json/) echo '(unit.api|process.reference)' ;;
+    docs/*monitoring/*) echo process.monitoring ;;
+    docs/reference/* | tools/dev/reference.py/) echo process.reference ;;
     tests/cost/* | tests/heap/* | tests/tidy/*) echo "$second" ;;
     dev/ | .ci/* | tools/dev/* | tests/*) echo runner ;;
     *) echo tidy ;;

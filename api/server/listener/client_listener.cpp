@@ -150,7 +150,8 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
                     const ConnectionRoom room = room_();
                     return static_cast<double>(room.clients + room.operators);
                   }),
-      calls_gauge_(metrics, "client_calls_in_flight", "Client calls under way (items of batches).",
+      calls_gauge_(metrics, "client_calls_in_flight",
+                   "Client calls under way. Each item of a bulk request or batch counts.",
                    [this] { return static_cast<double>(state_->access.gate().calls()); }),
       unread_gauge_(metrics, "client_unread_bytes",
                     "Answers unread by clients that are behind with reading.",
@@ -159,11 +160,11 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
       displaced_(metrics, "client_connections_displaced_total",
                  "Client connections closed for a new one, after a while without a call."),
       turned_away_(metrics, "client_connections_refused_total",
-                   "New client connections that found no place."),
+                   "New client connections that came at the maximum, and could displace none."),
       messages_refused_(metrics, "client_messages_refused_total",
                         "Client messages over a limit or with a hostile segment table."),
       given_up_(metrics, "client_connections_given_up_total",
-                "Client connections closed for silence where a message or a read was due."),
+                "Connections of slow clients that were closed after a timeout."),
       shed_(metrics, "client_calls_shed_total",
             "Client calls refused because more came than the node could read in time.") {
   state_->access.on_shed = lifetime_.guard([this] { shed_.add(); });

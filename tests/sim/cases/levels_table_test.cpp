@@ -1,7 +1,7 @@
 // What each level does when five nodes fall apart in every possible way, and when any one direction
 // of any one link is lost: measured on whole nodes in virtual time, with the faults of
 // `parley fault`, and compared cell by cell with levels_table.txt, from which
-// docs/use/consistency.md shows a few rows.
+// docs/concepts/levels.md shows a few rows.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -22,7 +22,7 @@ namespace {
 constexpr std::size_t kNodes = 5;
 constexpr std::size_t kOwners = 3;  // the first three
 const std::string kTable = source_dir() + "/tests/sim/cases/levels_table.txt";
-const std::string kPage = source_dir() + "/docs/use/consistency.md";
+const std::string kPage = source_dir() + "/docs/concepts/levels.md";
 // In the order of the table's columns; a number is the level that needs as many of three.
 const std::vector<std::vector<std::string>> kLevels = {
     {"all", "3"}, {"quorum", "2"}, {"one", "1"}, {"any"}};
@@ -280,7 +280,7 @@ TEST_CASE("levels table: every partition of five nodes and every one-way cut do 
   }
 }
 
-TEST_CASE("levels table: docs/use/consistency.md shows rows of it", "[levels_table]") {
+TEST_CASE("levels table: docs/concepts/levels.md shows rows of it", "[levels_table]") {
   const auto promised = lines_of_file(kTable), shown = rows_of_page();
   CHECK(promised.size() == 74);  // the head, 52 partitions and 20 directions
   CHECK(shown.size() >= 3);

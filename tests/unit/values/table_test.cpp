@@ -55,7 +55,7 @@ TEST_CASE("table: a list is checked before it runs") {
 }
 
 TEST_CASE("table: the manual names every row") {
-  std::ifstream in(std::string(source_dir()) + "/docs/use/commands.md");
+  std::ifstream in(std::string(source_dir()) + "/docs/reference/commands.md");
   const std::string page(std::istreambuf_iterator<char>(in), {});
   for (const Row& row : rows()) {
     const std::string name = "`" + std::string(row.name);

@@ -1,0 +1,362 @@
+#!/usr/bin/env python3
+"""reference.py PROGRAMS FOLDER: writes the pages of docs/reference into FOLDER.
+
+The pages are what the programs in the folder PROGRAMS say of themselves: their help, and the
+metrics and commands of running nodes. Three lists that no program prints come from the sources.
+"""
+
+import json
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
+from http.client import HTTPConnection
+from pathlib import Path
+from typing import Any, BinaryIO
+
+SOURCE = Path(__file__).resolve().parents[2]
+TIMEOUT = 90  # seconds, for each program and request
+NOTICE = "<!-- `./dev reference` writes this page from the code. Do not edit it. -->"
+
+
+def output_of(*words: str | Path) -> str:
+    done = subprocess.run(
+        words, capture_output=True, text=True, timeout=TIMEOUT, check=False
+    )
+    if done.returncode != 0:
+        sys.exit(f"{' '.join(map(str, words))} has failed:\n{done.stderr}")
+    return done.stdout
+
+
+def found(pattern: str, text: str) -> list[Any]:
+    """All matches. If there is none, the text has changed its form, and a list would be empty."""
+    matches = re.findall(pattern, text, re.DOTALL)
+    if not matches:
+        sys.exit(f"reference.py finds no {pattern} in:\n{text[:1000]}")
+    return matches
+
+
+def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [
+        "| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |"
+        for row in rows
+    ]
+    return "\n".join(
+        ["| " + " | ".join(header) + " |", "|---" * len(header) + "|", *lines]
+    )
+
+
+def prose(text: str) -> str:
+    """Keeps Markdown from taking the * of a pattern for emphasis."""
+    return text.replace("*", "\\*")
+
+
+@dataclass
+class Help:
+    """A help text, as tools/help/help_format.cpp lays it out."""
+
+    summary: str
+    usage: str
+    groups: dict[str, list[tuple[str, str]]] = field(
+        default_factory=dict
+    )  # name and meaning
+    footer: str = ""
+
+
+def help_of(*words: str | Path) -> Help:
+    head, *blocks = output_of(*words, "--help").rstrip("\n").split("\n\n")
+    summary, usage = head.split("\nUsage: ")
+    text = Help(summary, usage)
+    while blocks and re.match(r"(?!Example)[^\n]+:\n  \S", blocks[0]):
+        heading, entries = blocks.pop(0).split(":\n", 1)
+        rows = text.groups.setdefault(heading, [])
+        for entry in re.split(r"\n(?=  \S)", entries):
+            # The meaning begins in column 29, on this line or the next. A long name has two lines.
+            entry = re.sub(r"\n {3,28}(?=\S)", " ", entry).strip()
+            name, *meaning = re.split(r"\s{2,}", entry)
+            rows.append((name, " ".join(meaning)))
+    text.footer = "\n\n".join(blocks)
+    return text
+
+
+def is_flag_group(heading: str) -> bool:
+    return heading in ("Positionals", "Options")
+
+
+def flag_table(text: Help) -> list[str]:
+    rows = [
+        (f"`{name.removesuffix(' REQUIRED').replace(',-', ', -')}`", prose(meaning))
+        for heading, entries in text.groups.items()
+        if is_flag_group(heading)
+        for name, meaning in entries
+        if name != "-h,--help"
+    ]
+    return [table(["argument", "meaning"], rows)] if rows else []
+
+
+def verbs_of(text: Help) -> list[str]:
+    return [
+        name
+        for heading, entries in text.groups.items()
+        for name, _ in entries
+        if not is_flag_group(heading) and not heading.startswith("Commands (")
+    ]
+
+
+def verb_sections(parley: Path, words: list[str], parent: Help) -> Iterator[str]:
+    text = help_of(parley, *words)
+    yield f"{'##' if len(words) == 1 else '###'} parley {' '.join(words)}"
+    yield f"{text.summary}: `{text.usage}`"
+    yield from flag_table(text)
+    if text.footer and text.footer != parent.footer:
+        yield f"```text\n{text.footer}\n```"
+    for verb in verbs_of(text):
+        yield from verb_sections(parley, [*words, verb], text)
+
+
+def cli_page(parley: Path) -> list[str]:
+    top = help_of(parley)
+    index = [
+        (heading, ", ".join(f"[{name}](#parley-{name})" for name, _ in entries))
+        for heading, entries in top.groups.items()
+        if not is_flag_group(heading)
+    ]
+    return [
+        "# Verbs and flags of parley",
+        "[The command line](../use/cli.md) introduces them. Defaults are in brackets.",
+        table(["group", "verbs"], index),
+        "Every verb takes these options:",
+        *flag_table(top),
+        *(
+            part
+            for verb in verbs_of(top)
+            for part in verb_sections(parley, [verb], top)
+        ),
+    ]
+
+
+def exit_codes_page(parley: Path) -> list[str]:
+    listed = " ".join(found(r"the exit codes:(.*)", help_of(parley).footer)[0].split())
+    daemon = (SOURCE / "tools/daemon/exit_code.h").read_text()
+    return [
+        "# Exit codes",
+        "## parley",
+        (
+            "[Outcomes and retries](../concepts/outcomes.md) tells what to do after each. Code 1 "
+            "also stands for other negative answers, such as a change that was aborted."
+        ),
+        table(["code", "meaning"], found(r"(\d+) (.+?)(?:, (?=\d)|\.$)", listed)),
+        "## parleyd",
+        (
+            "[Troubleshoot](../operate/troubleshooting.md#when-a-node-ends-by-itself) explains "
+            "the reasons that it prints."
+        ),
+        table(["code", "meaning"], found(r"= (\d+); +// ([^\n]+)", daemon)),
+    ]
+
+
+def options_page(parleyd: Path) -> list[str]:
+    reload = (SOURCE / "tools/daemon/reload.cpp").read_text()
+    live = found(r'"([^"]+)"', found(r"kLive = \{(.*?)\}", reload)[0])
+    return [
+        "# Options of parleyd",
+        (
+            "[Configure a node](../operate/options.md) tells how to give them as flags, as "
+            "variables or in a file."
+        ),
+        "## Settings",
+        "Defaults are in brackets.",
+        *flag_table(help_of(parleyd)),
+        "## Tuning options",
+        (
+            "A former name works wherever the current one does, and releases before 0.3.0 know "
+            "only that one. Giving the two names different values is an error."
+        ),
+        output_of(parleyd, "--print-options").rstrip("\n"),
+        "## Options that change without a restart",
+        "\n".join(f"- `{name}`" for name in live),
+    ]
+
+
+def http_page() -> list[str]:
+    api = json.loads((SOURCE / "docs/openapi.json").read_text())
+
+    def row(parameter: dict[str, Any]) -> tuple[str, str, str, str]:
+        if "$ref" in parameter:
+            parameter = api["components"]["parameters"][
+                parameter["$ref"].split("/")[-1]
+            ]
+        schema = parameter["schema"]
+        values = ", ".join(
+            f"`{value}`" for value in schema.get("enum", schema.get("examples", []))
+        )
+        return (
+            f"`{parameter['name']}`",
+            parameter["in"],
+            values,
+            prose(parameter["description"]),
+        )
+
+    parts = [
+        "# HTTP requests",
+        (
+            "[HTTP and JSON](../use/http-api.md) introduces them, and [openapi.json]"
+            "(../openapi.json) has their bodies. `HEAD` works wherever `GET` reads keys."
+        ),
+    ]
+    for path, methods in api["paths"].items():
+        for method, request in methods.items():
+            if method not in ("parameters", "head"):
+                rows = map(row, request["parameters"])
+                parts += [
+                    f"## {method.upper()} {path}",
+                    request["description"],
+                    table(["parameter", "in", "examples", "meaning"], rows),
+                ]
+    headers = [
+        (f"`{name}`", header["description"])
+        for name, header in api["components"]["headers"].items()
+    ]
+    return [*parts, "## Headers of answers", table(["header", "meaning"], headers)]
+
+
+def read_reply(stream: BinaryIO) -> Any:
+    """One reply of the Redis protocol. An error is returned as its text."""
+    line = stream.readline().decode().rstrip("\r\n")
+    if line[0] == "*":
+        return [read_reply(stream) for _ in range(int(line[1:]))]
+    return stream.read(int(line[1:]) + 2)[:-2].decode() if line[0] == "$" else line[1:]
+
+
+def ask_redis(host: str, command: str) -> Any:
+    with socket.create_connection((host, 7403), TIMEOUT) as connection:
+        connection.sendall(command.encode() + b"\r\n")
+        with connection.makefile("rb") as stream:
+            return read_reply(stream)
+
+
+def ask_http(host: str, port: int, path: str) -> str:
+    with closing(HTTPConnection(host, port, timeout=TIMEOUT)) as connection:
+        connection.request("GET", path)
+        return connection.getresponse().read().decode()
+
+
+def commands_page(parley: Path, host: str) -> list[str]:
+    parts = [
+        "# Commands",
+        "## Commands on one key",
+        (
+            "[Commands on one key](../use/commands.md) tells how they run. They are written here "
+            "without the key, as `parley apply`, HTTP and the C++ library take them."
+        ),
+    ]
+    for heading, entries in help_of(parley, "apply").groups.items():
+        if heading.startswith("Commands ("):
+            rows = [(f"`{usage}`", prose(meaning)) for usage, meaning in entries]
+            parts += [f"### {heading[10:-1]}", table(["command", "effect"], rows)]
+    docs = ask_redis(
+        host, "COMMAND DOCS"
+    )  # name, ["summary", text, "group", text], name, ...
+    served = sorted(
+        (group, f"`{name.upper()}`", prose(summary))
+        for name, (_, summary, _, group) in zip(docs[::2], docs[1::2], strict=True)
+    )
+    return [
+        *parts,
+        "## The Redis port",
+        "[Programs that speak to Redis](../use/redis.md) tells how these differ from Redis.",
+        table(["group", "command", "effect"], served),
+    ]
+
+
+def metrics_page(parley: Path, hosts: list[str]) -> list[str]:
+    # A metric with labels may appear only with its first event, so each such event happens here.
+    with socket.socket(type=socket.SOCK_DGRAM) as sender:
+        sender.sendto(b"PLYS, but not sealed", (hosts[0], 7401))
+    output_of(parley, "-e", hosts[0], "put", "k", "v")
+    ask_http(hosts[0], 7404, "/v1/status")
+    ask_http(hosts[0], 7402, "/healthz")
+    ask_redis(hosts[0], "LPOP k")
+    metrics: dict[str, tuple[str, str, set[str]]] = {}
+    for host in hosts:
+        for name, meaning, kind, samples in found(
+            r"# HELP (\w+) ([^\n]*)\n# TYPE \w+ (\w+)\n((?:\w[^\n]*\n)*)",
+            ask_http(host, 7402, "/metrics"),
+        ):
+            labels = metrics.setdefault(name, (kind, meaning, set()))[2]
+            labels.update(set(re.findall(r"[{,](\w+)=", samples)) - {"le"})
+    rows = [
+        (
+            f"`{name}`",
+            kind,
+            ", ".join(f"`{label}`" for label in sorted(labels)),
+            meaning,
+        )
+        for name, (kind, meaning, labels) in sorted(metrics.items())
+    ]
+    return [
+        "# Metrics",
+        (
+            "[Monitor a cluster](../monitoring/README.md) tells how to scrape and read them. "
+            "Those of the Redis port, of security and of faults exist only where these are on."
+        ),
+        table(["metric", "type", "labels", "meaning"], rows),
+    ]
+
+
+@contextmanager
+def running_nodes(parley: Path) -> Iterator[list[str]]:
+    """The addresses of two nodes on loopback, with everything switched on that has metrics."""
+    with tempfile.TemporaryDirectory(prefix="parley-reference-") as scratch:
+        secret = Path(scratch, "secret")
+        secret.write_text(output_of(parley, "secret", "new"))
+        cluster: list[str | Path] = [
+            parley,
+            "cluster",
+            "--dir",
+            Path(scratch, "cluster"),
+        ]
+        try:
+            output_of(
+                *cluster,
+                "up",
+                "--nodes",
+                "2",
+                "--allow-faults",
+                "--redis-compat",
+                "--",
+                "--secret-file",
+                secret,
+                "--insecure",
+                "--api-port",
+                "7404",
+            )
+            yield found(r"([\d.]+):7400", output_of(*cluster, "env"))
+        finally:
+            output_of(*cluster, "down")
+
+
+def main(programs: Path, folder: Path) -> None:
+    parley = programs / "parley"
+    pages = {
+        "cli": cli_page(parley),
+        "exit-codes": exit_codes_page(parley),
+        "options": options_page(programs / "parleyd"),
+        "http": http_page(),
+    }
+    with running_nodes(parley) as hosts:
+        pages["commands"] = commands_page(parley, hosts[0])
+        pages["metrics"] = metrics_page(parley, hosts)
+    folder.mkdir(exist_ok=True)
+    for name, (title, *parts) in pages.items():
+        (folder / f"{name}.md").write_text("\n\n".join([title, NOTICE, *parts]) + "\n")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]))
