@@ -116,7 +116,7 @@ void Nemesis::relocate(Removal& removal) {
     if (node->running()) node->die(Death::Kill);  // it did not end in time, or was started again
     old.push_back(node->address());
   }
-  // An empty node at a member's address would replace it, as operations.md warns.
+  // An empty node at a member's address would replace it, as docs/operate/options.md warns.
   for (const SimProcess* node : removal.movers) removal.swap = removal.swap && !may_be_empty(*node);
   if (!removal.swap) vacated_.insert(vacated_.end(), old.begin(), old.end());
   for (std::size_t i = 0; i < removal.movers.size(); ++i) {
