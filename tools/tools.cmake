@@ -50,7 +50,7 @@ endif()
 file(GLOB cli_sources CONFIGURE_DEPENDS tools/cli/*/*.cpp)
 add_library(parley_cli STATIC ${cli_sources})
 target_link_libraries(parley_cli PUBLIC parley_local parley_replication parley_api_rows
-                      CLI11::CLI11 PRIVATE parley_help PkgConfig::LIBEDIT)
+                      PRIVATE parley_help PkgConfig::LIBEDIT)
 add_executable(parley tools/cli/main.cpp)
 target_link_libraries(parley PRIVATE parley_cli)
 parley_program(parley-demo demo parley_local parley_help CLI11::CLI11 nlohmann_json::nlohmann_json)

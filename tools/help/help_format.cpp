@@ -7,15 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "tools/help/own_options.h"
-
 namespace parley::help {
 namespace {
 
 constexpr std::size_t kColumns = 80;
 constexpr std::size_t kNameColumns = 29;
-
-using Options = std::vector<const CLI::Option*>;
 
 // `name`, and beside it what it does; below it where the name is too long.
 std::string entry(const std::string& name, const std::string& text) {
@@ -41,14 +37,6 @@ std::string entry(const std::string& name, const std::string& text) {
   return out + "\n";
 }
 
-Options options_of(const CLI::App& app, bool positional) {
-  Options own = own_options(app);
-  std::erase_if(own, [positional](const CLI::Option* option) {
-    return option->get_group().empty() || option->get_positional() != positional;
-  });
-  return own;
-}
-
 bool takes_many(const CLI::Option& option) {
   return option.get_expected_max() >= CLI::detail::expected_max_vector_size;
 }
@@ -61,61 +49,42 @@ std::string name_of(const CLI::Option& option) {
   return option.get_required() ? out + " REQUIRED" : out;
 }
 
-std::string usage(const CLI::App& app, const std::string& name) {
-  std::string out = "Usage: " + name;
-  if (!options_of(app, false).empty()) out += " [OPTIONS]";
-  for (const CLI::Option* option : options_of(app, true)) {
-    const std::string word = option->get_name(true) + (takes_many(*option) ? "..." : "");
-    out += option->get_required() ? " " + word : " [" + word + "]";
-  }
-  if (app.get_subcommands({}).empty()) return out + "\n";
-  // A program without one has nothing to do, whatever CLI11 was told.
-  const bool needed = app.get_parent() == nullptr || app.get_require_subcommand_min() > 0;
-  return out + (needed ? " SUBCOMMAND\n" : " [SUBCOMMAND]\n");
-}
-
-// Newer versions shout the names of the groups that nobody named.
-std::string heading(const std::string& group) {
-  return group == "OPTIONS" ? "Options" : group == "SUBCOMMANDS" ? "Subcommands" : group;
-}
-
-// Under their headings, in the order in which these came.
-template <typename Members, typename Line>
-std::string in_groups(const Members& members, const Line& line) {
-  std::vector<std::string> groups;
-  for (const auto* member : members) {
-    const bool known = std::find(groups.begin(), groups.end(), member->get_group()) != groups.end();
-    if (!known && !member->get_group().empty()) groups.push_back(member->get_group());
-  }
-  std::string out;
-  for (const std::string& group : groups) {
-    out += "\n" + heading(group) + ":\n";
-    for (const auto* member : members) {
-      if (member->get_group() == group) out += line(*member);
-    }
-  }
-  return out;
-}
-
 class HelpFormat final : public CLI::FormatterBase {
  public:
   std::string make_help(const CLI::App* app, std::string name, CLI::AppFormatMode) const override {
-    const auto line = [](const CLI::Option& option) {
-      return entry(name_of(option), option.get_description());
-    };
-    std::string out = app->get_description() + "\n" + usage(*app, name);
-    const Options positionals = options_of(*app, true);
-    if (!positionals.empty()) out += "\nPositionals:\n";
-    for (const CLI::Option* option : positionals) out += line(*option);
-    out += in_groups(options_of(*app, false), line);
-    out += in_groups(app->get_subcommands({}), [](const CLI::App& verb) {
-      return entry(verb.get_name(), verb.get_description());
-    });
-    return app->get_footer().empty() ? out : out + "\n" + app->get_footer() + "\n";
+    Page page{app->get_description(), name + " [OPTIONS]", {}, app->get_footer()};
+    for (const bool positional : {true, false}) {
+      for (const CLI::Option* option : app->get_options()) {
+        if (option->get_group().empty() || option->get_positional() != positional) continue;
+        // Newer versions shout the name of the group that nobody named.
+        const std::string group =
+            option->get_group() == "OPTIONS" ? "Options" : option->get_group();
+        page.entries.push_back(
+            {positional ? "Positionals" : group, name_of(*option), option->get_description()});
+        if (!positional) continue;
+        const std::string word = option->get_name(true) + (takes_many(*option) ? "..." : "");
+        page.usage += option->get_required() ? " " + word : " [" + word + "]";
+      }
+    }
+    return page_text(page);
   }
 };
 
 }  // namespace
+
+std::string page_text(const Page& page) {
+  std::string out = page.description + "\nUsage: " + page.usage + "\n";
+  std::vector<std::string> groups;
+  for (const Entry& first : page.entries) {
+    if (std::find(groups.begin(), groups.end(), first.group) != groups.end()) continue;
+    groups.push_back(first.group);
+    out += "\n" + first.group + ":\n";
+    for (const Entry& one : page.entries) {
+      if (one.group == first.group) out += entry(one.name, one.text);
+    }
+  }
+  return page.footer.empty() ? out : out + "\n" + page.footer + "\n";
+}
 
 std::shared_ptr<CLI::FormatterBase> help_format() { return std::make_shared<HelpFormat>(); }
 

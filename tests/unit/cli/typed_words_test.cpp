@@ -4,6 +4,7 @@
 
 #include "tests/catch.h"
 #include "tools/cli/line/level_word.h"
+#include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli {
@@ -12,7 +13,7 @@ namespace {
 using Words = std::vector<std::string>;
 
 TypedWords typed(const Words& words) {
-  static const CommandNode kTree = command_tree();
+  static const Verb kTree = verb_tree();
   return tell_apart(kTree, words);
 }
 std::string wrong(const Words& words) { return typed(words).wrong.value_or(""); }
@@ -56,19 +57,19 @@ TEST_CASE("typed words: options before their verb, joined, with = or a space", "
 }
 
 // It is looked for before its verb is known.
-void collect(const CommandNode& node, std::map<std::string, bool>& takes_value) {
-  for (const OptionNode& option : node.options) {
+void collect(const Verb& node, std::map<std::string, bool>& takes_value) {
+  for (const Parameter& option : node.options) {
     for (const std::string& name : option.names) {
-      const auto [known, is_new] = takes_value.emplace(name, option.takes_value);
+      const auto [known, is_new] = takes_value.emplace(name, !option.is_flag);
       INFO(node.name << " " << name);
-      CHECK((is_new || known->second == option.takes_value));
+      CHECK((is_new || known->second == !option.is_flag));
     }
   }
-  for (const CommandNode& verb : node.verbs) collect(verb, takes_value);
+  for (const Verb& verb : node.verbs) collect(verb, takes_value);
 }
 TEST_CASE("typed words: an option takes a value under every verb or under none", "[cli]") {
   std::map<std::string, bool> takes_value;
-  collect(command_tree(), takes_value);
+  collect(verb_tree(), takes_value);
   CHECK(takes_value.size() > 40);
 }
 

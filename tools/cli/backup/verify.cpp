@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "tools/cli/backup/part_file.h"
-#include "tools/cli/backup/verbs_backup.h"
 #include "tools/cli/print/progress_line.h"
 
 namespace parley::cli::backup {
@@ -67,30 +66,3 @@ Json summary_json(const Manifest& manifest) {
 }
 
 }  // namespace parley::cli::backup
-
-namespace parley::cli {
-
-ExitCode verify_backup(const CommandLine& line) {
-  using backup::Directory;
-  const auto directory = Directory::open(line.backup.directory, Directory::Use::Read);
-  if (!directory) return fail(line, directory.error());
-  const auto manifest = backup::select_keyspace(**directory, line.backup.keyspace);
-  if (!manifest) return fail(line, manifest.error());
-  const ExitCode code =
-      backup::verify_files(line, **directory, *manifest, "parley backup reads their keys again");
-  if (code != kOk) return code;
-  const bool has_unfinished = (*directory)->has_unfinished();
-  if (has_unfinished)
-    std::fputs("parley: warning: a later backup is unfinished: run parley backup again\n", stderr);
-  if (line.output == OutputForm::Json) {
-    Json json = backup::summary_json(*manifest);
-    json["has_unfinished"] = has_unfinished;
-    print_json(json);
-  } else {
-    print_line("ok: " + backup::summary_text(*manifest) + " from the cluster " +
-               manifest->cluster_name + ", begun at " + manifest->began_at);
-  }
-  return kOk;
-}
-
-}  // namespace parley::cli

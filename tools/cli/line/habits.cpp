@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/text.h"
+#include "tools/cli/line/split.h"
 #include "values/table.h"
 
 namespace parley::cli {
@@ -12,85 +13,18 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-const std::map<std::string_view, std::string_view> kVerbs = {
-    {"set", "put"},
-    {"mset", "put"},
-    {"setex", "put KEY VALUE --ttl TIME"},
-    {"persist", "expire KEY never"},
-    {"touch", "expire"},
-    {"setnx", "put KEY VALUE --if-absent"},
-    {"cas", "put KEY VALUE --if-version VERSION"},
-    {"incrby", "incr KEY AMOUNT"},
-    {"decr", "incr KEY -1"},
-    {"multi", "apply KEY COMMAND --then COMMAND"},
-    {"txn", "batch FILE"},
-    {"transaction", "batch FILE"},
-    {"monitor", "watch"},
-    {"follow", "watch"},
-    {"psubscribe", "subscribe --patterns PATTERN"},
-    {"insert", "put"},
-    {"update", "put"},
-    {"write", "put"},
-    {"store", "put"},
-    {"add", "put"},
-    {"mget", "get"},
-    {"exists", "get"},
-    {"select", "get"},
-    {"read", "get"},
-    {"fetch", "get"},
-    {"cat", "get"},
-    {"show", "get"},
-    {"delete", "del"},
-    {"rm", "del"},
-    {"unlink", "del"},
-    {"unset", "del"},
-    {"ping", "status"},
-    {"cluster-status", "status"},
-    {"describecluster", "status"},
-    {"members", "status"},
-    {"nodes", "status"},
-    {"describering", "ring"},
-    {"stats", "info"},
-    {"version", "--version"},
-    {"tpstats", "info"},
-    {"tablestats", "info"},
-    {"cfstats", "info"},
-    {"gossipinfo", "gossip"},
-    {"failuredetector", "gossip"},
-    {"getendpoints", "endpoints"},
-    {"listpendinghints", "hints"},
-    {"statushandoff", "hints"},
-    {"truncatehints", "hints drop"},
-    {"removenode", "remove"},
-    {"leave", "decommission"},
-    {"forget", "remove"},
-    {"move", "weight"},
-    {"reweight", "weight"},
-    {"cluster-plan", "topology plan"},
-    {"netstats", "repair status"},
-    {"rebuild", "repair --wait"},
-    {"garbagecollect", "purge"},
-    {"siblings", "conflicts"},
-    {"keys", "scan"},
-    {"ls", "scan"},
-    {"list", "scan"},
-    {"dbsize", "count"},
-    {"copy", "export FILE"},
-    {"dump", "export FILE"},
-    {"snapshot", "backup DIR"},
-    {"load", "import FILE"},
-    {"describe", "consistency show"},
-    {"desc", "consistency show"},
-    {"settraceprobability", "get KEY --trace"},
-    {"tracing", "get KEY --trace"},
-    {"use", "shell -k KEYSPACE"},
-    {"flushall", "keyspace truncate NAME"},
-    {"flushdb", "keyspace truncate NAME"},
-    {"truncate", "keyspace truncate NAME"},
-    {"keyspaces", "keyspace list"},
-    {"source", "shell < FILE"},
-    {"cli", "shell"},
-    {"repl", "shell"}};
+// What to type here, by the word of another program.
+std::map<std::string, std::string> verb_aliases() {
+  std::map<std::string, std::string> out = {{"version", "--version"}};
+  for (const VerbRow& row : verb_rows()) {
+    for (const std::string& alias : split(row.aliases, ",")) {
+      const std::size_t colon = alias.find(':');
+      out.emplace(trimmed(alias.substr(0, colon)),
+                  row.name + (colon == std::string::npos ? "" : alias.substr(colon + 1)));
+    }
+  }
+  return out;
+}
 
 const std::map<std::string_view, std::string_view> kNothing = {
     {"flush", "nothing to flush: what is acknowledged is on disk"},
@@ -111,8 +45,8 @@ std::string path_of(const Words& words) {
 }
 
 // The path of a verb of this name that stands under another one.
-std::string deeper(const CommandNode& node, const std::string& word, const std::string& path) {
-  for (const CommandNode& verb : node.verbs) {
+std::string deeper(const Verb& node, const std::string& word, const std::string& path) {
+  for (const Verb& verb : node.verbs) {
     if (!path.empty() && verb.name == word) return path + word;
     if (auto found = deeper(verb, word, path + verb.name + " "); !found.empty()) return found;
   }
@@ -123,9 +57,8 @@ std::string did_you_mean(const std::string& words) { return "; did you mean `" +
 
 // Empty: no other program has this word.
 std::string habit_hint(const std::string& word) {
-  if (const auto found = kVerbs.find(word); found != kVerbs.end()) {
-    return did_you_mean(std::string(found->second));
-  }
+  const auto aliases = verb_aliases();
+  if (aliases.contains(word)) return did_you_mean(aliases.at(word));
   if (const values::Row* row = values::find_row(word)) {
     return did_you_mean("apply KEY " + std::string(row->name));
   }
@@ -135,13 +68,13 @@ std::string habit_hint(const std::string& word) {
 
 }  // namespace
 
-std::string verb_hint(const CommandNode& tree, const Words& before, const std::string& word,
+std::string verb_hint(const Verb& tree, const Words& before, const std::string& word,
                       const Words& after) {
   const std::string typed = lower_case(word);
-  const CommandNode* node = &tree;
+  const Verb* node = &tree;
   for (const std::string& verb : before) node = node->find(verb);
   Words known;
-  for (const CommandNode& verb : node->verbs) known.push_back(verb.name);
+  for (const Verb& verb : node->verbs) known.push_back(verb.name);
   if (node->find(typed) != nullptr) return did_you_mean(path_of(before) + typed);
   if (before.empty()) {
     if (is_program(typed) && !after.empty()) {
@@ -149,9 +82,8 @@ std::string verb_hint(const CommandNode& tree, const Words& before, const std::s
       return verb_hint(tree, before, after.front());
     }
     if (std::string hint = habit_hint(typed); !hint.empty()) return hint;
-    for (const auto& habits : {kVerbs, kNothing}) {
-      for (const auto& habit : habits) known.emplace_back(habit.first);
-    }
+    for (const auto& alias : verb_aliases()) known.push_back(alias.first);
+    for (const auto& habit : kNothing) known.emplace_back(habit.first);
   }
   const std::string elsewhere = deeper(tree, typed, "");
   const std::string near = nearest(typed, known);

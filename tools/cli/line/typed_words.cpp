@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "tools/cli/line/habits.h"
+#include "tools/cli/line/verb.h"
 
 namespace parley::cli {
 namespace {
@@ -15,25 +16,9 @@ bool is_option(const std::string& word) {
   return word[1] == '-' || std::isalpha(static_cast<unsigned char>(word[1])) != 0;
 }
 
-const OptionNode* option_of(const CommandNode& verb, const std::string& name) {
-  for (const OptionNode& option : verb.options) {
-    if (std::find(option.names.begin(), option.names.end(), name) != option.names.end()) {
-      return &option;
-    }
-  }
-  return nullptr;
-}
-const OptionNode* option_below(const CommandNode& verb, const std::string& name) {
-  const OptionNode* found = option_of(verb, name);
-  for (auto sub = verb.verbs.begin(); found == nullptr && sub != verb.verbs.end(); ++sub) {
-    found = option_below(*sub, name);
-  }
-  return found;
-}
-
 class Teller {
  public:
-  Teller(const CommandNode& tree, const Words& words) : path_{&tree}, words_(words) {}
+  Teller(const Verb& tree, const Words& words) : path_{&tree}, words_(words) {}
 
   TypedWords run() {
     for (bool ended = false; at_ < words_.size();) {
@@ -57,6 +42,10 @@ class Teller {
     if (!out_.wrong) out_.wrong = why;
   }
 
+  void add(const std::string& option, std::string value) {
+    out_.options.push_back({option, std::move(value), out_.texts.size()});
+  }
+
   std::string name() const {
     std::string out;
     for (const std::string& verb : out_.verbs) out += (out.empty() ? "" : " ") + verb;
@@ -65,18 +54,18 @@ class Teller {
   // "parley put KEY VALUE"
   std::string usage() const {
     std::string out = "parley " + name();
-    for (const std::string& text : path_.back()->texts) out += " " + text;
+    for (const Parameter& argument : path_.back()->arguments) out += " " + argument.usage();
     return out;
   }
 
   void take_word(const std::string& word, bool is_literal) {
-    const CommandNode& node = *path_.back();
+    const Verb& node = *path_.back();
     const auto verb = std::find_if(node.verbs.begin(), node.verbs.end(),
-                                   [&word](const CommandNode& one) { return one.name == word; });
-    if (!node.texts.empty() && (verb == node.verbs.end() || !out_.texts.empty())) {
+                                   [&word](const Verb& one) { return one.name == word; });
+    if (!node.arguments.empty() && (verb == node.verbs.end() || !out_.texts.empty())) {
       out_.texts.push_back(word);
       if (is_literal) ++out_.literal_texts;
-      if (out_.texts.size() == node.texts_most + 1) {
+      if (!node.arguments.back().target.is_list && out_.texts.size() > node.arguments.size()) {
         refuse("'" + word + "' is one word too many for `" + usage() +
                "`; quotes keep a text together");
       }
@@ -85,10 +74,8 @@ class Teller {
     if (verb != node.verbs.end()) {
       path_.push_back(&*verb);
       out_.verbs.push_back(word);
-    } else if (node.name == "login") {  // the word may be the password, so it is not shown
-      refuse(
-          "`login` takes no name or password here: it asks for the password, or reads it from "
-          "standard input or --password-file");
+    } else if (node.stray_word_refusal != nullptr) {
+      refuse(node.stray_word_refusal);
     } else if (node.verbs.empty()) {
       refuse("`" + name() + "` takes no '" + word + "'");
     } else {
@@ -102,24 +89,24 @@ class Teller {
   }
 
   // Those of the verbs so far, or of one that may follow.
-  const OptionNode* find(const std::string& option) {
+  const Parameter* find(const std::string& option) {
     for (auto verb = path_.rbegin(); verb != path_.rend(); ++verb) {
-      if (const OptionNode* found = option_of(**verb, option)) return found;
+      if (const Parameter* found = (*verb)->find_option(option)) return found;
     }
-    return option_below(*path_.back(), option);
+    return path_.back()->find_option_below(option);
   }
 
   void unknown(const std::string& option) {
     Words known;
-    for (const CommandNode* verb : path_) {
-      for (const OptionNode& one : verb->options) {
+    for (const Verb* verb : path_) {
+      for (const Parameter& one : verb->options) {
         known.insert(known.end(), one.names.begin(), one.names.end());
       }
     }
-    const bool elsewhere = option_below(*path_.front(), option) != nullptr;
+    const bool elsewhere = path_.front()->find_option_below(option) != nullptr;
     std::string why = elsewhere ? "`" + name() + "` takes no " + option
                                 : "no option `" + option + "`" + option_hint(known, option);
-    const bool may_be_text = !path_.back()->texts.empty() && !why.ends_with('?');
+    const bool may_be_text = !path_.back()->arguments.empty() && !why.ends_with('?');
     if (may_be_text) why += " (a text that begins with - goes behind --)";
     refuse(why);
   }
@@ -135,16 +122,11 @@ class Teller {
       out_.version = true;
       return;
     }
-    const OptionNode* found = find(option);
+    const Parameter* found = find(option);
     if (found == nullptr) return unknown(option);
-    if (!found->takes_value) {
-      out_.options.emplace_back(word, std::nullopt);
-      if (option == "--then") out_.texts_before_then.push_back(out_.texts.size());
-    } else if (equals != std::string::npos) {
-      out_.options.emplace_back(option, word.substr(equals + 1));
-    } else {
-      take_value(option, *found);
-    }
+    const std::string value = equals == std::string::npos ? "" : word.substr(equals + 1);
+    if (found->is_flag) return add(option, value.empty() ? "true" : value);
+    return equals == std::string::npos ? take_value(option, *found) : add(option, value);
   }
 
   // Several may be joined, the last with its value: -yc2.
@@ -152,22 +134,21 @@ class Teller {
     for (std::size_t i = 1; i < word.size(); ++i) {
       const std::string option = {'-', word[i]};
       if (option == "-h") return i + 1 == word.size() ? take_help() : unknown(word);
-      const OptionNode* found = find(option);
+      const Parameter* found = find(option);
       if (found == nullptr) return unknown(i == 1 ? word : option);
-      if (!found->takes_value) {
-        out_.options.emplace_back(option, std::nullopt);
+      if (found->is_flag) {
+        add(option, "true");
         continue;
       }
       const std::string rest = word.substr(i + 1);
       if (rest.empty()) return take_value(option, *found);
-      out_.options.emplace_back(option, rest.starts_with('=') ? rest.substr(1) : rest);
-      return;
+      return add(option, rest.starts_with('=') ? rest.substr(1) : rest);
     }
   }
 
-  void take_value(const std::string& option, const OptionNode& declared) {
+  void take_value(const std::string& option, const Parameter& declared) {
     if (at_ < words_.size()) {
-      out_.options.emplace_back(option, words_[at_++]);
+      add(option, words_[at_++]);
     } else {
       refuse(option + " wants " + (declared.type.empty() ? "a value" : declared.type) +
              " after it");
@@ -181,30 +162,30 @@ class Teller {
     const std::string host = at_ < words_.size() ? words_[at_] : "";
     const auto& verbs = path_.back()->verbs;
     const bool verb = std::any_of(verbs.begin(), verbs.end(),
-                                  [&host](const CommandNode& one) { return one.name == host; });
+                                  [&host](const Verb& one) { return one.name == host; });
     if (host.empty() || verb || is_option(host)) return;
     refuse("-h is help and takes no word; -e names the node to ask: -e " + host);
   }
 
   void check_whole() {
-    const CommandNode& node = *path_.back();
-    for (const auto& [option, value] : out_.options) {
-      const std::string plain = option.substr(0, option.find('='));
-      const bool of_verb = std::any_of(path_.begin(), path_.end(), [&](const CommandNode* verb) {
-        return option_of(*verb, plain) != nullptr;
+    const Verb& node = *path_.back();
+    for (const TypedOption& option : out_.options) {
+      const bool of_verb = std::any_of(path_.begin(), path_.end(), [&](const Verb* verb) {
+        return verb->find_option(option.name) != nullptr;
       });
-      if (!of_verb && !out_.verbs.empty()) refuse("`" + name() + "` takes no " + plain);
+      if (!of_verb && !out_.verbs.empty()) refuse("`" + name() + "` takes no " + option.name);
     }
-    if (out_.texts.size() < node.texts_least) {
-      refuse(node.texts[out_.texts.size()] + " is required: `" + usage() + "`");
+    const std::size_t given = out_.texts.size();
+    if (given < node.arguments.size() && node.arguments[given].is_required) {
+      refuse(node.arguments[given].usage() + " is required: `" + usage() + "`");
     }
     if (!node.wants_verb) return;
     std::string verbs;
-    for (const CommandNode& verb : node.verbs) verbs += (verbs.empty() ? "" : ", ") + verb.name;
+    for (const Verb& verb : node.verbs) verbs += (verbs.empty() ? "" : ", ") + verb.name;
     refuse(name() + " wants one of " + verbs);
   }
 
-  std::vector<const CommandNode*> path_;
+  std::vector<const Verb*> path_;
   const Words& words_;
   std::size_t at_ = 0;
   TypedWords out_;
@@ -216,13 +197,11 @@ class Teller {
 std::optional<std::string> TypedWords::value_of(const std::string& short_name,
                                                 const std::string& long_name) const {
   for (auto option = options.rbegin(); option != options.rend(); ++option) {
-    if (option->first == short_name || option->first == long_name) return option->second;
+    if (option->name == short_name || option->name == long_name) return option->value;
   }
   return std::nullopt;
 }
 
-TypedWords tell_apart(const CommandNode& tree, const Words& words) {
-  return Teller(tree, words).run();
-}
+TypedWords tell_apart(const Verb& tree, const Words& words) { return Teller(tree, words).run(); }
 
 }  // namespace parley::cli

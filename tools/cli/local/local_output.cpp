@@ -1,6 +1,7 @@
 #include "tools/cli/local/local_output.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "tools/local/node_command.h"
 
@@ -10,8 +11,27 @@ using local::ClusterDirectory;
 using local::ClusterPlan;
 using local::DetachedCluster;
 
-Result<DetachedCluster> open_local_cluster(const CommandLine& line, ClusterDirectory::Use use) {
-  auto directory = ClusterDirectory::open(line.local.directory, use);
+void add_cluster_directory(Verb& verb, ParameterTarget target) {
+  verb.option("--dir", "DIRECTORY", std::move(target),
+              "Keep the cluster's data and logs in this directory [PARLEY_CLUSTER_DIR, or "
+              "parley-cluster]");
+}
+
+void LocalArgs::declare_nodes_and_directory(Verb& verb) {
+  verb.argument("NODE", names, "One or more nodes, by name (n1), number (1) or address");
+  declare_directory(verb);
+}
+
+UsageError LocalArgs::check(CommandLine&) {
+  const char* from_environment = std::getenv("PARLEY_CLUSTER_DIR");
+  const std::string usual = from_environment != nullptr ? from_environment : "";
+  directory = given_directory.value_or(usual.empty() ? "parley-cluster" : usual);
+  if (directory.empty()) return "--dir must not be empty";
+  return std::nullopt;
+}
+
+Result<DetachedCluster> open_local_cluster(const LocalArgs& args, ClusterDirectory::Use use) {
+  auto directory = ClusterDirectory::open(args.directory, use);
   if (!directory.ok()) return directory.error();
   return DetachedCluster(std::move(*directory));
 }

@@ -4,12 +4,26 @@
 #include <string>
 #include <vector>
 
+#include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/local/detached_cluster.h"
 
 namespace parley::cli {
 
-Result<local::DetachedCluster> open_local_cluster(const CommandLine& line,
+void add_cluster_directory(Verb& verb, ParameterTarget target);
+
+// --dir, which every verb of `parley cluster` takes, and the nodes that some of them take.
+struct LocalArgs {
+  std::optional<std::string> given_directory;
+  std::string directory;
+  std::vector<std::string> names;  // n3, 3 or an address
+
+  void declare_directory(Verb& verb) { add_cluster_directory(verb, given_directory); }
+  void declare_nodes_and_directory(Verb& verb);
+  UsageError check(CommandLine& line);
+};
+
+Result<local::DetachedCluster> open_local_cluster(const LocalArgs& args,
                                                   local::ClusterDirectory::Use use);
 // In the order given, each once. InvalidArgument: no such node.
 Result<local::DetachedCluster::Nodes> nodes_named(const local::ClusterPlan& plan,

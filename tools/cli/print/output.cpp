@@ -1,6 +1,7 @@
 #include "tools/cli/print/output.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -53,6 +54,10 @@ std::string ttl_text(std::int64_t millis) {
   return text;
 }
 
+std::string comma_list(const std::vector<std::string>& names) {
+  return names.empty() ? "-" : fmt::format("{}", fmt::join(names, ", "));
+}
+
 void print_note(const std::string& text) { std::fprintf(stderr, "%s\n", text.c_str()); }
 
 void print_line(const std::string& text) {
@@ -67,7 +72,28 @@ void name_waiting(const std::vector<client::WaitingRow>& waiting) {
   }
 }
 
+void name_silent(const CommandLine& line, const std::vector<std::string>& no_answer) {
+  if (line.output == OutputForm::Json) return;
+  for (const std::string& address : no_answer) {
+    std::fprintf(stderr, "no answer from %s\n", address.c_str());
+  }
+}
+
 void print_json(const Json& json) { print_line(api::json_text(json)); }
+
+ExitCode print_answer_line(const CommandLine& line, const Json& json, const std::string& text) {
+  line.output == OutputForm::Json ? print_json(json) : print_line(text);
+  return kOk;
+}
+
+ExitCode print_answer(const CommandLine& line, const Json& json, const Rows& rows,
+                      std::size_t fixed) {
+  if (line.output == OutputForm::Json)
+    print_json(json);
+  else
+    print_table(rows, fixed);
+  return kOk;
+}
 
 ExitCode fail(const CommandLine& line, const Error& error, bool connected, Json receipt) {
   const bool forgot = !connected && !line.names_endpoints;
@@ -88,6 +114,11 @@ ExitCode fail_read(const CommandLine& line, const Error& error, bool connected, 
 
 ExitCode failed(const CommandLine& line, const Error& error) {
   return fail_read(line, error, error.code != ErrorCode::Unreachable);
+}
+
+ExitCode failed_order(const CommandLine& line, Error error, const std::string& prefix) {
+  error.message.insert(0, prefix);
+  return fail(line, error, error.code != ErrorCode::Unreachable);
 }
 
 }  // namespace parley::cli

@@ -28,13 +28,20 @@ std::string age_text(std::int64_t millis);    // "12 s ago", "never"
 std::string span_text(std::int64_t millis);   // "a moment", "12 s", "1.5 h"
 // "1d2h30s", which --ttl takes. From a second on it is rounded to seconds.
 std::string ttl_text(std::int64_t millis);
+std::string comma_list(const std::vector<std::string>& names);  // "a, b", or "-"
 
 void print_line(const std::string& text);
 // Prose, on standard error.
 void print_note(const std::string& text);
 // Prose: of each what it waits for.
 void name_waiting(const std::vector<client::WaitingRow>& waiting);
+// Prose: the nodes that are missing from an answer of all nodes. JSON names them itself.
+void name_silent(const CommandLine& line, const std::vector<std::string>& no_answer);
 void print_json(const Json& json);
+// Either the JSON, or the line or the table. Both return kOk.
+ExitCode print_answer_line(const CommandLine& line, const Json& json, const std::string& text);
+ExitCode print_answer(const CommandLine& line, const Json& json, const Rows& rows,
+                      std::size_t fixed = 1);
 
 // Prints the error in the form asked for (prose on stderr always) and gives the exit code.
 ExitCode fail(const CommandLine& line, const Error& error, bool connected = true,
@@ -45,5 +52,7 @@ ExitCode fail_read(const CommandLine& line, const Error& error, bool connected =
                    Json receipt = Json::object());
 // The same, before any node was told to change something.
 ExitCode failed(const CommandLine& line, const Error& error);
+// The same of an order, which may have been carried out if its answer is missing.
+ExitCode failed_order(const CommandLine& line, Error error, const std::string& prefix = "");
 
 }  // namespace parley::cli

@@ -10,29 +10,12 @@
 #include <cstring>
 
 #include "tools/cli/print/exit_code.h"
-#include "tools/cli/serial/verbs_serial.h"
 
 namespace parley::cli {
 namespace {
 
 Error cannot_read(const std::string& why) {
   return {ErrorCode::InvalidArgument, "cannot read the value from standard input: " + why, 0};
-}
-
-bool changes_something(const CommandLine& line) {
-  const std::string& verb = line.verb;
-  if (verb == "conflicts") return line.conflicts.take || line.conflicts.merges;
-  if (is_local_verb(verb)) {
-    return verb != "cluster status" && verb != "cluster env" && verb != "cluster logs";
-  }
-  if (verb.starts_with("fault ")) return verb != "fault list";
-  const bool changes_ring = verb == "decommission" || verb == "remove" || verb == "recover" ||
-                            verb == "weight" || verb == "rack";
-  if (changes_ring) return line.yes || line.change.aborts;
-  if (verb == "topology abort" || is_serial_write(line)) return true;
-  return verb == "put" || verb == "import" || verb == "restore" || verb == "del" ||
-         verb == "expire" || verb == "batch" || verb == "publish" || verb == "hints drop" ||
-         verb == "consistency set";
 }
 
 // `parley ring | head -1`: whoever reads has what he wanted.
@@ -43,7 +26,7 @@ bool reader_left() {
 
 // The codes after which standard output holds what was asked for.
 bool answers(const CommandLine& line, int code) {
-  return code == kOk || code == kNegative || (code == kConflict && line.verb == "get");
+  return code == kOk || code == kNegative || (code == kConflict && line.verb.has(kPrintsSiblings));
 }
 
 }  // namespace
@@ -86,10 +69,10 @@ int exit_code_when_printed(const CommandLine& line, int code) {
   const bool flushed = std::fflush(stdout) == 0;
   if (flushed && !failed_before) return code;
   const std::string why = errno != 0 ? std::string(": ") + std::strerror(errno) : "";
-  const bool done = code == kOk && changes_something(line);
+  const bool done = code == kOk && line.writes;
   const int ending = answers(line, code) ? kInternal : code;
   if (!done && reader_left()) return ending;
-  const std::string first = done ? line.verb + " was done, but its" : "the";
+  const std::string first = done ? std::string(line.verb.name) + " was done, but its" : "the";
   std::fprintf(stderr, "parley: %s output could not be printed%s\n", first.c_str(), why.c_str());
   return ending;
 }

@@ -5,12 +5,11 @@
 #include <cstdio>
 #include <string_view>
 
-#include "tools/cli/print/exit_code.h"
+#include "tools/cli/line/shared_options.h"
 #include "tools/cli/shell/line_editor.h"
 #include "tools/cli/shell/shell_history.h"
 #include "tools/cli/shell/shell_session.h"
 #include "tools/cli/transfer/whole_file.h"
-#include "tools/cli/verbs/verbs.h"
 
 namespace parley::cli {
 namespace {
@@ -110,14 +109,36 @@ int run_terminal(ShellSession& session) {
   return can_print() ? kOk : kInternal;
 }
 
+struct ShellArgs {
+  std::vector<std::string> commands;  // instead of standard input
+
+  static UsageError check(CommandLine& line) { return check_level(line); }
+};
+
+ExitCode run_shell(const CommandLine& line, const ShellArgs& args) {
+  const bool given = !args.commands.empty();
+  const bool terminal = !given && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
+  ShellSession session(line, !given);
+  if (given) return static_cast<ExitCode>(run_commands(session, args.commands));
+  return static_cast<ExitCode>(terminal ? run_terminal(session) : run_script(session));
+}
+
 }  // namespace
 
-int shell(const CommandLine& line, const Verbs& verbs) {
-  const bool given = !line.shell.commands.empty();
-  const bool terminal = !given && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
-  ShellSession session(line, verbs, !given);
-  if (given) return run_commands(session, line.shell.commands);
-  return terminal ? run_terminal(session) : run_script(session);
+void declare_shell(Verb& verb) {
+  auto& args = verb.define("Open a prompt with history and Tab completion", run_shell);
+  verb.option("-x,--execute", "LINE", args.commands,
+              "Run this line and exit; repeat the option to run several lines");
+  add_keyspace(verb, "Begin in this keyspace [default]");
+  verb.option("-c,--consistency", "LEVEL", &CommandLine::level,
+              "Begin with this consistency level [the keyspace's defaults]");
+  verb.flag("--trace", &CommandLine::trace, "Begin with TRACING ON");
+  verb.footer =
+      "Examples:\n"
+      "  parley shell                     Open a prompt, where help lists the commands\n"
+      "  parley shell < script            Run all lines of a file\n"
+      "  parley shell -x 'get k' -x 'put k v'\n"
+      "\nA script ends with the exit code of the first line that failed.";
 }
 
 }  // namespace parley::cli

@@ -8,18 +8,14 @@
 
 #include "base/option.h"
 #include "base/text.h"
+#include "tools/cli/line/completions.h"
 #include "tools/cli/line/habits.h"
 #include "tools/cli/line/level_word.h"
 #include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
-#include "tools/cli/serial/verbs_serial.h"
 #include "tools/cli/shell/shell_words.h"
-#include "tools/cli/stream/stream_options.h"
 #include "tools/cli/verbs/one_node.h"
-#include "tools/cli/verbs/scan_options.h"
-#include "tools/cli/verbs/verbs_conflicts.h"
-#include "tools/cli/verbs/verbs_data.h"
 
 namespace parley::cli {
 namespace {
@@ -33,6 +29,27 @@ std::string level_text(const std::string& level) {
   return level.empty() ? "the keyspace's default" : level;
 }
 
+// nullptr: there is no verb of this name.
+const VerbRow* row_named(const std::string& name) {
+  const auto rows = verb_rows();
+  const auto found = std::ranges::find(rows, name, &VerbRow::name);
+  return found == rows.end() ? nullptr : &*found;
+}
+
+bool is_shell_verb(const std::string& name) {
+  const VerbRow* row = row_named(name);
+  return row != nullptr && row->is_in_shell();
+}
+
+// The whole names of the verbs that a shell also offers by their last word.
+std::vector<std::vector<std::string>> shortcuts() {
+  std::vector<std::vector<std::string>> out;
+  for (const VerbRow& row : verb_rows()) {
+    if (row.has(kShellShortcut)) out.push_back(split(row.name, " "));
+  }
+  return out;
+}
+
 }  // namespace
 
 struct ShellSession::Command {
@@ -41,7 +58,7 @@ struct ShellSession::Command {
   const char* doc;  // "": not in the list
   int (ShellSession::*run)(const Words&);
   std::vector<std::string> words;  // that may follow,
-  std::string type;                // and what else, also after them: see words_of_type()
+  std::string type;                // and what else, also after them: see Parameter::type
 };
 
 const std::vector<ShellSession::Command>& ShellSession::commands() {
@@ -73,9 +90,8 @@ const std::vector<ShellSession::Command>& ShellSession::commands() {
   return kCommands;
 }
 
-ShellSession::ShellSession(const CommandLine& shell, const Verbs& verbs, bool input_taken)
+ShellSession::ShellSession(const CommandLine& shell, bool input_taken)
     : shell_(shell),
-      verbs_(verbs),
       input_taken_(input_taken),
       keyspace_(shell.keyspace),
       read_level_(shell.level),
@@ -86,9 +102,7 @@ int ShellSession::greet() {
   const auto client = client_for(shell_);
   if (!client) return fail(shell_, client.error());
   const auto status = (*client)->status();
-  if (!status) {
-    return fail_read(shell_, status.error(), status.error().code != ErrorCode::Unreachable);
-  }
+  if (!status) return failed(shell_, status.error());
   const auto up = std::count_if(status->nodes.begin(), status->nodes.end(),
                                 [](const auto& node) { return node.status.starts_with("U"); });
   std::fprintf(stderr, "cluster %s: %td of %zu nodes up. help lists what there is, exit ends.\n",
@@ -105,30 +119,31 @@ void ShellSession::learn_keyspaces(client::Client& client) {
   for (const auto& keyspace : list->keyspaces) keyspaces_.insert(keyspace.name);
 }
 
-CommandNode ShellSession::tree() const {
-  CommandNode tree = command_tree();
-  std::erase_if(tree.verbs, [this](const CommandNode& verb) { return !is_verb(verb.name); });
-  const std::vector<CommandNode> verbs = tree.verbs;
-  if (const CommandNode* tuning = tree.find("consistency")) {
-    CommandNode explain = *tuning->find("explain");
-    tree.verbs.push_back(std::move(explain));
+Verb ShellSession::tree() {
+  Verb tree = verb_tree();
+  std::erase_if(tree.verbs, [](const Verb& verb) { return !verb.row.is_in_shell(); });
+  const std::vector<Verb> verbs = tree.verbs;
+  for (const Words& shortcut : shortcuts()) {
+    const Verb* verb = &tree;
+    for (const std::string& name : shortcut) verb = verb->find(name);
+    tree.verbs.push_back(Verb(*verb));
   }
   for (const Command& command : commands()) {
-    CommandNode node;
+    Verb node;
     node.name = command.name;
-    if (!command.type.empty()) node.positionals.push_back(command.type);
+    if (!command.type.empty()) node.optional_argument("", {}, "").type = command.type;
     for (const std::string& word : command.words) {
-      CommandNode more;
+      Verb more;
       more.name = word;
-      more.positionals = node.positionals;
+      more.arguments = node.arguments;
       node.verbs.push_back(std::move(more));
     }
     if (node.name == "HELP") node.verbs = verbs;
     // `consistency` and `keyspace` are both: what follows says which.
-    for (CommandNode& verb : tree.verbs) {
+    for (Verb& verb : tree.verbs) {
       if (upper(verb.name) != node.name) continue;
       verb.verbs.insert(verb.verbs.end(), node.verbs.begin(), node.verbs.end());
-      verb.positionals = node.positionals;
+      verb.arguments = node.arguments;
     }
     tree.verbs.push_back(std::move(node));
   }
@@ -149,27 +164,25 @@ int ShellSession::run(const std::string& line) {
   if (!words) return refuse(words.error().message);
   if (words->empty()) return kOk;
   const std::string name = upper(words->front());
-  const bool names_verb =
-      words->size() > 1 && verbs_.contains(lower_case(name) + " " + (*words)[1]);
+  const bool names_verb = words->size() > 1 && is_shell_verb(lower_case(name) + " " + (*words)[1]);
   for (const Command& command : commands()) {
     if (name == command.name && !names_verb) return (this->*command.run)(*words);
   }
   words->front() = lower_case(words->front());
-  if (words->front() == "explain") words->insert(words->begin(), "consistency");
+  for (const Words& shortcut : shortcuts()) {
+    if (words->front() != shortcut.back()) continue;
+    words->insert(words->begin(), shortcut.begin(), shortcut.end() - 1);
+  }
   return run_verb(std::move(*words));
 }
 
 // --- verbs of the command line ---
 
-bool ShellSession::is_verb(const std::string& word) const {
-  return std::any_of(verbs_.begin(), verbs_.end(), [&word](const auto& verb) {
-    return verb.first == word || verb.first.starts_with(word + " ");
-  });
-}
-
 int ShellSession::run_verb(Words words) {
-  if (words.front() == "lock") return refuse("'lock' runs a program, so it is not for this shell");
-  if (!words.front().starts_with("-") && !is_verb(words.front())) {
+  if (const VerbRow* row = row_named(words.front()); row != nullptr && row->has(kRunsProgram)) {
+    return refuse("'" + words.front() + "' runs a program, so it is not for this shell");
+  }
+  if (!words.front().starts_with("-") && !is_shell_verb(words.front())) {
     return refuse("'" + words.front() + "' is nothing that this shell knows" +
                   verb_hint(tree(), {}, words.front(), {words.begin() + 1, words.end()}) +
                   " (help lists what is)");
@@ -177,92 +190,38 @@ int ShellSession::run_verb(Words words) {
   static constexpr const char* kForms[] = {"table", "json", "raw"};
   std::string endpoints;
   for (const std::string& one : shell_.endpoints) endpoints += (endpoints.empty() ? "" : ",") + one;
-  Words all = {"parley", "-o", kForms[static_cast<std::size_t>(shell_.output)], "-e", endpoints};
+  Words all = {"-o", kForms[static_cast<std::size_t>(shell_.output)], "-e", endpoints};
   if (shell_.timeout_given) all.insert(all.end(), {"--timeout", duration_text(shell_.timeout)});
   all.insert(all.end(), words.begin(), words.end());
-  std::vector<char*> argv;
-  argv.reserve(all.size());
-  for (std::string& word : all) argv.push_back(word.data());
-  argv.push_back(nullptr);
   CommandLine line;
   line.credentials = shell_.credentials;
   line.keyspace = keyspace_;
   line.input_taken = input_taken_;
   line.trace = tracing_;
-  const int ended = read_command_line(static_cast<int>(all.size()), argv.data(), line);
-  if (ended >= 0) return ended;
-  const auto* verb = find_verb(verbs_, line.verb);
-  if (verb == nullptr) return refuse("'" + line.verb + "' is not for a shell");
-  if (!line.stream.program.empty())
-    return refuse("--exec runs a program, so it is not for this shell");
+  line.contexts = contexts_;
+  line.shell_output = shell_.output;
+  if (const auto ended = read_command_line(all, line)) return *ended;
+  if (!line.verb.is_in_shell()) {
+    return refuse(fmt::format("'{}' is not for a shell", line.verb.name));
+  }
+  if (line.shell_refusal) return refuse(*line.shell_refusal);
   const auto client = client_for(line);
   if (!client) return fail(line, client.error());
-  if ((is_scan_verb(line.verb) || line.verb == "ttl" || line.verb == "expire") &&
-      line.level.empty()) {
-    line.level = line.verb == "import" || line.verb == "expire" ? write_level_ : read_level_;
-  }
-  const bool is_serial = is_serial_write(line);
-  if ((is_serial || !line.serial.commands.empty()) && line.level.empty()) {
-    line.level = is_serial ? write_level_ : read_level_;
-  }
-  const bool data = line.verb == "get" || line.verb == "put" || line.verb == "del" ||
-                    line.verb == "batch" || (line.verb == "conflicts" && !line.key.empty());
-  const int code = data && !is_serial ? run_data_verb(**client, line) : (*verb)(**client, line);
-  // With the kept context, the next put would stand beside what was just written.
-  if (is_serial && (code == kOk || code == kUnknown)) contexts_.forget(line.keyspace, line.key);
-  if (code == kOk && line.verb.starts_with("keyspace")) learn_keyspaces(**client);
-  if (code == kOk && (line.verb == "keyspace truncate" || line.verb == "keyspace drop"))
-    contexts_.forget_keyspace(line.keyspace);
+  if (line.level.empty()) line.level = line.writes ? write_level_ : read_level_;
+  const ExitCode code = line.run(*client, line);
+  if (code == kOk && line.verb.has(kKeyspaceNames)) learn_keyspaces(**client);
   once_.reset();
   return exit_code_when_printed(line, code);
-}
-
-// Where a context is kept, a write replaces exactly what was seen; where a context, --replace or
-// --blind is given, that is what was meant.
-int ShellSession::run_data_verb(client::Client& client, CommandLine& line) {
-  const bool resolves = line.conflicts.take || line.conflicts.merges;
-  if (line.verb == "get" || (line.verb == "conflicts" && !resolves)) {
-    if (line.level.empty()) line.level = read_level_;
-    const client::ReadResult read = read_key(client, line);
-    if (!read.error) contexts_.keep(line.keyspace, line.key, read.context);
-    return line.verb == "get" ? print_read(line, read) : show_conflict(line, read);
-  }
-  if (line.level.empty()) line.level = write_level_;
-  if (line.verb == "batch") {
-    return write_batch(client, line, [this](const client::BatchWrite& write) {
-      if (!write.is_touch) contexts_.forget(write.keyspace, write.key);
-    });
-  }
-  const Bytes* kept = contexts_.find(line.keyspace, line.key);
-  // What --take numbers are the values of the read that it makes itself.
-  if (kept != nullptr && !line.context && !line.replace && !line.blind && !line.conflicts.take) {
-    line.context = *kept;
-    say("with the context kept: what this shell last saw of the key is replaced");
-  }
-  client::WriteResult written;
-  const ExitCode code = line.verb == "conflicts" ? resolve_conflict(client, line, written)
-                                                 : write_key(client, line, written);
-  // A context after a blind write covers next to nothing: better to look again.
-  if (line.blind && written.outcome != client::Outcome::NotWritten) {
-    contexts_.forget(line.keyspace, line.key);
-  } else if (kept != nullptr && line.context == *kept && written.error &&
-             written.error->code == ErrorCode::BadContext) {
-    contexts_.forget(line.keyspace, line.key);
-    say("the keyspace was emptied since: the context is forgotten, so repeat the line");
-  } else if (!written.context.empty()) {
-    contexts_.keep(line.keyspace, line.key, written.context);
-  }
-  return code;
 }
 
 // Other endpoints or another deadline are for the one line that names them.
 Result<client::Client*> ShellSession::client_for(const CommandLine& line) {
   const bool as_usual = line.endpoints == shell_.endpoints && line.timeout == shell_.timeout &&
-                        line.credentials == shell_.credentials && !is_stream_verb(line.verb);
+                        line.credentials == shell_.credentials && !line.verb.has(kStreams);
   auto& place = as_usual ? client_ : once_;
   if (place == nullptr) {
     client::ClientOptions options = client_options(line);
-    options.learn_ring = is_stream_verb(line.verb);
+    options.learn_ring = line.verb.has(kStreams);
     auto made = client::Client::make(std::move(options));
     if (!made) return made.error();
     place = std::move(*made);
@@ -300,13 +259,13 @@ int ShellSession::consistency(const Words& words) {
 int ShellSession::context(const Words& words) {
   if (words.size() > 2) return refuse("CONTEXT takes [KEY | CLEAR]");
   if (words.size() == 2 && words[1] == "CLEAR") {
-    contexts_.clear();
+    contexts_->clear();
     return kOk;
   }
   if (words.size() == 2) return print_context(words[1]);
   std::vector<std::vector<std::string>> rows = {{"KEYSPACE", "KEY", "BYTES"}};
   Json kept = Json::array();
-  for (const auto& entry : contexts_.newest_first()) {
+  for (const auto& entry : contexts_->newest_first()) {
     const std::string key = is_utf8(entry.key) ? entry.key : "0x" + to_hex(entry.key);
     rows.push_back({entry.keyspace, key, std::to_string(entry.context.size())});
     kept.push_back(
@@ -320,7 +279,7 @@ int ShellSession::context(const Words& words) {
 }
 
 int ShellSession::print_context(const Bytes& key) {
-  const Bytes* kept = contexts_.find(keyspace_, key);
+  const Bytes* kept = contexts_->find(keyspace_, key);
   if (shell_.output == OutputForm::Json) {
     print_json({{"context", kept == nullptr ? Json(nullptr) : Json(to_base64url(*kept))}});
   } else if (kept != nullptr) {
@@ -341,9 +300,7 @@ int ShellSession::use(const Words& words) {
   const auto client = client_for(line);
   if (!client) return fail(line, client.error());
   const auto found = (*client)->keyspace(words[1]);
-  if (!found) {
-    return fail_read(line, found.error(), found.error().code != ErrorCode::Unreachable);
-  }
+  if (!found) return failed(line, found.error());
   keyspace_ = found->name;
   keyspaces_.insert(found->name);
   return kOk;
@@ -384,11 +341,13 @@ int ShellSession::help(const Words& words) {
     if (*command.doc == '\0') continue;
     rows.push_back({std::string(command.name) + " " + command.usage, command.doc});
   }
-  std::string names;
+  std::set<std::string> names;
+  for (const Verb& verb : verb_tree().verbs) {
+    if (verb.row.is_in_shell() && !verb.row.has(kUnlisted)) names.insert(verb.name);
+  }
   std::string text = "Verbs of the command line:\n ";
   std::size_t column = 1;
-  for (const auto& [name, verb] : verbs_) {
-    if (name.find(' ') != std::string::npos) continue;
+  for (const std::string& name : names) {
     if (column + name.size() + 1 > 78) {
       text += "\n ";
       column = 1;
@@ -396,7 +355,8 @@ int ShellSession::help(const Words& words) {
     text += " " + name;
     column += name.size() + 1;
   }
-  text += " explain\n'help get' or 'get --help' shows a verb's options.\n\nShell commands:\n";
+  for (const Words& shortcut : shortcuts()) text += " " + shortcut.back();
+  text += "\n'help get' or 'get --help' shows a verb's options.\n\nShell commands:\n";
   std::string table = table_text(rows);
   for (std::size_t at = 0; at < table.size();) {
     const std::size_t end = table.find('\n', at);
@@ -408,15 +368,7 @@ int ShellSession::help(const Words& words) {
 }
 
 int ShellSession::refuse(const std::string& why) const {
-  std::fprintf(stderr, "parley: %s\n", why.c_str());
-  if (shell_.output == OutputForm::Json) {
-    print_json({{"error", {{"code", "usage"}, {"message", why}}}});
-  }
-  return kUsage;
-}
-
-void ShellSession::say(const std::string& text) const {
-  if (shell_.output == OutputForm::Table) std::fprintf(stderr, "%s\n", text.c_str());
+  return print_usage_error(shell_.output, why);
 }
 
 }  // namespace parley::cli

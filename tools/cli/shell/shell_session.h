@@ -9,10 +9,7 @@
 #include <vector>
 
 #include "api/client.h"
-#include "tools/cli/line/command_line.h"
-#include "tools/cli/line/command_tree.h"
-#include "tools/cli/shell/context_memory.h"
-#include "tools/cli/verbs/verbs.h"
+#include "tools/cli/line/verb.h"
 
 namespace parley::cli {
 
@@ -22,7 +19,7 @@ class ShellSession {
 
   // `shell`: endpoints, form of output, deadline, keyspace and level to begin with. `input_taken`:
   // lines come from standard input.
-  ShellSession(const CommandLine& shell, const Verbs& verbs, bool input_taken);
+  ShellSession(const CommandLine& shell, bool input_taken);
 
   // The exit code of this line, as if it were a command of its own.
   int run(const std::string& line);
@@ -36,7 +33,7 @@ class ShellSession {
  private:
   struct Command;
   static const std::vector<Command>& commands();
-  CommandNode tree() const;
+  static Verb tree();
 
   int consistency(const Words& words);
   int context(const Words& words);
@@ -47,22 +44,18 @@ class ShellSession {
   int use(const Words& words);
 
   void learn_keyspaces(client::Client& client);
-  bool is_verb(const std::string& word) const;
   int run_verb(Words words);
-  int run_data_verb(client::Client& client, CommandLine& line);
   int print_context(const Bytes& key);
   int refuse(const std::string& why) const;
-  void say(const std::string& text) const;  // prose, for a person
   Result<client::Client*> client_for(const CommandLine& line);
 
   CommandLine shell_;
-  const Verbs& verbs_;
   const bool input_taken_;
   std::unique_ptr<client::Client> client_, once_;
   std::string keyspace_, read_level_, write_level_;  // levels: empty is the keyspace's default
   std::set<std::string> keyspaces_ = {"default"};    // that are known to be there
   bool tracing_;
-  ContextMemory contexts_;
+  const std::shared_ptr<ContextMemory> contexts_ = std::make_shared<ContextMemory>();
   bool ended_ = false;
 };
 

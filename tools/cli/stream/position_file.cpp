@@ -10,8 +10,8 @@
 
 namespace parley::cli {
 
-Result<WatchProgress> load_position(const CommandLine& line) {
-  const std::string& name = line.stream.position_file;
+Result<WatchProgress> load_position(const PositionFile& place) {
+  const std::string& name = place.name;
   std::error_code error;
   const auto type = std::filesystem::status(name, error).type();
   if (type == std::filesystem::file_type::not_found) return WatchProgress{};
@@ -29,19 +29,19 @@ Result<WatchProgress> load_position(const CommandLine& line) {
   if (field("position").empty() || field("keyspace").empty()) {
     return invalid(name + " is damaged, or was not written by parley watch: name another file");
   }
-  if (field("keyspace") != line.keyspace || field("prefix") != line.stream.prefix) {
+  if (field("keyspace") != place.keyspace || field("prefix") != place.prefix) {
     return invalid(name + " is for the prefix '" + key_text(field("prefix")) +
                    "' in the keyspace " + key_text(field("keyspace")) + ": name another file");
   }
   return WatchProgress{field("position"), HandledPuts::decode(field("handled"))};
 }
 
-Status save_position(const CommandLine& line, const WatchProgress& progress) {
-  api::Json json = {{"keyspace", line.keyspace}};
-  api::put_bytes(json, "prefix", line.stream.prefix);
+Status save_position(const PositionFile& place, const WatchProgress& progress) {
+  api::Json json = {{"keyspace", place.keyspace}};
+  api::put_bytes(json, "prefix", place.prefix);
   json["position"] = progress.position;
   json["handled_base64"] = to_base64(progress.puts.encode());
-  WholeFile file(line.stream.position_file);
+  WholeFile file(place.name);
   Status status = file.open();
   if (status) status = file.write(api::json_text(json) + "\n");
   return status ? file.keep() : status;

@@ -3,10 +3,15 @@
 
 #include <string>
 
-#include "tools/cli/line/command_line.h"
+#include "base/result.h"
 #include "tools/cli/stream/handled_puts.h"
 
 namespace parley::cli {
+
+struct PositionFile {
+  std::string name, keyspace;
+  Bytes prefix;
+};
 
 struct WatchProgress {
   std::string position;  // all events before it are handled
@@ -15,8 +20,8 @@ struct WatchProgress {
 };
 
 // Without a position: the file is absent or empty. InvalidArgument: it is not that of this watch.
-Result<WatchProgress> load_position(const CommandLine& line);
+Result<WatchProgress> load_position(const PositionFile& place);
 // Atomic and durable.
-Status save_position(const CommandLine& line, const WatchProgress& progress);
+Status save_position(const PositionFile& place, const WatchProgress& progress);
 
 }  // namespace parley::cli

@@ -55,8 +55,8 @@ std::vector<char*> pointers_to(std::vector<std::string>& words) {
 
 // The child writes errno to `report` if it cannot execute the program. execvp is of no use here,
 // since it hands a file without #! to a shell.
-pid_t start_program(const StreamWords& words, const ProgramInput& input, int data, int report) {
-  std::vector<std::string> arguments = words.program, environment = environment_with(input);
+pid_t start_program(const Program& program, const ProgramInput& input, int data, int report) {
+  std::vector<std::string> arguments = program.words, environment = environment_with(input);
   const std::vector<char*> argv = pointers_to(arguments), envp = pointers_to(environment);
   const pid_t parent = getpid(), child = fork();
   if (child > 0) setpgid(child, child);
@@ -70,7 +70,7 @@ pid_t start_program(const StreamWords& words, const ProgramInput& input, int dat
   dup2(report, kReportDescriptor);
   fcntl(kReportDescriptor, F_SETFD, FD_CLOEXEC);
   closefrom(kReportDescriptor + 1);
-  execve(words.program_path.c_str(), argv.data(), envp.data());
+  execve(program.path.c_str(), argv.data(), envp.data());
   const int error = errno;
   [[maybe_unused]] const auto told = write(kReportDescriptor, &error, sizeof error);
   _exit(EXIT_FAILURE);
@@ -118,7 +118,7 @@ Result<std::string> find_program(const std::string& name) {
   return cannot_run(name, error);
 }
 
-Result<std::string> run_program(const StreamWords& words, const ProgramInput& input,
+Result<std::string> run_program(const Program& program, const ProgramInput& input,
                                 const StreamEnd& end) {
   const MemoryFile data, report;
   std::signal(SIGCHLD, SIG_DFL);  // if it were ignored, exit codes would be lost
@@ -126,9 +126,9 @@ Result<std::string> run_program(const StreamWords& words, const ProgramInput& in
       report.descriptor >= 0 &&
       pwrite(data.descriptor, input.data.data(), input.data.size(), 0) == std::ssize(input.data);
   const pid_t child =
-      is_ready ? start_program(words, input, data.descriptor, report.descriptor) : -1;
-  if (child < 0) return Error{ErrorCode::Internal, cannot_run(words.program_path, errno).message};
-  const bool is_in_time = exits_within(child, words.exec_timeout, end);
+      is_ready ? start_program(program, input, data.descriptor, report.descriptor) : -1;
+  if (child < 0) return Error{ErrorCode::Internal, cannot_run(program.path, errno).message};
+  const bool is_in_time = exits_within(child, program.timeout, end);
   if (!is_in_time) {
     kill(-child, SIGTERM);
     exits_within(child, kProgramGrace, end);
@@ -139,9 +139,9 @@ Result<std::string> run_program(const StreamWords& words, const ProgramInput& in
   while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
   if (int error = 0; pread(report.descriptor, &error, sizeof error, 0) > 0) {
-    return cannot_run(words.program_path, error);
+    return cannot_run(program.path, error);
   }
-  if (!is_in_time) return "did not end within " + duration_text(words.exec_timeout);
+  if (!is_in_time) return "did not end within " + duration_text(program.timeout);
   if (!WIFEXITED(status)) return fmt::format("was ended by signal {}", WTERMSIG(status));
   return status == 0 ? std::string() : fmt::format("exited with {}", WEXITSTATUS(status));
 }

@@ -11,6 +11,12 @@
 
 namespace parley::cli {
 
+struct Program {
+  std::vector<std::string> words;  // with its arguments
+  std::string path;
+  Duration timeout = 60s;
+};
+
 struct ProgramInput {
   std::map<std::string, std::optional<std::string>> variables;  // nullopt: it is unset
   Bytes data;                                                   // standard input
@@ -20,7 +26,7 @@ struct ProgramInput {
 Result<std::string> find_program(const std::string& name);
 
 // How it failed, such as "exited with 3"; empty if it succeeded. Error: it could not be started.
-Result<std::string> run_program(const StreamWords& words, const ProgramInput& input,
+Result<std::string> run_program(const Program& program, const ProgramInput& input,
                                 const StreamEnd& end);
 
 }  // namespace parley::cli

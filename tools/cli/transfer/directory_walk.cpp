@@ -64,20 +64,22 @@ void tell_of_nameless(const std::set<storage::KeyspaceNumber>& numbers) {
 
 }  // namespace
 
-storage::ClosedDirectory closed_directory(const CommandLine& line) {
-  storage::ClosedDirectory directory{line.scan.data_dir, {}, ring::token_of};
+storage::ClosedDirectory closed_directory(const std::string& path) {
+  storage::ClosedDirectory directory{path, {}, ring::token_of};
   directory.settings.summarize = replication::summary_of;
   return directory;
 }
 
-Result<storage::FileReport> walk_directory(const CommandLine& line,
+Result<storage::FileReport> walk_directory(const std::string& path,
+                                           const std::string& keyspace_name,
+                                           const KeyFilter& filter,
                                            const std::function<void(client::ScannedKey)>& take,
                                            const std::function<void(const Bytes&)>& unreadable) {
   using replication::VersionSet;
-  if (line.scan.pattern.size() > Glob::kBytesMost) {
+  if (filter.pattern.size() > Glob::kBytesMost) {
     return invalid("the pattern is longer than " + std::to_string(Glob::kBytesMost) + " bytes");
   }
-  const Glob pattern(line.scan.pattern);
+  const Glob pattern(filter.pattern);
   StoredKeyspace keyspace;
   std::set<storage::KeyspaceNumber> nameless;
   const auto is_wanted = [&](const storage::RecordKey& record) {
@@ -86,7 +88,7 @@ Result<storage::FileReport> walk_directory(const CommandLine& line,
       if (keyspace.is_guessed) nameless.insert(record.keyspace);
       return false;
     }
-    return key.starts_with(line.scan.prefix) && (line.scan.pattern.empty() || pattern.matches(key));
+    return key.starts_with(filter.prefix) && (filter.pattern.empty() || pattern.matches(key));
   };
   const auto give = [&](const Bytes& key, const VersionSet& set) {
     client::ScannedKey row{key, {}};
@@ -101,7 +103,7 @@ Result<storage::FileReport> walk_directory(const CommandLine& line,
   std::map<Bytes, VersionSet> hinted;
   storage::DirectoryVisitor visitor;
   visitor.named = [&](const storage::NamedValues& named) -> Status {
-    const auto found = find_stored_keyspace(named, line.keyspace);
+    const auto found = find_stored_keyspace(named, keyspace_name);
     if (!found) return found.error();
     keyspace = *found;
     return Done{};
@@ -117,7 +119,7 @@ Result<storage::FileReport> walk_directory(const CommandLine& line,
     if (const auto hint = hinted.extract(key.key)) set->merge(hint.mapped());
     give(key.key, *set);
   };
-  auto report = storage::read_directory(closed_directory(line), visitor);
+  auto report = storage::read_directory(closed_directory(path), visitor);
   if (!report) return report;
   for (const auto& [key, set] : hinted) give(key, set);
   tell_of_nameless(nameless);

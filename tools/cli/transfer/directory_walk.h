@@ -5,16 +5,17 @@
 
 #include "api/client.h"
 #include "storage/salvage/salvage.h"
-#include "tools/cli/line/command_line.h"
+#include "tools/cli/transfer/key_walk.h"
 
 namespace parley::cli {
 
-// The one that --data-dir names.
-storage::ClosedDirectory closed_directory(const CommandLine& line);
+storage::ClosedDirectory closed_directory(const std::string& path);
 
 // Each key of the keyspace that passes the filters is given once: to `take` if it has values, and
 // to `unreadable` if they cannot be read. A hint counts if it may be the only copy of a write.
-Result<storage::FileReport> walk_directory(const CommandLine& line,
+Result<storage::FileReport> walk_directory(const std::string& path,
+                                           const std::string& keyspace_name,
+                                           const KeyFilter& filter,
                                            const std::function<void(client::ScannedKey)>& take,
                                            const std::function<void(const Bytes&)>& unreadable);
 

@@ -14,17 +14,12 @@
 
 namespace parley::cli {
 
-// Its requests give way to others under overload.
-inline bool is_background_verb(const std::string& verb) {
-  return verb == "import" || verb == "export" || verb == "backup" || verb == "restore";
-}
-
 class Patience {
  public:
   explicit Patience(const CommandLine& line)
       : whole_(line.timeout_given ? line.timeout : Duration::max()),
         first_(line.timeout),
-        is_background_(is_background_verb(line.verb)) {}
+        is_background_(line.verb.has(kBackground)) {}
 
   // Something was done: the next step may take its time.
   void moved() {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "tools/cli/verbs/verbs.h"
+#include "tools/cli/line/command_line.h"
 
 namespace parley::cli {
 

@@ -76,11 +76,11 @@ Result<std::uint64_t> rate_of(const std::string& text) {
 std::uint64_t millis_of(Duration span) { return static_cast<std::uint64_t>(to_millis(span)); }
 
 // What every fault of one command has in common.
-client::FaultSpec base_of(const std::string& verb, const FaultWords& words) {
+client::FaultSpec base_of(const FaultWords& words) {
   client::FaultSpec spec;
   spec.traffic = words.traffic;
   spec.for_ms = millis_of(words.lasts);
-  spec.note = verb;
+  spec.note = words.verb;
   for (const std::string& word : words.words) spec.note += " " + word;
   spec.note.resize(std::min(spec.note.size(), runtime::FaultTable::kNoteBytesMost));
   return spec;
@@ -118,30 +118,31 @@ Result<std::vector<FaultOrder>> partition(const client::FaultSpec& base, const F
   return orders;
 }
 
-Status set_link(const std::string& verb, const FaultWords& words, client::FaultSpec& spec) {
+Status set_link(const FaultWords& words, client::FaultSpec& spec) {
   const auto want = [&](std::size_t most) {
-    return words.words.size() > most || words.words.size() < (verb == "drop" ? 2 : most);
+    return words.words.size() > most ||
+           words.words.size() < (words.kind == FaultKind::Drop ? 2 : most);
   };
-  const bool plain = verb == "oneway";
+  const bool plain = words.kind == FaultKind::OneWay;
   if (want(plain ? 2 : 3)) {
-    return invalid(verb + " wants FROM TO" +
-                   (plain            ? ""
-                    : verb == "drop" ? " [SHARE]"
-                                     : " and how much"));
+    return invalid(words.verb + " wants FROM TO" +
+                   (plain                           ? ""
+                    : words.kind == FaultKind::Drop ? " [SHARE]"
+                                                    : " and how much"));
   }
   if (plain) {
     spec.cut = true;
     return Done{};
   }
   const std::string amount = words.words.size() == 3 ? words.words[2] : "100%";
-  if (verb == "delay") {
+  if (words.kind == FaultKind::Delay) {
     const auto delay = span_of("delay", amount);
     if (!delay) return delay.error();
     spec.delay_ms = millis_of(*delay);
     spec.jitter_ms = millis_of(words.jitter);
     return Done{};
   }
-  if (verb == "limit") {
+  if (words.kind == FaultKind::Limit) {
     const auto rate = rate_of(amount);
     if (!rate) return rate.error();
     spec.bytes_per_second = *rate;
@@ -149,13 +150,13 @@ Status set_link(const std::string& verb, const FaultWords& words, client::FaultS
   }
   const auto share = share_of(amount);
   if (!share) return share.error();
-  if (verb == "drop" && *share >= 1)
+  if (words.kind == FaultKind::Drop && *share >= 1)
     spec.cut = true;
-  else if (verb == "drop")
+  else if (words.kind == FaultKind::Drop)
     spec.drop = *share;
-  else if (verb == "duplicate")
+  else if (words.kind == FaultKind::Duplicate)
     spec.duplicate = *share;
-  else if (verb == "reorder")
+  else if (words.kind == FaultKind::Reorder)
     spec.reorder = *share;
   else
     spec.corrupt = *share;
@@ -164,15 +165,14 @@ Status set_link(const std::string& verb, const FaultWords& words, client::FaultS
 
 // FROM to TO, and back unless one way only. Each fault is put on its sender; a cut on both ends, so
 // that neither hears what is under way.
-Result<std::vector<FaultOrder>> on_links(const std::string& verb, client::FaultSpec spec,
-                                         const FaultWords& words,
+Result<std::vector<FaultOrder>> on_links(client::FaultSpec spec, const FaultWords& words,
                                          const std::vector<NamedNode>& nodes) {
-  if (const Status set = set_link(verb, words, spec); !set) return set.error();
+  if (const Status set = set_link(words, spec); !set) return set.error();
   const auto from = find_nodes(nodes, words.words[0]);
   if (!from) return from.error();
   const auto to = find_nodes(nodes, words.words[1]);
   if (!to) return to.error();
-  const bool one_way = words.one_way || verb == "oneway";
+  const bool one_way = words.one_way || words.kind == FaultKind::OneWay;
   std::set<std::pair<std::size_t, std::size_t>> links;
   for (const std::size_t a : *from) {
     for (const std::size_t b : *to) {
@@ -197,19 +197,19 @@ Result<std::vector<FaultOrder>> on_links(const std::string& verb, client::FaultS
   return orders;
 }
 
-Result<std::vector<FaultOrder>> on_nodes(const std::string& verb, client::FaultSpec spec,
-                                         const FaultWords& words,
+Result<std::vector<FaultOrder>> on_nodes(client::FaultSpec spec, const FaultWords& words,
                                          const std::vector<NamedNode>& nodes) {
-  if (words.words.size() != 2) return invalid(verb + " wants NODES and a time");
+  if (words.words.size() != 2) return invalid(words.verb + " wants NODES and a time");
   const auto chosen = find_nodes(nodes, words.words[0]);
   if (!chosen) return chosen.error();
-  const auto span = span_of(
-      verb.c_str(), words.words[1].starts_with('+') ? words.words[1].substr(1) : words.words[1]);
+  const auto span =
+      span_of(words.verb.c_str(),
+              words.words[1].starts_with('+') ? words.words[1].substr(1) : words.words[1]);
   if (!span) return span.error();
-  if (verb == "pause") {
+  if (words.kind == FaultKind::Pause) {
     spec.kind = "pause";
     spec.for_ms = millis_of(*span);
-  } else if (verb == "slow-disk") {
+  } else if (words.kind == FaultKind::SlowDisk) {
     spec.kind = "slow_disk";
     spec.delay_ms = millis_of(*span);
     spec.jitter_ms = millis_of(words.jitter);
@@ -248,14 +248,15 @@ Result<std::vector<std::size_t>> find_nodes(const std::vector<NamedNode>& nodes,
   return out;
 }
 
-Result<std::vector<FaultOrder>> plan_faults(const std::string& verb, const FaultWords& words,
+Result<std::vector<FaultOrder>> plan_faults(const FaultWords& words,
                                             const std::vector<NamedNode>& nodes) {
-  const client::FaultSpec base = base_of(verb, words);
-  if (verb == "partition") return partition(base, words, nodes);
-  if (verb == "slow-disk" || verb == "pause" || verb == "skew") {
-    return on_nodes(verb, base, words, nodes);
+  const client::FaultSpec base = base_of(words);
+  if (words.kind == FaultKind::Partition) return partition(base, words, nodes);
+  if (words.kind == FaultKind::SlowDisk || words.kind == FaultKind::Pause ||
+      words.kind == FaultKind::Skew) {
+    return on_nodes(base, words, nodes);
   }
-  return on_links(verb, base, words, nodes);
+  return on_links(base, words, nodes);
 }
 
 }  // namespace parley::cli

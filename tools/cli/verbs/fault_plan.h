@@ -6,9 +6,32 @@
 
 #include "api/client.h"
 #include "base/result.h"
-#include "tools/cli/line/command_line.h"
+#include "base/units.h"
 
 namespace parley::cli {
+
+enum class FaultKind : std::uint8_t {
+  Partition,
+  OneWay,
+  Drop,
+  Delay,
+  Duplicate,
+  Reorder,
+  Corrupt,
+  Limit,
+  SlowDisk,
+  Skew,
+  Pause
+};
+
+struct FaultWords {
+  FaultKind kind = FaultKind::Partition;
+  std::string verb;                // for messages, and for the note of the fault
+  std::vector<std::string> words;  // after the verb
+  std::string traffic = "all";
+  Duration lasts{0}, jitter{0};
+  bool one_way = false, behind = false;
+};
 
 // A node that can be named: by its address, its place in the list (3 or n3), or the beginning of
 // its id (4 digits at least).
@@ -29,10 +52,9 @@ struct FaultOrder {
   client::FaultSpec spec;
 };
 
-// `verb`: partition, drop, delay, oneway, duplicate, reorder, corrupt, limit, slow-disk, pause,
-// skew. One order for each node concerned and each of its faults. InvalidArgument says what is
-// wrong with the words.
-Result<std::vector<FaultOrder>> plan_faults(const std::string& verb, const FaultWords& words,
+// One order for each node concerned and each of its faults. InvalidArgument says what is wrong
+// with the words.
+Result<std::vector<FaultOrder>> plan_faults(const FaultWords& words,
                                             const std::vector<NamedNode>& nodes);
 
 }  // namespace parley::cli

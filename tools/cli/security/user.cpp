@@ -1,0 +1,150 @@
+// `parley user add`, `list` and `remove`.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/text.h"
+#include "tools/cli/line/verb.h"
+#include "tools/cli/print/output.h"
+#include "tools/cli/security/credentials.h"
+
+namespace parley::cli {
+namespace {
+
+UsageError split_keyspace_lists(std::vector<std::string>& names) {
+  for (const std::string& list : std::exchange(names, {})) {
+    const auto some = split_list(list);
+    if (some.empty()) return "--read and --write want the name of a keyspace, such as default";
+    names.insert(names.end(), some.begin(), some.end());
+  }
+  return std::nullopt;
+}
+
+struct AddUserArgs {
+  client::User user;
+  std::string password;  // empty: one is made
+
+  UsageError check(CommandLine& line) {
+    if (auto wrong = read_endpoints(line)) return wrong;
+    if (auto wrong = split_keyspace_lists(user.read)) return wrong;
+    if (auto wrong = split_keyspace_lists(user.write)) return wrong;
+    const auto file = std::exchange(line.password_file, std::nullopt);
+    if (!file) return read_login(line);
+    const auto read = read_password_file(*file);
+    if (!read) return read.error().message;
+    password = *read;
+    const UsageError wrong = read_login(line);
+    if (!wrong) return std::nullopt;
+    return *wrong +
+           " (here --password-file is that of the new user: name your own by PARLEY_PASSWORD_FILE)";
+  }
+};
+
+struct RemoveUserArgs {
+  std::string name;
+};
+
+Json user_change_json(const std::string& name, const client::UserChange& change) {
+  return {{"name", name}, {"members", change.members}, {"pending", change.pending}};
+}
+
+ExitCode user_change_failed(const CommandLine& line, Error error, Json known = Json::object()) {
+  if (exit_code_of(error.code) == kUnknown)
+    error.message += "; it may have been done, and `parley user list` tells";
+  return fail(line, error, error.code != ErrorCode::Unreachable, std::move(known));
+}
+
+ExitCode user_add(client::Client& client, const CommandLine& line, const AddUserArgs& args) {
+  const bool is_made = args.password.empty();
+  const std::string password = is_made ? client::Client::new_password() : args.password;
+  const auto change = client.add_user(args.user, password);
+  if (!change && exit_code_of(change.error().code) != kUnknown)
+    return user_change_failed(line, change.error());
+  // The password is printed even if the outcome is unknown, since nobody could tell it later.
+  Json json = change ? user_change_json(args.user.name, *change) : Json::object();
+  if (is_made) {
+    protect_new_output();
+    json["password"] = password;
+    if (line.output != OutputForm::Json) print_line(password);
+  }
+  if (!change) return user_change_failed(line, change.error(), json);
+  const std::string added = "added user " + args.user.name;
+  const std::string pending =
+      "; it has not reached " + comma_list(change->pending) + " yet, and will by itself";
+  if (2 * change->pending.size() >= change->members) {
+    return fail(line, {ErrorCode::Unknown, added + ", but not on a majority" + pending}, true,
+                json);
+  }
+  fmt::print(stderr, "{}{}{}\n", added, is_made ? ", whose password is shown only this once" : "",
+             change->pending.empty() ? "" : pending);
+  if (line.output == OutputForm::Json) print_json(json);
+  return kOk;
+}
+
+ExitCode user_remove(client::Client& client, const CommandLine& line, const RemoveUserArgs& args) {
+  const auto change = client.remove_user(args.name);
+  if (!change) return user_change_failed(line, change.error());
+  const std::string removed = "removed user " + args.name;
+  if (!change->pending.empty()) {
+    return fail(line,
+                {ErrorCode::Unknown,
+                 removed + " on the other nodes, but its password may still work at " +
+                     comma_list(change->pending) +
+                     "; the revocation arrives there by itself, but misses a password that is "
+                     "known only there, so repeat this command until it succeeds"},
+                true, user_change_json(args.name, *change));
+  }
+  return print_answer_line(line, user_change_json(args.name, *change), removed + " on all nodes");
+}
+
+ExitCode user_list(client::Client& client, const CommandLine& line) {
+  const auto users = client.users();
+  if (!users) return failed(line, users.error());
+  Json json = Json::array();
+  Rows rows = {{"Name", "Read", "Write", "Observe", "Admin"}};
+  for (const client::User& user : users->rows) {
+    json.push_back({{"name", user.name},
+                    {"read", user.read},
+                    {"write", user.write},
+                    {"observe", user.observe},
+                    {"admin", user.admin}});
+    auto readable = user.write;
+    readable.insert(readable.end(), user.read.begin(), user.read.end());
+    rows.push_back({user.name, user.admin ? "*" : comma_list(readable),
+                    user.admin ? "*" : comma_list(user.write),
+                    user.observe || user.admin ? "yes" : "-", user.admin ? "yes" : "-"});
+  }
+  if (line.output == OutputForm::Json) {
+    print_json({{"users", json}, {"no_answer", users->no_answer}});
+    return kOk;
+  }
+  print_table(rows);
+  if (!users->no_answer.empty())
+    fmt::print(stderr, "no answer from {}\n", comma_list(users->no_answer));
+  return kOk;
+}
+
+}  // namespace
+
+void declare_user(Verb& verb) { verb.define_family("Add, list or remove users"); }
+
+void declare_user_add(Verb& verb) {
+  client::User& user = verb.define("Add a user, and print its password once", user_add).user;
+  verb.argument("NAME", user.name, "The user's name");
+  verb.option("--read", "KEYSPACE", user.read, "Let it read these keyspaces");
+  verb.option("--write", "KEYSPACE", user.write, "Let it read and write these keyspaces");
+  verb.flag("--observe", user.observe, "Let it see the status, the metrics and the console");
+  verb.flag("--admin", user.admin, "Let it do everything");
+  verb.footer =
+      "Here --password-file gives the new user its password, from `parley password\n"
+      "new`. The command can then be repeated.";
+}
+
+void declare_user_list(Verb& verb) { verb.define("List the users and their rights", user_list); }
+
+void declare_user_remove(Verb& verb) {
+  auto& args = verb.define("Revoke a user's password for good", user_remove);
+  verb.argument("NAME", args.name, "The user's name");
+}
+
+}  // namespace parley::cli

@@ -1,0 +1,151 @@
+// `parley consistency explain`.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "tools/cli/line/shared_options.h"
+#include "tools/cli/print/output.h"
+#include "tools/cli/tuning/level_forecast.h"
+#include "tools/cli/verbs/key_output.h"
+#include "tools/cli/verbs/one_node.h"
+
+namespace parley::cli {
+namespace {
+
+// A number does what the name does that needs as many.
+bool is_named_above(const Forecast& one, const std::vector<Forecast>& levels) {
+  return std::any_of(levels.begin(), levels.begin() + 3, [&one](const Forecast& named) {
+    return one.level == std::to_string(named.required);
+  });
+}
+
+// The addresses of those that join, leave or shift.
+std::vector<std::string> changing_nodes(const client::ClusterStatus& status) {
+  std::vector<std::string> out;
+  for (const auto& node : status.nodes) {
+    if (!node.status.ends_with('N')) out.push_back(node.address);
+  }
+  return out;
+}
+
+Json json_of(const client::InspectResult& inspected, const std::vector<ReplicaNow>& replicas,
+             const std::vector<Forecast>& levels, const client::KeyspaceInfo& keyspace) {
+  Json rows = Json::array();
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    const auto& row = inspected.replicas[i];
+    rows.push_back({{"address", row.address},
+                    {"up", replicas[i].up},
+                    {"state", state_of(row)},
+                    {"version", row.version},
+                    {"digest", row.digest},
+                    {"hints_pending", row.hints_pending}});
+  }
+  Json verdicts = Json::array();
+  for (const Forecast& one : levels) {
+    Json entry = {{"level", level_json(one.level)}, {"required", one.required}};
+    entry["get"] = {{"outcome", one.get}, {"why", one.get_why}};
+    entry["put"] = {{"outcome", one.put}, {"why", one.put_why}};
+    verdicts.push_back(std::move(entry));
+  }
+  return {{"replicas", std::move(rows)},
+          {"levels", std::move(verdicts)},
+          {"default_read", level_json(keyspace.read_level)},
+          {"default_write", level_json(keyspace.write_level)}};
+}
+
+// What one node says of a key and of the others: views of two nodes must not mix.
+struct OneView {
+  client::KeyspaceInfo keyspace;
+  client::ClusterStatus status;
+  client::InspectResult inspected;
+};
+
+Result<OneView> ask_one(const CommandLine& line, const Bytes& key, const std::string& endpoint) {
+  client::ClientOptions options = client_options(line);
+  options.endpoints = {endpoint};
+  const auto client = client::Client::make(std::move(options));
+  if (!client) return client.error();
+  auto keyspace = (*client)->keyspace(line.keyspace);
+  if (!keyspace) return keyspace.error();
+  auto status = (*client)->status();
+  if (!status) return status.error();
+  auto inspected = (*client)->inspect(key, line.keyspace);
+  if (!inspected) return inspected.error();
+  return OneView{std::move(*keyspace), std::move(*status), std::move(*inspected)};
+}
+
+void warn_of_changes(const OneView& view, const std::vector<std::string>& changing) {
+  const std::string effect =
+      std::string(": if the replicas of this key change, ") +
+      (view.status.layout == 0
+           ? "one of them does not count near the end, and level all is refused then"
+           : "near the end a level has to be met among both the earlier and the later ones") +
+      ", whatever this table says";
+  if (!changing.empty()) print_note(changing.front() + " joins, leaves or shifts" + effect);
+  if (view.keyspace.later_factor != 0) print_note("the factor is changing" + effect);
+  for (const std::string& address : view.status.missed_change) {
+    print_note(address +
+               " has missed a change: until it has caught up, level all may be refused for the "
+               "keys that it has gained or lost");
+  }
+}
+
+// The first endpoint that answers.
+Result<OneView> ask_first(const CommandLine& line, const Bytes& key, std::string& asked) {
+  Result<OneView> view = Error{ErrorCode::Unreachable, "no endpoint"};
+  for (const std::string& endpoint : line.endpoints) {
+    asked = endpoint;
+    view = ask_one(line, key, endpoint);
+    if (view || view.error().code != ErrorCode::Unreachable) break;
+  }
+  return view;
+}
+
+ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
+  std::string asked;
+  const auto view = ask_first(line, args.key, asked);
+  if (!view) return failed(line, view.error());
+  const auto replicas = replicas_now(view->inspected, view->status);
+  const auto levels = forecast(replicas, view->status.layout != 0);
+  const auto changing = changing_nodes(view->status);
+  if (line.output == OutputForm::Json) {
+    Json out = json_of(view->inspected, replicas, levels, view->keyspace);
+    out["changing"] = changing;
+    out["serial"] = std::ranges::any_of(replicas, &ReplicaNow::is_serial);
+    print_json(out);
+    return kOk;
+  }
+  std::vector<std::vector<std::string>> rows = {{"REPLICA", "HERE", "STATE", "DIGEST", "HINTS"}};
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    const auto& row = view->inspected.replicas[i];
+    rows.push_back({row.address, replicas[i].up ? "up" : "down", state_of(row), row.digest,
+                    std::to_string(row.hints_pending)});
+  }
+  std::vector<std::vector<std::string>> table = {{"LEVEL", "NEEDS", "", "NOW", "WHY"}};
+  for (const Forecast& one : levels) {
+    if (is_named_above(one, levels)) continue;
+    const std::string needs = one.level == "any" ? "1 or a hint" : std::to_string(one.required);
+    table.push_back({one.level, needs, "get", one.get, one.get_why});
+    table.push_back({"", "", "put", one.put, one.put_why});
+  }
+  print_table(rows);
+  print_line("");
+  print_table(table);
+  std::fprintf(stderr, "as %s sees it now; the default levels are get %s, put %s\n", asked.c_str(),
+               view->keyspace.read_level.c_str(), view->keyspace.write_level.c_str());
+  note_serial_key(view->inspected);
+  warn_of_changes(*view, changing);
+  return kOk;
+}
+
+}  // namespace
+
+void declare_consistency_explain(Verb& verb) {
+  auto& args =
+      verb.define("Explain what each level would answer for a key now", consistency_explain);
+  verb.argument("KEY", args.key, "The key");
+  verb.flag("--hex", args.hex, "Read KEY as hexadecimal");
+}
+
+}  // namespace parley::cli

@@ -1,0 +1,277 @@
+// The verbs that change the ring: each tells what it would mean, begins it with --yes, and waits.
+// Below `topology plan` the same verbs only tell.
+#include <algorithm>
+
+#include "base/text.h"
+#include "tools/cli/line/verb.h"
+#include "tools/cli/print/output.h"
+#include "tools/cli/print/room_text.h"
+#include "tools/cli/verbs/change_output.h"
+#include "tools/cli/verbs/change_wait.h"
+
+namespace parley::cli {
+namespace {
+
+using client::RingEventKind;
+using client::RingPlan;
+using client::RingWord;
+
+constexpr Way kWays[] = {
+    {"decommission", RingWord::Tell, RingWord::Leave, RingWord::Stay, " leaves the cluster",
+     " has left the cluster; its data directory can be deleted", " goes on leaving",
+     " stays: somebody has ended its leave"},
+    {"remove", RingWord::TellRemoval, RingWord::Remove, RingWord::Keep,
+     " is being removed from the cluster", " is removed from the cluster",
+     " is still being removed", " stays: it is back, or somebody has ended its removal"},
+    {"recover", RingWord::TellRemoval, RingWord::Recover, RingWord::Keep,
+     " is being removed from the cluster", " is removed from the cluster",
+     " is still being removed", " stays: it is back, or somebody has ended its removal"},
+    {"weight", RingWord::TellShift, RingWord::Shift, RingWord::Stay,
+     " is getting another share of the keys", " has its new share of the keys", " goes on with it",
+     " keeps its share: somebody has ended the change"},
+    {"rack", RingWord::TellShift, RingWord::Shift, RingWord::Stay, " is changing its rack",
+     " is in its new rack", " goes on with it", " keeps its rack: somebody has ended the change"},
+    {"join", RingWord::TellJoin, RingWord::TellJoin, RingWord::TellJoin, "", "", "", ""},
+};
+
+const Way& way_of(std::string_view verb) {
+  return *std::find_if(std::begin(kWays), std::end(kWays),
+                       [verb](const Way& way) { return way.verb == verb; });
+}
+
+client::RingOrder order_of(const ChangeArgs& args, RingWord word) {
+  client::RingOrder order{word, args.lost, args.rack, args.vnodes, args.ring};
+  if (!args.node.empty()) order.nodes = {args.node};
+  return order;
+}
+
+// The plan stands without them, so it is no error if nobody tells.
+std::vector<std::string> warnings_of(client::Client& client, const RingPlan& plan) {
+  const auto status = client.status();
+  return status ? room_warnings(*status, plan) : std::vector<std::string>();
+}
+
+Result<std::string> progress_of(const Result<RingPlan>& plan) {
+  if (!plan) return plan.error();
+  if (plan->has_layout) return plan->state;
+  const std::string absent = absent_of(*plan);
+  return absent.empty() ? plan->state : "it waits until all other nodes serve: " + absent;
+}
+
+// Until this node is no member any more, or has what was asked for.
+ExitCode wait_until_over(client::Client& client, const CommandLine& line, const ChangeArgs& args,
+                         const RingPlan& begun) {
+  const std::string& address = begun.address;
+  ChangeWait wait(line, address, address + args.way.goes_on);
+  client::RingOrder question = order_of(args, args.way.tell);
+  question.nodes = {begun.node};
+  while (!ChangeWait::is_interrupted()) {
+    const auto plan = client.change_ring(question);
+    const bool is_no_member = !plan && plan.error().code == ErrorCode::NotFound;
+    if (is_no_member && args.is_shift()) {
+      return fail_change(line, {ErrorCode::NotFound, address + " is no member any more"});
+    }
+    const bool is_gone = is_no_member;
+    if (is_gone || (plan && plan->is_over)) {
+      RingPlan over = plan ? *plan : begun;
+      over.state = is_gone ? "it has left" : "";
+      print_outcome(line, args, is_gone ? "left" : "shifted", over, address + args.way.over);
+      return kOk;
+    }
+    const bool is_back = !plan && plan.error().code == ErrorCode::Refused;
+    if (is_back || (plan && plan->state.empty())) {
+      return fail_change(line, {ErrorCode::Refused, address + args.way.stays});
+    }
+    if (const auto ended = wait.pause(progress_of(plan))) return *ended;
+  }
+  print_note("parley: interrupted; " + address + args.way.goes_on + ". To watch it: " +
+             to_type(args, "--yes", begun) + "; to end that: " + to_type(args, "--abort", begun));
+  return kInterrupted;
+}
+
+ExitCode stay(client::Client& client, const CommandLine& line, const ChangeArgs& args) {
+  auto plan = client.change_ring(order_of(args, args.way.stay));
+  if (!plan && plan.error().code == ErrorCode::NotFound) {
+    return fail(line,
+                {ErrorCode::NotFound, plan.error().message + ": perhaps it has left already"});
+  }
+  if (!plan) return fail_change(line, plan.error());
+  print_outcome(line, args, "stays", *plan, plan->address + " stays in the cluster");
+  return kOk;
+}
+
+// Each of the nodes, by its id: an address may pass to another one.
+Result<std::vector<RingPlan>> tell_each(client::Client& client, const ChangeArgs& args) {
+  std::vector<RingPlan> out;
+  client::RingOrder question = order_of(args, args.way.tell);
+  for (const std::string& node : args.lost) {
+    question.nodes = {node};
+    auto plan = client.change_ring(question);
+    if (!plan) return plan.error();
+    out.push_back(std::move(*plan));
+  }
+  return out;
+}
+
+// Without the nodes that are gone already, which is said; nullopt: none is. A command may be given
+// again to wait for what it began.
+std::optional<ChangeArgs> without_gone(client::Client& client, const CommandLine& line,
+                                       const ChangeArgs& args) {
+  const auto history = client.ring_history();
+  if (!history || args.is_shift() || args.is_plan) return std::nullopt;
+  ChangeArgs rest = args;
+  std::vector<std::string>& lost = rest.lost;
+  const auto is_gone = [&](const std::string& text) {
+    const auto plan = client.change_ring({args.way.tell, {text}, {}});
+    if (plan || plan.error().code != ErrorCode::NotFound) return false;
+    const auto endpoint = parse_endpoint(text);
+    const auto gone =
+        std::find_if(history->rows.rbegin(), history->rows.rend(), [&](const auto& e) {
+          const bool is_it = e.node == text || e.address == (endpoint ? endpoint->address : text);
+          return is_it && (e.what == RingEventKind::Left || e.what == RingEventKind::Removed);
+        });
+    if (gone == history->rows.rend()) return false;
+    RingPlan over;
+    over.address = gone->address;
+    over.node = gone->node;
+    over.state = "it has left";
+    const bool was_removed = gone->what == RingEventKind::Removed;
+    print_outcome(line, args, "left", over,
+                  over.address + way_of(was_removed ? "remove" : "decommission").over);
+    return true;
+  };
+  if (lost.empty()) {
+    if (!is_gone(rest.node)) return std::nullopt;
+    rest.node.clear();
+  } else if (std::erase_if(lost, is_gone) == 0) {
+    return std::nullopt;
+  }
+  return rest;
+}
+
+ExitCode change_members(client::Client& client, const CommandLine& line, const ChangeArgs& args);
+
+// No such member: perhaps no more.
+ExitCode not_found(client::Client& client, const CommandLine& line, const ChangeArgs& args,
+                   const Error& error) {
+  const auto rest = without_gone(client, line, args);
+  if (!rest) return fail_change(line, error);
+  const bool all_gone = rest->lost.empty() && rest->node.empty();
+  return all_gone ? kOk : change_members(client, line, *rest);
+}
+
+ExitCode change_members(client::Client& client, const CommandLine& line, const ChangeArgs& args) {
+  if (!line.yes || args.is_plan) {
+    const auto plan = client.change_ring(order_of(args, args.way.tell));
+    if (!plan && plan.error().code == ErrorCode::NotFound) {
+      return not_found(client, line, args, plan.error());
+    }
+    if (!plan && plan.error().code == ErrorCode::Refused) return fail_change(line, plan.error());
+    if (!plan) return failed(line, plan.error());
+    print_plan(line, args, *plan, warnings_of(client, *plan));
+    return kOk;
+  }
+  // Before it begins: the one that answers may be the one that leaves.
+  const auto everybody = client_of_all(client, line);
+  auto nodes = tell_each(client, args);
+  if (!nodes && nodes.error().code == ErrorCode::NotFound) {
+    return not_found(client, line, args, nodes.error());
+  }
+  if (!nodes) return fail_change(line, nodes.error());
+  const auto begun = client.change_ring(order_of(args, args.way.begin));
+  if (!begun && begun.error().code == ErrorCode::NotFound) {
+    return not_found(client, line, args, begun.error());
+  }
+  if (!begun) return fail_change(line, begun.error());
+  const auto warnings = warnings_of(everybody == nullptr ? client : *everybody, *begun);
+  std::ranges::for_each(warnings, print_note);
+  if (warnings.empty()) tell_time(*begun);
+  tell_effects(args, *begun);
+  if (args.no_wait || everybody == nullptr) {
+    const char* outcome = args.is_shift() ? "shifts" : "leaves";
+    print_outcome(line, args, outcome, *begun, begun->address + args.way.begun);
+    return kOk;
+  }
+  if (nodes->empty()) nodes->push_back(*begun);
+  for (const RingPlan& node : *nodes) {
+    const ExitCode ended = wait_until_over(*everybody, line, args, node);
+    if (ended != kOk) return ended;
+  }
+  return kOk;
+}
+
+ExitCode change_ring(client::Client& client, const CommandLine& line, const ChangeArgs& args) {
+  return args.aborts ? stay(client, line, args) : change_members(client, line, args);
+}
+
+UsageError check_rack(const std::string& text) {
+  if (is_name(text)) return std::nullopt;
+  return "a rack is named by 1 to 64 letters, digits, '-', '_' or '.'";
+}
+
+ChangeArgs& define_change(Verb& verb, const char* summary) {
+  ChangeArgs& args = verb.define(summary, change_ring);
+  args.way = way_of(verb.name);
+  args.is_plan = !verb.row.has(kWrites);
+  if (args.is_removal()) {
+    verb.argument("NODE", args.lost, "The addresses or ids of the lost nodes");
+  } else if (args.way.tell != RingWord::TellJoin) {
+    verb.argument("NODE", args.node, "The node's address or id");
+  }
+  if (args.is_plan) {
+    verb.footer = "This only shows the plan, and changes nothing.";
+    return args;
+  }
+  verb.footer = "Without --yes, the change is only shown as a plan, and does not start.";
+  verb.flag("--no-wait", args.no_wait, "Start the change and return at once; this needs --yes");
+  verb.option("--ring", "RING", args.ring,
+              "Start only if the ring is still the one that the plan named; this needs --yes");
+  if (!args.is_shift()) {
+    verb.flag("--abort", args.aborts, "Cancel the change, so that the node stays a member");
+  }
+  return args;
+}
+
+}  // namespace
+
+UsageError ChangeArgs::check(CommandLine& line) const {
+  line.writes = !is_plan && (line.yes || aborts);
+  if (no_wait && (!line.yes || aborts)) return "--no-wait goes with --yes";
+  if (!ring.empty() && (!line.yes || aborts)) return "--ring goes with --yes";
+  const bool wants_weight = is_shift() && rack.empty();
+  if (wants_weight && (vnodes < 1 || vnodes > 1024)) return "VNODES must be in 1..1024";
+  return std::nullopt;
+}
+
+void declare_decommission(Verb& verb) {
+  define_change(verb, "Take a running node out of the cluster");
+}
+
+void declare_remove(Verb& verb) { define_change(verb, "Take lost nodes out of the cluster"); }
+
+void declare_recover(Verb& verb) {
+  define_change(verb, "Go on after half or more of the nodes are lost");
+}
+
+void declare_weight(Verb& verb) {
+  auto& args = define_change(verb, "Give a node a larger or smaller share of the keys");
+  verb.argument("VNODES", args.vnodes, "The new number of virtual nodes; nodes have 64 by default")
+      .type = "N";
+}
+
+void declare_rack(Verb& verb) {
+  auto& args = define_change(verb, "Move a node to another rack");
+  verb.argument("RACK", args.rack, "The name of the new rack").validate = check_rack;
+}
+
+void declare_topology_plan(Verb& verb) {
+  verb.define_family("Show what a change would do, without starting it");
+}
+
+void declare_join(Verb& verb) {
+  auto& args = define_change(verb, "Add a new node");
+  verb.option("--rack", "RACK", args.rack, "Plan for a node in this rack").validate = check_rack;
+  verb.option("--vnodes", "N", args.vnodes, "Plan for this many virtual nodes [64]");
+}
+
+}  // namespace parley::cli

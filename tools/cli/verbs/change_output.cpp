@@ -1,0 +1,234 @@
+#include "tools/cli/verbs/change_output.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tools/cli/print/output.h"
+
+namespace parley::cli {
+namespace {
+
+using client::RingPlan;
+using client::RingPlanKeyspace;
+using client::RingWord;
+
+Json row_json(const client::RingPlanRow& row) {
+  return {{"address", row.address},        {"node", row.node},
+          {"serves", row.serves},          {"owns", row.owns},
+          {"owns_after", row.owns_after},  {"gains_bytes", row.gains_bytes},
+          {"loses_bytes", row.loses_bytes}};
+}
+
+// The nodes copy at the same time, each what it gains. 0: nothing is copied.
+std::int64_t copying_ms(const RingPlan& plan) {
+  constexpr std::uint64_t kBytesASecond = 10U << 20U;  // on a disk and a processor that are free
+  std::uint64_t most = plan.own.gains_bytes;
+  for (const auto& row : plan.others) most = std::max(most, row.gains_bytes);
+  return static_cast<std::int64_t>((most * 1000 + kBytesASecond - 1) / kBytesASecond);
+}
+
+Json plan_json(const ChangeArgs& args, const char* outcome, const RingPlan& plan) {
+  Json others = Json::array();
+  for (const auto& row : plan.others) others.push_back(row_json(row));
+  Json out = {
+      {"outcome", outcome},          {"address", plan.address}, {"node", plan.node},
+      {"state", plan.state},         {"copies", plan.copies},   {"copies_after", plan.copies_after},
+      {"others", std::move(others)}, {"moving", plan.moving},   {"ring", plan.ring},
+      {"obstacle", plan.obstacle},   {"racks", plan.racks},     {"racks_after", plan.racks_after}};
+  out["copying_ms"] = copying_ms(plan);
+  out["keyspaces"] = Json::array();
+  for (const auto& one : plan.keyspaces) {
+    Json row = {{"keyspace", one.name}, {"copies", one.copies}, {"copies_after", one.copies_after}};
+    if (args.is_removal())
+      row["lost"] = {{"most_copies", one.lost_most}, {"all_copies", one.lost_all}};
+    out["keyspaces"].push_back(std::move(row));
+  }
+  if (args.is_shift() || args.way.tell == RingWord::TellJoin) out["own"] = row_json(plan.own);
+  if (args.is_removal()) {
+    out["lost"] = {{"some_copies", plan.lost_some},
+                   {"most_copies", plan.lost_most},
+                   {"all_copies", plan.lost_all}};
+  }
+  return out;
+}
+
+// Keyspaces that fare alike share a row, whose name is what a warning begins with. It is empty if
+// there is only "default".
+std::vector<RingPlanKeyspace> keyspace_groups(const RingPlan& plan) {
+  if (plan.keyspaces.size() < 2)
+    return {{"", plan.copies, plan.copies_after, plan.lost_most, plan.lost_all}};
+  std::vector<RingPlanKeyspace> groups;
+  for (const RingPlanKeyspace& one : plan.keyspaces) {
+    const auto alike = std::ranges::find_if(groups, [&one](RingPlanKeyspace group) {
+      group.name = one.name;
+      return group == one;
+    });
+    if (alike == groups.end())
+      groups.push_back(one);
+    else
+      alike->name += "', '" + one.name;
+  }
+  for (RingPlanKeyspace& group : groups) group.name = "in '" + group.name + "': ";
+  return groups;
+}
+
+// What gets weaker.
+void warn_of_copies(const RingPlanKeyspace& group) {
+  if (group.copies_after == 0 || group.copies_after >= group.copies) return;
+  std::string text = fmt::format("too few nodes remain: each key will have {} instead of {} copies",
+                                 group.copies_after, group.copies);
+  if (group.copies_after == 2) text += ", and at quorum no node may be down";
+  if (group.copies_after == 1) text += ", which is lost with its disk";
+  print_note(group.name + text);
+}
+
+// With several copies of a key in one rack.
+void warn_of_racks(const RingPlan& plan, const RingPlanKeyspace& group) {
+  const std::uint32_t copies = group.copies_after;
+  if (plan.racks_after == 0 || plan.racks_after >= std::min(plan.racks, copies)) return;
+  const std::uint32_t together = (copies + plan.racks_after - 1) / plan.racks_after;
+  const bool counts = copies - together < copies / 2 + 1;
+  print_note(fmt::format(
+      "{}too few racks remain: of some keys one rack will have {} of the {} copies{}", group.name,
+      together, copies, counts ? ", and without that rack there is no quorum for them" : ""));
+}
+
+void warn_of_lost_copies(const RingPlanKeyspace& group) {
+  const auto keys = [](double share) { return fmt::format("{:.1f}% of the keys", share * 100); };
+  if (group.lost_all > 0)
+    print_note(group.name + "lost are " + keys(group.lost_all) + ": no copy of them is left");
+  if (group.lost_most > group.lost_all) {
+    print_note(group.name + "of " + keys(group.lost_most - group.lost_all) +
+               (group.copies < 5 ? " at most one copy" : " only a minority of the copies") +
+               " is left, which may lack writes that were acknowledged at quorum");
+  }
+  if (group.copies == 2)
+    print_note(group.name + "keys that have lost one of two copies have no quorum meanwhile");
+}
+
+void warn_of_loss(const ChangeArgs& args, const RingPlan& plan) {
+  if (plan.lost_some == 0) {
+    return print_note("no key loses a copy that counts; hints that were kept there are lost");
+  }
+  std::ranges::for_each(keyspace_groups(plan), warn_of_lost_copies);
+  print_note(
+      "until the removal is over, requests at level all are refused for their keys, and at quorum "
+      "none of the other replicas may be down");
+  const bool several = args.lost.size() > 1;
+  print_note(
+      (several ? "lost with their disks is what only these nodes"
+               : "lost with its disk is what only " + plan.address) +
+      " had acknowledged: writes at one that had reached no other replica yet, and hints that were "
+      "kept there");
+}
+
+void print_rows(const ChangeArgs& args, const RingPlan& plan) {
+  Rows rows = {{"ADDRESS", "OWNS", "AFTER", "TO COPY", "TO ERASE"}};
+  const auto add = [&rows](const client::RingPlanRow& row, const std::string& address) {
+    rows.push_back({address, fmt::format("{:.1f}%", row.owns * 100),
+                    fmt::format("{:.1f}%", row.owns_after * 100), bytes_text(row.gains_bytes),
+                    bytes_text(row.loses_bytes)});
+  };
+  if (args.is_shift()) add(plan.own, plan.own.address);
+  if (args.way.tell == RingWord::TellJoin) add(plan.own, "new node");
+  for (const auto& row : plan.others) add(row, row.address);
+  if (rows.size() > 1) print_table(rows);
+}
+
+}  // namespace
+
+std::string to_type(const ChangeArgs& args, const char* flag, const RingPlan& plan) {
+  const bool aborts = std::string_view(flag) == "--abort", begins = plan.state.empty();
+  if (aborts && args.is_shift()) return "parley topology abort";
+  std::string out = std::string("parley ") + args.way.verb + " " + flag;
+  for (const std::string& node : args.lost) out += " " + node;
+  if (args.lost.empty()) out += " " + plan.address;
+  if (args.vnodes > 0) out += " " + std::to_string(args.vnodes);
+  if (!args.rack.empty()) out += " " + args.rack;
+  return begins && !plan.ring.empty() ? out + " --ring " + plan.ring : out;
+}
+
+std::string absent_of(const RingPlan& plan) {
+  std::string out;
+  for (const auto& row : plan.others) {
+    if (!row.serves) out += (out.empty() ? "" : ", ") + row.address;
+  }
+  return out;
+}
+
+void print_outcome(const CommandLine& line, const ChangeArgs& args, const char* outcome,
+                   const RingPlan& plan, const std::string& text) {
+  print_answer_line(line, plan_json(args, outcome, plan), text);
+}
+
+void tell_time(const RingPlan& plan) {
+  const std::int64_t millis = copying_ms(plan);
+  if (millis == 0) return;
+  const std::string span = span_text(millis);
+  print_note("copying takes " + std::string(span[0] == 'a' ? "" : "about ") + span +
+             ", and longer where nodes are busy");
+}
+
+void tell_effects(const ChangeArgs& args, const RingPlan& plan) {
+  for (const RingPlanKeyspace& group : keyspace_groups(plan)) {
+    warn_of_copies(group);
+    warn_of_racks(plan, group);
+  }
+  if (args.is_removal() && !plan.others.empty()) {
+    warn_of_loss(args, plan);
+  } else if (!plan.others.empty() && plan.has_layout) {
+    print_note("all levels are served as ever");
+  } else if (!plan.others.empty()) {
+    print_note(
+        "all levels are served as ever, but for a moment near the end a key whose replicas change "
+        "is refused at level all, and needs all its other replicas for quorum");
+  }
+}
+
+void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan& plan,
+                const std::vector<std::string>& warnings) {
+  if (line.output == OutputForm::Json) {
+    Json json = plan_json(args, "planned", plan);
+    json["room_warnings"] = warnings;
+    return print_json(json);
+  }
+  print_rows(args, plan);
+  if (plan.is_over) return print_note(plan.address + args.way.over);
+  std::ranges::for_each(warnings, print_note);
+  if (plan.state.empty() && warnings.empty()) tell_time(plan);
+  tell_effects(args, plan);
+  if (!plan.state.empty()) print_note(plan.address + args.way.begun + ": " + plan.state);
+  const std::string absent = absent_of(plan);
+  if (plan.others.empty()) {
+    return print_note(plan.address + (args.is_shift() ? " has all keys" : " cannot leave") +
+                      ": it is the only node");
+  }
+  if (!absent.empty() && plan.has_layout) {
+    print_note("it goes on without " + absent +
+               ", as long as all keys that move keep a majority of their replicas");
+  } else if (!absent.empty()) {
+    print_note("it has to wait for " + absent + ", as all others have to " +
+               (args.is_removal() ? "be up and fetch each other's data" : "serve"));
+  }
+  if (!plan.moving.empty()) {
+    print_note("it has to wait for " + plan.moving +
+               ", which joins, leaves or shifts at the moment" +
+               (args.is_removal()
+                    ? ": take that back first (parley topology abort), or if it is lost too, "
+                      "name both"
+                    : ""));
+  }
+  if (args.way.tell == RingWord::TellJoin) {
+    if (plan.has_layout && !plan.obstacle.empty()) print_note("it has to wait: " + plan.obstacle);
+    return print_note("to begin: start parleyd there with a --seed");
+  }
+  if (!plan.state.empty()) return print_note("to end that: " + to_type(args, "--abort", plan));
+  // The way past a missing majority is `recover` itself.
+  if (!plan.obstacle.empty() && args.way.begin != RingWord::Recover) {
+    return print_note("it cannot begin: " + plan.obstacle);
+  }
+  print_note("nothing has begun; to begin: " + to_type(args, "--yes", plan));
+}
+
+}  // namespace parley::cli

@@ -1,0 +1,44 @@
+// What the verbs that change the ring (change.cpp) print: the plan, and what it means for the keys.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/cli/line/command_line.h"
+
+namespace parley::cli {
+
+// In what the verbs differ.
+struct Way {
+  const char* verb;
+  client::RingWord tell, begin, stay;
+  const char *begun, *over, *goes_on, *stays;  // after the address
+};
+
+struct ChangeArgs {
+  Way way{};
+  bool is_plan = false;  // the verb stands below `topology plan`
+  std::string node, rack;
+  std::vector<std::string> lost;  // remove, recover
+  std::uint32_t vnodes = 0;
+  std::string ring;  // that the plan was for
+  bool aborts = false, no_wait = false;
+
+  bool is_shift() const { return way.tell == client::RingWord::TellShift; }
+  bool is_removal() const { return way.tell == client::RingWord::TellRemoval; }
+  UsageError check(CommandLine& line) const;
+};
+
+// The command that begins the change (--yes), or ends it (--abort).
+std::string to_type(const ChangeArgs& args, const char* flag, const client::RingPlan& plan);
+// The addresses of the other nodes that do not serve.
+std::string absent_of(const client::RingPlan& plan);
+
+void print_plan(const CommandLine& line, const ChangeArgs& args, const client::RingPlan& plan,
+                const std::vector<std::string>& warnings);
+void print_outcome(const CommandLine& line, const ChangeArgs& args, const char* outcome,
+                   const client::RingPlan& plan, const std::string& text);
+void tell_time(const client::RingPlan& plan);
+void tell_effects(const ChangeArgs& args, const client::RingPlan& plan);
+
+}  // namespace parley::cli

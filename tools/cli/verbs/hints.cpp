@@ -1,0 +1,78 @@
+// `parley hints` and `hints drop`.
+#include <fmt/format.h>
+
+#include <cstdio>
+
+#include "tools/cli/line/verb.h"
+#include "tools/cli/print/output.h"
+
+namespace parley::cli {
+namespace {
+
+ExitCode show_hints(client::Client& client, const CommandLine& line) {
+  const auto result = client.hints();
+  if (!result.ok()) return failed(line, result.error());
+  Json held = Json::array();
+  Rows rows = {{"HOLDER", "TARGET", "HINTS", "SOLE", "BYTES", "OLDEST"}};
+  std::uint64_t total = 0;
+  for (const auto& row : result->rows) {
+    total += row.hints;
+    held.push_back({{"holder", row.holder},
+                    {"target", row.target},
+                    {"target_node", row.target_node},
+                    {"hints", row.hints},
+                    {"sole_hints", row.sole_hints},
+                    {"bytes", row.bytes},
+                    {"oldest_ms", row.oldest_ms}});
+    rows.push_back({row.holder, row.target, std::to_string(row.hints),
+                    std::to_string(row.sole_hints), bytes_text(row.bytes),
+                    age_text(row.oldest_ms)});
+  }
+  name_silent(line, result->no_answer);
+  return print_answer(
+      line, {{"hints", std::move(held)}, {"total", total}, {"no_answer", result->no_answer}}, rows);
+}
+
+struct DropHintsArgs {
+  std::string target;  // empty: all
+};
+
+ExitCode hints_drop(client::Client& client, const CommandLine& line, const DropHintsArgs& args) {
+  const auto result = client.drop_hints(args.target);
+  if (!result.ok()) return failed_order(line, result.error());
+  const auto left = client.hints();
+  if (!left.ok())
+    return failed_order(line, left.error(), fmt::format("{} dropped; what stayed: ", *result));
+  std::uint64_t kept = 0;
+  for (const auto& row : left->rows) {
+    const bool meant =
+        args.target.empty() || args.target == row.target || args.target == row.target_node;
+    if (meant) kept += row.sole_hints;
+  }
+  name_silent(line, left->no_answer);
+  if (line.output == OutputForm::Json) {
+    print_json({{"dropped", *result}, {"kept", kept}, {"no_answer", left->no_answer}});
+    return kOk;
+  }
+  print_line(fmt::format("dropped {}", *result));
+  if (kept > 0) {
+    std::fprintf(
+        stderr, "%s\n",
+        fmt::format("{} kept: they may be the only copy of an acknowledged write", kept).c_str());
+  }
+  return kOk;
+}
+
+}  // namespace
+
+void declare_hints(Verb& verb) {
+  verb.define("Count the writes that are kept for absent replicas", show_hints);
+}
+
+void declare_hints_drop(Verb& verb) {
+  auto& args = verb.define("Drop hints, and leave the repair to anti-entropy", hints_drop);
+  verb.option("--target", "ADDRESS", args.target,
+              "Drop only the hints for this address or node id");
+}
+
+}  // namespace parley::cli

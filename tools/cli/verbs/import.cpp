@@ -1,0 +1,352 @@
+// `parley import`.
+#include <cstdio>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "api/rows/repeated_keys.h"
+#include "base/final_error.h"
+#include "tools/cli/line/shared_options.h"
+#include "tools/cli/print/output.h"
+#include "tools/cli/print/progress_line.h"
+#include "tools/cli/transfer/file_name.h"
+#include "tools/cli/transfer/import_plan.h"
+#include "tools/cli/transfer/machine_time.h"
+#include "tools/cli/transfer/patience.h"
+#include "tools/cli/transfer/text_file.h"
+
+namespace parley::cli {
+namespace {
+
+constexpr std::size_t kRowsMost = 512;  // under way
+constexpr std::size_t kBytesMost = 4_MiB;
+constexpr std::size_t kToldMost = 1000;  // lines in the JSON
+
+struct ImportArgs {
+  std::string file;  // "-": standard input
+  std::string columns, separator, quoting;
+  api::ImportOptions options;
+  bool replace = false;
+  ExpiryOption expiry;
+
+  UsageError check(CommandLine& line) {
+    if (auto wrong = expiry.check()) return wrong;
+    if (const Status read = options.read(columns, separator, quoting); !read) {
+      return read.error().message;
+    }
+    if (file == "-" && line.input_taken) {
+      return "a file of - is standard input, which holds the shell's lines";
+    }
+    return check_level(line);
+  }
+};
+
+struct Tally {
+  std::uint64_t written = 0, unchanged = 0, kept = 0, refused = 0;
+  std::uint64_t rows() const { return written + unchanged + kept + refused; }
+};
+
+// Under overload the last rows run out of time, which must not hide the cause.
+void keep_reason(std::optional<Error>& why, const Error& error) {
+  if (!why || why->code != ErrorCode::Overloaded) why = error;
+}
+
+class Import {
+ public:
+  Import(client::Client& client, const CommandLine& line, const ImportTerms& terms)
+      : client_(client), line_(line), terms_(terms), patience_(line), progress_(true) {
+    patience_.moved();  // the cluster has answered
+  }
+
+  // False: nobody answers any more. `share`: of the file.
+  bool add(Row row, double share) {
+    if (!row.wrong.empty()) {
+      tell(row, "usage", row.wrong);
+      ++tally_.refused;
+      note(kUsage);
+      return true;
+    }
+    // Of a key that is there twice the later row has to see what the earlier one has written.
+    if ((earlier_lines_.contains(row.key) || rows_.size() >= kRowsMost || bytes_ >= kBytesMost) &&
+        !flush()) {
+      return false;
+    }
+    const std::size_t earlier = repeated_.add(row.line, row.key, row.values);
+    earlier_lines_[row.key] = earlier;
+    if (earlier > 0 && terms_.replaces)
+      warn(api::at_line(row.line, api::repeated_key_text(earlier)));
+    warn_if_expired(row);
+    bytes_ += row.key.size();
+    for (const Bytes& value : row.values) bytes_ += value.size();
+    rows_.push_back(std::move(row));
+    progress_.show(tally_.rows(), share);
+    return true;
+  }
+
+  // Writes what waits, and asks again where that may help.
+  bool flush() {
+    while (!rows_.empty()) {
+      const std::size_t before = rows_.size();
+      std::optional<Error> why;
+      attempt(why);
+      if (rows_.size() < before) patience_.moved();
+      if (rows_.empty()) break;
+      if (!patience_.try_again(*why)) return give_up(*why);
+    }
+    earlier_lines_.clear();
+    bytes_ = 0;
+    return true;
+  }
+
+  void warn(const std::string& text) {
+    progress_.clear();
+    std::fprintf(stderr, "parley: warning: %s\n", text.c_str());
+    if (warnings_.size() < kToldMost) warnings_.push_back(text);
+  }
+
+  // The file cannot be read to its end.
+  ExitCode stop(const Error& error) {
+    flush();
+    progress_.clear();
+    std::fprintf(stderr, "parley: %s\n", error.message.c_str());
+    lines_.push_back({{"code", to_text(error.code)}, {"message", error.message}});
+    note(exit_code_of(error.code));
+    return end(false, "the rest of the file is not written");
+  }
+
+  ExitCode end(bool went_through, const char* advice = "run it again to go on") {
+    progress_.clear();
+    if (line_.output == OutputForm::Json) {
+      Json json({{"written", tally_.written},
+                 {"unchanged", tally_.unchanged},
+                 {"kept", tally_.kept},
+                 {"refused", tally_.refused},
+                 {"lines", std::move(lines_)}});
+      if (!warnings_.empty()) json["warnings"] = warnings_;
+      print_json(json);
+    } else {
+      std::fprintf(stderr, "%llu written, %llu were there already",
+                   static_cast<unsigned long long>(tally_.written),
+                   static_cast<unsigned long long>(tally_.unchanged));
+      if (tally_.kept > 0) {
+        std::fprintf(stderr, ", %llu keep another value (--replace writes these too)",
+                     static_cast<unsigned long long>(tally_.kept));
+      }
+      if (tally_.refused > 0) {
+        std::fprintf(stderr, ", %llu refused", static_cast<unsigned long long>(tally_.refused));
+      }
+      std::fputs("\n", stderr);
+    }
+    if (!went_through) {
+      std::fprintf(stderr, "parley: the import has ended early: %s\n", advice);
+    }
+    return code_;
+  }
+
+ private:
+  void warn_if_expired(const Row& row) {
+    for (const auto& expiry : row.expiries) {
+      if (has_expired_rows_ || !expiry || expiry->kind != Expiry::Kind::At) continue;
+      has_expired_rows_ = expiry->millis <= machine_time().millis;
+      if (has_expired_rows_)
+        warn(api::at_line(row.line,
+                          "this value has expired, as later ones may have: they count as written, "
+                          "but no read finds them"));
+    }
+  }
+  std::string why_kept(const Row& row, const client::ReadResult& there) const {
+    if (there.values.size() == 1 && there.values[0].type != row.type_of(0))
+      return "the key has a value of another type";
+    if (there.values.size() == 1 && row.values == std::vector{there.values[0].value})
+      return "the value has another expiry";
+    const std::size_t earlier = earlier_lines_.at(row.key);
+    return earlier == 0 ? "the key has another value" : api::repeated_key_text(earlier);
+  }
+  void tell(const Row& row, const char* code, const std::string& why) {
+    progress_.clear();
+    std::fprintf(stderr, "parley: line %zu: %s\n", row.line, why.c_str());
+    if (line_.output == OutputForm::Json && lines_.size() < kToldMost) {
+      lines_.push_back({{"line", row.line}, {"code", code}, {"message", why}});
+    }
+  }
+  // What keeps the cluster from answering matters most, then a wrong file.
+  void note(ExitCode code) {
+    const auto rank = [](ExitCode one) {
+      return one == kOk ? 0 : one == kConflict ? 1 : one == kUsage ? 2 : 3;
+    };
+    if (rank(code) > rank(code_)) code_ = code;
+  }
+  void refuse(const Row& row, const Error& error, const std::string& what) {
+    tell(row, to_text(error.code), what + error.message);
+    ++tally_.refused;
+    note(exit_code_of(error.code));
+  }
+
+  // One read and one write of every row that waits. Those that should be tried again stay; `why`
+  // says what happened to one of them.
+  void attempt(std::optional<Error>& why) {
+    std::vector<Bytes> keys;
+    for (const Row& row : rows_) keys.push_back(row.key);
+    client::ReadOptions options;
+    options.level = line_.level;
+    options.keyspace = line_.keyspace;
+    options.timeout = patience_.question();
+    options.is_background = true;
+    const auto there = client_.get_batch(std::move(keys), options);
+    std::vector<client::PutItem> items;
+    std::vector<std::size_t> ends;  // of each row's items
+    std::vector<bool> stays(rows_.size());
+    for (std::size_t i = 0; i < rows_.size(); ++i) {
+      stays[i] = !plan(rows_[i], there[i], items, why);
+      ends.push_back(items.size());
+    }
+    write(std::move(items), ends, stays, why);
+    std::vector<Row> left;
+    for (std::size_t i = 0; i < rows_.size(); ++i) {
+      if (stays[i]) left.push_back(std::move(rows_[i]));
+    }
+    rows_ = std::move(left);
+  }
+
+  // False: the row has to wait.
+  bool plan(const Row& row, const client::ReadResult& there, std::vector<client::PutItem>& items,
+            std::optional<Error>& why) {
+    if (there.error && is_final(there.error->code)) {
+      refuse(row, *there.error, "not written: ");
+      return true;
+    }
+    if (there.error) {
+      keep_reason(why, *there.error);
+      return false;
+    }
+    ImportStep step = plan_import(row, there, terms_);
+    switch (step.what) {
+      case ImportStep::What::Nothing: ++tally_.unchanged; break;
+      case ImportStep::What::Keep:
+        ++tally_.kept;
+        tell(row, "conflict", "not written: " + why_kept(row, there));
+        note(kConflict);
+        break;
+      case ImportStep::What::Refuse:
+        refuse(row, {ErrorCode::InvalidArgument, "keys have one value in this cluster"},
+               "not written: ");
+        break;
+      case ImportStep::What::Write:
+        for (client::PutItem& item : step.writes) items.push_back(std::move(item));
+        break;
+    }
+    return true;
+  }
+
+  void write(std::vector<client::PutItem> items, const std::vector<std::size_t>& ends,
+             std::vector<bool>& stays, std::optional<Error>& why) {
+    client::WriteOptions options;
+    options.ignores_default_ttl = true;  // the plan has applied it
+    options.level = line_.level;
+    options.keyspace = line_.keyspace;
+    options.timeout = patience_.question();
+    options.is_background = true;
+    const auto results = client_.put_batch(std::move(items), options);
+    for (std::size_t i = 0, at = 0; i < rows_.size(); at = ends[i++]) {
+      if (at == ends[i]) continue;
+      std::optional<Error> error;
+      for (std::size_t j = at; j < ends[i]; ++j) {
+        if (results[j].error) error = results[j].error;
+      }
+      if (!error) {
+        ++tally_.written;
+      } else if (is_final(error->code)) {
+        refuse(rows_[i], *error, ends[i] - at > 1 ? "not all written: " : "not written: ");
+      } else {
+        stays[i] = true;
+        keep_reason(why, *error);
+      }
+    }
+  }
+
+  bool give_up(const Error& error) {
+    const ExitCode code = exit_code_of(error.code);
+    note(code == kCannotConnect || code == kUnknown ? code : kUnavailable);
+    for (const Row& row : rows_) refuse(row, error, "perhaps written: ");
+    return false;
+  }
+
+  client::Client& client_;
+  const CommandLine& line_;
+  const ImportTerms terms_;
+  Patience patience_;
+  ProgressLine progress_;
+  std::vector<Row> rows_;
+  // For the key of each of these rows: the line that gave it another value, or 0.
+  std::map<Bytes, std::size_t> earlier_lines_;
+  api::RepeatedKeys repeated_;
+  std::vector<std::string> warnings_;
+  std::size_t bytes_ = 0;
+  bool has_expired_rows_ = false;
+  Tally tally_;
+  Json lines_ = Json::array();
+  ExitCode code_ = kOk;
+};
+
+Result<std::unique_ptr<api::RowReader>> reader_of(const ImportArgs& args, ByteView start) {
+  api::ImportOptions options = args.options;
+  const bool has_tabs = api::first_line_of(start).find('\t') != start.npos;
+  if (options.separator == 0 && has_tabs && format_by_name(args.file) == api::RowFormat::Tsv) {
+    options.separator = '\t';
+  }
+  auto rows = api::read_rows(start, options);
+  if (!rows) return invalid(args.file + ": " + rows.error().message);
+  return rows;
+}
+
+ExitCode import_keys(client::Client& client, const CommandLine& given, const ImportArgs& args) {
+  auto file = TextFile::open(args.file);
+  auto text = file ? (*file)->read(api::kStartBytes) : file.error();
+  const auto rows = text ? reader_of(args, *text) : text.error();
+  if (!rows)
+    return fail(given, {rows.error().code, "nothing was written: " + rows.error().message});
+  CommandLine line = given;
+  const auto keyspace = client.keyspace(line.keyspace);
+  if (!keyspace) return failed(line, keyspace.error());
+  if (line.level.empty()) line.level = keyspace->write_level;
+  std::optional<Expiry> expiry = args.expiry.value;
+  if (!expiry && keyspace->ttl_ms > 0)
+    expiry = Expiry::after(std::chrono::milliseconds(keyspace->ttl_ms));
+  Import run(client, line,
+             {args.replace, keyspace->conflict_rule == "lww", expiry.value_or(Expiry::never())});
+  while (true) {
+    if (!text) return run.stop(text.error());
+    if (text->empty()) (*rows)->end();
+    (*rows)->add(*text);
+    while (auto row = (*rows)->next()) {
+      for (const std::string& warning : (*rows)->take_warnings()) run.warn(warning);
+      if (row->is_fatal) return run.stop(invalid(api::at_line(row->line, row->wrong)));
+      if (!run.add(std::move(*row), (*file)->share())) return run.end(false);
+    }
+    for (const std::string& warning : (*rows)->take_warnings()) run.warn(warning);
+    if (text->empty()) break;
+    text = (*file)->read();
+  }
+  return run.end(run.flush());
+}
+
+}  // namespace
+
+void declare_import(Verb& verb) {
+  auto& args = verb.define("Write what a file holds, JSON Lines or CSV", import_keys);
+  verb.argument("FILE", args.file, "- is standard input").type = "FILE";
+  verb.option("--columns", "KEY,VALUE", args.columns,
+              "The columns or JSON fields with the keys and the values [key,value]");
+  verb.option("--separator", "SEPARATOR", args.separator,
+              "What separates cells: comma, semicolon, tab, pipe or a character [auto]");
+  verb.option("--quoting", "STYLE", args.quoting,
+              "How cells hold separators: standard, backslash or none [auto]");
+  verb.flag("--replace", args.replace, "Also write keys that have another value");
+  add_level_and_keyspace(verb);
+  args.expiry.declare_ttl(verb, "Give this TTL to rows that have no expiry [the keyspace's TTL]");
+  verb.footer =
+      "A key that has another value keeps it, and is named, unless you say --replace.\n"
+      "So an import can be repeated, or go on after it was interrupted.";
+}
+
+}  // namespace parley::cli

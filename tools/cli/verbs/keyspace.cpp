@@ -1,0 +1,362 @@
+// `parley keyspace` with the verbs below it, and `redis-compat`.
+#include "tools/cli/verbs/keyspace.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/feed_size.h"
+#include "base/option.h"
+#include "base/text.h"
+#include "tools/cli/line/level_word.h"
+#include "tools/cli/line/verb.h"
+#include "tools/cli/print/output.h"
+#include "tools/cli/verbs/change_wait.h"
+
+namespace parley::cli {
+namespace {
+
+using client::KeyspaceInfo;
+
+UsageError check_default_level(const char* option, const std::optional<std::string>& text,
+                               std::string& out) {
+  if (!text) return std::nullopt;
+  auto level = level_word(*text);
+  if (!level) return option + (": " + level.error().message);
+  out = std::move(*level);
+  return std::nullopt;
+}
+
+std::optional<std::uint64_t> parse_feed_size(const std::string& text) {
+  if (lower_case(trimmed(text)) == "off") return 0;
+  OptionGroup group("keyspace");
+  CountOption size(group, "feed_bytes", kDefaultFeedBytes, {kMinFeedBytes, kMaxFeedBytes}, "");
+  return size.set_text(text) ? std::optional(size()) : std::nullopt;
+}
+
+struct KeyspaceSettingsArgs {
+  std::optional<std::string> factor, rule, read, write, ttl, feed;
+  client::KeyspaceSettings settings;
+
+  UsageError check(CommandLine&) {
+    if (factor) {
+      settings.replication_factor = static_cast<std::uint32_t>(std::stoul(*factor));
+      if (settings.replication_factor < 1 || settings.replication_factor > kMaxReplicationFactor)
+        return "--rf must be in 1.." + std::to_string(kMaxReplicationFactor);
+    }
+    if (rule) {
+      settings.conflict_rule = lower_case(trimmed(*rule));
+      if (settings.conflict_rule != "siblings" && settings.conflict_rule != "lww")
+        return "--conflicts must be siblings or lww, not '" + *rule + "'";
+    }
+    if (ttl) {
+      const auto span = parse_ttl(*ttl);
+      if (!span) return "--ttl: " + span.error().message;
+      settings.ttl_ms = span->millis;
+    }
+    if (feed) {
+      settings.feed_bytes = parse_feed_size(*feed);
+      if (!settings.feed_bytes)
+        return std::string("--feed must be off or ") + kFeedSizes + ", not '" + *feed + "'";
+    }
+    if (auto wrong = check_default_level("--read", read, settings.read_level)) return wrong;
+    return check_default_level("--write", write, settings.write_level);
+  }
+};
+
+struct AlterArgs : KeyspaceSettingsArgs {
+  bool no_wait = false;
+
+  UsageError check(CommandLine& line) {
+    if (auto wrong = KeyspaceSettingsArgs::check(line)) return wrong;
+    if (settings == client::KeyspaceSettings()) {
+      return "keyspace alter wants --rf, --ttl, --feed, --read or --write";
+    }
+    return no_wait && !factor ? UsageError("--no-wait goes with --rf") : std::nullopt;
+  }
+};
+
+struct UndropArgs {
+  std::optional<std::string> new_name;
+
+  UsageError check(CommandLine&) const {
+    return new_name == "" ? UsageError("--as must not be empty") : std::nullopt;
+  }
+};
+
+struct RedisCompatArgs {
+  std::optional<std::string> state;  // nullopt: it is only shown
+
+  UsageError check(CommandLine&) {
+    if (!state) return std::nullopt;
+    *state = lower_case(trimmed(*state));
+    if (*state == "on" || *state == "off") return std::nullopt;
+    return "redis-compat is on or off, not '" + *state + "'";
+  }
+};
+
+Json keyspace_json(const KeyspaceInfo& keyspace) {
+  Json json = {{"keyspace", keyspace.name},
+               {"id", keyspace.id},
+               {"replication_factor", keyspace.replication_factor},
+               {"later_factor", keyspace.later_factor == 0 ? Json() : Json(keyspace.later_factor)},
+               {"conflict_rule", keyspace.conflict_rule},
+               {"read", level_json(keyspace.read_level)},
+               {"write", level_json(keyspace.write_level)},
+               {"ttl_ms", keyspace.ttl_ms == 0 ? Json() : Json(keyspace.ttl_ms)},
+               {"feed_bytes", keyspace.feed_bytes == 0 ? Json() : Json(keyspace.feed_bytes)},
+               {"version", keyspace.version}};
+  if (keyspace.dropped_at_ms != 0) {
+    json["dropped_at"] = rfc3339_text({keyspace.dropped_at_ms});
+    json["truncated"] = keyspace.is_truncated;
+  }
+  return json;
+}
+
+Json keyspaces_json(const std::vector<KeyspaceInfo>& keyspaces) {
+  Json rows = Json::array();
+  for (const KeyspaceInfo& keyspace : keyspaces) rows.push_back(keyspace_json(keyspace));
+  return rows;
+}
+
+void print_keyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
+  Rows rows = {{"KEYSPACE", "RF", "RULE", "READ", "WRITE", "TTL"}};
+  const bool has_feeds =
+      std::ranges::any_of(keyspaces, [](const auto& one) { return one.feed_bytes > 0; });
+  if (has_feeds) rows.back().emplace_back("FEED");
+  for (const KeyspaceInfo& one : keyspaces) {
+    std::string factor = std::to_string(one.replication_factor);
+    if (one.later_factor != 0) factor += "->" + std::to_string(one.later_factor);
+    rows.push_back({one.name, factor, one.conflict_rule, one.read_level, one.write_level,
+                    one.ttl_ms == 0 ? "never" : ttl_text(one.ttl_ms)});
+    if (has_feeds) rows.back().push_back(one.feed_bytes == 0 ? "off" : bytes_text(one.feed_bytes));
+  }
+  print_table(rows);
+}
+
+ExitCode print_keyspace(const CommandLine& line, const KeyspaceInfo& keyspace) {
+  if (line.output == OutputForm::Json)
+    print_json(keyspace_json(keyspace));
+  else
+    print_keyspaces({keyspace});
+  return kOk;
+}
+
+ExitCode print_fate(const CommandLine& line, const char* outcome) {
+  return print_answer_line(line, {{"outcome", outcome}, {"keyspace", line.keyspace}},
+                           outcome + (" " + line.keyspace));
+}
+
+ExitCode fail_edit(
+    const CommandLine& line, Error error,
+    const char* advice = "; parley keyspace list shows whether it has taken effect") {
+  if (exit_code_of(error.code) == kUnknown) error.message += advice;
+  return fail_change(line, error);
+}
+
+void warn_of_factor(client::Client& client, std::uint32_t factor) {
+  if (factor == 0) return;
+  if (factor == 1) return print_note("each key has one copy, which is lost with its disk");
+  if (factor == 2) print_note("with two copies, requests at quorum need both");
+  const auto ring = client.ring();
+  if (!ring) return;
+  std::set<std::string> nodes;
+  for (const auto& vnode : ring->vnodes) nodes.insert(vnode.node);
+  if (nodes.size() >= factor) return;
+  print_note(
+      fmt::format("each key has {} of its {} copies until more nodes join", nodes.size(), factor));
+}
+
+// In steps of 10 %, so that a long change prints few lines.
+std::string factor_progress(client::Client& client) {
+  const auto change = client.ring_change();
+  if (!change) return change.error().message;
+  const int percent = static_cast<int>(change->copied * 10) * 10;
+  if (percent == 0 || percent >= 100) return change->state;
+  return fmt::format("{} ({}%)", change->state, percent);
+}
+
+ExitCode wait_for_factor(client::Client& client, const CommandLine& line,
+                         const KeyspaceInfo& begun) {
+  const std::string goes_on = "the factor of " + begun.name + " goes on changing";
+  ChangeWait wait(line, begun.name, goes_on);
+  while (!ChangeWait::is_interrupted()) {
+    const auto now = client.keyspace(begun.name);
+    if (!now && now.error().code == ErrorCode::NotFound)
+      return fail_change(line, {ErrorCode::Refused, "somebody has dropped " + begun.name});
+    // The node that answers may not have heard of the change yet.
+    if (now && now->version >= begun.version && now->later_factor != begun.later_factor) {
+      if (now->replication_factor == begun.later_factor) return print_keyspace(line, *now);
+      return fail_change(line,
+                         {ErrorCode::Refused, "somebody has ended the change of " + begun.name});
+    }
+    const auto ended = now ? wait.pause(factor_progress(client)) : wait.pause(now.error());
+    if (ended) return *ended;
+  }
+  print_note("parley: interrupted; " + goes_on +
+             ". To watch it: parley topology status; to end that: parley topology abort");
+  return kInterrupted;
+}
+
+ExitCode keyspace_list(client::Client& client, const CommandLine& line) {
+  const auto list = client.keyspaces();
+  if (!list) return failed(line, list.error());
+  if (line.output == OutputForm::Json) {
+    print_json({{"keyspaces", keyspaces_json(list->keyspaces)},
+                {"trash", keyspaces_json(list->trash)},
+                {"redis_compat", list->redis_compat}});
+    return kOk;
+  }
+  if (line.output == OutputForm::Raw) {
+    for (const KeyspaceInfo& one : list->keyspaces) print_line(one.name);
+    return kOk;
+  }
+  print_keyspaces(list->keyspaces);
+  for (const KeyspaceInfo& one : list->trash) {
+    print_note(fmt::format("in the trash: {}, {} at {}", one.name,
+                           one.is_truncated ? "truncated" : "dropped",
+                           rfc3339_text({one.dropped_at_ms})));
+  }
+  return kOk;
+}
+
+ExitCode keyspace_create(client::Client& client, const CommandLine& line,
+                         const KeyspaceSettingsArgs& args) {
+  const auto made = client.create_keyspace(line.keyspace, args.settings);
+  if (!made) return fail_edit(line, made.error());
+  warn_of_factor(client, args.settings.replication_factor);
+  return print_keyspace(line, *made);
+}
+
+ExitCode keyspace_alter(client::Client& client, const CommandLine& line, const AlterArgs& args) {
+  const auto begun = client.alter_keyspace(line.keyspace, args.settings);
+  if (!begun) return fail_edit(line, begun.error());
+  warn_of_factor(client, args.settings.replication_factor);
+  if (args.no_wait || args.settings.replication_factor == 0 || begun->later_factor == 0)
+    return print_keyspace(line, *begun);
+  const auto everybody = client_of_all(client, line);
+  return wait_for_factor(everybody == nullptr ? client : *everybody, line, *begun);
+}
+
+ExitCode keyspace_truncate(client::Client& client, const CommandLine& line) {
+  const auto emptied = client.truncate_keyspace(line.keyspace);
+  if (!emptied) return fail_edit(line, emptied.error());
+  if (const auto list = client.keyspaces()) {
+    const bool is_kept = std::ranges::any_of(list->trash, [&line](const KeyspaceInfo& one) {
+      return one.is_truncated && one.name == line.keyspace;
+    });
+    print_note(is_kept
+                   ? "to get the keys back: parley keyspace undrop " + line.keyspace + " --as NAME"
+                   : "the trash could not keep the keys, so they are erased");
+  }
+  line.contexts->forget_keyspace(line.keyspace);
+  return print_fate(line, "truncated");
+}
+
+ExitCode keyspace_drop(client::Client& client, const CommandLine& line) {
+  const Status dropped = client.drop_keyspace(line.keyspace);
+  if (!dropped) return fail_edit(line, dropped.error());
+  print_note("to get it back from the trash: parley keyspace undrop " + line.keyspace);
+  line.contexts->forget_keyspace(line.keyspace);
+  return print_fate(line, "dropped");
+}
+
+ExitCode keyspace_undrop(client::Client& client, const CommandLine& line, const UndropArgs& args) {
+  const auto back = client.undrop_keyspace(line.keyspace, args.new_name.value_or(""));
+  return back ? print_keyspace(line, *back) : fail_edit(line, back.error());
+}
+
+ExitCode keyspace_erase(client::Client& client, const CommandLine& line) {
+  const Status erased = client.erase_keyspace(line.keyspace);
+  return erased ? print_fate(line, "erased") : fail_edit(line, erased.error());
+}
+
+ExitCode redis_compat(client::Client& client, const CommandLine& line,
+                      const RedisCompatArgs& args) {
+  bool is_on = args.state == "on";
+  if (args.state) {
+    const Status set = client.set_redis_compat(is_on);
+    if (!set) return fail_edit(line, set.error(), "; to be sure, repeat it");
+  } else {
+    const auto list = client.keyspaces();
+    if (!list) return failed(line, list.error());
+    is_on = list->redis_compat;
+  }
+  return print_answer_line(line, {{"redis_compat", is_on}}, is_on ? "on" : "off");
+}
+
+// `type`: KEYSPACE lets completion offer those that exist.
+void add_keyspace_name(Verb& verb, const char* type) {
+  verb.argument("NAME", &CommandLine::keyspace, "The name of the keyspace").type = type;
+}
+
+void add_settings(Verb& verb, KeyspaceSettingsArgs& args, bool is_new) {
+  const auto usual = [is_new](const std::string& value) {
+    return is_new ? " [" + value + "]" : "";
+  };
+  verb.option("--rf", "N", args.factor, "Keep this many copies of each key, 1 to 7" + usual("3"));
+  verb.option("--conflicts", "siblings|lww", args.rule,
+              is_new ? "Keep all concurrent values, or let the last writer win [siblings]"
+                     : "Fail unless the keyspace has this rule, which cannot change");
+  verb.option("--ttl", "TIME", args.ttl,
+              "Give this TTL, such as 30d or never, to puts that name none" + usual("never"));
+  verb.option("--feed", "SIZE", args.feed,
+              "Log changed keys for watch up to this size, such as 64MiB or off" + usual("off"));
+  verb.option("--read", "LEVEL", args.read, "Set the default level of reads" + usual("quorum"));
+  verb.option("--write", "LEVEL", args.write, "Set the default level of writes" + usual("quorum"));
+}
+
+}  // namespace
+
+void declare_keyspace(Verb& verb) {
+  verb.define("Create, list, alter or drop keyspaces", keyspace_list);
+}
+
+void declare_keyspace_create(Verb& verb) {
+  add_settings(verb, verb.define("Create a keyspace", keyspace_create), true);
+  add_keyspace_name(verb, "");
+  verb.footer = "Example:\n  parley keyspace create carts --rf 5 --conflicts lww --ttl 30d";
+}
+
+void declare_keyspace_list(Verb& verb) {
+  verb.define("List the keyspaces, and those in the trash", keyspace_list);
+}
+
+void declare_keyspace_alter(Verb& verb) {
+  auto& args = verb.define("Change the factor, TTL, feed or default levels", keyspace_alter);
+  add_keyspace_name(verb, "KEYSPACE");
+  add_settings(verb, args, false);
+  verb.flag("--no-wait", args.no_wait, "Start the change of the factor and return at once");
+}
+
+void declare_keyspace_truncate(Verb& verb) {
+  verb.define("Move all keys to the trash, and keep the settings", keyspace_truncate);
+  add_keyspace_name(verb, "KEYSPACE");
+}
+
+void declare_keyspace_drop(Verb& verb) {
+  verb.define("Move a keyspace to the trash; this needs --yes", keyspace_drop);
+  add_keyspace_name(verb, "KEYSPACE");
+}
+
+void declare_keyspace_undrop(Verb& verb) {
+  auto& args = verb.define("Take a keyspace out of the trash", keyspace_undrop);
+  add_keyspace_name(verb, "");
+  verb.option("--as", "NAME", args.new_name, "Give it this name");
+}
+
+void declare_keyspace_erase(Verb& verb) {
+  verb.define("Erase a keyspace in the trash now; this needs --yes", keyspace_erase);
+  add_keyspace_name(verb, "");
+}
+
+void declare_redis_compat(Verb& verb) {
+  auto& args = verb.define("Show or set whether Redis databases are keyspaces", redis_compat);
+  verb.optional_argument(
+          "STATE", args.state,
+          "Whether the databases 1 to 15 are keyspaces (on) or consistency levels (off)")
+      .type = "on|off";
+}
+
+}  // namespace parley::cli

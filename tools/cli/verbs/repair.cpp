@@ -1,0 +1,96 @@
+// `parley repair` and `repair status`.
+#include <fmt/format.h>
+
+#include <cstdio>
+#include <set>
+
+#include "tools/cli/line/verb.h"
+#include "tools/cli/print/output.h"
+
+namespace parley::cli {
+namespace {
+
+struct RepairArgs {
+  bool wait = false;
+
+  UsageError check(CommandLine& line) const {
+    // A round compares everything with everyone: unless told otherwise it may take its time.
+    if (wait && !line.timeout_given) line.timeout = 60s;
+    return std::nullopt;
+  }
+};
+
+// The nodes on the ring that are down, so that nobody compares with them: each shares keys with
+// some other.
+void add_down(const client::ClusterStatus& status, std::set<std::string>& out) {
+  for (const auto& node : status.nodes) {
+    if (node.status == "DN" || node.status == "DL") out.insert(node.address);
+  }
+}
+
+ExitCode repair_and_wait(client::Client& client, const CommandLine& line) {
+  // Before and after: who dies or returns meanwhile may have been passed over.
+  std::set<std::string> not_compared;
+  const auto before = client.status();
+  if (!before.ok()) return failed_order(line, before.error(), "not begun: ");
+  add_down(*before, not_compared);
+  const auto result = client.repair(true);
+  if (!result.ok()) return failed_order(line, result.error());
+  const auto after = client.status();
+  if (!after.ok())
+    return failed_order(line, after.error(), "ended, but who was down is not known: ");
+  add_down(*after, not_compared);
+  if (line.output == OutputForm::Json) {
+    print_json(
+        {{"finished", not_compared.empty()}, {"keys", *result}, {"not_compared", not_compared}});
+    return kOk;
+  }
+  for (const std::string& address : not_compared) {
+    std::fprintf(stderr, "not compared, as it is down: %s\n", address.c_str());
+  }
+  print_line(fmt::format("{}; keys sent or received: {}",
+                         not_compared.empty() ? "finished" : "finished among those that are up",
+                         *result));
+  return kOk;
+}
+
+ExitCode start_repair(client::Client& client, const CommandLine& line, const RepairArgs& args) {
+  if (args.wait) return repair_and_wait(client, line);
+  const auto result = client.repair(false);
+  if (!result.ok()) return failed_order(line, result.error());
+  return print_answer_line(line, {{"finished", false}, {"keys", *result}}, "started");
+}
+
+ExitCode repair_status(client::Client& client, const CommandLine& line) {
+  const auto result = client.repair_status();
+  if (!result.ok()) return failed(line, result.error());
+  Json pairs = Json::array();
+  Rows rows = {{"NODE", "PEER", "LAST", "EQUAL", "RUNNING", "KEYS-LAST", "KEYS-TOTAL"}};
+  for (const auto& row : result->rows) {
+    pairs.push_back({{"address", row.holder},
+                     {"peer", row.peer},
+                     {"last_sync_ms", row.last_sync_ms},
+                     {"equal", row.equal},
+                     {"running", row.running},
+                     {"keys_last", row.keys_last},
+                     {"keys_total", row.keys_total}});
+    rows.push_back({row.holder, row.peer, age_text(row.last_sync_ms), row.equal ? "yes" : "no",
+                    row.running ? "yes" : "no", std::to_string(row.keys_last),
+                    std::to_string(row.keys_total)});
+  }
+  name_silent(line, result->no_answer);
+  return print_answer(line, {{"pairs", std::move(pairs)}, {"no_answer", result->no_answer}}, rows);
+}
+
+}  // namespace
+
+void declare_repair(Verb& verb) {
+  auto& args = verb.define("Start a round of anti-entropy on every node", start_repair);
+  verb.flag("--wait", args.wait, "Wait until the round has ended");
+}
+
+void declare_repair_status(Verb& verb) {
+  verb.define("Show the last comparison of each pair of replicas", repair_status);
+}
+
+}  // namespace parley::cli

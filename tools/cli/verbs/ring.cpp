@@ -1,0 +1,73 @@
+// `parley ring`.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "tools/cli/line/shared_options.h"
+#include "tools/cli/print/output.h"
+
+namespace parley::cli {
+namespace {
+
+// A node's fair share of the keys goes by its virtual nodes, and is at most all of them.
+Json balance_json(const client::ClusterStatus& status) {
+  double copies = 0, vnodes = 0;
+  for (const auto& node : status.nodes) {
+    copies += node.owns;
+    if (node.owns > 0) vnodes += node.tokens;
+  }
+  Json rows = Json::array();
+  for (const auto& node : status.nodes) {
+    if (node.owns <= 0 || node.tokens == 0) continue;
+    const double fair = std::min(1.0, copies * node.tokens / vnodes);
+    rows.push_back({{"address", node.address},
+                    {"vnodes", node.tokens},
+                    {"owns", node.owns},
+                    {"of_fair_share", node.owns / fair}});
+  }
+  return rows;
+}
+
+// On standard error, since scripts read the table of virtual nodes from standard output.
+void tell_balance(const Json& balance) {
+  for (const Json& row : balance) {
+    std::fprintf(stderr, "%s owns %.1f%% of the keys, %.2f times its fair share\n",
+                 row.at("address").get<std::string>().c_str(), row.at("owns").get<double>() * 100,
+                 row.at("of_fair_share").get<double>());
+  }
+}
+
+ExitCode show_ring(client::Client& client, const CommandLine& line) {
+  const auto result = client.ring();
+  if (!result.ok()) return failed(line, result.error());
+  Json vnodes = Json::array();
+  Rows rows = {{"SLOT", "TOKEN", "ADDRESS", "NODE", "RACK"}};
+  for (const auto& vnode : result->vnodes) {
+    const std::string token = fmt::format("{:016x}", static_cast<std::uint64_t>(vnode.slot) << 48);
+    vnodes.push_back({{"slot", vnode.slot},
+                      {"token", token},
+                      {"address", vnode.address},
+                      {"node", vnode.node},
+                      {"rack", vnode.rack}});
+    rows.push_back({std::to_string(vnode.slot), token, vnode.address, vnode.node, vnode.rack});
+  }
+  const auto nodes = client.status(line.keyspace);
+  if (!nodes && nodes.error().code == ErrorCode::NotFound) return failed(line, nodes.error());
+  const Json balance = nodes ? balance_json(*nodes) : Json::array();
+  print_answer(line,
+               {{"digest", result->digest}, {"vnodes", std::move(vnodes)}, {"balance", balance}},
+               rows);
+  if (!nodes) std::fprintf(stderr, "the balance is not known: %s\n", nodes.error().message.c_str());
+  if (line.output != OutputForm::Json) tell_balance(balance);
+  return kOk;
+}
+
+}  // namespace
+
+void declare_ring(Verb& verb) {
+  verb.define("List the virtual nodes and their owners", show_ring);
+  add_keyspace(verb, "Show the shares of this keyspace [default]");
+}
+
+}  // namespace parley::cli

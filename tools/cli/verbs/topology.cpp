@@ -1,0 +1,291 @@
+// `parley topology`: what changes, how far it is, how to take it back, and what there was.
+#include "tools/cli/verbs/topology.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <ctime>
+#include <thread>
+
+#include "tools/cli/line/verb.h"
+#include "tools/cli/print/output.h"
+#include "tools/cli/verbs/change_wait.h"
+
+namespace parley::cli {
+namespace {
+
+using client::RingChange;
+using client::RingChangeKind;
+using client::RingEventKind;
+using client::RingWord;
+
+constexpr std::size_t kRemovalsMost = 64;  // that are taken back at once
+
+const char* to_text(RingChangeKind kind) {
+  switch (kind) {
+    case RingChangeKind::None: return "none";
+    case RingChangeKind::Join: return "join";
+    case RingChangeKind::Leave: return "leave";
+    case RingChangeKind::Removal: return "removal";
+    case RingChangeKind::Shift: return "shift";
+    case RingChangeKind::Rebuild: return "rebuild";
+    case RingChangeKind::Factor: return "factor";
+  }
+  return "?";
+}
+
+const char* what_happens(RingChangeKind kind) {
+  switch (kind) {
+    case RingChangeKind::Factor:
+    case RingChangeKind::None: return "";
+    case RingChangeKind::Join: return " joins the cluster";
+    case RingChangeKind::Leave: return " leaves the cluster";
+    case RingChangeKind::Removal: return " is being removed";
+    case RingChangeKind::Shift: return " is getting another share of the keys, or another rack";
+    case RingChangeKind::Rebuild: return " fetches what its disk lacks";
+  }
+  return "";
+}
+
+std::string addresses_of(const RingChange& change) {
+  std::string text;
+  for (const auto& node : change.nodes) text += (text.empty() ? "" : ", ") + node.address;
+  return text;
+}
+
+std::string headline(const RingChange& change) {
+  if (change.kind == RingChangeKind::Factor) {
+    return fmt::format("the keyspace '{}' changes its factor from {} to {}", change.keyspace,
+                       change.factor, change.factor_after);
+  }
+  if (change.nodes.size() < 2) return change.address + what_happens(change.kind);
+  return addresses_of(change) +
+         (change.kind == RingChangeKind::Join ? " join the cluster" : " are being removed");
+}
+
+Json factor_json(const RingChange& change) {
+  if (change.keyspace.empty()) return nullptr;
+  return {{"keyspace", change.keyspace}, {"before", change.factor}, {"after", change.factor_after}};
+}
+
+Json changing_json(const RingChange& change) {
+  Json rows = Json::array();
+  for (const auto& one : change.nodes)
+    rows.push_back({{"address", one.address}, {"node", one.node}});
+  return rows;
+}
+
+const char* to_text(RingEventKind what) {
+  switch (what) {
+    case RingEventKind::Joined: return "joined";
+    case RingEventKind::Left: return "left";
+    case RingEventKind::Removed: return "removed";
+    case RingEventKind::Shifted: return "shifted";
+  }
+  return "?";
+}
+
+Json change_json(const RingChange& change) {
+  Json rows = Json::array();
+  for (const auto& row : change.rows) {
+    rows.push_back({{"address", row.address},
+                    {"node", row.node},
+                    {"gains", row.gains},
+                    {"copied", row.copied},
+                    {"has_all", row.has_all}});
+  }
+  return {{"kind", to_text(change.kind)},
+          {"address", change.address},
+          {"node", change.node},
+          {"state", change.state},
+          {"is_last_step", change.is_last},
+          {"copied", change.copied},
+          {"left_ms", change.left_ms},
+          {"can_be_taken_back", change.can_end},
+          {"nodes", std::move(rows)},
+          {"no_answer", change.no_answer},
+          {"changing", changing_json(change)},
+          {"factor", factor_json(change)}};
+}
+
+std::string percent_of(double share) { return fmt::format("{:.1f}%", share * 100); }
+
+std::string time_text(std::int64_t unix_millis) {
+  const auto seconds = static_cast<std::time_t>(unix_millis / 1000);
+  return fmt::format("{:%Y-%m-%d %H:%M:%S}", fmt::gmtime(seconds));
+}
+
+void print_change(const RingChange& change) {
+  print_line(progress_text(change));
+  Rows rows = {{"ADDRESS", "GAINS", "COPIED", "HAS ALL"}};
+  for (const auto& row : change.rows) {
+    rows.push_back(
+        {row.address, percent_of(row.gains), percent_of(row.copied), row.has_all ? "yes" : "no"});
+  }
+  if (rows.size() > 1) print_table(rows);
+  std::fprintf(stderr, "%s\n", change.state.c_str());
+  if (change.can_end) std::fprintf(stderr, "to take it back: parley topology abort\n");
+}
+
+ExitCode print_taken_back(const CommandLine& line, const RingChange& change,
+                          const std::string& text) {
+  return print_answer_line(line,
+                           {{"outcome", "taken back"},
+                            {"kind", to_text(change.kind)},
+                            {"address", change.address},
+                            {"node", change.node},
+                            {"changing", changing_json(change)},
+                            {"factor", factor_json(change)}},
+                           text);
+}
+
+ExitCode abort_factor(client::Client& client, const CommandLine& line, const RingChange& change) {
+  const auto back = client.alter_keyspace(change.keyspace, {change.factor});
+  if (!back) return fail_change(line, back.error());
+  const char* does = back->later_factor == 0 ? "keeps" : "had just changed, and goes back to";
+  return print_taken_back(
+      line, change,
+      fmt::format("the keyspace '{}' {} the factor {}", change.keyspace, does, change.factor));
+}
+
+ExitCode topology_status(client::Client& client, const CommandLine& line) {
+  const auto change = client.ring_change();
+  if (!change) return failed(line, change.error());
+  const auto status = client.status();
+  if (!status) return failed(line, status.error());
+  if (line.output == OutputForm::Json) {
+    Json json = change_json(*change);
+    json["waiting"] = api::waiting_json(status->waiting);
+    print_json(json);
+    return kOk;
+  }
+  name_silent(line, change->no_answer);
+  if (change->kind == RingChangeKind::None) {
+    print_line("nothing changes at the moment");
+  } else {
+    print_change(*change);
+  }
+  name_waiting(status->waiting);
+  return kOk;
+}
+
+// A node that has just come cannot heed an order at once.
+Result<client::RingPlan> order(client::Client& client, const CommandLine& line,
+                               const client::RingOrder& order) {
+  const auto until = std::chrono::steady_clock::now() + line.timeout;
+  while (true) {
+    auto plan = client.change_ring(order);
+    const bool waits = !plan && plan.error().code == ErrorCode::NotReady;
+    if (!waits || std::chrono::steady_clock::now() >= until) return plan;
+    std::this_thread::sleep_for(
+        std::chrono::milliseconds(std::clamp<std::int64_t>(plan.error().retry_after_ms, 100, 500)));
+  }
+}
+
+ExitCode topology_abort(client::Client& client, const CommandLine& line) {
+  const auto change = client.ring_change();
+  if (!change) return failed_order(line, change.error());
+  const RingChangeKind kind = change->kind;
+  if (kind == RingChangeKind::None || kind == RingChangeKind::Rebuild) {
+    fail(line, {ErrorCode::NotFound, "nothing changes at the moment that could be taken back"});
+    return kNegative;
+  }
+  if (kind == RingChangeKind::Factor) return abort_factor(client, line, *change);
+  const bool joins = kind == RingChangeKind::Join;
+  client::RingOrder back{RingWord::Undo, {change->node}, {}};
+  if (kind == RingChangeKind::Removal) back.word = RingWord::Keep;
+  auto plan = order(client, line, back);
+  for (const auto& other : change->nodes) {
+    if (plan && joins && other.node != change->node)
+      plan = order(client, line, {RingWord::Undo, {other.node}, {}});
+  }
+  // Without a layout, a joiner that is lost can only be removed.
+  if (!plan && joins && !change->has_layout && plan.error().code == ErrorCode::Unavailable) {
+    back.word = RingWord::Remove;
+    plan = order(client, line, back);
+  }
+  // Of several lost nodes one is removed after the other.
+  for (std::size_t left = kRemovalsMost; plan && kind == RingChangeKind::Removal && left > 0;
+       --left) {
+    const auto next = client.ring_change();
+    if (!next) {
+      plan = next.error();
+      break;
+    }
+    if (next->kind != RingChangeKind::Removal) break;
+    back.nodes = {next->node};
+    plan = order(client, line, back);
+  }
+  if (!plan) {
+    Error error = plan.error();
+    if (kind == RingChangeKind::Removal && error.code == ErrorCode::Refused) {
+      error.message += ". To keep others that are to be removed: parley remove NODE --abort";
+    }
+    return fail_change(line, error);
+  }
+  if (change->nodes.size() > 1) {
+    const char* what = joins ? " do not join; their processes end" : " stay as they were";
+    return print_taken_back(line, *change, addresses_of(*change) + what);
+  }
+  const char* what = joins ? " does not join; its process ends" : " stays as it was";
+  return print_taken_back(line, *change, change->address + what);
+}
+
+ExitCode topology_history(client::Client& client, const CommandLine& line) {
+  const auto history = client.ring_history();
+  if (!history) return failed(line, history.error());
+  if (line.output == OutputForm::Json) {
+    Json rows = Json::array();
+    for (const auto& event : history->rows) {
+      rows.push_back({{"at_ms", event.at_ms},
+                      {"what", to_text(event.what)},
+                      {"address", event.address},
+                      {"node", event.node},
+                      {"rack", event.rack},
+                      {"vnodes", event.vnodes},
+                      {"nodes", event.nodes},
+                      {"ring_digest", event.ring_digest}});
+    }
+    print_json({{"changes", std::move(rows)}, {"no_answer", history->no_answer}});
+    return kOk;
+  }
+  name_silent(line, history->no_answer);
+  Rows rows = {{"TIME (UTC)", "ADDRESS", "WHAT", "VNODES", "RACK", "NODES", "RING"}};
+  for (const auto& event : history->rows) {
+    rows.push_back({time_text(event.at_ms), event.address, to_text(event.what),
+                    std::to_string(event.vnodes), event.rack, std::to_string(event.nodes),
+                    event.ring_digest});
+  }
+  print_table(rows);
+  return kOk;
+}
+
+}  // namespace
+
+std::string progress_text(const RingChange& change) {
+  std::string text = headline(change) +
+                     (change.knows_progress() ? ": " + percent_of(change.copied) + " copied" : "");
+  if (change.left_ms >= 0) text += ", about " + span_text(change.left_ms) + " left";
+  return text;
+}
+
+void declare_topology(Verb& verb) {
+  verb.define_family("Plan, watch or cancel changes of the ring");
+}
+
+void declare_topology_status(Verb& verb) {
+  verb.define("Show the current change, its progress and the time left", topology_status);
+}
+
+void declare_topology_abort(Verb& verb) {
+  verb.define("Cancel the change that is under way", topology_abort);
+}
+
+void declare_topology_history(Verb& verb) {
+  verb.define("List the nodes that joined, left or moved, and when", topology_history);
+}
+
+}  // namespace parley::cli

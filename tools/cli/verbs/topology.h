@@ -1,0 +1,13 @@
+// What `parley status` says about a change of the ring.
+#pragma once
+
+#include <string>
+
+#include "api/client.h"
+
+namespace parley::cli {
+
+// One line: which node changes, how much is copied, and how long the rest takes.
+std::string progress_text(const client::RingChange& change);
+
+}  // namespace parley::cli
