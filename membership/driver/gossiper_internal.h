@@ -38,7 +38,7 @@ inline Claim life_of(const runtime::PeerLife& peer) {
   return {peer.node, peer.generation, 0, Liveness::Alive, {}, peer.nonce};
 }
 
-class GossiperDriver final : public Gossiper, private ConsentHost {
+class GossiperDriver final : public Gossiper, private ConsentHost, private LayoutProposer {
  public:
   GossiperDriver(const MembershipOptions& options, GossiperStart start,
                  std::optional<SavedState> saved, runtime::Loop& loop, runtime::Network& network,
@@ -51,7 +51,7 @@ class GossiperDriver final : public Gossiper, private ConsentHost {
   ViewPtr view() const override { return former_ ? nullptr : view_; }
   std::string waiting_for() const override;
   bool accepts_writes() const override { return !desk_.stops_writes(loop_.now()); }
-  LayoutProposer* layouts() override { return &proposer_; }
+  LayoutProposer* layouts() override { return this; }
   ConsentSteps& consent() override { return consent_; }
   void observe(MembershipObserver* observer) override { observers_.push_back(observer); }
   std::vector<GossipRow> gossip() const override;
@@ -124,6 +124,8 @@ class GossiperDriver final : public Gossiper, private ConsentHost {
 
   // gossiper_layout.cpp
   LayoutWorld layout_world();
+  void propose(Proposal proposal, Chosen done) override;
+  void spread(std::function<void(bool)> done) override { proposer_.spread(std::move(done)); }
   bool knows_layouts() const { return has_feature(start_.features, Feature::Layout); }
   bool has_layout() const { return records_.layout() != nullptr; }
   // Of this disk: those of the store, and the votes.

@@ -15,12 +15,19 @@ LayoutWorld GossiperDriver::layout_world() {
   return {loop_,
           rpc_,
           log_,
-          [this] { return leaving_ || own_life_.doubted() ? nullptr : view(); },
+          [this] { return leaving_ || own_life_.doubted() ? nullptr : view_; },
           [this]() -> const LayoutNews& { return records_.layout_news(); },
           [this](const LayoutPtr& layout) { learn(layout); },
           [this](bool changed, const auto& done) { save_if(changed, done); },
           [this](const NodeId& node) { return exchange_.claim_of(*records_.find(node)); },
           [this] { return may_run_twice(); }};
+}
+
+// A node that has stopped serving in a second cluster still votes and admits joiners, since a join
+// is what ends that state. It takes no other proposal.
+void GossiperDriver::propose(Proposal proposal, Chosen done) {
+  if (!former_) return proposer_.propose(std::move(proposal), std::move(done));
+  loop_.post(lifetime_.guard([done = std::move(done)] { done(takes_no_part()); }));
 }
 
 void GossiperDriver::learn(const LayoutPtr& layout) {
@@ -134,10 +141,9 @@ void GossiperDriver::change_keyspace(const KeyspaceId& id, const KeyspaceChange&
     if (set) *altered = *find_keyspace(layout, at->name);
     return set;
   };
-  proposer_.propose({edit, timeout},
-                    [altered, done = std::move(done)](const Result<LayoutPtr>& chosen) {
-                      done(chosen ? Result<KeyspaceRecord>(*altered) : chosen.error());
-                    });
+  propose({edit, timeout}, [altered, done = std::move(done)](const Result<LayoutPtr>& chosen) {
+    done(chosen ? Result<KeyspaceRecord>(*altered) : chosen.error());
+  });
 }
 
 }  // namespace parley::membership

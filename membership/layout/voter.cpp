@@ -26,7 +26,7 @@ Voter::~Voter() {
 
 Status Voter::check_ready() const {
   const auto view = world_.view();
-  if (view == nullptr) return Error{ErrorCode::NotReady, "this node takes no part now", 500};
+  if (view == nullptr) return takes_no_part();
   if (world_.loop.now() >= forked_until_) return Done{};
   const Member* other = view->find(forked_with_);
   return Error{ErrorCode::Refused,

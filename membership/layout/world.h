@@ -10,6 +10,8 @@
 
 namespace parley::membership {
 
+inline Error takes_no_part() { return {ErrorCode::NotReady, "this node takes no part now", 500}; }
+
 struct LayoutWorld {
   runtime::Loop& loop;
   runtime::Rpc& rpc;
