@@ -295,7 +295,7 @@ Status WiredNode::build_floors() {
   const auto leave_for_good = [this] {
     if (!stopping_ && events_.left) events_.left();
   };
-  change_ = std::make_unique<RingChanges>(ChangeWorld{
+  change_ = std::make_unique<RingChanges>(RingChanges::World{
       config_.membership, loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, log_,
       leave_for_good, [this] { return replication_->coordinator().writes_here() > 0; }});
   return build_purge();

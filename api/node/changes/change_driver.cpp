@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "api/server/changes/change_report.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/placement.h"
 
@@ -119,22 +118,23 @@ void ChangeDriver::empty_trash(const View& view) {
   steps_.propose(view, [limit](Layout& layout) { erase_dropped_before(layout, limit); });
 }
 
-std::string ChangeDriver::state() {
+ChangeState ChangeDriver::state() {
   const auto view = world_.view();
   if (view == nullptr || view->change == nullptr) return {};
   watched_until_ = world_.loop.now() + kWatchTime;
   if (!timer_.pending()) view_changed();
   enter_stage(*view);
-  if (std::string blocked = blocked_by(*view, ranges_); !blocked.empty()) return blocked;
+  if (std::string blocked = blocked_by(*view, ranges_); !blocked.empty()) return {blocked};
   const auto verdict = judge_change(*view, ranges_, reports_);
-  if (!verdict.lacks_sources.empty()) return verdict.lacks_sources;
+  if (!verdict.lacks_sources.empty()) return {verdict.lacks_sources};
   std::string copying, other;
   std::vector<std::string> full;
   for (const NodeId& node : verdict.awaited) {
     const membership::NodeRecord& record = view->find(node)->record;
     const membership::Progress report =
         reports_.contains(node) ? reports_.at(node) : membership::Progress{};
-    if (report.reaches_lost) return record.address + " still reaches a node that is to be removed";
+    if (report.reaches_lost)
+      return {record.address + " still reaches a node that is to be removed"};
     if (record.ring.goes()) {
       other = report.holds_hints ? "it delivers the hints that it keeps for others"
                                  : "it waits for " + record.address;
@@ -144,11 +144,12 @@ std::string ChangeDriver::state() {
     if (report.is_full) full.push_back(record.address);
   }
   if (!copying.empty()) {
-    return (hands_over(*view) ? "the last changes are still to come to " : "data is copied to ") +
-           copying + full_disks_text(full);
+    const char* what =
+        hands_over(*view) ? "the last changes are still to come to " : "data is copied to ";
+    return {what + copying, full};
   }
-  if (!other.empty()) return other;
-  return steps_.trouble().empty() ? "all data is copied" : steps_.trouble();
+  if (!other.empty()) return {other};
+  return {steps_.trouble().empty() ? "all data is copied" : steps_.trouble()};
 }
 
 }  // namespace parley::api

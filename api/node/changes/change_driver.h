@@ -13,13 +13,18 @@
 
 namespace parley::api {
 
+// How far a change is.
+struct ChangeState {
+  std::string text;                          // one line for people; empty if there is no change
+  std::vector<std::string> full_disks = {};  // the addresses of those that it waits for
+};
+
 class ChangeDriver {
  public:
   ChangeDriver(const ChangeWorld& world, OwnPart& own);
 
   void view_changed();
-  // How far the change is, in one line for people; empty if there is none.
-  std::string state();
+  ChangeState state();
 
  private:
   void look();

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "api/node/changes/copy_progress.h"
 #include "membership/placement.h"
 
 namespace parley::api {
@@ -62,22 +61,15 @@ Result<membership::Progress> OwnPart::progress(const membership::ProgressRequest
     return Error{ErrorCode::NotReady, "this node does not count yet", 500};
   if (stage_of(*view) != request.stage || !view->ring_saved)
     return Error{ErrorCode::WrongRing, "this node has saved another layout"};
-  membership::Progress own{world_.repair.sources(request.is_awaited)};
-  own.is_whole = view->find(view->self)->record.serves && !world_.repair.has_damage();
-  own.is_full = world_.store.room().free_bytes < kMinRoomToCopy;
-  own.holds_hints = status_ == RingStatus::Emptying && holds_hints(*view);
+  membership::Progress own{world_.data.sources(request.is_awaited)};
+  own.is_whole = view->find(view->self)->record.serves && !world_.data.has_damage();
+  own.is_full = world_.data.is_full();
+  own.holds_hints = status_ == RingStatus::Emptying &&
+                    (world_.rpc.fence().has_earlier_work() || world_.data.holds_hints(*view));
   own.reaches_lost = std::ranges::any_of(view->members, [](const auto& member) {
     return member.record.ring.is_removed() && member.is_up();
   });
   return own;
-}
-
-// Anti-entropy brings an absent target what the other owners have.
-bool OwnPart::holds_hints(const View& view) const {
-  return world_.rpc.fence().has_earlier_work() ||
-         std::ranges::any_of(world_.replication.hints().totals(), [&view](const auto& one) {
-           return one.second.sole_hints > 0 || (one.second.hints > 0 && view.is_up(one.first));
-         });
 }
 
 void OwnPart::look() {
@@ -102,7 +94,7 @@ void OwnPart::catch_up(const View& view, const membership::Missed& missed) {
   if (!own || hands_over(view)) return;
   const bool has_fetched = !missed.gained.empty() && has_fetched_missed(view, *own);
   const bool has_given =
-      !missed.lost.empty() && view.change == nullptr && !world_.repair.hurry_cleanup();
+      !missed.lost.empty() && view.change == nullptr && !world_.data.hurry_cleanup();
   if (!has_fetched && !has_given) return;
   steps_.propose(view, [self = view.self, has_fetched, has_given](Layout& layout) {
     membership::Missed& left = layout.find(self)->missed;

@@ -29,7 +29,6 @@ class OwnPart {
   void look();
   void catch_up(const membership::View& view, const membership::Missed& missed);
   void say_goodbye();
-  bool holds_hints(const membership::View& view) const;
 
   const ChangeWorld& world_;
   ring::RingStatus status_ = ring::RingStatus::Normal;

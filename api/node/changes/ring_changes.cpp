@@ -1,6 +1,7 @@
 #include "api/node/changes/ring_changes.h"
 
 #include "api/server/changes/change_plan.h"
+#include "api/server/changes/change_report.h"
 #include "membership/topology/removal.h"
 
 namespace parley::api {
@@ -23,14 +24,15 @@ Status abort_as_told(Layout& layout, const NodeId& node, RingWord word) {
 
 }  // namespace
 
-RingChanges::RingChanges(ChangeWorld world)
-    : world_(std::move(world)),
-      progress_(world_.loop, world_.gossiper, world_.repair, world_.store),
+RingChanges::RingChanges(const World& node)
+    : data_(node.store, node.replication, node.repair),
+      world_{node.options, node.loop, node.rpc, node.gossiper, data_, node.log, node.left},
+      progress_(world_.loop, world_.gossiper, node.repair, node.store),
       takers_(world_.loop, world_.rpc, world_.gossiper, progress_),
       removal_({world_.loop, world_.gossiper, takers_, world_.log}),
-      history_(world_.store, world_.loop, world_.rpc, world_.gossiper),
-      own_change_({world_.loop, world_.gossiper, takers_, world_.replication.hints(), world_.log,
-                   world_.has_writes, world_.left}),
+      history_(node.store, world_.loop, world_.rpc, world_.gossiper),
+      own_change_({world_.loop, world_.gossiper, takers_, node.replication.hints(), world_.log,
+                   node.has_writes, world_.left}),
       own_(world_),
       driver_(world_, own_) {
   world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members,
@@ -70,7 +72,7 @@ void RingChanges::view_changed() {
 RingWorld RingChanges::for_admin() {
   return {std::bind_front(&RingChanges::heed_own, this),
           std::bind_front(&RingChanges::heed_absent, this), [this] { return progress_.report(); },
-          [this] { return history_.events(); }, [this] { return driver_.state(); }};
+          [this] { return history_.events(); }, [this] { return state_text(); }};
 }
 
 std::string RingChanges::join_state() const {
@@ -156,6 +158,11 @@ void RingChanges::propose(membership::Proposal proposal, const std::vector<NodeI
       }));
 }
 
+std::string RingChanges::state_text() {
+  const ChangeState state = driver_.state();
+  return state.text + full_disks_text(state.full_disks);
+}
+
 std::string RingChanges::state_of(const std::vector<NodeId>& nodes) {
   const auto view = world_.view();
   for (const NodeId& node : nodes) {
@@ -163,7 +170,7 @@ std::string RingChanges::state_of(const std::vector<NodeId>& nodes) {
     if (member == nullptr) continue;
     const ring::RingRecord& ring = member->record.ring;
     if (ring.has_left()) return "it has left";
-    if (ring.goes() || ring.shifts()) return driver_.state();
+    if (ring.goes() || ring.shifts()) return state_text();
   }
   return {};
 }

@@ -4,6 +4,7 @@
 
 #include "api/node/changes/change_driver.h"
 #include "api/node/changes/copy_progress.h"
+#include "api/node/changes/stored_data.h"
 #include "api/node/consent/own_change.h"
 #include "api/node/consent/ring_removal.h"
 #include "api/node/ring_history.h"
@@ -16,7 +17,20 @@ class RingChanges {
   // The state then, one line for people; empty: the nodes do not change. May be called at once.
   using Heeded = RingWorld::Heeded;
 
-  explicit RingChanges(ChangeWorld world);
+  struct World {
+    const membership::MembershipOptions& options;
+    runtime::Loop& loop;
+    runtime::Rpc& rpc;
+    storage::Store& store;
+    membership::Gossiper& gossiper;
+    replication::Replication& replication;
+    repair::Repair& repair;
+    Logger log;
+    std::function<void()> left;        // see ChangeWorld
+    std::function<bool()> has_writes;  // that may still leave something on this disk
+  };
+
+  explicit RingChanges(const World& node);
   ~RingChanges();
 
   void view_changed();
@@ -35,7 +49,9 @@ class RingChanges {
   void propose(membership::Proposal proposal, const std::vector<NodeId>& nodes, const char* event,
                Heeded done);
   std::string state_of(const std::vector<NodeId>& nodes);
+  std::string state_text();
 
+  StoredData data_;
   const ChangeWorld world_;
   CopyProgress progress_;
   Takers takers_;

@@ -1,28 +1,42 @@
-// What the drivers of a layout's changes need of their node.
+// What the drivers of a layout's changes need of their node. They know no floor but membership, so
+// they also run in its tests.
 #pragma once
 
 #include <functional>
+#include <map>
 
 #include "api/node/changes/failure_streak.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
 #include "membership/layout/proposer.h"
-#include "repair/repair.h"
-#include "replication/replication.h"
+#include "membership/layout/source.h"
 
 namespace parley::api {
+
+// What a change asks about the data of this node.
+class OwnData {
+ public:
+  virtual ~OwnData() = default;
+
+  // These three mean what they do in repair::Repair.
+  virtual std::map<NodeId, membership::Source> sources(bool hurry) = 0;
+  virtual bool has_damage() const = 0;
+  virtual bool hurry_cleanup() = 0;
+
+  // The disk has no room for more copies.
+  virtual bool is_full() const = 0;
+  // This node keeps hints that it has to deliver before it leaves.
+  virtual bool holds_hints(const membership::View& view) const = 0;
+};
 
 struct ChangeWorld {
   const membership::MembershipOptions& options;
   runtime::Loop& loop;
   runtime::Rpc& rpc;
-  storage::Store& store;
   membership::Gossiper& gossiper;
-  replication::Replication& replication;
-  repair::Repair& repair;
+  OwnData& data;
   Logger log;
   std::function<void()> left;  // once: the others know, and this process has nothing more to do
-  std::function<bool()> has_writes;  // that may still leave something on this disk
 
   // Null also while the cluster has no layout.
   membership::ViewPtr view() const {
