@@ -81,7 +81,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   }
   membership::ViewPtr view() const override { return gossiper_ ? gossiper_->view() : nullptr; }
   membership::LayoutProposer* layouts() override {
-    return gossiper_ ? gossiper_->layouts() : nullptr;
+    return gossiper_ ? &gossiper_->layouts() : nullptr;
   }
   FaultDesk* fault_desk() override { return faults_.get(); }
   void heed(const RingOrder& order, std::function<void(Result<std::string>)> done) override {
@@ -325,10 +325,8 @@ Status WiredNode::build_purge() {
 }
 
 Status WiredNode::build_users() {
-  if (auto* layouts = gossiper_->layouts()) {
-    editor_ =
-        std::make_unique<kv::KeyspaceEditor>(*layouts, loop_, Random(random_.secret("databases")));
-  }
+  editor_ = std::make_unique<kv::KeyspaceEditor>(gossiper_->layouts(), loop_,
+                                                 Random(random_.secret("databases")));
   if (security_.authenticator() == nullptr) return Done{};
   auto stored = UserService::stored_in(*store_);
   if (!stored) return stored.error();

@@ -107,8 +107,8 @@ class Gossiper {
   // False for a moment while another node's join is being agreed: writes are then refused as
   // overloaded with a retry time.
   virtual bool accepts_writes() const = 0;
-  // Null if this one knows no layouts.
-  virtual LayoutProposer* layouts() { return nullptr; }
+  // Its proposals fail, and say why, until the cluster has a layout.
+  virtual LayoutProposer& layouts() = 0;
 
   virtual void observe(MembershipObserver* observer) = 0;  // any number; before start()
   virtual std::vector<GossipRow> gossip() const = 0;

@@ -51,7 +51,7 @@ class GossiperDriver final : public Gossiper, private ConsentHost, private Layou
   ViewPtr view() const override { return former_ ? nullptr : view_; }
   std::string waiting_for() const override;
   bool accepts_writes() const override { return !desk_.stops_writes(loop_.now()); }
-  LayoutProposer* layouts() override { return this; }
+  LayoutProposer& layouts() override { return *this; }
   ConsentSteps& consent() override { return consent_; }
   void observe(MembershipObserver* observer) override { observers_.push_back(observer); }
   std::vector<GossipRow> gossip() const override;

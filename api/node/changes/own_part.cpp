@@ -106,7 +106,7 @@ void OwnPart::catch_up(const View& view, const membership::Missed& missed) {
 // Until most of the others have this layout, they may need this node's vote to learn of it.
 void OwnPart::say_goodbye() {
   if (std::exchange(says_goodbye_, true)) return;
-  world_.gossiper.layouts()->spread(lifetime_.guard([this](bool is_known) {
+  world_.gossiper.layouts().spread(lifetime_.guard([this](bool is_known) {
     says_goodbye_ = is_known;
     if (!is_known) return;
     world_.log.info("node.left");

@@ -149,7 +149,7 @@ void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, H
 
 void RingChanges::propose(membership::Proposal proposal, const std::vector<NodeId>& nodes,
                           const char* event, Heeded done) {
-  world_.gossiper.layouts()->propose(
+  world_.gossiper.layouts().propose(
       std::move(proposal),
       lifetime_.guard([this, nodes, event, done = std::move(done)](const auto& chosen) {
         if (!chosen) return done(chosen.error());

@@ -59,14 +59,13 @@ class StepProposer {
       step(layout);
       return Done{};
     };
-    world_.gossiper.layouts()->propose(
-        {edit, kTimeout}, lifetime_.guard([this](const auto& chosen) {
-          is_busy_ = false;
-          const bool is_trouble = !chosen && chosen.error().code != ErrorCode::WrongRing;
-          trouble_ = is_trouble ? chosen.error().message : "";
-          if (streak_.should_warn(world_.loop.now(), is_trouble))
-            world_.log.warn("layout.step_fails", {{"reason", trouble_}});
-        }));
+    world_.gossiper.layouts().propose({edit, kTimeout}, lifetime_.guard([this](const auto& chosen) {
+      is_busy_ = false;
+      const bool is_trouble = !chosen && chosen.error().code != ErrorCode::WrongRing;
+      trouble_ = is_trouble ? chosen.error().message : "";
+      if (streak_.should_warn(world_.loop.now(), is_trouble))
+        world_.log.warn("layout.step_fails", {{"reason", trouble_}});
+    }));
   }
   // Why the last step failed; empty if it did not.
   const std::string& trouble() const { return trouble_; }

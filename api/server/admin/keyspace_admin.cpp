@@ -91,12 +91,8 @@ Result<client::ClusterStatus> KeyspaceAdmin::with_shares_of(const std::string& n
 
 void KeyspaceAdmin::propose(membership::LayoutEdit edit, Duration timeout,
                             LayoutProposer::Chosen done) {
-  LayoutProposer* proposer = gossiper_.layouts();
-  if (proposer == nullptr) {
-    return done(Error{ErrorCode::Unsupported, "this node has only one keyspace: upgrade it"});
-  }
   // The rest of the time is for telling the other members.
-  proposer->propose({std::move(edit), timeout - timeout / 3}, std::move(done));
+  gossiper_.layouts().propose({std::move(edit), timeout - timeout / 3}, std::move(done));
 }
 
 void KeyspaceAdmin::create(const std::string& name, const client::KeyspaceSettings& settings,

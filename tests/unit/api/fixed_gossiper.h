@@ -3,11 +3,19 @@
 
 #include "membership/consent/steps.h"
 #include "membership/driver/gossiper.h"
+#include "membership/layout/proposer.h"
 
 namespace parley::api {
 
-class FixedGossiper : public membership::Gossiper, public membership::ConsentSteps {
+class FixedGossiper : public membership::Gossiper,
+                      public membership::ConsentSteps,
+                      public membership::LayoutProposer {
  public:
+  membership::LayoutProposer& layouts() override { return *this; }
+  void propose(membership::Proposal, Chosen done) override {
+    done(Error{ErrorCode::Unsupported, "this view has no layout to change"});
+  }
+  void spread(std::function<void(bool)> done) override { done(false); }
   membership::ConsentSteps& consent() override { return *this; }
   void begin_serving() override {}
   ring::RingStatus ring_status() const override { return ring::RingStatus::Normal; }
