@@ -320,6 +320,9 @@ parley_tests(ring parley_ring)
 parley_tests(values parley_values)
 parley_tests(runtime parley_fake_world parley_runtime)
 parley_tests(membership parley_fake_world parley_membership)
+# A join ends only with the driver of changes, which needs nothing else of api/.
+target_sources(parley_membership_harness PRIVATE
+               api/node/changes/change_driver.cpp api/node/changes/own_part.cpp)
 parley_tests(storage parley_fake_world parley_fake_store parley_storage)
 parley_tests(replication parley_fake_world parley_fake_store parley_replication)
 parley_tests(repair parley_replication_harness parley_repair)

@@ -1,6 +1,7 @@
 // Membership alone in large clusters: the production driver, deciders, codecs and RPC of every
-// node (make_gossiper over make_rpc) on the fake world's network, in virtual time. What is left out
-// is the rest of a node: no storage, and a disk that forgets what it saves at once.
+// node (make_gossiper over make_rpc), and its driver of changes, on the fake world's network, in
+// virtual time. What is left out is the rest of a node: no storage, and a disk that forgets what it
+// saves at once.
 #pragma once
 
 #include <algorithm>
@@ -15,8 +16,12 @@
 
 #include "membership/driver/gossiper.h"
 #include "tests/fake/fake_world.h"
+#include "tests/unit/membership/dataless_changes.h"
+#include "tests/unit/membership/protocol.h"
 
 namespace parley::sim {
+
+using membership::Protocol;
 
 // What the datagram sockets of all nodes sent.
 struct Traffic {
@@ -80,8 +85,9 @@ class ForgetfulStateKeeper final : public membership::StateKeeper {
 
 class BigNode final : public membership::MembershipObserver {
  public:
-  BigNode(fake::World& world, Traffic& traffic, std::size_t number)
+  BigNode(fake::World& world, Traffic& traffic, std::size_t number, Protocol protocol)
       : number_(number),
+        protocol_(protocol),
         address_("10.0." + std::to_string(number / 250) + "." + std::to_string(number % 250 + 1)),
         host_(world.node(address_)),
         network_(host_.network(), traffic),
@@ -116,7 +122,7 @@ class BigNode final : public membership::MembershipObserver {
     start.state = state;
     start.cluster_name = "big";
     start.seeds_now = [seeds] { return membership::fixed_seeds(seeds); };
-    start.features = membership::kFeaturesBeforeLayout;  // there is no driver of changes
+    start.features = features_of(protocol_);
     start.vnodes = vnodes;
     auto made = membership::make_gossiper(options_, std::move(start), host_.loop(), network_, *rpc_,
                                           keeper_, Random(number_ * 1000 + generation), Logger(),
@@ -124,9 +130,11 @@ class BigNode final : public membership::MembershipObserver {
     PARLEY_CHECK(made.ok());
     gossiper_ = std::move(*made);
     gossiper_->observe(this);
+    changes_.emplace(options_, host_.loop(), *rpc_, *gossiper_);
     gossiper_->start([](const membership::Refusal&) {});
   }
   void stop() {
+    changes_.reset();
     gossiper_.reset();
     rpc_.reset();
     view_ = nullptr;
@@ -148,6 +156,7 @@ class BigNode final : public membership::MembershipObserver {
 
  private:
   const std::size_t number_;
+  const Protocol protocol_;
   const std::string address_;
   NodeId id_;
   fake::Node& host_;
@@ -158,6 +167,7 @@ class BigNode final : public membership::MembershipObserver {
   std::unique_ptr<MetricRegistry> metrics_;
   std::unique_ptr<runtime::Rpc> rpc_;
   std::unique_ptr<membership::Gossiper> gossiper_;
+  std::optional<membership::DatalessChanges> changes_;
   membership::ViewPtr view_;
 };
 
@@ -176,14 +186,15 @@ struct Spread {
 
 class BigCluster {
  public:
-  BigCluster(std::size_t count, std::uint64_t seed) : world(seed) {
+  BigCluster(std::size_t count, std::uint64_t seed, Protocol its_protocol = Protocol::Layout)
+      : protocol(its_protocol), world(seed) {
     for (std::size_t i = 0; i < count; ++i) add();
   }
   ~BigCluster() {
     for (auto& node : nodes) node->stop();
   }
   BigNode& add() {
-    nodes.push_back(std::make_unique<BigNode>(world, traffic, nodes.size()));
+    nodes.push_back(std::make_unique<BigNode>(world, traffic, nodes.size(), protocol));
     nodes.back()->on_view = [this](BigNode& node) { look(node); };
     return *nodes.back();
   }
@@ -191,15 +202,16 @@ class BigCluster {
     return static_cast<std::size_t>(std::count_if(
         nodes.begin(), nodes.end(), [](const auto& node) { return node->running(); }));
   }
-  // Every running node shows all `members` by the same records, and believes all alive but those
-  // that do not run.
+  // Every running node shows all `members` by the same records, knows of no change under way, and
+  // believes all alive but those that do not run.
   bool agreed(std::size_t members) const {
     const std::size_t down = members - live();
     std::uint64_t digest = 0;
     for (const auto& node : nodes) {
       if (!node->running()) continue;
       const auto& view = node->view();
-      if (!view || view->members.size() != members) return false;
+      if (!view || view->members.size() != members || view->change) return false;
+      if ((view->layout != nullptr) != (protocol == Protocol::Layout)) return false;
       if (digest == 0) digest = view->view_digest;
       if (view->view_digest != digest) return false;
       if (not_alive_.at(node.get()) != down) return false;
@@ -240,6 +252,7 @@ class BigCluster {
     return spread;
   }
 
+  const Protocol protocol;
   fake::World world;
   Traffic traffic;
   std::vector<std::unique_ptr<BigNode>> nodes;

@@ -1,9 +1,9 @@
 // Large clusters: what the production membership does there, and what it costs. The figures of a
 // thousand members go into docs/evaluate/performance.md.
 //
-// A cluster grows by joins that every member consents to, so a thousand of them is a cubic amount
-// of work in one thread: the large cluster is one that starts again, all at once, from what its
-// disks remember, and takes one more node; founding and joining from nothing is run with fewer.
+// Each join tells every member of every other one, so a thousand joins are a cubic amount of work
+// in one thread: the large cluster is one that starts again, all at once, from what its disks
+// remember, and takes one more node; founding and joining from nothing is run with fewer.
 #include <fmt/format.h>
 
 #include <cmath>
@@ -60,12 +60,18 @@ Bytes remembered(const BigCluster& cluster) {
   }
   std::sort(state.nodes.begin(), state.nodes.end(),
             [](const auto& a, const auto& b) { return a.node < b.node; });
+  membership::KeyspaceRecord keyspace{.id = {{7}}, .name = "default", .version = 1};
+  state.keyspaces = {{keyspace, 1, 1}};
+  if (cluster.protocol == Protocol::Layout) {
+    state.layout = std::make_shared<membership::Layout>(first_layout(state.nodes, keyspace));
+  }
   return membership::encode_state(state);
 }
 
 class Story {
  public:
-  explicit Story(std::size_t members) : cluster_(members, 1), state_(remembered(cluster_)) {
+  explicit Story(std::size_t members, Protocol protocol = Protocol::Layout)
+      : cluster_(members, 1, protocol), state_(remembered(cluster_)) {
     cluster_.world.set_latency(500us, 2ms);
   }
 
@@ -193,7 +199,8 @@ class Story {
 }  // namespace
 
 TEST_CASE("big cluster: founds from three seeds and takes in all that join", "[big_membership]") {
-  BigCluster cluster(kJoiners, 1);
+  BigCluster cluster(kJoiners, 1, membership::each_protocol());
+  const membership::ProtocolNote note(cluster.protocol);
   cluster.world.set_latency(500us, 2ms);
   std::vector<Endpoint> seeds;
   seeds.reserve(kSeeds);
@@ -227,6 +234,16 @@ TEST_CASE("big cluster: loses many at once and takes one back", "[big_membership
   story.die(10, true, 0.01);
   story.one_returns();
   story.one_refutes();
+  story.end();
+  WARN(story.table());
+}
+
+// Failures are found in the same way under both protocols.
+TEST_CASE("big cluster: starts and grows (no layout)", "[big_membership]") {
+  Story story(kMembers, Protocol::Consent);
+  story.start_again();
+  story.one_joins();
+  story.stay(0);
   story.end();
   WARN(story.table());
 }

@@ -33,7 +33,7 @@ struct Waiting {
     return cluster.soon([this] { return gossiper.serves; }, limit);
   }
 
-  repair::test::Cluster cluster{3};
+  repair::test::Cluster cluster{3, membership::each_protocol()};
   Doubting gossiper;
   int told = 0;
   std::unique_ptr<EarlierPlace> place;

@@ -28,7 +28,7 @@ class Acting final : public FixedGossiper {
 
 struct Floors {
   Floors() { cluster.start(0); }
-  repair::test::Cluster cluster{2};
+  repair::test::Cluster cluster{2, membership::Protocol::Consent};
 };
 
 struct Asked : Floors {

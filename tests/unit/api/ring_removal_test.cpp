@@ -20,7 +20,7 @@ class Writing final : public FixedGossiper {
 };
 
 TEST_CASE("ring removal: of several nodes none is kept if it is too late for one", "[api]") {
-  repair::test::Cluster cluster(4);
+  repair::test::Cluster cluster(4, membership::Protocol::Consent);
   cluster.start(0);
   auto view = std::make_shared<membership::View>(*cluster.nodes[0].view);
   view->members[2].record.ring.status = RingStatus::Dropped;

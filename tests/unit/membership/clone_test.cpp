@@ -9,7 +9,7 @@ namespace parley::membership {
 namespace {
 
 TEST_CASE("old copy: it gives way, and says to which generation", "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto old_disk = cluster[2].keeper.kept;
@@ -31,7 +31,7 @@ TEST_CASE("old copy: it gives way, and says to which generation", "[membership][
 }
 
 TEST_CASE("old copy: it is found out by the one member that is left", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto old_disk = cluster[2].keeper.kept;
@@ -50,7 +50,7 @@ TEST_CASE("old copy: it is found out by the one member that is left", "[membersh
 
 TEST_CASE("old copy: it began its life at the very generation of the one that was lost",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
@@ -74,7 +74,7 @@ TEST_CASE("old copy: it began its life at the very generation of the one that wa
 
 TEST_CASE("old copy: members that were all restarted in between know it too",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
@@ -96,7 +96,7 @@ TEST_CASE("old copy: members that were all restarted in between know it too",
 // The node had stored one more thing, and had restarted never.
 TEST_CASE("old copy: it was taken while the node ran, a moment before its last commit",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].keeper.count = 10;
@@ -119,7 +119,7 @@ TEST_CASE("old copy: it was taken while the node ran, a moment before its last c
 
 TEST_CASE("old copy: one that served alone begins again when the first member is back",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto disk = cluster[2].keeper.kept;
@@ -138,7 +138,7 @@ TEST_CASE("old copy: one that served alone begins again when the first member is
 // Simulator seed 40002560: it served nothing until somebody restarted it.
 TEST_CASE("old copy: who knows of the lost life comes back when all others hold with the copy",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[1].kill();
@@ -169,7 +169,7 @@ TEST_CASE("old copy: who knows of the lost life comes back when all others hold 
 
 TEST_CASE("old copy: what it learned of the others is saved before it gives way",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   REQUIRE(cluster[0].boot({}, true).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 5s));
   const auto old_disk = cluster[0].keeper.kept;  // of a cluster of one
@@ -197,14 +197,14 @@ TEST_CASE("old copy: what it learned of the others is saved before it gives way"
 TEST_CASE("clone: the one that the members do not hold with is refused, the other lives on",
           "[membership][cluster]") {
   for (const Generation begun : {1U, 2U}) {  // of the copy: one below, then the same
-    TestCluster cluster(3);
+    TestCluster cluster(3, each_protocol());
     cluster.boot_all(1);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
     const auto disk = cluster[2].keeper.kept;
     cluster[2].kill();
     REQUIRE(cluster[2].boot({}).ok());
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-    TestNode copy(cluster.world, 4, 5);
+    TestNode copy(cluster.world, 4, 5, cluster.protocol);
     copy.id = cluster[2].id;
     copy.keeper.kept = disk;
     copy.generation = begun - 1;
@@ -224,7 +224,7 @@ TEST_CASE("clone: the one that the members do not hold with is refused, the othe
 
 TEST_CASE("old copy: of a disk whose join had not ended; elsewhere it is refused",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   auto begun = decode_state(*cluster[2].keeper.kept);
@@ -236,7 +236,7 @@ TEST_CASE("old copy: of a disk whose join had not ended; elsewhere it is refused
     REQUIRE(cluster[2].boot({}).ok());
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   }
-  TestNode copy(cluster.world, 4, 5);
+  TestNode copy(cluster.world, 4, 5, cluster.protocol);
   copy.id = cluster[2].id;
   copy.keeper.kept = encode_state(*begun);
   REQUIRE(copy.boot({}).ok());
@@ -259,10 +259,10 @@ TEST_CASE("old copy: of a disk whose join had not ended; elsewhere it is refused
 TEST_CASE("clone: a copy with the higher generation is refused, and harms nobody",
           "[membership][cluster]") {
   const bool taken_while_it_ran = GENERATE(false, true);
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5);
+  TestNode copy(cluster.world, 4, 5, cluster.protocol);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   copy.generation = cluster[2].generation + 5;
@@ -292,10 +292,10 @@ TEST_CASE("clone: a copy with the higher generation is refused, and harms nobody
 // It served alone, in a network of its own, when the way to the others opened.
 TEST_CASE("clone: a copy that served alone goes once it meets those who hold with the node",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5);
+  TestNode copy(cluster.world, 4, 5, cluster.protocol);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   copy.generation = cluster[2].generation + 5;
@@ -327,7 +327,7 @@ TEST_CASE("clone: a copy that served alone goes once it meets those who hold wit
 
 TEST_CASE("clone: while the other life is silent but not known dead, nothing is served",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto disk = cluster[2].keeper.kept;
@@ -335,7 +335,7 @@ TEST_CASE("clone: while the other life is silent but not known dead, nothing is 
   REQUIRE(cluster[2].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
-  TestNode moved(cluster.world, 4, 5);  // the old disk, at another address
+  TestNode moved(cluster.world, 4, 5, cluster.protocol);  // the old disk, at another address
   moved.id = cluster[2].id;
   moved.keeper.kept = disk;
   moved.generation = 0;
@@ -353,10 +353,10 @@ TEST_CASE("clone: while the other life is silent but not known dead, nothing is 
 // As under a supervisor that starts the copy again and again.
 TEST_CASE("clone: a copy does not take the place of a node that restarts",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5);
+  TestNode copy(cluster.world, 4, 5, cluster.protocol);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   cluster[2].kill();
@@ -381,10 +381,10 @@ TEST_CASE("clone: a copy does not take the place of a node that restarts",
 // Its configuration was copied with its disk.
 TEST_CASE("clone: a copy that names the node's own address is refused too",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5);
+  TestNode copy(cluster.world, 4, 5, cluster.protocol);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   copy.generation = GENERATE(0U, 1U, 5U);
@@ -407,12 +407,12 @@ TEST_CASE("clone: a copy that names the node's own address is refused too",
 
 // Copies of all nodes, started less often than these, serve where the nodes' seeds lead.
 TEST_CASE("clone: what copies at a seed's address remember ends no node", "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   std::vector<std::unique_ptr<TestNode>> copies;
   for (int i = 0; i < 3; ++i) {
-    copies.push_back(std::make_unique<TestNode>(cluster.world, 11 + i, 5));
+    copies.push_back(std::make_unique<TestNode>(cluster.world, 11 + i, 5, cluster.protocol));
     copies.back()->id = cluster[static_cast<std::size_t>(i)].id;
     copies.back()->keeper.kept = cluster[static_cast<std::size_t>(i)].keeper.kept;
     copies.back()->generation = 1;
@@ -447,7 +447,7 @@ TEST_CASE("clone: what copies at a seed's address remember ends no node", "[memb
 
 // A virtual machine that is set back to a snapshot with its memory.
 TEST_CASE("old copy: a running node whose disk went back begins again", "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].keeper.count = 10;
@@ -460,7 +460,7 @@ TEST_CASE("old copy: a running node whose disk went back begins again", "[member
 
 TEST_CASE("old copy: one from a time when the node was alone asks its seeds before it serves",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   REQUIRE(cluster[0].boot({}, true).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 5s));
   const auto disk = cluster[0].keeper.kept;

@@ -11,7 +11,7 @@ namespace parley::membership {
 namespace {
 
 TEST_CASE("founding: a node without seeds is a cluster of one", "[membership][cluster]") {
-  TestCluster cluster(1);
+  TestCluster cluster(1, each_protocol());
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   const auto view = cluster[0].gossiper->view();
@@ -24,7 +24,7 @@ TEST_CASE("founding: a node without seeds is a cluster of one", "[membership][cl
 TEST_CASE("founding: five nodes with the same seeds form one cluster", "[membership][cluster]") {
   for (std::size_t seeds = 1; seeds <= 5; ++seeds) {
     for (std::uint64_t order = 0; order < 4; ++order) {
-      TestCluster cluster(5, seeds * 10 + order);
+      TestCluster cluster(5, each_protocol(), seeds * 10 + order);
       std::vector<std::size_t> at{0, 1, 2, 3, 4};
       std::rotate(at.begin(), at.begin() + static_cast<long>(order), at.end());
       if (order == 3) std::reverse(at.begin(), at.end());
@@ -39,7 +39,7 @@ TEST_CASE("founding: five nodes with the same seeds form one cluster", "[members
 }
 
 TEST_CASE("detection: a killed node is known dead to all within 8 s", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(5s);
@@ -54,9 +54,13 @@ TEST_CASE("detection: a killed node is known dead to all within 8 s", "[membersh
 TEST_CASE("detection: refused connections tell a dead process within 2 s",
           "[membership][cluster]") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    TestCluster cluster(5, seed);
+    TestCluster cluster(5, each_protocol(), seed);
     cluster.boot_all(5);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
+    // Under a layout all have joined a moment ago, and have probed their seeds out of turn. A node
+    // does that to a member at most once in a probe timeout.
+    if (cluster.protocol == Protocol::Layout)
+      cluster.world.run_for(cluster[0].options.probe_timeout());
     // One after another; each survivor, the last one too, finds out by itself if need be.
     for (std::size_t dead = 4; dead > 0; --dead) {
       cluster[dead].kill();
@@ -70,7 +74,7 @@ TEST_CASE("detection: refused connections tell a dead process within 2 s",
 TEST_CASE("detection: kills while every node is late now and then stay below 8 s",
           "[membership][cluster]") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    TestCluster cluster(5, seed);
+    TestCluster cluster(5, each_protocol(), seed);
     cluster.boot_all(5);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
     for (std::size_t dead = 4; dead > 1; --dead) {
@@ -96,7 +100,7 @@ TEST_CASE("detection: kills while every node is late now and then stay below 8 s
 }
 
 TEST_CASE("detection: a restart within the refusals' window is no death", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
@@ -107,7 +111,7 @@ TEST_CASE("detection: a restart within the refusals' window is no death", "[memb
 }
 
 TEST_CASE("detection: the last survivor of four kills knows within 10 s", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (std::size_t i = 1; i < 5; ++i) cluster[i].kill();
@@ -121,7 +125,7 @@ TEST_CASE("detection: the last survivor of four kills knows within 10 s", "[memb
 }
 
 TEST_CASE("restart: a quick one is noticed by its generation", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (auto& node : cluster.nodes) node->returned.clear();
@@ -141,7 +145,7 @@ TEST_CASE("restart: a quick one is noticed by its generation", "[membership][clu
 }
 
 TEST_CASE("restart: a whole cluster finds itself from what it remembers", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(3);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto ring = cluster[0].gossiper->view()->ring->digest();
@@ -160,7 +164,7 @@ TEST_CASE("restart: a whole cluster finds itself from what it remembers", "[memb
 TEST_CASE("pause: no other node is declared dead, and it returns by itself",
           "[membership][cluster]") {
   for (const Duration pause : {Duration(5s), Duration(30s)}) {
-    TestCluster cluster(5);
+    TestCluster cluster(5, each_protocol());
     cluster.boot_all(5);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
     cluster[1].host.pause();
@@ -176,7 +180,7 @@ TEST_CASE("pause: no other node is declared dead, and it returns by itself",
 }
 
 TEST_CASE("partition: two and three nodes heal after 60 s", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (std::size_t a = 0; a < 2; ++a) {
@@ -200,7 +204,7 @@ TEST_CASE("partition: two and three nodes heal after 60 s", "[membership][cluste
 }
 
 TEST_CASE("loss: one datagram in five lost convicts nobody", "[membership][cluster]") {
-  TestCluster cluster(5, 7);
+  TestCluster cluster(5, each_protocol(), 7);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.set_datagram_loss(0.2);
@@ -209,7 +213,7 @@ TEST_CASE("loss: one datagram in five lost convicts nobody", "[membership][clust
 }
 
 TEST_CASE("leave: all know without suspicion, and it may return", "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   bool left = false;
@@ -226,7 +230,7 @@ TEST_CASE("leave: all know without suspicion, and it may return", "[membership][
 
 TEST_CASE("join: a node of another cluster name is refused with a clear line",
           "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, each_protocol());
   REQUIRE(cluster[0].boot({}, false, "a").ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   REQUIRE(cluster[1].boot(cluster.seeds(1), false, "b").ok());
@@ -237,7 +241,7 @@ TEST_CASE("join: a node of another cluster name is refused with a clear line",
 }
 
 TEST_CASE("restart: under another cluster name is refused", "[membership][cluster]") {
-  TestCluster cluster(1);
+  TestCluster cluster(1, each_protocol());
   REQUIRE(cluster[0].boot({}, false, "a").ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   cluster[0].kill();
@@ -260,7 +264,7 @@ void join_with_data(TestCluster& cluster, std::size_t i) {
 
 TEST_CASE("join: with data there a node copies first, then owns, then serves",
           "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   cluster[0].holds_data = true;
@@ -288,7 +292,7 @@ TEST_CASE("join: with data there a node copies first, then owns, then serves",
 }
 
 TEST_CASE("join: nobody else is let in while a node copies its share", "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   cluster[0].holds_data = true;
@@ -322,7 +326,7 @@ TEST_CASE("join: nobody else is let in while a node copies its share", "[members
 }
 
 TEST_CASE("founding: the first seed waits for every other seed", "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   REQUIRE(cluster[0].boot(cluster.seeds(3)).ok());
   REQUIRE(cluster[1].boot(cluster.seeds(3)).ok());
   cluster.world.run_for(60s);
@@ -334,7 +338,7 @@ TEST_CASE("founding: the first seed waits for every other seed", "[membership][c
 
 TEST_CASE("join: a crash between saving and announcing is resumed with the same id",
           "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, each_protocol());
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
@@ -347,7 +351,7 @@ TEST_CASE("join: a crash between saving and announcing is resumed with the same 
 }
 
 TEST_CASE("join: a lease holds writes back and ends", "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   cluster[1].keeper.delay = 1s;
@@ -360,7 +364,7 @@ TEST_CASE("join: a lease holds writes back and ends", "[membership][cluster]") {
 TEST_CASE("join: consent waits for the writes under way, and then looks at the data",
           "[membership][cluster]") {
   for (const bool wrote : {false, true}) {
-    TestCluster cluster(3);
+    TestCluster cluster(3, Protocol::Consent);
     REQUIRE(cluster[0].boot({}).ok());
     REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
     REQUIRE(cluster.world.run_until([&] { return cluster[1].up(); }, 3s));
@@ -383,7 +387,7 @@ TEST_CASE("join: consent waits for the writes under way, and then looks at the d
 }
 
 TEST_CASE("join: a member refuses writes until it knows the joiner", "[membership][cluster]") {
-  TestCluster cluster(4);
+  TestCluster cluster(4, Protocol::Consent);
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].boot(cluster.seeds(1)).ok());
   REQUIRE(cluster.world.run_until(
       [&] { return cluster[0].members() == 3 && cluster[2].members() == 3; }, 5s));
@@ -406,7 +410,7 @@ TEST_CASE("join: a member refuses writes until it knows the joiner", "[membershi
 
 TEST_CASE("gossip: a foreign cluster's and damaged datagrams are counted",
           "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, each_protocol());
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster[1].boot({}).ok());  // a cluster of its own, of the same name
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up() && cluster[1].up(); }, 1s));
@@ -436,7 +440,7 @@ std::uint64_t metric(const TestNode& node, const std::string& name) {
 }
 
 TEST_CASE("cluster: nothing is exchanged once views agree", "[membership][bugs][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(5s);
@@ -446,7 +450,7 @@ TEST_CASE("cluster: nothing is exchanged once views agree", "[membership][bugs][
 }
 
 TEST_CASE("cluster: heartbeats publish nothing and touch no ring", "[membership][bugs][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(5s);
@@ -461,7 +465,7 @@ TEST_CASE("cluster: heartbeats publish nothing and touch no ring", "[membership]
 
 TEST_CASE("restart: a node shows no view before a majority has accepted its life",
           "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();

@@ -7,7 +7,7 @@ namespace {
 
 // Three members, and a fourth node that does not run.
 struct Three : TestCluster {
-  Three() : TestCluster(4) {
+  explicit Three(Protocol under = each_protocol()) : TestCluster(4, under) {
     for (std::size_t i = 0; i < 3; ++i) REQUIRE(nodes[i]->boot(seeds(1)).ok());
     world.run_for(10s);
     REQUIRE(nodes[2]->members() == 3);
@@ -66,6 +66,20 @@ TEST_CASE("former cluster: two emptied nodes stop, unless their cluster has long
   CHECK(cluster[2].up());
 }
 
+TEST_CASE("former cluster: a node that has stopped serving takes no change of its layout",
+          "[membership][cluster]") {
+  Three cluster(Protocol::Layout);
+  cluster.empty(0);
+  REQUIRE(cluster[0].boot({}).ok());
+  REQUIRE(cluster.world.run_until([&] { return cluster.has_stopped(0); }, 6s));
+  std::optional<Result<LayoutPtr>> chosen;
+  cluster[0].gossiper->layouts().propose({[](Layout&) { return Status(Done{}); }},
+                                         [&](const auto& layout) { chosen = layout; });
+  REQUIRE(cluster.world.run_until([&] { return chosen.has_value(); }, 1s));
+  REQUIRE_FALSE(chosen->ok());
+  CHECK(chosen->error().code == ErrorCode::NotReady);
+}
+
 TEST_CASE("former cluster: another cluster may take over an address", "[membership][cluster]") {
   Three cluster;
   cluster.empty(0);
@@ -76,7 +90,8 @@ TEST_CASE("former cluster: another cluster may take over an address", "[membersh
     REQUIRE(cluster[3].boot(cluster.seeds(1)).ok());
   }
   cluster.world.run_for(20s);
-  CHECK(cluster[0].up());
+  REQUIRE(cluster[0].up());
+  CHECK(cluster[0].gossiper->view()->change == nullptr);
 }
 
 }  // namespace

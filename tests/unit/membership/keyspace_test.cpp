@@ -9,7 +9,8 @@ namespace {
 using Outcome = std::optional<Result<KeyspaceRecord>>;
 
 struct Five : TestCluster {
-  explicit Five(int count = 5, std::uint64_t seed = 1) : TestCluster(count, seed) {
+  explicit Five(int count = 5, std::uint64_t seed = 1, Protocol under = each_protocol())
+      : TestCluster(count, under, seed) {
     boot_all(static_cast<std::size_t>(count));
     REQUIRE(world.run_until([&] { return whole(); }, 5s));
   }
@@ -30,6 +31,11 @@ struct Five : TestCluster {
   void all_show(LevelCode expected) {
     REQUIRE(world.run_until([&] { return whole(); }, 10s));
     for (std::size_t i = 0; i < nodes.size(); ++i) CHECK(read_level(i) == expected);
+  }
+  // What a change is told whose time ends at the first save. Under a layout that is the save of a
+  // promise, and the change itself has not been sent yet.
+  ErrorCode code_of_slow_disk() const {
+    return protocol == Protocol::Layout ? ErrorCode::Unavailable : ErrorCode::Unknown;
   }
   static KeyspaceChange with_read(LevelCode level) { return {level, std::nullopt}; }
 };
@@ -157,7 +163,7 @@ TEST_CASE("keyspace: what was told ok stands until it is changed (levels alone, 
 
 TEST_CASE("keyspace: a member that owns no keys any more counts for no majority",
           "[membership][keyspace]") {
-  Five cluster(4);
+  Five cluster(4, 1, Protocol::Consent);
   for (auto& node : cluster.nodes) node->holds_data = true;
   bool leaves = false;
   cluster[3].gossiper->consent().leave_ring([&](const Status& status) { leaves = status.ok(); });
@@ -201,7 +207,7 @@ TEST_CASE("keyspace: a disk that never ends ends no call late", "[membership][ke
   const Instant begun = cluster.world.now();
   const auto result = cluster.set(0, 2, 500ms);
   REQUIRE_FALSE(result.ok());
-  CHECK(result.error().code == ErrorCode::Unknown);
+  CHECK(result.error().code == cluster.code_of_slow_disk());
   CHECK(cluster.world.now() - begun == 500ms);
 }
 
@@ -255,13 +261,17 @@ TEST_CASE("keyspace: a change counts where it is durable only", "[membership][ke
   CHECK(cluster.world.now() - begun >= 700ms);
   const auto late = cluster.set(0, 3, 200ms);
   REQUIRE_FALSE(late.ok());
-  CHECK(late.error().code == ErrorCode::Unknown);
+  CHECK(late.error().code == cluster.code_of_slow_disk());
+  if (cluster.protocol == Protocol::Consent) return;
+  cluster.world.run_for(30s);
+  cluster.all_show(2);
 }
 
 TEST_CASE("keyspace: its conflict rule is the founder's, whatever others were told, and stays",
           "[membership][keyspace]") {
   fake::World world(7);
-  TestNode founder(world, 1, 1), joiner(world, 2, 1);
+  const Protocol protocol = each_protocol();
+  TestNode founder(world, 1, 1, protocol), joiner(world, 2, 1, protocol);
   founder.conflict_rule = ConflictRule::LastWriterWins;
   joiner.conflict_rule = ConflictRule::Siblings;
   REQUIRE(founder.boot({}, true).ok());

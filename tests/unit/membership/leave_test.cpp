@@ -1,4 +1,4 @@
-// A member leaves the ring for good.
+// A member leaves the ring for good, in a cluster without a layout.
 #include "membership/consent/steps.h"
 #include "membership/records/record_codec.h"
 #include "tests/catch.h"
@@ -21,7 +21,7 @@ std::shared_ptr<Asked> ask_to_leave(TestNode& node) {
 }
 
 struct Four : TestCluster {
-  Four() : TestCluster(4) {
+  Four() : TestCluster(4, Protocol::Consent) {
     boot_all(2);
     REQUIRE(world.run_until([this] { return whole(); }, 5s));
     for (auto& node : nodes) node->holds_data = true;
@@ -84,7 +84,7 @@ TEST_CASE("leave: one at a time, and only while all others serve", "[membership]
                                     5s));
     CHECK(why(3) == "the node at 127.0.0.3:7401 leaves at the moment: only one node can at a time");
     // Nor does anybody join.
-    TestNode next(cluster.world, 5, 1);
+    TestNode next(cluster.world, 5, 1, cluster.protocol);
     REQUIRE(next.boot(cluster.seeds(1)).ok());
     REQUIRE(cluster.world.run_until([&] { return !next.refused.empty(); }, 3s));
     next.begin_again(cluster.seeds(1));
@@ -136,7 +136,7 @@ TEST_CASE("leave: not before all members know how to, but for one that is lost",
 }
 
 TEST_CASE("leave: the only node stays", "[membership][cluster]") {
-  TestCluster cluster(1);
+  TestCluster cluster(1, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   CHECK(ask_to_leave(cluster[0])->why() == "it is the only node");
@@ -213,7 +213,7 @@ TEST_CASE("leave: one that nobody heard leaving goes on with it after a restart"
 
 TEST_CASE("leave: a member that is restored from an earlier backup hears of it too",
           "[membership][cluster]") {
-  TestCluster cluster(5);
+  TestCluster cluster(5, Protocol::Consent);
   cluster.boot_all(2);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (auto& node : cluster.nodes) node->holds_data = true;

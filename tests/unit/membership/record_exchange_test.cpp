@@ -41,7 +41,7 @@ TEST_CASE("records: who holds with a later life is not taken back by an older re
 
 // The copy lived elsewhere in a life of the same number, and wrote its record more often.
 TEST_CASE("records: a copy's record does not outlast it", "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(1s);

@@ -1,4 +1,4 @@
-// A member that is lost is removed by the others.
+// A member that is lost is removed by the others, in a cluster without a layout.
 #include "membership/consent/steps.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
@@ -9,7 +9,7 @@ namespace {
 using ring::RingStatus;
 
 struct Five : TestCluster {
-  Five() : TestCluster(5) {
+  Five() : TestCluster(5, Protocol::Consent) {
     boot_all(2);
     REQUIRE(world.run_until([this] { return whole(); }, 5s));
     for (auto& node : nodes) node->holds_data = true;
@@ -139,7 +139,7 @@ TEST_CASE("remove: says why it cannot begin", "[membership][cluster]") {
 TEST_CASE("remove: begins while another node waits to join", "[membership][cluster]") {
   Five cluster;
   cluster.cut_off(4);
-  TestNode next(cluster.world, 6, 1);
+  TestNode next(cluster.world, 6, 1, cluster.protocol);
   cluster.world.cut(next.address, cluster[4].address);
   REQUIRE(next.boot(cluster.seeds(2)).ok());
   REQUIRE(cluster.world.run_until([&] { return !next.becomes.is_nil(); }, 5s));
@@ -225,7 +225,7 @@ TEST_CASE("remove: two operators at the same moment", "[membership][cluster]") {
 }
 
 TEST_CASE("remove: of two nodes neither removes the other one", "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, Protocol::Consent);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[1].kill();
@@ -276,7 +276,7 @@ TEST_CASE("remove: an empty node takes the lost one's place while that is possib
   cluster.lose(4);
   REQUIRE(cluster.remove(0, 4).empty());
   REQUIRE(cluster.come_to(4, RingStatus::Removing));
-  TestNode next(cluster.world, 6, 1);
+  TestNode next(cluster.world, 6, 1, cluster.protocol);
   next.replaces = cluster[4].address;
   SECTION("it is only being removed") {
     REQUIRE(next.boot(cluster.seeds(2)).ok());

@@ -20,7 +20,7 @@ ring::RingStatus status_on_disk(const TestNode& at, const NodeId& node) {
 // An earlier step of the same change may have had the same ring.
 TEST_CASE("ring saved: once the disk has this very step (a slow disk, a joiner to and fro)",
           "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   cluster[0].holds_data = true;

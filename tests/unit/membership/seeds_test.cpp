@@ -24,7 +24,7 @@ struct Lines final : LogSink {
 
 // Each of them has been the only member of its own cluster, and is down.
 struct Founders : TestCluster {
-  explicit Founders(int count, std::uint64_t seed = 1) : TestCluster(count, seed) {
+  explicit Founders(int count, std::uint64_t seed = 1) : TestCluster(count, each_protocol(), seed) {
     for (auto& node : nodes) {
       REQUIRE(node->boot({}).ok());
       REQUIRE(world.run_until([&] { return node->up(); }, 1s));
@@ -148,7 +148,7 @@ TEST_CASE("seeds: a cluster of another name is none to give way to", "[membershi
 
 TEST_CASE("seeds: a member that has just started is not taken for a node without a cluster",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (auto& node : cluster.nodes) node->kill();

@@ -1,4 +1,4 @@
-// A member takes another stand on the ring, and serves on.
+// A member takes another stand on the ring, and serves on, in a cluster without a layout.
 #include "membership/consent/steps.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
@@ -9,7 +9,7 @@ namespace {
 using ring::RingStatus;
 
 struct Five : TestCluster {
-  explicit Five(bool has_racks = false) : TestCluster(5) {
+  explicit Five(bool has_racks = false) : TestCluster(5, Protocol::Consent) {
     for (std::size_t i = 0; i < 5 && has_racks; ++i) nodes[i]->rack = "r" + std::to_string(i % 3);
     boot_all(2);
     REQUIRE(world.run_until([this] { return whole(); }, 5s));

@@ -34,17 +34,20 @@ Result<Bytes> say_done(TestCluster& cluster, const JoinDone& done) {
 }
 
 TEST_CASE("join: a stranger changes no member's record and ends no node", "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const View view = *cluster[0].gossiper->view();
+  // A cluster with a layout takes no record in this way.
+  const bool has_layout = cluster.protocol == Protocol::Layout;
+  const ErrorCode refusal = has_layout ? ErrorCode::NotReady : ErrorCode::Refused;
 
   SECTION("the victim's own id, of a later life") {
     NodeRecord self = view.find(cluster[0].id)->record;
     ++self.generation;
     const auto answer = say_done(cluster, {self.node, view.cluster, {self}});
     REQUIRE_FALSE(answer.ok());
-    CHECK(answer.error().code == ErrorCode::Refused);
+    CHECK(answer.error().code == refusal);
   }
   SECTION("the same under another name") {
     NodeRecord self = view.find(cluster[0].id)->record;
@@ -67,13 +70,15 @@ TEST_CASE("join: a stranger changes no member's record and ends no node", "[memb
     other.ring.slots.pop_back();
     const auto answer = say_done(cluster, {other.node, view.cluster, {other}});
     REQUIRE_FALSE(answer.ok());
-    CHECK(answer.error().code == ErrorCode::Refused);
+    CHECK(answer.error().code == refusal);
   }
   SECTION("what is held already, which costs the disk nothing") {
     cluster.world.run_for(1s);
     const int saves = cluster[0].keeper.saves;
     const NodeRecord other = view.find(cluster[1].id)->record;
-    for (int i = 0; i < 3; ++i) CHECK(say_done(cluster, {other.node, view.cluster, {other}}).ok());
+    for (int i = 0; i < 3; ++i) {
+      CHECK(say_done(cluster, {other.node, view.cluster, {other}}).ok() == !has_layout);
+    }
     CHECK(cluster[0].keeper.saves == saves);
   }
   cluster.world.run_for(5s);
@@ -86,24 +91,25 @@ TEST_CASE("join: a stranger changes no member's record and ends no node", "[memb
 
 TEST_CASE("join: who crashed before it heard that it was taken in is let in again",
           "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, each_protocol());
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].members() == 2; }, 3s));
   const auto not_joined = cluster[1].keeper.kept;
-  REQUIRE(not_joined.has_value());
+  // Under a layout it is taken in before it saves anything, and so needs its seed again.
+  REQUIRE(not_joined.has_value() == (cluster.protocol == Protocol::Consent));
   cluster[1].kill();
   cluster.world.run_for(10ms);
   cluster[1].keeper.kept = not_joined;
-  REQUIRE(cluster[1].boot({}).ok());
+  REQUIRE(cluster[1].boot(cluster.seeds(not_joined ? 0 : 1)).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 10s));
   CHECK(cluster[0].gossiper->view()->find(cluster[1].id)->record.generation == 2);
 }
 
 TEST_CASE("join: a member is known at its address, however it spells that",
           "[membership][cluster]") {
-  TestCluster cluster(1);
+  TestCluster cluster(1, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   const View view = *cluster[0].gossiper->view();
@@ -124,7 +130,7 @@ TEST_CASE("join: a member is known at its address, however it spells that",
 
 TEST_CASE("join: a node without expiry is refused by name (data, and all members know expiry)",
           "[membership][cluster]") {
-  TestCluster cluster(1);
+  TestCluster cluster(1, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   JoinAsk ask{{}, "test", false, "127.0.0.99:7401"};
@@ -146,7 +152,7 @@ TEST_CASE("join: a node without expiry is refused by name (data, and all members
 TEST_CASE("join: a node of the first release is turned away where racks count",
           "[membership][cluster]") {
   const bool racked = GENERATE(true, false);
-  TestCluster cluster(1);
+  TestCluster cluster(1, Protocol::Consent);
   cluster[0].rack = racked ? "r1" : "default";
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
@@ -166,7 +172,7 @@ TEST_CASE("join: a node of the first release is turned away where racks count",
 
 TEST_CASE("join: a member confirms a new one only when its disk holds it",
           "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   cluster[0].keeper.delay = 500ms;
@@ -185,7 +191,7 @@ TEST_CASE("join: a member confirms a new one only when its disk holds it",
 }
 
 TEST_CASE("gossip: senders that nobody knows are asked one at a time", "[membership][cluster]") {
-  TestCluster cluster(2);
+  TestCluster cluster(2, each_protocol());
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto syncs = [&] {

@@ -13,12 +13,13 @@ void MemoryStateKeeper::save(Bytes state, std::function<void()> done) {
   });
 }
 
-TestNode::TestNode(fake::World& world_, int number_, std::uint64_t seed_)
+TestNode::TestNode(fake::World& world_, int number_, std::uint64_t seed_, Protocol protocol)
     : world(world_),
       number(number_),
       seed(seed_),
       address("127.0.0." + std::to_string(number_)),
       host(world_.node(address)),
+      features(features_of(protocol)),
       keeper(host.loop()) {
   id.octets[0] = static_cast<std::uint8_t>(number);
   id.octets[15] = static_cast<std::uint8_t>(number);
@@ -63,6 +64,7 @@ Status TestNode::boot(std::vector<Endpoint> seeds, bool found, std::string clust
   }
   gossiper = std::move(*gossiper_made);
   gossiper->observe(this);
+  changes = std::make_unique<DatalessChanges>(options, host.loop(), *rpc, *gossiper);
   refused.clear();
   later = doubted = 0;
   begins_again = false;
@@ -86,6 +88,7 @@ void TestNode::begin_again(const std::vector<Endpoint>& seeds) {
 }
 
 void TestNode::kill() {
+  changes.reset();
   gossiper.reset();
   rpc.reset();
 }
@@ -108,8 +111,10 @@ void TestNode::view_changed(const ViewPtr& view) {
 
 void TestNode::member_returned(const NodeId& node) { returned.push_back(node); }
 
-TestCluster::TestCluster(int count, std::uint64_t seed) : world(seed), random(seed) {
-  for (int i = 1; i <= count; ++i) nodes.push_back(std::make_unique<TestNode>(world, i, seed));
+TestCluster::TestCluster(int count, Protocol its_protocol, std::uint64_t seed)
+    : protocol(its_protocol), world(seed), random(seed) {
+  for (int i = 1; i <= count; ++i)
+    nodes.push_back(std::make_unique<TestNode>(world, i, seed, protocol));
 }
 
 TestCluster::~TestCluster() {
@@ -126,6 +131,8 @@ std::vector<Endpoint> TestCluster::seeds(std::size_t count) const {
 bool TestCluster::whole() const {
   for (const auto& node : nodes) {
     if (node->members() != nodes.size() || !node->gossiper->views_agree()) return false;
+    const ViewPtr view = node->gossiper->view();
+    if (view->layout != nullptr && (view->change != nullptr || !view->ring_saved)) return false;
     for (const auto& other : nodes) {
       if (!node->sees_up(*other)) return false;
     }

@@ -1,4 +1,5 @@
-// Whole nodes of membership (Gossiper, real Rpc, remembered disk) in a fake world.
+// Whole nodes of membership (Gossiper, driver of changes, real Rpc, remembered disk) in a fake
+// world.
 #pragma once
 
 #include <memory>
@@ -7,6 +8,8 @@
 
 #include "membership/driver/gossiper.h"
 #include "tests/fake/fake_world.h"
+#include "tests/unit/membership/dataless_changes.h"
+#include "tests/unit/membership/protocol.h"
 
 namespace parley::membership {
 
@@ -25,7 +28,8 @@ class MemoryStateKeeper final : public StateKeeper {
 };
 
 struct TestNode : MembershipObserver {
-  TestNode(fake::World& world_, int number_, std::uint64_t seed_);
+  TestNode(fake::World& world_, int number_, std::uint64_t seed_,
+           Protocol protocol = Protocol::Layout);
 
   // Error: what make_gossiper said.
   Status boot(std::vector<Endpoint> seeds, bool found = false, std::string cluster = "test");
@@ -54,8 +58,7 @@ struct TestNode : MembershipObserver {
   bool holds_data = false, writes = false;
   std::optional<ConflictRule> conflict_rule;
   std::string rack = "default";  // --rack
-  // Under a layout a join ends only with a driver of changes, which these nodes lack.
-  Features features = kFeaturesBeforeLayout;
+  Features features;
   MembershipOptions options;
   runtime::RpcOptions rpc_options;
   Logger log;  // its gossiper's
@@ -72,18 +75,22 @@ struct TestNode : MembershipObserver {
   std::unique_ptr<MetricRegistry> metrics;
   std::unique_ptr<runtime::Rpc> rpc;
   std::unique_ptr<Gossiper> gossiper;
+  std::unique_ptr<DatalessChanges> changes;
 };
 
 struct TestCluster {
-  explicit TestCluster(int count, std::uint64_t seed = 1);
+  explicit TestCluster(int count, Protocol its_protocol = Protocol::Layout, std::uint64_t seed = 1);
   ~TestCluster();
   TestNode& operator[](std::size_t i) { return *nodes[i]; }
   std::vector<Endpoint> seeds(std::size_t count) const;
-  // Every running node sees every node of the cluster up, and all say the same digests.
+  // Every running node sees every node of the cluster up, and all say the same digests. Under a
+  // layout, all have also saved that no change is under way.
   bool whole() const;
   void boot_all(std::size_t seed_count);
   bool all_see(const TestNode& subject, Liveness liveness) const;
 
+  const Protocol protocol;
+  const ProtocolNote note{protocol};
   fake::World world;
   Random random;
   std::vector<std::unique_ptr<TestNode>> nodes;

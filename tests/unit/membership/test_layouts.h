@@ -1,6 +1,8 @@
-// Layouts of members that are named by letters, and the views that a node would make of them.
+// Layouts for tests, and the views that a node would make of them. Those in `lettered` have members
+// that are named by letters.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
@@ -9,6 +11,36 @@
 #include "membership/layout/ring_edits.h"
 #include "membership/placement.h"
 #include "membership/records/records.h"
+
+namespace parley::membership {
+
+// The layout of a cluster whose members have joined one after the other, in two epochs each.
+inline Layout grown_layout(const View& view) {
+  std::vector<NodeRecord> records;
+  records.reserve(view.members.size());
+  for (const Member& member : view.members) records.push_back(member.record);
+  Layout layout = first_layout(records, view.keyspaces.front());
+  const auto joins = static_cast<std::uint32_t>(records.size() - 1);
+  layout.epoch = 2 * joins;
+  layout.stage = layout.version.number = 1 + 3 * joins;
+  return layout;
+}
+
+// Sets all that follows from a layout which the node has saved, except the list of members.
+inline void set_layout(View& view, const Layout& layout) {
+  Records records;
+  records.merge(std::make_shared<const Layout>(layout));
+  view.layout = records.layout();
+  view.keyspaces = layout.keyspaces;
+  view.ring = records.ring();
+  view.change = records.change();
+  view.ring_saved = view.layout_names_disk = true;
+  view.epoch_tag = epoch_tag(layout, *view.ring);
+  view.has_missed_changes =
+      std::ranges::any_of(layout.members, [](const auto& one) { return !one.missed.empty(); });
+}
+
+}  // namespace parley::membership
 
 namespace parley::membership::lettered {
 
@@ -86,21 +118,13 @@ inline Layout handing_over(std::string_view earlier, std::string_view later) {
 }
 
 inline View view_of(const Layout& layout, std::string_view down = "", char self = 'Z') {
-  Records records;
-  records.merge(std::make_shared<const Layout>(layout));
   View view;
   view.self = id(self);
-  view.layout = records.layout();
-  view.keyspaces = layout.keyspaces;
-  view.ring = records.ring();
-  view.change = records.change();
-  view.ring_saved = view.layout_names_disk = true;
-  view.epoch_tag = epoch_tag(layout, *view.ring);
+  set_layout(view, layout);
   for (const LayoutMember& member : layout.members) {
     if (member.record.ring.has_left()) continue;
     const bool is_down = has(down, name_of(member.record.node));
     view.members.push_back({member.record, 0, is_down ? Liveness::Dead : Liveness::Alive});
-    view.has_missed_changes = view.has_missed_changes || !member.missed.empty();
   }
   return view;
 }

@@ -57,16 +57,21 @@ TEST_CASE("waiting joiners: their number is bounded, and those that are gone mak
 
 TEST_CASE("join: waits while a member of the ring is down, and says for whom",
           "[membership][cluster]") {
-  TestCluster cluster(3);
+  TestCluster cluster(3, each_protocol());
   REQUIRE(cluster[0].boot(cluster.seeds(1)).ok());
   REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[1].up(); }, 3s));
+  const auto has_joined = [&] {
+    return cluster[1].up() && cluster[1].gossiper->ring_status() == ring::RingStatus::Normal;
+  };
+  REQUIRE(cluster.world.run_until(has_joined, 3s));
   cluster[1].kill();
   REQUIRE(cluster[2].boot(cluster.seeds(1)).ok());
   cluster.world.run_for(10s);
   CHECK_FALSE(cluster[2].up());
   const std::string why = cluster[2].gossiper->waiting_for();
-  CHECK(why.find("127.0.0.2:7401") != std::string::npos);
+  // Under a layout it waits because one of two is no majority.
+  const bool has_layout = cluster.protocol == Protocol::Layout;
+  CHECK(why.find(has_layout ? "down: 127.0.0.2" : "127.0.0.2:7401") != std::string::npos);
   const WaitingJoiner third{cluster[2].id, cluster[2].reached_at(), why};
   CHECK(cluster[0].gossiper->waiting_joiners() == std::vector{third});
   REQUIRE(cluster[1].boot({}).ok());

@@ -7,7 +7,7 @@ namespace {
 
 TEST_CASE("comparisons: over when every co-owner's copies were taken, the down ones' too",
           "[repair][comparisons]") {
-  Cluster cluster(3);
+  Cluster cluster(3, each_protocol());
   for (std::size_t i = 0; i < 200; ++i) {
     cluster.nodes[1].store->put(key_name(i), "b");
     cluster.nodes[2].store->put(key_name(i), "c");
@@ -34,7 +34,7 @@ TEST_CASE("comparisons: over when every co-owner's copies were taken, the down o
 
 TEST_CASE("comparisons: a peer tells all that it took in before it was asked",
           "[repair][comparisons]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   cluster.nodes[1].replica->merging = true;
   cluster.start();
   bool over = false;
@@ -49,7 +49,7 @@ TEST_CASE("comparisons: a peer tells all that it took in before it was asked",
 
 TEST_CASE("comparisons: none counts while one of the two still surveys its table",
           "[repair][comparisons]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   MemoryStore &surveying = *cluster.nodes[0].store, &other = *cluster.nodes[1].store;
   surveying.put("old", "a");
   surveying.begin_survey();
@@ -74,7 +74,7 @@ TEST_CASE("comparisons: none counts while one of the two still surveys its table
 
 TEST_CASE("comparisons: anew, what came since the first ones is taken too",
           "[repair][comparisons]") {
-  Cluster cluster(3);
+  Cluster cluster(3, each_protocol());
   cluster.start();
   bool over = false;
   Repair& repair = *cluster.nodes[0].repair;
@@ -95,7 +95,7 @@ TEST_CASE(
     "matter",
     "[repair][comparisons]") {
   for (const std::size_t full : {0U, 1U}) {
-    Cluster cluster(2);
+    Cluster cluster(2, each_protocol());
     cluster.nodes[0].store->put("mine", "a");
     cluster.nodes[1].store->put("theirs", "b");
     cluster.nodes[full].store->disk_full = true;
@@ -112,7 +112,7 @@ TEST_CASE(
 
 TEST_CASE("comparisons: under another ring they begin anew; alone there is nobody to wait for",
           "[repair][comparisons]") {
-  Cluster cluster(3);
+  Cluster cluster(3, each_protocol());
   cluster.start();
   bool over = false;
   cluster.nodes[0].repair->when_compared([&] { over = true; });
@@ -130,7 +130,7 @@ TEST_CASE("comparisons: under another ring they begin anew; alone there is nobod
 
 TEST_CASE("comparisons: a copy that is found damaged when it is fetched is counted",
           "[repair][comparisons]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   cluster.nodes[1].store->put("theirs", "b");
   cluster.start();
   bool over = false;
@@ -145,7 +145,7 @@ TEST_CASE("comparisons: a copy that is found damaged when it is fetched is count
 
 TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted, not waited for",
           "[repair][comparisons]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   for (std::size_t i = 0; i < 5; ++i) {
     cluster.nodes[0].store->put(key_name(i), "a");
     cluster.nodes[1].store->put(key_name(i), "b");
@@ -173,7 +173,7 @@ TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted,
 
 TEST_CASE("comparisons: a damaged copy is counted (the co-owner's disk is full)",
           "[repair][comparisons]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   for (std::size_t i = 0; i < 2000; ++i) {
     cluster.nodes[0].store->put(key_name(i), "a");
     if (i % 100 != 0) continue;
@@ -191,7 +191,7 @@ TEST_CASE("comparisons: a damaged copy is counted (the co-owner's disk is full)"
 // A record of a newer version, or one whose bytes rotted with its checksum.
 TEST_CASE("anti-entropy: sets that cannot be read stay, and hold no other up",
           "[repair][comparisons]") {
-  Cluster cluster(3);
+  Cluster cluster(3, each_protocol());
   std::map<Bytes, Bytes> good;
   for (std::size_t i = 0; i < 40; ++i) {
     const bool bad = i % 4 != 3;

@@ -5,6 +5,7 @@
 #include "repair/anti_entropy/slot_index.h"
 #include "replication/expiry/sweeper.h"
 #include "replication/version/mint.h"
+#include "tests/unit/membership/test_layouts.h"
 #include "tests/unit/repair/repairing_cluster.h"
 
 namespace parley::repair {
@@ -27,13 +28,7 @@ Bytes set_until(WallTime expires = {}) {
 
 // The test edits the layout, and says who hears of it.
 struct DiskCluster : RepairingCluster {
-  DiskCluster() {
-    std::vector<membership::NodeRecord> all(nodes.size());
-    std::ranges::transform(base.members, all.begin(), &membership::Member::record);
-    base.layout = std::make_shared<Layout>(first_layout(all, base.keyspaces[0]));
-    base.ring_saved = true;
-    tell();
-  }
+  DiskCluster() { tell(); }
 
   void tell() {
     for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -44,24 +39,11 @@ struct DiskCluster : RepairingCluster {
     }
   }
   void edit(const std::function<void(Layout&)>& change) {
-    const auto next = next_layout(
-        *base.layout,
-        [&](Layout& layout) -> Status {
-          change(layout);
-          return Done{};
-        },
-        1);
-    base.layout = std::make_shared<Layout>(*next);
-    base.keyspaces = next->keyspaces;
-    records = next->ring_records();
+    const bool is_saved = base.ring_saved;
+    set_layout(base, membership::lettered::after(*base.layout, change));
+    base.ring_saved = is_saved;
+    records = base.layout->ring_records();
     for (std::size_t i = 0; i < nodes.size(); ++i) base.members[i].record.ring = records[i];
-    base.ring = ring::Ring::build(records);
-    base.change = next->is_changing()
-                      ? ring::Change::of_all(records, next->hands_over, stage_id(*next))
-                      : nullptr;
-    base.epoch_tag = epoch_tag(*next, *base.ring);
-    base.has_missed_changes =
-        std::ranges::any_of(next->members, [](const auto& one) { return !one.missed.empty(); });
     tell();
   }
   // It is named by its number.

@@ -1,5 +1,6 @@
 // Purges between nodes with real stores and real rpc, on virtual time. Each case hides a deleted
 // value in one place that the proof has to cover (purge_plan.h), so each finds a planted bug.
+#include "repair/anti_entropy/shared_cache.h"
 #include "repair/sync_codec.h"
 #include "tests/unit/repair/repairing_cluster.h"
 
@@ -8,7 +9,8 @@ namespace {
 
 // The key "k" was written and then deleted on all its owners.
 struct PurgingCluster : RepairingCluster {
-  explicit PurgingCluster(bool last_writer_wins) : RepairingCluster(last_writer_wins) {
+  explicit PurgingCluster(bool last_writer_wins)
+      : RepairingCluster(last_writer_wins, membership::each_protocol()) {
     first_context = put(owner, "k", "old", "all").context;
     old_set = record(owner, "k").value;
     last_context = erase("k", first_context, "all");
@@ -71,12 +73,15 @@ TEST_CASE("purge: a message from before it is refused", "[purge]") {
   cluster.purges[cluster.other].reset();
   auto& sender = *cluster.nodes[cluster.other].rpc;
   sender.fence().set({});
+  const NodeId owner = cluster.id(cluster.owner);
+  const std::uint64_t tag =
+      SharedCache::question_tag(*cluster.nodes[cluster.other].view, owner, owner);
   bool is_refused = false;
-  const auto call = sender.call(
-      cluster.base.members[cluster.owner].record.peer(), runtime::Verb::SyncStore,
-      encode_store_request({cluster.keyspace(), {{"k", cluster.old_set}}}),
-      {2s, runtime::Channel::Bulk, cluster.base.ring->digest(), cluster.id(cluster.owner)},
-      [&](const Result<Bytes>& answer) { is_refused = !answer; });
+  const auto call =
+      sender.call(cluster.base.members[cluster.owner].record.peer(), runtime::Verb::SyncStore,
+                  encode_store_request({cluster.keyspace(), {{"k", cluster.old_set}}}),
+                  {2s, runtime::Channel::Bulk, tag, owner},
+                  [&](const Result<Bytes>& answer) { is_refused = !answer; });
   CHECK(cluster.rows_after(1s) == 0);
   CHECK(is_refused);
 }

@@ -1,8 +1,10 @@
 #include "tests/unit/repair/repair_cluster.h"
 
+#include "tests/unit/membership/test_layouts.h"
+
 namespace parley::repair::test {
 
-Cluster::Cluster(std::size_t size) {
+Cluster::Cluster(std::size_t size, Protocol protocol) : protocol_(protocol) {
   keyspace_.id.octets.fill(9);
   keyspace_.name = "default";
   Random random(7);
@@ -165,9 +167,13 @@ membership::ViewPtr Cluster::view_for(const Member& node) const {
   view->self = node.id;
   view->members = members_;
   view->keyspaces = {keyspace_};
+  if (node.ring_salt != 0) view->members[0].record.ring.rack = std::to_string(node.ring_salt);
+  if (protocol_ == Protocol::Layout) {
+    set_layout(*view, grown_layout(*view));
+    return view;
+  }
   std::vector<ring::RingRecord> records;
-  for (const auto& member : members_) records.push_back(member.record.ring);
-  if (node.ring_salt != 0) records[0].rack = std::to_string(node.ring_salt);
+  for (const auto& member : view->members) records.push_back(member.record.ring);
   view->ring = ring::Ring::build(records);
   return view;
 }

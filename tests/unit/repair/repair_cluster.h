@@ -8,9 +8,13 @@
 #include <vector>
 
 #include "repair/repair.h"
+#include "tests/unit/membership/protocol.h"
 #include "tests/unit/repair/memory_floor.h"
 
 namespace parley::repair::test {
+
+using membership::each_protocol;
+using membership::Protocol;
 
 inline std::string key_name(std::uint64_t i) { return "key-" + std::to_string(i); }
 
@@ -33,7 +37,7 @@ class Cluster {
     std::uint64_t ring_salt = 0;  // another ring than the others'
   };
 
-  explicit Cluster(std::size_t size);
+  explicit Cluster(std::size_t size, Protocol protocol = Protocol::Layout);
   ~Cluster();
 
   void start(std::size_t i);
@@ -71,6 +75,8 @@ class Cluster {
   void make(std::size_t i);
   membership::ViewPtr view_for(const Member& node) const;
 
+  const Protocol protocol_;
+  const membership::ProtocolNote note_{protocol_};
   membership::KeyspaceRecord keyspace_;
   std::vector<membership::Member> members_;
 };

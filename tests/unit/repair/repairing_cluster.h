@@ -9,10 +9,11 @@
 namespace parley::repair {
 
 struct RepairingCluster : replication::test::Cluster {
-  explicit RepairingCluster(bool last_writer_wins = false) {
+  explicit RepairingCluster(bool last_writer_wins = false,
+                            membership::Protocol protocol = membership::Protocol::Layout)
+      : Cluster(protocol) {
     REQUIRE(repair_options.sync_interval.set(3600s).ok());
-    for (std::size_t i = 0; i < nodes.size(); ++i) base.members[i].record.ring = records[i];
-    last_writer_wins ? let_the_last_writer_win() : publish();
+    if (last_writer_wins) let_the_last_writer_win();
     for (std::size_t i = 0; i < nodes.size(); ++i) begin(i);
   }
   ~RepairingCluster() {

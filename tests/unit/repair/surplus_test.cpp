@@ -20,7 +20,7 @@ struct Stray {
     return cluster.soon([this] { return store(other).size() == 0; }, 130s);
   }
 
-  Cluster cluster{4};
+  Cluster cluster{4, each_protocol()};
   const std::vector<std::size_t> owners = cluster.owners_of("k");
   std::size_t other = 0;
 };

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "repair/anti_entropy/shared_cache.h"
 #include "tests/catch.h"
 #include "tests/unit/repair/repair_cluster.h"
 
@@ -16,8 +17,16 @@ KeyspaceId keyspace_id() {
   return id;
 }
 
+// For a question to the second node, as a comparison of the first one would ask it.
+runtime::CallOptions in_comparison(const Cluster& cluster) {
+  const NodeId& asked = cluster.nodes[1].id;
+  runtime::CallOptions options;
+  options.ring_digest = SharedCache::question_tag(*cluster.nodes[0].view, asked, asked);
+  return options;
+}
+
 TEST_CASE("sync service: a key that is not owned here is refused, never kept", "[repair]") {
-  Cluster cluster(5);
+  Cluster cluster(5, each_protocol());
   cluster.start();
   Bytes key;
   for (std::size_t i = 0; key.empty(); ++i) {
@@ -37,7 +46,7 @@ TEST_CASE("sync service: a key that is not owned here is refused, never kept", "
 }
 
 TEST_CASE("sync service: garbage and strangers' keyspaces are refused clearly", "[repair]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   cluster.start();
   KeyspaceId foreign;
   foreign.octets.fill(3);
@@ -51,7 +60,7 @@ TEST_CASE("sync service: garbage and strangers' keyspaces are refused clearly", 
     for (const Bytes& sent : {body, Bytes("garbage")}) {
       ErrorCode code = ErrorCode::Internal;
       const auto call = cluster.nodes[0].rpc->call(
-          cluster.nodes[1].at, verb, sent, {},
+          cluster.nodes[1].at, verb, sent, in_comparison(cluster),
           [&](const Result<Bytes>& answer) { code = answer.error().code; });
       cluster.world.run_for(50ms);
       REQUIRE(code == (sent == body ? ErrorCode::NotFound : ErrorCode::InvalidArgument));
@@ -60,7 +69,7 @@ TEST_CASE("sync service: garbage and strangers' keyspaces are refused clearly", 
 }
 
 TEST_CASE("sync service: answers are small only while clients use the node", "[repair]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 400; ++i) {
     keys.push_back(key_name(i));
@@ -69,12 +78,12 @@ TEST_CASE("sync service: answers are small only while clients use the node", "[r
   cluster.start();
   const auto fetched = [&] {
     std::size_t count = 0;
-    const auto call = cluster.nodes[0].rpc->call(cluster.nodes[1].at, runtime::Verb::SyncFetch,
-                                                 encode_fetch_request({keyspace_id(), keys, 1_MiB}),
-                                                 {}, [&count](const Result<Bytes>& answer) {
-                                                   count =
-                                                       decode_fetch_reply(*answer)->copies.size();
-                                                 });
+    const auto call =
+        cluster.nodes[0].rpc->call(cluster.nodes[1].at, runtime::Verb::SyncFetch,
+                                   encode_fetch_request({keyspace_id(), keys, 1_MiB}),
+                                   in_comparison(cluster), [&count](const Result<Bytes>& answer) {
+                                     count = decode_fetch_reply(*answer)->copies.size();
+                                   });
     cluster.world.run_for(500ms);
     return count;
   };
@@ -84,7 +93,7 @@ TEST_CASE("sync service: answers are small only while clients use the node", "[r
 }
 
 TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
-  Cluster cluster(2);
+  Cluster cluster(2, each_protocol());
   REQUIRE(cluster.options.copies_least.set(200).ok());
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 64; ++i) {
@@ -98,7 +107,7 @@ TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repa
   cluster.start();
   std::vector<runtime::CallHandle> calls;
   const auto fetch = [&](std::vector<Bytes> wanted, Duration patience, bool& answered) {
-    runtime::CallOptions options;
+    runtime::CallOptions options = in_comparison(cluster);
     options.timeout = patience;
     calls.push_back(cluster.nodes[0].rpc->call(
         cluster.nodes[1].at, runtime::Verb::SyncFetch,

@@ -22,7 +22,7 @@ Bytes token_of(const Cluster& cluster, std::size_t actors) {
 
 TEST_CASE("context: hints stop at half of a token, and an owner that is back writes on",
           "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   cluster.dead = {owners[0], owners[1], owners[2]};
@@ -46,7 +46,7 @@ TEST_CASE("context: hints stop at half of a token, and an owner that is back wri
 
 TEST_CASE("context: a key with more actors than a token holds is read, overwritten and deleted",
           "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   const auto owners = cluster.owners("k");
   // Hints of several nodes, each within its cap, meet at the owners.
   VersionSet set;

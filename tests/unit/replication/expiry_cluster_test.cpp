@@ -7,7 +7,8 @@ namespace parley::replication::test {
 namespace {
 
 struct Expiring : Cluster {
-  explicit Expiring(bool last_writer = false) {
+  explicit Expiring(bool last_writer = false, Protocol protocol = each_protocol())
+      : Cluster(protocol) {
     if (last_writer) let_the_last_writer_win();
   }
   // Replaces what a read at the same level finds.
@@ -188,7 +189,7 @@ TEST_CASE("expiry: a time in the past deletes a value that only a fast clock hid
 }
 
 TEST_CASE("expiry: nothing is written (a bad time, or an older member that is down)", "[expiry]") {
-  Expiring c;
+  Expiring c(false, Protocol::Consent);  // a layout keeps older members out
   for (const Expiry bad : {Expiry::after(0s), Expiry::after(-1s), Expiry::at({0}),
                            Expiry::at({INT64_MAX}), Expiry{Expiry::Kind::After, INT64_MAX}}) {
     CHECK(c.set(c.other, "v", bad).error.value().code == ErrorCode::InvalidArgument);

@@ -122,12 +122,6 @@ TEST_CASE_METHOD(OneKeyBacklog, "feed backlog: the horizon waits for every log",
 
 struct FeedCluster : LayoutCluster {
   FeedCluster() : LayoutCluster(true) {
-    auto layout = std::make_shared<membership::Layout>();
-    layout->members.reserve(nodes.size());
-    for (const membership::Member& member : base.members)
-      layout->members.push_back({member.record});
-    base.layout = layout;
-    publish();
     for (std::size_t i = 0; i < nodes.size(); ++i) start_feed(i);
   }
   void start_feed(std::size_t i) {

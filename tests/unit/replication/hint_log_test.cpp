@@ -34,7 +34,7 @@ class UnreadableHints final : public storage::ForwardingStore {
 };
 
 struct Fixture {
-  Cluster cluster;
+  Cluster cluster{membership::each_protocol()};
   HintLog& log() { return cluster.nodes[0].replication->hints(); }
   Status add(const NodeId& target, const std::string& key, Bytes set, bool sole) {
     std::optional<Status> got;
@@ -166,7 +166,7 @@ TEST_CASE("hint log: a target whose oldest hint stays does not keep others from 
 
 TEST_CASE("write: a full hint log does not fail the write of the replicas",
           "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   REQUIRE(cluster.options.hint_bytes_most.set(64_KiB));
   const auto owners = cluster.owners("k");
   cluster.kill(owners[2]);
@@ -181,7 +181,7 @@ TEST_CASE("write: a full hint log does not fail the write of the replicas",
 
 TEST_CASE("write: at any, a damaged hint is replaced by all that other hints of the key hold",
           "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   for (const std::size_t owner : owners) cluster.kill(owner);
@@ -204,7 +204,7 @@ TEST_CASE("write: at any, a damaged hint is replaced by all that other hints of 
 
 TEST_CASE("write: at any, a hint log full of only copies refuses and nothing is written",
           "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   REQUIRE(cluster.options.hint_bytes_most.set(64_KiB));
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
@@ -233,7 +233,7 @@ TEST_CASE("write: at any, a hint log full of only copies refuses and nothing is 
 
 TEST_CASE("write: at any, only copies written at one time keep to the cap",
           "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   REQUIRE(cluster.options.hint_bytes_most.set(64_KiB));
   for (const std::size_t other : {1U, 2U, 3U, 4U}) cluster.kill(other);
   cluster.publish();
@@ -257,7 +257,7 @@ TEST_CASE("write: at any, only copies written at one time keep to the cap",
 }
 
 TEST_CASE("write: at any, deletes at one time take no room", "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   for (const std::size_t other : {1U, 2U, 3U, 4U}) cluster.kill(other);
   cluster.publish();
   std::size_t kept = 0;
@@ -273,7 +273,7 @@ TEST_CASE("write: at any, deletes at one time take no room", "[replication][clus
 // Simulator seeds 40003426 and 40006603: `internal`, which leaves open what was written.
 TEST_CASE("write: at any, a node that cannot read its hints writes nothing and says so",
           "[replication][cluster]") {
-  Cluster cluster;
+  Cluster cluster(membership::each_protocol());
   const auto at = cluster.others("k")[0];
   cluster.kill(at);
   cluster.nodes[at].store->put_behind<UnreadableHints>();

@@ -1,7 +1,6 @@
-// A Cluster that has a layout and the batch log.
+// A Cluster with the batch log, for the requests that need a layout.
 #pragma once
 
-#include "membership/layout/layout.h"
 #include "replication/batch/batch_finisher.h"
 #include "tests/unit/replication/test_cluster.h"
 
@@ -10,7 +9,6 @@ namespace parley::replication::test {
 struct LayoutCluster : Cluster {
   explicit LayoutCluster(bool last_writer = false) {
     if (last_writer) let_the_last_writer_win();
-    base.layout = std::make_shared<membership::Layout>();
     base.keyspaces.push_back({.id = {{9}}, .name = "system", .number = 2});
     tell_all();
   }

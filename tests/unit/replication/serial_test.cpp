@@ -316,6 +316,7 @@ TEST_CASE("serial: a node may be destroyed at any moment, also from within the r
 TEST_CASE("serial: is refused until all members can read its records", "[serial]") {
   Serial c;
   c.base.layout = nullptr;
+  c.base.epoch_tag = 0;
   c.base.members[c.other].record.version = std::uint64_t{1} << membership::NodeRecord::kFeaturesAt;
   c.publish();
   CHECK(c.apply(c.own[0], c.wanting({{"INCR"}})).error.value().code == ErrorCode::Unsupported);

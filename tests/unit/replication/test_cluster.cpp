@@ -1,5 +1,8 @@
 #include "tests/unit/replication/test_cluster.h"
 
+#include "membership/placement.h"
+#include "tests/unit/membership/test_layouts.h"
+
 namespace parley::replication::test {
 
 CountingRpc::CountingRpc(std::unique_ptr<runtime::Rpc> real) : real_(std::move(real)) {
@@ -58,7 +61,7 @@ int CountingRpc::total() const {
   return sum;
 }
 
-Cluster::Cluster() {
+Cluster::Cluster(Protocol protocol) : note(protocol) {
   Random random(std::uint64_t{11});
   base.cluster = random.id<ClusterId>();
   base.cluster_name = "test";
@@ -75,10 +78,12 @@ Cluster::Cluster() {
     member.record.peer_port = 7401;
     ring::RingRecord record{member.record.node, 1, ring::RingStatus::Normal, "default", {}};
     record.slots = ring::allocate_slots(*ring::Ring::build(records), record.node, 32);
+    member.record.ring = record;
     records.push_back(record);
     base.members.push_back(member);
   }
   base.ring = ring::Ring::build(records);
+  if (protocol == Protocol::Layout) membership::set_layout(base, membership::grown_layout(base));
   publish();
   for (std::size_t i = 0; i < nodes.size(); ++i) start(i);
   world.run_for(100ms);
@@ -149,6 +154,15 @@ void Cluster::restart_all() {
 }
 
 void Cluster::publish() {
+  if (base.layout != nullptr && base.layout->keyspaces != base.keyspaces) {
+    const auto follow = [this](membership::Layout& layout) {
+      layout.keyspaces = base.keyspaces;
+      for (const auto& one : base.keyspaces)
+        layout.next_keyspace_number = std::max(layout.next_keyspace_number, one.number + 1);
+    };
+    base.layout =
+        std::make_shared<membership::Layout>(membership::lettered::after(*base.layout, follow));
+  }
   for (std::size_t i = 0; i < nodes.size(); ++i) publish_to(i, base.ring);
 }
 
@@ -156,6 +170,15 @@ void Cluster::publish_to(std::size_t i, std::shared_ptr<const ring::Ring> ring) 
   auto view = std::make_shared<membership::View>(base);
   view->self = id(i);
   view->ring = std::move(ring);
+  if (view->layout != nullptr && view->ring != nullptr) {
+    membership::Layout layout = *base.layout;
+    if (view->ring != base.ring) {
+      ++layout.epoch;
+      layout.stage = ++layout.version.number;
+      view->layout = std::make_shared<membership::Layout>(layout);
+    }
+    view->epoch_tag = epoch_tag(layout, *view->ring);
+  }
   for (const std::size_t s : suspect) view->members[s].liveness = membership::Liveness::Suspect;
   for (const std::size_t d : dead) view->members[d].liveness = membership::Liveness::Dead;
   nodes[i].view = view;
