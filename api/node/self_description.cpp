@@ -43,7 +43,7 @@ client::NodeInfo own_info(const NodeConfig& config, const NodeIdentity& identity
   info.rack = config.rack;
   if (view != nullptr) {
     info.cluster_id = to_text(view->cluster);
-    // Not always what was asked for (GossiperDriver::keep_rack).
+    // Not always what was asked for (LocalMember::keep_rack).
     if (const auto* self = view->find(identity.node)) info.rack = self->record.rack;
   }
   info.data_dir = config.data_dir;

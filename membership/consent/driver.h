@@ -1,9 +1,9 @@
 // ConsentDriver: how the ring and the levels of `default` change while a member runs a version that
 // knows no layouts. All members consent to a change, and its steps spread as gossiped records.
 //
-// Once upgrades from such versions end, this folder and api/node/consent/ can be deleted, together
-// with each use of `consent_` in GossiperDriver and RingEntry, and the hooks that Join and
-// JoinOutbox have for ConsentJoin.
+// This folder and api/node/consent/ stay, and are frozen. The first layout of an upgraded cluster
+// is made by consent, and until then a cluster of mixed versions has to serve and to change its
+// ring. Mend bugs here, but add nothing: a new feature needs a layout.
 #pragma once
 
 #include <memory>
@@ -21,7 +21,7 @@ class ConsentDriver final : public ConsentSteps {
   ConsentDriver(ConsentHost& host, const ConsentWorld& world)
       : host_(host), world_(world), upgrade_timer_(world.loop) {}
 
-  // The hooks of GossiperDriver, in the order of a node's life.
+  // The hooks of the gossiper, in the order of a node's life.
   void take_up_ring(const ring::RingRecord& last);  // from the disk
   void serve_all();
   void carry_out(ConsentJoin& join, const JoinOutbox& out);

@@ -33,6 +33,16 @@ Claim RecordExchange::own_claim() const {
   return claim;
 }
 
+std::map<NodeId, LifeMark> RecordExchange::marks() const {
+  std::map<NodeId, LifeMark> marks;
+  for (const auto& [node, record] : records_.nodes()) {
+    const Claim claim = claim_of(record);
+    if (node == self_.node || claim.nonce == 0 || claim.generation != record.generation) continue;
+    marks[node] = claim.mark();
+  }
+  return marks;
+}
+
 Claim RecordExchange::claim_of(const NodeRecord& record) const {
   if (record.node == self_.node) return own_claim();
   const auto peer = swim_.peers().find(record.node);

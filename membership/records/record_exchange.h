@@ -38,6 +38,8 @@ class RecordExchange {
   // What is believed of a member, and of this node.
   Claim claim_of(const NodeRecord& record) const;
   Claim own_claim() const;
+  // What is known of the boots that the other members' records name.
+  std::map<NodeId, LifeMark> marks() const;
 
   // Asks for all that is known, and tells nothing.
   MemberSync question() const;

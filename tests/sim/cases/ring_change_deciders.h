@@ -56,7 +56,7 @@ struct Plan {
 // What a node makes of the mover's record that it knows.
 struct Known {
   std::uint64_t ring = 0, stage = 0;
-  std::uint64_t step = 0;                       // as GossiperDriver::ring_step
+  std::uint64_t step = 0;                       // as StateSaver::ring_step
   std::array<std::uint64_t, kNodes> digests{};  // for a comparison with each other node
   Nodes peers = 0;                              // whom it has to compare itself with
   Nodes sharers = 0;                            // with whom it compares this key
@@ -151,7 +151,7 @@ class RingDeciders {
     if (phase != Phase::After) ring.way = {other};
   }
 
-  // As GossiperDriver::publish makes it.
+  // As ViewPublisher::publish makes it.
   membership::View view_of(std::size_t self, std::size_t number, Phase phase) const {
     membership::Records records;
     membership::View view;

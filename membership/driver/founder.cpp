@@ -1,0 +1,221 @@
+#include "membership/driver/founder.h"
+
+#include <utility>
+
+#include "base/hash.h"
+#include "membership/membership_codec.h"
+
+namespace parley::membership {
+namespace {
+
+constexpr Duration kSeedTimeout = 1s;
+constexpr Duration kForeignLogInterval = 60s;
+
+// The id follows from the cluster's, so every member derives the same one.
+HeldKeyspace default_keyspace(const ClusterId& cluster, ConflictRule rule) {
+  KeyspaceRecord record;
+  record.id = *KeyspaceId::from_bytes(mac128(cluster.view(), "keyspace default"));
+  record.name = "default";
+  record.conflict_rule = rule;
+  record.version = 1;
+  return {record, 1, 1};
+}
+
+}  // namespace
+
+Founder::Founder(const GossipWorld& world, const RecordExchange& exchange, CopyGuard& guard,
+                 const ViewPublisher& views, LayoutFollower& layouts, JoinService& joins,
+                 std::function<void()> join)
+    : world_(world),
+      exchange_(exchange),
+      guard_(guard),
+      views_(views),
+      layouts_(layouts),
+      joins_(joins),
+      join_(std::move(join)) {}
+
+void Founder::found() {
+  if (given_up_) return take_cluster_back();
+  const GossiperStart& start = world_.start;
+  LocalMember& local = world_.local;
+  NodeRecord& self = local.self;
+  local.cluster.id = world_.random.id<ClusterId>();
+  local.cluster_key = world_.random.secret("cluster key");
+  self.ring.status = ring::RingStatus::Normal;
+  self.ring.version = 1;
+  self.ring.slots = ring::allocate_slots(*ring::Ring::build({}), self.node, start.vnodes);
+  // Members of the first release do not know of racks, and with one rack they mean nothing.
+  self.ring.spreads = self.rack != NodeRecord().rack;
+  local.records.merge(self);
+  local.records.merge(
+      default_keyspace(local.cluster.id, start.conflict_rule.value_or(ConflictRule::Siblings)));
+  if (has_feature(start.features, Feature::Layout)) {
+    Layout first = first_layout({self}, local.records.all_keyspaces().front().record);
+    first.members.front().disk = local.voter.disk;
+    first.redis_compat = start.redis_compat;
+    local.records.merge(std::make_shared<const Layout>(std::move(first)));
+  }
+  world_.saver.save_as_member([this] {
+    world_.local.is_member = true;
+    world_.log.info("cluster.founded",
+                    {{"cluster", world_.local.cluster.id}, {"name", world_.start.cluster_name}});
+    world_.rpc.update_identity();
+    world_.become_member();
+  });
+}
+
+void Founder::restart_alone() {
+  std::vector<Endpoint> others;
+  for (const Seed& seed : world_.seeds()) {
+    for (const Endpoint& at : seed.at) {
+      if (at != world_.local.self.peer()) others.push_back(at);
+    }
+  }
+  if (others.empty() || world_.start.found) return guard_.rejoin();
+  seed_answers_.begin(others.size(), Inquiry::Needs::All);
+  for (const Endpoint& seed : others) {
+    world_.rpc.call(seed, runtime::Verb::MemberSync, encode_member_sync(exchange_.question()),
+                    kSeedTimeout,
+                    [this, seed](const Result<Bytes>& answer) { on_seed_answer(seed, answer); });
+  }
+}
+
+void Founder::on_seed_answer(const Endpoint& seed, const Result<Bytes>& answer) {
+  if (world_.local.is_stopping || !seed_answers_.is_open()) return;
+  if (answer.ok()) learn_members(decode_member_sync(*answer));
+  if (answer.ok() || answer.error().code != ErrorCode::WrongCluster) {
+    if (seed_answers_.answered(true)) guard_.rejoin();
+    return;
+  }
+  ask_other_cluster(seed, [this, seed](OtherCluster theirs) {
+    if (seed_answers_.is_open()) start_beside(seed, theirs);
+  });
+}
+
+// The seed is in this very cluster, so this disk is from before the others joined.
+void Founder::learn_members(const Result<MemberSync>& members) {
+  if (!members.ok()) return;
+  LocalMember& local = world_.local;
+  local.records.merge(members->layout.layout);
+  SwimOutbox unused;
+  layouts_.follow(unused);
+  for (const NodeRecord& record : members->node_records) {
+    if (record.node != local.self.node) local.records.merge(record);
+  }
+}
+
+Founder::OtherCluster Founder::other_cluster_of(const Result<Bytes>& answer) {
+  if (!answer.ok()) {
+    switch (answer.error().code) {
+      case ErrorCode::Refused: return OtherCluster::HoldsData;
+      case ErrorCode::NotReady: return OtherCluster::Undecided;
+      default: return OtherCluster::Unrelated;
+    }
+  }
+  const auto reply = decode_join_ask_reply(*answer);
+  if (!reply.ok()) return OtherCluster::Unrelated;
+  if (!reply->has_cluster) return OtherCluster::Undecided;
+  return reply->nodes.size() > 1 ? OtherCluster::HasMembers : OtherCluster::Empty;
+}
+
+// The question names no address, so a cluster that holds data refuses it.
+void Founder::ask_other_cluster(const Endpoint& seed, std::function<void(OtherCluster)> done) {
+  const JoinAsk ask{world_.local.self.node, world_.start.cluster_name, false};
+  world_.rpc.call(seed, runtime::Verb::JoinAsk, encode_join_ask(ask), kSeedTimeout,
+                  [this, done = std::move(done)](const Result<Bytes>& answer) {
+                    if (!world_.local.is_stopping) done(other_cluster_of(answer));
+                  });
+}
+
+void Founder::start_beside(const Endpoint& seed, OtherCluster theirs) {
+  if (theirs != OtherCluster::Unrelated && !world_.holds_data()) {
+    seed_answers_.end();
+    return give_up_cluster(seed);
+  }
+  if (theirs == OtherCluster::HasMembers || theirs == OtherCluster::HoldsData) {
+    seed_answers_.end();
+    return world_.refuse(
+        {{ErrorCode::WrongCluster,
+          "the seed " + to_text(seed) +
+              " is in another cluster than this data directory, which founded one of its own and "
+              "holds data: to go on with this one, start without that --seed; to join the "
+              "seed's cluster, start with an empty --data-dir"}});
+  }
+  if (seed_answers_.answered(true)) guard_.rejoin();
+}
+
+void Founder::give_up_cluster(const Endpoint& seed) {
+  LocalMember& local = world_.local;
+  world_.log.info("cluster.given_up", {{"cluster", local.cluster.id}, {"for_that_of", seed}});
+  given_up_ = OwnCluster{local.cluster.id, local.cluster_key, local.records, local.self.ring};
+  local.cluster.id = {};
+  local.cluster_key.clear();
+  local.records = Records();
+  local.clear_place(world_.start.self.rack);
+  world_.rpc.update_identity();
+  join_();
+}
+
+void Founder::take_cluster_back() {
+  LocalMember& local = world_.local;
+  local.cluster.id = given_up_->id;
+  local.cluster_key = given_up_->key;
+  local.records = given_up_->records;
+  local.self.ring = given_up_->ring;
+  local.keep_rack();
+  local.records.merge(local.self);
+  given_up_.reset();
+  world_.log.info("cluster.taken_back", {{"cluster", local.cluster.id}});
+  world_.rpc.update_identity();
+  guard_.rejoin();
+}
+
+// A seed that was silent when this node started alone may have a cluster all the same.
+void Founder::on_foreign_seed(const Endpoint& seed, const Error& reason) {
+  if (world_.local.records.member_count() > 1 || world_.holds_data() || world_.start.found)
+    return log_foreign(seed, reason);
+  ask_other_cluster(seed, [this, seed, reason](OtherCluster theirs) {
+    if (theirs == OtherCluster::Unrelated) return log_foreign(seed, reason);
+    if (theirs != OtherCluster::Undecided) restart_for(seed);
+  });
+}
+
+// This node takes the lease of a joiner for itself: it takes no more writes, and goes only if none
+// has left data. The next boot starts alone, and then gives its cluster up.
+void Founder::restart_for(const Endpoint& seed) {
+  const LocalMember& local = world_.local;
+  const Instant now = world_.loop.now();
+  GrantDesk& lease = joins_.lease();
+  if (local.records.member_count() > 1 || lease.leased(now)) return;
+  const std::uint64_t ring = local.records.ring()->digest();
+  if (lease.ask(now, local.self.node, ring, ring).verdict != GrantVerdict::Granted) return;
+  joins_.grant_when_quiet(
+      local.self.node, lease.lease_until(), [this, seed](const Result<Bytes>& quiet) {
+        if (world_.local.is_stopping || !quiet.ok()) return;
+        Refusal refusal{
+            {ErrorCode::WrongCluster,
+             "the seed " + to_text(seed) +
+                 " is in another cluster, and this node is alone in its own, without data"}};
+        refusal.begins_again = true;
+        world_.refuse(refusal);
+      });
+}
+
+void Founder::log_foreign(const Endpoint& seed, const Error& reason) {
+  const Instant now = world_.loop.now();
+  if (foreign_logged_at_ && now - *foreign_logged_at_ < kForeignLogInterval) return;
+  foreign_logged_at_ = now;
+  const bool was_ours = views_.latest() && views_.latest()->find_peer(seed) != nullptr;
+  world_.log.error(
+      "membership.seed_of_another_cluster",
+      {{"seed", seed},
+       {"reason", reason.message},
+       {"advice",
+        was_ours
+            ? "a member of this cluster had that address: if it has lost its data, start that node "
+              "with an empty --data-dir and another member as --seed"
+            : "to stay in this node's cluster, remove the seed from --seed; to join the seed's, "
+              "start with an empty --data-dir"}});
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,71 @@
+// Founder: founds a cluster, and gives it up again if this node is meant for that of a seed.
+//
+// Nobody hears of a new cluster before it is on disk. Two clusters under one name would each answer
+// for half of the data, so the only member of a cluster asks its seeds before it serves. If one is
+// in another cluster of the same name, the side without data gives way. If this node has data and
+// the other cluster is in use, it refuses to run. Nodes may give up their clusters for each other's
+// at the same time: the one that Join then chooses to found takes its own back.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "membership/driver/join_service.h"
+#include "membership/driver/layout_follower.h"
+
+namespace parley::membership {
+
+class Founder {
+ public:
+  // `join` begins the search for the cluster of the seeds, after this node has given up its own.
+  Founder(const GossipWorld& world, const RecordExchange& exchange, CopyGuard& guard,
+          const ViewPublisher& views, LayoutFollower& layouts, JoinService& joins,
+          std::function<void()> join);
+
+  // No seed has a cluster, and it is this node's turn to make one.
+  void found();
+  // Starts a node again that is the only member of its cluster.
+  void restart_alone();
+  // A seed turns out to be in another cluster while this node is a member.
+  void on_foreign_seed(const Endpoint& seed, const Error& reason);
+
+ private:
+  // What a seed in another cluster says of that.
+  enum class OtherCluster : std::uint8_t {
+    Unrelated,   // it has another name, or the seed says nothing
+    Undecided,   // the seed has only just started, and may give its cluster up
+    Empty,       // the seed alone, without data
+    HasMembers,  // others than the seed, and no data
+    HoldsData,
+  };
+  struct OwnCluster {
+    ClusterId id;
+    Bytes key;
+    Records records;
+    ring::RingRecord ring;
+  };
+
+  static OtherCluster other_cluster_of(const Result<Bytes>& answer);
+  void ask_other_cluster(const Endpoint& seed, std::function<void(OtherCluster)> done);
+  void on_seed_answer(const Endpoint& seed, const Result<Bytes>& answer);
+  void learn_members(const Result<MemberSync>& members);
+  void start_beside(const Endpoint& seed, OtherCluster theirs);
+  void give_up_cluster(const Endpoint& seed);
+  void take_cluster_back();
+  void restart_for(const Endpoint& seed);
+  void log_foreign(const Endpoint& seed, const Error& reason);
+
+  const GossipWorld& world_;
+  const RecordExchange& exchange_;
+  CopyGuard& guard_;
+  const ViewPublisher& views_;
+  LayoutFollower& layouts_;
+  JoinService& joins_;
+  const std::function<void()> join_;
+
+  Inquiry seed_answers_;
+  std::optional<OwnCluster> given_up_;  // in this boot
+  std::optional<Instant> foreign_logged_at_;
+};
+
+}  // namespace parley::membership

@@ -1,0 +1,195 @@
+#include "membership/driver/join_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "membership/membership_codec.h"
+#include "membership/placement.h"
+
+namespace parley::membership {
+namespace {
+
+constexpr Duration kQuietPoll = 10ms;
+
+Error too_old_for_racks(const std::string& cluster_name) {
+  return {ErrorCode::Refused, "cluster '" + cluster_name +
+                                  "' spreads its replicas over racks, which a node of an earlier "
+                                  "version does not know: start a newer version"};
+}
+
+}  // namespace
+
+Error too_old_for_layout(const std::string& at) {
+  return {ErrorCode::Refused,
+          "the cluster agrees on its ring and keyspaces in a way that the earlier version at " +
+              at + " does not know: start a newer version"};
+}
+
+Error too_old_to_copy(const std::string& cluster_name) {
+  return {ErrorCode::Refused, "cluster '" + cluster_name +
+                                  "' holds data, and a node of an earlier version cannot join one: "
+                                  "start a newer version"};
+}
+
+JoinService::JoinService(const GossipWorld& world, const Swim& swim, const ViewPublisher& views,
+                         std::function<const Join*()> own_join)
+    : world_(world),
+      swim_(swim),
+      views_(views),
+      own_join_(std::move(own_join)),
+      lease_(world.options.join_lease(), world.options.join_retry()),
+      waiting_(world.options.join_retry()) {}
+
+void JoinService::serve() {
+  world_.rpc.serve(runtime::Verb::JoinAsk, runtime::Admission::Strangers,
+                   [this](const runtime::RpcRequest& request, const runtime::Responder& respond) {
+                     const auto ask = decode_join_ask(request.body);
+                     if (!ask.ok()) return respond(ask.error());
+                     const auto reply = answer(*ask, request.remote.address);
+                     if (!reply.ok()) return respond(reply.error());
+                     respond(encode_join_ask_reply(*reply));
+                   });
+}
+
+Result<JoinAskReply> JoinService::answer(const JoinAsk& ask, const std::string& from) {
+  const LocalMember& local = world_.local;
+  if (ask.cluster_name != world_.start.cluster_name) {
+    return Error{ErrorCode::WrongCluster, to_text(local.self.peer()) + " is a node of cluster '" +
+                                              world_.start.cluster_name + "', not of '" +
+                                              ask.cluster_name +
+                                              "': correct --cluster, or the seed"};
+  }
+  if (local.is_member) return answer_as_member(ask, from);
+  const Join* join = own_join_();
+  if (join == nullptr || !join->is_looking()) {
+    return Error{ErrorCode::NotReady, "this node is about to be in a cluster", 100};
+  }
+  JoinAskReply reply;
+  reply.node = local.self.node;
+  reply.would_found = join->would_found();
+  reply.has_cluster = false;
+  return reply;
+}
+
+Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std::string& from) {
+  const LocalMember& local = world_.local;
+  const std::string& name = world_.start.cluster_name;
+  if (const auto refusal = lacks_expiry(ask)) return *refusal;
+  if (local.has_layout() && !has_feature(ask.features, Feature::Layout)) {
+    return too_old_for_layout(ask.at.empty() ? from : ask.at);
+  }
+  waiting_.heard(world_.loop.now(), ask);
+  const NodeRecord* known = local.records.find(ask.node);
+  const bool has_place = known != nullptr && known->ring.has_place();
+  if (!has_place) {
+    auto place = place_for(ask, from);
+    if (!place.ok() || place->place != PlaceVerdict::None) return place;
+  }
+  const bool holds_data = world_.holds_data();
+  // A node that does not say where it is will not copy its share. It runs an earlier version, or
+  // only wants to know whether there is data (Founder).
+  if (holds_data && !has_place && ask.at.empty()) return too_old_to_copy(name);
+  if (local.records.ring()->spreads() && !has_feature(ask.features, Feature::Changes)) {
+    return too_old_for_racks(name);
+  }
+  const Join* join = own_join_();
+  JoinAskReply reply;
+  reply.node = local.self.node;
+  reply.would_found = join != nullptr && join->would_found();
+  reply.has_cluster = true;
+  reply.cluster = local.cluster.id;
+  reply.cluster_name = name;
+  reply.cluster_key = local.cluster_key;
+  reply.nodes = local.records.all_nodes();
+  reply.keyspaces = local.records.all_keyspaces();
+  reply.holds_data = holds_data;
+  reply.layout = local.records.layout_news();
+  return reply;
+}
+
+// Once all members know expiry, any value may have one. The first release names no address, and is
+// refused because there is data.
+std::optional<Error> JoinService::lacks_expiry(const JoinAsk& ask) const {
+  const ViewPtr& view = views_.latest();
+  if (has_feature(ask.features, Feature::Expiry) || ask.at.empty() || !view) return std::nullopt;
+  if (!world_.holds_data() || !view->lacking(Feature::Expiry).empty()) return std::nullopt;
+  return Error{ErrorCode::Refused, "values of cluster '" + world_.start.cluster_name +
+                                       "' may expire, which the version at " + ask.at +
+                                       " does not know: start a newer version"};
+}
+
+// An address alone proves a place only if the question comes from there.
+Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::string& from) const {
+  const LocalMember& local = world_.local;
+  const ViewPtr& view = views_.latest();
+  const auto at = parse_endpoint(ask.at).value_or(Endpoint{});
+  // A member that was stopped by its operator may be on its way to another address.
+  const auto moves = [this, &ask](const Member& member) {
+    const auto peer = swim_.peers().find(member.record.node);
+    return ask.replaces.empty() && member.liveness == Liveness::Left &&
+           peer != swim_.peers().end() && peer->second.last_heard &&
+           world_.loop.now() - *peer->second.last_heard < world_.options.copy_patience();
+  };
+  const auto is_up = [&view, &moves](const NodeId& node) {
+    const Member* member = view ? view->find(node) : nullptr;
+    return !view || (member != nullptr && (member->is_up() || moves(*member)));
+  };
+  const auto found =
+      find_place(local.records.nodes(), at.address == from ? at : Endpoint{}, ask.replaces, is_up,
+                 [&view](const NodeId& one, const NodeId& other) {
+                   return !view || share_keys(*view, one, other);
+                 });
+  if (!found.ok()) return found.error();
+  JoinAskReply reply;
+  reply.place = found->verdict;
+  if (reply.place == PlaceVerdict::None) return reply;
+  const NodeRecord& member = *found->member;
+  reply.has_cluster = true;
+  reply.node = local.self.node;
+  reply.cluster = local.cluster.id;
+  reply.cluster_name = world_.start.cluster_name;
+  reply.nodes = {member};
+  reply.place_generation = member.generation;
+  const auto peer = swim_.peers().find(member.node);
+  if (peer != swim_.peers().end()) {
+    reply.place_generation = std::max(member.generation, peer->second.claim.generation);
+  }
+  // This node has forgotten that member's boots (CopyGuard), and the next one has to be above them.
+  if (reply.place == PlaceVerdict::Free && reply.place_generation == 0) {
+    return Error{ErrorCode::NotReady, "the lives of that member are not known here yet", 200};
+  }
+  return reply;
+}
+
+// The lease keeps new writes away. One that began before may still leave data, so the question
+// whether there is any comes after its end.
+void JoinService::grant_when_quiet(const NodeId& joiner, Instant until,
+                                   const runtime::Responder& respond) {
+  const Instant now = world_.loop.now();
+  if (now >= until || !lease_.leased_to(now, joiner)) return;
+  if (world_.start.writes_under_way && world_.start.writes_under_way()) {
+    world_.loop.start_timer(now + kQuietPoll, lifetime_.guard([this, joiner, until, respond] {
+      grant_when_quiet(joiner, until, respond);
+    }));
+    return;
+  }
+  if (world_.holds_data()) {
+    lease_.release(joiner);
+    return respond(Error{ErrorCode::NotReady, "the first data came meanwhile", 100});
+  }
+  respond(encode_join_grant_reply({GrantVerdict::Granted, {}}));
+}
+
+// A node that has come in, or taken a lost node's place, is up as a member.
+std::vector<WaitingJoiner> JoinService::waiting_joiners() const {
+  const ViewPtr& view = views_.latest();
+  auto joiners = waiting_.list(world_.loop.now());
+  std::erase_if(joiners, [this, &view](const WaitingJoiner& joiner) {
+    const Member* member = view ? view->find_peer(joiner.at) : nullptr;
+    return member != nullptr &&
+           (member->is_up() || (world_.local.has_layout() && member->record.node == joiner.node));
+  });
+  return joiners;
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,171 @@
+#include "membership/driver/joiner.h"
+
+#include <utility>
+
+#include "membership/driver/dismissal.h"
+#include "membership/membership_codec.h"
+
+namespace parley::membership {
+namespace {
+
+constexpr Duration kJoinAskTimeout = 1s;
+constexpr Duration kAdmissionTimeout = 3s;
+constexpr Duration kWaitingLogInterval = 10s;
+
+}  // namespace
+
+Joiner::Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
+               std::function<void()> rearm)
+    : world_(world),
+      guard_(guard),
+      founder_(founder),
+      consent_(consent),
+      rearm_(std::move(rearm)) {}
+
+void Joiner::start(bool gave_up) {
+  const LocalMember& local = world_.local;
+  JoinOptions options;
+  options.self = local.self.node;
+  options.self_at = local.self.peer();
+  options.cluster_name = world_.start.cluster_name;
+  options.seeds = world_.seeds();
+  options.found = world_.start.found;
+  options.replaces = !world_.start.replaces.empty();
+  options.copies = !local.self.serves;
+  options.gave_up = gave_up;
+  options.retry = world_.options.join_retry();
+  options.lease = world_.options.join_lease();
+  if (!local.cluster.id.is_nil()) {
+    // An earlier boot began this join. Whoever was a member then is as good as a seed.
+    options.known = local.cluster.id;
+    for (const auto& [node, record] : local.records.nodes()) {
+      if (!record.ring.has_left()) options.members.push_back(record.peer());
+    }
+  }
+  join_.emplace(std::move(options));
+  JoinOutbox out;
+  join_->on_tick(world_.loop.now(), out);
+  carry_out(out);
+}
+
+void Joiner::tick() {
+  if (!join_) return;
+  JoinOutbox out;
+  join_->set_seeds(world_.seeds());
+  join_->on_tick(world_.loop.now(), out);
+  carry_out(out);
+}
+
+void Joiner::carry_out(const JoinOutbox& out) {
+  for (const Endpoint& seed : out.asks) ask_seed(seed);
+  if (out.applies_to) apply_to(*out.applies_to);
+  consent_.carry_out(*join_, out);
+  if (out.found) founder_.found();
+  if (out.allocate) take_slots();
+  if (out.member) {
+    world_.local.is_member = true;
+    if (resumes_) guard_.await_acceptance();
+    world_.saver.save();
+    world_.become_member();
+  }
+  if (out.refused) return world_.refuse({*out.refused});
+  if (out.place) return take_place(*out.place);
+  if (out.copies_first) return copy_first();
+  log_waiting();
+  rearm_();
+}
+
+void Joiner::ask_seed(const Endpoint& seed) {
+  const GossiperStart& start = world_.start;
+  const NodeRecord& self = world_.local.self;
+  const JoinAsk ask{self.node,      start.cluster_name, join_->would_found(), to_text(self.peer()),
+                    start.replaces, start.features,     join_->waiting_for()};
+  world_.rpc.call(seed, runtime::Verb::JoinAsk, encode_join_ask(ask), kJoinAskTimeout,
+                  [this, seed](const Result<Bytes>& answer) {
+                    JoinOutbox out;
+                    join_->on_ask_answer(world_.loop.now(), seed,
+                                         answer ? decode_join_ask_reply(*answer) : answer.error(),
+                                         out);
+                    carry_out(out);
+                  });
+}
+
+void Joiner::apply_to(const Endpoint& member) {
+  const LocalMember& local = world_.local;
+  const JoinRequest request{
+      join_->shown().cluster,
+      {local.self, static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk}};
+  world_.rpc.call(member, runtime::Verb::LayoutJoin, encode(request), kAdmissionTimeout,
+                  [this](const Result<Bytes>& answer) {
+                    JoinOutbox out;
+                    join_->on_admission(world_.loop.now(), answer ? Status(Done{}) : answer.error(),
+                                        out);
+                    carry_out(out);
+                  });
+}
+
+void Joiner::take_slots() {
+  LocalMember& local = world_.local;
+  const JoinAskReply& shown = join_->shown();
+  local.cluster.id = shown.cluster;
+  if (!shown.cluster_key.empty()) local.cluster_key = shown.cluster_key;
+  local.records.merge(shown.layout.layout);
+  const NodeRecord* own = nullptr;
+  for (const NodeRecord& record : shown.nodes) {
+    if (record.node == local.self.node) {
+      own = &record;
+    } else {
+      local.records.merge(record);
+    }
+  }
+  for (const HeldKeyspace& keyspace : shown.keyspaces) local.records.merge(keyspace);
+  const LayoutPtr layout = local.records.layout();
+  if (own != nullptr && (layout ? own->ring.has_left() : own->ring.is_out()))
+    return rejoin_under_new_id(world_);
+  const bool has_place = own != nullptr && (layout || own->ring.has_place());
+  if (own != nullptr) {
+    const LayoutMember* named = layout ? layout->find(local.self.node) : nullptr;
+    const bool was_admitted_now = named != nullptr && named->disk == local.nonce;
+    resumes_ = has_place && !was_admitted_now;
+    local.self.ring = own->ring;
+    local.keep_rack();
+    consent_.resume_slots();
+    if (!guard_.resume_from(*own, shown.node)) return;
+  }
+  if (!has_place) consent_.allocate_slots(shown.nodes);
+  local.records.merge(local.self);
+  world_.saver.save([this] {
+    world_.rpc.update_identity();
+    JoinOutbox out;
+    join_->on_saved(world_.loop.now(), out);
+    carry_out(out);
+  });
+}
+
+void Joiner::take_place(const JoinOutbox::Place& place) {
+  const std::string at = to_text(place.member.peer());
+  world_.log.info("join.takes_place", {{"of", place.member.node}, {"at", at}});
+  Refusal refusal{{ErrorCode::NotReady,
+                   "this node is empty, and takes the place of the member that was at " + at}};
+  refusal.later = place.generation;
+  refusal.becomes = place.member.node;
+  world_.refuse(refusal);
+}
+
+// The next boot keeps this one's id, and owns nothing before it has its share.
+void Joiner::copy_first() {
+  Refusal refusal{{ErrorCode::NotReady,
+                   "the cluster holds data: this node copies its share before it takes part"}};
+  refusal.later = world_.local.self.generation;
+  refusal.becomes = world_.local.self.node;
+  world_.refuse(refusal);
+}
+
+void Joiner::log_waiting() {
+  const std::string& reason = join_->waiting_for();
+  if (world_.local.is_member || reason.empty()) return;
+  if (!logged_.is_due(reason, world_.loop.now(), kWaitingLogInterval)) return;
+  world_.log.info("join.waiting", {{"for", reason}});
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,52 @@
+// Joiner: takes a node that is no member into the cluster of its seeds. The driver of
+// topology/join.h.
+//
+// It asks the seeds until one has a cluster, or until this node is to found one. A member then puts
+// this node into the layout. The node saves its place, still as not joined, so that it asks the
+// members again after a crash. Only then does it become a member. If it first has to copy data, or
+// to take a lost member's id, this boot ends and says what the next one is to be.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "membership/consent/driver.h"
+#include "membership/driver/founder.h"
+#include "membership/driver/recent_lines.h"
+
+namespace parley::membership {
+
+class Joiner {
+ public:
+  // `rearm` is called whenever Join::next_wake() may have changed.
+  Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
+         std::function<void()> rearm);
+
+  // `gave_up`: this node had a cluster of its own until now.
+  void start(bool gave_up);
+  // To be called at Join::next_wake().
+  void tick();
+  void carry_out(const JoinOutbox& out);
+  // Null before start().
+  const Join* join() const { return join_ ? &*join_ : nullptr; }
+
+ private:
+  void ask_seed(const Endpoint& seed);
+  void apply_to(const Endpoint& member);
+  void take_slots();
+  void take_place(const JoinOutbox::Place& place);
+  void copy_first();
+  void log_waiting();
+
+  const GossipWorld& world_;
+  CopyGuard& guard_;
+  Founder& founder_;
+  ConsentDriver& consent_;
+  const std::function<void()> rearm_;
+
+  std::optional<ConsentJoin> join_;
+  bool resumes_ = false;  // an earlier boot ended this join without knowing it
+  RecentLines logged_;
+};
+
+}  // namespace parley::membership

@@ -1,0 +1,122 @@
+#include "membership/driver/layout_follower.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "membership/driver/dismissal.h"
+#include "membership/layout/keyspace_edits.h"
+
+namespace parley::membership {
+
+LayoutFollower::LayoutFollower(const GossipWorld& world, runtime::Rpc& rpc, Swim& swim,
+                               const RecordExchange& exchange, const CopyGuard& guard,
+                               const ViewPublisher& views, PeerClocks& clocks)
+    : world_(world),
+      swim_(swim),
+      exchange_(exchange),
+      views_(views),
+      clocks_(clocks),
+      layout_world_{world.loop,
+                    rpc,
+                    world.log,
+                    [this, &guard] {
+                      return world_.local.is_stopping || guard.is_in_doubt() ? nullptr
+                                                                             : views_.latest();
+                    },
+                    [this]() -> const LayoutNews& { return world_.local.records.layout_news(); },
+                    [this](const LayoutPtr& layout) { learn(layout); },
+                    [this](bool changed, const auto& done) { world_.saver.save_if(changed, done); },
+                    [this](const NodeId& node) {
+                      return exchange_.claim_of(*world_.local.records.find(node));
+                    },
+                    [this] { return world_.local.may_run_twice(); }} {}
+
+// A node that has stopped serving in a second cluster still votes and admits joiners, since a join
+// is what ends that state. It takes no other proposal.
+void LayoutFollower::propose(Proposal proposal, Chosen done) {
+  if (!views_.is_hidden()) return proposer_.propose(std::move(proposal), std::move(done));
+  world_.loop.post(lifetime_.guard([done = std::move(done)] { done(takes_no_part()); }));
+}
+
+void LayoutFollower::learn(const LayoutPtr& layout) {
+  Records& records = world_.local.records;
+  if (layout->version <= records.layout_news().version || is_dismissed_by(*layout)) return;
+  records.merge(layout);
+  SwimOutbox out;
+  follow(out);
+  world_.saver.save();
+  world_.carry_out(std::move(out));
+}
+
+void LayoutFollower::begin_with(const LayoutPtr& first) {
+  learn(first);
+  proposer_.spread([](bool) {});
+}
+
+void LayoutFollower::follow(SwimOutbox& out) {
+  LocalMember& local = world_.local;
+  if (!local.has_layout() || followed_ == local.records.layout()) return;
+  followed_ = local.records.layout();
+  if (const LayoutMember* own = followed_->find(local.self.node)) {
+    local.self.ring = own->record.ring;
+    if (local.self.ring.spreads) local.self.rack = local.self.ring.rack;
+  }
+  proposer_.layout_changed();
+  if (!local.is_member) return;
+  out.changed = true;
+  world_.log.debug("layout.learned", {{"number", followed_->version.number},
+                                      {"epoch", std::uint64_t{followed_->epoch}}});
+  const ViewPtr& view = views_.latest();
+  for (const auto& [node, record] : local.records.nodes()) {
+    if (record.ring.has_left()) clocks_.forget(node);
+    if (node == local.self.node || record.ring.has_left()) continue;
+    if (!swim_.peers().contains(node))
+      swim_.learn(world_.loop.now(), record.peer(), exchange_.claim_of(record), out);
+    if (view == nullptr || view->find(node) != nullptr) continue;
+    world_.log.info("member.joined", {{"node", node}, {"peer", record.peer()}});
+    out.returned.push_back(node);
+  }
+}
+
+bool LayoutFollower::hear_of_self(const LayoutNews& theirs) {
+  const Records& records = world_.local.records;
+  const LayoutPtr& layout = theirs.layout != nullptr ? theirs.layout : records.layout();
+  return layout == nullptr || theirs.version < records.layout_news().version ||
+         !is_dismissed_by(*layout);
+}
+
+bool LayoutFollower::is_dismissed_by(const Layout& layout) {
+  const NodeRecord& self = world_.local.self;
+  const LayoutMember* own = layout.find(self.node);
+  if (own != nullptr && !own->record.ring.has_left()) return false;
+  const bool has_view = views_.latest() != nullptr;
+  if (own == nullptr || (!own->has_joined && !has_view)) {
+    rejoin_under_new_id(world_);
+    return true;
+  }
+  const ring::RingStatus status = own->record.ring.status;
+  const bool took_part = has_view && (self.ring.moves() || self.ring.has_left());
+  if (status == ring::RingStatus::Left && took_part) return false;
+  world_.refuse(dismissal(status, own->has_joined));
+  return true;
+}
+
+void LayoutFollower::change_keyspace(const KeyspaceId& id, const KeyspaceChange& change,
+                                     Duration timeout,
+                                     std::function<void(Result<KeyspaceRecord>)> done) {
+  const auto altered = std::make_shared<KeyspaceRecord>();
+  const auto edit = [id, change, altered](Layout& layout) -> Status {
+    const auto at = std::ranges::find(layout.keyspaces, id, &KeyspaceRecord::id);
+    if (at == layout.keyspaces.end())
+      return Error{ErrorCode::NotFound, "there is no such keyspace"};
+    Status set = alter_keyspace(
+        layout, at->name, {.read_level = change.read_level, .write_level = change.write_level});
+    if (set) *altered = *find_keyspace(layout, at->name);
+    return set;
+  };
+  propose({edit, timeout}, [altered, done = std::move(done)](const Result<LayoutPtr>& chosen) {
+    done(chosen ? Result<KeyspaceRecord>(*altered) : chosen.error());
+  });
+}
+
+}  // namespace parley::membership

@@ -1,0 +1,58 @@
+// LayoutFollower: gives this node's voter and proposer (layout/) their surroundings, and follows
+// the layouts that are chosen.
+//
+// A newer layout is used at once, and saved meanwhile. This node takes its own place from it, and
+// begins to probe its new members. A layout that has let this node go ends the boot instead, unless
+// the node has seen its own leave through: that one stops in order, once the others know.
+#pragma once
+
+#include <functional>
+
+#include "membership/driver/view_publisher.h"
+#include "membership/layout/admissions.h"
+#include "membership/layout/paxos_proposer.h"
+
+namespace parley::membership {
+
+class LayoutFollower final : public LayoutProposer {
+ public:
+  LayoutFollower(const GossipWorld& world, runtime::Rpc& rpc, Swim& swim,
+                 const RecordExchange& exchange, const CopyGuard& guard, const ViewPublisher& views,
+                 PeerClocks& clocks);
+
+  void propose(Proposal proposal, Chosen done) override;
+  void spread(std::function<void(bool)> done) override { proposer_.spread(std::move(done)); }
+  // See Gossiper::change_keyspace().
+  void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
+                       std::function<void(Result<KeyspaceRecord>)> done);
+  // Takes the first layout of an upgraded cluster, and sends it to the members.
+  void begin_with(const LayoutPtr& first);
+
+  // To be called whenever the records may have taken another layout.
+  void follow(SwimOutbox& out);
+  // Reads what a node says of its layout. False: this node is no member any more.
+  bool hear_of_self(const LayoutNews& theirs);
+  // Compares a member's layout with this one, in case they have forked.
+  void compare(const NodeId& member, const LayoutNews& theirs) {
+    voter_.hear(member, theirs.brief());
+  }
+
+ private:
+  void learn(const LayoutPtr& layout);
+  bool is_dismissed_by(const Layout& layout);
+
+  const GossipWorld& world_;
+  Swim& swim_;
+  const RecordExchange& exchange_;
+  const ViewPublisher& views_;
+  PeerClocks& clocks_;
+
+  LayoutPtr followed_;
+  const LayoutWorld layout_world_;
+  Voter voter_{layout_world_, world_.local.voter};
+  PaxosProposer proposer_{layout_world_, voter_, Random(world_.local.nonce)};
+  Admissions admissions_{layout_world_, proposer_};
+  Lifetime lifetime_;
+};
+
+}  // namespace parley::membership

@@ -1,0 +1,69 @@
+// MemberRpc: the gossiper's calls to other nodes, and its handlers for theirs. No callback runs
+// after its end, and no handler runs while this node is stopping or doubts that it is the member.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "membership/driver/local_member.h"
+#include "runtime/rpc/open_calls.h"
+
+namespace parley::membership {
+
+// The boot that is at the other end of a connection.
+inline Claim boot_of(const runtime::PeerLife& peer) {
+  return {peer.node, peer.generation, 0, Liveness::Alive, {}, peer.nonce};
+}
+
+inline Error no_member_yet() { return {ErrorCode::NotReady, "no member of a cluster yet", 100}; }
+
+class MemberRpc {
+ public:
+  MemberRpc(runtime::Loop& loop, runtime::Rpc& rpc, const LocalMember& local,
+            std::string cluster_name, std::function<bool()> is_in_doubt)
+      : rpc_(rpc),
+        local_(local),
+        cluster_name_(std::move(cluster_name)),
+        is_in_doubt_(std::move(is_in_doubt)),
+        calls_(loop, rpc) {}
+  ~MemberRpc() {
+    for (const runtime::Verb verb : served_) rpc_.serve(verb, runtime::Admission::Members, nullptr);
+  }
+
+  void call(const Endpoint& to, runtime::Verb verb, Bytes body, Duration timeout,
+            std::function<void(Result<Bytes>)> done) {
+    calls_.call(to, verb, std::move(body), {.timeout = timeout}, lifetime_.guard(std::move(done)));
+  }
+
+  void serve(runtime::Verb verb, runtime::Admission admission, runtime::RpcHandler handler) {
+    served_.push_back(verb);
+    auto serve = [this, handler = std::move(handler)](const runtime::RpcRequest& request,
+                                                      const runtime::Responder& respond) {
+      if (local_.is_stopping || is_in_doubt_()) {
+        return respond(Error{ErrorCode::NotReady, "the node takes no part now", 100});
+      }
+      handler(request, respond);
+    };
+    rpc_.serve(verb, admission, lifetime_.guard(std::move(serve)));
+  }
+
+  // Connections name this node's present cluster and boot from now on.
+  void update_identity() {
+    rpc_.set_identity(
+        {local_.self.node, local_.self.generation, local_.cluster.id, cluster_name_, local_.nonce});
+  }
+
+ private:
+  runtime::Rpc& rpc_;
+  const LocalMember& local_;
+  const std::string cluster_name_;
+  const std::function<bool()> is_in_doubt_;
+  std::vector<runtime::Verb> served_;
+  runtime::OpenCalls calls_;
+  Lifetime lifetime_;
+};
+
+}  // namespace parley::membership

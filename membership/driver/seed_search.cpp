@@ -1,0 +1,66 @@
+#include "membership/driver/seed_search.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "membership/membership_codec.h"
+
+namespace parley::membership {
+namespace {
+
+constexpr Duration kSearchTimeout = 1s;
+constexpr std::size_t kMaxSeedsAsked = 8;
+
+bool is_in_sight(const Swim::Peer& peer) { return peer.verified && is_up(peer.claim.liveness); }
+
+}  // namespace
+
+bool SeedSearch::are_all_in_sight() const {
+  return !swim_.peers().empty() && std::ranges::all_of(swim_.peers(), [this](const auto& peer) {
+    const NodeRecord* record = world_.local.records.find(peer.first);
+    return (record != nullptr && record->ring.has_left()) || is_in_sight(peer.second);
+  });
+}
+
+void SeedSearch::search() {
+  if (world_.local.is_stopping) return;
+  timer_.after(world_.options.dead_probe_interval(), [this] { search(); });
+  if (are_all_in_sight()) return;
+  std::vector<Endpoint> places;
+  for (const Seed& seed : world_.seeds()) {
+    for (const Endpoint& at : seed.at) {
+      const bool is_seen = std::ranges::any_of(swim_.peers(), [&at](const auto& peer) {
+        return peer.second.endpoint == at && is_in_sight(peer.second);
+      });
+      if (at != world_.local.self.peer() && !is_seen) places.push_back(at);
+    }
+  }
+  for (std::size_t i = 0; i < std::min(places.size(), kMaxSeedsAsked); ++i) {
+    const Endpoint& seed = places[next_seed_++ % places.size()];
+    world_.rpc.call(seed, runtime::Verb::MemberSync,
+                    encode_member_sync(exchange_.summary(guard_.is_accepted())), kSearchTimeout,
+                    [this, seed](const Result<Bytes>& answer) { on_answer(seed, answer); });
+  }
+}
+
+void SeedSearch::on_answer(const Endpoint& seed, const Result<Bytes>& answer) {
+  if (world_.local.is_stopping) return;
+  if (!answer.ok()) {
+    if (answer.error().code == ErrorCode::WrongCluster)
+      founder_.on_foreign_seed(seed, answer.error());
+    return;
+  }
+  const auto message = decode_member_sync(*answer);
+  if (!message.ok() || message->sender == world_.local.self.node) return;
+  SwimOutbox out;
+  const auto peer = swim_.peers().find(message->sender);
+  if (peer != swim_.peers().end() && peer->second.endpoint != seed) {
+    swim_.on_later_life(world_.loop.now(), message->sender, seed, out);
+  } else {
+    swim_.on_evidence(world_.loop.now(), message->sender, out);
+  }
+  sync_.take(*message, seed, out);
+  world_.carry_out(std::move(out));
+}
+
+}  // namespace parley::membership
