@@ -9,6 +9,7 @@
 #include "api/node/listeners.h"
 #include "api/node/next_life.h"
 #include "api/node/node_identity.h"
+#include "api/node/readiness.h"
 #include "api/node/rebuild_mark.h"
 #include "api/node/ring_entry.h"
 #include "api/node/seed_book.h"
@@ -104,13 +105,16 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void fail(const Error& error);
   void refused(const membership::Refusal& refusal);
   void begin_entry();
+  void end_rebuild();
   void begin_serving();
-  void count();
-  // What clients and coordinators go by: nullptr while this node's copies must count for nothing.
-  membership::ViewPtr serving_view() const {
-    const bool is_old = identity_.rebuilding || (purge_ && purge_->has_old_disk());
-    return is_old || failed_ || gossiper_->may_run_twice() ? nullptr : view();
+  Readiness readiness(const membership::ViewPtr& view) const;
+  // The view, or nullptr while this node is not ready for that kind of work.
+  membership::ViewPtr view_if(bool (*is_enough)(Readiness)) const {
+    auto current = view();
+    if (!is_enough(readiness(current))) current = nullptr;
+    return current;
   }
+  membership::ViewPtr serving_view() const { return view_if(has_valid_copies); }
   bool misses_members() const;
   std::optional<Error> clock_trouble() const;
   client::NodeInfo info() const;
@@ -181,17 +185,17 @@ void WiredNode::refused(const membership::Refusal& refusal) {
   next_life_.prepare(refusal);
 }
 
-void WiredNode::begin_serving() {
+void WiredNode::end_rebuild() {
   identity_.rebuilding = false;
   const auto compared = repair_->comparisons();
   log_.info("node.rebuilt", {{"node", identity_.node},
                              {"co_owners", compared.co_owners},
                              {"damaged_there", compared.damaged_there},
                              {"storage_id", to_text(replication_->replica().storage_id())}});
-  count();
+  begin_serving();
 }
 
-void WiredNode::count() {
+void WiredNode::begin_serving() {
   gossiper_->begin_serving();
   view_changed(view());
 }
@@ -228,7 +232,7 @@ void WiredNode::begin_entry() {
   if (!identity_.rebuilding && gossiper_->may_run_twice()) {
     earlier_ = std::make_unique<EarlierPlace>(
         EarlierPlaceWorld{loop_, *gossiper_, *repair_, *store_, config_.membership.copy_patience(),
-                          log_, [this] { count(); }});
+                          log_, [this] { begin_serving(); }});
     return earlier_->start();
   }
   if (!identity_.rebuilding) {
@@ -238,7 +242,7 @@ void WiredNode::begin_entry() {
   }
   entry_ = std::make_unique<RingEntry>(RingEntryWorld{loop_, *gossiper_, *repair_, *replication_,
                                                       rebuild_mark_, identity_.node, log_,
-                                                      [this] { begin_serving(); }});
+                                                      [this] { end_rebuild(); }});
   entry_->start();
 }
 
@@ -362,7 +366,7 @@ KvWorld WiredNode::kv_world() {
   return {config_.serve,
           loop_,
           replication_->coordinator(),
-          [this] { return change_->joins() ? nullptr : serving_view(); },
+          [this] { return view_if(takes_requests); },
           [this] { return not_ready().value_or("this node has failed"); },
           security_.authenticator(),
           editor_.get(),
@@ -389,16 +393,31 @@ std::optional<Error> WiredNode::clock_trouble() const {
                    " the members' (membership.max_clock_offset): it stamps no writes"};
 }
 
+Readiness WiredNode::readiness(const membership::ViewPtr& view) const {
+  if (failed_) return Readiness::Failed;
+  if (view == nullptr) return Readiness::NoView;
+  if (purge_->has_old_disk()) return Readiness::OldDisk;
+  if (identity_.rebuilding) return Readiness::Rebuilds;
+  if (gossiper_->may_run_twice()) return Readiness::MayRunTwice;
+  if (change_->joins()) return Readiness::Joins;
+  return users_ && !users_->is_ready() ? Readiness::AwaitsUsers : Readiness::Ready;
+}
+
 std::optional<std::string> WiredNode::not_ready() const {
-  if (stopping_) return "this node is stopping";
-  if (!gossiper_) return "this node is starting";
-  const std::string awaited = gossiper_->waiting_for();
-  if (!view()) return awaited.empty() ? "this node is starting" : "it waits for " + awaited;
-  if (purge_->has_old_disk()) return purge_->old_disk_state();
-  if (identity_.rebuilding) return entry_ ? entry_->state() : "this node is starting";
-  if (gossiper_->may_run_twice()) return earlier_ ? earlier_->state() : "this node is starting";
-  if (change_->joins()) return change_->join_state();
-  if (users_ && !users_->is_ready()) return "it asks the other members for their users";
+  constexpr const char* kStarting = "this node is starting";
+  switch (stopping_ ? Readiness::Failed : readiness(view())) {
+    case Readiness::Failed: return "this node is stopping";
+    case Readiness::NoView: {
+      const std::string awaited = gossiper_ ? gossiper_->waiting_for() : "";
+      return awaited.empty() ? kStarting : "it waits for " + awaited;
+    }
+    case Readiness::OldDisk: return purge_->old_disk_state();
+    case Readiness::Rebuilds: return entry_ ? entry_->state() : kStarting;
+    case Readiness::MayRunTwice: return earlier_ ? earlier_->state() : kStarting;
+    case Readiness::Joins: return change_->join_state();
+    case Readiness::AwaitsUsers: return "it asks the other members for their users";
+    case Readiness::Ready: break;
+  }
   return std::nullopt;
 }
 
@@ -423,9 +442,8 @@ void WiredNode::view_changed(const membership::ViewPtr& view) {
 }
 
 void WiredNode::announce() {
-  const auto view = serving_view();
-  if (announced_ || stopping_ || !view || change_->joins() || (users_ && !users_->is_ready()))
-    return;
+  const auto view = this->view();
+  if (announced_ || stopping_ || readiness(view) != Readiness::Ready) return;
   announced_ = true;
   listeners_->open_usual(*view);
   log_.info(
