@@ -1,7 +1,6 @@
 // Membership alone in large clusters: the production driver, deciders, codecs and RPC of every
 // node (make_gossiper over make_rpc), and its driver of changes, on the fake world's network, in
-// virtual time. What is left out is the rest of a node: no storage, and a disk that forgets what it
-// saves at once.
+// virtual time. What is left out is the rest of a node: no storage, and a disk that is in memory.
 #pragma once
 
 #include <algorithm>
@@ -71,13 +70,16 @@ class CountingNetwork final : public runtime::Network {
   Traffic& traffic_;
 };
 
-class ForgetfulStateKeeper final : public membership::StateKeeper {
+class BigNodeDisk final : public membership::StateKeeper {
  public:
-  explicit ForgetfulStateKeeper(runtime::Loop& loop) : loop_(loop) {}
+  explicit BigNodeDisk(runtime::Loop& loop) : loop_(loop) {}
   std::uint64_t commits() const override { return 0; }
-  void save(Bytes, std::function<void()> done) override {
+  void save(Bytes state, std::function<void()> done) override {
+    last = std::move(state);
     loop_.start_timer(loop_.now() + 2ms, std::move(done));
   }
+
+  Bytes last;
 
  private:
   runtime::Loop& loop_;
@@ -147,6 +149,7 @@ class BigNode final : public membership::MembershipObserver {
 
   bool running() const { return gossiper_ != nullptr; }
   const membership::ViewPtr& view() const { return view_; }
+  const Bytes& disk() const { return keeper_.last; }
   const NodeId& id() const { return id_; }
   Endpoint peer() const { return {address_, 7401}; }
   fake::Node& host() { return host_; }
@@ -161,7 +164,7 @@ class BigNode final : public membership::MembershipObserver {
   NodeId id_;
   fake::Node& host_;
   CountingNetwork network_;
-  ForgetfulStateKeeper keeper_;
+  BigNodeDisk keeper_;
   membership::MembershipOptions options_;
   runtime::RpcOptions rpc_options_;
   std::unique_ptr<MetricRegistry> metrics_;

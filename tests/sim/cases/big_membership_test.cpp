@@ -146,7 +146,7 @@ class Story {
     cluster_.world.set_datagram_loss(0);
     BigNode& node = *cluster_.nodes[kFirstVictim];
     ++node.generation;
-    node.boot(state_, {}, kVnodes);
+    node.boot(node.disk(), {}, kVnodes);  // without its votes it would be an old copy
     const auto took = cluster_.wait([&] { return cluster_.agreed(members()); }, 10s);
     REQUIRE(took);
     row("one killed node starts again: all know its new life, all views agree", *took);
@@ -229,6 +229,7 @@ TEST_CASE("big cluster: starts, grows, notices who is gone", "[big_membership]")
 TEST_CASE("big cluster: loses many at once and takes one back", "[big_membership]") {
   Story story(kFewer);
   story.start_again();
+  story.one_joins();
   story.die(1, false, 0.05);
   story.die(1, true, 0);
   story.die(10, true, 0.01);
@@ -239,11 +240,13 @@ TEST_CASE("big cluster: loses many at once and takes one back", "[big_membership
 }
 
 // Failures are found in the same way under both protocols.
-TEST_CASE("big cluster: starts and grows (no layout)", "[big_membership]") {
+TEST_CASE("big cluster: starts, grows and takes one back (no layout)", "[big_membership]") {
   Story story(kMembers, Protocol::Consent);
   story.start_again();
   story.one_joins();
   story.stay(0);
+  story.die(1, false, 0);
+  story.one_returns();
   story.end();
   WARN(story.table());
 }
