@@ -6,4 +6,6 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/app/parley/client.h
 cmake_language(DEFER CALL add_executable app ${app})
 cmake_language(DEFER CALL target_include_directories app PRIVATE ${CMAKE_BINARY_DIR}/app)
 cmake_language(DEFER CALL target_link_libraries app PRIVATE parley_client)
-cmake_language(DEFER CALL target_compile_options app PRIVATE -w)  # warnings are errors there
+# The test asks for no speed, and optimising would take most of the build's time. Warnings, which are
+# errors in some releases, are off.
+cmake_language(DEFER CALL set CMAKE_CXX_FLAGS_DEBUG "-O0 -w")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # For `./dev test --beside COMMIT`: builds the programs of a released commit out of this repository's
-# own history, in a folder of their own, and prints where they are. Further arguments go to CMake.
+# own history, in a folder of their own, and prints where they are.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -18,7 +18,7 @@ if [ ! -d "$folder" ]; then
 fi
 say "building $commit in $folder"
 {
-  cmake -S "$folder" -B "$folder/build" -G Ninja "${@:2}" \
+  cmake -S "$folder" -B "$folder/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug \
     -DCMAKE_PROJECT_parley_INCLUDE="$PWD/tools/dev/released.cmake" &&
     cmake --build "$folder/build" --target parleyd parley app
 } >"$folder.txt" 2>&1 || { tail -n 40 "$folder.txt" >&2; die "$commit cannot be built"; }

@@ -95,7 +95,7 @@ tsan_suite() {
 
 upgrade_from() {
   build_tests -R '^process\.beside$'
-  PARLEY_RELEASED=$(tools/dev/released.sh "$1" -DPARLEY_WERROR="$(werror)")
+  PARLEY_RELEASED=$(tools/dev/released.sh "$1")
   export PARLEY_RELEASED
   run_tests -R '^process\.beside$'
 }
