@@ -115,7 +115,7 @@ function(parley_archive_of out target name)
   set(${out} ${found} PARENT_SCOPE)
 endfunction()
 
-# Much of a run is the processor waiting for code and for small objects (decision 16): the libraries
+# Much of a run is the processor waiting for code and for small objects: the libraries
 # are linked as archives, without a table of jumps, and the allocator hands out again at once what
 # was freed last. All of them or none: half of KJ in the program and half beside it would be two.
 # Only mold is asked: GNU ld takes no archives that stand before what needs them.
@@ -184,58 +184,70 @@ function(parley_sim_tests)
   parley_link_whole(parley-sim)
   parley_test_program(test_sim ${tests})
   target_link_libraries(test_sim PRIVATE parley_simulator)
-  # Seeds from 4000001 on have a layout. The others run the protocol of earlier releases, as a
-  # cluster does until it is upgraded (docs/develop/simulation.md).
-  parley_sim_seeds("" 4000001 200)
-  parley_sim_seeds(.repeat 4001001 25 --twice)
-  parley_sim_seeds(.released 1 60 --twice)
-  parley_sim_seeds(.released_copies 10001 40)
-  parley_sim_seeds(.released_purges 2000001 10)
-  parley_sim_seeds(.move 4002001 20 --faults move,kill,stop,pause,cut)
-  parley_sim_seeds(.copies 4003001 20 --faults copies,factor,keyspaces,kill,cut)
+  # All features at once, so that every pair meets; then as `./dev sim` draws them.
+  parley_sim_seeds(.all_features 1 2 --clients 1 --seconds 20
+    --features racks,scans,changes,sizes,purges,secured,serial,eventual)
+  parley_sim_seeds(.drawn 101 10 --seconds 30)
+  # The clients of serial keys and batches take most of a run's time, and have sets of their own.
+  set(plain --serial no --eventual no)
+  parley_sim_seeds("" 4000001 200 ${plain})
+  parley_sim_seeds(.repeat 4001001 25 ${plain} --twice)
+  # The protocol that a cluster runs until it is upgraded.
+  set(released --layout no --sizes no --secured no)
+  parley_sim_seeds(.released 1 60 ${released} --features none --twice)
+  parley_sim_seeds(.released_copies 10001 40 ${released} --changes yes --purges no)
+  parley_sim_seeds(.released_purges 2000001 10 --layout no --purges yes)
+  parley_sim_seeds(.move 4002001 20 ${plain} --faults move,kill,stop,pause,cut)
+  parley_sim_seeds(.copies 4003001 20 ${plain} --faults copies,factor,keyspaces,kill,cut)
   # Nodes join, leave, are removed and get other places, one after the other.
   set(crashes kill,power-cut,pause,cut,restarts,stop,one-way,partial)
   set(busy --seconds 120 --clients 1 --change-pause 600 --pause 20000)
-  parley_sim_seeds(.changes 4004001 15 ${busy} --faults leave,shift,factor,hand-over,wipe,${crashes})
-  parley_sim_seeds(.released_changes 100001 10 ${busy} --faults leave,shift,wipe,${crashes})
+  parley_sim_seeds(.changes 4004001 15 ${plain} ${busy}
+    --faults leave,shift,factor,hand-over,wipe,${crashes})
+  parley_sim_seeds(.released_changes 100001 10 ${released} --purges no ${busy}
+    --faults leave,shift,wipe,${crashes})
   # The same while addresses change, and disks, links and clocks fail.
-  parley_sim_seeds(.changes_amid_moves 4005001 15 --change-pause 1500 --pause 5000
+  parley_sim_seeds(.changes_amid_moves 4005001 15 ${plain} --change-pause 1500 --pause 5000
     --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
-  parley_sim_seeds(.absent 4006001 20 --seconds 10 --faults absent,factor)
+  parley_sim_seeds(.absent 4006001 20 ${plain} --seconds 10 --faults absent,factor)
   # TLS, sealed gossip, users and rotations, with an outsider on the network.
-  parley_sim_seeds(.secured 4007001 3 --secured yes --seconds 40 --twice)
+  parley_sim_seeds(.secured 4007001 3 ${plain} --secured yes --seconds 40 --twice)
   # All disks fill up at once, also while the ring changes.
-  parley_sim_seeds(.full 4008001 15 --faults all-full,keyspaces,kill,power-cut,cut)
-  parley_sim_seeds(.changes_amid_full 4009001 10 --faults all-full,leave,shift,kill)
+  parley_sim_seeds(.full 4008001 15 ${plain} --faults all-full,keyspaces,kill,power-cut,cut)
+  parley_sim_seeds(.changes_amid_full 4009001 10 ${plain} --faults all-full,leave,shift,kill)
   # Half of the nodes or more are lost for ever, again and again.
-  parley_sim_seeds(.recover 4010001 10 --faults recover,${crashes})
-  parley_sim_seeds(.released_recover 100001 5 --faults recover,${crashes})
+  parley_sim_seeds(.recover 4010001 10 ${plain} --faults recover,${crashes})
+  parley_sim_seeds(.released_recover 100001 5 ${released} --purges no --faults recover,${crashes})
   # Nodes start again and again, and serve while they survey their tables.
-  parley_sim_seeds(.surveys 4011001 30 --keys 40
+  parley_sim_seeds(.surveys 4011001 30 ${plain} --keys 40
     --faults kill,power-cut,restarts,stop,cut,damage,disk-full)
-  parley_sim_seeds(.changes_amid_surveys 4012001 10 --keys 40
+  parley_sim_seeds(.changes_amid_surveys 4012001 10 ${plain} --keys 40
     --faults join,leave,shift,wipe,kill,restarts)
   # Keys and values of all sizes.
-  parley_sim_seeds(.sizes 1000001 20 --layout yes)
+  parley_sim_seeds(.sizes 1000001 6 ${plain} --sizes yes)
   # Pages turn to zeros on several nodes at once.
-  parley_sim_seeds(.bad_pages 4013001 15 --keys 40 --faults bad-pages,kill,power-cut,cut)
+  parley_sim_seeds(.bad_pages 4013001 15 ${plain} --keys 40 --faults bad-pages,kill,power-cut,cut)
   # Serial keys: under the faults that seeds draw, and while owners change and lose their disks.
-  set(serial --clients 1 --seconds 30)
+  set(serial --serial yes --eventual no --clients 1 --seconds 30)
   parley_sim_seeds(.serial 5000001 16 ${serial})
   parley_sim_seeds(.serial_changes 5000101 6 ${serial}
     --faults leave,shift,factor,hand-over,wipe,${crashes})
   parley_sim_seeds(.serial_bad_pages 5000201 2 ${serial} --twice --faults bad-pages,power-cut,cut)
   # Batches, CRDTs and followers, in the same way.
-  parley_sim_seeds(.eventual 6000001 12 ${serial})
-  parley_sim_seeds(.eventual_changes 6000106 4 ${serial} --twice
+  set(eventual --eventual yes --clients 1 --seconds 30)
+  parley_sim_seeds(.eventual 6000001 12 ${eventual})
+  parley_sim_seeds(.eventual_changes 6000106 4 ${eventual} --twice
     --faults leave,shift,factor,keyspaces,hand-over,wipe,${crashes})
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
-           COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1)
+           COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1
+                              --features racks,scans,changes,serial)
   # A restored disk brings a layout that copies chose in a closed network, and gives it up.
-  add_test(NAME sim.seeds.layout_of_copies COMMAND parley-sim --seed 7001017 --shrink 0)
+  add_test(NAME sim.seeds.layout_of_copies COMMAND parley-sim --seed 7001017 --shrink 0
+                                                   --features scans,changes,eventual)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
+                                              --layout no --features racks,changes
                                               --faults copies,kill,cut,pause,power-cut)
   foreach(test ${tests})
     get_filename_component(stem ${test} NAME_WE)

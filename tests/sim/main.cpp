@@ -331,8 +331,8 @@ int main(int argc, char** argv) {
   for (const auto& flag : parley::sim::run_flags()) {
     app.add_option_function<std::string>(
         std::string("--") + flag.name,
-        [&said, &flag](const std::string& value) {
-          const auto set = parley::sim::set_flag(said.run, flag.name, value);
+        [&said, name = flag.name](const std::string& value) {
+          const auto set = parley::sim::set_flag(said.run, name, value);
           if (!set) throw CLI::ValidationError(set.error().message);
         },
         flag.help);

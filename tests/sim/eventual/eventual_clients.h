@@ -9,8 +9,6 @@ namespace parley::sim {
 
 class EventualClients {
  public:
-  static bool are_in(const RunOptions& run) { return run.seed > 6'000'000 && Layouts::are_in(run); }
-
   explicit EventualClients(Scene& scene);
   ~EventualClients();
   EventualClients(const EventualClients&) = delete;

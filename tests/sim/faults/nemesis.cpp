@@ -95,7 +95,7 @@ Nemesis::Nemesis(fake::World& world, std::vector<std::unique_ptr<SimProcess>>& n
       lives_on_(drawn("old copy shows", options_.seed) % 2 == 0) {}
 
 std::vector<Fault> Nemesis::draw(Random random) {
-  // A copy that can ask nobody whether it is old serves like any restarted node (decision 11).
+  // A copy that can ask nobody whether it is old serves like any restarted node.
   const auto alone = random.below(16);
   if (alone == 0) {
     if (random.below(2) == 0) return {Fault::OldCopy, Fault::Skew};

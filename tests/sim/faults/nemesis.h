@@ -133,8 +133,6 @@ class Nemesis {
   static constexpr std::size_t kAltering = 90'001;
   static constexpr std::size_t kNaming = 100'001;
   static constexpr std::size_t kAiming = 110'001;
-  // Seeds before this one have neither moves nor copies, which came later: they keep their meaning.
-  static constexpr std::uint64_t kFirstWithMoves = 10'001;
 
   using Clients = std::vector<std::unique_ptr<SimClient>>;
 

@@ -17,7 +17,7 @@ constexpr Duration kFullMost = 6s;
 constexpr Duration kSlowMost = 10s;
 constexpr Duration kTurnMost = 4ms;
 constexpr Duration kShortLifeMost = 1500ms;
-// Four times what NTP slews. The age of a request allows no more (decision 5).
+// Four times what NTP slews. The age of a request allows no more (docs/internals/protocol.md).
 constexpr double kDriftMost = 0.002;
 constexpr Duration kSwizzleStep = 1s;
 constexpr std::uint16_t kHeirsPort = 7500;

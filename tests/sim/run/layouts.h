@@ -16,9 +16,6 @@ class Scene;
 
 class Layouts {
  public:
-  static constexpr std::uint64_t kFirstSeed = 4'000'001;
-  static bool are_in(const RunOptions& run) { return run.layout.value_or(run.seed >= kFirstSeed); }
-
   // Draws the keyspaces, and tells the history of them.
   explicit Layouts(Scene& scene);
 

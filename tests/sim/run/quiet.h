@@ -16,6 +16,7 @@ namespace parley::sim {
 inline RunOptions three_nodes() {
   RunOptions options;
   options.seed = 1;
+  options.features = only_features({});
   options.nodes = 3;
   options.clients = options.keys = 1;
   return options;

@@ -41,7 +41,7 @@ NemesisOptions nemesis_options(Scene& scene) {
   nemesis.on = scene.faults;
   nemesis.only = scene.options.strikes;
   nemesis.seed = scene.options.seed;
-  if (Sessions::are_in(scene.options.seed)) {  // a purge needs some seconds of peace
+  if (scene.has(Feature::Purges)) {  // a purge needs some seconds of peace
     nemesis.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
     nemesis.change_pause *= 4;
   }
@@ -197,6 +197,7 @@ void count(Scene& scene, Instant begun) {
     report.story.insert(report.story.end(), rotation.begin(), rotation.end());
   }
   report.story.insert(report.story.begin(), {begun, "keys:" + names_of(scene.workload)});
+  report.story.insert(report.story.begin(), {begun, "features: " + to_text(scene.features)});
   std::string key = scene.options.watch.value_or("");
   for (const Violation& one : report.violations) {
     if (key.empty()) key = one.key;
@@ -234,12 +235,11 @@ RunReport run_seed(const RunOptions& options) {
   if (scene.clients_are_early() && scene.enough_nodes()) start_clients(scene);
   const bool founding = scene.nemesis->has(Fault::Founding);
   if (scene.report.violations.empty() && scene.form() && (!founding || agree_on_members(scene))) {
-    const auto sessions =
-        Sessions::are_in(options.seed) ? std::make_unique<Sessions>(scene) : nullptr;
+    const auto sessions = scene.has(Feature::Purges) ? std::make_unique<Sessions>(scene) : nullptr;
     const auto serial =
-        SerialClients::are_in(options) ? std::make_unique<SerialClients>(scene) : nullptr;
+        scene.has(Feature::Serial) ? std::make_unique<SerialClients>(scene) : nullptr;
     const auto eventual =
-        EventualClients::are_in(options) ? std::make_unique<EventualClients>(scene) : nullptr;
+        scene.has(Feature::Eventual) ? std::make_unique<EventualClients>(scene) : nullptr;
     const auto users = scene.security ? std::make_unique<Users>(scene) : nullptr;
     if (users) users->start();
     work(scene);

@@ -14,6 +14,7 @@
 #include "tests/sim/eventual/eventual_counts.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/history/history.h"
+#include "tests/sim/run/features.h"
 #include "tests/sim/run/told.h"
 #include "tests/sim/serial/serial_counts.h"
 
@@ -29,10 +30,11 @@ struct RunOptions {
   std::uint64_t seed = 1;
   Duration span = 60s;  // of faults; healing and convergence come after
   LogLevel log = LogLevel::Off;
+  bool layout = true;  // false: the protocol of a cluster that is not upgraded yet
 
   // Given instead of drawn from the seed; the rest stays as drawn, as far as it can.
   std::optional<Mode> mode;
-  std::optional<bool> secured, layout;
+  GivenFeatures features;
   std::optional<membership::ConflictRule> rule;
   std::optional<std::size_t> nodes, clients, keys;
   std::optional<std::vector<std::string>> levels;

@@ -57,6 +57,37 @@ Status set_faults(RunOptions& options, const std::string& value) {
   return Done{};
 }
 
+std::optional<Feature> feature_of(const std::string& name) {
+  for (const FeatureRow& row : kFeatureRows) {
+    if (name == row.name) return row.feature;
+  }
+  return std::nullopt;
+}
+
+// A feature's own flag wins over the list.
+Status set_features(RunOptions& options, const std::string& value) {
+  std::set<Feature> on;
+  for (const auto& name : split(value == kNone ? "" : value, ',')) {
+    const auto feature = feature_of(name);
+    if (!feature) return no_value("features", name);
+    on.insert(*feature);
+  }
+  options.features.merge(only_features(on));
+  return Done{};
+}
+
+std::string feature_flags(const RunOptions& options) {
+  if (options.features.size() == std::size(kFeatureRows))
+    return " --features " + to_text(draw_features(options.seed, options.features, options.layout));
+  std::string out;
+  for (const FeatureRow& row : kFeatureRows) {
+    const auto given = options.features.find(row.feature);
+    if (given != options.features.end())
+      out += std::string(" --") + row.name + (given->second ? " yes" : " no");
+  }
+  return out;
+}
+
 // "2,5-7"
 Status set_strikes(RunOptions& options, const std::string& value) {
   options.strikes.emplace();
@@ -85,14 +116,13 @@ std::string strikes_text(const std::set<std::size_t>& strikes) {
 
 }  // namespace
 
-const std::vector<RunFlag>& run_flags() {
-  static const std::vector<RunFlag> kFlags = {
+std::vector<RunFlag> run_flags() {
+  std::vector<RunFlag> flags = {
       {"seed", "Replay this seed alone"},
       {"seconds", "Virtual seconds of faults in each run [60]"},
       {"mode", "safety or liveness, whatever the seed draws"},
       {"rule", "siblings or lww (the last writer wins), whatever the seed draws"},
-      {"secured", "yes or no: a secret, users and an outsider [seeds 3000001 to 4000000]"},
-      {"layout", "yes or no: an agreed layout and several keyspaces [from seed 4000001 on]"},
+      {"layout", "yes, or no for the protocol of a cluster that is not upgraded yet [yes]"},
       {"nodes", "How many nodes, 3 to 7, whatever the seed draws"},
       {"clients", "How many clients"},
       {"keys", "How many keys"},
@@ -100,8 +130,14 @@ const std::vector<RunFlag>& run_flags() {
       {"faults", "The faults that may happen, by name, or none"},
       {"strikes", "The numbers of the strikes that happen (2,5-7), or none"},
       {"pause", "Milliseconds between two strikes, in the mean [3000]"},
-      {"change-pause", "The same between orders that change the ring (leave, shift) [1500]"}};
-  return kFlags;
+      {"change-pause", "The same between orders that change the ring (leave, shift) [1500]"},
+      {"features", "Exactly these of the following features (racks,purges), or none"}};
+  for (const FeatureRow& row : kFeatureRows) {
+    flags.push_back({row.name, std::string("yes or no: ") + row.help + " [" +
+                                   std::to_string(row.seeds) + " in " + std::to_string(row.out_of) +
+                                   " seeds]"});
+  }
+  return flags;
 }
 
 Status set_flag(RunOptions& options, const std::string& name, const std::string& value) {
@@ -109,9 +145,11 @@ Status set_flag(RunOptions& options, const std::string& name, const std::string&
   if (name == "rule") return set_rule(options, value);
   if (name == "faults") return set_faults(options, value);
   if (name == "strikes") return set_strikes(options, value);
-  if (name == "secured" || name == "layout") {
-    (name == "layout" ? options.layout : options.secured) = value == "yes";
-    return value == "yes" || value == "no" ? Status(Done{}) : Status(no_value(name, value));
+  if (name == "features") return set_features(options, value);
+  if (const auto feature = feature_of(name); feature || name == "layout") {
+    if (value != "yes" && value != "no") return no_value(name, value);
+    (feature ? options.features[*feature] : options.layout) = value == "yes";
+    return Done{};
   }
   if (name == "levels") {
     options.levels = split(value, ',');
@@ -144,8 +182,8 @@ std::string to_command(const RunOptions& options) {
   };
   if (options.mode) add("mode", to_text(*options.mode));
   if (options.rule) add("rule", to_text(*options.rule));
-  if (options.secured) add("secured", *options.secured ? "yes" : "no");
-  if (options.layout) add("layout", *options.layout ? "yes" : "no");
+  if (!options.layout) add("layout", "no");
+  out += feature_flags(options);
   if (options.span != RunOptions{}.span) {
     add("seconds", std::to_string(to_millis(options.span) / 1000));
   }

@@ -12,9 +12,9 @@ namespace parley::sim {
 
 struct RunFlag {
   const char* name;  // without the dashes
-  const char* help;
+  std::string help;
 };
-const std::vector<RunFlag>& run_flags();
+std::vector<RunFlag> run_flags();
 
 // InvalidArgument for what no run can be.
 Status set_flag(RunOptions& options, const std::string& name, const std::string& value);

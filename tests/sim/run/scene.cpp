@@ -7,10 +7,8 @@
 #include "base/check.h"
 #include "base/hash.h"
 
-#include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/history/levels.h"
 #include "tests/sim/run/option_draw.h"
-#include "tests/sim/run/sessions.h"
 #include "tests/sim/truth/ledger_tap.h"
 #include "tests/sim/world/store_tap.h"
 
@@ -26,15 +24,9 @@ constexpr Duration kFarLeast = 20ms, kFarMost = 80ms;
 constexpr Duration kFoundingMost = 10s;  // of trouble in it
 constexpr Duration kBoundsPause = 1s;
 constexpr Duration kSceneAskPause = 2s;
-constexpr Duration kSlowDiskMost = 8ms;  // for a batch
-// From this seed on, nodes serve while they survey their tables. Earlier seeds keep their meaning.
-constexpr std::uint64_t kFirstWithSurveys = 300'001, kSurveyMsMost = 300;
-// From this seed on, every fourth has keys and values of all sizes up to the default limits.
-// With a layout it is every sixteenth.
-bool has_all_sizes(std::uint64_t seed) {
-  return seed > 1'000'000 && seed % (seed < Layouts::kFirstSeed ? 4 : 16) == 1;
-}
-constexpr double kListings = 0.03;  // of what clients do, where they do it
+constexpr Duration kSlowDiskMost = 8ms;    // for a batch
+constexpr std::uint64_t kMaxScanMs = 300;  // for two rows
+constexpr double kListings = 0.03;         // of what clients do, where they do it
 constexpr std::size_t kListedLeast = 20, kListedMost = 80;
 constexpr Duration kHintsLast = 3600s;        // longer than a run
 constexpr std::uint64_t kTruthSampling = 32;  // one reply in so many is held against the disks
@@ -80,6 +72,7 @@ bool may_be_early(const std::vector<Fault>& faults) {
 
 Scene::Scene(const RunOptions& run)
     : options(run),
+      features(draw_features(run.seed, run.features, run.layout)),
       faults(run.faults ? *run.faults : draw_faults()),
       world(draw("world").next()),
       rule_(run.rule.value_or(draw_rule(draw("conflict rule")))),
@@ -98,8 +91,8 @@ Scene::Scene(const RunOptions& run)
   history.owners_changed = early_ || changes_ring();
   history.last_writer_wins = rule_ == membership::ConflictRule::LastWriterWins;
   world.shuffle_ties(draw("ties").next());
-  if (Security::is_in(run)) security = std::make_unique<Security>(*this);
-  if (Layouts::are_in(run)) layouts = std::make_unique<Layouts>(*this);
+  if (has(Feature::Secured)) security = std::make_unique<Security>(*this);
+  if (run.layout) layouts = std::make_unique<Layouts>(*this);
   if (layouts && has(Fault::Keyspaces)) scratch = std::make_unique<Scratch>(*this);
   ledger.on_commit = [this](const auto& node, const auto& key, const auto& context) {
     truth.committed(node, key, context);
@@ -134,9 +127,8 @@ Random Scene::draw(const std::string& concern) const {
 
 std::vector<Fault> Scene::draw_faults() const {
   auto on = Nemesis::draw(draw("faults"));
-  if (options.seed >= Layouts::kFirstSeed && Layouts::are_in(options))
-    return Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"));
-  if (options.seed < Nemesis::kFirstWithMoves) return on;
+  if (!has(Feature::Changes)) return on;
+  if (options.layout) return Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"));
   return Nemesis::draw_moves(std::move(on), draw("moves and copies"));
 }
 
@@ -158,25 +150,24 @@ void Scene::make_nodes() {
   if (joins()) seeds.resize(kReplicas);
   // Others take no time: then each batch is one request, which is an order of its own.
   const bool slow_disks = draw("disks").below(2) == 0;
-  // Then replicas are spread over them. Nodes are few, so racks are often of different sizes.
-  const bool has_racks =
-      options.seed >= Nemesis::kFirstWithMoves && draw("has racks").below(2) == 0;
+  // Nodes are few, so racks are often of different sizes.
   const std::uint64_t racks = 2 + draw("racks").below(3);
   // Batches leave many rows, and a core must scan them and serve in the seconds of liveness.h.
-  const bool scans_fast = report.mode == Mode::Liveness && EventualClients::are_in(options);
-  const std::uint64_t max_scan_ms = scans_fast ? kSurveyMsMost / 10 : kSurveyMsMost;
+  const bool scans_fast = report.mode == Mode::Liveness && has(Feature::Eventual);
+  const std::uint64_t max_scan_ms = scans_fast ? kMaxScanMs / 10 : kMaxScanMs;
   for (const Endpoint& seed : all) {
     nodes.push_back(std::make_unique<SimProcess>(world, kj, vfs, seed.address, seeds,
                                                  draw("node " + seed.address), log_.get()));
     api::NodeConfig& config = nodes.back()->config();
     draw_options(config, seed.address, report.mode,
                  [this](const std::string& concern) { return draw(concern); });
-    if (has_all_sizes(options.seed)) restore_size_limits(config);
-    turn_purges(config, Sessions::are_in(options.seed));
+    if (has(Feature::Sizes)) restore_size_limits(config);
+    turn_purges(config, has(Feature::Purges));
     config.features = first_features();
     config.conflict_rule = rule_;
     if (security) security->enrol(*nodes.back());
-    if (has_racks) config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
+    if (has(Feature::Racks))
+      config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
     truth.hints_age = config.replication.hint_age_most() < kHintsLast;
     nodes.back()->on_end = [this] { history.process_ended(world.now()); };
     nodes.back()->on_other_life = [this, node = nodes.back().get()](const Error& why) {
@@ -189,7 +180,7 @@ void Scene::make_nodes() {
             static_cast<std::int64_t>(random->below(static_cast<std::uint64_t>(most.count()))));
       };
     }
-    if (options.seed >= kFirstWithSurveys) {
+    if (has(Feature::Scans)) {
       nodes.back()->survey_time =
           std::chrono::milliseconds(draw("survey of " + seed.address).below(max_scan_ms));
     }
@@ -346,8 +337,8 @@ void Scene::make_clients() {
     if (keys < kListedMost) workload.keys = draw_key_names(draw("keys"), kListedLeast + keys);
   }
   if (options.keys) limit_keys(*options.keys);
-  if (has_all_sizes(options.seed)) workload.use_all_sizes(draw("sizes"));
-  if (Sessions::are_in(options.seed)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
+  if (has(Feature::Sizes)) workload.use_all_sizes(draw("sizes"));
+  if (has(Feature::Purges)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
   if (layouts) workload.use_keyspaces(layouts->keyspaces(), draw("keys of keyspaces"));
   if (options.levels) workload.levels = *options.levels;
   report.keys = workload.keys.size() + workload.sets.size();

@@ -67,6 +67,7 @@ class Scene {
   // Drawn or given.
   membership::ConflictRule rule() const { return rule_; }
   bool has(Fault fault) const { return std::ranges::count(faults, fault) > 0; }
+  bool has(Feature feature) const { return features.contains(feature); }
   // Who owns what is not known before the end.
   bool changes_ring() const;
   membership::Features first_features() const {
@@ -90,6 +91,7 @@ class Scene {
   LogSink* log() const { return log_.get(); }
 
   const RunOptions options;
+  const std::set<Feature> features;
   const std::vector<Fault> faults;
   fake::World world;
 

@@ -17,22 +17,19 @@ TEST_CASE("scene: a cluster of which one is missing does not form", "[scene]") {
   CHECK(scene.report.violations.front().rule == "forming");
 }
 
-TEST_CASE("scene: some clusters have racks, and none whose seed a planted bug is recorded with",
-          "[scene]") {
-  std::size_t racked = 0;
-  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
-    for (const bool later : {false, true}) {
-      RunOptions options = three_nodes();
-      options.seed = seed + (later ? Nemesis::kFirstWithMoves : 0);
-      Scene scene(options);
-      scene.make_nodes();
-      const bool has = scene.nodes[0]->config().rack != api::NodeConfig().rack;
-      CHECK((later || !has));
-      racked += has ? 1 : 0;
-    }
-  }
-  CHECK(racked > 2);
-  CHECK(racked < 10);
+TEST_CASE("scene: nodes have racks if the run has that feature", "[scene]") {
+  RunOptions options = three_nodes();
+  const bool racks = options.features[Feature::Racks] = GENERATE(false, true);
+  Scene scene(options);
+  scene.make_nodes();
+  CHECK((scene.nodes[0]->config().rack != api::NodeConfig().rack) == racks);
+}
+
+TEST_CASE("scene: a cluster has a layout unless the old protocol is asked for", "[scene]") {
+  RunOptions options = three_nodes();
+  CHECK(Quiet(options).scene.nodes[0]->layout() != nullptr);
+  options.layout = false;
+  CHECK(Quiet(options).scene.nodes[0]->layout() == nullptr);
 }
 
 TEST_CASE("scene: where nothing is broken nothing is found", "[scene]") {

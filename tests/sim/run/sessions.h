@@ -16,8 +16,6 @@ namespace parley::sim {
 
 class Sessions {
  public:
-  static bool are_in(std::uint64_t seed) { return seed > 2'000'000 && seed % 2 == 0; }
-
   explicit Sessions(Scene& scene);
   ~Sessions() { alive_.reset(); }
   Sessions(const Sessions&) = delete;

@@ -31,6 +31,7 @@ bool kills_at_work(const RunReport& report) {
 RunOptions busy() {
   RunOptions options;
   options.seed = 7;
+  options.features = only_features({});
   options.span = 24s;
   options.nodes = 4;
   options.faults = {Fault::Kill, Fault::Cut, Fault::Skew, Fault::Loss};
@@ -154,8 +155,8 @@ TEST_CASE("shrink: a command line says a run and gives it back", "[shrink]") {
   const std::string command = to_command(options);
   CHECK(
       command ==
-      "parley-sim --seed 7 --mode liveness --rule lww --seconds 24 --nodes 4 --clients 2 --keys 5 "
-      "--levels quorum,any --faults kill,cut,skew,loss --strikes 1,3-5,1001");
+      "parley-sim --seed 7 --mode liveness --rule lww --features none --seconds 24 --nodes 4 "
+      "--clients 2 --keys 5 --levels quorum,any --faults kill,cut,skew,loss --strikes 1,3-5,1001");
   const auto back = parse_command(command);
   REQUIRE(back.ok());
   CHECK(to_command(*back) == command);
@@ -171,6 +172,8 @@ TEST_CASE("shrink: what no run can be is refused", "[shrink]") {
                                     {"nodes", "8"},
                                     {"mode", "both"},
                                     {"rule", "lose"},
+                                    {"features", "racks,typo"},
+                                    {"serial", "maybe"},
                                     {"faults", "kill,typo"},
                                     {"strikes", "3-"},
                                     {"strikes", "x"},

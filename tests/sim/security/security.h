@@ -16,11 +16,6 @@ class Scene;
 
 class Security {
  public:
-  static bool is_in(const RunOptions& run) {
-    if (run.seed >= Layouts::kFirstSeed) return run.secured.value_or(run.seed % 31 == 0);
-    return run.secured.value_or(run.seed > 3'000'000);
-  }
-
   explicit Security(Scene& scene);
 
   // In each life it reads the secrets as they are then, and has a wiretap.

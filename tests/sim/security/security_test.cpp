@@ -8,7 +8,7 @@ namespace {
 
 struct Secured {
   Secured()
-      : scene(parse_command("parley-sim --seed 1 --nodes 3 --faults none --secured yes").value()) {
+      : scene(parse_command("parley-sim --seed 1 --nodes 3 --faults none --features secured").value()) {
     scene.make_nodes();
     scene.start_nodes();
     REQUIRE(scene.form());

@@ -15,12 +15,6 @@ namespace parley::sim {
 
 class SerialClients {
  public:
-  // They take most of a run's time, so only one in 16 of the seeds with batches has them.
-  static bool are_in(const RunOptions& run) {
-    return run.seed > 5'000'000 && (run.seed <= 6'000'000 || run.seed % 32 < 2) &&
-           Layouts::are_in(run);
-  }
-
   explicit SerialClients(Scene& scene);
   ~SerialClients();
   SerialClients(const SerialClients&) = delete;

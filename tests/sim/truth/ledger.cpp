@@ -9,7 +9,7 @@ namespace parley::sim {
 namespace {
 
 // Ages are measured to within what clocks drift and quick trips differ in two minutes, and what is
-// begun in time may wait for the processor (decision 5).
+// begun in time may wait for the processor (docs/internals/protocol.md).
 constexpr Duration kAgedMost = 1500ms;
 constexpr Duration kHearsayMost = 5s;      // what was true when another node asked for it
 constexpr Duration kClocksApartMost = 4s;  // that are taken for right
@@ -124,7 +124,7 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
     history_.fail("twice", change.key,
                   change.node + " holds " + name_of(*number) + " and mints it again");
   }
-  // Decision 5: whoever was stopped does not do what was given up meanwhile. Of what comes from
+  // Whoever was stopped does not do what was given up meanwhile. Of what comes from
   // clients the age is not measured.
   if (now > write.deadline + kAgedMost && passed_on && passed_on(write, change.node)) {
     history_.fail("late", change.key,

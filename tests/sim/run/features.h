@@ -1,0 +1,75 @@
+// The features of a run. A seed draws each of them independently of the others, so that every pair
+// meets in some seeds. A feature that makes a run much slower is drawn less often.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "base/hash.h"
+#include "base/random.h"
+
+namespace parley::sim {
+
+enum class Feature : std::uint8_t {
+  Racks,
+  Scans,
+  Changes,
+  Sizes,
+  Purges,
+  Secured,
+  Serial,
+  Eventual,
+};
+
+struct FeatureRow {
+  Feature feature;
+  const char* name;
+  std::uint64_t seeds, out_of;  // how many seeds draw it
+  bool needs_layout;
+  const char* help;
+};
+
+inline constexpr FeatureRow kFeatureRows[] = {
+    {Feature::Racks, "racks", 1, 2, false, "two to four racks"},
+    {Feature::Scans, "scans", 3, 4, false, "startup scans that take time"},
+    {Feature::Changes, "changes", 7, 8, false, "faults may change addresses, disks and the ring"},
+    {Feature::Sizes, "sizes", 1, 12, false, "keys and values up to the default limits"},
+    {Feature::Purges, "purges", 1, 2, false, "sessions that expire, and frequent purges"},
+    {Feature::Secured, "secured", 1, 12, false, "a secret, users and an outsider"},
+    {Feature::Serial, "serial", 1, 4, true, "clients of serial keys"},
+    {Feature::Eventual, "eventual", 1, 4, true, "batches, CRDTs and followers of the feed"}};
+
+// Features that are turned on or off, whatever the seed draws.
+using GivenFeatures = std::map<Feature, bool>;
+
+inline GivenFeatures only_features(const std::set<Feature>& on) {
+  GivenFeatures given;
+  for (const FeatureRow& row : kFeatureRows) given[row.feature] = on.contains(row.feature);
+  return given;
+}
+
+inline std::set<Feature> draw_features(std::uint64_t seed, const GivenFeatures& given,
+                                       bool has_layout) {
+  std::set<Feature> on;
+  for (const FeatureRow& row : kFeatureRows) {
+    if (row.needs_layout && !has_layout) continue;
+    Random random(hash64(std::string("has ") + row.name, seed));
+    const auto choice = given.find(row.feature);
+    if (choice != given.end() ? choice->second : random.below(row.out_of) < row.seeds)
+      on.insert(row.feature);
+  }
+  return on;
+}
+
+// The names, as --features takes them.
+inline std::string to_text(const std::set<Feature>& features) {
+  std::string text;
+  for (const FeatureRow& row : kFeatureRows) {
+    if (features.contains(row.feature)) text += std::string(text.empty() ? "" : ",") + row.name;
+  }
+  return text.empty() ? "none" : text;
+}
+
+}  // namespace parley::sim
