@@ -2,24 +2,18 @@
 #pragma once
 
 #include <capnp/message.h>
-#include <capnp/serialize.h>
-#include <kj/exception.h>
 
 #include <cstdint>
-#include <cstring>
 #include <optional>
 
 #include "base/bytes.h"
 #include "base/codec.h"
 #include "base/ids.h"
+#include "runtime/kj/flat_message.h"
 
 namespace parley::membership {
 
-inline Bytes flat_bytes(capnp::MessageBuilder& message) {
-  const auto words = capnp::messageToFlatArray(message);
-  const auto bytes = words.asBytes();
-  return {reinterpret_cast<const char*>(bytes.begin()), bytes.size()};
-}
+using runtime::flat_bytes;
 
 // Without the zeros at the ends of its structs: whatever is missing there reads as zero.
 template <typename Root>
@@ -33,40 +27,10 @@ Bytes short_flat_bytes(typename Root::Builder root) {
   return out.take();
 }
 
-// The segment table is checked before capnp sees it: 0.9.2 trusts a hostile segment count.
-inline bool flat_frame_is_sane(ByteView bytes) {
-  if (bytes.size() < 8 || bytes.size() % 8 != 0) return false;
-  ByteReader reader(bytes);
-  const std::uint64_t segments = std::uint64_t{reader.number<std::uint32_t>()} + 1;
-  if (segments > 16) return false;
-  std::uint64_t words = segments / 2 + 1;
-  for (std::uint64_t i = 0; i < segments; ++i) words += reader.number<std::uint32_t>();
-  return reader.ok() && words * 8 == bytes.size();
-}
-
-// Calls read(Message::Reader) -> std::optional<T>; nullopt too for whatever is no sound message.
+// `read(Message::Reader)` gives a std::optional, and a malformed message gives nullopt.
 template <typename Message, typename Read>
-auto read_flat(ByteView bytes, Read read)
-    -> decltype(read(std::declval<typename Message::Reader>())) {
-  if (!flat_frame_is_sane(bytes)) return std::nullopt;
-  try {
-    // capnp wants whole aligned words.
-    kj::ArrayPtr<const capnp::word> words(reinterpret_cast<const capnp::word*>(bytes.data()),
-                                          bytes.size() / sizeof(capnp::word));
-    kj::Array<capnp::word> moved;
-    if (reinterpret_cast<std::uintptr_t>(bytes.data()) % alignof(std::uint64_t) != 0) {
-      moved = kj::heapArray<capnp::word>(words.size());
-      std::memcpy(moved.begin(), bytes.data(), bytes.size());
-      words = moved;
-    }
-    capnp::ReaderOptions limits;
-    limits.traversalLimitInWords = bytes.size() / sizeof(capnp::word) * 4 + 64;
-    limits.nestingLimit = 16;
-    capnp::FlatArrayMessageReader message(words, limits);
-    return read(message.getRoot<Message>());
-  } catch (const kj::Exception&) {
-    return std::nullopt;
-  }
+auto read_flat(ByteView bytes, Read read) {
+  return runtime::read_flat<Message>(bytes, read, [](const char*) { return std::nullopt; });
 }
 
 inline std::uint64_t id_half(ByteView sixteen, std::size_t at) {

@@ -1,14 +1,13 @@
 #include "repair/sync_codec.h"
 
 #include <capnp/message.h>
-#include <capnp/serialize.h>
-#include <kj/exception.h>
 
 #include <algorithm>
 #include <cstring>
 
 #include "repair/purge/purge_messages.h"
 #include "repair/sync.capnp.h"
+#include "runtime/kj/flat_message.h"
 
 namespace parley::repair {
 namespace {
@@ -29,36 +28,17 @@ Bytes build(std::size_t content, Fill fill) {
   std::memset(scratch.begin(), 0, scratch.asBytes().size());
   capnp::MallocMessageBuilder message(scratch);
   fill(message.template initRoot<Root>());
-  const kj::Array<capnp::word> flat = capnp::messageToFlatArray(message);
-  const auto out = flat.asBytes();
-  return {reinterpret_cast<const char*>(out.begin()), out.size()};
+  return runtime::flat_bytes(message);
 }
 
 Error malformed(const char* what) {
   return {ErrorCode::InvalidArgument, std::string("malformed repair message: ") + what};
 }
 
-// `take` reads the root and gives a Result<T>. Whatever capnp throws at bad bytes ends here.
+// `take` reads the root and gives a Result<T>. Only one segment is accepted, as build() makes it.
 template <typename T, typename Root, typename Take>
 Result<T> parse(ByteView bytes, Take take) {
-  if (bytes.size() % sizeof(capnp::word) != 0 || bytes.size() < 2 * sizeof(capnp::word)) {
-    return malformed("its length");
-  }
-  std::uint32_t segments_less_one = 0;
-  std::memcpy(&segments_less_one, bytes.data(), sizeof segments_less_one);
-  if (segments_less_one != 0) return malformed("its segments");
-  try {
-    // Copied: capnp wants aligned words, a frame's body starts anywhere.
-    kj::Array<capnp::word> words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
-    std::memcpy(words.begin(), bytes.data(), bytes.size());
-    capnp::ReaderOptions limits;
-    limits.nestingLimit = 16;
-    limits.traversalLimitInWords = 4 * words.size() + 64;
-    capnp::FlatArrayMessageReader message(words, limits);
-    return take(message.getRoot<Root>());
-  } catch (const kj::Exception& error) {
-    return malformed(error.getDescription().cStr());
-  }
+  return runtime::read_flat<Root>(bytes, take, malformed, /*max_segments=*/1);
 }
 
 Result<KeyspaceId> keyspace_of(capnp::Data::Reader field) {

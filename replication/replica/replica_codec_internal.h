@@ -1,6 +1,7 @@
 // What the two halves of the replica codec share. Included by replica_codec*.cpp only.
 #pragma once
 
+#include <cstring>
 #include <optional>
 
 #include "membership/flat_codec.h"
