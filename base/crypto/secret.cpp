@@ -1,17 +1,15 @@
 #include "base/crypto/secret.h"
 
-#include <fcntl.h>
 #include <openssl/kdf.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <filesystem>
 
 #include "base/crypto/openssl.h"
+#include "base/replace_file.h"
 #include "base/text.h"
 #include "base/units.h"
 
@@ -55,8 +53,8 @@ std::optional<Bytes> bytes_behind(std::string_view prefix, std::string_view word
   return from_hex(word.substr(prefix.size()));
 }
 
-Error file_error(const char* verb, const std::string& path) {
-  return invalid(std::string("cannot ") + verb + " " + path + ": " + std::strerror(errno));
+Error unreadable_key_file(const std::string& path) {
+  return invalid("cannot read " + path + ": " + std::strerror(errno));
 }
 
 }  // namespace
@@ -126,7 +124,8 @@ Result<Bytes> read_key_file(const std::string& path) {
   if (!file) {
     const bool is_key =
         path.find("-----BEGIN") != path.npos || parse_secrets(path) || parse_password(path);
-    return is_key ? invalid("give the name of a file, not its contents") : file_error("read", path);
+    return is_key ? invalid("give the name of a file, not its contents")
+                  : unreadable_key_file(path);
   }
   Bytes contents;
   std::array<char, 4096> block{};
@@ -134,7 +133,7 @@ Result<Bytes> read_key_file(const std::string& path) {
     contents.append(block.data(), got);
     if (contents.size() > kMaxKeyFileBytes) return invalid(path + " is larger than 1 MiB");
   }
-  if (std::ferror(file.get()) != 0) return file_error("read", path);
+  if (std::ferror(file.get()) != 0) return unreadable_key_file(path);
   return as_ascii(contents);
 }
 
@@ -147,24 +146,8 @@ Result<Secrets> read_secrets(const std::string& path) {
 }
 
 Status write_key_file(const std::string& path, ByteView contents) {
-  std::string unfinished = path + "." + std::string(6, 'X');
-  const int file = mkostemp(unfinished.data(), O_CLOEXEC);
-  if (file < 0) return file_error("write", path);
-  errno = ENOSPC;  // a short write sets none
-  const bool is_whole = write(file, contents.data(), contents.size()) == length(contents) &&
-                        fsync(file) == 0 && std::rename(unfinished.c_str(), path.c_str()) == 0;
-  Status out = is_whole ? Status(Done{}) : file_error("write", path);
-  close(file);
-  if (!is_whole) {
-    unlink(unfinished.c_str());
-    return out;
-  }
-  const int folder =
-      open(std::filesystem::absolute(path).parent_path().c_str(), O_RDONLY | O_CLOEXEC);
-  if (folder < 0) return file_error("write", path);
-  if (fsync(folder) != 0) out = file_error("write", path);
-  close(folder);
-  return out;
+  const Status written = replace_private_file(path, contents);
+  return written ? written : invalid(written.error().message);
 }
 
 }  // namespace parley::crypto

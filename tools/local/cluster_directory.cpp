@@ -14,6 +14,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/replace_file.h"
 #include "storage/disk/directory_lock.h"
 #include "tools/local/node_command.h"
 
@@ -42,7 +43,7 @@ Result<bool> is_empty(const std::string& directory) {
   std::error_code failed;
   for (fs::directory_iterator at(directory, failed), end; !failed && at != end;
        at.increment(failed)) {
-    if (at->path() != directory + kMarker + ".new") return false;
+    if (at->path() != directory + kMarker + kDraftEnding) return false;
   }
   if (failed) return invalid(directory + ": " + failed.message());
   return true;
@@ -156,13 +157,8 @@ Status ClusterDirectory::read_plan() {
 
 // Replaced as a whole, and on the disk before the first node has data.
 Status ClusterDirectory::save(ClusterPlan plan) {
-  const std::string path = path_ + kMarker, fresh = path + ".new", text = plan_text(plan);
-  const int fd = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-  const bool written = fd >= 0 && write(fd, text.data(), text.size()) == std::ssize(text) &&
-                       fsync(fd) == 0 && rename(fresh.c_str(), path.c_str()) == 0;
-  const std::string why = std::strerror(errno);
-  if (fd >= 0) close(fd);
-  if (!written) return internal("cannot write " + path + ": " + why);
+  if (Status written = replace_file(path_ + kMarker, plan_text(plan), 0644); !written)
+    return written;
   plan_ = std::move(plan);
   return Done{};
 }
@@ -182,13 +178,13 @@ Result<bool> ClusterDirectory::wipe() {
   }
   std::vector<std::string> ours;
   for (std::size_t i = 0; i < plan_.nodes; ++i) {
-    for (const auto& path : {data_dir(i), pid_file(i), pid_file(i) + ".new", out_file(i)}) {
+    for (const auto& path : {data_dir(i), pid_file(i), pid_file(i) + kDraftEnding, out_file(i)}) {
       ours.push_back(path);
     }
     ours.push_back(log_file(i));
   }
   // The marker last: a wipe that was cut short can be repeated.
-  ours.insert(ours.end(), {path_ + kMarker + ".new", path_ + kMarker});
+  ours.insert(ours.end(), {path_ + kMarker + kDraftEnding, path_ + kMarker});
   for (const std::string& path : ours) {
     std::error_code failed;
     fs::remove_all(path, failed);

@@ -10,10 +10,10 @@
 #include <cerrno>
 #include <cstring>
 #include <exception>
-#include <filesystem>
-#include <fstream>
 #include <sstream>
 #include <utility>
+
+#include "base/replace_file.h"
 
 namespace parley::local {
 namespace {
@@ -54,13 +54,8 @@ bool has_arguments(pid_t pid, const std::vector<std::string>& wanted) {
 bool write_pid_file(const std::string& path, pid_t pid) {
   const auto stat = stat_of(pid);
   if (!stat) return false;
-  const std::string fresh = path + ".new";
-  std::ofstream file(fresh, std::ios::trunc);
-  file << pid << " " << stat->started << " " << boot_id() << "\n";
-  file.close();
-  std::error_code failed;
-  if (file) std::filesystem::rename(fresh, path, failed);
-  return file && !failed;
+  const std::string text = std::to_string(pid) + " " + stat->started + " " + boot_id() + "\n";
+  return replace_file(path, text, 0666, FileSync::No).ok();  // the file holds only for this boot
 }
 
 int open_pidfd(pid_t pid) { return static_cast<int>(syscall(SYS_pidfd_open, pid, 0)); }

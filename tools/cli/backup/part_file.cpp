@@ -9,6 +9,7 @@
 
 #include "api/rows/json_rows.h"
 #include "base/hash.h"
+#include "base/replace_file.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -41,8 +42,7 @@ Status PartWriter::add(std::size_t slot, ByteView line) {
 
 Status PartWriter::keep(const std::filesystem::path& path) {
   if (!file_) return Done{};
-  if (std::fflush(file_.get()) != 0 || fsync(fileno(file_.get())) != 0 ||
-      std::rename(draft_.c_str(), path.c_str()) != 0)
+  if (std::fflush(file_.get()) != 0 || !sync_and_rename(fileno(file_.get()), draft_, path))
     return failure();
   file_.reset();
   return Done{};

@@ -8,6 +8,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/replace_file.h"
+
 namespace parley::cli {
 namespace {
 
@@ -16,8 +18,8 @@ namespace fs = std::filesystem;
 constexpr mode_t kOwnerOnly = S_IRUSR | S_IWUSR;
 
 // The whole text, or nothing is said: history is no data.
-void write_to(const std::string& file, int flags, const std::string& text) {
-  const int to = open(file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | flags, kOwnerOnly);
+void append_history(const std::string& file, const std::string& text) {
+  const int to = open(file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_APPEND, kOwnerOnly);
   if (to < 0) return;
   fchmod(to, kOwnerOnly);
   std::size_t done = 0;
@@ -74,17 +76,13 @@ void ShellHistory::add(const std::string& line) const {
   if (fs::create_directories(folder, failed)) {
     fs::permissions(folder, fs::perms::owner_all, failed);
   }
-  write_to(file_, O_APPEND, line + "\n");
+  append_history(file_, line + "\n");
 }
 
 void ShellHistory::replace(const std::vector<std::string>& lines) const {
   std::string text;
   for (const std::string& line : lines) text += line + "\n";
-  const std::string fresh = file_ + "." + std::to_string(getpid());
-  write_to(fresh, O_EXCL, text);
-  std::error_code failed;
-  fs::rename(fresh, file_, failed);
-  if (failed) fs::remove(fresh, failed);
+  (void)replace_private_file(file_, text);  // after a failure, the next shell tries again
 }
 
 }  // namespace parley::cli

@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/replace_file.h"
 #include "base/units.h"
 
 namespace parley::cli {
@@ -48,14 +49,6 @@ void copy_permissions(const char* from, int to) {
     fremovexattr(to, kAcl);
   }
   fchmod(to, old.st_mode & (has_group ? 0777U : 0707U));
-}
-
-bool sync_name(const std::filesystem::path& path, int file) {
-  const int directory = ::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0) return syncfs(file) == 0;  // a directory that may be written but not read
-  const bool synced = fsync(directory) == 0 || errno == EINVAL;
-  close(directory);
-  return synced;
 }
 
 }  // namespace
@@ -138,16 +131,15 @@ Status WholeFile::keep() {
   if (file_ == stdout) return Done{};
   const int descriptor = fileno(file_);
   copy_permissions(target_.c_str(), descriptor);
-  if (fsync(descriptor) != 0) return failure();
   const auto give_name = [own = kOwnDescriptors + std::to_string(descriptor)](const char* path) {
     return linkat(AT_FDCWD, own.c_str(), AT_FDCWD, path, AT_SYMLINK_FOLLOW);
   };
-  // The second sync is for the file's count of links.
-  if (hidden_name_.empty() && (take_hidden_name(give_name) < 0 || fsync(descriptor) != 0))
+  // An unnamed file is synced before it gets a name, and again for its count of links.
+  if (hidden_name_.empty() && (fsync(descriptor) != 0 || take_hidden_name(give_name) < 0))
     return failure();
-  if (std::rename(hidden_name_.c_str(), target_.c_str()) != 0) return failure();
+  if (!sync_and_rename(descriptor, hidden_name_, target_)) return failure();
   unfinished_file = nullptr;
-  if (sync_name(target_, descriptor)) return Done{};
+  if (sync_folder_of(descriptor, target_)) return Done{};
   return Error{ErrorCode::Internal,
                name_ + " is written, but may not survive a power cut: " + std::strerror(errno)};
 }
