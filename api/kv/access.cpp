@@ -125,11 +125,11 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
     if (!fallback) return fallback.error();
     out.options.or_level = *fallback;
   }
-  if (is_queued(options)) {
-    if (gate_.is_half_full() && world_.background->has_min_share())
-      return world_.background->refuse();
-  } else if (world_.background != nullptr) {
-    world_.background->note_foreground();
+  if (options.is_background) {
+    if (gate_.is_half_full() && world_.background.has_min_share())
+      return world_.background.refuse();
+  } else {
+    world_.background.note_foreground();
   }
   out.timeout = timeout(options.timeout);
   restart_timeout(out);
@@ -137,9 +137,9 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
 }
 
 std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration waited) {
-  if (is_queued(plan.options) && may_shed(waited) && world_.background->is_shared() &&
-      world_.background->has_min_share()) {
-    return world_.background->refuse();
+  if (plan.options.is_background && may_shed(waited) && world_.background.is_shared() &&
+      world_.background.has_min_share()) {
+    return world_.background.refuse();
   }
   const Instant now = world_.loop.now();
   const Duration left = plan.deadline - now;
@@ -159,17 +159,16 @@ std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration wai
 }
 
 void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
-  auto send = alive_.guard([this, queued = is_queued(plan.options)](
+  auto send = alive_.guard([this, queued = plan.options.is_background](
                                replication::ReadRequest request, Then<ReadReply> then) {
     if (!queued) return world_.coordinator.read(std::move(request), std::move(then));
-    world_.background->submit(&Coordinator::read, std::move(request), 1, std::move(then));
+    world_.background.submit(&Coordinator::read, std::move(request), 1, std::move(then));
   });
   auto request = read_request(plan, std::move(key), false);
   if (!plan.options.or_level) return send(std::move(request), std::move(done));
   read_with_fallback(world_.loop, std::move(send), std::move(request), *plan.options.or_level,
                      alive_.guard([this, done = std::move(done)](ReadReply reply) {
-                       if (reply.is_degraded && world_.degraded_reads != nullptr)
-                         world_.degraded_reads->add();
+                       if (reply.is_degraded) world_.degraded_reads.add();
                        done(std::move(reply));
                      }));
 }
@@ -218,9 +217,9 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
         .replaces_all = write.replaces_all,
         .is_serial = write.is_serial};
   };
-  if (!is_queued(plan.options)) return world_.coordinator.write(request(), std::move(done));
+  if (!plan.options.is_background) return world_.coordinator.write(request(), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(write.value ? write.value->size() : 0);
-  world_.background->submit(&Coordinator::write, request(), cost, std::move(done));
+  world_.background.submit(&Coordinator::write, request(), cost, std::move(done));
 }
 
 void Access::apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyReply> done) {
@@ -238,10 +237,10 @@ void Access::apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyRepl
       .default_expiry = plan.options.ignores_default_ttl ? Expiry::never() : plan.default_expiry,
       .trace = plan.options.trace,
       .others_left = plan.options.others_left};
-  if (!is_queued(plan.options))
+  if (!plan.options.is_background)
     return world_.coordinator.apply(std::move(request), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(values::size_of(request.commands));
-  world_.background->submit(&Coordinator::apply, std::move(request), cost, std::move(done));
+  world_.background.submit(&Coordinator::apply, std::move(request), cost, std::move(done));
 }
 
 struct Access::Updating {
@@ -315,9 +314,9 @@ void Access::scan(const Plan& plan, replication::ScanRequest page,
   page.level = plan.level;
   page.deadline = plan.deadline;
   page.others_left = plan.options.others_left;
-  if (!is_queued(plan.options)) return world_.coordinator.scan(std::move(page), std::move(done));
-  world_.background->submit(&Coordinator::scan, std::move(page), BackgroundQueue::kScanCost,
-                            std::move(done));
+  if (!plan.options.is_background) return world_.coordinator.scan(std::move(page), std::move(done));
+  world_.background.submit(&Coordinator::scan, std::move(page), BackgroundQueue::kScanCost,
+                           std::move(done));
 }
 
 void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done) {
@@ -331,16 +330,14 @@ void Access::create_database(const Caller& caller, const std::string& keyspace, 
   const auto serving = view();
   if (!serving) return done(serving.error());
   if (!is_unused_database(**serving, keyspace)) return done(Done{});
-  PARLEY_CHECK(world_.editor != nullptr);
   audit(caller, "create " + keyspace);
-  world_.editor->create_databases({keyspace}, std::move(done));
+  world_.editor.create_databases({keyspace}, std::move(done));
 }
 
 void Access::truncate(const Caller& caller, std::set<std::string> keyspaces, Then<Status> done) {
   if (const Status known = authorize(caller, Right::Login); !known) return done(known);
   const auto serving = view();
   if (!serving) return done(serving.error());
-  PARLEY_CHECK(world_.editor != nullptr);
   // The newest layout may have other keyspaces under these names than this node knows.
   KeyspaceEditor::Allowed ids;
   if (!permits(caller, Right::Admin)) ids.emplace();
@@ -354,7 +351,7 @@ void Access::truncate(const Caller& caller, std::set<std::string> keyspaces, The
     call.append(" ").append(name);
   }
   audit(caller, call);
-  world_.editor->truncate(std::move(keyspaces), std::move(ids), std::move(done));
+  world_.editor.truncate(std::move(keyspaces), std::move(ids), std::move(done));
 }
 
 }  // namespace parley::api::kv

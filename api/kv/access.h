@@ -44,11 +44,11 @@ struct KvWorld {
   std::function<membership::ViewPtr()> view;     // nullptr while not serving
   std::function<std::string()> waiting_for;      // then: why
   auth::Authenticator* authenticator = nullptr;  // null: the node has no secret
-  kv::KeyspaceEditor* editor = nullptr;          // null: the node knows no layouts
-  pubsub::Broker* broker = nullptr;              // null: it passes no messages on
-  replication::Feed* feed = nullptr;
-  kv::BackgroundQueue* background = nullptr;  // null: all requests have the same priority
-  Counter* degraded_reads = nullptr;
+  kv::KeyspaceEditor& editor;
+  pubsub::Broker& broker;
+  replication::Feed& feed;
+  kv::BackgroundQueue& background;
+  Counter& degraded_reads;
 };
 
 namespace kv {
@@ -194,9 +194,6 @@ class Access {
  private:
   struct Updating;
   Result<KeyspaceId> rights_id(std::string_view name) const;
-  bool is_queued(const Options& options) const {
-    return options.is_background && world_.background != nullptr;
-  }
   // For a plan with a fallback, or in the background. `done` comes in a later turn.
   void read_degradable(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);
   void write_next(const std::shared_ptr<Updating>& it);

@@ -69,7 +69,7 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
   if (!ticket) return answer(refused_batch(ticket.error()));
 
   const std::size_t cost = request.writes.size() + BackgroundQueue::cost_of(*bytes);
-  auto run = [this, cost, queued = is_queued(options), request = std::move(request),
+  auto run = [this, cost, queued = options.is_background, request = std::move(request),
               ticket = std::move(*ticket), answer](const Status& has_log) mutable {
     if (!has_log) return answer(refused_batch(has_log.error()));
     Then<replication::BatchReply> then = [held = std::move(ticket),
@@ -78,12 +78,11 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
       answer(std::move(reply));
     };
     if (!queued) return world_.coordinator.batch(std::move(request), std::move(then));
-    world_.background->submit(&replication::Coordinator::batch, std::move(request), cost,
-                              std::move(then));
+    world_.background.submit(&replication::Coordinator::batch, std::move(request), cost,
+                             std::move(then));
   };
-  if (world_.editor == nullptr || (*serving)->keyspace(membership::kSystemKeyspace) != nullptr)
-    return run(Done{});
-  world_.editor->create_system(alive_.guard(std::move(run)));
+  if ((*serving)->keyspace(membership::kSystemKeyspace) != nullptr) return run(Done{});
+  world_.editor.create_system(alive_.guard(std::move(run)));
 }
 
 }  // namespace parley::api::kv

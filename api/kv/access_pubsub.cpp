@@ -25,27 +25,24 @@ pubsub::Subscriptions::Filter readable_databases(const KvWorld& world, const Cal
   };
 }
 
-Error lacks_broker() { return {ErrorCode::Unsupported, "this node passes no messages on"}; }
 Error channels_are_gone() { return {ErrorCode::NotFound, "the keyspace has been dropped"}; }
 
 }  // namespace
 
 void Access::publish(const Plan& plan, pubsub::Message&& message, Then<Result<std::size_t>> done) {
   PARLEY_CHECK(plan.operation == Operation::Write);
-  if (world_.broker == nullptr) return done(lacks_broker());
   const auto serving = view();
   if (!serving) return done(serving.error());
   const auto* keyspace = (*serving)->keyspace(plan.keyspace);
   if (keyspace == nullptr) return done(channels_are_gone());
   message.scope = scope_of(**serving, *keyspace);
-  world_.broker->publish(std::move(message), std::move(done));
+  world_.broker.publish(std::move(message), std::move(done));
 }
 
 Result<std::unique_ptr<pubsub::Subscriber>> Access::subscribe(const CallerPtr& caller,
                                                               const Plan& plan,
                                                               pubsub::SubscribeRequest wanted) {
   PARLEY_CHECK(plan.operation == Operation::Read);
-  if (world_.broker == nullptr) return lacks_broker();
   const auto serving = view();
   if (!serving) return serving.error();
   const auto* keyspace = (*serving)->keyspace(plan.keyspace);
@@ -58,7 +55,7 @@ Result<std::unique_ptr<pubsub::Subscriber>> Access::subscribe(const CallerPtr& c
     return authorize(*caller, Right::Read, name);
   };
   if (const Status valid = check(); !valid) return valid.error();
-  return world_.broker->subscriptions().subscribe(
+  return world_.broker.subscriptions().subscribe(
       {scope_of(**serving, *keyspace),
        [this, caller](const KeyspaceId& id) { return may_hear(world_, *caller, id); },
        std::move(check)},
@@ -66,13 +63,11 @@ Result<std::unique_ptr<pubsub::Subscriber>> Access::subscribe(const CallerPtr& c
 }
 
 std::size_t Access::count_subscribers(const Caller& caller, const Bytes& channel) const {
-  if (world_.broker == nullptr) return 0;
-  return world_.broker->subscriptions().count(channel, readable_databases(world_, caller));
+  return world_.broker.subscriptions().count(channel, readable_databases(world_, caller));
 }
 
 std::vector<ByteView> Access::subscribed_names(const Caller& caller, pubsub::Match match) const {
-  if (world_.broker == nullptr) return {};
-  return world_.broker->subscriptions().names(match, readable_databases(world_, caller));
+  return world_.broker.subscriptions().names(match, readable_databases(world_, caller));
 }
 
 }  // namespace parley::api::kv

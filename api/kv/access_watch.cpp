@@ -80,23 +80,21 @@ Result<std::unique_ptr<replication::Follower>> Access::watch(const CallerPtr& ca
                                                              const Plan& plan,
                                                              replication::WatchRequest wanted) {
   PARLEY_CHECK(plan.operation == Operation::Export);
-  if (world_.feed == nullptr || world_.editor == nullptr)
-    return Error{ErrorCode::Unsupported, "this node has no change feed: upgrade it"};
   const auto serving = view();
   if (!serving) return serving.error();
   const auto* keyspace = (*serving)->keyspace(plan.keyspace);
   if (keyspace == nullptr) return Error{ErrorCode::NotFound, "the keyspace was dropped"};
-  if (world_.feed->followers() >= world_.options.max_followers()) {
+  if (world_.feed.followers() >= world_.options.max_followers()) {
     return Error{ErrorCode::Overloaded,
                  "this node has too many followers: try another one, or raise serve.max_followers",
                  1000};
   }
   const auto enable = [this, caller, name = keyspace->name](Then<Status> done) {
     audit(*caller, "turn on the feed of " + name);
-    world_.editor->enable_feed(name, std::move(done));
+    world_.editor.enable_feed(name, std::move(done));
   };
   auto follower =
-      world_.feed->follow(**serving, {std::move(wanted), keyspace->name, plan.timeout, enable});
+      world_.feed.follow(**serving, {std::move(wanted), keyspace->name, plan.timeout, enable});
   if (!follower) return follower;
   return std::unique_ptr<replication::Follower>(
       std::make_unique<CheckedFollower>(*this, caller, keyspace->name, std::move(*follower)));

@@ -369,11 +369,11 @@ KvWorld WiredNode::kv_world() {
           [this] { return view_if(takes_requests); },
           [this] { return not_ready().value_or("this node has failed"); },
           security_.authenticator(),
-          editor_.get(),
-          broker_.get(),
-          feed_.get(),
-          background_.get(),
-          &degraded_reads_};
+          *editor_,
+          *broker_,
+          *feed_,
+          *background_,
+          degraded_reads_};
 }
 
 // Some may have moved to where only their names lead.

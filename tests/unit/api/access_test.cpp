@@ -4,6 +4,7 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 
 namespace parley::api::kv {
 namespace {
@@ -55,8 +56,8 @@ struct Served {
   fake::Coordinator coordinator{loop};
   std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
   membership::KeyspaceRecord& keyspace = view->keyspaces.emplace_back();
-  Access access{{options, loop, coordinator, [this] { return view; }, [] { return "joining"; }},
-                {}};
+  fake::KvParts parts{loop, coordinator, [this] { return view; }};
+  Access access{parts.world(options, "joining"), {}};
   CallerPtr caller = std::make_shared<Caller>();
   replication::ReadReply seen = with_values(1);
   Duration read_takes = 1ms;

@@ -10,6 +10,7 @@
 #include "membership/layout/layout.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/http_world.h"
+#include "tests/unit/api/kv_parts.h"
 
 namespace parley::fake {
 
@@ -24,6 +25,7 @@ struct ApiWorld {
   ClusterAdmin admin{node.loop()};
   api::ServeOptions options;
   bool ready = true;
+  KvParts kv_parts{node.loop(), coordinator, [this] { return view(); }};
   std::unique_ptr<api::HttpApi> api;
 
   int given_up = 0;
@@ -31,10 +33,8 @@ struct ApiWorld {
   explicit ApiWorld(std::size_t connections = 16, bool asked = true) {
     api::HttpApiTerms terms{connections, [] { return 1000; }};
     if (!asked) terms.given_up = [this] { ++given_up; };
-    auto opened = api::open_http_api(
-        at,
-        {options, node.loop(), coordinator, [this] { return view(); }, [] { return "joining"; }},
-        admin, terms, port, node.network(), {}, registry);
+    auto opened = api::open_http_api(at, kv_parts.world(options, "joining"), admin, terms, port,
+                                     node.network(), {}, registry);
     REQUIRE(opened.ok());
     api = std::move(*opened);
   }

@@ -5,6 +5,7 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 
 namespace parley::api {
 namespace {
@@ -76,18 +77,16 @@ struct Two {
   CountedAdmin own{here.loop(), kHere}, other{there.loop(), kThere};
   fake::Coordinator coordinator{there.loop()};
   ServeOptions options;
+  fake::KvParts own_parts{here.loop(), coordinator, fake::one_keyspace};
+  fake::KvParts other_parts{there.loop(), coordinator, [] { return nullptr; }};
   std::unique_ptr<ClientListener> listener;
-  std::unique_ptr<ConsoleService> console = std::make_unique<ConsoleService>(
-      own, KvWorld{options, here.loop(), coordinator, fake::one_keyspace, {}}, port,
-      here.network());
+  std::unique_ptr<ConsoleService> console =
+      std::make_unique<ConsoleService>(own, own_parts.world(options), port, here.network());
 
   Two() { listen(); }
   void listen() {
-    auto opened = ClientListener::open(
-        {kThere, 7400},
-        {options, there.loop(), coordinator, [] { return membership::ViewPtr{}; },
-         [] { return std::string("x"); }},
-        other, there.network(), Logger{}, metrics);
+    auto opened = ClientListener::open({kThere, 7400}, other_parts.world(options, "x"), other,
+                                       there.network(), Logger{}, metrics);
     REQUIRE(opened.ok());
     listener = std::move(*opened);
   }

@@ -4,13 +4,14 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 
 namespace parley::api::kv {
 namespace {
 
 // Two listeners before a coordinator that serves ten writes a millisecond, in order.
 struct BusyNode {
-  static constexpr std::size_t kCapacity = 2048;
+  static constexpr std::size_t kCapacity = fake::KvParts::kCapacity;
   struct Clients {
     Access& access;
     bool is_background = false, have_stopped = false;
@@ -31,12 +32,6 @@ struct BusyNode {
         done({});
       });
     };
-  }
-  KvWorld kv() {
-    KvWorld out{options, loop, coordinator, [this] { return view; }, {}};
-    out.background = &queue;
-    out.degraded_reads = &degraded;
-    return out;
   }
   // Each client writes again as soon as it has its answer, or soon after a refusal.
   void start(Clients& all, int count) {
@@ -65,12 +60,10 @@ struct BusyNode {
   runtime::Loop& loop = world.node("127.0.0.1").loop();
   Instant free_at = loop.now();
   ServeOptions options;
-  MetricRegistry metrics;
-  Counter degraded;
   fake::Coordinator coordinator{loop};
   std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
-  BackgroundQueue queue{loop, coordinator, kCapacity, metrics};
-  Access first{kv(), {16384, 16384}}, second{kv(), {16384, 200}};
+  fake::KvParts parts{loop, coordinator, [this] { return view; }};
+  Access first{parts.world(options), {16384, 16384}}, second{parts.world(options), {16384, 200}};
   CallerPtr caller = std::make_shared<Caller>();
 };
 
@@ -130,7 +123,7 @@ TEST_CASE_METHOD(BusyNode, "fallback: it begins after a failure or half of the t
   world.run_for(3s);
   CHECK(answer == it.answer);
   CHECK(coordinator.reads == it.reads);
-  CHECK(degraded.value() == (answer.starts_with("degraded") ? 1U : 0U));
+  CHECK(parts.degraded_reads.value() == (answer.starts_with("degraded") ? 1U : 0U));
 }
 
 TEST_CASE_METHOD(BusyNode, "background: imports give way to another listener, and go on", "[api]") {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tests/unit/api/api_world.h"
+#include "tests/unit/api/kv_parts.h"
 #include "tests/unit/api/redis_world.h"
 #include "tests/unit/replication/test_cluster.h"
 
@@ -12,10 +13,12 @@ using replication::test::Cluster;
 class Doors {
  public:
   Doors(Cluster& cluster, std::size_t at)
-      : cluster_(cluster), address_(Cluster::address(at)), node_(*cluster.nodes[at].host) {
-    const KvWorld world{options_, node_.loop(), cluster.coordinator(at),
-                        [&cluster, at] { return cluster.nodes[at].view; },
-                        [] { return "joining"; }};
+      : cluster_(cluster),
+        address_(Cluster::address(at)),
+        node_(*cluster.nodes[at].host),
+        parts_(node_.loop(), cluster.coordinator(at),
+               [&cluster, at] { return cluster.nodes[at].view; }) {
+    const KvWorld world = parts_.world(options_, "joining");
     auto http = open_http_api({address_, 7404}, world, admin_, {8, [] { return 1000; }}, kj_,
                               node_.network(), {}, registry_);
     auto redis =
@@ -52,6 +55,7 @@ class Doors {
   ServeOptions options_;
   runtime::KjPort kj_{node_.loop()};
   fake::ClusterAdmin admin_{node_.loop()};
+  fake::KvParts parts_;
   std::unique_ptr<HttpApi> http_;
   std::unique_ptr<RedisPort> redis_;
 };

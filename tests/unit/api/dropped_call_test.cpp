@@ -7,6 +7,7 @@
 
 #include "api/server/admin/admin_service.h"
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley {
@@ -69,9 +70,8 @@ TEST_CASE("client calls: a dropped call ends before it has an answer", "[api][cl
   coordinator.on_read = [&](auto, auto done) { unanswered.push_back(std::move(done)); };
   SilentAdmin admin(pair.here.loop());
   api::ServeOptions options;
-  const auto state = std::make_shared<api::ServeState>(
-      api::KvWorld{options, pair.here.loop(), coordinator, fake::one_keyspace, [] { return ""; }},
-      api::CallLimits{});
+  fake::KvParts parts(pair.here.loop(), coordinator, fake::one_keyspace);
+  const auto state = std::make_shared<api::ServeState>(parts.world(options), api::CallLimits{});
 
   kj::Own<kj::AsyncIoStream> near, far;
   pair.connect([&](auto c) { near = runtime::kj_stream(std::move(c), {}); },

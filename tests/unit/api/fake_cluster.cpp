@@ -3,6 +3,7 @@
 #include "base/batch.h"
 #include "base/glob.h"
 #include "ring/ring.h"
+#include "tests/unit/api/kv_parts.h"
 #include "values/table.h"
 
 namespace parley::fake {
@@ -402,11 +403,9 @@ void ServedNode::run(std::promise<bool>& listening) {
   Coordinator coordinator(world_->loop());
   ClusterAdmin admin(world_->loop());
   coordinator_ = &coordinator;
-  auto listener = api::ClientListener::open(
-      at_,
-      {options, world_->loop(), coordinator, [this] { return make_view(); },
-       [] { return std::string("its seeds"); }},
-      admin, world_->network(), Logger{}, metrics_);
+  KvParts parts(world_->loop(), coordinator, [this] { return make_view(); });
+  auto listener = api::ClientListener::open(at_, parts.world(options, "its seeds"), admin,
+                                            world_->network(), Logger{}, metrics_);
   if (!listener) return listening.set_value(false);
   listener_ = std::move(*listener);
   listening.set_value(true);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley::api {
@@ -14,9 +15,8 @@ struct Service {
   runtime::KjPair pair;
   ServeOptions options;
   fake::Coordinator coordinator{pair.here.loop()};
-  const ServeStatePtr state = std::make_shared<ServeState>(
-      KvWorld{options, pair.here.loop(), coordinator, fake::one_keyspace, [] { return ""; }},
-      CallLimits{});
+  fake::KvParts parts{pair.here.loop(), coordinator, fake::one_keyspace};
+  const ServeStatePtr state = std::make_shared<ServeState>(parts.world(options), CallLimits{});
   const kv::CallerPtr connection = std::make_shared<kv::Caller>();
   schema::KeyValue::Client client = kj::heap<KvService>(state, connection);
 };

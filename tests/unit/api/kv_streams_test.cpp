@@ -1,6 +1,6 @@
 // The life of a stream's capability in the node, shown with subscriptions.
-#include "api/pubsub/broker.h"
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley::api::streams_test {
@@ -11,16 +11,8 @@ using Code = schema::ErrorCode;
 struct ServedStreams : runtime::KjPair {
   fake::Coordinator coordinator{here.loop()};
   ServeOptions options;
-  runtime::RpcOptions rpc_options;
-  MetricRegistry metrics;
-  std::unique_ptr<runtime::Rpc> rpc =
-      std::move(*runtime::make_rpc(rpc_options, {fake::node_id(1), 1, {{7}}, "test"},
-                                   {"127.0.0.1", 7401}, here.loop(), here.network(), {}, metrics));
-  pubsub::Broker broker{here.loop(), *rpc, fake::one_keyspace, metrics};
-  ServeStatePtr state =
-      std::make_shared<ServeState>(KvWorld{options, here.loop(), coordinator, fake::one_keyspace,
-                                           [] { return ""; }, nullptr, nullptr, &broker},
-                                   CallLimits{});
+  fake::KvParts parts{here.loop(), coordinator, fake::one_keyspace};
+  ServeStatePtr state = std::make_shared<ServeState>(parts.world(options), CallLimits{});
   schema::KeyValue::Client service{kj::heap<KvService>(state, std::make_shared<kv::Caller>())};
 
   auto subscribe() {

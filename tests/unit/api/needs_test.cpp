@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley {
@@ -15,10 +16,8 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
   const api::ServeOptions options;
   const auto view = std::make_shared<membership::View>();
   view->keyspaces.emplace_back().name = "default";
-  const auto state = std::make_shared<api::ServeState>(
-      api::KvWorld{options, pair.here.loop(), coordinator,
-                   [view] { return membership::ViewPtr(view); }, [] { return ""; }},
-      api::CallLimits{});
+  fake::KvParts parts(pair.here.loop(), coordinator, [view] { return view; });
+  const auto state = std::make_shared<api::ServeState>(parts.world(options), api::CallLimits{});
   KeyValue::Client service(kj::heap<api::KvService>(state, std::make_shared<api::kv::Caller>()));
   const std::uint8_t needs =
       GENERATE(std::uint8_t{0}, std::uint8_t{1}, std::uint8_t{2}, std::uint8_t{128});

@@ -8,6 +8,7 @@
 #include "api/redis/redis_port.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/http_world.h"
+#include "tests/unit/api/kv_parts.h"
 
 namespace parley::fake {
 
@@ -22,13 +23,13 @@ struct RedisWorld {
   ClusterAdmin admin{node.loop()};
   api::ServeOptions options;
   std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
+  KvParts kv_parts{node.loop(), coordinator, [this] { return view; }};
   std::unique_ptr<api::RedisPort> port;
 
   explicit RedisWorld(std::size_t connections = 8) {
     view->keyspaces.emplace_back().name = "default";
-    auto opened = api::open_redis_port(
-        at, {options, node.loop(), coordinator, [this] { return view; }, [] { return "joining"; }},
-        admin, connections, node.network(), {}, registry);
+    auto opened = api::open_redis_port(at, kv_parts.world(options, "joining"), admin, connections,
+                                       node.network(), {}, registry);
     REQUIRE(opened.ok());
     port = std::move(*opened);
   }

@@ -6,10 +6,10 @@
 
 #include "api/console/console.h"
 #include "api/http/http_api.h"
-#include "api/kv/keyspace_editor.h"
 #include "base/hash.h"
 #include "runtime/tls/lobby.h"
 #include "tests/unit/api/api_world.h"
+#include "tests/unit/api/kv_parts.h"
 #include "tests/unit/api/raw_messages.h"
 #include "tests/unit/api/redis_world.h"
 
@@ -188,10 +188,8 @@ struct SecuredWorld {
   api::ServeOptions options;
   std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
   CountedProposer proposer{node.loop(), *view};
-  api::kv::KeyspaceEditor editor{proposer, node.loop(), Random(1)};
-  const api::KvWorld kv{
-      options,        node.loop(), coordinator, [this] { return view; }, [] { return "its seeds"; },
-      &authenticator, &editor};
+  KvParts kv_parts{node.loop(), coordinator, [this] { return view; }, &proposer};
+  const api::KvWorld kv = kv_parts.world(options, "its seeds", &authenticator);
   api::kv::Access access{kv, {}};
   std::unique_ptr<api::ClientListener> rpc;
   std::unique_ptr<api::RedisPort> redis;

@@ -5,6 +5,7 @@
 
 #include <capnp/rpc-twoparty.h>
 
+#include <list>
 #include <map>
 #include <set>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "base/random.h"
 #include "runtime/kj/segment_guard.h"
 #include "tests/unit/api/fake_cluster.h"
+#include "tests/unit/api/kv_parts.h"
 #include "tests/unit/api/raw_messages.h"
 #include "tests/unit/runtime/kj_pair.h"
 
@@ -77,7 +79,7 @@ struct Server {
 
   ServeStatePtr state_of(runtime::Loop& loop, fake::Coordinator& asked) {
     return std::make_shared<ServeState>(
-        KvWorld{options, loop, asked, fake::one_keyspace, [] { return ""; }}, CallLimits{});
+        parts.emplace_back(loop, asked, fake::one_keyspace).world(options), CallLimits{});
   }
 
   // What came for each question since the last time, in order.
@@ -127,6 +129,7 @@ struct Server {
   ServeOptions options;
   fake::Coordinator coordinator, of_library;
   std::vector<std::function<void(replication::ReadReply)>> unanswered;
+  std::list<fake::KvParts> parts;
   const ServeStatePtr state;
   bool serves = true;
   runtime::MessageDoor* its_door = nullptr;  // in the stream
