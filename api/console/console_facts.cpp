@@ -9,6 +9,7 @@
 #include "api/console/console_links.h"
 #include "api/schema/client_codec.h"
 #include "api/schema/console.capnp.h"
+#include "api/schema/field_codec.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "base/collection.h"
 #include "base/metric.h"
@@ -53,13 +54,8 @@ struct PairSums {
 
 void write_faults(const std::vector<client::FaultRow>& in, words::Cluster::Node::Builder node) {
   auto out = node.initFaults(count(in.size()));
-  for (unsigned i = 0; i < in.size(); ++i) {
-    out[i].setId(real(in[i].id));
-    out[i].setText(text_for(in[i].text));
-    out[i].setNote(text_for(in[i].spec.note));
-    out[i].setLeftMs(real(in[i].left_ms));
-    out[i].setKind(text_for(in[i].spec.kind));
-  }
+  wire::write_list(in, out);
+  for (unsigned i = 0; i < in.size(); ++i) wire::write_fields(in[i].spec, out[i]);
 }
 
 void write_word(const NodeWord& in, words::Cluster::Node::Builder out) {
@@ -79,17 +75,7 @@ void write_word(const NodeWord& in, words::Cluster::Node::Builder out) {
 
 void write_node(const ConsoleFacts& facts, const client::StatusRow& row,
                 words::Cluster::Node::Builder out) {
-  out.setAddress(text_for(row.address));
-  out.setNode(text_for(row.node));
-  out.setStatus(text_for(row.status));
-  out.setRack(text_for(row.rack));
-  out.setDc(text_for(row.dc));
-  out.setLoadBytes(real(row.load_bytes));
-  out.setFreeBytes(real(row.free_bytes));
-  out.setCapacityBytes(real(row.capacity_bytes));
-  out.setOwns(row.owns);
-  out.setTokens(row.tokens);
-  out.setHintsFor(real(row.hints_for));
+  wire::write_fields(row, out, /*except=*/"faults");
   out.setFaultCount(real(row.faults));
   out.setLastHeardMs(-1);
   out.setRttMs(-1);
@@ -133,15 +119,7 @@ void write_hints(std::vector<client::HintRow> rows, words::Cluster::Builder clus
   std::stable_sort(rows.begin(), rows.end(),
                    [](const auto& one, const auto& other) { return one.hints > other.hints; });
   rows.resize(std::min(rows.size(), kHintRowsMost));
-  auto out = cluster.initHints(count(rows.size()));
-  for (unsigned i = 0; i < rows.size(); ++i) {
-    out[i].setHolder(text_for(rows[i].holder));
-    out[i].setTarget(text_for(rows[i].target));
-    out[i].setHints(real(rows[i].hints));
-    out[i].setSoleHints(real(rows[i].sole_hints));
-    out[i].setBytes(real(rows[i].bytes));
-    out[i].setOldestMs(real(rows[i].oldest_ms));
-  }
+  wire::write_list(rows, cluster.initHints(count(rows.size())));
 }
 
 void write_repair(const std::vector<client::RepairRow>& rows, words::Cluster::Repair::Builder out) {
@@ -171,36 +149,16 @@ void write_repair(const std::vector<client::RepairRow>& rows, words::Cluster::Re
 }
 
 void write_work(const std::vector<client::WorkRow>& rows, words::Cluster::Builder cluster) {
-  auto out = cluster.initWork(count(rows.size()));
-  for (unsigned i = 0; i < rows.size(); ++i) {
-    out[i].setOp(text_for(rows[i].op));
-    out[i].setLevel(text_for(rows[i].level));
-    out[i].setOk(real(rows[i].ok));
-    out[i].setRefused(real(rows[i].refused));
-    out[i].setUnknown(real(rows[i].unknown));
-    auto buckets = out[i].initBuckets(count(rows[i].buckets.size()));
-    for (unsigned b = 0; b < rows[i].buckets.size(); ++b) buckets.set(b, real(rows[i].buckets[b]));
-  }
+  wire::write_list(rows, cluster.initWork(count(rows.size())));
   auto bounds = cluster.initBounds(count(Histogram::kBounds.size()));
   for (unsigned i = 0; i < Histogram::kBounds.size(); ++i) bounds.set(i, Histogram::kBounds[i]);
-}
-
-void write_waiting(const std::vector<client::WaitingRow>& rows, words::Cluster::Builder cluster) {
-  auto out = cluster.initWaiting(count(rows.size()));
-  for (unsigned i = 0; i < rows.size(); ++i) {
-    out[i].setAddress(text_for(rows[i].address));
-    out[i].setWaitsFor(text_for(rows[i].waits_for));
-  }
 }
 
 void write_change(const client::RingChange& change, words::Cluster::Builder cluster) {
   if (change.kind == client::RingChangeKind::None) return;
   auto out = cluster.initChange();
-  out.setKind(static_cast<words::Cluster::Change::Kind>(change.kind));
-  out.setAddress(text_for(change.address));
-  out.setState(text_for(change.state));
-  out.setCopied(change.knows_progress() ? change.copied : -1);
-  out.setLeftMs(real(change.left_ms));
+  wire::write_fields(change, out);
+  if (!change.knows_progress()) out.setCopied(-1);
 }
 
 void write_keyspaces(std::vector<membership::KeyspaceRecord> rows,
@@ -235,8 +193,7 @@ std::string cluster_json(const ConsoleFacts& facts) {
     out.setReady(text_for(facts.self.ready));
     out.setUptimeMs(real(facts.self.uptime_ms));
     out.setGeneration(real(facts.self.generation));
-    out.setRingDigest(text_for(facts.status.ring_digest));
-    out.setViewsAgree(facts.status.views_agree);
+    wire::write_fields(facts.status, out, /*except=*/"nodes");
     const auto own = facts.words.find(facts.self.address);
     out.setFaultsAllowed(own != facts.words.end() && own->second.faults.has_value());
     auto nodes = out.initNodes(count(facts.status.nodes.size()));
@@ -247,10 +204,7 @@ std::string cluster_json(const ConsoleFacts& facts) {
     write_hints(facts.hints.rows, out);
     write_repair(facts.repair.rows, out.initRepair());
     write_work(facts.work, out);
-    client::write_texts(facts.status.no_answer,
-                        out.initNoAnswer(count(facts.status.no_answer.size())));
     out.setNotAsked(count(facts.not_asked));
-    write_waiting(facts.status.waiting, out);
     write_change(facts.change, out);
     write_keyspaces(facts.keyspaces, out);
   });
@@ -283,16 +237,12 @@ std::string key_json(const std::string& keyspace, const Bytes& key,
     out.setKeyspace(text_for(keyspace));
     out.setSlot(static_cast<std::uint16_t>(slot_of(token)));
     out.setToken(text_for(digest_text(token)));
-    out.setExists(found.exists);
-    out.setDiverged(found.diverged);
+    wire::write_fields(found, out, /*except=*/"replicas");
     auto replicas = out.initReplicas(count(found.replicas.size()));
     for (unsigned i = 0; i < found.replicas.size(); ++i) {
       const client::InspectRow& row = found.replicas[i];
-      replicas[i].setAddress(text_for(row.address));
+      wire::write_fields(row, replicas[i], /*except=*/"type");
       replicas[i].setState(state_of(row));
-      replicas[i].setVersion(text_for(row.version));
-      replicas[i].setDigest(text_for(row.digest));
-      replicas[i].setHintsPending(real(row.hints_pending));
       if (row.is_serial) out.setSerial(true);
       if (i < types.size() && types[i] != ValueType::String) replicas[i].setType(to_text(types[i]));
     }

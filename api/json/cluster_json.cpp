@@ -1,82 +1,94 @@
+// An object has the fields of its struct's list (api/schema/admin_fields.h), under their names and
+// in their order. The functions here only state where the released JSON differs from that.
 #include "api/json/cluster_json.h"
 
-#include <utility>
-
 #include "api/json/row_json.h"
+#include "api/schema/admin_fields.h"
 #include "base/collection.h"
 
 namespace parley::api {
+namespace {
+
+Json field_json(const client::StatusRow& row);
+Json field_json(const client::InspectRow& row);
+Json field_json(const client::PurgeStatus& status) { return purge_json(status); }
+template <typename T>
+Json field_json(const T& value);
+
+template <typename T>
+Json field_json(const std::vector<T>& rows) {
+  Json out = Json::array();
+  for (const T& row : rows) out.push_back(field_json(row));
+  return out;
+}
+
+struct JsonShape {
+  std::vector<const char*> first = {};  // these keys lead, and are null unless they are set
+  std::vector<const char*> omitted = {};
+};
+
+template <typename T>
+Json listed_json(const T& value, const JsonShape& shape = {}) {
+  const auto names = split_field_names(FieldList<T>::kNames);
+  Json out;
+  for (const char* name : shape.first) out[name] = nullptr;
+  FieldList<T>::visit(value, [&](std::size_t position, const auto& member) {
+    out[names[position]] = field_json(member);
+  });
+  for (const char* name : shape.omitted) out.erase(name);
+  return out;
+}
+
+template <typename T>
+Json field_json(const T& value) {
+  if constexpr (requires { FieldList<T>::kNames; })
+    return listed_json(value);
+  else
+    return value;
+}
+
+Json field_json(const client::StatusRow& row) {
+  Json out = listed_json(row, {.omitted = {"dc", "tokens", "client_port"}});
+  if (row.capacity_bytes == 0) out["free_bytes"] = out["capacity_bytes"] = nullptr;
+  return out;
+}
+
+Json field_json(const client::InspectRow& row) {
+  Json out = listed_json(row, {.first = {"address", "version", "context", "digest", "tombstone",
+                                         "hints_pending", "reachable"},
+                               .omitted = {"is_serial", "type", "expires_ms"}});
+  if (row.is_serial) out["serial"] = true;
+  if (row.type != ValueType::String) out["type"] = to_text(row.type);
+  put_expiry(out, {row.expires_ms});
+  return out;
+}
+
+}  // namespace
 
 Json status_json(const client::ClusterStatus& status) {
-  Json nodes = Json::array();
-  for (const auto& node : status.nodes) {
-    const bool knows_room = node.capacity_bytes > 0;
-    nodes.push_back({{"address", node.address},
-                     {"status", node.status},
-                     {"node", node.node},
-                     {"rack", node.rack},
-                     {"load_bytes", node.load_bytes},
-                     {"owns", node.owns},
-                     {"hints_for", node.hints_for},
-                     {"faults", node.faults},
-                     {"free_bytes", knows_room ? Json(node.free_bytes) : Json()},
-                     {"capacity_bytes", knows_room ? Json(node.capacity_bytes) : Json()}});
-  }
-  return {{"nodes", std::move(nodes)},
-          {"ring_digest", status.ring_digest},
-          {"views_agree", status.views_agree},
-          {"cluster", status.cluster_name},
-          {"cluster_id", status.cluster_id},
-          {"spreads_over_racks", status.spreads_over_racks},
-          {"no_answer", status.no_answer},
-          {"waiting", waiting_json(status.waiting)},
-          {"purge", purge_json(status.purge)},
-          {"layout", status.layout},
-          {"missed_change", status.missed_change}};
+  Json out = listed_json(status, {.first = {"nodes", "ring_digest", "views_agree", "cluster",
+                                            "cluster_id", "spreads_over_racks"},
+                                  .omitted = {"cluster_name"}});
+  out["cluster"] = status.cluster_name;
+  return out;
 }
 
 Json purge_json(const client::PurgeStatus& status) {
-  const bool is_held_up = !status.held_up_by.empty();
-  return {
-      {"erased_to", status.erased_to_ms > 0 ? Json(rfc3339_text({status.erased_to_ms})) : Json()},
-      {"running", status.running},
-      {"held_up_by", is_held_up ? Json(status.held_up_by) : Json()},
-      {"reason", is_held_up ? Json(status.reason) : Json()},
-      {"old_disks", status.old_disks}};
+  Json out =
+      listed_json(status, {.first = {"erased_to"}, .omitted = {"erased_to_ms", "target_ms"}});
+  if (status.erased_to_ms > 0) out["erased_to"] = rfc3339_text({status.erased_to_ms});
+  if (status.held_up_by.empty()) out["held_up_by"] = out["reason"] = nullptr;
+  return out;
 }
 
-Json waiting_json(const std::vector<client::WaitingRow>& waiting) {
-  Json rows = Json::array();
-  for (const auto& row : waiting) {
-    rows.push_back({{"address", row.address}, {"node", row.node}, {"waits_for", row.waits_for}});
-  }
-  return rows;
-}
+Json waiting_json(const std::vector<client::WaitingRow>& waiting) { return field_json(waiting); }
 
 Json inspect_json(const client::InspectResult& result) {
-  Json rows = Json::array();
-  for (const auto& row : result.replicas) {
-    rows.push_back({{"address", row.address},
-                    {"version", row.version},
-                    {"context", row.context},
-                    {"digest", row.digest},
-                    {"tombstone", row.tombstone},
-                    {"hints_pending", row.hints_pending},
-                    {"reachable", row.reachable},
-                    {"node", row.node},
-                    {"damaged", row.damaged},
-                    {"not_ready", row.not_ready}});
-    if (row.is_serial) rows.back()["serial"] = true;
-    if (row.type != ValueType::String) rows.back()["type"] = to_text(row.type);
-    put_expiry(rows.back(), {row.expires_ms});
-  }
-  return {{"replicas", std::move(rows)}, {"diverged", result.diverged}};
+  return listed_json(result, {.omitted = {"exists"}});
 }
 
 Json endpoints_json(const std::vector<client::ReplicaAddress>& replicas) {
-  Json rows = Json::array();
-  for (const auto& row : replicas) rows.push_back({{"address", row.address}, {"node", row.node}});
-  return {{"replicas", std::move(rows)}};
+  return {{"replicas", field_json(replicas)}};
 }
 
 }  // namespace parley::api

@@ -110,86 +110,39 @@ ReadResult read_result(schema::ReadResult::Reader in);
 Topology read_topology(schema::Topology::Reader in);
 void write_topology(const Topology& topology, schema::Topology::Builder out);
 
-void write_struct(const StatusRow& in, schema::ClusterStatus::Row::Builder out);
-StatusRow read_struct(schema::ClusterStatus::Row::Reader in);
-void write_struct(const WaitingRow& in, schema::ClusterStatus::Waiting::Builder out);
-WaitingRow read_struct(schema::ClusterStatus::Waiting::Reader in);
-void write_struct(const RingRow& in, schema::RingInfo::Row::Builder out);
-RingRow read_struct(schema::RingInfo::Row::Reader in);
-void write_struct(const InspectRow& in, schema::InspectResult::Row::Builder out);
-InspectRow read_struct(schema::InspectResult::Row::Reader in);
+// These structs have the same name in the schema, and their codecs follow from admin_fields.h.
+// Levels have to be checked before they are written.
+// clang-format off
+#define PARLEY_ADMIN_STRUCTS(X) \
+  X(ClusterStatus) X(PurgeStatus) X(RingInfo) X(InspectResult) X(NodeInfo) X(KeyspaceInfo) \
+  X(KeyspaceList) X(KeyspaceSettings) X(RingPlan) X(RingChange) X(NodeLatencies) \
+  X(UserChange) X(ReplicaAddress) X(GossipRow) X(HintRow) X(RepairRow) \
+  X(ConflictRow) X(RingEvent) X(FaultRow) X(User) X(NodeSecurity)
+// clang-format on
+#define PARLEY_DECLARE_CODEC(Name)                                                              \
+  void write_struct(const Name& in, schema::Name::Builder out);                                 \
+  void write_rows(const std::vector<client::Name>& in, capnp::List<schema::Name>::Builder out); \
+  client::Name read_struct(schema::Name::Reader in);
+PARLEY_ADMIN_STRUCTS(PARLEY_DECLARE_CODEC)
+#undef PARLEY_DECLARE_CODEC
 
-void write_struct(const PurgeStatus& in, schema::PurgeStatus::Builder out);
-PurgeStatus read_struct(schema::PurgeStatus::Reader in);
-void write_struct(const User& in, schema::User::Builder out);
-User read_struct(schema::User::Reader in);
-void write_struct(const UserChange& in, schema::UserChange::Builder out);
-UserChange read_struct(schema::UserChange::Reader in);
-void write_struct(const NodeSecurity& in, schema::NodeSecurity::Builder out);
-NodeSecurity read_struct(schema::NodeSecurity::Reader in);
-void write_struct(const ClusterStatus& in, schema::ClusterStatus::Builder out);
-void write_struct(const RingInfo& in, schema::RingInfo::Builder out);
-void write_struct(const ReplicaAddress& in, schema::ReplicaAddress::Builder out);
-void write_struct(const InspectResult& in, schema::InspectResult::Builder out);
-void write_struct(const NodeInfo& in, schema::NodeInfo::Builder out);
-void write_struct(const GossipRow& in, schema::GossipRow::Builder out);
-void write_struct(const HintRow& in, schema::HintRow::Builder out);
-void write_struct(const RepairRow& in, schema::RepairRow::Builder out);
-void write_struct(const KeyspaceInfo& in, schema::KeyspaceInfo::Builder out);
-void write_struct(const ConflictRow& in, schema::ConflictRow::Builder out);
+void write_struct(const SlotSums& in, schema::Admin::SlotSumsResults::Builder out);
+SlotSums read_struct(schema::Admin::SlotSumsResults::Reader in);
+void write_struct(const ConflictPage& in, schema::Admin::ConflictsResults::Builder out);
+ConflictPage read_struct(schema::Admin::ConflictsResults::Reader in);
+
 void write_struct(const RingOrder& in, schema::RingOrder::Builder out);
-void write_struct(const RingPlanRow& in, schema::RingPlan::Row::Builder out);
-void write_struct(const RingPlan& in, schema::RingPlan::Builder out);
-void write_struct(const RingChangeRow& in, schema::RingChange::Row::Builder out);
-void write_struct(const RingChange& in, schema::RingChange::Builder out);
-void write_struct(const RingEvent& in, schema::RingEvent::Builder out);
-
-ClusterStatus read_struct(schema::ClusterStatus::Reader in);
-RingInfo read_struct(schema::RingInfo::Reader in);
-ReplicaAddress read_struct(schema::ReplicaAddress::Reader in);
-InspectResult read_struct(schema::InspectResult::Reader in);
-NodeInfo read_struct(schema::NodeInfo::Reader in);
-GossipRow read_struct(schema::GossipRow::Reader in);
-HintRow read_struct(schema::HintRow::Reader in);
-RepairRow read_struct(schema::RepairRow::Reader in);
-KeyspaceInfo read_struct(schema::KeyspaceInfo::Reader in);
-ConflictRow read_struct(schema::ConflictRow::Reader in);
 // nullopt: a later version's word.
 std::optional<RingOrder> read_struct(schema::RingOrder::Reader in);
-RingPlanRow read_struct(schema::RingPlan::Row::Reader in);
-RingPlan read_struct(schema::RingPlan::Reader in);
-RingChangeRow read_struct(schema::RingChange::Row::Reader in);
-RingChange read_struct(schema::RingChange::Reader in);
-RingEvent read_struct(schema::RingEvent::Reader in);
 
 // The words of a spec name something that can be sent; whether it can be done the node says.
 Status check_fault(const FaultSpec& spec);
 void write_struct(const FaultSpec& in, schema::Fault::Builder out);  // checked
-void write_struct(const FaultRow& in, schema::FaultRow::Builder out);
 FaultSpec read_struct(schema::Fault::Reader in);
-FaultRow read_struct(schema::FaultRow::Reader in);
-
-void write_struct(const KeyspaceList& in, schema::KeyspaceList::Builder out);
-KeyspaceList read_struct(schema::KeyspaceList::Reader in);
-// The levels were checked.
-void write_struct(const KeyspaceSettings& in, schema::KeyspaceSettings::Builder out);
-KeyspaceSettings read_struct(schema::KeyspaceSettings::Reader in);
-void write_struct(const RingPlanKeyspace& in, schema::RingPlan::Keyspace::Builder out);
-RingPlanKeyspace read_struct(schema::RingPlan::Keyspace::Reader in);
-
-void write_struct(const WorkRow& in, schema::WorkRow::Builder out);
-WorkRow read_struct(schema::WorkRow::Reader in);
-
-void write_struct(const NodeLatencies& in, schema::NodeLatencies::Builder out);
-NodeLatencies read_struct(schema::NodeLatencies::Reader in);
 
 void write_texts(const std::vector<std::string>& in, capnp::List<capnp::Text>::Builder out);
 std::vector<std::string> read_texts(capnp::List<capnp::Text>::Reader in);
 
-template <typename Struct, typename ListBuilder>
-void write_rows(const std::vector<Struct>& in, ListBuilder out) {
-  for (unsigned i = 0; i < in.size(); ++i) write_struct(in[i], out[i]);
-}
 template <typename Struct, typename ListReader>
 std::vector<Struct> read_rows(ListReader in) {
   std::vector<Struct> out;
