@@ -7,19 +7,37 @@ namespace parley::client {
 
 namespace {
 
-// `read` turns a response without a failure into the value.
-template <typename T, typename Request, typename Read>
-kj::Promise<Result<T>> ask(Request request, Read read) {
-  return request.send().then([read](auto&& response) -> Result<T> {
-    if (auto failure = read_failure(response.getFailure())) return *std::move(failure);
-    return read(response);
-  });
+constexpr bool kNoHedging = false;
+
+constexpr auto kReadKeyspace = [](auto in) { return read_struct(in.getKeyspace()); };
+constexpr auto kReadStatus = [](auto in) { return read_struct(in.getStatus()); };
+constexpr auto kReadChange = [](auto in) { return read_struct(in.getChange()); };
+constexpr auto kReadResults = [](auto in) { return read_struct(in); };
+constexpr auto kReadRows = [](auto in) {
+  return read_rows<decltype(read_struct(in.getRows()[0]))>(in.getRows());
+};
+constexpr auto kReadGathered = [](auto in) {
+  using Row = decltype(read_struct(in.getRows()[0]));
+  return Gathered<Row>{read_rows<Row>(in.getRows()), read_texts(in.getNoAnswer())};
+};
+
+auto name_param(std::string name) {
+  return [name = std::move(name)](auto& out) { out.setName(text_for(name)); };
 }
 
-using AdminClient = api::schema::Admin::Client;
+auto key_params(std::string keyspace, Bytes key) {
+  return [keyspace = std::move(keyspace), key = std::move(key)](auto& out) {
+    out.setKeyspace(text_for(keyspace));
+    out.setKey(data_of(key));
+  };
+}
 
-constexpr auto kReadKeyspace = [](auto& in) { return read_struct(in.getKeyspace()); };
-constexpr auto kReadNothing = [](auto&) { return Done{}; };
+auto settings_params(std::string name, KeyspaceSettings settings) {
+  return [name = std::move(name), settings = std::move(settings)](auto& out) {
+    out.setName(text_for(name));
+    write_struct(settings, out.initSettings());
+  };
+}
 
 // What could not be sent. The node judges the rest.
 Status check_settings(const KeyspaceSettings& settings) {
@@ -35,152 +53,97 @@ bool only_tells(RingWord word) {
 
 }  // namespace
 
+AdminAnswer Client::Thread::run_admin(AdminRequest request, Purpose purpose, bool hedging,
+                                      Duration timeout) {
+  Answer<AdminAnswer> answer;
+  if (!enter(1)) return Error{ErrorCode::Overloaded, "too many calls under way", 10};
+  on_thread([request = std::move(request), timeout, hedging, purpose,
+             done = leaving<AdminAnswer>(1, answer.slot())](ClientCore& core) mutable {
+    core.run(admin_call(std::move(request), timeout, hedging, std::move(done), purpose));
+  });
+  return answer.wait();
+}
+
 Result<ClusterStatus> Client::status(std::string keyspace) {
-  return thread_->admin<ClusterStatus>(
-      [keyspace = std::move(keyspace)](AdminClient admin, std::uint32_t timeout_ms) {
-        auto request = admin.statusRequest();
-        if (keyspace != "default") request.setKeyspace(text_for(keyspace));
-        request.setTimeoutMs(timeout_ms);
-        return ask<ClusterStatus>(std::move(request),
-                                  [](auto& in) { return read_struct(in.getStatus()); });
-      });
+  const auto fill = [keyspace = std::move(keyspace)](auto& out) {
+    if (keyspace != "default") out.setKeyspace(text_for(keyspace));
+  };
+  return thread_->admin(admin_ask(&AdminClient::statusRequest, fill, kReadStatus));
 }
 
 Result<RingInfo> Client::ring() {
-  return thread_->admin<RingInfo>([](AdminClient admin, std::uint32_t) {
-    return ask<RingInfo>(admin.ringRequest(), [](auto& in) { return read_struct(in.getRing()); });
-  });
+  const auto read = [](auto in) { return read_struct(in.getRing()); };
+  return thread_->admin(admin_ask(&AdminClient::ringRequest, kNoParams, read));
 }
 
 Result<NodeInfo> Client::info() {
-  return thread_->admin<NodeInfo>([](AdminClient admin, std::uint32_t) {
-    return ask<NodeInfo>(admin.infoRequest(), [](auto& in) { return read_struct(in.getInfo()); });
-  });
+  const auto read = [](auto in) { return read_struct(in.getInfo()); };
+  return thread_->admin(admin_ask(&AdminClient::infoRequest, kNoParams, read));
 }
 
 Result<std::vector<GossipRow>> Client::gossip() {
-  using Rows = std::vector<GossipRow>;
-  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t) {
-    return ask<Rows>(admin.gossipRequest(),
-                     [](auto& in) { return read_rows<GossipRow>(in.getRows()); });
-  });
+  return thread_->admin(admin_ask(&AdminClient::gossipRequest, kNoParams, kReadRows));
 }
 
 Result<std::vector<ReplicaAddress>> Client::endpoints(Bytes key, std::string keyspace) {
-  using Rows = std::vector<ReplicaAddress>;
   if (const Status sound = check_size(key.size()); !sound) return sound.error();
-  return thread_->admin<Rows>(
-      [key = std::move(key), keyspace = std::move(keyspace)](AdminClient admin, std::uint32_t) {
-        auto request = admin.endpointsRequest();
-        request.setKeyspace(text_for(keyspace));
-        request.setKey(data_of(key));
-        return ask<Rows>(std::move(request),
-                         [](auto& in) { return read_rows<ReplicaAddress>(in.getReplicas()); });
-      });
+  const auto fill = key_params(std::move(keyspace), std::move(key));
+  const auto read = [](auto in) { return read_rows<ReplicaAddress>(in.getReplicas()); };
+  return thread_->admin(admin_ask(&AdminClient::endpointsRequest, fill, read));
 }
 
 Result<InspectResult> Client::inspect(Bytes key, std::string keyspace) {
   if (const Status sound = check_size(key.size()); !sound) return sound.error();
-  return thread_->admin<InspectResult>([key = std::move(key), keyspace = std::move(keyspace)](
-                                           AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.inspectRequest();
-    request.setKeyspace(text_for(keyspace));
-    request.setKey(data_of(key));
-    request.setTimeoutMs(timeout_ms);
-    return ask<InspectResult>(std::move(request),
-                              [](auto& in) { return read_struct(in.getResult()); });
-  });
+  const auto fill = key_params(std::move(keyspace), std::move(key));
+  const auto read = [](auto in) { return read_struct(in.getResult()); };
+  return thread_->admin(admin_ask(&AdminClient::inspectRequest, fill, read));
 }
 
 Result<SlotSums> Client::slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count) {
-  return thread_->admin<SlotSums>(
-      [keyspace = std::move(keyspace), first, count](AdminClient admin, std::uint32_t timeout_ms) {
-        auto request = admin.slotSumsRequest();
-        request.setKeyspace(text_for(keyspace));
-        request.setFirst(first);
-        request.setCount(count);
-        request.setTimeoutMs(timeout_ms);
-        return ask<SlotSums>(std::move(request), [](auto& in) {
-          SlotSums out{text_of(in.getKeyspaceId()), {}};
-          out.slots.reserve(in.getSlots().size());
-          for (const auto slot : in.getSlots())
-            out.slots.push_back({slot.getSum(), slot.getWitness()});
-          return out;
-        });
-      });
+  const auto fill = [keyspace = std::move(keyspace), first, count](auto& out) {
+    out.setKeyspace(text_for(keyspace));
+    out.setFirst(first);
+    out.setCount(count);
+  };
+  return thread_->admin(admin_ask(&AdminClient::slotSumsRequest, fill, kReadResults));
 }
 
 Result<Gathered<HintRow>> Client::hints() {
-  using Rows = Gathered<HintRow>;
-  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.hintsRequest();
-    request.setTimeoutMs(timeout_ms);
-    return ask<Rows>(std::move(request), [](auto& in) {
-      return Rows{read_rows<HintRow>(in.getRows()), read_texts(in.getNoAnswer())};
-    });
-  });
+  return thread_->admin(admin_ask(&AdminClient::hintsRequest, kNoParams, kReadGathered));
 }
 
 Result<std::uint64_t> Client::drop_hints(std::string target) {
-  return thread_->admin<std::uint64_t>(
-      [target = std::move(target)](AdminClient admin, std::uint32_t timeout_ms) {
-        auto request = admin.dropHintsRequest();
-        request.setTarget(text_for(target));
-        request.setTimeoutMs(timeout_ms);
-        return ask<std::uint64_t>(std::move(request), [](auto& in) { return in.getDropped(); });
-      },
-      std::nullopt, true, Purpose::Change);
+  const auto fill = [target = std::move(target)](auto& out) { out.setTarget(text_for(target)); };
+  const auto read = [](auto in) { return in.getDropped(); };
+  return thread_->admin(admin_ask(&AdminClient::dropHintsRequest, fill, read), Purpose::Change);
 }
 
 Result<std::uint64_t> Client::repair(bool wait) {
-  const Duration most = thread_->options().timeout;
-  return thread_->admin<std::uint64_t>(
-      [wait](AdminClient admin, std::uint32_t timeout_ms) {
-        auto request = admin.repairRequest();
-        request.setWait(wait);
-        request.setTimeoutMs(timeout_ms);
-        return ask<std::uint64_t>(std::move(request), [](auto& in) { return in.getKeys(); });
-      },
-      most, !wait, Purpose::Change);
+  const auto fill = [wait](auto& out) { out.setWait(wait); };
+  const auto read = [](auto in) { return in.getKeys(); };
+  return thread_->admin(admin_ask(&AdminClient::repairRequest, fill, read), Purpose::Change,
+                        /*hedging=*/!wait);
 }
 
 Result<Gathered<RepairRow>> Client::repair_status() {
-  using Rows = Gathered<RepairRow>;
-  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.repairStatusRequest();
-    request.setTimeoutMs(timeout_ms);
-    return ask<Rows>(std::move(request), [](auto& in) {
-      return Rows{read_rows<RepairRow>(in.getRows()), read_texts(in.getNoAnswer())};
-    });
-  });
+  return thread_->admin(admin_ask(&AdminClient::repairStatusRequest, kNoParams, kReadGathered));
 }
 
 Result<ConflictPage> Client::conflicts(std::string keyspace, Bytes after, std::uint32_t limit,
                                        std::optional<Duration> timeout) {
   if (const Status sound = check_size(after.size()); !sound) return sound.error();
-  return thread_->admin<ConflictPage>(
-      [keyspace = std::move(keyspace), after = std::move(after), limit](AdminClient admin,
-                                                                        std::uint32_t timeout_ms) {
-        auto request = admin.conflictsRequest();
-        request.setKeyspace(text_for(keyspace));
-        request.setAfter(data_of(after));
-        request.setLimit(limit);
-        request.setTimeoutMs(timeout_ms);
-        return ask<ConflictPage>(std::move(request), [](auto& in) {
-          return ConflictPage{read_rows<ConflictRow>(in.getRows()), bytes_of(in.getNext()),
-                              read_texts(in.getNoAnswer())};
-        });
-      },
-      timeout.value_or(thread_->options().timeout));
+  const auto fill = [keyspace = std::move(keyspace), after = std::move(after), limit](auto& out) {
+    out.setKeyspace(text_for(keyspace));
+    out.setAfter(data_of(after));
+    out.setLimit(limit);
+  };
+  return thread_->admin(admin_ask(&AdminClient::conflictsRequest, fill, kReadResults),
+                        Purpose::Admin, /*hedging=*/true, timeout);
 }
 
 Result<KeyspaceInfo> Client::keyspace(std::string name) {
-  return thread_->admin<KeyspaceInfo>([name = std::move(name)](AdminClient admin, std::uint32_t) {
-    auto request = admin.keyspaceRequest();
-    request.setName(text_for(name));
-    return ask<KeyspaceInfo>(std::move(request),
-                             [](auto& in) { return read_struct(in.getKeyspace()); });
-  });
+  return thread_->admin(
+      admin_ask(&AdminClient::keyspaceRequest, name_param(std::move(name)), kReadKeyspace));
 }
 
 Result<KeyspaceInfo> Client::set_consistency(std::string name, std::string read_level,
@@ -192,195 +155,122 @@ Result<KeyspaceInfo> Client::set_consistency(std::string name, std::string read_
   if (read_level == "serial" || write_level == "serial") {
     return alter_keyspace(name.empty() ? "default" : name, {0, "", read_level, write_level});
   }
-  return thread_->admin<KeyspaceInfo>(
-      [name = std::move(name), read_level = std::move(read_level),
-       write_level = std::move(write_level)](AdminClient admin, std::uint32_t timeout_ms) {
-        auto request = admin.setConsistencyRequest();
-        request.setName(text_for(name));
-        parley::client::write_level(read_level, request.initReadLevel());
-        parley::client::write_level(write_level, request.initWriteLevel());
-        request.setTimeoutMs(timeout_ms);
-        return ask<KeyspaceInfo>(std::move(request),
-                                 [](auto& in) { return read_struct(in.getKeyspace()); });
-      },
-      std::nullopt, true, Purpose::Change);
+  const auto fill = [name = std::move(name), read_level = std::move(read_level),
+                     write_level = std::move(write_level)](auto& out) {
+    out.setName(text_for(name));
+    parley::client::write_level(read_level, out.initReadLevel());
+    parley::client::write_level(write_level, out.initWriteLevel());
+  };
+  return thread_->admin(admin_ask(&AdminClient::setConsistencyRequest, fill, kReadKeyspace),
+                        Purpose::Change);
 }
 
 Result<KeyspaceList> Client::keyspaces() {
-  return thread_->admin<KeyspaceList>([](AdminClient admin, std::uint32_t) {
-    return ask<KeyspaceList>(admin.keyspacesRequest(),
-                             [](auto& in) { return read_struct(in.getList()); });
-  });
+  const auto read = [](auto in) { return read_struct(in.getList()); };
+  return thread_->admin(admin_ask(&AdminClient::keyspacesRequest, kNoParams, read));
 }
 
 Result<KeyspaceInfo> Client::create_keyspace(std::string name, KeyspaceSettings settings) {
   if (const Status valid = check_settings(settings); !valid) return valid.error();
-  const auto send = [name = std::move(name), settings = std::move(settings)](
-                        AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.createKeyspaceRequest();
-    request.setName(text_for(name));
-    write_struct(settings, request.initSettings());
-    request.setTimeoutMs(timeout_ms);
-    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
-  };
-  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::Change);
+  const auto fill = settings_params(std::move(name), std::move(settings));
+  return thread_->admin(admin_ask(&AdminClient::createKeyspaceRequest, fill, kReadKeyspace),
+                        Purpose::Change, kNoHedging);
 }
 
 Result<KeyspaceInfo> Client::alter_keyspace(std::string name, KeyspaceSettings settings) {
   if (const Status valid = check_settings(settings); !valid) return valid.error();
-  const auto send = [name = std::move(name), settings = std::move(settings)](
-                        AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.alterKeyspaceRequest();
-    request.setName(text_for(name));
-    write_struct(settings, request.initSettings());
-    request.setTimeoutMs(timeout_ms);
-    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
-  };
-  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::Change);
+  const auto fill = settings_params(std::move(name), std::move(settings));
+  return thread_->admin(admin_ask(&AdminClient::alterKeyspaceRequest, fill, kReadKeyspace),
+                        Purpose::Change, kNoHedging);
 }
 
 Result<KeyspaceInfo> Client::truncate_keyspace(std::string name) {
-  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.truncateKeyspaceRequest();
-    request.setName(text_for(name));
-    request.setTimeoutMs(timeout_ms);
-    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
-  };
-  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::ChangeOnce);
+  return thread_->admin(
+      admin_ask(&AdminClient::truncateKeyspaceRequest, name_param(std::move(name)), kReadKeyspace),
+      Purpose::ChangeOnce, kNoHedging);
 }
 
 Status Client::drop_keyspace(std::string name) {
-  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.dropKeyspaceRequest();
-    request.setName(text_for(name));
-    request.setTimeoutMs(timeout_ms);
-    return ask<Done>(std::move(request), kReadNothing);
-  };
-  return thread_->admin<Done>(send, std::nullopt, false, Purpose::ChangeOnce);
+  return thread_->admin(
+      admin_ask(&AdminClient::dropKeyspaceRequest, name_param(std::move(name)), kReadNothing),
+      Purpose::ChangeOnce, kNoHedging);
 }
 
 Result<KeyspaceInfo> Client::undrop_keyspace(std::string name, std::string new_name) {
-  const auto send = [name = std::move(name), new_name = std::move(new_name)](
-                        AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.undropKeyspaceRequest();
-    request.setName(text_for(name));
-    request.setNewName(text_for(new_name));
-    request.setTimeoutMs(timeout_ms);
-    return ask<KeyspaceInfo>(std::move(request), kReadKeyspace);
+  const auto fill = [name = std::move(name), new_name = std::move(new_name)](auto& out) {
+    out.setName(text_for(name));
+    out.setNewName(text_for(new_name));
   };
-  return thread_->admin<KeyspaceInfo>(send, std::nullopt, false, Purpose::ChangeOnce);
+  return thread_->admin(admin_ask(&AdminClient::undropKeyspaceRequest, fill, kReadKeyspace),
+                        Purpose::ChangeOnce, kNoHedging);
 }
 
 Status Client::erase_keyspace(std::string name) {
-  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.eraseKeyspaceRequest();
-    request.setName(text_for(name));
-    request.setTimeoutMs(timeout_ms);
-    return ask<Done>(std::move(request), kReadNothing);
-  };
-  return thread_->admin<Done>(send, std::nullopt, false, Purpose::ChangeOnce);
+  return thread_->admin(
+      admin_ask(&AdminClient::eraseKeyspaceRequest, name_param(std::move(name)), kReadNothing),
+      Purpose::ChangeOnce, kNoHedging);
 }
 
 Status Client::set_redis_compat(bool enabled) {
-  const auto send = [enabled](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.setRedisCompatRequest();
-    request.setEnabled(enabled);
-    request.setTimeoutMs(timeout_ms);
-    return ask<Done>(std::move(request), kReadNothing);
-  };
-  return thread_->admin<Done>(send, std::nullopt, false, Purpose::Change);
+  const auto fill = [enabled](auto& out) { out.setEnabled(enabled); };
+  return thread_->admin(admin_ask(&AdminClient::setRedisCompatRequest, fill, kReadNothing),
+                        Purpose::Change, kNoHedging);
 }
 
 Result<RingPlan> Client::change_ring(RingOrder order) {
   const bool tells = only_tells(order.word);
-  AdminAsk<RingPlan> question = [order = std::move(order)](AdminClient admin,
-                                                           std::uint32_t timeout_ms) {
-    auto request = admin.changeRingRequest();
-    write_struct(order, request.initOrder());
-    request.setTimeoutMs(timeout_ms);
-    return ask<RingPlan>(std::move(request), [](auto& in) { return read_struct(in.getPlan()); });
-  };
-  if (tells) return thread_->admin<RingPlan>(std::move(question));
-  return thread_->admin<RingPlan>(std::move(question), std::nullopt, true, Purpose::Change);
+  const auto fill = [order = std::move(order)](auto& out) { write_struct(order, out.initOrder()); };
+  const auto read = [](auto in) { return read_struct(in.getPlan()); };
+  return thread_->admin(admin_ask(&AdminClient::changeRingRequest, fill, read),
+                        tells ? Purpose::Admin : Purpose::Change);
 }
 
 Result<PurgeStatus> Client::purge(std::int64_t target_ms) {
-  return thread_->admin<PurgeStatus>([target_ms](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.purgeRequest();
-    request.setTargetMs(target_ms);
-    request.setTimeoutMs(timeout_ms);
-    return ask<PurgeStatus>(std::move(request),
-                            [](auto& in) { return read_struct(in.getStatus()); });
-  });
+  const auto fill = [target_ms](auto& out) { out.setTargetMs(target_ms); };
+  return thread_->admin(admin_ask(&AdminClient::purgeRequest, fill, kReadStatus));
 }
 
 Result<RingChange> Client::ring_change() {
-  return thread_->admin<RingChange>([](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.ringChangeRequest();
-    request.setTimeoutMs(timeout_ms);
-    return ask<RingChange>(std::move(request), [](auto& in) {
-      RingChange out = read_struct(in.getChange());
-      out.no_answer = read_texts(in.getNoAnswer());
-      return out;
-    });
-  });
+  const auto read = [](auto in) {
+    RingChange out = read_struct(in.getChange());
+    out.no_answer = read_texts(in.getNoAnswer());
+    return out;
+  };
+  return thread_->admin(admin_ask(&AdminClient::ringChangeRequest, kNoParams, read));
 }
 
 Result<Gathered<RingEvent>> Client::ring_history() {
-  using Rows = Gathered<RingEvent>;
-  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.ringHistoryRequest();
-    request.setTimeoutMs(timeout_ms);
-    return ask<Rows>(std::move(request), [](auto& in) {
-      return Rows{read_rows<RingEvent>(in.getRows()), read_texts(in.getNoAnswer())};
-    });
-  });
+  return thread_->admin(admin_ask(&AdminClient::ringHistoryRequest, kNoParams, kReadGathered));
 }
 
 Result<std::vector<FaultRow>> Client::faults() {
-  using Rows = std::vector<FaultRow>;
-  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t) {
-    return ask<Rows>(admin.faultsRequest(),
-                     [](auto& in) { return read_rows<FaultRow>(in.getRows()); });
-  });
+  return thread_->admin(admin_ask(&AdminClient::faultsRequest, kNoParams, kReadRows));
 }
 
 Result<std::uint64_t> Client::inject_fault(FaultSpec spec) {
   if (const Status sound = check_fault(spec); !sound) return sound.error();
-  return thread_->admin<std::uint64_t>([spec = std::move(spec)](AdminClient admin, std::uint32_t) {
-    auto request = admin.injectFaultRequest();
-    write_struct(spec, request.initFault());
-    return ask<std::uint64_t>(std::move(request), [](auto& in) { return in.getId(); });
-  });
+  const auto fill = [spec = std::move(spec)](auto& out) { write_struct(spec, out.initFault()); };
+  const auto read = [](auto in) { return in.getId(); };
+  return thread_->admin(admin_ask(&AdminClient::injectFaultRequest, fill, read));
 }
 
 Result<std::uint64_t> Client::heal_faults(std::uint64_t id, std::string peer, std::string note) {
-  return thread_->admin<std::uint64_t>(
-      [id, peer = std::move(peer), note = std::move(note)](AdminClient admin, std::uint32_t) {
-        auto request = admin.healFaultsRequest();
-        request.setId(id);
-        request.setPeer(text_for(peer));
-        request.setNote(text_for(note));
-        return ask<std::uint64_t>(std::move(request), [](auto& in) { return in.getHealed(); });
-      });
+  const auto fill = [id, peer = std::move(peer), note = std::move(note)](auto& out) {
+    out.setId(id);
+    out.setPeer(text_for(peer));
+    out.setNote(text_for(note));
+  };
+  const auto read = [](auto in) { return in.getHealed(); };
+  return thread_->admin(admin_ask(&AdminClient::healFaultsRequest, fill, read));
 }
 
 Result<NodeLatencies> Client::latencies() {
-  return thread_->admin<NodeLatencies>([](AdminClient admin, std::uint32_t) {
-    return ask<NodeLatencies>(admin.latenciesRequest(),
-                              [](auto& in) { return read_struct(in.getLatencies()); });
-  });
+  const auto read = [](auto in) { return read_struct(in.getLatencies()); };
+  return thread_->admin(admin_ask(&AdminClient::latenciesRequest, kNoParams, read));
 }
 
 Result<Gathered<User>> Client::users() {
-  using Rows = Gathered<User>;
-  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.usersRequest();
-    request.setTimeoutMs(timeout_ms);
-    return ask<Rows>(std::move(request), [](auto& in) {
-      return Rows{read_rows<User>(in.getRows()), read_texts(in.getNoAnswer())};
-    });
-  });
+  return thread_->admin(admin_ask(&AdminClient::usersRequest, kNoParams, kReadGathered));
 }
 
 std::string Client::new_password() { return crypto::make_password(runtime::os_entropy32()); }
@@ -388,37 +278,22 @@ std::string Client::new_password() { return crypto::make_password(runtime::os_en
 Result<UserChange> Client::add_user(User user, const std::string& password) {
   const auto checked = crypto::parse_password(password);
   if (!checked) return checked.error();
-  const auto send = [user = std::move(user), hash = sha256(*checked)](AdminClient admin,
-                                                                      std::uint32_t timeout_ms) {
-    auto request = admin.addUserRequest();
-    write_struct(user, request.initUser());
-    request.setPasswordHash(data_of(hash));
-    request.setTimeoutMs(timeout_ms);
-    return ask<UserChange>(std::move(request),
-                           [](auto& in) { return read_struct(in.getChange()); });
+  const auto fill = [user = std::move(user), hash = sha256(*checked)](auto& out) {
+    write_struct(user, out.initUser());
+    out.setPasswordHash(data_of(hash));
   };
-  return thread_->admin<UserChange>(send, std::nullopt, true, Purpose::Change);
+  return thread_->admin(admin_ask(&AdminClient::addUserRequest, fill, kReadChange),
+                        Purpose::Change);
 }
 
 Result<UserChange> Client::remove_user(std::string name) {
-  const auto send = [name = std::move(name)](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.removeUserRequest();
-    request.setName(text_for(name));
-    request.setTimeoutMs(timeout_ms);
-    return ask<UserChange>(std::move(request),
-                           [](auto& in) { return read_struct(in.getChange()); });
-  };
-  return thread_->admin<UserChange>(send, std::nullopt, true, Purpose::Change);
+  return thread_->admin(
+      admin_ask(&AdminClient::removeUserRequest, name_param(std::move(name)), kReadChange),
+      Purpose::Change);
 }
 
 Result<std::vector<NodeSecurity>> Client::security() {
-  using Rows = std::vector<NodeSecurity>;
-  return thread_->admin<Rows>([](AdminClient admin, std::uint32_t timeout_ms) {
-    auto request = admin.securityRequest();
-    request.setTimeoutMs(timeout_ms);
-    return ask<Rows>(std::move(request),
-                     [](auto& in) { return read_rows<NodeSecurity>(in.getRows()); });
-  });
+  return thread_->admin(admin_ask(&AdminClient::securityRequest, kNoParams, kReadRows));
 }
 
 }  // namespace parley::client

@@ -1,5 +1,5 @@
-// The calls of the client library, each as a ClientCall: put, get, their batches, and any
-// administration call.
+// The calls of the client library, each as a ClientCall: put, get and their batches.
+// Administration calls are in admin_call.h.
 #pragma once
 
 #include <functional>
@@ -69,44 +69,5 @@ void run_batch(ClientCore& core, std::vector<BatchWrite> writes, WriteOptions op
 // For commands that only read.
 void run_query(ClientCore& core, Bytes key, std::vector<Command> commands, ReadOptions options,
                Duration timeout, Then<ApplyResult> done);
-
-// `ask` sends one administration request and reads what came back.
-template <typename T>
-using AdminAsk = std::function<kj::Promise<Result<T>>(api::schema::Admin::Client, std::uint32_t)>;
-
-template <typename T>
-class AdminCall final : public ClientCall {
- public:
-  AdminCall(AdminAsk<T> ask, Duration timeout, bool hedging, Then<Result<T>> done,
-            Purpose purpose = Purpose::Admin)
-      : ClientCall({purpose, std::nullopt, timeout, hedging}),
-        ask_(std::move(ask)),
-        done_(std::move(done)) {}
-
-  kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
-                            std::uint32_t timeout_ms) override {
-    return ask_(to.admin(), timeout_ms).then([this, attempt](Result<T>&& result) {
-      Verdict verdict{Outcome::Ok, std::nullopt};
-      if (!result) {
-        const ErrorCode code = result.error().code;
-        const bool is_open = code == ErrorCode::Internal || code == ErrorCode::NoAnswer;
-        const bool unknown =
-            code == ErrorCode::Unknown || (is_open && terms().purpose == Purpose::ChangeOnce);
-        verdict = {unknown ? Outcome::Unknown : Outcome::NotWritten, result.error()};
-      }
-      results_.insert_or_assign(attempt, std::move(result));
-      return verdict;
-    });
-  }
-  void finish(const CallPlan::Ending& ending) override {
-    const auto found = ending.attempt ? results_.find(*ending.attempt) : results_.end();
-    done_(found != results_.end() ? std::move(found->second) : Result<T>(*ending.error));
-  }
-
- private:
-  const AdminAsk<T> ask_;
-  const Then<Result<T>> done_;
-  std::map<std::size_t, Result<T>> results_;
-};
 
 }  // namespace parley::client

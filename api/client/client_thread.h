@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/client/admin_call.h"
 #include "api/client/client.h"
 #include "api/client/client_batch_sender.h"
 #include "api/client/client_requests.h"
@@ -94,20 +95,15 @@ class Client::Thread {
                   Then<std::vector<WriteResult>> done);
   void read_many(std::vector<Bytes> keys, ReadOptions options, Then<std::vector<ReadResult>> done);
   template <typename T>
-  Result<T> admin(AdminAsk<T> ask, std::optional<Duration> timeout = std::nullopt,
-                  bool hedging = true, Purpose purpose = Purpose::Admin) {
-    Answer<Result<T>> answer;
-    const Duration most = this->timeout(timeout);
-    if (!enter(1)) return Error{ErrorCode::Overloaded, "too many calls under way", 10};
-    on_thread([ask = std::move(ask), most, hedging, purpose,
-               done = leaving<Result<T>>(1, answer.slot())](ClientCore& core) mutable {
-      core.run(
-          std::make_unique<AdminCall<T>>(std::move(ask), most, hedging, std::move(done), purpose));
-    });
-    return answer.wait();
+  Result<T> admin(AdminAsk<T> ask, Purpose purpose = Purpose::Admin, bool hedging = true,
+                  std::optional<Duration> timeout = std::nullopt) {
+    return answer_as<T>(
+        run_admin(std::move(ask.request), purpose, hedging, this->timeout(timeout)));
   }
 
  private:
+  AdminAnswer run_admin(AdminRequest request, Purpose purpose, bool hedging, Duration timeout);
+
   void run(const std::vector<Endpoint>& endpoints, const LoginSource& login) {
     runtime::KjPort port(world_->loop());
     const auto resolver = runtime::make_resolver(world_->loop());

@@ -106,71 +106,44 @@ Result<client::FeedPage> Door::follow(const std::string& from) {
 template <typename T>
 Result<T> Door::ask(client::AdminAsk<T> question, Duration timeout) {
   auto result = await<Result<T>>(world_, [&](auto done) {
-    core_.run(std::make_unique<client::AdminCall<T>>(std::move(question), timeout, false, done));
+    core_.run(client::admin_call(std::move(question), timeout, false, done));
   });
   return result ? *std::move(result) : Result<T>(never_ended());
 }
 
 Result<client::InspectResult> Door::inspect(const std::string& key) {
-  auto result =
-      ask<client::InspectResult>([key](api::schema::Admin::Client admin, std::uint32_t ms) {
-        auto request = admin.inspectRequest();
-        request.setKeyspace(client::text_for(keyspace_name(key)));
-        request.setKey(client::data_of(bare_key(key)));
-        request.setTimeoutMs(ms);
-        return request.send().then([](auto&& response) -> Result<client::InspectResult> {
-          if (auto failure = client::read_failure(response.getFailure())) return *failure;
-          return client::read_struct(response.getResult());
-        });
-      });
+  const auto fill = [key](auto& out) {
+    out.setKeyspace(client::text_for(keyspace_name(key)));
+    out.setKey(client::data_of(bare_key(key)));
+  };
+  const auto value = [](auto in) { return client::read_struct(in.getResult()); };
+  auto result = ask(client::admin_ask(&client::AdminClient::inspectRequest, fill, value));
   if (result.ok() && names_ != nullptr) names_->rename(result->replicas);
   return result;
 }
 
 Result<std::vector<client::GossipRow>> Door::gossip() {
-  using Rows = std::vector<client::GossipRow>;
-  auto rows = ask<Rows>([](api::schema::Admin::Client admin, std::uint32_t) {
-    return admin.gossipRequest().send().then([](auto&& response) -> Result<Rows> {
-      if (auto failure = client::read_failure(response.getFailure())) return *failure;
-      return client::read_rows<client::GossipRow>(response.getRows());
-    });
-  });
+  const auto value = [](auto in) { return client::read_rows<client::GossipRow>(in.getRows()); };
+  auto rows = ask(client::admin_ask(&client::AdminClient::gossipRequest, client::kNoParams, value));
   if (rows.ok() && names_ != nullptr) names_->rename(*rows);
   return rows;
 }
 
 Result<client::KeyspaceInfo> Door::keyspace() {
-  return ask<client::KeyspaceInfo>([](api::schema::Admin::Client admin, std::uint32_t) {
-    auto request = admin.keyspaceRequest();
-    request.setName(client::text_for("default"));
-    return request.send().then([](auto&& response) -> Result<client::KeyspaceInfo> {
-      if (auto failure = client::read_failure(response.getFailure())) return *failure;
-      return client::read_struct(response.getKeyspace());
-    });
-  });
+  const auto fill = [](auto& out) { out.setName("default"); };
+  const auto value = [](auto in) { return client::read_struct(in.getKeyspace()); };
+  return ask(client::admin_ask(&client::AdminClient::keyspaceRequest, fill, value));
 }
 
 Result<std::string> Door::readiness() {
-  return ask<std::string>([](api::schema::Admin::Client admin, std::uint32_t) {
-    return admin.infoRequest().send().then([](auto&& response) -> Result<std::string> {
-      if (auto failure = client::read_failure(response.getFailure())) return *failure;
-      return client::read_struct(response.getInfo()).ready;
-    });
-  });
+  const auto value = [](auto in) { return client::read_struct(in.getInfo()).ready; };
+  return ask(client::admin_ask(&client::AdminClient::infoRequest, client::kNoParams, value));
 }
 
 Result<std::uint64_t> Door::repair() {
-  return ask<std::uint64_t>(
-      [](api::schema::Admin::Client admin, std::uint32_t ms) {
-        auto request = admin.repairRequest();
-        request.setWait(true);
-        request.setTimeoutMs(ms);
-        return request.send().then([](auto&& response) -> Result<std::uint64_t> {
-          if (auto failure = client::read_failure(response.getFailure())) return *failure;
-          return response.getKeys();
-        });
-      },
-      kRoundMost);
+  const auto fill = [](auto& out) { out.setWait(true); };
+  const auto value = [](auto in) { return in.getKeys(); };
+  return ask(client::admin_ask(&client::AdminClient::repairRequest, fill, value), kRoundMost);
 }
 
 }  // namespace parley::sim

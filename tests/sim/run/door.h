@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "api/client/admin_call.h"
 #include "api/client/client_core.h"
-#include "api/client/client_requests.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/history/node_names.h"
 

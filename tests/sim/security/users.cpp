@@ -13,21 +13,12 @@ constexpr const char* kUserAdminAddress = "127.0.66.3";
 constexpr std::size_t kMaxAccounts = 6;
 constexpr Duration kUserCallTimeout = 2s, kUsersAgreeTimeout = 30s;
 
-template <typename Request>
-kj::Promise<Result<client::UserChange>> send_user_change(Request& request, std::uint32_t ms) {
-  request.setTimeoutMs(ms);
-  return request.send().then([](auto&& response) -> Result<client::UserChange> {
-    if (auto failure = client::read_failure(response.getFailure())) return *failure;
-    return client::read_struct(response.getChange());
-  });
-}
+constexpr auto kReadUserChange = [](auto in) { return client::read_struct(in.getChange()); };
 
 // The node answers this alone. A list of the users would make it ask the others for theirs.
-kj::Promise<Status> ask_for_info(api::schema::Admin::Client admin, std::uint32_t) {
-  return admin.infoRequest().send().then([](auto&& response) -> Status {
-    if (auto failure = client::read_failure(response.getFailure())) return *failure;
-    return Done{};
-  });
+client::AdminAsk<Done> ask_for_info() {
+  return client::admin_ask(&client::AdminClient::infoRequest, client::kNoParams,
+                           client::kReadNothing);
 }
 
 // Tells later whether no other process can have answered at the node's address since now.
@@ -85,24 +76,20 @@ Users::Account& Users::add(SimProcess& at) {
   const std::string name = "user" + std::to_string(accounts_.size());
   accounts_.push_back({name, crypto::make_password(random_.secret(name))});
   Account& user = accounts_.back();
-  change(
-      at, "adds " + name, user.added, [&user](api::schema::Admin::Client admin, std::uint32_t ms) {
-        auto request = admin.addUserRequest();
-        client::write_struct(client::User{.name = user.name, .observe = true}, request.initUser());
-        request.setPasswordHash(client::data_of(sha256(user.password)));
-        return send_user_change(request, ms);
-      });
+  const auto fill = [&user](auto& out) {
+    client::write_struct(client::User{.name = user.name, .observe = true}, out.initUser());
+    out.setPasswordHash(client::data_of(sha256(user.password)));
+  };
+  change(at, "adds " + name, user.added,
+         client::admin_ask(&client::AdminClient::addUserRequest, fill, kReadUserChange));
   return user;
 }
 
 void Users::remove(Account& user, SimProcess& at) {
   user.may_be_removed = true;
+  const auto fill = [&user](auto& out) { out.setName(client::text_for(user.name)); };
   change(at, "removes " + user.name, user.removed,
-         [&user](api::schema::Admin::Client admin, std::uint32_t ms) {
-           auto request = admin.removeUserRequest();
-           request.setName(client::text_for(user.name));
-           return send_user_change(request, ms);
-         });
+         client::admin_ask(&client::AdminClient::removeUserRequest, fill, kReadUserChange));
 }
 
 void Users::change(SimProcess& at, const std::string& what, Witnesses& witnesses,
@@ -122,8 +109,8 @@ void Users::change(SimProcess& at, const std::string& what, Witnesses& witnesses
     scene_.changes.push_back({scene_.world.now(), line});
   };
   core(nullptr, at)
-      .run(std::make_unique<client::AdminCall<client::UserChange>>(
-          std::move(ask), kUserCallTimeout, false, alive_.guard(done), client::Purpose::Change));
+      .run(client::admin_call(std::move(ask), kUserCallTimeout, false, alive_.guard(done),
+                              client::Purpose::Change));
 }
 
 // A reply names only those that have not confirmed, and by the addresses that its node knows.
@@ -151,8 +138,8 @@ void Users::call(const Account& user, SimProcess& at, std::function<void(Answer)
     if (said) return done(Answer::Served);
     done(said.error().code == ErrorCode::Unauthenticated ? Answer::Refused : Answer::None);
   };
-  core(&user, at).run(std::make_unique<client::AdminCall<Done>>(ask_for_info, kUserCallTimeout,
-                                                                false, alive_.guard(answered)));
+  core(&user, at).run(
+      client::admin_call(ask_for_info(), kUserCallTimeout, false, alive_.guard(answered)));
 }
 
 Users::Answer Users::await_call(const Account& user, SimProcess& at) {

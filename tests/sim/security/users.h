@@ -11,7 +11,7 @@
 #include <memory>
 #include <string>
 
-#include "api/client/client_requests.h"
+#include "api/client/admin_call.h"
 #include "api/schema/users.h"
 #include "tests/sim/run/scene.h"
 

@@ -1,6 +1,6 @@
 #include "tests/sim/world/level_setter.h"
 
-#include "api/client/client_requests.h"
+#include "api/client/admin_call.h"
 #include "api/schema/client_codec.h"
 
 namespace parley::sim {
@@ -11,17 +11,13 @@ constexpr Duration kTimeout = 2s;
 constexpr const char* kLevels[] = {"all", "quorum", "one", "1", "2", "3"};
 
 client::AdminAsk<client::KeyspaceInfo> question(const DefaultLevels& levels) {
-  return [levels](api::schema::Admin::Client admin, std::uint32_t timeout_ms) {
-    auto request = admin.setConsistencyRequest();
-    request.setName(client::text_for("default"));
-    client::write_level(levels.read, request.initReadLevel());
-    client::write_level(levels.write, request.initWriteLevel());
-    request.setTimeoutMs(timeout_ms);
-    return request.send().then([](auto&& response) -> Result<client::KeyspaceInfo> {
-      if (auto failure = client::read_failure(response.getFailure())) return *failure;
-      return client::read_struct(response.getKeyspace());
-    });
+  const auto fill = [levels](auto& out) {
+    out.setName("default");
+    client::write_level(levels.read, out.initReadLevel());
+    client::write_level(levels.write, out.initWriteLevel());
   };
+  const auto read = [](auto in) { return client::read_struct(in.getKeyspace()); };
+  return client::admin_ask(&client::AdminClient::setConsistencyRequest, fill, read);
 }
 
 }  // namespace
@@ -74,12 +70,12 @@ void LevelSetter::set_each_alone() {
 void LevelSetter::set(const DefaultLevels& levels, std::size_t node) {
   const std::size_t change = defaults_.begin(levels, world_.now());
   ++open_;
-  cores_[node]->run(std::make_unique<client::AdminCall<client::KeyspaceInfo>>(
-      question(levels), kTimeout, false, alive_.guard([this, change](const auto& result) {
-        defaults_.end(change, result.ok(), world_.now());
-        --open_;
-      }),
-      client::Purpose::Change));
+  cores_[node]->run(client::admin_call(question(levels), kTimeout, false,
+                                       alive_.guard([this, change](const auto& result) {
+                                         defaults_.end(change, result.ok(), world_.now());
+                                         --open_;
+                                       }),
+                                       client::Purpose::Change));
 }
 
 std::string LevelSetter::draw_level() { return kLevels[random_.below(std::size(kLevels))]; }
