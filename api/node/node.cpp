@@ -349,9 +349,9 @@ Status WiredNode::build_face() {
   slot_sums_ = std::make_unique<SlotSumService>(
       SlotSumService::World{loop_, *rpc_, *store_, *repair_, [this] { return serving_view(); }});
   admin_ = std::make_unique<ClusterAdminService>(
-      ClusterAdminWorld{loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_,
-                        [this] { return info(); }, faults_.get(), change_->for_admin(),
-                        purge_.get(), user_admin_.get(), keyspaces_.get(), slot_sums_.get()});
+      ClusterAdminWorld{loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, *keyspaces_,
+                        *slot_sums_, [this] { return info(); }, faults_.get(), change_->for_admin(),
+                        purge_.get(), user_admin_.get()});
   broker_ = std::make_unique<pubsub::Broker>(
       loop_, *rpc_, [this] { return view(); }, metrics_);
   background_ = std::make_unique<kv::BackgroundQueue>(

@@ -37,8 +37,6 @@ constexpr auto kWriteGathered = [](const auto& gathered, auto out) {
   client::write_texts(gathered.no_answer, out.initNoAnswer(count(gathered.no_answer.size())));
 };
 
-Error no_keyspace_admin() { return {ErrorCode::Unsupported, "this node manages no keyspaces"}; }
-
 }  // namespace
 
 Duration AdminService::timeout(std::uint32_t timeout_ms) const {
@@ -70,10 +68,10 @@ kj::Promise<void> AdminService::status(StatusContext context) {
   return answer_later<client::ClusterStatus>(
       context,
       [this](auto in, auto done) {
-        const auto then = [keyspaces = admin_.keyspace_admin(), name = text_of(in.getKeyspace()),
+        const auto then = [&keyspaces = admin_.keyspace_admin(), name = text_of(in.getKeyspace()),
                            done](Result<client::ClusterStatus> status) {
-          if (!status || name.empty() || keyspaces == nullptr) return done(std::move(status));
-          done(keyspaces->with_shares_of(name, std::move(*status)));
+          if (!status || name.empty()) return done(std::move(status));
+          done(keyspaces.with_shares_of(name, std::move(*status)));
         };
         admin_.status(timeout(in.getTimeoutMs()), then);
       },
@@ -126,19 +124,10 @@ kj::Promise<void> AdminService::slotSums(SlotSumsContext context) {
   return answer_later<client::SlotSums>(
       context,
       [this](auto in, auto done) {
-        SlotSumService* sums = admin_.slot_sums();
-        if (sums == nullptr) return done(Error{ErrorCode::Unsupported, "there are no slot sums"});
-        sums->gather(text_of(in.getKeyspace()), in.getFirst(), in.getCount(),
-                     timeout(in.getTimeoutMs()), std::move(done));
+        admin_.slot_sums().gather(text_of(in.getKeyspace()), in.getFirst(), in.getCount(),
+                                  timeout(in.getTimeoutMs()), std::move(done));
       },
-      [](const client::SlotSums& sums, auto out) {
-        out.setKeyspaceId(client::text_for(sums.keyspace_id));
-        auto slots = out.initSlots(count(sums.slots.size()));
-        for (unsigned i = 0; i < slots.size(); ++i) {
-          slots[i].setSum(sums.slots[i].sum);
-          slots[i].setWitness(sums.slots[i].witness);
-        }
-      });
+      [](const client::SlotSums& sums, auto out) { write_struct(sums, out); });
 }
 
 kj::Promise<void> AdminService::hints(HintsContext context) {
@@ -182,11 +171,7 @@ kj::Promise<void> AdminService::conflicts(ConflictsContext context) {
         admin_.conflicts(text_of(in.getKeyspace()), client::bytes_of(in.getAfter()), in.getLimit(),
                          timeout(in.getTimeoutMs()), std::move(done));
       },
-      [](const client::ConflictPage& page, auto out) {
-        write_rows(page.rows, out.initRows(count(page.rows.size())));
-        out.setNext(client::data_of(page.next));
-        client::write_texts(page.no_answer, out.initNoAnswer(count(page.no_answer.size())));
-      });
+      [](const client::ConflictPage& page, auto out) { write_struct(page, out); });
 }
 
 kj::Promise<void> AdminService::keyspace(KeyspaceContext context) {
@@ -209,8 +194,7 @@ kj::Promise<void> AdminService::setConsistency(SetConsistencyContext context) {
 
 kj::Promise<void> AdminService::keyspaces(KeyspacesContext context) {
   state_->require_open();
-  const KeyspaceAdmin* admin = admin_.keyspace_admin();
-  return answer_now(context, admin != nullptr ? admin->list() : no_keyspace_admin(),
+  return answer_now(context, admin_.keyspace_admin().list(),
                     [](const auto& value, auto out) { write_struct(value, out.initList()); });
 }
 
@@ -219,8 +203,7 @@ kj::Promise<void> AdminService::change_keyspaces(Context context, Begin begin) {
   return answer_later<T>(
       context,
       [this, begin](auto in, auto done) {
-        if (admin_.keyspace_admin() == nullptr) return done(no_keyspace_admin());
-        begin(*admin_.keyspace_admin(), in, timeout(in.getTimeoutMs()), done);
+        begin(admin_.keyspace_admin(), in, timeout(in.getTimeoutMs()), done);
       },
       []([[maybe_unused]] const auto& value, [[maybe_unused]] auto out) {
         if constexpr (!std::is_same_v<T, Done>) write_struct(value, out.initKeyspace());

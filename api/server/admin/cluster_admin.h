@@ -59,13 +59,12 @@ class ClusterAdmin {
   virtual void ring_change(Duration timeout, Done<client::RingChange> done) = 0;
   virtual void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) = 0;
   virtual void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) = 0;
-  virtual SlotSumService* slot_sums() { return nullptr; }
+  virtual SlotSumService& slot_sums() = 0;
   // What this node has measured.
   virtual Result<client::NodeLatencies> latencies() = 0;
   // Null: this node has no secret.
   virtual UserAdmin* user_admin() { return nullptr; }
-  // Null: it cannot list or change keyspaces.
-  virtual KeyspaceAdmin* keyspace_admin() { return nullptr; }
+  virtual KeyspaceAdmin& keyspace_admin() = 0;
 };
 
 }  // namespace parley::api

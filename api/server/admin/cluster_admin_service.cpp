@@ -446,9 +446,9 @@ void ClusterAdminService::set_consistency(const std::string& name, const std::st
   if (!found) return fail_later(std::move(done), found.error());
   const auto change = parse_levels(**found, read_level, write_level);
   if (!change) return fail_later(std::move(done), change.error());
-  if (world_.keyspaces != nullptr && (read_level == "serial" || write_level == "serial")) {
+  if (read_level == "serial" || write_level == "serial") {
     // Only a layout keeps out the nodes that would take this level for quorum.
-    return world_.keyspaces->alter((*found)->name, {0, "", read_level, write_level}, timeout, done);
+    return world_.keyspaces.alter((*found)->name, {0, "", read_level, write_level}, timeout, done);
   }
   world_.gossiper.change_keyspace((*found)->id, *change, timeout - timeout / 10,
                                   [done = std::move(done)](const auto& stored) {

@@ -34,14 +34,14 @@ struct ClusterAdminWorld {
   membership::Gossiper& gossiper;
   replication::Replication& replication;
   repair::Repair& repair;
+  KeyspaceAdmin& keyspaces;
+  SlotSumService& slot_sums;
   // What `info` answers.
   std::function<client::NodeInfo()> self;
   FaultDesk* faults;  // null: not allowed
   RingWorld ring = {};
   repair::Purge* purge = nullptr;  // null: the status leaves it out
   UserAdmin* users = nullptr;      // null: there is no secret
-  KeyspaceAdmin* keyspaces = nullptr;
-  SlotSumService* slot_sums = nullptr;
 };
 
 class ClusterAdminService final : public ClusterAdmin {
@@ -75,9 +75,9 @@ class ClusterAdminService final : public ClusterAdmin {
   void ring_change(Duration timeout, Done<client::RingChange> done) override;
   void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) override;
   void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) override;
-  SlotSumService* slot_sums() override { return world_.slot_sums; }
+  SlotSumService& slot_sums() override { return world_.slot_sums; }
   UserAdmin* user_admin() override { return world_.users; }
-  KeyspaceAdmin* keyspace_admin() override { return world_.keyspaces; }
+  KeyspaceAdmin& keyspace_admin() override { return world_.keyspaces; }
 
  private:
   void serve_peers();

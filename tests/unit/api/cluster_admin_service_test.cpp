@@ -6,13 +6,13 @@
 #include "ring/ring.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
-#include "tests/unit/api/fixed_gossiper.h"
+#include "tests/unit/api/admin_parts.h"
 #include "tests/unit/repair/memory_floor.h"
 
 namespace parley::api {
 namespace {
 
-using repair::test::MemoryReplica, repair::test::MemoryRpc, repair::test::MemoryStore;
+using repair::test::MemoryReplica;
 using repair::test::Switchboard;
 
 NodeId id_of(std::size_t n) {
@@ -116,66 +116,21 @@ class FixedReplication final : public replication::Replication, public replicati
   replication::HintLog& hints_;
 };
 
-class CountedRepair final : public repair::Repair {
- public:
-  void take_deletes(WallTime) override {}
-  std::optional<NodeId> owes_deletes() override { return std::nullopt; }
-  bool hurry_cleanup() override { return false; }
-  void start() override {}
-  void run_round(Duration, std::function<void(Result<std::uint64_t>)> done) override {
-    ++rounds;
-    if (hangs) return;
-    done(fails ? Result<std::uint64_t>(Error{ErrorCode::Unknown, "some did not end"})
-               : Result<std::uint64_t>(keys));
-  }
-  repair::Comparisons comparisons() const override { return {}; }
-  bool has_all() const override { return false; }
-  repair::Copied copied() const override { return {}; }
-  void when_compared(std::function<void()>) override {}
-  void when_compared_anew(std::function<void()>) override {}
-  std::vector<repair::SyncRow> status() const override {
-    repair::SyncRow row;
-    row.peer = peer;
-    row.keys_last = keys;
-    row.last_sync_ms = 5;
-    row.equal = true;
-    return {row};
-  }
-  void record_changed(storage::KeyspaceNumber, Token, ByteView, std::uint64_t,
-                      std::uint64_t) override {}
-  void view_changed(const membership::ViewPtr&) override {}
-  void member_returned(const NodeId&) override {}
-  void replicas_stale(const storage::RecordKey&, const Bytes&,
-                      const std::vector<NodeId>&) override {}
-  void record_damaged(const storage::RecordKey&) override {}
-  void hint_dropped(const NodeId&, const storage::RecordKey&) override {}
-
-  std::size_t rounds = 0;
-  std::uint64_t keys = 0;
-  bool fails = false, hangs = false;
-  NodeId peer;
-};
-
-struct TestNode {
+struct TestNode : AdminParts {
   TestNode(std::size_t n, Switchboard& board, runtime::Loop& loop, FaultDesk* faults)
-      : store(loop),
+      : AdminParts(board, loop, id_of(n), {address_of(n), 7401}),
         replica(store),
-        rpc(board, loop, id_of(n), {address_of(n), 7401}),
         replication(replica, hints) {
     gossiper.shown = view_of(n, {});
     repair.peer = id_of(n % 3 + 1);
     repair.keys = n;
     service = std::make_unique<ClusterAdminService>(
-        ClusterAdminWorld{loop, rpc, store, gossiper, replication, repair,
+        ClusterAdminWorld{loop, rpc, store, gossiper, replication, repair, keyspaces, slot_sums,
                           [] { return client::NodeInfo{}; }, faults});
   }
-  MemoryStore store;
   MemoryReplica replica;
-  MemoryRpc rpc;
-  FixedGossiper gossiper;
   CountedHints hints;
   FixedReplication replication;
-  CountedRepair repair;
   std::unique_ptr<ClusterAdminService> service;
 };
 

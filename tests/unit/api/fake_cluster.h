@@ -15,6 +15,7 @@
 #include "api/server/listener/client_listener.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/kj/kj_port.h"
+#include "tests/unit/api/admin_parts.h"
 
 namespace parley::fake {
 
@@ -121,6 +122,8 @@ class ClusterAdmin : public api::ClusterAdmin {
   void purge(WallTime target, Duration, Done<client::PurgeStatus> done) override {
     later<client::PurgeStatus>(std::move(done), client::PurgeStatus{.target_ms = target.millis});
   }
+  api::SlotSumService& slot_sums() override { return parts_.slot_sums; }
+  api::KeyspaceAdmin& keyspace_admin() override { return parts_.keyspaces; }
   std::vector<client::FaultSpec> injected;
 
  private:
@@ -129,6 +132,8 @@ class ClusterAdmin : public api::ClusterAdmin {
     loop_.post([done = std::move(done), value = std::move(value)] { done(value); });
   }
   runtime::Loop& loop_;
+  repair::test::Switchboard board_;
+  api::AdminParts parts_{board_, loop_};
 };
 
 // One node on its own thread. The constructor returns when it listens.

@@ -71,6 +71,7 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
   template <typename Row>
   using Rows = Done<client::Gathered<Row>>;
 
+  explicit CountedAdmin(runtime::Loop& loop) : parts(board, loop) {}
   void status(Duration, Done<client::ClusterStatus> done) override { done(count()); }
   Result<client::RingInfo> ring() override { return count(); }
   client::NodeInfo info() override { return count(client::NodeInfo()); }
@@ -97,9 +98,12 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
   void ring_history(Duration, Rows<client::RingEvent> done) override { done(count()); }
   void purge(WallTime, Duration, Done<client::PurgeStatus> done) override { done(count()); }
   Result<client::NodeLatencies> latencies() override { return count(); }
-  api::SlotSumService* slot_sums() override { return count(nullptr); }
-  api::KeyspaceAdmin* keyspace_admin() override { return count(nullptr); }
+  api::SlotSumService& slot_sums() override { return *count(&parts.slot_sums); }
+  api::KeyspaceAdmin& keyspace_admin() override { return *count(&parts.keyspaces); }
   api::UserAdmin* user_admin() override { return count(nullptr); }
+
+  repair::test::Switchboard board;
+  api::AdminParts parts;
 };
 
 struct CountedConsole final : api::Console, Counted {
@@ -180,7 +184,7 @@ struct SecuredWorld {
   runtime::KjPort kj{node.loop()};
   LobbyNetwork network{node};
   CountedCoordinator coordinator{node.loop()};
-  CountedAdmin admin;
+  CountedAdmin admin{node.loop()};
   CountedConsole console;
   const crypto::Secret secret{Bytes(32, 'a')};
   api::auth::UserTable users;
