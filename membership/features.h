@@ -1,6 +1,6 @@
 // Features: what a node can do beyond the first release. While a cluster is upgraded, its nodes run
 // several versions, and a feature is used only once all of them have it
-// (docs/decisions/0029-a-feature-waits-for-the-last-member.md).
+// (docs/internals/membership.md).
 #pragma once
 
 #include <cstdint>

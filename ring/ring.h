@@ -26,10 +26,10 @@ enum class RingStatus : std::uint8_t {
   Removed = 5,   // the same, and the others said so
   Entering = 6,  // it owns its slots, and fetches what it still lacks of them
   Emptying = 7,  // others own its slots, and fetch what they still lack of them
-  // It is lost, and the others write its record (docs/decisions/0023-others-remove-a-lost-node.md).
+  // It is lost, and the others write its record (docs/internals/consent.md).
   Removing = 8,  // as Leaving, unless it comes back
   Dropped = 9,   // as Emptying, whether it comes back or not
-  // It serves on, and changes its stand (docs/decisions/0024-a-shift-only-takes-or-gives.md).
+  // It serves on, and changes its stand (docs/internals/consent.md).
   Shifting = 10,  // whoever is to gain slots copies their data
   Shifted = 11,   // it has its later stand, and whoever gained slots fetches what it still lacks
 };

@@ -23,7 +23,7 @@ struct ShiftWish {
 // On each step it only gains keys or only loses them, as far as any one key is concerned: a change
 // replaces one owner of a key, and the others must be enough whatever becomes of the node that
 // shifts. Another rack would at times have it stay an owner beside another co-owner. Then it first
-// gives away all that it has (docs/decisions/0024-a-shift-only-takes-or-gives.md).
+// gives away all that it has (docs/internals/consent.md).
 std::vector<Stand> plan_shift(std::span<const RingRecord> records, const NodeId& node,
                               const ShiftWish& wish, std::size_t count);
 

@@ -2,7 +2,7 @@
 // Its process may only be paused or cut off, and this disk be a copy of its one. Of two processes
 // that are one replica, clients must never be told that both make a majority with others. So this
 // one counts for nothing until no member counts on the other one, or its patience ends
-// (docs/decisions/0028-a-copy-counts-once-nobody-counts-on-its-node.md).
+// (docs/internals/identity.md).
 #pragma once
 
 #include <functional>

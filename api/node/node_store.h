@@ -1,6 +1,6 @@
 // Opens the store of a node. If its file is damaged, what is readable is kept, and the node
-// rebuilds itself (docs/decisions/0040). A file from before a purge is set aside, if the last life
-// decided so.
+// rebuilds itself (docs/internals/storage.md). A file from before a purge is set aside, if the last
+// life decided so.
 #pragma once
 
 #include <functional>

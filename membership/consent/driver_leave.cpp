@@ -1,6 +1,5 @@
 // ConsentDriver: this node leaves the ring for good, or takes another stand on it
-// (docs/decisions/0020-a-leaver-goes-when-all-have-its-data.md,
-// 0024-a-shift-only-takes-or-gives.md).
+// (docs/internals/consent.md).
 #include <algorithm>
 #include <utility>
 

@@ -1,5 +1,5 @@
 // ConsentDriver: a member that is lost is removed by the others, who write its record in its place
-// (docs/decisions/0023-others-remove-a-lost-node.md).
+// (docs/internals/consent.md).
 #include <algorithm>
 #include <utility>
 

@@ -1,8 +1,8 @@
 // How a node changes its own ring record when it leaves the cluster for good or takes another
 // stand, and how its next life goes on with that. Pure; the driver tells each new record.
 //
-//   Leaving    Emptying   Left     docs/decisions/0020-a-leaver-goes-when-all-have-its-data.md
-//   Shifting   Shifted    Normal   docs/decisions/0024-a-shift-only-takes-or-gives.md
+//   Leaving    Emptying   Left     docs/internals/consent.md
+//   Shifting   Shifted    Normal   docs/internals/consent.md
 //
 // The last step is on disk before anybody hears of it, and is never undone: whoever hears of it may
 // count on copies that are newer than this node's, or than those of the earlier owners.

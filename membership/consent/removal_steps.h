@@ -8,7 +8,7 @@
 //
 // Any member may take the next step, and all would take the same one: so one that goes on where
 // another one died needs to know no more than the lost node's record, and two at once do no harm.
-// Why nothing is lost stands in docs/decisions/0023-others-remove-a-lost-node.md.
+// Why nothing is lost stands in docs/internals/consent.md.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // A node that has lost its data directory founds a second cluster if no seed tells it better. It
 // finds that out when members of the first one look for it at its address. Pure.
-// See docs/decisions/0041-a-second-cluster-stops-serving.md.
+// See docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

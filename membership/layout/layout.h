@@ -1,6 +1,6 @@
 // Layout: the ring, the keyspaces and the change under way, as one numbered value. The voters of
 // each layout choose the next one (paxos.h). Addresses and liveness stay in gossip, and requests
-// use whichever layout their node has (docs/decisions/0046-one-agreed-layout.md).
+// use whichever layout their node has (docs/internals/layout.md).
 #pragma once
 
 #include <compare>

@@ -4,7 +4,7 @@
 // A member that is down stays on the ring, and whoever shares keys with it keeps them. So a lost
 // disk needs no other ring: the node that comes instead becomes that member. It takes the member's
 // id above all its generations, and rebuilds itself from its co-owners before it counts for
-// anything, as an old copy of the disk would (docs/decisions/0018-a-lost-disk-is-an-old-copy.md).
+// anything, as an old copy of the disk would (docs/internals/identity.md).
 //
 // - At the address of a member that is down nobody else can listen: its process is gone, and its
 //   disk too, as far as that machine is concerned. It is replaced without a word.

@@ -35,7 +35,7 @@ struct Comparisons {
   bool has_absent_holder = false;
 
   // A damaged copy may have had a dot that an earlier life of this node gave and lost. Continuing
-  // that life's epoch would cover the dot, and so erase its write (docs/decisions/0027, rule 2).
+  // that life's epoch would cover the dot, and so erase its write (docs/internals/requests.md).
   bool vouch_for_earlier_lives() const { return known && damaged_there == 0 && !has_absent_holder; }
 };
 

@@ -107,7 +107,7 @@ void SyncService::go_on() {
 }
 
 // Whoever was admitted before shall be in the answer: a node that has started again continues its
-// epochs when it has all that its earlier life sent (docs/decisions/0027).
+// epochs when it has all that its earlier life sent (docs/internals/requests.md).
 void SyncService::compare(const runtime::RpcRequest& request, const membership::ViewPtr&,
                           const runtime::Responder& respond) {
   auto asked = decode_compare_request(request.body);

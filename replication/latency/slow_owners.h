@@ -1,6 +1,6 @@
 // SlowOwners: in which order a coordinator asks the owners of a key, given how quickly they have
 // answered lately. Pure. Who counts for a level is the plan's business, and never changes by it.
-// The reasons stand in docs/decisions/, 0030 and 0031.
+// The reasons stand in docs/internals/requests.md.
 #pragma once
 
 #include <cstddef>

@@ -3,7 +3,7 @@
 //
 // A dot must never name two writes, and a new one says that all before it were seen. But others are
 // told of a dot before it is durable here, and a record may be forgotten (lost, damaged, undone)
-// and come back older by a merge (riak_kv issue 679). So (docs/decisions/0027):
+// and come back older by a merge (riak_kv issue 679). So (docs/internals/requests.md):
 //  - Each life of the store has its own counters, also for the epochs of earlier lives.
 //  - An epoch of an earlier life is continued only once all that the co-owners have was taken.
 //  - What the store has undone (a full disk) ends all epochs that were drawn until then.

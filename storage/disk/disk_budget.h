@@ -2,7 +2,7 @@
 //
 // The room for all that was accepted is set aside first, so that the flush can end. Ordinary writes
 // leave the *reserve* free beyond that. The more an update helps to make room, the more of the
-// reserve it may use (docs/decisions/0039-a-full-disk-keeps-a-way-out.md).
+// reserve it may use (docs/internals/storage.md).
 #pragma once
 
 #include <algorithm>

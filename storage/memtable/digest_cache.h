@@ -1,5 +1,5 @@
 // The digests of records that are only in the table, at about 11 bytes each. Replicas nearly always
-// hold the same, so a digest spares most of them a read of the table (docs/decisions/0032).
+// hold the same, so a digest spares most of them a read of the table (docs/internals/storage.md).
 //
 // It may forget any digest at any time, and does so when it is full. It holds none that it was not
 // given, and none that was given before the last erase() of its token.

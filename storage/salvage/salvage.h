@@ -1,5 +1,5 @@
 // What can be done with a data directory that no store has open: read it, copy it into a smaller
-// file, or keep what is readable of a damaged one (docs/decisions/0040). All calls block.
+// file, or keep what is readable of a damaged one (docs/internals/storage.md). All calls block.
 //
 // Errors of each: InvalidArgument (no data directory, not permitted, in use), Unsupported (a newer
 // format), Damaged (nothing of the file can be read). Of those that write: DiskFull, which names

@@ -6,7 +6,7 @@
 //              counts, and this node steps back at once.
 //
 // A node that replaces a lost disk, or is an old copy, owns its slots already and needs neither
-// step. Why nothing is lost stands in docs/decisions/0019-a-joiner-owns-before-it-counts.md.
+// step. Why nothing is lost stands in docs/internals/consent.md.
 #pragma once
 
 #include <cstdint>

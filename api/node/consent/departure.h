@@ -8,7 +8,7 @@
 //   Left       The others have all that it had, and count. It ends.
 //
 // One that shifts is Shifting, Shifted and Normal: it gives away some slots or gains some, and goes
-// on. Why nothing is lost stands in docs/decisions/0020-a-leaver-goes-when-all-have-its-data.md.
+// on. Why nothing is lost stands in docs/internals/consent.md.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // How often a request crosses the interfaces that exist so that a simulator can stand behind them.
 // What one crossing costs: `parley-bench --benchmark_filter=indirection`. Both together are in
-// docs/decisions/0035.
+// docs/internals/optimisations.md.
 #include <fmt/format.h>
 
 #include "api/client/client_core.h"

@@ -211,7 +211,7 @@ std::vector<KeyModel::SeenValue> History::take_values(ReadRecord& read) {
       fail("phantom", read.key, "a read returned bytes that nobody wrote");
       continue;
     }
-    // docs/decisions/0004: readers see an operation once.
+    // docs/internals/versions.md: readers see an operation once.
     if (!read.saw.insert(*number).second) {
       fail("twice", read.key, "a read at " + read.level + " shows " + name_of(*number) + " twice");
     }
