@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/final_error.h"
-#include "base/prefetch.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -59,7 +58,6 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
   Running<Kind, Reply>& running = pool[place];
   running.work = parts_.world.rpc.fence().token();
   const auto on_reply = [this, &running](Reply&& reply) {
-    prefetch_parts(running.asker.done);
     if (!starting_) return answer(std::move(running.asker), std::move(reply));
     parts_.world.loop.post(
         alive_.guard([this, who = std::move(running.asker), reply = std::move(reply)]() mutable {

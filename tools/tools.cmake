@@ -20,7 +20,7 @@ target_link_libraries(parley_local PUBLIC parley_api_client
 
 # parleyd but for its main, for its tests too; and its main, for the parleyd with planted bugs too.
 file(GLOB daemon_sources CONFIGURE_DEPENDS tools/daemon/*.cpp)
-list(FILTER daemon_sources EXCLUDE REGEX "/(main|huge_heap|prefetching_new)\\.cpp$")
+list(FILTER daemon_sources EXCLUDE REGEX "/(main|huge_heap)\\.cpp$")
 add_library(parley_daemon STATIC ${daemon_sources})
 target_link_libraries(parley_daemon PUBLIC parley_api_node
                       PRIVATE parley_help CLI11::CLI11 tomlplusplus::tomlplusplus)
@@ -41,7 +41,7 @@ target_link_libraries(parleyd PRIVATE parley_daemon_main)
 # with tcmalloc a node takes a quarter less CPU for each request.
 find_library(PARLEY_ALLOCATOR tcmalloc_minimal)
 if(PARLEY_ALLOCATOR AND NOT PARLEY_ASAN AND NOT PARLEY_TSAN)
-  target_sources(parleyd PRIVATE tools/daemon/huge_heap.cpp tools/daemon/prefetching_new.cpp)
+  target_sources(parleyd PRIVATE tools/daemon/huge_heap.cpp)
   target_link_libraries(parleyd PRIVATE ${PARLEY_ALLOCATOR})
 elseif(NOT PARLEY_ALLOCATOR)
   message(STATUS "parleyd uses the system's allocator, and is slower: no tcmalloc (libgoogle-perftools-dev)")

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/prefetch.h"
 #include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
@@ -108,7 +107,6 @@ void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
   parts_.peers.read_copy(
       to, plan_, held, request_.deadline,
       alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
-        prefetch_parts(*this);
         trace_.answered(row, answer);
         on_read(owner, round, std::move(answer));
       }));

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/lifetime.h"
-#include "base/prefetch.h"
 #include "replication/batch/open_batches.h"
 #include "replication/crdt/crdt_update.h"
 #include "replication/expiry/sweeper.h"
@@ -280,7 +279,6 @@ class StoreReplica final : public Replica {
   using MergeDone = std::function<void(Result<storage::Updated>)>;
 
   void end_mint(Mint& mint, const Result<storage::Updated>& updated) {
-    prefetch_parts(mint);
     epochs_->top_up();
     if (!updated) return mint.stored(updated.error());
     const MintRequest& request = mint.request;
@@ -396,7 +394,6 @@ class StoreReplica final : public Replica {
   }
 
   void end_merge(const std::shared_ptr<Merge>& merge, const Result<storage::Updated>& updated) {
-    prefetch_parts(*merge);
     if (!updated) return merge->done(updated.error());
     if (!merge->decision) {
       tell_damage(merge->key);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/prefetch.h"
 #include "replication/version/expiry.h"
 
 namespace parley::replication {
@@ -40,7 +39,6 @@ void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb
       peer, verb, std::move(body), options,
       alive_.guard(
           [this, place, node, decode, done = std::move(done)](const Result<Bytes>& answer) {
-            prefetch_parts(done);
             const runtime::CallHandle handle = std::move(calls_[place]);
             calls_.erase(place);
             if (answer) return done(decode(*answer));

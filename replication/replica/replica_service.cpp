@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/prefetch.h"
 #include "membership/placement.h"
 #include "ring/ring.h"
 
@@ -88,7 +87,6 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
   };
   auto done = alive_.guard([this, respond = std::move(respond), received,
                             durability](const Result<storage::Updated>& merged) {
-    prefetch_parts(respond);
     if (!merged) return respond(merged.error());
     const ServiceTimes times = times_since(received);
     const Instant answered{times.answered};

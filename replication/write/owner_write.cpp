@@ -309,9 +309,6 @@ Error OwnerWrite::shortfall() const {
 }
 
 void OwnerWrite::answer(Outcome outcome) {
-  prefetch_parts(write_);
-  prefetch_parts(plan_);
-  prefetch_parts(*this);
   WriteReply reply;
   reply.outcome = outcome;
   if (outcome != Outcome::Ok) reply.error = shortfall();

@@ -11,8 +11,6 @@
 #include <span>
 #include <utility>
 
-#include "base/prefetch.h"
-
 namespace parley::runtime {
 namespace {
 
@@ -57,7 +55,6 @@ class Stream final : public Flushable,
 
   int socket_to_read(std::uint32_t events) const override {
     if ((events & EPOLLIN) == 0 || !is_heard() || !kept_.empty()) return -1;
-    prefetch_parts(*this);  // overlaps with the system call
     return socket_;
   }
 
@@ -68,7 +65,6 @@ class Stream final : public Flushable,
       if ((events & (EPOLLIN | kEndEvents)) == 0) return;
       readable_ = true;
       if (early.result == -EAGAIN) {
-        prefetch_parts(*this);
         read(kReadsPerTurn);
       } else if (is_heard() || early.has_failed()) {
         if (hand_on(early)) read(kReadsPerTurn - 1);

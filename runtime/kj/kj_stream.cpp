@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/lifetime.h"
-#include "base/prefetch.h"
 #include "runtime/kj/arrivals.h"
 #include "runtime/kj/kj_internal.h"
 #include "runtime/kj/kj_pending.h"
@@ -119,7 +118,6 @@ class KjStream final : public kj::AsyncIoStream {
   // --- reading -----------------------------------------------------------------------------------
 
   void receive(ByteView bytes) {
-    prefetch_parts(*this);
     if (discarding_ || ended_) return;
     if (guard_) {
       const Status verdict = guard_->feed(bytes, received_.tail());

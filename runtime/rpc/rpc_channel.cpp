@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/prefetch.h"
-
 namespace parley::runtime {
 namespace {
 
@@ -192,7 +190,6 @@ void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
   }
   // Answers to calls that were given up are no surprise.
   if (kind == FrameKind::OneWay || found == calls_.end() || !found->second.sent) return;
-  prefetch_parts(found->second.done);
   if (kind == FrameKind::Error) return finish(found->first, decode_error(frame.body));
   const Verb verb = found->second.verb;
   const bool is_ack = verb == Verb::StoreCopy || verb == Verb::StoreHint;

@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "base/prefetch.h"
 #include "storage/holding_decide.h"
 #include "storage/journal_entry.h"
 
@@ -288,7 +287,6 @@ bool RecordKeeper::commit(std::size_t records) {
 bool RecordKeeper::answer(std::size_t records) {
   const auto alive = world_.alive;
   for (; records > 0; --records) {
-    if (records > 1) prefetch_parts(pending_[1].done);
     const Pending one = std::move(pending_.front());
     pending_.pop_front();
     --committed_;
