@@ -1,51 +1,12 @@
-// An object has the fields of its struct's list (api/schema/admin_fields.h), under their names and
-// in their order. The functions here only state where the released JSON differs from that.
 #include "api/json/cluster_json.h"
 
+#include "api/json/listed_json.h"
 #include "api/json/row_json.h"
-#include "api/schema/admin_fields.h"
 #include "base/collection.h"
 
 namespace parley::api {
-namespace {
 
-Json field_json(const client::StatusRow& row);
-Json field_json(const client::InspectRow& row);
 Json field_json(const client::PurgeStatus& status) { return purge_json(status); }
-template <typename T>
-Json field_json(const T& value);
-
-template <typename T>
-Json field_json(const std::vector<T>& rows) {
-  Json out = Json::array();
-  for (const T& row : rows) out.push_back(field_json(row));
-  return out;
-}
-
-struct JsonShape {
-  std::vector<const char*> first = {};  // these keys lead, and are null unless they are set
-  std::vector<const char*> omitted = {};
-};
-
-template <typename T>
-Json listed_json(const T& value, const JsonShape& shape = {}) {
-  const auto names = split_field_names(FieldList<T>::kNames);
-  Json out;
-  for (const char* name : shape.first) out[name] = nullptr;
-  FieldList<T>::visit(value, [&](std::size_t position, const auto& member) {
-    out[names[position]] = field_json(member);
-  });
-  for (const char* name : shape.omitted) out.erase(name);
-  return out;
-}
-
-template <typename T>
-Json field_json(const T& value) {
-  if constexpr (requires { FieldList<T>::kNames; })
-    return listed_json(value);
-  else
-    return value;
-}
 
 Json field_json(const client::StatusRow& row) {
   Json out = listed_json(row, {.omitted = {"dc", "tokens", "client_port"}});
@@ -63,14 +24,10 @@ Json field_json(const client::InspectRow& row) {
   return out;
 }
 
-}  // namespace
-
 Json status_json(const client::ClusterStatus& status) {
-  Json out = listed_json(status, {.first = {"nodes", "ring_digest", "views_agree", "cluster",
-                                            "cluster_id", "spreads_over_racks"},
-                                  .omitted = {"cluster_name"}});
-  out["cluster"] = status.cluster_name;
-  return out;
+  return listed_json(status, {.renamed = {{"cluster_name", "cluster"}},
+                              .first = {"nodes", "ring_digest", "views_agree", "cluster",
+                                        "cluster_id", "spreads_over_racks"}});
 }
 
 Json purge_json(const client::PurgeStatus& status) {

@@ -1,5 +1,5 @@
 // The fields of a plain struct are listed once, and its forms follow from that list: Cap'n Proto
-// and the console's facts by field_codec.h, and JSON by api/json/cluster_json.cpp.
+// and the console's facts by field_codec.h, and JSON by api/json/listed_json.h.
 //
 // A list names all members in the order of their declaration, and does not compile if one is
 // missing. The position selects the member. The name is that of the schema's field, with

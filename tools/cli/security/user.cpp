@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "api/json/listed_json.h"
 #include "base/text.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
@@ -100,14 +101,8 @@ ExitCode user_remove(client::Client& client, const CommandLine& line, const Remo
 ExitCode user_list(client::Client& client, const CommandLine& line) {
   const auto users = client.users();
   if (!users) return failed(line, users.error());
-  Json json = Json::array();
   Rows rows = {{"Name", "Read", "Write", "Observe", "Admin"}};
   for (const client::User& user : users->rows) {
-    json.push_back({{"name", user.name},
-                    {"read", user.read},
-                    {"write", user.write},
-                    {"observe", user.observe},
-                    {"admin", user.admin}});
     auto readable = user.write;
     readable.insert(readable.end(), user.read.begin(), user.read.end());
     rows.push_back({user.name, user.admin ? "*" : comma_list(readable),
@@ -115,7 +110,7 @@ ExitCode user_list(client::Client& client, const CommandLine& line) {
                     user.observe || user.admin ? "yes" : "-", user.admin ? "yes" : "-"});
   }
   if (line.output == OutputForm::Json) {
-    print_json({{"users", json}, {"no_answer", users->no_answer}});
+    print_json({{"users", api::field_json(users->rows)}, {"no_answer", users->no_answer}});
     return kOk;
   }
   print_table(rows);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/json/listed_json.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli {
@@ -12,13 +13,6 @@ namespace {
 using client::RingPlan;
 using client::RingPlanKeyspace;
 using client::RingWord;
-
-Json row_json(const client::RingPlanRow& row) {
-  return {{"address", row.address},        {"node", row.node},
-          {"serves", row.serves},          {"owns", row.owns},
-          {"owns_after", row.owns_after},  {"gains_bytes", row.gains_bytes},
-          {"loses_bytes", row.loses_bytes}};
-}
 
 // The nodes copy at the same time, each what it gains. 0: nothing is copied.
 std::int64_t copying_ms(const RingPlan& plan) {
@@ -29,13 +23,11 @@ std::int64_t copying_ms(const RingPlan& plan) {
 }
 
 Json plan_json(const ChangeArgs& args, const char* outcome, const RingPlan& plan) {
-  Json others = Json::array();
-  for (const auto& row : plan.others) others.push_back(row_json(row));
-  Json out = {
-      {"outcome", outcome},          {"address", plan.address}, {"node", plan.node},
-      {"state", plan.state},         {"copies", plan.copies},   {"copies_after", plan.copies_after},
-      {"others", std::move(others)}, {"moving", plan.moving},   {"ring", plan.ring},
-      {"obstacle", plan.obstacle},   {"racks", plan.racks},     {"racks_after", plan.racks_after}};
+  Json out = api::listed_json(
+      plan, {.first = {"outcome", "address", "node", "state", "copies", "copies_after"},
+             .omitted = {"own", "is_over", "lost_some", "lost_most", "lost_all", "has_layout",
+                         "keyspaces"}});
+  out["outcome"] = outcome;
   out["copying_ms"] = copying_ms(plan);
   out["keyspaces"] = Json::array();
   for (const auto& one : plan.keyspaces) {
@@ -44,7 +36,8 @@ Json plan_json(const ChangeArgs& args, const char* outcome, const RingPlan& plan
       row["lost"] = {{"most_copies", one.lost_most}, {"all_copies", one.lost_all}};
     out["keyspaces"].push_back(std::move(row));
   }
-  if (args.is_shift() || args.way.tell == RingWord::TellJoin) out["own"] = row_json(plan.own);
+  if (args.is_shift() || args.way.tell == RingWord::TellJoin)
+    out["own"] = api::listed_json(plan.own);
   if (args.is_removal()) {
     out["lost"] = {{"some_copies", plan.lost_some},
                    {"most_copies", plan.lost_most},

@@ -3,6 +3,7 @@
 
 #include <cstdio>
 
+#include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 
@@ -12,25 +13,20 @@ namespace {
 ExitCode show_hints(client::Client& client, const CommandLine& line) {
   const auto result = client.hints();
   if (!result.ok()) return failed(line, result.error());
-  Json held = Json::array();
   Rows rows = {{"HOLDER", "TARGET", "HINTS", "SOLE", "BYTES", "OLDEST"}};
   std::uint64_t total = 0;
   for (const auto& row : result->rows) {
     total += row.hints;
-    held.push_back({{"holder", row.holder},
-                    {"target", row.target},
-                    {"target_node", row.target_node},
-                    {"hints", row.hints},
-                    {"sole_hints", row.sole_hints},
-                    {"bytes", row.bytes},
-                    {"oldest_ms", row.oldest_ms}});
     rows.push_back({row.holder, row.target, std::to_string(row.hints),
                     std::to_string(row.sole_hints), bytes_text(row.bytes),
                     age_text(row.oldest_ms)});
   }
   name_silent(line, result->no_answer);
-  return print_answer(
-      line, {{"hints", std::move(held)}, {"total", total}, {"no_answer", result->no_answer}}, rows);
+  return print_answer(line,
+                      {{"hints", api::field_json(result->rows)},
+                       {"total", total},
+                       {"no_answer", result->no_answer}},
+                      rows);
 }
 
 struct DropHintsArgs {

@@ -1,6 +1,7 @@
 // `parley info` and `gossip`: what one node says of itself.
 #include <fmt/format.h>
 
+#include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 
@@ -10,26 +11,13 @@ namespace {
 ExitCode show_info(client::Client& client, const CommandLine& line) {
   const auto result = client.info();
   if (!result.ok()) return failed(line, result.error());
-  Json options = Json::object();
-  for (const auto& [name, value] : result->options) options[name] = value;
-  const Json json = {{"node", result->node},
-                     {"address", result->address},
-                     {"version", result->version},
-                     {"ready", result->ready},
-                     {"cluster", result->cluster_name},
-                     {"cluster_id", result->cluster_id},
-                     {"storage_id", result->storage_id},
-                     {"generation", result->generation},
-                     {"rack", result->rack},
-                     {"dc", result->dc},
-                     {"client_port", result->client_port},
-                     {"peer_port", result->peer_port},
-                     {"http_port", result->http_port},
-                     {"data_dir", result->data_dir},
-                     {"uptime_ms", result->uptime_ms},
-                     {"load_bytes", result->load_bytes},
-                     {"hints", result->hints},
-                     {"options", options}};
+  Json json = api::listed_json(*result, {.renamed = {{"cluster_name", "cluster"}},
+                                         .first = {"node", "address", "version", "ready", "cluster",
+                                                   "cluster_id", "storage_id", "generation", "rack",
+                                                   "dc", "client_port", "peer_port", "http_port"},
+                                         .omitted = {"work"}});
+  json["options"] = Json::object();
+  for (const auto& [name, value] : result->options) json["options"][name] = value;
   Rows rows;
   for (const auto& [name, value] : json.items()) {
     if (name == "options") continue;
@@ -46,15 +34,7 @@ ExitCode show_gossip(client::Client& client, const CommandLine& line) {
   Rows rows = {
       {"ADDRESS", "LIVENESS", "GENERATION", "INCARNATION", "HEARD", "RTT", "VIEW", "RING", "NODE"}};
   for (const auto& row : *result) {
-    members.push_back({{"address", row.address},
-                       {"node", row.node},
-                       {"liveness", row.liveness},
-                       {"generation", row.generation},
-                       {"incarnation", row.incarnation},
-                       {"last_heard_ms", row.last_heard_ms},
-                       {"rtt_ms", row.rtt_ms},
-                       {"view_digest", row.view_digest},
-                       {"ring_digest", row.ring_digest}});
+    members.push_back(api::listed_json(row, {.first = {"address"}}));
     rows.push_back({row.address, row.liveness, std::to_string(row.generation),
                     std::to_string(row.incarnation), age_text(row.last_heard_ms),
                     row.rtt_ms < 0 ? "?" : fmt::format("{:.2f} ms", row.rtt_ms), row.view_digest,

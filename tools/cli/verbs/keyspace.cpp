@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "api/json/listed_json.h"
 #include "base/feed_size.h"
 #include "base/option.h"
 #include "base/text.h"
@@ -97,16 +98,16 @@ struct RedisCompatArgs {
 };
 
 Json keyspace_json(const KeyspaceInfo& keyspace) {
-  Json json = {{"keyspace", keyspace.name},
-               {"id", keyspace.id},
-               {"replication_factor", keyspace.replication_factor},
-               {"later_factor", keyspace.later_factor == 0 ? Json() : Json(keyspace.later_factor)},
-               {"conflict_rule", keyspace.conflict_rule},
-               {"read", level_json(keyspace.read_level)},
-               {"write", level_json(keyspace.write_level)},
-               {"ttl_ms", keyspace.ttl_ms == 0 ? Json() : Json(keyspace.ttl_ms)},
-               {"feed_bytes", keyspace.feed_bytes == 0 ? Json() : Json(keyspace.feed_bytes)},
-               {"version", keyspace.version}};
+  Json json = api::listed_json(
+      keyspace, {.renamed = {{"name", "keyspace"}},
+                 .first = {"keyspace", "id", "replication_factor", "later_factor", "conflict_rule",
+                           "read", "write", "ttl_ms", "feed_bytes"},
+                 .omitted = {"read_level", "write_level", "dropped_at_ms", "is_truncated"}});
+  json["read"] = level_json(keyspace.read_level);
+  json["write"] = level_json(keyspace.write_level);
+  for (const char* name : {"later_factor", "ttl_ms", "feed_bytes"}) {
+    if (json[name] == 0) json[name] = nullptr;
+  }
   if (keyspace.dropped_at_ms != 0) {
     json["dropped_at"] = rfc3339_text({keyspace.dropped_at_ms});
     json["truncated"] = keyspace.is_truncated;

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <set>
 
+#include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 
@@ -67,13 +68,9 @@ ExitCode repair_status(client::Client& client, const CommandLine& line) {
   Json pairs = Json::array();
   Rows rows = {{"NODE", "PEER", "LAST", "EQUAL", "RUNNING", "KEYS-LAST", "KEYS-TOTAL"}};
   for (const auto& row : result->rows) {
-    pairs.push_back({{"address", row.holder},
-                     {"peer", row.peer},
-                     {"last_sync_ms", row.last_sync_ms},
-                     {"equal", row.equal},
-                     {"running", row.running},
-                     {"keys_last", row.keys_last},
-                     {"keys_total", row.keys_total}});
+    pairs.push_back(
+        api::listed_json(row, {.renamed = {{"holder", "address"}},
+                               .first = {"address", "peer", "last_sync_ms", "equal", "running"}}));
     rows.push_back({row.holder, row.peer, age_text(row.last_sync_ms), row.equal ? "yes" : "no",
                     row.running ? "yes" : "no", std::to_string(row.keys_last),
                     std::to_string(row.keys_total)});

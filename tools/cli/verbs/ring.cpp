@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "api/json/listed_json.h"
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 
@@ -45,11 +46,8 @@ ExitCode show_ring(client::Client& client, const CommandLine& line) {
   Rows rows = {{"SLOT", "TOKEN", "ADDRESS", "NODE", "RACK"}};
   for (const auto& vnode : result->vnodes) {
     const std::string token = fmt::format("{:016x}", static_cast<std::uint64_t>(vnode.slot) << 48);
-    vnodes.push_back({{"slot", vnode.slot},
-                      {"token", token},
-                      {"address", vnode.address},
-                      {"node", vnode.node},
-                      {"rack", vnode.rack}});
+    vnodes.push_back(api::listed_json(vnode, {.first = {"slot", "token", "address"}}));
+    vnodes.back()["token"] = token;
     rows.push_back({std::to_string(vnode.slot), token, vnode.address, vnode.node, vnode.rack});
   }
   const auto nodes = client.status(line.keyspace);

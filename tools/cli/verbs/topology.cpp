@@ -10,6 +10,7 @@
 #include <ctime>
 #include <thread>
 
+#include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/change_wait.h"
@@ -89,26 +90,15 @@ const char* to_text(RingEventKind what) {
 }
 
 Json change_json(const RingChange& change) {
-  Json rows = Json::array();
-  for (const auto& row : change.rows) {
-    rows.push_back({{"address", row.address},
-                    {"node", row.node},
-                    {"gains", row.gains},
-                    {"copied", row.copied},
-                    {"has_all", row.has_all}});
-  }
-  return {{"kind", to_text(change.kind)},
-          {"address", change.address},
-          {"node", change.node},
-          {"state", change.state},
-          {"is_last_step", change.is_last},
-          {"copied", change.copied},
-          {"left_ms", change.left_ms},
-          {"can_be_taken_back", change.can_end},
-          {"nodes", std::move(rows)},
-          {"no_answer", change.no_answer},
-          {"changing", changing_json(change)},
-          {"factor", factor_json(change)}};
+  Json out = api::listed_json(change, {.renamed = {{"is_last", "is_last_step"},
+                                                   {"can_end", "can_be_taken_back"},
+                                                   {"rows", "nodes"},
+                                                   {"nodes", "changing"}},
+                                       .omitted = {"keyspace", "factor_after", "has_layout"}});
+  out["kind"] = to_text(change.kind);
+  out["changing"] = changing_json(change);
+  out["factor"] = factor_json(change);
+  return out;
 }
 
 std::string percent_of(double share) { return fmt::format("{:.1f}%", share * 100); }
@@ -240,14 +230,8 @@ ExitCode topology_history(client::Client& client, const CommandLine& line) {
   if (line.output == OutputForm::Json) {
     Json rows = Json::array();
     for (const auto& event : history->rows) {
-      rows.push_back({{"at_ms", event.at_ms},
-                      {"what", to_text(event.what)},
-                      {"address", event.address},
-                      {"node", event.node},
-                      {"rack", event.rack},
-                      {"vnodes", event.vnodes},
-                      {"nodes", event.nodes},
-                      {"ring_digest", event.ring_digest}});
+      rows.push_back(api::listed_json(event));
+      rows.back()["what"] = to_text(event.what);
     }
     print_json({{"changes", std::move(rows)}, {"no_answer", history->no_answer}});
     return kOk;
