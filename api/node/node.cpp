@@ -395,7 +395,7 @@ std::optional<Error> WiredNode::clock_trouble() const {
 
 Readiness WiredNode::readiness(const membership::ViewPtr& view) const {
   if (failed_) return Readiness::Failed;
-  if (view == nullptr) return Readiness::NoView;
+  if (view == nullptr || !purge_ || !change_) return Readiness::NoView;
   if (purge_->has_old_disk()) return Readiness::OldDisk;
   if (identity_.rebuilding) return Readiness::Rebuilds;
   if (gossiper_->may_run_twice()) return Readiness::MayRunTwice;
