@@ -103,6 +103,7 @@ set_tests_properties(process.group_commit PROPERTIES RUN_SERIAL ON)
 # The level depends on how long a purge takes, so the machine's load must not change.
 set_tests_properties(process.purge_steady PROPERTIES RUN_SERIAL ON)
 set_tests_properties(process.readme PROPERTIES TIMEOUT 900)  # it compiles a floor
+set_tests_properties(process.pages PROPERTIES TIMEOUT 900)  # it runs the whole manual
 # It compiles the client library.
 set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
 
@@ -219,9 +220,9 @@ function(parley_sim_tests)
   parley_sim_seeds(.recover 4010001 10 ${plain} --faults recover,${crashes})
   parley_sim_seeds(.released_recover 100001 5 ${released} --purges no --faults recover,${crashes})
   # Nodes start again and again, and serve while they survey their tables.
-  parley_sim_seeds(.surveys 4011001 30 ${plain} --keys 40
+  parley_sim_seeds(.surveys 4011001 30 ${plain} --scans yes --keys 40
     --faults kill,power-cut,restarts,stop,cut,damage,disk-full)
-  parley_sim_seeds(.changes_amid_surveys 4012001 10 ${plain} --keys 40
+  parley_sim_seeds(.changes_amid_surveys 4012001 10 ${plain} --scans yes --keys 40
     --faults join,leave,shift,wipe,kill,restarts)
   # Keys and values of all sizes.
   parley_sim_seeds(.sizes 1000001 6 ${plain} --sizes yes)

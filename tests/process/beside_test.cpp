@@ -141,7 +141,7 @@ void check_features_work(LocalCluster& cluster) {
   for (std::size_t i = 0; i < 3; ++i) {
     const std::string id = run(i, {"id"}), key = "feature-" + id.substr(0, id.size() - 1);
     run(i, {"put", key, "x", "--ttl", "1h", "--if-absent"});
-    CHECK(run(i + 1, {"apply", key, "TTL"}) != "-1\n");
+    CHECK(std::stol(run(i + 1, {"apply", key, "TTL"})) > 0);
     run(i + 1, {"del", key});
     run(i, {"incr", key, "2"});
     CHECK(run(i + 1, {"incr", key, "3"}) == "5\n");
