@@ -339,9 +339,9 @@ void Scene::make_clients() {
   if (options.keys) limit_keys(*options.keys);
   if (has(Feature::Sizes)) workload.use_all_sizes(draw("sizes"));
   if (has(Feature::Purges)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
+  report.keys = workload.keys.size() + workload.sets.size();  // as --keys counts them
   if (layouts) workload.use_keyspaces(layouts->keyspaces(), draw("keys of keyspaces"));
   if (options.levels) workload.levels = *options.levels;
-  report.keys = workload.keys.size() + workload.sets.size();
   report.clients = options.clients.value_or(drawn);
   while (clients.size() < report.clients) add_client();
   if (!early_ && !changes_ring()) learn_owners();

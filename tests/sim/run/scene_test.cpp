@@ -83,7 +83,8 @@ TEST_CASE("scene: a node that stays away is found by each that needs it", "[scen
   }
   SECTION("available") {
     judge_values(quiet.scene);
-    CHECK(quiet.found() == "available available");  // a read and a listing
+    REQUIRE(quiet.scene.layouts->keyspaces() == 2);  // a read and a listing fail in each
+    CHECK(quiet.found() == "available available available available");
   }
 }
 

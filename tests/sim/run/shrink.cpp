@@ -112,6 +112,7 @@ class Shrinker {
 
   // The least that fails, looked for from below.
   bool fewer(std::optional<std::size_t> RunOptions::*what, std::size_t now, std::size_t least) {
+    now = (best_.options.*what).value_or(now);  // a run may take more nodes than it is given
     for (std::size_t count = least; count < now; ++count) {
       RunOptions options = best_.options;
       options.*what = count;

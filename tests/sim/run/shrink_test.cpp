@@ -101,6 +101,18 @@ TEST_CASE("shrink: a rule that only the whole run breaks leaves it whole", "[shr
   CHECK(kept.report.digest == first.digest);
 }
 
+TEST_CASE("shrink: it ends (a run takes more nodes than it is given)", "[shrink]") {
+  RunReport report;
+  report.violations.push_back({"planted", "", ""});
+  report.nodes = 4;
+  int runs = 0;
+  const auto same = [&](const RunOptions&) {
+    REQUIRE(++runs < 100);
+    return report;
+  };
+  CHECK(shrink(busy(), report, same, kNever).options.nodes == 3U);
+}
+
 TEST_CASE("shrink: nothing is run when there is no time", "[shrink]") {
   RunReport report;
   report.violations.push_back({"planted", "", ""});

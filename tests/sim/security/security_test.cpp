@@ -8,7 +8,8 @@ namespace {
 
 struct Secured {
   Secured()
-      : scene(parse_command("parley-sim --seed 1 --nodes 3 --faults none --features secured").value()) {
+      : scene(parse_command("parley-sim --seed 1 --nodes 3 --faults none --features secured")
+                  .value()) {
     scene.make_nodes();
     scene.start_nodes();
     REQUIRE(scene.form());

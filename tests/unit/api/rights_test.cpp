@@ -115,6 +115,8 @@ std::string results_of(const Bytes& messages, std::uint32_t question, capnp::Str
     if (!message.isReturn()) continue;
     const auto answer = message.getReturn();
     if (answer.getAnswerId() != question || !answer.isResults()) continue;
+    // A capability, such as that of a watch, cannot be printed without its connection.
+    if (answer.getResults().getCapTable().size() > 0) return "a capability";
     return kj::str(answer.getResults().getContent().getAs<capnp::DynamicStruct>(type)).cStr();
   }
   return "";
