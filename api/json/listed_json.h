@@ -35,13 +35,13 @@ Json field_json(const std::vector<T>& rows) {
 
 template <typename T>
 Json listed_json(const T& value, const JsonShape& shape = {}) {
-  auto names = split_field_names(FieldList<T>::kNames);
+  auto names = wire::split_field_names(wire::FieldList<T>::kNames);
   for (std::string& name : names) {
     if (shape.renamed.contains(name)) name = shape.renamed.at(name);
   }
   Json out;
   for (const char* name : shape.first) out[name] = nullptr;
-  FieldList<T>::visit(value, [&](std::size_t position, const auto& member) {
+  wire::FieldList<T>::visit(value, [&](std::size_t position, const auto& member) {
     out[names[position]] = field_json(member);
   });
   for (const char* name : shape.omitted) out.erase(name);
@@ -50,7 +50,7 @@ Json listed_json(const T& value, const JsonShape& shape = {}) {
 
 template <typename T>
 Json field_json(const T& value) {
-  if constexpr (requires { FieldList<T>::kNames; })
+  if constexpr (requires { wire::FieldList<T>::kNames; })
     return listed_json(value);
   else
     return value;

@@ -6,8 +6,8 @@
 
 namespace parley::client {
 
-using api::wire::read_fields;
-using api::wire::write_fields;
+using wire::read_fields;
+using wire::write_fields;
 
 void write_texts(const std::vector<std::string>& in, capnp::List<capnp::Text>::Builder out) {
   for (unsigned i = 0; i < in.size(); ++i) out.set(i, text_for(in[i]));
@@ -23,7 +23,7 @@ std::vector<std::string> read_texts(capnp::List<capnp::Text>::Reader in) {
 #define PARLEY_DEFINE_CODEC(Name)                                                                \
   void write_struct(const Name& in, schema::Name::Builder out) { write_fields(in, out); }        \
   void write_rows(const std::vector<client::Name>& in, capnp::List<schema::Name>::Builder out) { \
-    api::wire::write_list(in, out);                                                              \
+    wire::write_list(in, out);                                                                   \
   }                                                                                              \
   client::Name read_struct(schema::Name::Reader in) { return read_fields<client::Name>(in); }
 PARLEY_ADMIN_STRUCTS(PARLEY_DEFINE_CODEC)

@@ -6,7 +6,7 @@
 
 #include "api/schema/client_codec.h"
 
-namespace parley::api::wire {
+namespace parley::client::wire {
 
 Match match(std::string_view names, capnp::StructSchema schema, std::string_view except) {
   Match out;
@@ -27,9 +27,9 @@ Match match(std::string_view names, capnp::StructSchema schema, std::string_view
 
 void write_field(const std::string& in, StructBuilder& out, const Field& field) {
   const auto type = field.getProto().getSlot().getType();
-  if (type.isData()) return out.set(field, client::data_of(in));
-  if (type.isStruct()) return client::write_level(in, out.init(field).as<schema::Level>());
-  const client::TextFor utf8(in);
+  if (type.isData()) return out.set(field, data_of(in));
+  if (type.isStruct()) return write_level(in, out.init(field).as<api::schema::Level>());
+  const TextFor utf8(in);
   const capnp::Text::Reader text = utf8;
   if (type.isEnum() && field.getType().asEnum().findEnumerantByName(text) == nullptr) return;
   out.set(field, text);
@@ -37,28 +37,28 @@ void write_field(const std::string& in, StructBuilder& out, const Field& field) 
 
 void read_field(const ValueReader& in, std::string& out) {
   switch (in.getType()) {
-    case capnp::DynamicValue::DATA: out = client::bytes_of(in.as<capnp::Data>()); break;
-    case capnp::DynamicValue::STRUCT: out = client::read_level(in.as<schema::Level>()); break;
+    case capnp::DynamicValue::DATA: out = bytes_of(in.as<capnp::Data>()); break;
+    case capnp::DynamicValue::STRUCT: out = read_level(in.as<api::schema::Level>()); break;
     case capnp::DynamicValue::ENUM:
       out = "?";
       KJ_IF_MAYBE (known, in.as<capnp::DynamicEnum>().getEnumerant()) {
-        out = client::text_of(known->getProto().getName());
+        out = text_of(known->getProto().getName());
       }
       break;
-    default: out = client::text_of(in.as<capnp::Text>());
+    default: out = text_of(in.as<capnp::Text>());
   }
 }
 
 void write_field(const std::vector<std::string>& in, StructBuilder& out, const Field& field) {
-  client::write_texts(in, out.init(field, client::count(in.size())).as<capnp::List<capnp::Text>>());
+  write_texts(in, out.init(field, count(in.size())).as<capnp::List<capnp::Text>>());
 }
 
 void read_field(const ValueReader& in, std::vector<std::string>& out) {
-  out = client::read_texts(in.as<capnp::List<capnp::Text>>());
+  out = read_texts(in.as<capnp::List<capnp::Text>>());
 }
 
 void write_field(const std::vector<std::uint64_t>& in, StructBuilder& out, const Field& field) {
-  auto list = out.init(field, client::count(in.size())).as<capnp::DynamicList>();
+  auto list = out.init(field, count(in.size())).as<capnp::DynamicList>();
   for (unsigned i = 0; i < in.size(); ++i) list.set(i, in[i]);
 }
 
@@ -87,12 +87,12 @@ void write_field(WallTime in, StructBuilder& out, const Field& field) { out.set(
 
 void read_field(const ValueReader& in, WallTime& out) { out.millis = in.as<std::int64_t>(); }
 
-void write_field(const client::FaultSpec& in, StructBuilder& out, const Field& field) {
-  client::write_struct(in, out.init(field).as<schema::Fault>());
+void write_field(const FaultSpec& in, StructBuilder& out, const Field& field) {
+  write_struct(in, out.init(field).as<api::schema::Fault>());
 }
 
-void read_field(const ValueReader& in, client::FaultSpec& out) {
-  out = client::read_struct(in.as<schema::Fault>());
+void read_field(const ValueReader& in, FaultSpec& out) {
+  out = read_struct(in.as<api::schema::Fault>());
 }
 
 void read_field(const ValueReader& in, ValueType& out) {
@@ -112,4 +112,4 @@ void read_id(const ValueReader& in, std::array<std::uint8_t, 16>& out) {
   std::copy(bytes.begin(), bytes.end(), out.begin());
 }
 
-}  // namespace parley::api::wire
+}  // namespace parley::client::wire

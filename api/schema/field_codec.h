@@ -15,7 +15,7 @@
 #include "base/ids.h"
 #include "base/units.h"
 
-namespace parley::api::wire {
+namespace parley::client::wire {
 
 using StructBuilder = capnp::DynamicStruct::Builder;
 using StructReader = capnp::DynamicStruct::Reader;
@@ -51,8 +51,8 @@ void write_field(Duration in, StructBuilder& out, const Field& field);
 void read_field(const ValueReader& in, Duration& out);
 void write_field(WallTime in, StructBuilder& out, const Field& field);
 void read_field(const ValueReader& in, WallTime& out);
-void write_field(const client::FaultSpec& in, StructBuilder& out, const Field& field);
-void read_field(const ValueReader& in, client::FaultSpec& out);
+void write_field(const FaultSpec& in, StructBuilder& out, const Field& field);
+void read_field(const ValueReader& in, FaultSpec& out);
 // A newer peer's type keeps its number. Other unknown enumerants leave the member as it is.
 void read_field(const ValueReader& in, ValueType& out);
 std::optional<std::uint16_t> read_enumerant(const ValueReader& in);
@@ -151,4 +151,4 @@ void read_field(const ValueReader& in, T& out) {
   }
 }
 
-}  // namespace parley::api::wire
+}  // namespace parley::client::wire

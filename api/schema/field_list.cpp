@@ -1,6 +1,6 @@
 #include "api/schema/field_list.h"
 
-namespace parley::api {
+namespace parley::client::wire {
 
 std::vector<std::string> split_field_names(std::string_view names) {
   std::vector<std::string> out(1);
@@ -13,4 +13,4 @@ std::vector<std::string> split_field_names(std::string_view names) {
   return out;
 }
 
-}  // namespace parley::api
+}  // namespace parley::client::wire

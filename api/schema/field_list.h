@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace parley::api {
+namespace parley::client::wire {
 
 // FieldList<T>::visit(value, visitor) calls visitor(position, member) for each member.
 template <typename T>
@@ -35,4 +35,8 @@ void visit_members(const auto& visitor, auto&... members) {
 // `names` is the kNames of a list.
 std::vector<std::string> split_field_names(std::string_view names);
 
-}  // namespace parley::api
+}  // namespace parley::client::wire
+
+namespace parley::api {
+namespace wire = client::wire;  // a node uses the same lists and codec
+}

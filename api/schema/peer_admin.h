@@ -25,7 +25,6 @@ struct PeerHintTotal {
   std::int64_t oldest_ms = 0;
   bool operator==(const PeerHintTotal&) const = default;
 };
-PARLEY_FIELDS(PeerHintTotal, target, hints, sole_hints, bytes, oldest_ms);
 
 struct PeerSyncRow {
   NodeId peer;
@@ -34,7 +33,6 @@ struct PeerSyncRow {
   bool running = false, equal = false;
   bool operator==(const PeerSyncRow&) const = default;
 };
-PARLEY_FIELDS(PeerSyncRow, peer, last_sync_ms, keys_last, keys_total, running, equal);
 
 Bytes encode_hint_totals(const std::vector<PeerHintTotal>& totals);
 Result<std::vector<PeerHintTotal>> decode_hint_totals(ByteView bytes);
@@ -72,8 +70,6 @@ struct PeerTaken {
   bool is_full = false;  // its disk has no room for more copies
   bool operator==(const PeerTaken&) const = default;
 };
-PARLEY_FIELDS(PeerTaken, has_all, gains, filled, keeps, kept_filled, since_ms, filled_first,
-              is_full);
 // 0: whatever changes at the moment.
 Bytes encode_taken_request(std::uint64_t change);
 Result<std::uint64_t> decode_taken_request(ByteView bytes);
@@ -91,7 +87,6 @@ struct PeerRingEvent {
   std::uint64_t ring_digest = 0;
   bool operator==(const PeerRingEvent&) const = default;
 };
-PARLEY_FIELDS(PeerRingEvent, at_ms, what, node, address, rack, vnodes, nodes, ring_digest);
 Bytes encode_ring_events(const std::vector<PeerRingEvent>& events);
 Result<std::vector<PeerRingEvent>> decode_ring_events(ByteView bytes);
 
@@ -101,7 +96,6 @@ struct PeerLoad {
   std::uint64_t free_bytes = 0, capacity_bytes = 0;  // as in StatusRow
   bool operator==(const PeerLoad&) const = default;
 };
-PARLEY_FIELDS(PeerLoad, bytes, faults, waiting, free_bytes, capacity_bytes);
 Bytes encode_load_reply(const PeerLoad& load);
 Result<PeerLoad> decode_load_reply(ByteView bytes);
 
@@ -114,23 +108,34 @@ struct ConflictQuestion {
   Duration time_most{};
   bool operator==(const ConflictQuestion&) const = default;
 };
-PARLEY_FIELDS(ConflictQuestion, keyspace, after, rows_most, time_ms);
 struct FoundConflict {
   Bytes key;
   Bytes set;  // an encoded version set without its values
   bool operator==(const FoundConflict&) const = default;
 };
-PARLEY_FIELDS(FoundConflict, key, set);
 struct ConflictPart {
   std::vector<FoundConflict> rows;  // by token, then key
   Bytes scanned_to;                 // the last key looked at
   bool ended = false;               // there are no more keys
   bool operator==(const ConflictPart&) const = default;
 };
-PARLEY_FIELDS(ConflictPart, rows, scanned_to, ended);
 Bytes encode_conflict_question(const ConflictQuestion& question);
 Result<ConflictQuestion> decode_conflict_question(ByteView bytes);
 Bytes encode_conflict_part(const ConflictPart& part);
 Result<ConflictPart> decode_conflict_part(ByteView bytes);
 
 }  // namespace parley::api
+
+namespace parley::client::wire {
+
+PARLEY_FIELDS(api::PeerHintTotal, target, hints, sole_hints, bytes, oldest_ms);
+PARLEY_FIELDS(api::PeerSyncRow, peer, last_sync_ms, keys_last, keys_total, running, equal);
+PARLEY_FIELDS(api::PeerTaken, has_all, gains, filled, keeps, kept_filled, since_ms, filled_first,
+              is_full);
+PARLEY_FIELDS(api::PeerRingEvent, at_ms, what, node, address, rack, vnodes, nodes, ring_digest);
+PARLEY_FIELDS(api::PeerLoad, bytes, faults, waiting, free_bytes, capacity_bytes);
+PARLEY_FIELDS(api::ConflictQuestion, keyspace, after, rows_most, time_ms);
+PARLEY_FIELDS(api::FoundConflict, key, set);
+PARLEY_FIELDS(api::ConflictPart, rows, scanned_to, ended);
+
+}  // namespace parley::client::wire
