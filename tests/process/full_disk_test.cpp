@@ -181,8 +181,12 @@ TEST_CASE("full disks: a change names the disk that it waits for, and ends with 
   CHECK(eventually(30s, [&] {
     return says(cluster.cli(0, {"decommission", leaver, "--yes", "--timeout", "2s"}).err, named);
   }));
-  const Json change = cli_json(cluster, 0, {"topology", "status"}).json;
-  CHECK(says(change.at("state").get<std::string>(), named));
+  // A flush may give the disk room for a moment, before the copy fills it again.
+  Json change;
+  CHECK(eventually(30s, [&] {
+    change = cli_json(cluster, 0, {"topology", "status"}).json;
+    return says(change.at("state").get<std::string>(), named);
+  }));
   CHECK(change.at("left_ms") == -1);
   cluster.disks[1].resize("300m");
   CHECK(eventually(90s, [&] { return !cluster.running(2); }));

@@ -16,7 +16,8 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
   const api::ServeOptions options;
   const auto view = std::make_shared<membership::View>();
   view->keyspaces.emplace_back().name = "default";
-  fake::KvParts parts(pair.here.loop(), coordinator, [view] { return view; });
+  fake::KvParts parts(pair.here.loop(), coordinator,
+                      [&view]() -> membership::ViewPtr { return {view}; });
   const auto state = std::make_shared<api::ServeState>(parts.world(options), api::CallLimits{});
   KeyValue::Client service(kj::heap<api::KvService>(state, std::make_shared<api::kv::Caller>()));
   const std::uint8_t needs =
