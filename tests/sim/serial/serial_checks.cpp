@@ -17,14 +17,17 @@ constexpr std::int64_t kAnyClockMs = 86'400'000;
 // The last error, if no call succeeds by then.
 std::optional<Error> SerialClients::try_until(Key& key, KeyOp::Kind kind, const SimProcess& node,
                                               Instant limit) {
-  for (;; scene_.pass(1s)) {
+  for (bool is_overloaded = false;; scene_.pass(1s)) {
     KeyCall& call = new_call(key, kind);
+    // A busy key may have no room for more op-ids of callers, but must take those of the library.
+    if (is_overloaded) call.id = {};
     call.level = "quorum";
     const auto results = std::make_shared<std::vector<client::ApplyResult>>();
     attempt(key, call, &node, Door::kTimeout, [results](auto& one) { results->push_back(one); });
     if (!scene_.world.run_until([&] { return !results->empty(); }, 2 * Door::kTimeout))
       return Error{ErrorCode::Internal, "the call did not end"};
     if (!results->front().error || scene_.world.now() >= limit) return results->front().error;
+    is_overloaded = results->front().error->code == ErrorCode::Overloaded;
   }
 }
 
