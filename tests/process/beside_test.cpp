@@ -150,7 +150,14 @@ void check_features_work(LocalCluster& cluster) {
     run(i, {"batch", "-"}, Json{{"key", key + "-batch"}, {"value", "y"}}.dump());
     CHECK(says(run(i + 1, {"watch", key + "-batch", "--from", "start", "--limit", "2"}), "\ty"));
   }
-  run(0, {"purge", "--wait"});
+  // After a join, a purge first waits until the former owners have handed their keys over.
+  RunResult purge;
+  eventually(90s, [&] {
+    purge = cluster.cli(0, {"purge", "--wait", "--timeout", "25s"});
+    return !says(purge.err, "has not ended in time");
+  });
+  INFO(purge.err);
+  REQUIRE(purge.exit_code == 0);
 }
 
 }  // namespace
