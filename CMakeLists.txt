@@ -301,6 +301,14 @@ add_library(parley_fake_store STATIC tests/fake/fault_vfs.cpp tests/fake/temp_st
 target_link_libraries(parley_fake_store PUBLIC parley_storage)
 parley_compile_fast(parley_fake_store)
 
+# Under the address sanitizer, code that is not optimised runs about 25 times slower than usual. So
+# the libraries in which tests spend their time are optimised, and the rest compiles quickly.
+if(PARLEY_ASAN)
+  foreach(name base runtime ring storage membership replication repair fake_world)
+    target_compile_options(parley_${name} PRIVATE -O1)
+  endforeach()
+endif()
+
 # The tests of a floor, and beside them what they set up: parley_FLOOR_harness, for others as well.
 function(parley_tests floor)
   file(GLOB tests CONFIGURE_DEPENDS tests/unit/${floor}/*_test.cpp)

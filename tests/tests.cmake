@@ -253,7 +253,12 @@ function(parley_sim_tests)
   foreach(test ${tests})
     get_filename_component(stem ${test} NAME_WE)
     string(REGEX REPLACE "_test$" "" tag ${stem})
-    add_test(NAME sim.${tag} COMMAND test_sim --filenames-as-tags "[#${stem}]~[.]")
+    set(cases "[#${stem}]~[.]")
+    # The larger explorations run the same code, and would exceed the timeout under a sanitizer.
+    if(PARLEY_ASAN AND tag STREQUAL ring_change)
+      set(cases "*two nodes remain*,*gain or lose a replica*")
+    endif()
+    add_test(NAME sim.${tag} COMMAND test_sim --filenames-as-tags "${cases}")
     # Time is virtual there, so only one that hangs is to be ended: a thousand members take minutes.
     set_tests_properties(sim.${tag} PROPERTIES TIMEOUT 1200)
   endforeach()
