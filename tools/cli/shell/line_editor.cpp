@@ -1,6 +1,9 @@
 #include "tools/cli/shell/line_editor.h"
 
 #include <histedit.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #include <algorithm>
 #include <clocale>
@@ -92,8 +95,13 @@ LineEditor::LineEditor(const std::vector<std::string>& past, Complete complete)
   el_set(parts_->line, EL_EDITOR, "emacs");
   el_set(parts_->line, EL_SIGNAL, 1);
   el_set(parts_->line, EL_HIST, ::history, parts_->history);
-  el_set(parts_->line, EL_ADDFN, "parley-complete", "Complete the word", &Parts::complete_word);
-  el_set(parts_->line, EL_ADDFN, "parley-give-up", "Give the line up", &Parts::give_up);
+  {
+#ifdef __SANITIZE_ADDRESS__
+    const __lsan::ScopedDisabler known_leak;  // libedit never frees its copies of these texts
+#endif
+    el_set(parts_->line, EL_ADDFN, "parley-complete", "Complete the word", &Parts::complete_word);
+    el_set(parts_->line, EL_ADDFN, "parley-give-up", "Give the line up", &Parts::give_up);
+  }
   el_set(parts_->line, EL_BIND, "^I", "parley-complete", nullptr);
   el_set(parts_->line, EL_BIND, "^R", "em-inc-search-prev", nullptr);
   // While a line is edited Ctrl-C is a key like others: it ends the line, not the program.
