@@ -30,6 +30,10 @@ struct Servers {
     if (name == "nobody") return Error{ErrorCode::NotFound, "there is no host 'nobody'"};
     return Addresses{"10.0.0.1", "fd00::1"};
   }
+  void silence(const std::string& name) {
+    const std::lock_guard lock(mutex);
+    silent.insert(name);
+  }
   void speak() {
     const std::lock_guard lock(mutex);
     silent.clear();
@@ -78,7 +82,7 @@ TEST_CASE("resolver: addresses, or that there are none") {
 
 TEST_CASE("resolver: silent servers keep neither the loop, nor other names, nor the end") {
   Bench bench;
-  bench.servers->silent = {"stuck"};
+  bench.servers->silence("stuck");
   bench.ask("stuck", 50ms);
   bench.ask("stuck", 60ms);
   bench.ask("db1");
@@ -93,7 +97,7 @@ TEST_CASE("resolver: silent servers keep neither the loop, nor other names, nor 
   CHECK(bench.answers[3].ok());
   CHECK(bench.servers->asked == 2);
 
-  bench.servers->silent = {"stuck"};
+  bench.servers->silence("stuck");
   bench.ask("stuck");
   bench.run(4);
   bench.resolver.reset();  // does not wait
@@ -104,7 +108,7 @@ TEST_CASE("resolver: silent servers keep neither the loop, nor other names, nor 
 TEST_CASE("resolver: more names than threads wait for their turn, and too many are refused") {
   Bench bench;
   for (int i = 0; i < 257; ++i) {
-    bench.servers->silent.insert("n" + std::to_string(i));
+    bench.servers->silence("n" + std::to_string(i));
     bench.ask("n" + std::to_string(i));
   }
   bench.run(1);
