@@ -83,7 +83,7 @@ TEST_CASE("scene: a node that stays away is found by each that needs it", "[scen
   }
   SECTION("available") {
     judge_values(quiet.scene);
-    REQUIRE(quiet.scene.layouts->keyspaces() == 2);  // a read and a listing fail in each
+    REQUIRE(quiet.scene.layouts->keyspaces() == 3);  // a read in each fails, and a listing
     CHECK(quiet.found() == "available available available available");
   }
 }
