@@ -14,6 +14,8 @@ class Drift {
     world_ = now;
     rate_ = rate;
   }
+  // It has stood still for so long.
+  void delay(Duration span) { world_ += span; }
   Instant of(Instant world) const {
     return rate_ == 1 ? own_ + (world - world_) : own_ + scaled(world - world_, rate_);
   }

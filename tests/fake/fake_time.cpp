@@ -7,9 +7,10 @@ namespace parley::fake {
 
 WallTime wall_at(Instant now) { return {1'780'000'000'000 + to_millis(now.time_since_epoch())}; }
 
-Instant Loop::now() const { return drift_.of(world_.now()); }
-WallTime Loop::wall() const { return wall_at(now() + wall_skew_); }
-void Loop::set_rate(double rate) { drift_.set(rate, world_.now()); }
+Instant Loop::world_time() const { return frozen_at_.value_or(world_.now()); }
+Instant Loop::now() const { return drift_.of(world_time()); }
+WallTime Loop::wall() const { return wall_at(now() + frozen_for_ + wall_skew_); }
+void Loop::set_rate(double rate) { drift_.set(rate, world_time()); }
 
 void Node::forget_events() {
   const auto held = std::exchange(held_, {});  // destroyed after the tables are whole again
@@ -20,8 +21,39 @@ void Node::pause() {
   if (std::exchange(paused_, true)) return;
   paused_at_ = world_.now();
 }
+
+void Node::freeze() {
+  if (paused_) return;
+  pause();
+  loop_.frozen_at_ = world_.now();
+}
+
+void Node::thaw() {
+  if (!std::exchange(loop_.frozen_at_, std::nullopt)) return;
+  thawed_at_ = world_.now();
+  const Duration away = world_.now() - paused_at_;
+  paused_at_ = world_.now();
+  loop_.drift_.delay(away);
+  loop_.frozen_for_ += away;
+  loop_.wall_skew_ -= away;
+  auto events = world_.queue_.take_of(*this);
+  for (auto& [key, event] : std::exchange(held_, {})) {
+    if (event.kind == detail::EventKind::Timer) {
+      events.emplace_back(key.second, std::move(event));
+    } else {
+      held_.emplace(key, std::move(event));
+    }
+  }
+  for (auto& [key, event] : events) {
+    if (event.kind == detail::EventKind::Timer)
+      key.first = std::max(key.first + away, world_.now());
+    world_.queue_.add(key, std::move(event), world_.rank(*this, key.first));
+  }
+}
+
 void Node::resume() {
   if (!std::exchange(paused_, false)) return;
+  thaw();
   resumed_at_ = world_.now();
   const Duration away = *resumed_at_ - paused_at_;
   loop_.set_lag(away);

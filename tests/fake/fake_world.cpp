@@ -85,6 +85,7 @@ void World::kill(Node& node, bool machine) {
 }
 
 void World::bury(Node& node) {
+  node.thaw();
   auto dropped = queue_.take_of(node);  // destroyed last
   for (const auto& [key, event] : dropped) timers_.remove(key.second);
   node.forget_events();

@@ -61,11 +61,16 @@ class Loop final : public runtime::Loop {
   void set_rate(double rate);  // of both clocks, against the world's
 
  private:
+  friend class Node;
+  Instant world_time() const;  // up to which the clocks have run
+
   World& world_;
   Node& node_;
   Duration lag_{0};
   Duration wall_skew_{0};
   detail::Drift drift_;
+  std::optional<Instant> frozen_at_;
+  Duration frozen_for_{0};  // in all
 };
 
 class Network final : public runtime::Network {
@@ -96,6 +101,12 @@ class Node {
   // tells how long it was away for the next 100 ms.
   void pause();
   void resume();
+  // As pause(), but both clocks stand still too, like those of a paused virtual machine. After
+  // resume() the timers are that much later, there is no lag, and the wall clock is behind until
+  // set_wall_skew() corrects it.
+  void freeze();
+  bool frozen() const { return loop_.frozen_at_.has_value(); }
+  bool frozen_since(Instant then) const { return frozen() || thawed_at_ >= then; }
   // At any time from then on.
   bool paused_since(Instant then) const { return paused_ || (resumed_at_ && *resumed_at_ >= then); }
   std::optional<Instant> resumed_at() const { return resumed_at_; }  // the last time
@@ -111,7 +122,8 @@ class Node {
   bool paused_ = false;
   bool off_ = false;
   Instant paused_at_{};
-  std::optional<Instant> resumed_at_;
+  std::optional<Instant> resumed_at_, thawed_at_;
+  void thaw();
   void forget_events();
   std::map<std::pair<detail::EventKind, detail::EventKey>, detail::Event> held_;
   detail::Turns turns_;

@@ -146,6 +146,7 @@ class DirectedCluster {
     }
   }
 
+  fake::World& world() { return scene_.world; }
   Door& door(char name) { return scene_.door((*this)[name]); }
   // Whether it was acknowledged. Without a value it is a delete.
   bool write(char at, const std::string& key, const std::string& level,

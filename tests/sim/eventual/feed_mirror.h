@@ -15,7 +15,9 @@ class FeedMirror {
   bool change(const std::string& key, const std::vector<client::Value>& values,
               const replication::VersionVector& context) {
     State& state = states_[key];
-    const bool is_gone = state.values.empty() && state.seen.covers(context);
+    // A value that has expired returns by a touch that was under way, or at a slower clock.
+    const bool is_gone =
+        state.values.empty() && state.seen.covers(context) && !key.starts_with("session");
     const bool has_shrunk = !context.covers(state.context);
     const bool is_older =
         may_be_purged(key)

@@ -12,6 +12,7 @@ Followers::Followers(ClientHost& host) : host_(host), followers_(3) {
                    : host.one_in(3) ? "crdt"
                                     : "batch",
                    host.one_in(3) ? "start" : "now", keyspace_name(one.keyspace)};
+    if (host.scene.has(Feature::Purges) && host.one_in(3)) one.options.prefix = "session";
   }
 }
 
@@ -80,9 +81,9 @@ bool Followers::is_followed(const Follower& follower, const std::string& key) co
   return keyspace_of(key) == follower.keyspace && key.starts_with(follower.options.prefix);
 }
 
-// Values that expire change without a write, and those with durability `memory` may go back.
+// Values with durability `memory` may go back.
 bool Followers::is_judged(const std::string& key) const {
-  return is_batch_key(key) || is_crdt_key(key) ||
+  return key.starts_with("session") || is_batch_key(key) || is_crdt_key(key) ||
          (!may_be_purged(key) && host_.scene.workload.memory == 0);
 }
 

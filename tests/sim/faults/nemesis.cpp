@@ -41,6 +41,9 @@ const char* to_text(Fault fault) {
     case Fault::DiskError: return "disk-error";
     case Fault::DiskFull: return "disk-full";
     case Fault::AllFull: return "all-full";
+    case Fault::Freeze: return "freeze";
+    case Fault::ClockFix: return "clock-fix";
+    case Fault::LongOneWay: return "long-one-way";
     case Fault::ReadError: return "read-error";
     case Fault::Restarts: return "restarts";
     case Fault::Drift: return "drift";
@@ -274,6 +277,7 @@ void Nemesis::heal() {
   for (const auto& node : nodes_) {
     if (has(Fault::Upgrade) && founded_) upgrade(*node);
     if (lets_leave() && founded_) let_in(*node);
+    if (node->host().frozen()) node->host().resume();
     node->host().loop().set_wall_skew(Duration{0});
     node->host().loop().set_rate(1);
     heal_node(*node);

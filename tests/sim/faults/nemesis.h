@@ -59,6 +59,9 @@ enum class Fault : std::uint8_t {
   Recover,      // half of the nodes or more are lost for ever, and the others go on without them
   BadPages,     // pages turn to zeros on several nodes at once
   AllFull,      // all disks fill up at once, for a while
+  Freeze,       // a machine stands still with both its clocks
+  ClockFix,     // wrong clocks are corrected while a node is cut off
+  LongOneWay,   // one direction is lost for longer than any timer waits
   // The rest needs a layout.
   Factor,     // keyspaces get other replication factors
   Keyspaces,  // they are created, truncated, dropped and erased
@@ -146,6 +149,8 @@ class Nemesis {
   static std::vector<Fault> draw_moves(std::vector<Fault> on, Random random);
   // The same for a cluster with a layout.
   static std::vector<Fault> draw_for_layout(std::vector<Fault> on, Random random);
+  // Adds the harder forms of pauses, wrong clocks and one-way cuts where `on` has the plain ones.
+  static std::vector<Fault> draw_harder(std::vector<Fault> on, Random random);
 
   // A hand-over has just begun or ended.
   void aim_at_hand_over();
@@ -220,6 +225,12 @@ class Nemesis {
   void stop(Stroke& stroke, SimProcess& victim);
   void cut_at_work(Stroke& stroke, SimProcess& victim);
   void strike_time(Stroke& stroke, SimProcess& victim);
+  SimProcess& node_with_bad_clock(Stroke& stroke);
+  void freeze_machine(Stroke& stroke);
+  void fix_clocks_behind_cut(Stroke& stroke);
+  void cut_off_for(const SimProcess& victim, Duration span,
+                   fake::Traffic what = fake::Traffic::All);
+  void cut_one_way_for_long(Stroke& stroke, const SimProcess& victim);
   void strike_disk(Stroke& stroke, SimProcess& victim);
   void fill_disks(Stroke& stroke);
   void wipe(Stroke& stroke, SimProcess& victim);

@@ -11,7 +11,7 @@ SessionModel::Context SessionModel::context_of(const client::ReadResult& read) c
   return context;
 }
 
-void SessionModel::wrote(const Context& context, std::optional<WallTime> expires,
+void SessionModel::wrote(const Context& context, std::optional<Time> expires,
                          client::Outcome outcome) {
   const Bytes bytes = next_value();
   const std::size_t number = writes_++;
@@ -23,25 +23,33 @@ void SessionModel::wrote(const Context& context, std::optional<WallTime> expires
   if (is_ok) replaced_.insert(context.versions.begin(), context.versions.end());
   // Where the last writer wins, a late retry of any earlier write may win.
   if (expires)
-    values_[bytes] = {number, is_ok && (!last_writer_wins_ || number == 0), *expires, *expires};
+    values_[bytes] = {number, is_ok && (!last_writer_wins_ || number == 0), expires->earliest,
+                      expires->latest};
 }
 
 bool SessionModel::is_needed(const Value& value, Time time) const {
   return value.must_stay && std::min(value.min_expiry, min_unknown_) > time.latest;
 }
 
-void SessionModel::touched(WallTime expires, client::Outcome outcome, Time time) {
+void SessionModel::touched(Time expires, client::Outcome outcome, Time time) {
   if (outcome == client::Outcome::NotWritten) return;
   if (outcome == client::Outcome::Unknown) {
-    min_unknown_ = std::min(min_unknown_, expires);
-    max_unknown_ = std::max(max_unknown_, expires);
+    min_unknown_ = std::min(min_unknown_, expires.earliest);
+    max_unknown_ = std::max(max_unknown_, expires.latest);
     return;
   }
   for (auto& [bytes, value] : values_) {
     if (value.max_expiry < time.earliest && max_unknown_ < time.earliest) continue;
     const bool is_certain = is_needed(value, time) && !last_writer_wins_;
-    value.min_expiry = is_certain ? expires : std::min(value.min_expiry, expires);
-    value.max_expiry = std::max(value.max_expiry, expires);
+    value.min_expiry = is_certain ? expires.earliest : std::min(value.min_expiry, expires.earliest);
+    value.max_expiry = std::max(value.max_expiry, expires.latest);
+  }
+}
+
+void SessionModel::forget_expiry_times() {
+  for (auto& [bytes, value] : values_) {
+    if (std::min(value.min_expiry, min_unknown_) != kForEver) value.min_expiry = {};
+    value.max_expiry = kForEver;
   }
 }
 

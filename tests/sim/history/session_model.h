@@ -30,8 +30,10 @@ class SessionModel {
   Bytes next_value() const { return "s" + std::to_string(writes_); }
   Context context_of(const client::ReadResult& read) const;
   // `expires`: nullopt for a delete.
-  void wrote(const Context& context, std::optional<WallTime> expires, client::Outcome outcome);
-  void touched(WallTime expires, client::Outcome outcome, Time time);
+  void wrote(const Context& context, std::optional<Time> expires, client::Outcome outcome);
+  void touched(Time expires, client::Outcome outcome, Time time);
+  // The values that expire may do so at any time. Later ones are judged again.
+  void forget_expiry_times();
   // The rule that it breaks, and how.
   std::optional<std::pair<const char*, std::string>> judge(const client::ReadResult& read,
                                                            Time time) const;

@@ -128,8 +128,9 @@ Random Scene::draw(const std::string& concern) const {
 std::vector<Fault> Scene::draw_faults() const {
   auto on = Nemesis::draw(draw("faults"));
   if (!has(Feature::Changes)) return on;
-  if (options.layout) return Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"));
-  return Nemesis::draw_moves(std::move(on), draw("moves and copies"));
+  on = options.layout ? Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"))
+                      : Nemesis::draw_moves(std::move(on), draw("moves and copies"));
+  return Nemesis::draw_harder(std::move(on), draw("harder faults"));
 }
 
 bool Scene::settle_strangers() {
@@ -163,6 +164,8 @@ void Scene::make_nodes() {
                  [this](const std::string& concern) { return draw(concern); });
     if (has(Feature::Sizes)) restore_size_limits(config);
     turn_purges(config, has(Feature::Purges));
+    if (has(Feature::Purges) && draw("long grace").below(2) == 0)
+      PARLEY_CHECK(config.replication.expiry_grace.set(60s).ok());
     config.features = first_features();
     config.conflict_rule = rule_;
     if (security) security->enrol(*nodes.back());
@@ -405,6 +408,8 @@ bool Scene::was_passed_on(const WriteRecord& write, const std::string& minter) c
   const SimClient& client = *clients[write.client];
   if (client.host().paused_since(write.begun)) return false;
   return !client.may_ask(minter) && std::all_of(nodes.begin(), nodes.end(), [&](const auto& node) {
+    // A machine that stood still cannot tell how long a request has waited for it.
+    if (node->name() == minter && node->host().frozen_since(write.begun)) return false;
     return !client.may_ask(node->address()) || !node->host().paused_since(write.begun);
   });
 }

@@ -7,7 +7,6 @@ namespace parley::sim {
 namespace {
 
 constexpr int kSessionKeys = 8;
-constexpr std::int64_t kWrongClockMs = 60'000;
 constexpr Duration kVanishTimeout = 180s;
 
 }  // namespace
@@ -26,6 +25,7 @@ Sessions::Sessions(Scene& scene)
     after(1s, [this, &session] { read(session); });
   }
   watch_clocks();
+  if (scene.draw("constant purges").below(3) == 0) ask_for_purge();
 }
 
 WallTime Sessions::true_time() const { return host_.loop().wall(); }
@@ -39,23 +39,43 @@ void Sessions::after(Duration max_pause, const std::function<void()>& task) {
 }
 
 void Sessions::watch_clocks() {
-  for (const auto& node : scene_.nodes) {
-    const std::int64_t skew = std::abs(node->wall().millis - true_time().millis);
-    if (skew > kWrongClockMs) wrong_clocks_.insert(node->name());
-    if (skew <= kWrongClockMs) max_skew_ms_ = std::max(max_skew_ms_, skew);
+  clocks_.look();
+  for (Session& session : sessions_) {
+    if (is_time_unknown(session)) session.model.forget_expiry_times();
   }
   after(100ms, [this] { watch_clocks(); });
 }
 
-// One wrong clock is a minority in every cluster.
-SessionModel::Time Sessions::time_since(WallTime begun) const {
-  if (wrong_clocks_.size() > 1) return {{}, SessionModel::kForEver};
-  const std::int64_t slack = 500 + 2 * max_skew_ms_;
+// The node of an only copy serves alone, by the time that most members had when it last heard them.
+bool Sessions::is_time_unknown(const Session& session) const {
+  return clocks_.two_are_far_off() ||
+         (scene_.history.replicas_of(session.key).min == 1 && clocks_.far_off() > 1);
+}
+
+SessionModel::Time Sessions::time_since(const Session& session, WallTime begun) const {
+  if (is_time_unknown(session)) return {{}, SessionModel::kForEver};
+  const std::int64_t slack = clocks_.slack_ms(scene_.history.replicas_of(session.key).min == 1);
   return {{begun.millis - slack}, {true_time().millis + slack}};
 }
 
-client::ClientCore& Sessions::any_node() {
-  const Endpoint node = scene_.nodes[random_.below(scene_.nodes.size())]->client_endpoint();
+// As `parley purge` in a loop does, so one purge follows the other without a pause.
+void Sessions::ask_for_purge() {
+  auto ask = client::admin_ask(&client::AdminClient::purgeRequest, client::kNoParams,
+                               client::kReadNothing);
+  auto again = [this](const auto&) { after(200ms, [this] { ask_for_purge(); }); };
+  scene_.door(scene_.witness())
+      .core()
+      .run(client::admin_call(std::move(ask), Door::kTimeout, false, alive_.guard(again)));
+}
+
+// A machine that has just stood still comes first.
+client::ClientCore& Sessions::any_node(bool prefers_thawed) {
+  Endpoint node = scene_.nodes[random_.below(scene_.nodes.size())]->client_endpoint();
+  for (const auto& one : scene_.nodes) {
+    if (prefers_thawed && !one->host().frozen() &&
+        one->host().frozen_since(scene_.world.now() - 1s))
+      node = one->client_endpoint();
+  }
   auto& core = cores_[node.address];
   if (!core)
     core =
@@ -69,16 +89,25 @@ void Sessions::read(Session& session) {
   options.keyspace = keyspace_name(session.key);
   options.level = "quorum";
   auto then = [this, &session, begun = true_time()](const client::ReadResult& result) {
-    after(200ms, [this, &session] { change(session); });
+    after(200ms, [this, &session] {
+      scene_.has(Fault::Freeze) && random_.below(2) == 0 ? change_after_thaw(session)
+                                                         : change(session);
+    });
     if (result.error) return;
     session.contexts.push_back(session.model.context_of(result));
     // Where disks lose data, the PurgeLedger judges alone.
     if (!scene_.history.losses().none() || scene_.history.has_lost_only_copy(session.key)) return;
-    if (const auto wrong = session.model.judge(result, time_since(begun)))
+    if (const auto wrong = session.model.judge(result, time_since(session, begun)))
       scene_.fail(wrong->first, session.key, wrong->second);
   };
   any_node().run(
       client::read_call(bare_key(session.key), options, Door::kTimeout, alive_.guard(then)));
+}
+
+void Sessions::change_after_thaw(Session& session) {
+  if (std::ranges::none_of(scene_.nodes, [](const auto& one) { return one->host().frozen(); }))
+    return change(session);
+  after(50ms, [this, &session] { change_after_thaw(session); });
 }
 
 void Sessions::change(Session& session) {
@@ -96,17 +125,29 @@ void Sessions::change(Session& session) {
   options.keyspace = keyspace_name(session.key);
   options.level = "quorum";
   options.op = random_.id<OpId>();
-  if (expires != SessionModel::kForEver) options.expiry = Expiry::at(expires);
+  // A TTL counts from when a replica takes the write, which nothing bounds if it has waited at
+  // a node that stood still.
+  const bool is_ttl = expires > begun && random_.below(scene_.has(Fault::Freeze) ? 4 : 12) < 3;
+  if (expires != SessionModel::kForEver) {
+    options.expiry = is_ttl
+                         ? Expiry::after(std::chrono::milliseconds(expires.millis - begun.millis))
+                         : Expiry::at(expires);
+  }
   client::PutItem item{bare_key(session.key), std::nullopt, context.token};
   if (!touches && !deletes) item.value = session.model.next_value();
   auto then = [=, this, &session](const client::WriteResult& result) {
-    if (touches) session.model.touched(expires, result.outcome, time_since(begun));
-    if (!touches)
-      session.model.wrote(context, deletes ? std::nullopt : std::optional(expires), result.outcome);
+    const auto latest = is_ttl ? SessionModel::kForEver : expires;
+    if (touches) {
+      session.model.touched({expires, latest}, result.outcome, time_since(session, begun));
+    } else {
+      session.model.wrote(
+          context, deletes ? std::nullopt : std::optional(SessionModel::Time{expires, latest}),
+          result.outcome);
+    }
     after(random_.below(deletes ? 2 : 6) == 0 ? 20s : 2s, [this, &session] { read(session); });
   };
   const auto call = touches ? client::expire_call : client::write_call;
-  any_node().run(call(std::move(item), options, Door::kTimeout, alive_.guard(then)));
+  any_node(true).run(call(std::move(item), options, Door::kTimeout, alive_.guard(then)));
 }
 
 std::string Sessions::row_left() {
@@ -128,7 +169,7 @@ void Sessions::must_vanish() {
   const bool lacks_member = std::ranges::any_of(
       scene_.nodes, [this](const auto& node) { return scene_.nemesis->is_lost(*node); });
   // A wrong clock may have given a tombstone a time that is far ahead.
-  const bool must = !lacks_member && wrong_clocks_.empty();
+  const bool must = !lacks_member && clocks_.far_off() == 0;
   const Instant end = scene_.world.now() + (must ? kVanishTimeout : Duration(20s));
   std::string left;
   do {

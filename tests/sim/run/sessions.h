@@ -5,11 +5,11 @@
 
 #include <list>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "tests/sim/history/session_model.h"
+#include "tests/sim/run/clock_watch.h"
 #include "tests/sim/run/scene.h"
 
 namespace parley::sim {
@@ -33,10 +33,13 @@ class Sessions {
   };
   void watch_clocks();
   WallTime true_time() const;
-  SessionModel::Time time_since(WallTime begun) const;
-  client::ClientCore& any_node();
+  bool is_time_unknown(const Session& session) const;
+  SessionModel::Time time_since(const Session& session, WallTime begun) const;
+  void ask_for_purge();
+  client::ClientCore& any_node(bool prefers_thawed = false);
   void after(Duration max_pause, const std::function<void()>& task);
   void read(Session& session);
+  void change_after_thaw(Session& session);
   void change(Session& session);
   std::string row_left();
 
@@ -45,8 +48,7 @@ class Sessions {
   Random random_;
   std::list<Session> sessions_;
   std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by the node's address
-  std::set<std::string> wrong_clocks_;                                // nodes that ever had one
-  std::int64_t max_skew_ms_ = 0;                                      // of the others
+  ClockWatch clocks_{scene_};
   bool is_stopped_ = false;
   Lifetime alive_;
 };

@@ -102,7 +102,8 @@ void SerialClients::must_recover(bool has_purges) {
     if (!key.use.has_callers_ids) dead.push_back(&key);
   }
   // A wrong clock may have given a record a time that is far ahead.
-  if (has_purges && nodes.size() == scene_.nodes.size() && wrong_clocks_.empty()) must_vanish(dead);
+  if (has_purges && nodes.size() == scene_.nodes.size() && clocks_.far_off() == 0)
+    must_vanish(dead);
 }
 
 bool SerialClients::has_row(const Key& key) {
@@ -151,8 +152,10 @@ void SerialClients::judge(const Key& key) {
   SerialCounts& counts = scene_.report.serial;
   if (const KeyCall* ghost = key.history.ghost())
     scene_.fail("ghost", key.name, ghost->text + " was not_written, and a store had it");
-  // One wrong clock is a minority in every cluster.
-  const std::int64_t slack = wrong_clocks_.size() > 1 ? kAnyClockMs : 500 + 2 * max_skew_ms_;
+  const bool has_only_copies = std::ranges::any_of(
+      scene_.history.replicas, [](const auto& one) { return one.second.min == 1; });
+  const std::int64_t slack =
+      clocks_.far_off() > 1 ? kAnyClockMs : clocks_.slack_ms(has_only_copies);
   const auto found = linearize(key.history.operations(slack), scene_.history.is_lww(key.name));
   if (is_excused(key)) {
     ++counts.excused;

@@ -6,7 +6,6 @@ namespace parley::sim {
 namespace {
 
 constexpr std::uint32_t kSerialKeys = 96, kVisitors = 10;
-constexpr std::int64_t kFarOffMs = 60'000;
 
 client::ApplyResult result_of_read(const client::ReadResult& read) {
   client::ApplyResult result;
@@ -62,11 +61,7 @@ void SerialClients::after(Duration max_pause, const std::function<void()>& task)
 }
 
 void SerialClients::watch_clocks() {
-  for (const auto& node : scene_.nodes) {
-    const std::int64_t skew = std::abs(node->wall().millis - host_.loop().wall().millis);
-    if (skew > kFarOffMs) wrong_clocks_.insert(node->name());
-    if (skew <= kFarOffMs) max_skew_ms_ = std::max(max_skew_ms_, skew);
-  }
+  clocks_.look();
   host_.loop().start_timer(host_.loop().now() + 50ms, alive_.guard([this] { watch_clocks(); }));
 }
 

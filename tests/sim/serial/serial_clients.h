@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "tests/sim/run/clock_watch.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/serial/call_draw.h"
 
@@ -69,8 +70,7 @@ class SerialClients {
   std::vector<Key> keys_;
   std::size_t used_keys_ = 0;
   std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
-  std::set<std::string> wrong_clocks_;  // nodes that ever had one
-  std::int64_t max_skew_ms_ = 0;        // of the others
+  ClockWatch clocks_{scene_};
   bool is_stopped_ = false;
   Lifetime alive_;
 };

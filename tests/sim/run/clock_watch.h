@@ -1,0 +1,57 @@
+// ClockWatch: by how much the nodes' clocks let a checker doubt the time. One clock that is further
+// off than any node allows excuses nothing, since it is a minority in every cluster.
+#pragma once
+
+#include <algorithm>
+#include <cstdlib>
+#include <set>
+
+#include "tests/sim/run/scene.h"
+
+namespace parley::sim {
+
+class ClockWatch {
+ public:
+  explicit ClockWatch(const Scene& scene) : scene_(scene) {}
+
+  // To be called many times a second.
+  void look() {
+    std::size_t far_off = 0;
+    for (const auto& node : scene_.nodes) {
+      if (node->host().frozen()) continue;
+      const auto skew = std::abs(node->wall().millis - fake::wall_at(scene_.world.now()).millis);
+      if (skew > kFarOffMs) {
+        ++far_off;
+        far_off_.insert(node->name());
+      } else {
+        max_skew_ms_ = std::max(max_skew_ms_, skew);
+        if (skew <= kMaxAllowedMs) max_allowed_skew_ms_ = std::max(max_allowed_skew_ms_, skew);
+      }
+      if (skew > kSlightMs) off_.insert(node->name());
+    }
+    if (far_off > 1) two_far_off_at_ = scene_.world.now();
+  }
+
+  // Of the clocks that a majority may have confirmed, unless two are far off. The node of an
+  // only copy need not hear anybody.
+  std::int64_t slack_ms(bool is_only_copy) const {
+    return 500 + 2 * (is_only_copy || off_.size() > 1 ? max_skew_ms_ : max_allowed_skew_ms_);
+  }
+  // How many nodes ever had such a clock.
+  std::size_t far_off() const { return far_off_.size(); }
+  // At one moment, and so lately that requests of that time may still be under way.
+  bool two_are_far_off() const {
+    return two_far_off_at_ >= scene_.world.now() - 3 * Door::kTimeout;
+  }
+
+ private:
+  // No run has a membership.max_clock_offset above 10 s.
+  static constexpr std::int64_t kSlightMs = 1000, kMaxAllowedMs = 11'500, kFarOffMs = 60'000;
+
+  const Scene& scene_;
+  std::set<std::string> off_, far_off_;
+  std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0;
+  std::optional<Instant> two_far_off_at_;
+};
+
+}  // namespace parley::sim
