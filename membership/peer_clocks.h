@@ -1,13 +1,18 @@
 // PeerClocks: how far this node's wall clock is off the members', as a decider. It believes only
 // answers that came soon after their question: the clock in them was read in between, however long
 // this process or the other one stood still before or after.
+//
+// Only fresh samples confirm a time. A sample stops being fresh with age, and when any member's
+// clock is found to have jumped: this node may have stood still, or others may have been set too.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/units.h"
+#include "runtime/rpc/rpc.h"
 
 namespace parley::membership {
 
@@ -16,10 +21,23 @@ struct ClusterTime {
   enum class Source : std::uint8_t {
     OwnClock,     // which is one of that majority
     OtherClocks,  // the own one is wrong
-    Unconfirmed,  // no such majority is known, and this is what the own clock shows
+    // The own clock. Most members agreed with it when they last answered, and so do most of the few
+    // that still answer.
+    Remembered,
+    Unconfirmed,  // the earlier of the own clock and the median of the last samples
   };
   WallTime now;
   Source source = Source::OwnClock;
+  Duration age{0};  // of a fresh time: all of its majority were asked this long ago or later
+
+  bool is_fresh() const { return source == Source::OwnClock || source == Source::OtherClocks; }
+};
+
+// A request's wait for samples that are younger than itself (driver/clock_witnesses.h).
+struct ClockComparison {
+  bool needs_peer = true;  // false: it goes on if nobody answers soon
+  Instant deadline{};
+  std::function<void(bool is_compared)> done;  // once, by the deadline
 };
 
 class PeerClocks {
@@ -27,10 +45,16 @@ class PeerClocks {
   static constexpr Duration kRoundTripMost = 500ms;
   // Of the members heard last, one sample each: a median of so many is as good as that of all.
   static constexpr std::size_t kSamplesMost = 64;
+  static constexpr Duration kMaxAge = 10s;
+  // A smaller difference between two samples of one clock may be an error of measurement.
+  static constexpr Duration kMinJump = 1s;
 
   // A current member's answer to a question that was asked `round_trip` before `now`: its wall
   // clock showed `theirs` (0: not told) at some moment between.
   void heard(const NodeId& node, WallTime theirs, Instant now, Duration round_trip);
+  // The same with its monotonic clock, which nobody sets. If that has run ahead of ours, ours has
+  // stood still, and the earlier samples are corrected by that time.
+  void heard(const runtime::ClockReading& reading, Instant now);
 
   // It is no member any more.
   void forget(const NodeId& node) {
@@ -45,16 +69,40 @@ class PeerClocks {
   std::optional<Duration> off(Instant now, WallTime own, std::size_t members) const;
   // Stricter than off(): more than half of all `members` must agree, within `max_skew`.
   ClusterTime cluster_time(Instant now, WallTime own, std::size_t members, Duration max_skew) const;
-  bool has_heard(const NodeId& node) const;
+  // Whether it has a fresh sample that was asked for at `since` or later.
+  bool has_heard(const NodeId& node, Instant now, Instant since) const;
+  // A clock has just jumped, and the members have had no time to answer again.
+  bool is_settling(Instant now) const { return jumped_at_ && now - *jumped_at_ < kRoundTripMost; }
   std::size_t heard_count() const { return samples_.size(); }
 
  private:
+  struct Monotonic {
+    Generation generation = 0;
+    std::uint32_t max_lead_ms = 0;  // over ours; wraps
+    WallTime at_zero;               // of the sample at that time
+  };
   struct Sample {
+    enum class State : std::uint8_t {
+      Sound,
+      Doubted,  // it is from before a jump of another clock
+      Refuted,  // by an answer that was too slow to take its place
+    };
     NodeId node;
     // What its wall clock showed when our monotonic one was at 0. So what is known of the others
     // stays true when our own wall clock jumps, and off() sees the jump at once.
     WallTime at_zero;
+    Instant asked{};
+    State state = State::Sound;
+    std::optional<Monotonic> monotonic = {};
+
+    bool is_fresh(Instant now) const { return state != State::Doubted && now - asked <= kMaxAge; }
   };
+  struct Votes;
+  Sample* find(const NodeId& node);
+  Votes count_votes(Instant now, WallTime own, WallTime time, std::size_t majority,
+                    Duration max_skew) const;
+
+  std::optional<Instant> jumped_at_;
   std::vector<Sample> samples_;  // the one heard last is the last
 };
 

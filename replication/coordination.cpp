@@ -52,7 +52,8 @@ std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaP
   if (request.uses_expiry()) {
     if (auto trouble = expiry_trouble(world.cluster_time(), plan, request)) return trouble;
   }
-  const bool stamps = plan.conflict_rule == membership::ConflictRule::LastWriterWins;
+  const bool stamps =
+      request.uses_expiry() || plan.conflict_rule == membership::ConflictRule::LastWriterWins;
   return stamps && world.clock_trouble ? world.clock_trouble() : std::nullopt;
 }
 

@@ -36,6 +36,9 @@ struct ReplicationWorld {
   std::function<membership::ClusterTime()> cluster_time = [&clock = loop] {
     return membership::ClusterTime{clock.wall()};
   };
+  // As in Gossiper. Null: there is nobody to compare with.
+  std::function<bool(membership::ClockComparison)> compare_clocks = nullptr;
+  std::function<void(Instant since)> refresh_clocks = [](Instant) {};
 };
 
 }  // namespace parley::replication

@@ -276,7 +276,9 @@ Status WiredNode::build_floors() {
        [this](const NodeId& node) { gossiper_->suspect_evidence(node); },
        log_.on_floor("replication"), metrics_, [this] { return clock_trouble(); },
        [this] { return !change_ || change_->keeps_hints(); },
-       [this] { return gossiper_->cluster_time(); }},
+       [this] { return gossiper_->cluster_time(); },
+       [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
+       [this](Instant since) { gossiper_->refresh_clocks(since); }},
       random_.fork("replication"));
   if (!replication.ok()) return replication.error();
   replication_ = std::move(*replication);

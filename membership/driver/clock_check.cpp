@@ -5,14 +5,16 @@
 namespace parley::membership {
 namespace {
 
-constexpr Duration kClockProbePause = 50ms;
+constexpr Duration kClockCallPause = 50ms, kClockProbePause = 500ms;
 
 }  // namespace
 
-ClockCheck::ClockCheck(const GossipWorld& world, std::function<void(const NodeId&)> probe,
-                       MetricRegistry& metrics)
+ClockCheck::ClockCheck(const GossipWorld& world, const ViewPublisher& views,
+                       std::function<void(const NodeId&)> probe, MetricRegistry& metrics)
     : world_(world),
+      views_(views),
       probe_(std::move(probe)),
+      witnesses_(world, views, [this] { return is_settling(); }),
       off_seconds_(metrics, "membership_clock_off_seconds",
                    "How far this node's wall clock is ahead of the median of the members' clocks; "
                    "0: not known.",
@@ -30,8 +32,26 @@ std::optional<Duration> ClockCheck::clock_off() const {
   return samples_.off(world_.loop.now(), world_.loop.wall(), world_.local.records.member_count());
 }
 
+void ClockCheck::serve(runtime::Rpc& rpc) {
+  world_.rpc.serve(runtime::Verb::Clock, runtime::Admission::Cluster,
+                   [](const auto&, const runtime::Responder& respond) { respond(Bytes()); });
+  rpc.listen_to_clocks(alive_.guard([this](const runtime::ClockReading& reading) {
+    const NodeRecord* const record = world_.local.records.find(reading.node);
+    if (record == nullptr || record->ring.has_left() || reading.node == world_.local.self.node)
+      return;
+    samples_.heard(reading, world_.loop.now());
+    on_sample();
+  }));
+}
+
 void ClockCheck::on_answer(const NodeId& node, WallTime wall, Instant now, Duration round_trip) {
   samples_.heard(node, wall, now, round_trip);
+  on_sample();
+}
+
+void ClockCheck::on_sample() {
+  if (samples_.is_settling(world_.loop.now()))
+    world_.loop.post(alive_.guard([this] { ask_members({}, true); }));
   const std::optional<Duration> off = clock_off();
   if (!off) return;
   const bool is_off = std::chrono::abs(*off) > world_.options.clock_off_most();
@@ -43,21 +63,33 @@ void ClockCheck::on_answer(const NodeId& node, WallTime wall, Instant now, Durat
   }
 }
 
-ClusterTime ClockCheck::cluster_time(const ViewPtr& view) {
-  const Instant now = world_.loop.now();
+ClusterTime ClockCheck::cluster_time() {
   const ClusterTime time =
-      samples_.cluster_time(now, world_.loop.wall(), world_.local.records.member_count(),
-                            world_.options.clock_off_most());
-  if (time.source != ClusterTime::Source::Unconfirmed || !view || now < next_probes_ ||
-      samples_.heard_count() == PeerClocks::kSamplesMost) {
-    return time;
-  }
-  next_probes_ = now + kClockProbePause;
-  for (const Member& member : view->members) {
-    const NodeId& node = member.record.node;
-    if (node != view->self && member.is_up() && !samples_.has_heard(node)) probe_(node);
-  }
+      samples_.cluster_time(world_.loop.now(), world_.loop.wall(),
+                            world_.local.records.member_count(), world_.options.clock_off_most());
+  if (!time.is_fresh()) ask_members({}, time.source == ClusterTime::Source::Unconfirmed);
   return time;
+}
+
+bool ClockCheck::is_settling() {
+  return samples_.is_settling(world_.loop.now()) && !cluster_time().is_fresh();
+}
+
+// A probe needs no connection, but a member gets only one in each probe timeout.
+void ClockCheck::ask_members(Instant since, bool is_urgent) {
+  const Instant now = world_.loop.now();
+  if (views_.latest() == nullptr || now < (is_urgent ? next_calls_ : next_probes_)) return;
+  next_probes_ = now + kClockProbePause;
+  if (is_urgent) next_calls_ = now + kClockCallPause;
+  std::size_t left = PeerClocks::kSamplesMost;
+  visit_peers(*views_.latest(), [&](const NodeRecord& peer) {
+    if (samples_.has_heard(peer.node, now, since)) return --left > 0;
+    probe_(peer.node);
+    if (is_urgent)
+      world_.rpc.call(peer.peer(), runtime::Verb::Clock, {}, PeerClocks::kRoundTripMost,
+                      [](const auto&) {});
+    return --left > 0;
+  });
 }
 
 }  // namespace parley::membership

@@ -68,7 +68,11 @@ class GossiperDriver final : public Gossiper {
   bool may_run_twice() const override { return local_.may_run_twice(); }
   ring::RingStatus ring_status() const override { return local_.self.ring.status; }
   std::optional<Duration> clock_off() const override { return clocks_.clock_off(); }
-  ClusterTime cluster_time() override { return clocks_.cluster_time(views_.latest()); }
+  ClusterTime cluster_time() override { return clocks_.cluster_time(); }
+  bool compare_clocks(ClockComparison request) override {
+    return clocks_.compare(std::move(request));
+  }
+  void refresh_clocks(Instant since) override { clocks_.refresh(since); }
   void suspect_evidence(const NodeId& node) override { swim_driver_.suspect_evidence(node); }
   LayoutProposer& layouts() override { return layouts_; }
   ConsentSteps& consent() override { return consent_; }
@@ -153,7 +157,7 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
       former_(world_),
       views_(world_, rpc, swim_, guard_, former_, metrics),
       clocks_(
-          world_, [this](const NodeId& node) { suspect_evidence(node); }, metrics),
+          world_, views_, [this](const NodeId& node) { suspect_evidence(node); }, metrics),
       layouts_(world_, rpc, swim_, exchange_, guard_, views_, clocks_.samples()),
       swim_driver_(world_, network, swim_, exchange_, guard_, former_, clocks_, metrics),
       joins_(world_, swim_, views_, [this] { return joiner_.join(); }),
@@ -215,6 +219,7 @@ void GossiperDriver::start(std::function<void(const Refusal&)> refused) {
   joins_.serve();
   sync_.serve();
   swim_driver_.serve();
+  clocks_.serve(rpc_);
   consent_.serve_all();
   rpc_.on_peer_broken(
       lifetime_.guard([this](const NodeId& node, const Endpoint&) { suspect_evidence(node); }));

@@ -130,8 +130,13 @@ class Gossiper {
   // How far this node's wall clock is ahead of the median of the members' clocks, its own among
   // them; nullopt until a majority of the members has answered in this life.
   virtual std::optional<Duration> clock_off() const = 0;
-  // While it is unconfirmed, asking for it has the members probed whose clocks were not heard yet.
+  // While it is not fresh, asking for it has the members asked that have no fresh sample.
   virtual ClusterTime cluster_time() = 0;
+  // Once it is done, the two above allow for any standstill of this machine before the call. False:
+  // there is no other member, and `done` does not come.
+  virtual bool compare_clocks(ClockComparison request) = 0;
+  // Asks the members whose samples are from before `since`.
+  virtual void refresh_clocks(Instant since) = 0;
   // A reason to probe this member out of turn (a call to it failed, its connection broke).
   virtual void suspect_evidence(const NodeId& node) = 0;
   // Changes a keyspace here and on a majority of the ring's members, durably, and answers with the

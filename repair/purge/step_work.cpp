@@ -1,5 +1,6 @@
 #include "repair/purge/step_work.h"
 #include "replication/batch/batch_finisher.h"
+#include "replication/expiry/sweeper.h"
 
 namespace parley::repair {
 namespace {
@@ -12,6 +13,7 @@ constexpr Duration kStalledHintsTimeout = 5s;
 
 StepWork::StepWork(const PurgeWorld& world, const PurgeOrder& order)
     : world_(world),
+      order_(order),
       delivers_(order.step == PurgeStep::Deliver || order.step == PurgeStep::DeliverAgain),
       compares_(order.step == PurgeStep::Compare || order.step == PurgeStep::CompareAgain),
       drains_left_(compares_ ? 0 : kDrains) {
@@ -19,6 +21,9 @@ StepWork::StepWork(const PurgeWorld& world, const PurgeOrder& order)
 }
 
 std::string StepWork::advance() {
+  if (order_.step == PurgeStep::Drain &&
+      !world_.replication.sweeper().drop_for_feeds(order_.horizon))
+    return "it drops expired values, so that watches hear of them";
   if (delivers_) {
     // Hints that were admitted before the fence rose have to be on the disk first.
     if (!has_listed_hints_ && !drain()) return "it waits for earlier requests to end";

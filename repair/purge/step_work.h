@@ -30,6 +30,7 @@ class StepWork {
   std::string address_of(const NodeId& node) const;
 
   const PurgeWorld& world_;
+  const PurgeOrder order_;
   const bool delivers_, compares_;
   std::map<NodeId, Backlog> backlogs_;  // by the target of the hints
   bool has_hurried_batches_ = false;

@@ -85,6 +85,7 @@ std::optional<Error> BatchOperation::plan_writes() {
     }
     auto error = plan ? plan->refusal : plan.error();
     if (!error) error = stamp_trouble(parts_.world, *plan, write);
+    if (plan && needs_clock_gate(*plan, write)) needs_clock_gate_ = true;
     if (error && !first) first = of_write(i, *error);
   }
   return first;
@@ -96,6 +97,11 @@ void BatchOperation::begin() {
   const bool lacks_clocks = time.source == membership::ClusterTime::Source::Unconfirmed;
   const auto error = plan_writes();
   if (error && !(lacks_clocks && error->code == ErrorCode::ClockSkew)) return refuse(*error);
+  // Where other replicas are needed, the reads hear their clocks too.
+  if (needs_clock_gate_ && clock_gate_.holds(
+                               parts_.world, 1, request_.deadline, alive_, [this] { begin(); },
+                               [this](Error why) { refuse(std::move(why)); }))
+    return;
   if (lacks_clocks) {
     if (!clock_wait_.pauses_again(now, request_.deadline)) return refuse(batch_lacks_clocks());
     return timer_.after(ClockWait::kPause, [this] { begin(); });
@@ -142,8 +148,11 @@ void BatchOperation::end_read(std::size_t index) {
 void BatchOperation::log() {
   if (trouble_) return refuse(*trouble_);
   const membership::ClusterTime time = parts_.world.cluster_time();
-  if (time.source == membership::ClusterTime::Source::Unconfirmed)
-    return refuse(batch_lacks_clocks());
+  if (time.source == membership::ClusterTime::Source::Unconfirmed) {
+    if (!clock_wait_.pauses_again(parts_.world.loop.now(), request_.deadline))
+      return refuse(batch_lacks_clocks());
+    return timer_.after(ClockWait::kPause, [this] { log(); });
+  }
   const WallTime mark = parts_.world.rpc.fence().numbers().mark;
   const WallTime now = after_mark(time.now, mark);
   const auto sent = time_of_batch_id(request_.op);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replication/batch/batch_replay.h"
+#include "replication/expiry/clock_gate.h"
 #include "replication/read/read_coordinator.h"
 
 namespace parley::replication {
@@ -52,6 +53,8 @@ class BatchOperation {
   KeyspaceId log_;
   BatchRecord record_;
   bool exceeds_majority_ = false;  // some write's level does
+  ClockGate clock_gate_;
+  bool needs_clock_gate_ = false;
   ClockWait clock_wait_;
   std::vector<Read> reads_;  // one for each write
   std::size_t unread_ = 0, touched_bytes_ = 0;

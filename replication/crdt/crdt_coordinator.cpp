@@ -52,6 +52,11 @@ void CrdtOperation::plan_and_ask() {
   if (request_.write.level.kind == Level::Kind::Serial) return ask_leader();
   if (pass_on_ == PassOn::No && !plan_.self)
     return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
+  if (plan_.self && needs_clock_gate(plan_, request_.write) &&
+      clock_gate_.holds(
+          parts_.world, plan_.required, request_.write.deadline, alive_, [this] { plan_and_ask(); },
+          [this](const Error& error) { finish(SerialReply::failure(error)); }))
+    return;
   if (!request_.write.expiry.is_never() && !is_usable(parts_.world.cluster_time(), plan_) &&
       clock_wait_.pauses_again(parts_.world.loop.now(), request_.write.deadline))
     return timer_.after(ClockWait::kPause, [this] { plan_and_ask(); });

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "replication/crdt/crdt_update.h"
+#include "replication/expiry/clock_gate.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/write/direct_write.h"
 
@@ -38,6 +39,7 @@ class CrdtOperation {
   std::function<void()> ended_;
   ReplicaPlan plan_;
   std::vector<std::size_t> unasked_;  // the first one is next
+  ClockGate clock_gate_;
   ClockWait clock_wait_;
   std::unique_ptr<ReadOperation> read_;
   std::shared_ptr<CrdtUpdate> update_;

@@ -3,6 +3,7 @@
 // A request at a majority level relies only on a time that most members' clocks confirm, and waits
 // a moment for it after a start. Lower levels fall back on the own clock, so they stay available.
 // A node that knows its clock to be wrong reads by the time of the others, and forwards writes.
+// A remembered time will do at a majority level, since the replicas that answer would refute it.
 #pragma once
 
 #include <optional>
@@ -22,7 +23,16 @@ inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& pl
 inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& plan,
                       const WriteRequest& request) {
   if (request.touch == Touch::No || request.expiry.is_never()) return is_usable(time, plan);
-  return time.source != membership::ClusterTime::Source::Unconfirmed;
+  return time.is_fresh() || (plan.required >= plan.majority && is_usable(time, plan));
+}
+
+// Whether the write has to pass a ClockGate. The level one waits for nobody, even with one copy.
+inline bool needs_clock_gate(const ReplicaPlan& plan, const WriteRequest& request) {
+  if (request.touch != Touch::No && !request.expiry.is_never()) return true;
+  return (request.uses_expiry() ||
+          plan.conflict_rule == membership::ConflictRule::LastWriterWins) &&
+         plan.required >= plan.majority && plan.level.kind != Level::Kind::One &&
+         plan.level.kind != Level::Kind::Any;
 }
 
 inline Error unconfirmed_clock() {

@@ -43,6 +43,23 @@ void Sweeper::horizon_changed() {
   if (timer_.pending()) step_after(kSweepBusyPause);
 }
 
+// Of this keyspace, or of any. Without a view there may be one.
+bool Sweeper::has_feed(std::optional<storage::KeyspaceNumber> keyspace) const {
+  const auto view = world_.view();
+  return view == nullptr || std::ranges::any_of(view->keyspaces, [keyspace](const auto& one) {
+           return one.feed_bytes > 0 && one.number == keyspace.value_or(one.number);
+         });
+}
+
+bool Sweeper::drop_for_feeds(WallTime mark) {
+  if (!has_expiry_ || !has_feed(std::nullopt)) return true;
+  if (drop_to_ < mark) {
+    drop_to_ = mark;
+    if (timer_.pending()) step_after(kSweepBusyPause);
+  }
+  return dropped_to_ >= mark;
+}
+
 WallTime Sweeper::oldest_tombstone() const { return tombstones_.earliest(unseen_since_); }
 
 void Sweeper::mark_store() {
@@ -52,6 +69,14 @@ void Sweeper::mark_store() {
 }
 
 void Sweeper::stored(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
+  // The earliest time there is has passed by every clock.
+  if (times.expires > WallTime{1} &&
+      times.expires.millis <= world_.loop.wall().millis - to_millis(world_.options.expiry_grace()))
+    overdue_at_ = world_.loop.now();
+  schedule(keyspace, token, times);
+}
+
+void Sweeper::schedule(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
   const DueKeyspaces::Range slot{keyspace, {slot_of(token), slot_of(token)}};
   if (times.purge != kNeverPurged) {
     lower(tombstones_, slot, {times.purge.millis / 1000 * 1000});
@@ -87,13 +112,14 @@ void Sweeper::forget_erased() {
   tombstones_.forget_if(is_gone);
 }
 
-// What had expired by then may be dropped.
+// What had expired by then may be dropped. It was due when the members confirmed the time, so
+// unless it was overdue when it came, they did that afterwards.
 std::optional<WallTime> Sweeper::cutoff() const {
   const auto view = world_.view();
   if (view == nullptr || !view->lacking(membership::Feature::Expiry).empty()) return std::nullopt;
   const membership::ClusterTime time = world_.cluster_time();
   if (time.source != membership::ClusterTime::Source::OwnClock) return std::nullopt;
-  return WallTime{time.now.millis - to_millis(world_.options.expiry_grace())};
+  return WallTime{time.now.millis - to_millis(time.age + world_.options.expiry_grace())};
 }
 
 void Sweeper::step_after(Duration pause) {
@@ -108,13 +134,28 @@ void Sweeper::step() {
   if (last_slot_) return list();
   if (std::exchange(has_unseen_expiry_, false)) lower_all(expiring_);
   const WallTime horizon = purge_numbers().horizon;
-  if (!round_ && (std::exchange(has_missed_, false) || erased_to_ < horizon)) round_ = horizon;
-  if (round_) return step_of_purge(*round_);
-  const auto time = has_expiry_ ? cutoff() : std::nullopt;
-  const auto slots = time ? expiring_.take(*time, max_slot_gap(world_.store)) : std::nullopt;
-  if (slots) return begin_range(*slots);
+  if (!round_ && dropped_to_ == drop_to_ &&
+      (std::exchange(has_missed_, false) || erased_to_ < horizon))
+    round_ = horizon;
+  round_ ? step_of_purge(*round_) : step_of_expiry();
+}
+
+void Sweeper::step_of_expiry() {
+  if (dropped_to_ < listed_to_ && updates_in_flight_ > 0) return step_after(kSweepBusyPause);
+  dropped_to_ = listed_to_;
+  const bool is_awaited = dropped_to_ < drop_to_;
+  auto time = has_expiry_ ? cutoff() : std::nullopt;
+  // Slots are due at whole seconds.
+  if (is_awaited) time = std::max(time.value_or(WallTime{}), WallTime{drop_to_.millis + 999});
+  if (time) {
+    const WallTime pass = pass_.emplace(pass_.value_or(drop_to_));
+    if (const auto slots = expiring_.take(*time, max_slot_gap(world_.store)))
+      return begin_range(*slots);
+    listed_to_ = pass;
+    pass_.reset();
+  }
   forget_erased();
-  step_after(kSweepIdlePause);
+  step_after(is_awaited ? kSweepBusyPause : kSweepIdlePause);
 }
 
 void Sweeper::step_of_purge(WallTime horizon) {
@@ -143,13 +184,21 @@ void Sweeper::list() {
       after_, page_records_, kMaxSweepPageBytes,
       [](const storage::RecordKey&) { return storage::Detail::Summary; },
       alive_.guard([this](const Result<std::vector<storage::ListedRecord>>& records) {
-        on_listed(records);
+        on_listed(records, overdue_at_);
       }));
 }
 
-void Sweeper::on_listed(const Result<std::vector<storage::ListedRecord>>& records) {
+void Sweeper::on_listed(const Result<std::vector<storage::ListedRecord>>& records,
+                        Instant overdue_at) {
   const WallTime time = cutoff().value_or(WallTime{});
   if (!records) return step_after(kSweepIdlePause);
+  // A value that came overdue may be from clocks that were corrected after their last samples.
+  const Instant now = world_.loop.now();
+  if (time != WallTime{} && now - world_.cluster_time().age < overdue_at) {
+    world_.refresh_clocks(overdue_at);
+    return timer_.after(kMaxSweepBurst,
+                        [this, records, overdue_at] { on_listed(records, overdue_at); });
+  }
   if (records->empty()) last_slot_.reset();
   std::size_t visited = 0;
   while (visited < records->size() && visit((*records)[visited], time)) ++visited;
@@ -171,12 +220,17 @@ bool Sweeper::visit(const storage::ListedRecord& record, WallTime time) {
   const bool is_large =
       !is_deleted(*set) && (set->value_bytes() == 0 || record.found.value.size() > 4_KiB);
   const std::size_t weight = is_large ? kLargeRecordWeight : 1;
-  if (const WallTime purge = purge_time(*set); purge <= purge_numbers().horizon) {
+  const WallTime purge = purge_time(*set);
+  const bool is_unlogged = purge <= purge_numbers().mark && first_expiry(*set) != kNoExpiry &&
+                           has_feed(record.key.keyspace);
+  if (is_unlogged) {
+    time = std::max(time, purge);
+  } else if (purge <= purge_numbers().horizon) {
     erase(record, purge, weight);
     return true;
   }
-  if (drop_expired_values(*set, time) > 0) drop_values(record.key, time, weight);
-  stored(record.key.keyspace, record.key.token, sweep_times(*set));
+  if (drop_expired_values(*set, time) > 0) drop_values(record, time, weight);
+  schedule(record.key.keyspace, record.key.token, sweep_times(*set));
   return true;
 }
 
@@ -187,14 +241,17 @@ void Sweeper::erase(const storage::ListedRecord& record, WallTime purge, std::si
                                     purge, weight](const Result<storage::Updated>& erased) {
                         updates_in_flight_ -= weight;
                         if (erased && erased->changed) return purged_.add();
-                        stored(keyspace, token, {.purge = purge});
+                        schedule(keyspace, token, {.purge = purge});
                       }));
 }
 
-void Sweeper::drop_values(const storage::RecordKey& key, WallTime time, std::size_t weight) {
+void Sweeper::drop_values(const storage::ListedRecord& record, WallTime time, std::size_t weight) {
+  const storage::RecordKey& key = record.key;
   const auto dropped = std::make_shared<std::size_t>(0);
-  // The record may have changed since it was listed.
-  auto decide = [time, dropped](const storage::Found& found) -> std::optional<Bytes> {
+  // A record that has changed since it was listed is told to stored(), and so comes again.
+  auto decide = [time, dropped, listed = record.found.digest](
+                    const storage::Found& found) -> std::optional<Bytes> {
+    if (found.digest != listed) return std::nullopt;
     auto set = VersionSet::decode(found.value);
     if (set) *dropped = drop_expired_values(*set, time);
     return *dropped > 0 ? std::optional(set->encode()) : std::nullopt;
@@ -206,7 +263,7 @@ void Sweeper::drop_values(const storage::RecordKey& key, WallTime time, std::siz
                                     dropped](const Result<storage::Updated>& updated) {
                         updates_in_flight_ -= weight;
                         if (!updated)
-                          return stored(keyspace, token, {.expires = time});  // next round
+                          return schedule(keyspace, token, {.expires = time});  // next round
                         expired_.add(*dropped);
                       }));
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "replication/expiry/clock_rule.h"
 #include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 
@@ -39,6 +40,17 @@ void Round::start(std::function<void(End&&)> ended, std::function<void()> is_ove
   ended_ = std::move(ended);
   is_over_ = std::move(is_over);
   votes_.asked(self_);
+  rewrite();
+}
+
+void Round::pass_clock_gate() {
+  if (!clock_gate_.holds(
+          parts_.world, plan_.required, deadline_, alive_, [this] { rewrite(); },
+          [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
+    rewrite();
+}
+
+void Round::rewrite() {
   auto if_alive =
       alive_.guard([this](const VersionSet& own, Result<VersionSet>& out) { out = decide(own); });
   parts_.replica.rewrite(
@@ -51,6 +63,7 @@ void Round::start(std::function<void(End&&)> ended, std::function<void()> is_ove
       purpose_, alive_.guard([this](Bytes&& record) { send(std::move(record)); }),
       alive_.guard([this](const Status& stored) {
         if (stored || !ended_) return count(self_, stored);
+        if (stored.error().code == ErrorCode::ClockSkew) return pass_clock_gate();
         end(stored.error().code == ErrorCode::SerialKey ? End::Kind::Preempted : End::Kind::Failed,
             stored.error());
       }));
@@ -81,10 +94,16 @@ Result<VersionSet> Round::decide(const VersionSet& own) {
   std::vector<const SerialRequest*> asked;
   asked.reserve(requests_.size());
   for (const PendingPtr& one : requests_) asked.push_back(one->request.get());
+  // The time matters to values with an expiry, which every lock has.
+  const auto needs_gate = [this](const VersionSet& set) {
+    return has_expiry(set) && !std::exchange(needs_clock_gate_, true);
+  };
+  if (needs_gate(own)) return unconfirmed_clock();
   const RoundSettings now = settings();
   if (auto refusal = refusal_for_crdt(own, asked, now.time.now)) return std::move(*refusal);
   RoundDecision round = decide_round(own, memory_, asked, now);
   parts_.leader->throttle().spend(round.work);
+  if (needs_gate(round.record.proposal.set)) return unconfirmed_clock();
   phase_ = round.phase;
   promise_ = round.record.promise;
   proposal_ = round.record.proposal.id;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "replication/coordination.h"
+#include "replication/expiry/clock_gate.h"
 #include "replication/serial/proposer.h"
 #include "replication/write/write_quorum.h"
 
@@ -46,6 +47,8 @@ class Round {
   void start(std::function<void(End&&)> ended, std::function<void()> is_over);
 
  private:
+  void rewrite();
+  void pass_clock_gate();
   RoundSettings settings() const;
   Result<VersionSet> decide(const VersionSet& own);
   void send(Bytes record);
@@ -71,6 +74,8 @@ class Round {
   storage::Purpose purpose_ = storage::Purpose::Delete;  // the least of its requests
   bool has_changed_ = false, is_past_timeout_ = false;
   Instant deadline_;
+  ClockGate clock_gate_;
+  bool needs_clock_gate_ = false;  // found by a first decision, which was given up
 
   Phase phase_ = Phase::Prepare;
   Ballot promise_;

@@ -101,7 +101,7 @@ bool WriteOperation::lags_here() const {
 void WriteOperation::mint_here() {
   deadline_timer_.cancel();
   hedge_timer_.cancel();
-  if (write_.request.uses_expiry() && waits_for_clocks()) return;
+  if (waits_for_clocks()) return;
   if (write_.request.touch != Touch::No && !touch_) return read_for_touch();
   owner_write_.emplace(
       parts_, write_, plan_, alive_,
@@ -118,6 +118,12 @@ void WriteOperation::mint_here() {
 }
 
 bool WriteOperation::waits_for_clocks() {
+  if (needs_clock_gate(plan_, write_.request) &&
+      clock_gate_.holds(
+          parts_.world, plan_.required, write_.request.deadline, alive_, [this] { choose_way(); },
+          [this](Error error) { refuse(std::move(error), true); }))
+    return true;
+  if (!write_.request.uses_expiry()) return false;
   if (is_usable(parts_.world.cluster_time(), plan_, write_.request)) return false;
   if (!clock_wait_.pauses_again(parts_.world.loop.now(), write_.request.deadline)) return false;
   ring_timer_.after(ClockWait::kPause, [this] { choose_way(); });

@@ -8,6 +8,7 @@
 
 #include "base/lifetime.h"
 #include "replication/coordination.h"
+#include "replication/expiry/clock_gate.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/expiry/touch.h"
 #include "replication/read/read_coordinator.h"
@@ -59,6 +60,7 @@ class WriteOperation {
   std::optional<Error> own_trouble_;  // why this owner could not mint
   bool is_lagging_ = false;           // it could, but passes the write to a quicker owner
   bool has_lagged_ = false;
+  ClockGate clock_gate_;
   ClockWait clock_wait_;
   std::unique_ptr<ReadOperation> touch_read_;
   std::unique_ptr<TouchDecision> touch_;  // once that read has ended

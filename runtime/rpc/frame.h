@@ -18,8 +18,8 @@ struct FrameHeader {
   Verb verb = Verb::Heartbeat;  // also of a kind that this version does not know
   FrameKind kind = FrameKind::OneWay;
   std::uint64_t request_id = 0;
-  ClusterId cluster;  // of the sender; nil: none yet
-  std::uint64_t ring_digest = 0;
+  ClusterId cluster;               // of the sender; nil: none yet
+  std::uint64_t ring_digest = 0;   // in an answer the sender's wall clock instead; 0: not told
   std::uint64_t commits = 0;       // of the sender's store; 0: not told
   std::uint32_t remaining_ms = 0;  // until the request's deadline, when it was sent
   std::uint32_t sent_ms = 0;       // the sender's monotonic clock; wraps

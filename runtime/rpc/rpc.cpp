@@ -74,6 +74,8 @@ class FramedRpc final : public Rpc {
     context_->admits = std::move(admits);
   }
 
+  void listen_to_clocks(const HeardClock& heard) override { context_->heard_clock = heard; }
+
   void exchange_commits(std::function<std::uint64_t()> own, HeardCommits heard) override {
     PARLEY_CHECK(!context_->heard_commits);
     context_->own_commits = std::move(own);

@@ -86,6 +86,15 @@ struct PeerLife {
   Endpoint listens_at;
 };
 
+// What a peer's clocks showed at some moment between a call and its answer.
+struct ClockReading {
+  NodeId node;
+  Generation generation = 0;
+  WallTime wall;                   // 0: not told
+  std::uint32_t monotonic_ms = 0;  // wraps
+  Instant asked{};
+};
+
 struct CallOptions {
   Duration timeout = 1s;
   Channel channel = Channel::Foreground;
@@ -147,6 +156,11 @@ class Rpc {
   // told what members said, whenever it is more than before. Set once.
   using HeardCommits = std::function<void(const PeerLife&, std::uint64_t commits)>;
   virtual void exchange_commits(std::function<std::uint64_t()> own, HeardCommits heard) = 0;
+
+  // `heard` is told of members' answers before their callers are: of each one to Verb::Clock, of
+  // each that shows a jump, and otherwise of a few a second.
+  using HeardClock = std::function<void(const ClockReading&)>;
+  virtual void listen_to_clocks(const HeardClock& /*heard*/) {}
 
   // Founding or joining a cluster; open connections are redone.
   virtual void set_identity(const RpcIdentity& identity) = 0;

@@ -89,6 +89,7 @@ void RpcChannel::transmit(std::uint64_t id, Call& call, Instant now) {
   header.remaining_ms = static_cast<std::uint32_t>(
       std::clamp<std::int64_t>(to_millis(call.deadline - now), 1, UINT32_MAX));
   call.sent = true;
+  call.sent_at = now;
   link_->send(header, std::exchange(call.body, {}), now);
 }
 
@@ -190,6 +191,7 @@ void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
   }
   // Answers to calls that were given up are no surprise.
   if (kind == FrameKind::OneWay || found == calls_.end() || !found->second.sent) return;
+  read_clocks(link.peer(), frame.header, found->second);
   if (kind == FrameKind::Error) return finish(found->first, decode_error(frame.body));
   const Verb verb = found->second.verb;
   const bool is_ack = verb == Verb::StoreCopy || verb == Verb::StoreHint;
@@ -198,6 +200,24 @@ void RpcChannel::on_frame(RpcLink& link, const Frame& frame, Duration) {
     return finish(found->first, Error{code, "the answer is from before a purge"});
   }
   finish(found->first, Bytes(frame.body));
+}
+
+void RpcChannel::read_clocks(const Hello& peer, const FrameHeader& answer, const Call& call) {
+  constexpr std::uint32_t kReadingPauseMs = 200;
+  constexpr std::uint64_t kMaxWallMs = std::uint64_t{1} << 48;
+  // The differences are unsigned, so that of a clock which has gone back is large too.
+  const bool is_known =
+      answer.sent_ms - last_reading_.monotonic_ms < kReadingPauseMs &&
+      answer.ring_digest - static_cast<std::uint64_t>(last_reading_.wall.millis) < kReadingPauseMs;
+  if ((is_known && call.verb != Verb::Clock) || answer.ring_digest > kMaxWallMs) return;
+  last_reading_ = {peer.node,
+                   peer.generation,
+                   {static_cast<std::int64_t>(answer.ring_digest)},
+                   answer.sent_ms,
+                   call.sent_at};
+  if (context_->heard_clock && peer.cluster == context_->identity.cluster &&
+      context_->is_member(peer, false))
+    context_->heard_clock(last_reading_);
 }
 
 void RpcChannel::on_down(RpcLink& link, const Error& why) {

@@ -45,6 +45,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
     TimerId timeout = TimerId::None;
     bool admitted = false;  // else refused, and not told yet
     bool sent = false;
+    Instant sent_at{};
   };
 
   void on_hello(RpcLink& link) override;
@@ -55,6 +56,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   Status admit(const Call& call) const;
   // Over link_, which has greeted; unless somebody else than the one who is meant is at its end.
   void transmit(std::uint64_t id, Call& call, Instant now);
+  void read_clocks(const Hello& peer, const FrameHeader& answer, const Call& call);
   void dial();
   // Dials anew if this attempt is slow, now or as soon as it turns out to be.
   void replace_slow_dial(std::uint64_t attempt);
@@ -76,6 +78,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   Instant dial_began_{};
   Redial redial_;
   std::string last_failure_;
+  ClockReading last_reading_;
 
   std::unordered_map<std::uint64_t, Call> calls_;
   std::size_t admitted_ = 0;         // of them; at most calls_most

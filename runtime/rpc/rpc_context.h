@@ -99,6 +99,7 @@ struct RpcContext {
   Rpc::Admits admits;
   std::function<std::uint64_t()> own_commits = [] { return 0; };
   Rpc::HeardCommits heard_commits;
+  Rpc::HeardClock heard_clock;
 };
 
 // A greeted link broke: logs it and tells the observer.

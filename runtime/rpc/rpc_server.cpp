@@ -63,6 +63,7 @@ class Ticket {
     header.request_id = request_.request_id;
     header.cluster = context_->identity.cluster;
     header.commits = context_->own_commits();
+    header.ring_digest = static_cast<std::uint64_t>(context_->loop.wall().millis);
     if (!outcome) return link.send(header, encode_error(outcome.error()));
     link.send(header, *outcome);
   }

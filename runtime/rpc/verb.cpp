@@ -16,6 +16,7 @@ const char* to_text(Verb verb) {
     case Verb::LayoutVote: return "layout_vote";
     case Verb::LayoutLearn: return "layout_learn";
     case Verb::LayoutJoin: return "layout_join";
+    case Verb::Clock: return "clock";
     case Verb::PeerProgress: return "peer_progress";
     case Verb::PeerSlotSums: return "peer_slot_sums";
     case Verb::CoordinatePut: return "coordinate_put";

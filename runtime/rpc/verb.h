@@ -21,6 +21,7 @@ enum class Verb : std::uint16_t {
   LayoutVote = 22,   // either phase of Paxos for the next layout
   LayoutLearn = 23,  // store a layout that was chosen
   LayoutJoin = 24,   // put the caller into the layout; served to strangers
+  Clock = 25,        // nothing: the header of every answer tells the clocks
   // replication
   CoordinatePut = 32,     // pass a client's write to a replica, once
   StoreCopy = 33,         // merge a whole version set into a replica

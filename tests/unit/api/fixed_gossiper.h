@@ -43,6 +43,8 @@ class FixedGossiper : public membership::Gossiper,
   bool may_run_twice() const override { return false; }
   bool views_agree() const override { return true; }
   membership::ClusterTime cluster_time() override { return {}; }
+  bool compare_clocks(membership::ClockComparison) override { return false; }
+  void refresh_clocks(Instant) override {}
   std::optional<Duration> clock_off() const override { return std::nullopt; }
   void suspect_evidence(const NodeId&) override {}
   void change_keyspace(const KeyspaceId& id, const membership::KeyspaceChange& change, Duration,

@@ -1,0 +1,60 @@
+// ClockWitnesses: makes requests wait until other members have told their clocks anew.
+//
+// A machine that stood still with both clocks takes its samples for fresh, and nothing on it says
+// otherwise. Only the answer to a question that left after a request came shows that the time is no
+// earlier than that request. Two answers are awaited, or one where that makes a majority, since two
+// machines may have stood still together. If they are slow to come, those that the request needs
+// anyway are enough. Each member has one question under way at most, which all requests share.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+
+#include "membership/driver/view_publisher.h"
+#include "membership/driver/world.h"
+
+namespace parley::membership {
+
+// Visits the other members that are up while `visit` returns true. It begins after this node, which
+// spreads the questions of a large cluster.
+void visit_peers(const View& view, const std::function<bool(const NodeRecord&)>& visit);
+
+class ClockWitnesses {
+ public:
+  // While `is_settling`, the answers have raised a doubt that is about to be cleared up.
+  ClockWitnesses(const GossipWorld& world, const ViewPublisher& views,
+                 std::function<bool()> is_settling)
+      : world_(world), views_(views), is_settling_(std::move(is_settling)), timer_(world.loop) {}
+
+  // See Gossiper::compare_clocks().
+  bool wait(ClockComparison request);
+
+ private:
+  struct Waiter {
+    std::uint64_t number;
+    Instant impatient_at;
+    ClockComparison request;
+  };
+  struct Witness {
+    std::uint64_t answered = 0;  // for the waiters up to this number
+    Instant asked{};
+    bool is_asked = false, has_failed = false;
+  };
+  void step_soon();
+  void step();
+  std::size_t ask_enough();
+  void ask(const NodeRecord& peer, Witness& witness);
+
+  const GossipWorld& world_;
+  const ViewPublisher& views_;
+  const std::function<bool()> is_settling_;
+  std::deque<Waiter> waiters_;  // admitted requests, each until its deadline at most
+  std::map<NodeId, Witness> witnesses_;
+  std::uint64_t last_number_ = 0;
+  bool is_step_posted_ = false;
+  runtime::Timer timer_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::membership
