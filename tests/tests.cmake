@@ -239,6 +239,9 @@ function(parley_sim_tests)
   parley_sim_seeds(.eventual 6000001 12 ${eventual})
   parley_sim_seeds(.eventual_changes 6000106 4 ${eventual} --twice
     --faults leave,shift,factor,keyspaces,hand-over,wipe,${crashes})
+  # Faults that a node cannot see by itself.
+  parley_sim_seeds(.clocks 1 10 --features purges --clients 1 --seconds 45
+    --faults freeze,clock-fix,long-one-way)
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
            COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1

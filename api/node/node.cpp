@@ -347,7 +347,8 @@ Status WiredNode::build_users() {
 }
 
 Status WiredNode::build_face() {
-  keyspaces_ = std::make_unique<KeyspaceAdmin>(*gossiper_, Random(random_.secret("keyspaces")));
+  keyspaces_ =
+      std::make_unique<KeyspaceAdmin>(*gossiper_, loop_, Random(random_.secret("keyspaces")));
   slot_sums_ = std::make_unique<SlotSumService>(
       SlotSumService::World{loop_, *rpc_, *store_, *repair_, [this] { return serving_view(); }});
   admin_ = std::make_unique<ClusterAdminService>(

@@ -118,19 +118,36 @@ void KeyspaceAdmin::alter(const std::string& name, const client::KeyspaceSetting
   propose(edit, timeout, answer_with_keyspace(name, done));
 }
 
-void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const Changed& done) {
-  const WallTime now = gossiper_.cluster_time().now;
-  const auto edit = [name, id = random_.id<KeyspaceId>(), now](Layout& layout) {
-    return membership::truncate_keyspace(layout, name, id, now);
+// By a clock that has stood still, the trash would be emptied too early.
+void KeyspaceAdmin::with_time(Duration timeout,
+                              const std::function<void(WallTime, Duration)>& then) {
+  const Instant begun = clock_.now();
+  const auto go_on = [this, then, deadline = begun + timeout](bool) {
+    const membership::ClusterTime time = gossiper_.cluster_time();
+    const auto behind = -std::min(gossiper_.clock_off().value_or(Duration{0}), Duration{0});
+    // In doubt the later time keeps the data.
+    then(time.is_fresh() ? time.now : WallTime{clock_.wall().millis + to_millis(behind)},
+         deadline - clock_.now());
   };
-  propose(edit, timeout, answer_with_keyspace(name, done));
+  if (!gossiper_.compare_clocks({true, begun + timeout / 3, alive_.guard(go_on)})) go_on(true);
+}
+
+void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const Changed& done) {
+  with_time(timeout, [this, name, done](WallTime now, Duration left) {
+    const auto edit = [name, id = random_.id<KeyspaceId>(), now](Layout& layout) {
+      return membership::truncate_keyspace(layout, name, id, now);
+    };
+    propose(edit, left, answer_with_keyspace(name, done));
+  });
 }
 
 void KeyspaceAdmin::drop(const std::string& name, Duration timeout, const Finished& done) {
-  const auto edit = [name, now = gossiper_.cluster_time().now](Layout& layout) {
-    return membership::drop_keyspace(layout, name, now);
-  };
-  propose(edit, timeout, answer_with_status(done));
+  with_time(timeout, [this, name, done](WallTime now, Duration left) {
+    const auto edit = [name, now](Layout& layout) {
+      return membership::drop_keyspace(layout, name, now);
+    };
+    propose(edit, left, answer_with_status(done));
+  });
 }
 
 void KeyspaceAdmin::undrop(const std::string& name, const std::string& new_name, Duration timeout,

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "api/schema/admin_rows.h"
+#include "base/lifetime.h"
 #include "base/random.h"
 #include "membership/driver/gossiper.h"
 #include "membership/layout/layout.h"
@@ -17,8 +18,8 @@ class KeyspaceAdmin {
   using Changed = std::function<void(Result<client::KeyspaceInfo>)>;
   using Finished = std::function<void(Status)>;
 
-  KeyspaceAdmin(membership::Gossiper& gossiper, Random random)
-      : gossiper_(gossiper), random_(std::move(random)) {}
+  KeyspaceAdmin(membership::Gossiper& gossiper, const runtime::Clock& clock, Random random)
+      : gossiper_(gossiper), clock_(clock), random_(std::move(random)) {}
 
   Result<client::KeyspaceList> list() const;
   // The same status, with each node's share of this keyspace.
@@ -38,11 +39,14 @@ class KeyspaceAdmin {
   void set_redis_compat(bool enabled, Duration timeout, const Finished& done);
 
  private:
+  void with_time(Duration timeout, const std::function<void(WallTime now, Duration left)>& then);
   void propose(membership::LayoutEdit edit, Duration timeout,
                std::function<void(Result<membership::LayoutPtr>)> done);
 
   membership::Gossiper& gossiper_;
+  const runtime::Clock& clock_;
   Random random_;
+  Lifetime alive_;
 };
 
 }  // namespace parley::api

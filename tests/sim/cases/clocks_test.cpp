@@ -90,6 +90,19 @@ TEST_CASE("frozen machine: it shows no value that has expired meanwhile") {
   CHECK(cluster.read('C', "key", "quorum") == "nothing");
 }
 
+TEST_CASE("frozen machine: what it truncates stays in the trash for the full time") {
+  TimedKeys cluster("ABC", 3, false, {{"membership.trash_time", "15s"}});
+  REQUIRE(cluster.put('C', "key", "value"));
+  stand_still(cluster, "C");
+  const auto fill = [](auto& request) { request.setName("default"); };
+  cluster.door('C').core().run(client::admin_call(
+      client::admin_ask(&client::AdminClient::truncateKeyspaceRequest, fill, client::kReadNothing),
+      Door::kTimeout, false, [](const auto&) {}));
+  cluster.pass(12s);
+  CHECK(std::ranges::any_of(cluster['A'].layout()->keyspaces,
+                            &membership::KeyspaceRecord::is_dropped));
+}
+
 TEST_CASE("corrected clocks: a node that has not heard of it drops no value") {
   TimedKeys cluster("ABC", 3, GENERATE(false, true));
   cluster.set_clocks("ABC", 1h);

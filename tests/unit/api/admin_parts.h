@@ -54,13 +54,14 @@ struct AdminParts {
              const Endpoint& at = {})
       : store(loop),
         rpc(board, loop, node, at),
+        keyspaces(gossiper, loop, Random(1)),
         slot_sums({loop, rpc, store, repair, [this] { return gossiper.view(); }}) {}
 
   repair::test::MemoryStore store;
   repair::test::MemoryRpc rpc;
   FixedGossiper gossiper;
   CountedRepair repair;
-  KeyspaceAdmin keyspaces{gossiper, Random(1)};
+  KeyspaceAdmin keyspaces;
   SlotSumService slot_sums;
 };
 
