@@ -479,6 +479,11 @@ struct WriteOptions {
   # set. Then its value stays for ever.
   ignoresDefaultTtl @7 :Bool;
   isBackground @8 :Bool;  # Under overload the call is refused before others are.
+  # For a put or delete that you send again, with the same op-id and context, while another attempt
+  # may be carried out too: 1 plus the milliseconds since you sent the first one. Whatever replaces
+  # one attempt then replaces all. If the first one is `ok` after all, send it to that node once
+  # more with this field, so that its replicas learn of the others. Nodes before 0.4 ignore it.
+  retryAgeMs @9 :UInt32;
 }
 
 # As in WriteOptions.

@@ -12,8 +12,9 @@ enum class Feature : std::uint8_t {
   // All that came with these bits. Nodes leave, shift and spread replicas over racks, and they keep
   // items that they do not know (base/items.h).
   Changes = 0,
-  Expiry = 1,  // values expire, and tombstones are purged
-  Layout = 2,  // a majority agrees on the ring and the keyspaces (layout/layout.h)
+  Expiry = 1,    // values expire, and tombstones are purged
+  Layout = 2,    // a majority agrees on the ring and the keyspaces (layout/layout.h)
+  Release4 = 3,  // the forms of records and messages that came with 0.4.0
 };
 
 using Features = std::uint16_t;
@@ -23,7 +24,7 @@ constexpr bool has_feature(Features features, Feature feature) {
 }
 
 // Of this version of Parley.
-inline constexpr Features kFeatures = 0b111;
+inline constexpr Features kFeatures = 0b1111;
 inline constexpr Features kFeaturesBeforeLayout = 0b11;
 
 }  // namespace parley::membership

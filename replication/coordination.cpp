@@ -57,13 +57,31 @@ std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaP
   return stamps && world.clock_trouble ? world.clock_trouble() : std::nullopt;
 }
 
+bool logs_retries(const membership::View& view) {
+  return view.layout != nullptr && view.lacking(membership::Feature::Release4).empty();
+}
+
+bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request) {
+  return request.retry_age && plan.required > 1 &&
+         plan.conflict_rule == membership::ConflictRule::LastWriterWins;
+}
+
 MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
                          const AdmittedWrite& write, storage::Durability durability) {
   const WriteRequest& request = write.request;
   MintRequest mint{plan.key, request.value, write.seen.vector, request.op, durability};
   const WallTime mark = world.rpc.fence().numbers().mark;
+  const WallTime wall = world.loop.wall();
+  const std::int64_t age = request.retry_age ? to_millis(world.loop.now() - write.first_sent) : 0;
+  mint.horizon = world.rpc.fence().numbers().horizon;
+  mint.now = wall;
+  if (request.retry_age) {
+    mint.now = after_mark(world.cluster_time().now, mark);
+    mint.retry = Retry{write.first_sent, !needs_confirmation(plan, request),
+                       mint.now.millis - age <= mint.horizon.millis};
+  }
   if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
-    mint.last_writer = LastWriter{after_mark(world.loop.wall(), mark), write.seen.stamp};
+    mint.last_writer = LastWriter{after_mark({wall.millis - age}, mark), write.seen.stamp};
   } else if (request.value
                  ? !request.expiry.is_never()
                  : mark.millis > 0 || write.view->lacking(membership::Feature::Expiry).empty()) {

@@ -89,6 +89,7 @@ struct AdmittedWrite {
   membership::ViewPtr view;  // that it was admitted with
   RequestTrace trace;
   std::shared_ptr<CrdtUpdate> update;  // as in MintRequest
+  Instant first_sent;                  // of a retry
 };
 
 // Whoever gets a reply may destroy the node at once. So `told` is taken out of its operation first,
@@ -107,6 +108,10 @@ std::optional<Error> key_trouble(const ReplicationOptions& options, ByteView key
 std::optional<Error> write_trouble(const ReplicationOptions& options, const WriteRequest& request);
 // Released nodes can read neither serial records nor types, and a layout keeps such nodes out.
 std::optional<Error> lack_of_layout(const membership::View& view);
+// Whether all members can read a retry log (version/retry_log.h).
+bool logs_retries(const membership::View& view);
+// Whether the write is a retry whose stamp counts for its other attempts only after a second round.
+bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request);
 // ClockSkew, if the write needs this node's clock for a stamp or an expiry, and that will not do.
 std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
                                    const WriteRequest& request);

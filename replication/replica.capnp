@@ -131,6 +131,7 @@ struct CoordinatePutRequest {
   # These matter only under a layout.
   type @12 :UInt8;        # 0 string, 1 hash, 2 set
   replacesAll @13 :Bool;  # if the key is serial, whatever the context says
+  retryAgeMs @14 :UInt32; # as in WriteOptions of api/parley.capnp
 }
 
 struct CoordinatePutReply {

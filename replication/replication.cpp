@@ -41,7 +41,7 @@ class StoreReplication final : public Replication {
               const auto view = world_.view();
               return view != nullptr && view->layout != nullptr;
             },
-            &open_batches_)),
+            &open_batches_, [&loop = world_.loop] { return loop.now(); })),
         hints_(world_),
         minter_(world_, hints_, identity.id, epochs_),
         latencies_(world_.options.latency_half_life()),

@@ -12,6 +12,7 @@
 #include "base/expiry.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/retry_age.h"
 #include "base/units.h"
 #include "replication/level.h"
 #include "storage/store.h"
@@ -74,6 +75,7 @@ struct WriteRequest {
   // The context is of a read that the node made. On a serial key the write replaces all values.
   bool replaces_all = false;
   bool is_serial = false;  // as that read found
+  RetryAge retry_age = {};
 
   bool is_delete() const { return !value && touch == Touch::No; }
   bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }

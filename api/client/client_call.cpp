@@ -19,14 +19,22 @@ int weight(ErrorCode code) {
 
 }  // namespace
 
-CallPlan::CallPlan(Purpose purpose, Instant start, Duration timeout, bool hedging)
+CallPlan::CallPlan(Purpose purpose, Instant start, Duration timeout, bool hedging,
+                   bool marks_retries)
     : purpose_(purpose),
       deadline_(start + timeout),
       timeout_(timeout),
       patience_(std::max<Duration>(kPatienceLeast, timeout / 4)),
-      hedging_(hedging && purpose != Purpose::ChangeOnce) {}
+      hedging_(hedging && purpose != Purpose::ChangeOnce),
+      marks_retries_(marks_retries) {}
 
 CallPlan::Step CallPlan::step(Instant now) {
+  if (first_ok_ && !winner_) {
+    const bool has_time = now < deadline_ && !abandoned_;
+    if (has_time && !repeat_) return {What::Ask, now};
+    if (has_time && repeat_ && is_live(*repeat_)) return {What::Wait, deadline_};
+    winner_ = first_ok_;
+  }
   if (!ending_) {
     const bool overdue = now >= deadline_;
     const bool may_ask = !exhausted_ && !settled_;
@@ -44,6 +52,7 @@ CallPlan::Step CallPlan::step(Instant now) {
 }
 
 std::optional<Endpoint> CallPlan::pick(const std::vector<Endpoint>& order) const {
+  if (first_ok_) return attempts_[*first_ok_].endpoint;
   std::optional<Endpoint> again;
   for (const Endpoint& endpoint : order) {
     std::size_t begun = 0, broken = 0;
@@ -59,10 +68,11 @@ std::optional<Endpoint> CallPlan::pick(const std::vector<Endpoint>& order) const
 }
 
 bool CallPlan::goes_on(const std::vector<Endpoint>& order) const {
-  return !settled_ && alike_ < kAfterAlikeMost && pick(order).has_value();
+  return !first_ok_ && !settled_ && alike_ < kAfterAlikeMost && pick(order).has_value();
 }
 
 bool CallPlan::adds_load() const {
+  if (first_ok_) return false;
   // The next attempt only takes the place of one that never left.
   if (!attempts_.empty() && attempts_.back().phase == Phase::NotSent) return false;
   return std::any_of(attempts_.begin(), attempts_.end(), [this](const Attempt& attempt) {
@@ -74,6 +84,7 @@ bool CallPlan::adds_load() const {
 }
 
 std::size_t CallPlan::begin(const Endpoint& endpoint, Instant now) {
+  if (first_ok_) repeat_ = attempts_.size();
   attempts_.push_back({endpoint, Phase::Dialling, std::nullopt});
   begun_last_ = now;
   ask_ = false;
@@ -91,7 +102,18 @@ bool CallPlan::any_live() const {
   return false;
 }
 
+std::optional<std::size_t> CallPlan::first_open(std::size_t except) const {
+  for (std::size_t i = 0; marks_retries_ && i < attempts_.size(); ++i) {
+    const Attempt& one = attempts_[i];
+    const bool is_open =
+        one.verdict ? one.verdict->outcome != Outcome::NotWritten : one.phase == Phase::Sent;
+    if (is_open && i != except) return i;
+  }
+  return std::nullopt;
+}
+
 void CallPlan::sent(std::size_t attempt) {
+  attempts_[attempt].retry_of = first_open(attempt);
   if (attempts_[attempt].phase == Phase::Dialling) attempts_[attempt].phase = Phase::Sent;
 }
 
@@ -115,7 +137,9 @@ void CallPlan::broke(std::size_t attempt, Error error) {
 void CallPlan::answered(std::size_t attempt, Verdict verdict) {
   if (!is_live(attempt) || winner_) return;
   attempts_[attempt].phase = Phase::Answered;
-  if (verdict.outcome == Outcome::Ok || verdict.is_decided) {
+  if (verdict.outcome == Outcome::Ok && !retry_of(attempt) && first_open(attempt)) {
+    first_ok_ = attempt;
+  } else if (verdict.outcome == Outcome::Ok || verdict.is_decided) {
     winner_ = attempt;
   } else if (verdict.outcome == Outcome::Unknown && changes()) {
     settled_ = true;  // that node has spent the deadline on it
@@ -183,7 +207,7 @@ void CallPlan::end(Instant) {
     ending_->outcome = verdict.outcome;
     if (verdict.outcome != Outcome::Ok) ending_->error = verdict.error;
     ending_->attempt = winner_;
-    ending_->maybe_elsewhere = may_be_written;
+    ending_->maybe_elsewhere = may_be_written || first_ok_.has_value();
   } else if (!ending_->connected) {
     if (abandoned_) refusals = "the client was closed";
     if (refusals.empty()) refusals = silence_error(ErrorCode::Unreachable).message;

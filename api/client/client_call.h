@@ -7,6 +7,10 @@
 // not known to be refused, only `ok` and `unknown` remain. A write without hedging is one that no
 // op-id makes harmless to repeat, so it is sent again only after a refusal. An answer that is
 // decided for all attempts ends the call, whatever it says.
+//
+// Attempts of a put or delete that follow an open one are marked as retries (base/retry_age.h). If
+// the unmarked one succeeds after that, its replicas know nothing of the others. So its node is
+// sent a retry too, and the `ok` waits for that.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +36,8 @@ struct Verdict {
 class CallPlan {
  public:
   // `hedging` off: a silent node is waited for until the deadline.
-  CallPlan(Purpose purpose, Instant start, Duration timeout, bool hedging = true);
+  CallPlan(Purpose purpose, Instant start, Duration timeout, bool hedging = true,
+           bool marks_retries = false);
 
   enum class What : std::uint8_t {
     Ask,   // pick an endpoint and begin(), or say exhausted()
@@ -83,6 +88,11 @@ class CallPlan {
   Instant deadline() const { return deadline_; }
   const Endpoint& endpoint(std::size_t attempt) const { return attempts_[attempt].endpoint; }
   bool is_live(std::size_t attempt) const;
+  // Of an attempt that was sent as a retry: the first one that may be carried out too.
+  std::optional<std::size_t> retry_of(std::size_t attempt) const {
+    return attempts_[attempt].retry_of;
+  }
+  bool has_succeeded() const { return first_ok_.has_value(); }
   // How long a silent node is waited for before another is asked too.
   Duration patience() const { return patience_; }
 
@@ -94,6 +104,7 @@ class CallPlan {
     Endpoint endpoint;
     Phase phase = Phase::Dialling;
     std::optional<Verdict> verdict;
+    std::optional<std::size_t> retry_of = std::nullopt;
   };
   static constexpr Duration kPatienceLeast = 250ms;
   // After Unavailable or Unsupported others will most likely say the same, and that quickly.
@@ -105,12 +116,13 @@ class CallPlan {
   std::optional<std::size_t> best_refusal() const;
   Error silence_error(ErrorCode code) const;
   bool any_live() const;
+  std::optional<std::size_t> first_open(std::size_t except) const;
 
   const Purpose purpose_;
   const Instant deadline_;
   const Duration timeout_;
   const Duration patience_;
-  const bool hedging_;
+  const bool hedging_, marks_retries_;
 
   std::vector<Attempt> attempts_;
   Instant begun_last_{};
@@ -120,6 +132,7 @@ class CallPlan {
   bool abandoned_ = false;
   int alike_ = 0;
   std::optional<std::size_t> winner_;
+  std::optional<std::size_t> first_ok_, repeat_;  // the unmarked attempt, and its retry
   std::optional<Ending> ending_;
 };
 

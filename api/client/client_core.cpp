@@ -22,7 +22,8 @@ Verdict verdict_of(const Error& error) { return {Outcome::NotWritten, error}; }
 struct ClientCore::Running {
   Running(std::unique_ptr<ClientCall> a_call, runtime::Loop& loop)
       : call(std::move(a_call)),
-        plan(call->terms().purpose, loop.now(), call->terms().timeout, call->terms().hedging),
+        plan(call->terms().purpose, loop.now(), call->terms().timeout, call->terms().hedging,
+             call->terms().marks_retries),
         timer(loop) {}
 
   std::unique_ptr<ClientCall> call;
@@ -100,7 +101,7 @@ void ClientCore::ask(Running& running, Instant now) {
   bool is_hedge = false;
   for (std::size_t i = 0; i < running.attempts.size(); ++i) {
     // Another is asked because this one keeps silent.
-    if (!running.plan.is_live(i)) continue;
+    if (!running.plan.is_live(i) || running.plan.has_succeeded()) continue;
     is_hedge = true;
     router_.failed(running.plan.endpoint(i), now);
     note_wait(running, i);
@@ -140,6 +141,9 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
   ClientConnection& to = connection(endpoint);
   running.plan.sent(attempt);
   running.sent_at[attempt] = loop_.now();
+  const auto first = running.plan.retry_of(attempt);
+  const auto first_sent = first ? running.sent_at[*first] : std::nullopt;
+  running.call->set_retry_age(first_sent ? RetryAge(loop_.now() - *first_sent) : std::nullopt);
   running.call->set_others_left(running.others_left[attempt]);
   running.attempts[attempt] =
       running.call->send(to, attempt, timeout_for_node(left))

@@ -16,6 +16,7 @@
 #include "api/client/retry_budget.h"
 #include "base/lifetime.h"
 #include "base/random.h"
+#include "base/retry_age.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
 
@@ -38,6 +39,7 @@ class ClientCall {
     Duration delay{};  // before the first attempt; it is part of the timeout
     // In place of hedging: a node that is slow to connect is given up for the next one.
     bool skips_slow_dial = false;
+    bool marks_retries = false;  // as in CallPlan
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;
@@ -56,13 +58,16 @@ class ClientCall {
   const Terms& terms() const { return terms_; }
   // Of the attempt that is sent next.
   void set_others_left(bool left) { others_left_ = left; }
+  void set_retry_age(RetryAge age) { retry_age_ = age; }
 
  protected:
   bool others_left() const { return others_left_; }
+  RetryAge retry_age() const { return retry_age_; }
 
  private:
   const Terms terms_;
   bool others_left_ = false;
+  RetryAge retry_age_;
 };
 
 class ClientCore {

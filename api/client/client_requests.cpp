@@ -49,7 +49,8 @@ class WriteCall final : public ClientCall {
                     .hedging = !only_expiry,
                     .is_timed = options.level != "all" && options.level != "serial" &&
                                 !options.memory_durability,
-                    .to_leader = options.level == "serial"}),
+                    .to_leader = options.level == "serial",
+                    .marks_retries = !only_expiry}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
         options_(std::move(options)),
@@ -86,6 +87,7 @@ class WriteCall final : public ClientCall {
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
     options.setOthersLeft(others_left());
+    options.setRetryAgeMs(retry_age_code(retry_age()));
     if (is_typed()) options.setNeeds(kNeedsSerial);
     return request.send().then([this, attempt](auto&& response) {
       WriteResult result = read_result(response.getResult());
@@ -234,6 +236,10 @@ class ManyCall : public ClientCall {
       T result;
       if (answered) {
         result = std::move(results_.at(*ending.attempt)[i]);
+        for (auto& [attempt, others] : results_) {
+          if (result.outcome != Outcome::Ok && others[i].outcome == Outcome::Ok)
+            result = std::move(others[i]);
+        }
         // Another attempt may have been executed: a refusal by this one proves nothing.
         if (ending.maybe_elsewhere && result.outcome == Outcome::NotWritten &&
             terms().purpose == Purpose::Write) {
@@ -275,8 +281,11 @@ class WriteManyCall final : public ManyCall<WriteResult> {
  public:
   WriteManyCall(std::vector<PutItem> items, std::vector<OpId> ops, WriteOptions options,
                 Duration timeout, Then<std::vector<WriteResult>> done)
-      : ManyCall({Purpose::Write, home_slot(items.front().key), timeout}, items.size(),
-                 std::move(done)),
+      : ManyCall({.purpose = Purpose::Write,
+                  .slot = home_slot(items.front().key),
+                  .timeout = timeout,
+                  .marks_retries = true},
+                 items.size(), std::move(done)),
         items_(std::move(items)),
         ops_(std::move(ops)),
         options_(std::move(options)) {
@@ -312,6 +321,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       write_item(items_[i], options_, ops_[i], writes[i]);
     }
     write_options(options_, timeout_ms, request.initOptions());
+    request.getOptions().setRetryAgeMs(retry_age_code(retry_age()));
     if (is_typed()) request.getOptions().setNeeds(kNeedsSerial);
     return request.send().then(
         [this, attempt](auto&& response) { return this->keep(attempt, response); });

@@ -215,7 +215,8 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
         .expiry = write.expiry,
         .type = write.type,
         .replaces_all = write.replaces_all,
-        .is_serial = write.is_serial};
+        .is_serial = write.is_serial,
+        .retry_age = plan.options.retry_age};
   };
   if (!plan.options.is_background) return world_.coordinator.write(request(), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(write.value ? write.value->size() : 0);

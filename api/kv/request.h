@@ -31,6 +31,7 @@ struct Options {
   bool ignores_default_ttl = false;  // a put without an expiry stays, whatever its keyspace says
   std::optional<replication::Level> or_level = {};  // for a get that cannot meet its level
   bool is_background = false;  // it gives way to others: see background_queue.h
+  RetryAge retry_age = {};
 };
 
 // For protocols in which 0 means the default.

@@ -202,6 +202,7 @@ SavedState GossiperDriver::snapshot() const {
   state.cluster_name = start_.cluster_name;
   state.cluster_key = local_.cluster_key;
   state.joined = local_.is_member;
+  state.is_upgraded = local_.is_upgraded();
   state.nodes = local_.records.all_nodes();
   for (NodeRecord& record : state.nodes) {
     if (record.node == local_.self.node) record.ring.status = consent_.status_to_save(record.ring);

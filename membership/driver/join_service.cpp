@@ -78,6 +78,13 @@ Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std
   if (local.has_layout() && !has_feature(ask.features, Feature::Layout)) {
     return too_old_for_layout(ask.at.empty() ? from : ask.at);
   }
+  if (const ViewPtr& view = views_.latest();
+      !has_feature(ask.features, Feature::Release4) && local.has_layout() && view &&
+      view->lacking(Feature::Release4).empty() && world_.holds_data()) {
+    return Error{ErrorCode::Refused,
+                 "cluster '" + name + "' keeps its data in forms that the earlier version at " +
+                     (ask.at.empty() ? from : ask.at) + " does not know: start a newer version"};
+  }
   waiting_.heard(world_.loop.now(), ask);
   const NodeRecord* known = local.records.find(ask.node);
   const bool has_place = known != nullptr && known->ring.has_place();

@@ -1,5 +1,7 @@
 #include "membership/driver/local_member.h"
 
+#include <algorithm>
+
 #include "base/hash.h"
 
 namespace parley::membership {
@@ -19,6 +21,15 @@ LocalMember::LocalMember(const GossiperStart& start, std::uint64_t boot_nonce,
   if (!saved) return;
   cluster.id = saved->cluster;
   cluster_key = saved->cluster_key;
+  was_upgraded = saved->is_upgraded;
+}
+
+bool LocalMember::is_upgraded() const {
+  return has_layout() && std::ranges::all_of(records.nodes(), [this](const auto& one) {
+           const NodeRecord& record = one.second;
+           return record.ring.has_left() || record.has(Feature::Release4) ||
+                  (record.version == 0 && was_upgraded);
+         });
 }
 
 void LocalMember::clear_place(const std::string& rack) {

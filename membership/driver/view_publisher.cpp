@@ -8,6 +8,9 @@
 namespace parley::membership {
 namespace {
 
+// It has all features up to that one.
+constexpr std::uint64_t kVersionOfRelease4 = std::uint64_t{0b1111} << NodeRecord::kFeaturesAt;
+
 void add_layout(const LocalMember& local, View& view) {
   const Layout& layout = *local.records.layout();
   const LayoutMember* own = layout.find(local.self.node);
@@ -76,6 +79,7 @@ void ViewPublisher::publish(const std::vector<NodeId>& returned) {
 
 void ViewPublisher::add_members(View& view) {
   members_by_liveness_ = {};
+  world_.local.was_upgraded = world_.local.is_upgraded();
   for (const auto& [node, record] : world_.local.records.nodes()) {
     if (record.ring.has_left() && node != view.self) {
       swim_.forget(node);
@@ -94,6 +98,8 @@ void ViewPublisher::add_members(View& view) {
               : world_.log.info("member.changed", fields);
     }
     view.members.push_back({record, claim.incarnation, claim.liveness});
+    if (record.version == 0 && world_.local.was_upgraded)
+      view.members.back().record.version = kVersionOfRelease4;
     ++members_by_liveness_[static_cast<std::size_t>(claim.liveness)];
   }
 }

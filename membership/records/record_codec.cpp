@@ -23,7 +23,9 @@ constexpr std::size_t kStandsMost = 2;
 constexpr std::uint32_t kStateMagic = 0x4d594c50;  // "PLYM"
 constexpr std::uint16_t kStateForm = 2;
 constexpr std::uint16_t kStateFormLayout = 3;  // the layout and the votes follow
-constexpr std::uint16_t kStateFormFirst = 1;   // had no nonces; still read
+// The same once all members have Release4, so that 0.3 does not take new records for damaged.
+constexpr std::uint16_t kStateFormRelease4 = 4;
+constexpr std::uint16_t kStateFormFirst = 1;  // had no nonces; still read
 constexpr std::size_t kTextMost = 255;
 constexpr std::size_t kNodesMost = 65536;
 constexpr std::size_t kKeyspacesMost = 1024;
@@ -268,7 +270,7 @@ Bytes encode_state(const SavedState& state) {
   ByteWriter out;
   out.number(kStateMagic);
   const bool has_layout = state.layout != nullptr;
-  out.number(has_layout ? kStateFormLayout : kStateForm);
+  out.number(!has_layout ? kStateForm : state.is_upgraded ? kStateFormRelease4 : kStateFormLayout);
   out.raw(state.cluster.view());
   out.sized(state.cluster_name);
   out.sized(state.cluster_key);
@@ -291,7 +293,7 @@ Result<SavedState> decode_state(ByteView bytes) {
   ByteReader in(bytes);
   if (in.number<std::uint32_t>() != kStateMagic) return damaged;
   const auto form = in.number<std::uint16_t>();
-  if (form < kStateFormFirst || form > kStateFormLayout) {
+  if (form < kStateFormFirst || form > kStateFormRelease4) {
     return Error{ErrorCode::InvalidArgument,
                  "the saved membership state has a format that this version does not know"};
   }
@@ -322,7 +324,8 @@ Result<SavedState> decode_state(ByteView bytes) {
   const auto marks = form == kStateFormFirst ? 0 : in.number<std::uint32_t>();
   if (marks > kNodesMost) return damaged;
   read_marks(in, marks, state);
-  if (form == kStateFormLayout) {
+  state.is_upgraded = form == kStateFormRelease4;
+  if (form >= kStateFormLayout) {
     const auto news = decode<LayoutNews>(in.sized());
     const auto voter = decode<VoterState>(in.sized());
     if (!news || !voter) return damaged;

@@ -47,6 +47,7 @@ struct SavedState {
   std::optional<Lives> lives;
   // Where the life that saved this was in doubt. `nodes` then names the place that it doubted.
   std::optional<Endpoint> tried_at = std::nullopt;
+  bool is_upgraded = false;  // as in LocalMember
   LayoutPtr layout = nullptr;
   VoterState voter = {};
   bool operator==(const SavedState&) const = default;

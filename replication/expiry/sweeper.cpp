@@ -60,7 +60,10 @@ bool Sweeper::drop_for_feeds(WallTime mark) {
   return dropped_to_ >= mark;
 }
 
-WallTime Sweeper::oldest_tombstone() const { return tombstones_.earliest(unseen_since_); }
+WallTime Sweeper::oldest_tombstone() const {
+  const WallTime oldest = tombstones_.earliest(unseen_since_);
+  return retried_ > purge_numbers().horizon ? std::min(oldest, retried_) : oldest;
+}
 
 void Sweeper::mark_store() {
   if (!has_expiry_ || std::exchange(is_marked_, true)) return;
@@ -82,6 +85,8 @@ void Sweeper::schedule(storage::KeyspaceNumber keyspace, Token token, const Swee
     lower(tombstones_, slot, {times.purge.millis / 1000 * 1000});
     has_missed_ = has_missed_ || times.purge <= purge_numbers().horizon;
   }
+  if (const WallTime horizon = purge_numbers().horizon; times.retried > horizon)
+    retried_ = retried_ > horizon ? std::min(retried_, times.retried) : times.retried;
   if (times.expires == kNoExpiry) return;
   lower(expiring_, slot, times.expires);
   if (!has_expiry_) begin_expiring();

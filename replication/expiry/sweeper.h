@@ -17,6 +17,7 @@
 #include "base/lifetime.h"
 #include "replication/expiry/due_keyspaces.h"
 #include "replication/version/purgeable.h"
+#include "replication/version/retry_log.h"
 #include "replication/world.h"
 
 namespace parley::replication {
@@ -24,10 +25,11 @@ namespace parley::replication {
 // When a record needs the sweeper.
 struct SweepTimes {
   WallTime expires = kNoExpiry, purge = kNeverPurged;
+  WallTime retried = {};  // as oldest_attempt()
   bool operator==(const SweepTimes&) const = default;
 };
 inline SweepTimes sweep_times(const VersionSet& set) {
-  return {first_expiry(set), purge_time(set)};
+  return {first_expiry(set), purge_time(set), oldest_attempt(set)};
 }
 
 class Sweeper {
@@ -44,7 +46,7 @@ class Sweeper {
   // The horizon up to which all records are erased.
   WallTime erased_to() const { return erased_to_; }
   // About when the oldest record here became a tombstone. Records that were not looked at since the
-  // start count as tombstones of that time.
+  // start count as tombstones of that time, and so does a retry log, which waits for a purge too.
   WallTime oldest_tombstone() const;
   // Counts what shows that old tombstones, or what they replaced, may still be travelling.
   void note_unsettled() { ++unsettled_; }
@@ -83,6 +85,7 @@ class Sweeper {
   // The marks for which drop_for_feeds() was called, has listed all records, and is done.
   WallTime drop_to_{}, listed_to_{}, dropped_to_{};
   std::optional<WallTime> pass_;   // `drop_to_` when this pass through `expiring_` began
+  WallTime retried_{};             // of a logged attempt; it counts until the horizon has passed it
   bool has_missed_ = false;        // a record up to the horizon needs another round
   std::optional<Slot> last_slot_;  // of the range that is being listed
   storage::RecordKey after_;       // where that listing goes on

@@ -6,6 +6,7 @@
 #include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/serial_record.h"
 
 namespace parley::replication {
@@ -67,6 +68,7 @@ void ReadOperation::advance() {
         purge_time(merge_->merged()) <= parts_.world.rpc.fence().numbers().horizon;
     return is_purged ? answer({}, false) : ask_leader();
   }
+  if (step == ReadMerge::Step::Answer && rereads()) return;
   switch (step) {
     case ReadMerge::Step::Ask: return ask(merge_->to_ask());
     case ReadMerge::Step::Repair: return repair(merge_->to_repair());
@@ -264,6 +266,18 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
     }
   }
   finish(std::move(reply));
+}
+
+// A replica that was repaired with a retry may know that the sibling beside it has replaced another
+// attempt (version/recent_writes.h).
+bool ReadOperation::rereads() {
+  const VersionSet& set = merge_->merged();
+  if (set.siblings().size() < 2 || merge_->repaired_count() == 0 || !has_retried_sibling(set) ||
+      std::exchange(has_reread_, true))
+    return false;
+  patience_timer_.cancel();
+  plan_and_ask();
+  return true;
 }
 
 // Only a chosen proposal may be shown at a majority, and only the leader lets a value expire. At

@@ -45,6 +45,7 @@ class ReadOperation {
   void answer_from_hints();
   void on_deadline();
   void answer(const VersionSet& set, bool from_hint);
+  bool rereads();
   bool needs_leader(ReadMerge::Step step) const;
   void ask_leader();
   void wait_for_clocks();
@@ -68,6 +69,7 @@ class ReadOperation {
   Instant asked_at_{};                         // when the present plan began to ask
   std::uint64_t round_ = 0;
   bool wrong_ring_ = false;
+  bool has_reread_ = false;
   bool finished_ = false;
   std::unique_ptr<HintSearch> search_;
   struct ByLeader {

@@ -10,6 +10,7 @@
 #include "replication/version/deleted.h"
 #include "replication/version/epoch_lease.h"
 #include "replication/version/mint.h"
+#include "replication/version/recent_writes.h"
 #include "storage/holding_decide.h"
 
 namespace parley::replication {
@@ -101,7 +102,7 @@ class StoreReplica final : public Replica {
                std::shared_ptr<EpochLease> epochs,
                std::function<void(const storage::RecordKey&)> met_damage, Logger log,
                MetricRegistry& metrics, Sweeper* sweeper, std::function<bool()> has_layout,
-               OpenBatches* batches)
+               OpenBatches* batches, std::function<Instant()> now)
       : store_(store),
         storage_id_(storage_id),
         epochs_(std::move(epochs)),
@@ -110,6 +111,7 @@ class StoreReplica final : public Replica {
         sweeper_(sweeper),
         batches_(batches),
         has_layout_(std::move(has_layout)),
+        now_(std::move(now)),
         log_(log),
         damaged_replaced_(metrics, "replica_damaged_replaced_total",
                           "Damaged records replaced: mended from other owners, or given up and "
@@ -137,6 +139,7 @@ class StoreReplica final : public Replica {
     return look_inside(key, *found);
   }
 
+  const RecentWrites* recent_writes() override { return recent().get(); }
   void expect(Token token) override { store_.expect(token); }
 
   std::uint64_t likely_digest(const storage::RecordKey& key) override {
@@ -206,12 +209,13 @@ class StoreReplica final : public Replica {
     const bool is_known = durable != nullptr;
     const std::uint64_t durable_digest = is_known ? durable->digest : 0;
     const std::size_t holds = mint->request.value ? mint->request.value->size() : 0;
-    auto decide = [own = storage_id_, epochs = epochs_, limits = limits_, mint,
-                   damage = on_damage(key)](const storage::Found& found) {
+    auto decide = [own = storage_id_, epochs = epochs_, limits = limits_, mint, writes = recent(),
+                   now = now_(), damage = on_damage(key)](const storage::Found& found) {
       LocalState local = local_state(found, damage);
       const bool replaced = local.condition == storage::Condition::Missing &&
                             found.condition != storage::Condition::Missing;
       mint->before = found.digest;
+      mint->request.recent = writes.get();
       mint->decision = (mint->request.update ? decide_crdt_update : decide_mint)(
           std::move(local), mint->request, own, *epochs, limits);
       std::optional<Bytes> out;
@@ -219,7 +223,10 @@ class StoreReplica final : public Replica {
       mint->replaced = replaced;
       mint->times = sweep_times(mint->decision->set);
       mint->set = mint->decision->set.encode();
-      if (!mint->decision->again) out = mint->set;
+      if (!mint->decision->again || mint->request.retry) out = mint->set;
+      for (const Sibling& one : mint->decision->set.siblings()) {
+        if (one.dot == mint->decision->dot && !mint->decision->again) writes->add(one, now);
+      }
       mint->request.value.reset();  // it is in the set
       mint->request.seen = {};
       return out;
@@ -278,6 +285,14 @@ class StoreReplica final : public Replica {
  private:
   using MergeDone = std::function<void(Result<storage::Updated>)>;
 
+  // A full disk or damage may take the only copy of a write. Its dot may then come to be covered,
+  // although nothing has replaced it, so the list begins anew.
+  const std::shared_ptr<RecentWrites>& recent() {
+    const std::uint64_t undone = store_.undone();
+    if (std::exchange(undone_of_recent_, undone) != undone) *recent_ = {};
+    return recent_;
+  }
+
   void end_mint(Mint& mint, const Result<storage::Updated>& updated) {
     epochs_->top_up();
     if (!updated) return mint.stored(updated.error());
@@ -324,6 +339,7 @@ class StoreReplica final : public Replica {
     return written_off_.contains(key) ? OnDamage::Replace : OnDamage::Refuse;
   }
   void tell_damage(const storage::RecordKey& key) {
+    *recent_ = {};
     if (met_damage_ && !written_off_.contains(key)) met_damage_(key);
   }
 
@@ -351,6 +367,7 @@ class StoreReplica final : public Replica {
     if (is_deleted(*set) && !set->siblings().empty()) {
       purpose = storage::Purpose::Delete;
     } else if (onto != 0 && may_replace_unread(*set, storage_id_) && spares_read(key, onto)) {
+      recent()->add(*set, {}, now_());
       return store_.replace(
           key, onto, std::move(encoded_set), durability,
           alive_.guard([this, batch = merges_, keyspace = key.keyspace, token = key.token,
@@ -368,12 +385,15 @@ class StoreReplica final : public Replica {
   void submit(const std::shared_ptr<Merge>& merge) {
     const auto purge = sweeper_ != nullptr ? sweeper_->purge_numbers() : runtime::PurgeNumbers{};
     auto decide = [own = storage_id_, epochs = epochs_, merge, horizon = purge.horizon,
-                   mark = purge.mark](const storage::Found& found) {
+                   mark = purge.mark, writes = recent(),
+                   now = now_()](const storage::Found& found) {
       const LocalState local = local_state(found, merge->on_damage);
       merge->met_promise = local.set.serial() != nullptr && merge->set.serial() == nullptr;
-      merge->decision = decide_merge_after_purge(local, merge->set, own, *epochs, horizon);
+      merge->decision =
+          decide_merge_after_purge(local, merge->set, own, *epochs, horizon, writes.get());
       std::optional<Bytes> out;
       if (!merge->decision || !merge->decision->changed) return out;
+      writes->add(merge->set, local.set.context(), now);
       merge->replaced = local.condition != storage::Condition::Sound &&
                         found.condition != storage::Condition::Missing;
       const VersionSet& result = merge->decision->as_it_came ? merge->set : merge->decision->set;
@@ -434,6 +454,9 @@ class StoreReplica final : public Replica {
   Sweeper* const sweeper_;  // null: nothing expires or is purged
   OpenBatches* const batches_;
   const std::function<bool()> has_layout_;
+  const std::function<Instant()> now_;
+  const std::shared_ptr<RecentWrites> recent_ = std::make_shared<RecentWrites>();
+  std::uint64_t undone_of_recent_ = 0;
   std::set<storage::RecordKey> written_off_;
   std::shared_ptr<MergeBatch> merges_ = std::make_shared<MergeBatch>();  // that begin now
   std::shared_ptr<MergeBatch> mints_ = std::make_shared<MergeBatch>();
@@ -452,10 +475,11 @@ std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
                                       Logger log, MetricRegistry& metrics, Sweeper* sweeper,
-                                      std::function<bool()> has_layout, OpenBatches* batches) {
+                                      std::function<bool()> has_layout, OpenBatches* batches,
+                                      std::function<Instant()> now) {
   return std::make_unique<StoreReplica>(options, store, storage_id, std::move(epochs),
                                         std::move(met_damage), log, metrics, sweeper,
-                                        std::move(has_layout), batches);
+                                        std::move(has_layout), batches, std::move(now));
 }
 
 }  // namespace parley::replication

@@ -32,7 +32,7 @@ struct StoredCopy {
 struct Minted {
   Dot dot;
   Bytes set;            // encoded; what every other replica and hint gets
-  bool again = false;   // the write was live already: nothing new was minted
+  bool again = false;   // the write was here already: nothing new was minted
   VersionSet versions;  // `set`, decoded
   // The digest of the record that it was minted onto, if it adds only `dot` to that one's context;
   // otherwise 0.
@@ -45,7 +45,15 @@ struct LastWriter {
   Stamp seen = 0;
 };
 
+// Of a write of which another attempt may be carried out too (version/retry_log.h).
+struct Retry {
+  Instant first_sent;
+  bool is_confirmed = true;    // false: its origin confirms it once it has reached its level
+  bool may_be_purged = false;  // it was first sent before the horizon
+};
+
 struct CrdtUpdate;
+class RecentWrites;
 
 struct MintRequest {
   storage::RecordKey key;
@@ -59,6 +67,9 @@ struct MintRequest {
   std::function<bool()> given_up = nullptr;
   WallTime expires = {};  // 0: never
   Stamp written = 0;      // of what may be purged, unless it has the stamp of a last writer
+  std::optional<Retry> retry = std::nullopt;
+  WallTime now = {}, horizon = {};       // for the retry log
+  const RecentWrites* recent = nullptr;  // the replica sets it
   runtime::WorkToken work = {};
   ValueType type = ValueType::String;
   std::shared_ptr<CrdtUpdate> update = {};  // it makes the value of what the record holds
@@ -75,6 +86,7 @@ class Replica {
   virtual std::optional<Result<LocalCopy>> known(const storage::RecordKey& /*key*/) {
     return std::nullopt;
   }
+  virtual const RecentWrites* recent_writes() { return nullptr; }
   virtual void expect(Token /*token*/) {}  // as Store::expect
   // What the digest of a copy on the disk probably is; 0: unknown.
   virtual std::uint64_t likely_digest(const storage::RecordKey& /*key*/) { return 0; }
@@ -140,6 +152,7 @@ std::unique_ptr<Replica> make_replica(
     const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
     std::shared_ptr<EpochLease> epochs, std::function<void(const storage::RecordKey&)> met_damage,
     Logger log, MetricRegistry& metrics, Sweeper* sweeper = nullptr,
-    std::function<bool()> has_layout = [] { return true; }, OpenBatches* batches = nullptr);
+    std::function<bool()> has_layout = [] { return true; }, OpenBatches* batches = nullptr,
+    std::function<Instant()> now = [] { return Instant{}; });
 
 }  // namespace parley::replication

@@ -95,6 +95,7 @@ struct CoordinatePutRequest {
   Expiry expiry = {};
   ValueType type = ValueType::String;
   bool replaces_all = false;
+  RetryAge retry_age = {};
 
   static CoordinatePutRequest of(CopyOf copy, const WriteRequest& write);
   WriteRequest take_write();  // without a deadline; `copy` stays

@@ -109,8 +109,9 @@ std::size_t reply_bytes(const WriteReply& message) {
 }  // namespace
 
 CoordinatePutRequest CoordinatePutRequest::of(CopyOf copy, const WriteRequest& write) {
-  return {std::move(copy), write.value, write.level,  write.context, write.durability,  write.op,
-          write.trace,     write.touch, write.expiry, write.type,    write.replaces_all};
+  return {std::move(copy),  write.value, write.level,        write.context,
+          write.durability, write.op,    write.trace,        write.touch,
+          write.expiry,     write.type,  write.replaces_all, write.retry_age};
 }
 
 WriteRequest CoordinatePutRequest::take_write() {
@@ -126,7 +127,8 @@ WriteRequest CoordinatePutRequest::take_write() {
           .touch = touch,
           .expiry = expiry,
           .type = type,
-          .replaces_all = replaces_all};
+          .replaces_all = replaces_all,
+          .retry_age = retry_age};
 }
 
 Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
@@ -148,6 +150,7 @@ Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
     out.setExpiryMs(message.expiry.millis);
     out.setType(static_cast<std::uint8_t>(message.type));
     out.setReplacesAll(message.replaces_all);
+    out.setRetryAgeMs(retry_age_code(message.retry_age));
   });
 }
 
@@ -172,6 +175,7 @@ Result<CoordinatePutRequest> decode_coordinate_put_request(ByteView bytes) {
         message.expiry = {Expiry::Kind{in.getExpiryKind()}, in.getExpiryMs()};
         message.type = ValueType{in.getType()};
         message.replaces_all = in.getReplacesAll();
+        message.retry_age = retry_age_from_code(in.getRetryAgeMs());
         if (message.touch > Touch::AndGet || message.type > kMaxValueType) return std::nullopt;
         return message;
       });

@@ -32,6 +32,12 @@ std::uint32_t request_digest(const SerialRequest& request) {
       hash64(encode_commands(request.commands), 1 + static_cast<std::uint64_t>(write.touch)));
 }
 
+// The attempt has its place in the key's order, so no other may win over what the key holds now.
+void log_ordered(VersionSet& set, const WriteId& id, const Dot& dot, WallTime now) {
+  const bool is_replaced = set.stamp() != 0 && set.siblings().front().dot != dot;
+  log_attempt(set, {id, dot, set.stamp() - (is_replaced ? 1 : 0), true}, now);
+}
+
 }  // namespace
 
 // The result of one operation, as the log keeps it.
@@ -104,7 +110,31 @@ Execution::Execution(Proposal& proposal, const RoundSettings& settings)
   drop_expired_values(set_, time_.safe());
 }
 
+void Execution::log_earlier_attempts(Proposal& proposal, const VersionSet& plain,
+                                     const RoundSettings& settings) {
+  VersionSet& set = proposal.set;
+  if (plain.context().retries() == nullptr && set.context().retries() == nullptr) return;
+  for (const Sibling& one : plain.siblings()) {
+    if (one.op.is_nil() || set.context().covers(one.dot)) continue;
+    SerialRequest request;
+    if (!one.tombstone) request.write.value = one.value;
+    MintRequest mint{{}, request.write.value, {}, one.op};
+    mint.retry.emplace();
+    mint.recent = settings.recent;
+    const auto known = known_attempts(set, mint);
+    Dot dot = known.empty() ? Dot{} : known.front().dot;
+    const ResultLog results(proposal.results, settings.time);
+    if (const auto led = results.find({one.op, request_digest(request)}); led && *led != nullptr)
+      dot = Applied::decode(**led).dot;
+    if (dot.counter == 0) continue;
+    log_ordered(set, write_id(one), dot, settings.time.safe());
+    // It is no new write that has lost by its stamp.
+    if (settings.last_writer_wins) set.add_unused_dot(one.dot);
+  }
+}
+
 void Execution::finish() {
+  drop_old_attempts(set_, time_.horizon, time_.safe());
   drop_expired_values(set_, time_.safe());
   const bool is_young = time_.now.millis < proposal_.id.ballot.time.millis + kYoungBallotMs;
   log_.trim(is_young ? kResultsOfYoungBallot : kUsualResults);
@@ -133,6 +163,8 @@ SerialReply Execution::run(const SerialRequest& request) {
       (reply.error && reply.error->code == ErrorCode::ConditionFailed))
     reply.set = set_;
   if (applied->dot.counter == 0) return reply;
+  if (write.retry_age && request.kind == SerialRequest::Kind::Write)
+    log_ordered(set_, write_id(write.op, write.value), applied->dot, time_.safe());
   reply.version = to_text(applied->dot);
   reply.context = seal_context(settings_.cluster_key, write.keyspace, write.key,
                                context_after_write(*seen, applied->dot, set_));
@@ -217,6 +249,11 @@ Result<Execution::Applied> Execution::put(const WriteRequest& write, const Causa
   const auto earlier = earlier_attempt(set_, mint);
   if (!earlier) return Applied{earlier.error()};
   if (*earlier != nullptr) return Applied{.has_changed = true, .dot = (*earlier)->dot};
+  if (write.retry_age) mint.retry.emplace();
+  mint.recent = settings_.recent;
+  for (const LoggedAttempt& known : known_attempts(set_, mint)) {
+    if (!seen.vector.covers(known.dot)) return Applied{.has_changed = true, .dot = known.dot};
+  }
   if (const Status within = check_limits(set_, mint, settings_.limits); !within)
     return Applied{within.error()};
   Applied applied{.has_changed = true};

@@ -20,6 +20,7 @@ struct RoundSettings {
   std::size_t max_value_bytes = 1_MiB;
   ByteView cluster_key = {};
   bool is_clock_wrong = false;  // as far as the few that were heard can tell
+  const RecentWrites* recent = nullptr;
 };
 
 class Execution {
@@ -35,6 +36,10 @@ class Execution {
   bool is_full() const { return work_ >= 2_MiB; }
   std::size_t work() const { return work_; }
   void finish();
+
+  // Before `plain` is absorbed: logs the attempts that the proposal has had of its retried writes.
+  static void log_earlier_attempts(Proposal& proposal, const VersionSet& plain,
+                                   const RoundSettings& settings);
 
  private:
   struct Applied;

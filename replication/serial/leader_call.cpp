@@ -30,7 +30,8 @@ void LeaderCall::start() {
       (write.op.is_nil() || request_->kind != SerialRequest::Kind::Commands)) {
     request_->first_sent =
         after_mark(parts_.world.cluster_time().now, parts_.world.rpc.fence().numbers().mark);
-    request_->is_retry = false;
+    request_->is_retry = write.retry_age.has_value();
+    request_->first_sent.millis -= to_millis(write.retry_age.value_or(Duration{}));
   }
   if (write.op.is_nil()) write.op = parts_.random.id<OpId>();
   deadline_timer_.at(write.deadline, [this] {

@@ -69,6 +69,7 @@ RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,
   if (proposal.id.ballot != record.promise)
     proposal.counter =
         next_stamp(settings.time.safe(), proposal.counter) + settings.nonce % kMaxJump;
+  Execution::log_earlier_attempts(proposal, record.plain, settings);
   proposal.id = {record.promise, proposal.id.sequence + 1};
   if (!record.plain.empty()) absorb_plain(proposal.set, std::exchange(record.plain, {}));
   Execution execution(proposal, settings);

@@ -8,8 +8,8 @@
 // be right. Retries stay listed for a while, or first attempts from slower clocks would be refused.
 //
 // An op-id that a caller chose has no such time. It stays listed for ten minutes instead.
-// The attempts of a plain put or delete share no time either. It stays for a minute if there is
-// room.
+// The attempts of a plain put or delete share their time only roughly. It stays for a minute if
+// there is room.
 #pragma once
 
 #include <cstdint>

@@ -80,7 +80,8 @@ RoundSettings Round::settings() const {
           {world.options.siblings_most(), world.options.set_bytes_most()},
           world.options.value_bytes_most(),
           view_->cluster_key,
-          !is_confirmed && world.clock_trouble && world.clock_trouble()};
+          !is_confirmed && world.clock_trouble && world.clock_trouble(),
+          parts_.replica.recent_writes()};
 }
 
 Result<VersionSet> Round::decide(const VersionSet& own) {

@@ -93,8 +93,8 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now) {
 void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark) {
   for (Sibling& sibling : set.siblings_to_edit()) {
     if (!is_live(sibling, now)) continue;
-    set_expiry_item(sibling,
-                    {next_stamp(after_mark(now, mark), expiry_item(sibling).touched), expires});
+    set_expiry_item(
+        sibling, {next_stamp(after_mark(now, mark), expiry_item(sibling).touched) | 1U, expires});
   }
 }
 

@@ -21,6 +21,8 @@ inline constexpr WallTime kNoExpiry{};
 struct ExpiryItem {
   Stamp touched = 0;  // or written. Deletes have the item for this
   WallTime expires = kNoExpiry;
+  // The stamps of touches are odd, and those of writes even.
+  bool is_of_touch() const { return (touched & 1U) != 0; }
 };
 ExpiryItem expiry_item(const Sibling& sibling);
 void set_expiry_item(Sibling& sibling, const ExpiryItem& item);

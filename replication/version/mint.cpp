@@ -5,9 +5,11 @@
 #include <limits>
 #include <utility>
 
+#include "base/hash.h"
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
+#include "replication/version/recent_writes.h"
 #include "replication/version/sent_write.h"
 
 namespace parley::replication {
@@ -104,7 +106,60 @@ Status check_context(const VersionSet& set, const MintRequest& request,
   return minter == Minter::Hint ? check_hint(set, request.seen) : check_token(request.seen, dot);
 }
 
+void log_if_retry(VersionSet& set, const MintRequest& request, const Dot& dot, Stamp stamp) {
+  if (!request.retry || request.op.is_nil()) return;
+  log_attempt(set, {write_id(request.op, request.value), dot, stamp, request.retry->is_confirmed},
+              request.now);
+}
+
+MintDecision repeated(VersionSet&& set, const MintRequest& request, const Dot& dot, Stamp stamp) {
+  MintDecision decision{dot, std::move(set), true};
+  log_if_retry(decision.set, request, decision.dot, stamp);
+  return decision;
+}
+
+// A caller that has seen its write, and sends it again with that context, wants a new one.
+bool has_seen_itself(const MintRequest& request, const std::vector<LoggedAttempt>& known) {
+  const RetryLog* log = request.seen.retries();
+  return (log != nullptr && !log->of(write_id(request.op, request.value)).empty()) ||
+         std::ranges::any_of(known, [&](const auto& one) { return request.seen.covers(one.dot); });
+}
+
+MintRequest with_new_op(MintRequest request) {
+  const Bytes id = mac128(request.op.view(), encode_context(request.seen));
+  request.op = OpId::from_bytes(id).value_or(OpId{});
+  return request;
+}
+
+std::optional<Error> lateness(const MintRequest& request) {
+  if (request.retry && request.retry->may_be_purged) {
+    return Error{ErrorCode::Expired,
+                 "the write was first sent before the last purge: read the key"};
+  }
+  if (!request.given_up || !request.given_up()) return std::nullopt;
+  return Error{ErrorCode::Expired, "the request's time was over before it could be written"};
+}
+
+// A retry is stamped as if it had come when it was first sent, so it does not replace a later write
+// that has arrived since. That one may have replaced another attempt.
+bool is_overtaken(const VersionSet& set, const MintRequest& request) {
+  if (!request.retry || !request.last_writer || request.recent == nullptr) return false;
+  const auto& [wall, seen] = *request.last_writer;
+  if (wall_of(set.stamp()) <= wall_of(next_stamp(wall, seen))) return false;
+  const auto arrived = request.recent->arrival_of(set.siblings().front());
+  return arrived && *arrived > request.retry->first_sent;
+}
+
 }  // namespace
+
+std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintRequest& request) {
+  const RetryLog* log = set.context().retries();
+  if (log == nullptr && !request.retry) return {};
+  const WriteId id = write_id(request.op, request.value);
+  if (log != nullptr && !log->of(id).empty()) return {log->of(id).begin(), log->of(id).end()};
+  if (!request.retry || request.recent == nullptr) return {};
+  return request.recent->find(id, set.context());
+}
 
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request) {
   const SentWrite sent{request.op, !request.value, request.value ? ByteView(*request.value) : ""};
@@ -171,14 +226,15 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   if (!request.op.is_nil()) {
     const Result<const Sibling*> earlier = earlier_attempt(local.set, request);
     if (!earlier) return earlier.error();
-    if (*earlier != nullptr) {
-      const Dot least = (*earlier)->dot;
-      return MintDecision{least, std::move(local.set), true};
-    }
+    if (const Sibling* least = *earlier)
+      return repeated(std::move(local.set), request, least->dot, least->stamp);
+    const auto known = known_attempts(local.set, request);
+    if (has_seen_itself(request, known))
+      return decide_mint(std::move(local), with_new_op(request), own, epochs, limits);
+    if (!known.empty())
+      return repeated(std::move(local.set), request, known.front().dot, known.front().stamp);
   }
-  if (request.given_up && request.given_up()) {
-    return Error{ErrorCode::Expired, "the request's time was over before it could be written"};
-  }
+  if (auto error = lateness(request)) return std::move(*error);
   std::optional<Dot> dot = continued(local, request, own, epochs.bounds());
   for (const Status& within :
        {check_limits(local.set, request, limits), check_stamp(local.set, request),
@@ -195,6 +251,8 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   }
   MintDecision decision{*dot, std::move(local.set), false};
   decision.adds_only_dot = decision.set.context().covers(request.seen);
+  VersionSet later;
+  if (is_overtaken(decision.set, request)) std::swap(later, decision.set);
   Sibling sibling{*dot, !request.value, request.op, request.value.value_or(Bytes{})};
   if (request.expires != kNoExpiry || request.written != 0)
     set_expiry_item(sibling, {request.written, request.expires});
@@ -203,17 +261,23 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
     const auto& [wall, seen] = *request.last_writer;
     sibling.stamp = next_stamp(wall, std::max(seen, decision.set.stamp()));
   }
+  const Stamp stamp = sibling.stamp;
   decision.set.write(request.seen, std::move(sibling));
+  if (!later.empty()) decision.set.merge(later);
+  drop_old_attempts(decision.set, request.horizon, request.now);
+  log_if_retry(decision.set, request, *dot, stamp);
   return decision;
 }
 
 bool may_replace_unread(const VersionSet& incoming, const StorageId& own) {
-  return std::ranges::none_of(incoming.siblings(),
+  return oldest_attempt(incoming).millis == 0 &&
+         std::ranges::none_of(incoming.siblings(),
                               [&](const Sibling& one) { return one.dot.actor.storage == own; });
 }
 
 Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& incoming,
-                                   const StorageId& own, const EpochBounds& bounds) {
+                                   const StorageId& own, const EpochBounds& bounds,
+                                   const RecentWrites* recent) {
   if (local.condition == storage::Condition::Damaged) return damaged();
   MergeDecision decision;
   if (incoming.empty()) return decision;
@@ -240,6 +304,7 @@ Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& in
   }
   VersionSet merged = local.set;
   decision.discarded = merged.merge(incoming);
+  log_known_attempts(merged, local.set, incoming, recent);
   decision.changed = merged != local.set;
   decision.set = std::move(merged);
   return decision;
@@ -247,10 +312,10 @@ Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& in
 
 Result<MergeDecision> decide_merge_after_purge(const LocalState& local, const VersionSet& incoming,
                                                const StorageId& own, EpochSource& epochs,
-                                               WallTime horizon) {
+                                               WallTime horizon, const RecentWrites* recent) {
   const bool is_missing = local.condition == storage::Condition::Missing && !local.replaced;
   if (is_missing && purge_time(incoming) <= horizon) return MergeDecision{};
-  auto decision = decide_merge(local, incoming, own, epochs.bounds());
+  auto decision = decide_merge(local, incoming, own, epochs.bounds(), recent);
   if (horizon.millis == 0 || !decision || local.replaced) return decision;
   const std::optional<std::uint64_t> forgotten = decision->forgotten;
   if (!forgotten) return decision;
@@ -258,6 +323,7 @@ Result<MergeDecision> decide_merge_after_purge(const LocalState& local, const Ve
   if (!fresh || *fresh <= *forgotten) return decision;
   MergeDecision merged{true, false, false, local.set, std::nullopt};
   merged.discarded = merged.set.merge(incoming);
+  log_known_attempts(merged.set, local.set, incoming, recent);
   merged.set.add_unused_dot({{own, make_epoch(*fresh, false)}, 1});
   return merged;
 }

@@ -25,6 +25,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "replication/replica/replica.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/version.h"
 #include "storage/store.h"
 
@@ -79,12 +80,14 @@ LocalState local_state(const storage::Found& found, OnDamage on_damage = OnDamag
 
 struct MintDecision {
   Dot dot;
-  VersionSet set;      // to be stored unless `again`
-  bool again = false;  // the write is live here: `dot` is its least, nothing is to be written
+  VersionSet set;              // to be stored unless `again`, and then for a retry, which is logged
+  bool again = false;          // the write is or was here, as `dot`, and gets no other
   bool adds_only_dot = false;  // to the context of the record that it was minted onto
 };
 // What an earlier attempt of the same write has left; nullptr: nothing.
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request);
+// The attempts that the set has seen, by its retry log and, for a retry, by the recent writes.
+std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintRequest& request);
 Status check_limits(const VersionSet& set, const MintRequest& request, const MintLimits& limits);
 // Errors: SerialKey (of an owner), Damaged, InvalidArgument (another write's op-id), Expired (not
 // if the write is there), SiblingCap, TooLarge (all before an epoch is drawn), NotReady (no epoch
@@ -107,12 +110,14 @@ struct MergeDecision {
 };
 // Error: Damaged (the record is).
 Result<MergeDecision> decide_merge(const LocalState& local, const VersionSet& incoming,
-                                   const StorageId& own, const EpochBounds& bounds);
+                                   const StorageId& own, const EpochBounds& bounds,
+                                   const RecentWrites* recent = nullptr);
 // The same where records up to `horizon` are erased on purpose. Such a record is not stored again.
 // Own dots of one come back with old contexts all the time, so they do not raise the floor: the key
 // gets a fresh epoch instead, and only the highest one is ever continued.
 Result<MergeDecision> decide_merge_after_purge(const LocalState& local, const VersionSet& incoming,
                                                const StorageId& own, EpochSource& epochs,
-                                               WallTime horizon);
+                                               WallTime horizon,
+                                               const RecentWrites* recent = nullptr);
 
 }  // namespace parley::replication

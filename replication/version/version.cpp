@@ -14,6 +14,7 @@
 #include "base/items.h"
 #include "replication/version/batch_dot.h"
 #include "replication/version/expiry.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
 #include "replication/version/serial_record.h"
 
@@ -23,6 +24,7 @@ namespace {
 constexpr std::uint8_t kSetFormat = 1;
 constexpr std::uint8_t kContextFormat = 1;
 constexpr std::uint8_t kStampedContextFormat = 2;
+constexpr std::uint8_t kRetriesFormat = 3;  // of a set or context that ends with a retry log
 constexpr std::uint8_t kFlagTombstone = 1;
 constexpr std::uint8_t kFlagOp = 2;
 constexpr std::uint8_t kFlagStamp = 4;
@@ -66,6 +68,13 @@ Status read_entries(ByteReader& in, VersionVector& context) {
     if (!known.empty() && !(known.back().first < actor)) return malformed("actors out of order");
     context.add(Dot{actor, counter});
   }
+  return Done{};
+}
+
+Status read_retries(ByteReader& in, VersionVector& context) {
+  auto log = RetryLog::decode(in, context);
+  if (!log) return malformed("an impossible retry log");
+  context.set_retries(std::move(*log));
   return Done{};
 }
 
@@ -125,10 +134,12 @@ std::vector<Sibling> least_batch_write(std::vector<Sibling> all, const std::vect
   return {*std::ranges::min_element(all, {}, &Sibling::dot)};
 }
 
-const Sibling& last_writer(const Sibling& a, const Sibling& b) {
+const Sibling& last_writer(const Sibling& a, const Sibling& b, const RetryLog& log) {
   const auto when = [](const Sibling& s) { return std::tie(s.stamp, s.dot); };
   if (when(a) == when(b)) return same_dot_winner(a, b);
-  return when(a) < when(b) ? b : a;
+  const auto of_a = rank_of(log, a), of_b = rank_of(log, b);
+  // Equal ranks are attempts of one write, and the lower one is the confirmed one, if either is.
+  return (of_a == of_b ? when(b) < when(a) : of_a < of_b) ? b : a;
 }
 
 }  // namespace
@@ -168,42 +179,6 @@ std::string to_text(const Dot& dot) {
   return {text.data(), end};
 }
 
-std::uint64_t VersionVector::counter(const Actor& actor) const {
-  const auto at = std::ranges::lower_bound(entries_, actor, {}, &Entry::first);
-  return at == entries_.end() || at->first != actor ? 0 : at->second;
-}
-
-bool VersionVector::covers(const VersionVector& other) const {
-  return std::all_of(other.entries_.begin(), other.entries_.end(),
-                     [this](const auto& entry) { return entry.second <= counter(entry.first); });
-}
-
-void VersionVector::add(const Dot& dot) {
-  if (dot.counter == 0) return;  // no write has counter zero; an entry of zero has no encoding
-  const auto at = std::ranges::lower_bound(entries_, dot.actor, {}, &Entry::first);
-  if (at == entries_.end() || at->first != dot.actor) {
-    entries_.emplace(at, dot.actor, dot.counter);
-  } else {
-    at->second = std::max(at->second, dot.counter);
-  }
-}
-
-void VersionVector::merge(const VersionVector& other) {
-  if (covers(other)) return;
-  std::vector<Entry> all;
-  all.reserve(entries_.size() + other.entries_.size());
-  auto own = entries_.begin();
-  for (const Entry& entry : other.entries_) {
-    for (; own != entries_.end() && own->first < entry.first; ++own) all.push_back(*own);
-    all.push_back(entry);
-    if (own == entries_.end() || own->first != entry.first) continue;
-    all.back().second = std::max(own->second, entry.second);
-    ++own;
-  }
-  all.insert(all.end(), own, entries_.end());
-  entries_ = std::move(all);
-}
-
 VersionSet::VersionSet(SerialRecord record) : VersionSet(record.proposal.set) {
   if (!record.plain.empty()) merge(record.plain);
   serial_ = std::make_shared<const SerialRecord>(std::move(record));
@@ -214,10 +189,10 @@ bool VersionSet::operator==(const VersionSet& other) const {
   return context_ == other.context_ && siblings_ == other.siblings_;
 }
 
-// Collapsing happens here, on the way to a reader, and never in merge(): a retry that was dropped
-// in favour of a lesser dot would look superseded by everyone who has seen its dot, although
-// nothing supersedes it once that lesser dot is itself replaced. Merge order would then decide
-// what survives, so merge() would not be associative.
+// Live attempts collapse here, on the way to a reader, and never in merge(): a retry that was
+// dropped in favour of a lesser dot would look superseded by everyone who has seen its dot,
+// although nothing supersedes it once that lesser dot is itself replaced. Merge order would then
+// decide what survives, so merge() would not be associative.
 std::vector<Sibling> VersionSet::visible() const {
   if (siblings_.size() <= 1) return siblings_;
   std::vector<Sibling> out;
@@ -241,15 +216,31 @@ void VersionSet::write(const VersionVector& seen, Sibling sibling) {
                (sibling.stamp == stamp() && sibling.dot > siblings_.front().dot));
   std::erase_if(siblings_,
                 [&](const Sibling& held) { return sibling.stamp != 0 || seen.covers(held.dot); });
-  // Sound although `seen` may name writes that never came here: it is the context of whole sets,
-  // so every write it covers was either shown to the client, who replaces it now, or had been
-  // replaced before by a write that it covers too.
-  context_.merge(seen);
   context_.add(sibling.dot);
   const auto at =
       std::lower_bound(siblings_.begin(), siblings_.end(), sibling.dot,
                        [](const Sibling& held, const Dot& dot) { return held.dot < dot; });
   siblings_.insert(at, std::move(sibling));
+  // Sound although `seen` may name writes that never came here: it is the context of whole sets,
+  // so every write it covers was either shown to the client, who replaces it now, or had been
+  // replaced before by a write that it covers too.
+  merge_context(seen);
+}
+
+void VersionSet::merge_context(const VersionVector& other) {
+  context_.merge(other);
+  if (other.retries() != nullptr) return merge_retries(*other.retries());
+  if (context_.retries() != nullptr) merge_retries({});
+}
+
+void VersionSet::merge_retries(const RetryLog& more) {
+  PARLEY_CHECK(!serial_);
+  RetryLog log = more;
+  if (context_.retries() != nullptr) log.merge(*context_.retries());
+  if (stamp() == 0) drop_replaced_attempts(log, siblings_);
+  share_expiry(log, siblings_);
+  log.trim();
+  context_.set_retries(std::move(log));
 }
 
 bool VersionSet::keep_latest(const VersionSet& other) {
@@ -259,10 +250,15 @@ bool VersionSet::keep_latest(const VersionSet& other) {
   const bool discards = unseen(*this, other) && unseen(other, *this);
   std::vector<Sibling> all = std::move(siblings_);
   all.insert(all.end(), other.siblings_.begin(), other.siblings_.end());
+  RetryLog log;
+  for (const RetryLog* one : {context_.retries(), other.context_.retries()}) {
+    if (one != nullptr) log.merge(*one);
+  }
+  share_expiry(log, all);
   const Sibling* latest = &all.front();
-  for (const Sibling& one : all) latest = &last_writer(*latest, one);
+  for (const Sibling& one : all) latest = &last_writer(*latest, one, log);
   siblings_ = {*latest};
-  context_.merge(other.context_);
+  merge_context(other.context_);
   return discards;
 }
 
@@ -295,7 +291,7 @@ bool VersionSet::merge(const VersionSet& other) {
   }
   if (out.empty()) out = least_batch_write(siblings_, other.siblings_);
   siblings_ = std::move(out);
-  context_.merge(other.context_);
+  merge_context(other.context_);
   return false;
 }
 
@@ -305,6 +301,7 @@ bool VersionSet::replaces(const VersionSet& other) const {
            serial_->promise >= other.serial_->promise &&
            serial_->proposal.id > other.serial_->proposal.id;
   }
+  if (context_.retries() != nullptr || other.context_.retries() != nullptr) return false;
   if (!context_.covers(other.context_)) return false;
   if (stamp() != 0 || other.stamp() != 0) return stamp() > other.stamp();
   return std::none_of(siblings_.begin(), siblings_.end(),
@@ -336,14 +333,11 @@ Bytes VersionSet::encode() const {
     size += kSiblingBytesMost + one.items.size() + one.value.size();
   }
   ByteWriter out(size);
-  out.number(kSetFormat);
+  out.number(context_.retries() == nullptr ? kSetFormat : kRetriesFormat);
   write_entries(out, context_);
   out.number(static_cast<std::uint32_t>(siblings_.size()));
   for (const Sibling& sibling : siblings_) {
-    const auto at =
-        std::ranges::lower_bound(actors, sibling.dot.actor, {}, &VersionVector::Entry::first);
-    const auto index = std::distance(actors.begin(), at);
-    out.number(static_cast<std::uint32_t>(index));
+    out.number(context_.index_of(sibling.dot.actor));
     out.number(sibling.dot.counter);
     const std::uint8_t flags = static_cast<std::uint8_t>((sibling.tombstone ? kFlagTombstone : 0) |
                                                          (sibling.op.is_nil() ? 0 : kFlagOp) |
@@ -355,6 +349,7 @@ Bytes VersionSet::encode() const {
     out.raw(sibling.items);
     out.sized(sibling.value);
   }
+  if (context_.retries() != nullptr) context_.retries()->encode(out, context_);
   return out.take();
 }
 
@@ -366,7 +361,7 @@ Result<VersionSet> VersionSet::decode(ByteView bytes) {
     if (!record) return record.error();
     return VersionSet(std::move(*record));
   }
-  if (format != kSetFormat) return malformed("unknown format");
+  if (format != kSetFormat && format != kRetriesFormat) return malformed("unknown format");
   VersionSet set;
   const Status entries = read_entries(in, set.context_);
   if (!entries) return entries.error();
@@ -385,6 +380,9 @@ Result<VersionSet> VersionSet::decode(ByteView bytes) {
       return malformed("a sibling beside one with a stamp");
     }
   }
+  if (format == kRetriesFormat) {
+    if (const Status log = read_retries(in, set.context_); !log) return log.error();
+  }
   if (!in.complete()) return malformed("bytes after the end");
   // Of the writes that a context covers at least the latest is live. A set without one would
   // erase what others hold and put nothing in its place.
@@ -394,14 +392,18 @@ Result<VersionSet> VersionSet::decode(ByteView bytes) {
 }
 
 bool VersionSet::may_be_set(ByteView bytes) {
-  return !bytes.empty() && (bytes.front() == kSetFormat || bytes.front() == SerialRecord::kFormat);
+  return !bytes.empty() && (bytes.front() == kSetFormat || bytes.front() == SerialRecord::kFormat ||
+                            bytes.front() == kRetriesFormat);
 }
 
 Bytes encode_context(const CausalContext& context) {
   ByteWriter out(kHeadBytes + context.vector.entries().size() * kEntryBytes);
-  out.number(context.stamp == 0 ? kContextFormat : kStampedContextFormat);
-  if (context.stamp != 0) out.number(context.stamp);
+  const RetryLog* log = context.vector.retries();
+  const std::uint8_t without_log = context.stamp == 0 ? kContextFormat : kStampedContextFormat;
+  out.number(log == nullptr ? without_log : kRetriesFormat);
+  if (context.stamp != 0 || log != nullptr) out.number(context.stamp);
   write_entries(out, context.vector);
+  if (log != nullptr) log->encode(out, context.vector);
   return out.take();
 }
 
@@ -409,14 +411,18 @@ Result<CausalContext> decode_context(ByteView bytes) {
   ByteReader in(bytes);
   const auto format = in.number<std::uint8_t>();
   CausalContext context;
-  if (format == kStampedContextFormat) {
+  if (format == kStampedContextFormat || format == kRetriesFormat) {
     context.stamp = in.number<std::uint64_t>();
-    if (context.stamp == 0 || context.stamp > kStampMost) return malformed("an impossible stamp");
+    if ((context.stamp == 0 && format != kRetriesFormat) || context.stamp > kStampMost)
+      return malformed("an impossible stamp");
   } else if (format != kContextFormat) {
     return malformed("unknown format");
   }
   const Status entries = read_entries(in, context.vector);
   if (!entries) return entries.error();
+  if (format == kRetriesFormat) {
+    if (const Status log = read_retries(in, context.vector); !log) return log.error();
+  }
   if (!in.complete()) return malformed("bytes after the end");
   return context;
 }

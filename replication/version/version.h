@@ -38,7 +38,10 @@ struct Dot {
 // "3f2a…9c:epoch:counter", whole and unambiguous.
 std::string to_text(const Dot& dot);
 
-// What has been seen: per actor the highest counter, all below it included.
+struct RetryLog;
+
+// What has been seen: per actor the highest counter, all below it included. A key's context also
+// carries its retry log, which covers() and merge() leave aside.
 class VersionVector {
  public:
   using Entry = std::pair<Actor, std::uint64_t>;
@@ -50,11 +53,15 @@ class VersionVector {
   void merge(const VersionVector& other);
   const std::vector<Entry>& entries() const { return entries_; }  // by actor, counters > 0
   bool empty() const { return entries_.empty(); }
-  bool operator==(const VersionVector&) const = default;
+  std::uint32_t index_of(const Actor& actor) const;           // among the entries
+  const RetryLog* retries() const { return retries_.get(); }  // null: it is empty
+  void set_retries(RetryLog log);
+  bool operator==(const VersionVector& other) const;
 
  private:
   // A context has few entries and is copied, sent and merged whole: neighbours in memory.
   std::vector<Entry> entries_;
+  std::shared_ptr<const RetryLog> retries_;
 };
 
 // When a write happened, where the last writer wins: a hybrid logical clock (Kulkarni et al. 2014),
@@ -115,8 +122,11 @@ class VersionSet {
   void write(const VersionVector& seen, Sibling sibling);
   // The one merge: commutative, associative, idempotent. Of siblings with stamps only the greatest
   // (stamp, then dot) stays, whatever was seen by whom: contexts then only say which dots are used.
+  // A retry log may lower a stamp, and cannot bring back what had lost to it before.
   // True: of two of those neither had seen the other, and one is gone.
   bool merge(const VersionSet& other);
+  // Joins a log whose dots this set covers, and applies its rules (retry_log.h).
+  void merge_retries(const RetryLog& more);
   // merge() of the two would give this set: it knows all that `other` does, and holds nothing of
   // it. So it is with a new write that replaces what was there.
   bool replaces(const VersionSet& other) const;
@@ -133,6 +143,7 @@ class VersionSet {
 
  private:
   bool keep_latest(const VersionSet& other);
+  void merge_context(const VersionVector& other);
 
   VersionVector context_;
   std::vector<Sibling> siblings_;

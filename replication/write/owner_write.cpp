@@ -5,6 +5,7 @@
 #include "base/prefetch.h"
 #include "membership/placement.h"
 #include "replication/version/context_token.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
@@ -32,7 +33,7 @@ void OwnerWrite::start() {
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "mint");
   auto then = alive_.guard([this, row](const Status& stored) {
     write_.trace.answered(row, stored);
-    on_stored(stored);
+    if (!is_confirming_) on_stored(stored);
   });
   const bool on_disk = write_.request.durability == storage::Durability::Fsync;
   parts_.replica.mint(
@@ -52,6 +53,28 @@ void OwnerWrite::start() {
 void OwnerWrite::start_with(Bytes set) {
   deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
   minted_.emplace().set = std::move(set);
+  store_everywhere();
+}
+
+void OwnerWrite::confirm() {
+  is_confirming_ = true;
+  VersionSet set = std::move(*VersionSet::decode(minted_->set));
+  // Another attempt may have come meanwhile, and have been read.
+  if (const auto own = parts_.replica.known(plan_.key); own && *own && !(*own)->set.serial())
+    set.merge((*own)->set);
+  confirm_attempt(set, write_id(write_.request.op, write_.request.value),
+                  parts_.world.cluster_time().now);
+  context_ = context_after_write(write_.seen, minted_->dot, set);
+  minted_->set = set.encode();
+  minted_->onto = 0;
+  stored_.reset();
+  wrong_ring_.clear();
+  ++round_;
+  quorum_ = WriteQuorum(plan_.owners.size(), plan_.quorum(), false);
+  store_everywhere();
+}
+
+void OwnerWrite::store_everywhere() {
   here_.holds(minted_->set.size());
   if (!plan_.self) {
     stored_ = Error{ErrorCode::Unavailable, "no owner has stored it"};
@@ -277,7 +300,8 @@ void OwnerWrite::evaluate() {
   const bool own_ended = stored_ || past_patience_;
   if (!replied_ && own_ended && quorum_.hints_settled()) {
     if (reached()) {
-      return answer(Outcome::Ok);
+      return needs_confirmation(plan_, write_.request) && !is_confirming_ ? confirm()
+                                                                          : answer(Outcome::Ok);
     } else if (is_undone() && quorum_.is_nowhere() && round_ == 0) {
       return decline();
     } else if (quorum_.settled()) {

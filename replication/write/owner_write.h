@@ -1,6 +1,9 @@
 // OwnerWrite: coordinates a write on a node that owns the key: mints at the own replica, tells all
 // other owners at once, and keeps hints for those that are down, fail or stay silent. All disks
 // sync at the same time. Lives on after the reply until every other owner has acked or has a hint.
+//
+// Where the last writer wins, a retry that has reached its level goes to the owners a second time,
+// now as confirmed (version/retry_log.h). The stamp of an origin that is cut off must not count.
 #pragma once
 
 #include <functional>
@@ -36,6 +39,8 @@ class OwnerWrite {
   }
 
  private:
+  void store_everywhere();
+  void confirm();
   void on_minted(Minted&& minted);
   void on_stored(const Status& stored);
   void decline();
@@ -74,7 +79,7 @@ class OwnerWrite {
   std::vector<std::size_t> wrong_ring_;
   bool replied_ = false, met_promise_ = false;
   bool past_patience_ = false, past_deadline_ = false;
-  bool over_ = false;
+  bool over_ = false, is_confirming_ = false;
   runtime::Timer deadline_timer_, patience_timer_, ring_timer_;
 };
 

@@ -26,6 +26,10 @@ void WriteOperation::start() {
   if (write_.request.touch != Touch::No && write_.request.level.kind == Level::Kind::Any) {
     write_.request.level.kind = Level::Kind::One;
   }
+  if (RetryAge& age = write_.request.retry_age; age) {
+    write_.first_sent = parts_.world.loop.now() - *age;
+    if (write_.request.touch != Touch::No || !logs_retries(*view)) age.reset();
+  }
   if (write_.request.op.is_nil()) write_.request.op = parts_.random.id<OpId>();
   if (write_.request.level.kind == Level::Kind::Serial || write_.request.is_serial)
     return ask_leader();
@@ -103,6 +107,7 @@ void WriteOperation::mint_here() {
   hedge_timer_.cancel();
   if (waits_for_clocks()) return;
   if (write_.request.touch != Touch::No && !touch_) return read_for_touch();
+  mark_retry();
   owner_write_.emplace(
       parts_, write_, plan_, alive_,
       OwnerWrite::Events{[this](WriteReply&& reply) { on_owner_reply(std::move(reply)); },
@@ -179,6 +184,7 @@ void WriteOperation::on_owner_reply(WriteReply&& reply) {
 }
 
 void WriteOperation::ask_leader(VersionSet plain, std::optional<WriteReply> stored) {
+  mark_retry();
   SerialRequest serial{SerialRequest::Kind::Write, write_.request, std::move(plain)};
   // A touch is done again, since the leader may have replaced the value and kept its expiry.
   if (stored && !(touch_ && touch_->step == TouchDecision::Step::Store)) {
@@ -222,15 +228,19 @@ void WriteOperation::on_declined(Error error) {
   pass_around();
 }
 
+// Called before each attempt.
+void WriteOperation::mark_retry() {
+  const bool follows_another = ledger_.maybe_sent() || ledger_.outstanding() > 0;
+  if (write_.request.retry_age || (follows_another && logs_retries(*write_.view)))
+    write_.request.retry_age = parts_.world.loop.now() - write_.first_sent;
+}
+
 void WriteOperation::pass_to_next() {
+  mark_retry();
+  if (!write_.request.retry_age) write_.first_sent = parts_.world.loop.now();
   const auto owner = ledger_.next();
   PARLEY_CHECK(owner.has_value());
-  const PlannedOwner& to = plan_.owners[*owner];
-  const std::size_t row = write_.trace.sent(to.node, to.peer.address, "pass on");
-  parts_.peers.coordinate_put(to, plan_, write_.request, write_.request.deadline,
-                              alive_.guard([this, row](Result<WriteReply>&& answer) {
-                                on_passed(row, std::move(answer));
-                              }));
+  pass_to(*owner);
   // A touch that comes late changes a later value, so only one owner may have it.
   if (write_.request.touch != Touch::No) return;
   hedge_timer_.after(parts_.world.options.pass_hedge(), [this] {
@@ -240,10 +250,28 @@ void WriteOperation::pass_to_next() {
   });
 }
 
-void WriteOperation::on_passed(std::size_t row, Result<WriteReply>&& answer) {
-  if (finished_) return;
-  write_.trace.answered(row, answer);
-  if (answer) write_.trace.include(row, answer->trace);
+void WriteOperation::pass_to(std::size_t owner) {
+  const PlannedOwner& to = plan_.owners[owner];
+  const std::size_t row = write_.trace.sent(to.node, to.peer.address, "pass on");
+  auto then = [this, row, owner, is_retry = write_.request.retry_age.has_value(),
+               is_last = first_ok_ != nullptr](Result<WriteReply>&& answer) {
+    if (finished_) return;
+    write_.trace.answered(row, answer);
+    if (answer) write_.trace.include(row, answer->trace);
+    if (is_last) return finish(answer ? std::move(*answer) : WriteReply{});
+    on_passed(owner, is_retry, std::move(answer));
+  };
+  parts_.peers.coordinate_put(to, plan_, write_.request, write_.request.deadline,
+                              alive_.guard(std::move(then)));
+}
+
+void WriteOperation::on_passed(std::size_t owner, bool is_retry, Result<WriteReply>&& answer) {
+  if (answer && answer->outcome == Outcome::Ok && !is_retry && write_.request.retry_age) {
+    first_ok_ = std::make_unique<WriteReply>(std::move(*answer));
+    hedge_timer_.cancel();
+    mark_retry();
+    return pass_to(owner);  // for the ledger, this owner has yet to answer
+  }
   if (answer) {
     ledger_.answered(*answer);
   } else {
@@ -302,6 +330,7 @@ void WriteOperation::write_hints() {
   hedge_timer_.cancel();
   ring_timer_.cancel();
   const bool maybe_sent = ledger_.maybe_sent() || ledger_.outstanding() > 0;
+  mark_retry();
   hint_write_ = std::make_unique<HintWrite>(parts_, write_, plan_, maybe_sent,
                                             [this](WriteReply reply) { finish(std::move(reply)); });
   hint_write_->start();
@@ -317,6 +346,7 @@ void WriteOperation::on_deadline() {
 void WriteOperation::finish(WriteReply&& reply) {
   if (finished_) return;
   finished_ = true;
+  if (first_ok_ && reply.outcome != Outcome::Ok) reply = std::move(*first_ok_);
   deadline_timer_.cancel();
   hedge_timer_.cancel();
   ring_timer_.cancel();

@@ -1,6 +1,10 @@
 // WriteOperation: one client write from its admission to its outcome: as an owner, passed on to an
 // owner, or kept as hints at level `any`. For a touch, the owner reads the key first. An owner that
 // finds the key serial asks its leader.
+//
+// Once an attempt may have reached an owner, all further ones are marked as retries
+// (version/retry_log.h). If the unmarked one succeeds after that, its replicas know nothing of the
+// others. So its owner is sent a retry too, and the reply waits for that.
 #pragma once
 
 #include <memory>
@@ -42,7 +46,9 @@ class WriteOperation {
   void ask_leader(VersionSet plain = {}, std::optional<WriteReply> stored = {});
   void pass_around();
   void pass_to_next();
-  void on_passed(std::size_t row, Result<WriteReply>&& answer);
+  void pass_to(std::size_t owner);
+  void mark_retry();
+  void on_passed(std::size_t owner, bool is_retry, Result<WriteReply>&& answer);
   void after_pass();
   void write_hints();
   void on_deadline();
@@ -56,6 +62,7 @@ class WriteOperation {
 
   ReplicaPlan plan_;
   PassLedger ledger_;
+  std::unique_ptr<WriteReply> first_ok_;  // of the unmarked attempt, while it is sent again
   bool finished_ = false;
   std::optional<Error> own_trouble_;  // why this owner could not mint
   bool is_lagging_ = false;           // it could, but passes the write to a quicker owner

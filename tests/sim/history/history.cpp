@@ -172,6 +172,7 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
   if (is_lww(read.key)) judge_latest(read);
   if (level_counts(read.level, read.replicas) && !is_void(read.key, read.begun)) {
     report(read, models_[read.key].judge_read(read, reading.then, values));
+    judge_attempts(read, reading.then);
   }
   if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, reading.then));
   if (on_read) on_read(read);
@@ -198,6 +199,7 @@ bool History::had_value(const std::string& key, Instant then,
   if (is_void(key, then)) return false;
   if (!is_lww(key)) return models_.at(key).had_value(then);
   const Stamps::Write* latest = stamps.latest(key, known.floor);
+  if (stamps.is_outranked(key, known.floor)) return false;
   return latest != nullptr && !latest->tombstone && !stamps.has_delete_after(key, *latest);
 }
 
@@ -236,7 +238,7 @@ void History::judge_latest(const ReadRecord& read) {
   const bool right = nothing ? values.empty()
                              : latest != nullptr && values.size() == 1 &&
                                    values.front().version == to_text(latest->dot);
-  if (right) return;
+  if (right || stamps.is_outranked(read.key, read.context)) return;
   fail("latest", read.key,
        "a read at " + read.level + " shows " + text_of(read.saw) +
            "; the last write that it had seen is " +
@@ -260,14 +262,6 @@ void History::check_deadline(const std::string& key, const char* what, const Cal
        std::string(what) + " begun at " + seconds(call.begun) + " took " +
            std::to_string(to_millis(now - call.begun)) + " ms with a timeout of " +
            std::to_string(to_millis(call.timeout)));
-}
-
-// Before any retry or hedge: a second copy of it, under the same op-id, may be minted after the
-// write that replaced the first. That a late retry may return is said in the promises.
-bool History::was_sent_once(const WriteRecord& write) const {
-  if (write.calls != 1 || write.open > 0 || write.ended - write.begun >= 15ms) return false;
-  return std::none_of(ends_.begin(), ends_.end(),
-                      [&write](Instant end) { return end >= write.begun && end <= write.ended; });
 }
 
 // Must its effect be there in the end? A hint may age away once its write is elsewhere, so it
@@ -389,7 +383,7 @@ void History::judge_latest(const std::string& key, const FinalState& state) {
   const bool right = latest == nullptr ? live.empty() && state.context.empty()
                                        : live.size() == 1 && live.front().dot == latest->dot &&
                                              live.front().tombstone == latest->tombstone;
-  if (!right) {
+  if (!right && !stamps.is_outranked(key, state.context)) {
     fail("latest", key,
          "the end has " + std::to_string(live.size()) +
              " siblings, and not the last write alone: " +
@@ -418,9 +412,9 @@ void History::judge_replaced(const std::string& key, const FinalState& state) {
     for (const WriteNumber number : effective) {
       const WriteRecord& by = writes_[number];
       const bool covered = by.seen.covers(sibling.dot);
-      // Another dot than the one that was seen: a late retry.
+      // Another dot than the one that was seen.
       const bool again =
-          by.replaces.contains(sibling.write) && was_sent_once(writes_[sibling.write]);
+          by.replaces.contains(sibling.write) && is_replaced_whole(writes_[sibling.write], by.seen);
       if (!covered && !again) continue;
       fail("resurrected", key,
            name_of(sibling.write) + (sibling.tombstone ? ", a delete," : "") +

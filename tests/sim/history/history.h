@@ -120,6 +120,11 @@ class History {
   void fail(std::string rule, const std::string& key, std::string what);
   void check_deadline(const std::string& key, const char* what, const Call& call, Instant now);
   bool was_sent_once(const WriteRecord& write) const;
+  // All nodes keep retry logs from the start. Earlier releases let a doubled write return.
+  bool logs_retries = true;
+  // Whether all attempts of the write are gone once a write with the context `seen` has replaced
+  // it.
+  bool is_replaced_whole(const WriteRecord& write, const replication::VersionVector& seen) const;
 
   WriteRecord& write(WriteNumber number) { return writes_.at(number); }
   const ReadRecord& read(std::size_t number) const { return reads_[number].record; }
@@ -145,6 +150,7 @@ class History {
   void establish(const WriteRecord& write, const client::WriteResult& result);
   std::vector<KeyModel::SeenValue> take_values(ReadRecord& read);
   void judge_latest(const ReadRecord& read);
+  void judge_attempts(const ReadRecord& read, const KeyModel::Snapshot& then);
   void judge_latest(const std::string& key, const FinalState& state);
   void name(const std::string& key, const replication::Dot& dot, WriteNumber write);
   void report(const ReadRecord& read, const std::vector<KeyModel::Finding>& findings);

@@ -375,11 +375,11 @@ TEST_CASE("history: an ok delete is there in the end", "[history]") {
   }
 }
 
-TEST_CASE("history: a replaced value comes back by a late retry alone", "[history]") {
+TEST_CASE("history: a replaced value comes back only if its caller repeats it", "[history]") {
   Story story;
   const auto put = story.begin({}, {});
   const bool retried = GENERATE(false, true);
-  story.end(put, ok_write(kA1, {}));
+  story.end(put, ok_write(kA1, {}), GENERATE(5ms, 600ms));  // the slow one may have been hedged
   if (retried) {
     story.again(put);
     story.end(put, no_write(client::Outcome::Unknown, ErrorCode::Unknown));

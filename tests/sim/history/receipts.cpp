@@ -69,8 +69,8 @@ void judge_context(const WriteRecord& write, const client::WriteResult& result, 
   if (write.calls > 1 || write.ended - write.begun >= 15ms) return;
   replication::VersionVector with_own = write.seen;
   with_own.add(*dot);
-  expect(*context == write.seen || *context == with_own, out,
-         "the context covers what the write had not seen");
+  expect(context->entries() == write.seen.entries() || context->entries() == with_own.entries(),
+         out, "the context covers what the write had not seen");
 }
 
 void judge_ok(const WriteRecord& write, const client::WriteResult& result, std::size_t n,

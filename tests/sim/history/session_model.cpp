@@ -5,9 +5,12 @@
 namespace parley::sim {
 
 SessionModel::Context SessionModel::context_of(const client::ReadResult& read) const {
-  Context context{{}, {}, writes_};
+  Context context{{}, {}, {}, writes_};
   if (!read.context.empty()) context.token = read.context;
-  for (const client::Value& value : read.values) context.versions.insert(value.version);
+  for (const client::Value& value : read.values) {
+    context.versions.insert(value.version);
+    if (acked_.contains(value.value)) context.values.insert(value.value);
+  }
   return context;
 }
 
@@ -21,9 +24,13 @@ void SessionModel::wrote(const Context& context, std::optional<Time> expires,
   }
   const bool is_ok = outcome == client::Outcome::Ok;
   if (is_ok) replaced_.insert(context.versions.begin(), context.versions.end());
-  // Where the last writer wins, a late retry of any earlier write may win.
+  if (is_ok) gone_.insert(context.values.begin(), context.values.end());
+  if (is_ok && logs_retries_) acked_.insert(bytes);
+  // Where the last writer wins, clocks decide against the writes that it has not seen.
+  const bool is_latest = context.writes == number && !has_open_write_;
+  has_open_write_ = has_open_write_ || !is_ok || !logs_retries_;
   if (expires)
-    values_[bytes] = {number, is_ok && (!last_writer_wins_ || number == 0), expires->earliest,
+    values_[bytes] = {number, is_ok && (!last_writer_wins_ || is_latest), expires->earliest,
                       expires->latest};
 }
 
@@ -58,7 +65,8 @@ std::optional<std::pair<const char*, std::string>> SessionModel::judge(
   for (const client::Value& shown : read.values) {
     const auto known = values_.find(shown.value);
     if (known == values_.end()) return {{"ghost", shown.value + " was never written"}};
-    if (replaced_.contains(shown.version)) return {{"resurrected", shown.value + " was replaced"}};
+    if (replaced_.contains(shown.version) || gone_.contains(shown.value))
+      return {{"resurrected", shown.value + " was replaced"}};
     if (std::max(known->second.max_expiry, max_unknown_) < time.earliest)
       return {{"expired", shown.value + " is read after its time"}};
   }

@@ -22,10 +22,13 @@ class SessionModel {
   struct Context {
     std::optional<Bytes> token;
     std::set<std::string> versions;
+    std::set<Bytes> values;
     std::size_t writes = 0;  // later ones cannot be covered
   };
 
-  explicit SessionModel(bool last_writer_wins) : last_writer_wins_(last_writer_wins) {}
+  // `logs_retries`: as in History.
+  SessionModel(bool last_writer_wins, bool logs_retries)
+      : last_writer_wins_(last_writer_wins), logs_retries_(logs_retries) {}
 
   Bytes next_value() const { return "s" + std::to_string(writes_); }
   Context context_of(const client::ReadResult& read) const;
@@ -46,7 +49,9 @@ class SessionModel {
   };
   bool is_needed(const Value& value, Time time) const;
 
-  const bool last_writer_wins_;
+  const bool last_writer_wins_, logs_retries_;
+  bool has_open_write_ = false;   // it may yet be stamped
+  std::set<Bytes> acked_, gone_;  // values; the latter under every version
   std::size_t writes_ = 0;
   std::map<Bytes, Value> values_;
   std::set<std::string> replaced_;                 // versions

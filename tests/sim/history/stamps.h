@@ -4,6 +4,9 @@
 // What replicas merge in any order has one ideal outcome: of all dots that a set's context covers
 // the greatest by stamp, then dot, is live, and no other. A context covers only what was minted,
 // and a mint is later than all that its minter and its client had seen.
+//
+// An attempt above a confirmed one of the same write is *outranked*. It wins only until the
+// confirmation arrives, so a context alone does not tell what is shown in its place.
 #pragma once
 
 #include <map>
@@ -30,6 +33,9 @@ class Stamps {
   bool knows(const std::string& key, const replication::Dot& dot) const;
   // Of those that are covered; null: none is known.
   const Write* latest(const std::string& key, const replication::VersionVector& context) const;
+  void add_confirmed(const std::string& key, const replication::VersionVector& context);
+  // Whether latest() is.
+  bool is_outranked(const std::string& key, const replication::VersionVector& context) const;
   bool has_delete_after(const std::string& key, const Write& write) const;
   // Is that one all that is live?
   bool shows_latest(const std::string& key, const replication::VersionSet& set) const;
@@ -38,6 +44,8 @@ class Stamps {
   struct Key {
     std::set<Write> by_stamp;
     std::map<replication::Dot, Write> by_dot;
+    std::map<replication::Dot, OpId> ops;
+    std::map<OpId, std::set<std::pair<replication::Stamp, replication::Dot>>> confirmed;
   };
   std::map<std::string, Key> keys_;
 };

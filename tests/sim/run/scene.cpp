@@ -168,6 +168,7 @@ void Scene::make_nodes() {
       PARLEY_CHECK(config.replication.expiry_grace.set(60s).ok());
     config.features = first_features();
     config.conflict_rule = rule_;
+    history.logs_retries = first_features() == membership::kFeatures;
     if (security) security->enrol(*nodes.back());
     if (has(Feature::Racks))
       config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));

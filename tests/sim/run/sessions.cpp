@@ -19,8 +19,8 @@ Sessions::Sessions(Scene& scene)
     const std::string key =
         full_key(1 + static_cast<std::uint32_t>(i) % keyspaces,
                  "session" + std::to_string(i) + "-" + std::to_string(random_.below(1000)));
-    Session& session =
-        sessions_.emplace_back(Session{key, SessionModel(scene.history.is_lww(key))});
+    Session& session = sessions_.emplace_back(
+        Session{key, SessionModel(scene.history.is_lww(key), scene.history.logs_retries)});
     scene.listings.may_appear(key);
     after(1s, [this, &session] { read(session); });
   }

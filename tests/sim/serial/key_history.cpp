@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "replication/version/expiry.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/serial_record.h"
 #include "tests/fake/fake_world.h"
 
@@ -124,6 +125,9 @@ void KeyHistory::note(const replication::Sibling& sibling, Instant now) {
 
 void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
   if (set.empty()) purged_ = now;
+  if (const replication::RetryLog* log = set.context().retries()) {
+    for (const replication::LoggedAttempt& one : log->attempts) logged_[one.dot] = one.id.op;
+  }
   const replication::SerialRecord* record = set.serial();
   for (const auto& sibling : (record != nullptr ? record->plain : set).siblings()) {
     note(sibling, now);
@@ -141,13 +145,21 @@ void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
   }
 }
 
-// A context must not cover what is written later, even after a purge.
+// A context must not cover what is written later, even after a purge. With a logged attempt it
+// covers the others.
 std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
   std::set<VersionNumber> covered;
   if (read == nullptr) return covered;
   const auto context = vector_of(read->result.context).value_or(replication::VersionVector{});
   for (const auto& [dot, known] : versions_) {
     if (context.covers(dot) && known.first_seen <= read->op.ended) covered.insert(known.number);
+  }
+  for (const auto& [logged, id] : logged_) {
+    const auto seen = versions_.find(logged);
+    if (seen == versions_.end() || !covered.contains(seen->second.number)) continue;
+    for (const auto& [dot, known] : versions_) {
+      if (known.id == id && !is_leaders(dot)) covered.insert(known.number);
+    }
   }
   return covered;
 }
@@ -219,6 +231,46 @@ void KeyHistory::loosen(KeyOp& op, const std::vector<KeyOp>& unled) const {
   if (op.kind == KeyOp::Kind::Read && !last_writer_wins_) op.unsettled = std::move(values);
 }
 
+// The versions of a write that its caller has sent once count as the acknowledged one. Those that
+// were shown before the answer stay apart, since a condition can tell them from it.
+VersionNumber KeyHistory::counts_as(VersionNumber number) const {
+  const auto known =
+      std::ranges::find(versions_, number, [](auto& one) { return one.second.number; });
+  if (known == versions_.end() || known->second.id.is_nil()) return number;
+  const auto call = std::ranges::find(calls_, known->second.id, &KeyCall::id);
+  if (call == calls_.end() || !call->is_plain_write() || call->open_attempts != 1 ||
+      call->op.version == 0 || call->level == "one" || call->level == "any")
+    return number;
+  const bool may_follow_purge =
+      purged_ > call->op.begun && known->second.first_seen > call->op.ended;
+  const bool was_shown = std::ranges::any_of(calls_, [&](const KeyCall& other) {
+    return other.op.begun <= call->op.ended && other.op.shown &&
+           std::ranges::count(*other.op.shown, number, &SpecValue::version) > 0;
+  });
+  return may_follow_purge || (was_shown && last_writer_wins_) ? number : call->op.version;
+}
+
+void KeyHistory::unite_attempts(std::vector<KeyOp>& ops) const {
+  for (const auto& [dot, known] : versions_) {
+    const VersionNumber other = known.number, acked = counts_as(other);
+    if (other == acked) continue;
+    std::erase_if(ops, [&](const KeyOp& op) {
+      return op.version == other && calls_[op.call].is_plain_write();
+    });
+    for (KeyOp& op : ops) {
+      if (op.version == other) op.version = acked;
+      if (op.version == acked && !is_leaders(dot)) op.may_lose = op.may_lose || known.is_outstamped;
+      // A condition may fail because it names another version than the one that is left.
+      if (op.answer != KeyOp::Answer::ConditionFailed && op.versions.erase(other) > 0)
+        op.versions.insert(acked);
+      if (!op.shown) continue;
+      for (SpecValue& value : *op.shown) {
+        if (value.version == other) value.version = acked;
+      }
+    }
+  }
+}
+
 std::vector<KeyOp> KeyHistory::operations(std::int64_t clock_slack) const {
   std::vector<KeyOp> ops, unled;
   for (const KeyCall& call : calls_) {
@@ -241,6 +293,7 @@ std::vector<KeyOp> KeyHistory::operations(std::int64_t clock_slack) const {
   }
   for (KeyOp& op : ops) loosen(op, unled);
   ops.insert(ops.end(), unled.begin(), unled.end());
+  unite_attempts(ops);
   for (KeyOp& op : ops) {
     op.min_clock = fake::wall_at(op.begun).millis - clock_slack;
     op.max_clock = op.answer == KeyOp::Answer::None ? kNeverExpires

@@ -75,6 +75,8 @@ class KeyHistory {
   VersionNumber number_of(const std::string& text, Instant now);
   void note(const replication::Sibling& sibling, Instant now);
 
+  VersionNumber counts_as(VersionNumber number) const;
+  void unite_attempts(std::vector<KeyOp>& ops) const;
   std::set<VersionNumber> covered_by(const KeyCall* read) const;
   bool may_be_forgotten(const KeyCall& call, Instant when, Duration slack) const;
   void add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
@@ -85,7 +87,8 @@ class KeyHistory {
   const bool last_writer_wins_;
   std::deque<KeyCall> calls_;
   std::map<replication::Dot, Version> versions_;
-  std::map<UnledTouch, bool> touches_;  // true: an earlier one has no lower stamp
+  std::map<replication::Dot, OpId> logged_;  // in a retry log
+  std::map<UnledTouch, bool> touches_;       // true: an earlier one has no lower stamp
   replication::Stamp max_stamp_ = 0, max_touch_stamp_ = 0;
   replication::VersionVector committed_;
   Instant purged_{};

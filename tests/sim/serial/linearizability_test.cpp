@@ -202,14 +202,18 @@ TEST_CASE_METHOD(Calls, "key history: only an unled put may lose, by its stamp o
   CHECK(may_show(1, plain(1)) == (!is_led && (is_older || level == "one")));
 }
 
-TEST_CASE_METHOD(Calls, "key history: a leader repeats a put only if it has forgotten it") {
+TEST_CASE_METHOD(Calls,
+                 "key history: a put returns only after a purge, or if its caller repeats it") {
   const bool is_led = GENERATE(false, true), is_purged = GENERATE(false, true);
-  put(1, led(1), 10);
+  const bool is_repeated = GENERATE(false, true);
+  store(1, led(1), 10);
+  KeyCall& first = call(Put, 1, acked(led(1)));
+  if (is_repeated) history.attempt_began(first, "", at(now));
   put(2, led(2), 20);
   if (is_purged) history.stored({}, at(now));
   const auto again = is_led ? led(3) : plain(3);
   store(1, again, 30);
-  CHECK(may_show(1, again) == (!is_led || is_purged));
+  CHECK(may_show(1, again) == ((is_repeated && !is_led) || is_purged));
 }
 
 TEST_CASE_METHOD(Calls, "key history: a call that was not written has no effect") {

@@ -64,7 +64,10 @@ void Ledger::judge_stamps(const Held& held) {
     wrong("dot", "has " + to_text(sibling.dot) + " with another stamp than others");
   }
   if (!history_.is_lww(held.key)) return;
-  if (held.after.stamp() < held.before.stamp()) wrong("stamp", "stores an earlier write");
+  history_.stamps.add_confirmed(held.key, held.after.context());
+  if (held.after.stamp() < held.before.stamp() &&
+      !history_.stamps.is_outranked(held.key, held.before.context()))
+    wrong("stamp", "stores an earlier write");
   if (history_.stamps.shows_latest(held.key, held.after)) return;
   const auto* latest = history_.stamps.latest(held.key, held.after.context());
   wrong("latest", "does not hold the last write that it has seen, " +
@@ -75,8 +78,10 @@ void Ledger::judge_stamps(const Held& held) {
 // hint may be minted by one node and kept by another one.)
 void Ledger::judge_first_stamp(const Held& held, const replication::Sibling& minted) {
   const auto number = history_.write_with(minted.op);
+  const bool is_certain =
+      number && !history_.stamps.is_outranked(held.key, history_.write(*number).seen);
   const auto* seen =
-      number ? history_.stamps.latest(held.key, history_.write(*number).seen) : nullptr;
+      is_certain ? history_.stamps.latest(held.key, history_.write(*number).seen) : nullptr;
   const replication::Stamp least = std::max<replication::Stamp>(
       held.mints(minted.dot) ? held.before.stamp() : 0, seen != nullptr ? seen->stamp : 0);
   if (minted.stamp > least) return;

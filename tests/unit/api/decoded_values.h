@@ -83,6 +83,7 @@ Values options(Reader in) {
   } else {
     all["durability"] = out.durability == storage::Durability::Memory ? "memory" : "fsync";
     all["ignoresDefaultTtl"] = out.ignores_default_ttl;
+    all["retryAgeMs"] = retry_age_code(out.retry_age);
   }
   return all;
 }

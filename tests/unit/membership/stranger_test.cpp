@@ -128,9 +128,11 @@ TEST_CASE("join: a member is known at its address, however it spells that",
   CHECK(decode_join_ask_reply(*answer)->cluster_key == view.cluster_key);
 }
 
-TEST_CASE("join: a node without expiry is refused by name (data, and all members know expiry)",
+TEST_CASE("join: a node that lacks a form of data is refused by name (all members know it)",
           "[membership][cluster]") {
-  TestCluster cluster(1, Protocol::Consent);
+  const bool has_layout = GENERATE(false, true);
+  const Features earlier = has_layout ? 0b111 : 1;
+  TestCluster cluster(1, has_layout ? Protocol::Layout : Protocol::Consent);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   JoinAsk ask{{}, "test", false, "127.0.0.99:7401"};
@@ -139,10 +141,10 @@ TEST_CASE("join: a node without expiry is refused by name (data, and all members
     ask.features = features;
     return call_from("127.0.0.99", cluster, runtime::Verb::JoinAsk, encode_join_ask(ask));
   };
-  CHECK(answer_to(1).ok());
+  CHECK(answer_to(earlier).ok());
   cluster[0].holds_data = true;
   CHECK(answer_to(kFeatures).ok());
-  const auto older = answer_to(1);
+  const auto older = answer_to(earlier);
   REQUIRE_FALSE(older.ok());
   CHECK(older.error().code == ErrorCode::Refused);
   CHECK(older.error().message.find("127.0.0.99:7401") != std::string::npos);

@@ -189,6 +189,19 @@ TEST_CASE("replica codec: messages of the second release are understood", "[repl
   }
 }
 
+TEST_CASE("replica codec: messages of 0.3.0 are understood", "[replication][golden]") {
+  const auto all = samples();
+  for (const GoldenMessage& old : kThirdReleaseMessages) {
+    const std::string name = old.name;
+    INFO(name);
+    const Bytes bytes = *from_hex(old.hex);
+    const Bytes again = name.starts_with("lead")
+                            ? encode_lead_request(copy(), decode_lead_request(bytes)->serial)
+                            : encode_coordinate_put_request(*decode_coordinate_put_request(bytes));
+    CHECK(again == std::ranges::find(all, name, &Sample::name)->bytes);
+  }
+}
+
 TEST_CASE("replica codec: copies and hints come back as they were sent", "[replication]") {
   const auto stored = decode_store_copy_request(
       encode_store_copy_request({copy(), "set", storage::Durability::Memory, 9}));

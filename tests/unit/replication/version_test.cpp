@@ -216,7 +216,7 @@ TEST_CASE("version set: decode refuses what could not have been minted", "[versi
   };
   refused(good + "x", "after the end");
   refused(with(0, 2), "serial record");
-  refused(with(0, 3), "format");
+  refused(with(0, 4), "format");
   refused(with(4, '\x7f'), "cut off");
   refused(with(20, 0), "storage id");
   refused(with(29, 0), "counter of zero");

@@ -1,0 +1,48 @@
+// RecentWrites: the dots of the last plain writes that reached this replica, in memory. Pure.
+//
+// A first attempt does not know that a retry will follow, so its record keeps nothing of it once it
+// is replaced. This list bridges the time until the retry comes, which then logs that dot in the
+// record (retry_log.h). Every write adds to it, and only retries search it.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "replication/version/retry_log.h"
+
+namespace parley::replication {
+
+class RecentWrites {
+ public:
+  static constexpr std::size_t kMaxWrites = 65'536;
+
+  void add(const Sibling& sibling, Instant now);
+  // Adds the siblings of `set` that `known` does not cover.
+  void add(const VersionSet& set, const VersionVector& known, Instant now);
+  // The attempts of the write that `context` covers. No two keys share an owner's actor, so they
+  // are of that context's key.
+  std::vector<LoggedAttempt> find(const WriteId& id, const VersionVector& context) const;
+  std::optional<Instant> arrival_of(const Sibling& sibling) const;
+
+ private:
+  struct Write {
+    WriteId id;
+    Dot dot;
+    Stamp stamp = 0;
+    Instant arrived;
+  };
+  std::vector<const Write*> all_of(const WriteId& id) const;
+
+  std::deque<Write> writes_;  // a ring
+  Bytes tags_;                // a byte of each id, to search quickly
+  std::size_t oldest_ = 0;    // once the ring is full
+};
+
+// For a replica that has merged two plain sets. It logs all attempts that it knows of the retried
+// siblings, so that to replace any of them replaces the write.
+void log_known_attempts(VersionSet& merged, const VersionSet& local, const VersionSet& incoming,
+                        const RecentWrites* recent);
+
+}  // namespace parley::replication

@@ -1,0 +1,253 @@
+// Writes that a node or the client library sends twice, with one attempt held back until the other
+// has been replaced.
+#include "tests/sim/cases/directed_cluster.h"
+#include "tests/sim/run/option_draw.h"
+
+namespace parley::sim {
+namespace {
+
+using membership::ConflictRule;
+using runtime::Verb;
+
+constexpr const char* kLibraryHost = "127.0.9.1";
+
+ConflictRule either_rule() {
+  return GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins);
+}
+
+// D owns no copy of the key, and forwards to A, B and C in this order. The library asks in the same
+// order.
+struct DoubledPut {
+  explicit DoubledPut(ConflictRule its_rule, bool purges = false)
+      : cluster("ABCD", 3, [=](SimProcess& node) {
+          node.config().conflict_rule = its_rule;
+          turn_purges(node.config(), purges);
+        }) {
+    UNSCOPED_INFO((its_rule == ConflictRule::Siblings ? "siblings" : "lww"));
+    REQUIRE(cluster.write('D', key, "all", std::nullopt));
+    bool is_connected = false;
+    library.run(client::read_call(key, {}, 2s, [&](const auto&) { is_connected = true; }));
+    REQUIRE(cluster.comes_true([&] { return is_connected; }));
+    cluster.pass(10ms);
+  }
+
+  // The node takes requests and answers them, but no record leaves it or reaches it.
+  void isolate(char node) {
+    cluster.is_lost = [node](const DirectedCluster::Request& request) {
+      return (request.from == node || request.to == node) && request.verb != Verb::CoordinatePut &&
+             request.verb != Verb::CoordinateExpiry;
+    };
+  }
+  void mute(char node) {
+    for (const char other : {'A', 'B', 'C', 'D'})
+      cluster.world().cut_one_way(DirectedCluster::address(node), DirectedCluster::address(other));
+  }
+  void send(client::ClientCore& through, const std::string& level = "quorum",
+            const std::optional<Bytes>& value = "doubled") {
+    client::WriteOptions options;
+    options.level = level;
+    options.op = through.mint_op();
+    through.run(client::write_call({key, value, std::nullopt}, options, 2s,
+                                   [this](const client::WriteResult& told) { result = told; }));
+  }
+  void forward(const std::string& level = "quorum") { send(cluster.door('D').core(), level); }
+  void await_ok() {
+    REQUIRE(cluster.comes_true([this] { return result.outcome == client::Outcome::Ok; }, 3s));
+  }
+  void write(char at, const std::optional<Bytes>& value, const Bytes& context,
+             const std::string& level = "quorum") {
+    Door& door = cluster.door(at);
+    REQUIRE(door.write({key, value, context}, level, door.mint_op()).outcome ==
+            client::Outcome::Ok);
+  }
+  void replace(char at, const std::optional<Bytes>& value, const std::string& level = "quorum") {
+    write(at, value, cluster.door(at).read(key, level).context, level);
+  }
+  std::string values(char at, const std::string& level) {
+    client::ReadResult read = cluster.door(at).read(key, level);
+    for (int i = 0; read.error && i < 300; ++i) {
+      cluster.pass(100ms);
+      read = cluster.door(at).read(key, level);
+    }
+    std::string all = read.error ? kRefused : "";
+    for (const client::Value& one : read.values) all += one.value;
+    return all;
+  }
+  // At the first read after the healing, and in the end on each replica.
+  void expect(const std::string& wanted) {
+    cluster.heal();
+    CHECK(values('C', "all") == wanted);
+    cluster.pass(10s);
+    for (const char node : {'A', 'B', 'C'}) CHECK(values(node, "one") == wanted);
+  }
+
+  DirectedCluster cluster;
+  const std::string key = cluster.key_of("A", "BC");
+  client::WriteResult result;
+  fake::Node& host = cluster.world().node(kLibraryHost);
+  client::ClientCore library{
+      {cluster['A'].client_endpoint()}, true, host.loop(), host.network(), Random(7)};
+};
+
+TEST_CASE("doubled write: a deleted key stays deleted (the first owner is mute)") {
+  DoubledPut put(either_rule());
+  put.cluster['A'].host().loop().set_wall_skew(3s);
+  put.mute('A');
+  put.forward();
+  put.await_ok();
+  put.replace('B', std::nullopt);
+  put.cluster.pass(6s);
+  put.expect("");
+}
+
+TEST_CASE("doubled write: the record remembers it (restarts, and many later writes)") {
+  DoubledPut put(ConflictRule::Siblings);
+  put.isolate('A');
+  put.forward();
+  put.await_ok();
+  for (int i = 0; i < 40; ++i) put.replace(i % 2 == 0 ? 'B' : 'D', "later");
+  put.cluster.kill("ABCD");
+  put.cluster.heal();
+  put.cluster.start("ABCD");
+  put.expect("later");
+}
+
+TEST_CASE("doubled write: the hedge does not return (the first attempt is acknowledged)") {
+  DoubledPut put(either_rule());
+  const bool by_library = GENERATE(false, true);
+  const std::string sender = by_library ? kLibraryHost : DirectedCluster::address('D');
+  put.cluster['B'].host().loop().set_wall_skew(3s);
+  put.isolate('B');
+  put.cluster.world().cut_one_way(DirectedCluster::address('A'), sender);
+  by_library ? put.send(put.library) : put.forward();
+  // The reply comes after twice the time of the cut, which is just after the first hedge.
+  put.cluster.pass(by_library ? 300ms : 200ms);
+  put.cluster.world().heal_all();
+  put.await_ok();
+  put.replace('C', "later");
+  put.cluster.kill("ABC");
+  put.cluster.heal();
+  put.cluster.start("ABC");
+  put.expect("later");
+}
+
+TEST_CASE("doubled write: a retry writes nothing (the first attempt was replaced before)") {
+  DoubledPut put(either_rule());
+  const bool has_missed_it = GENERATE(false, true);
+  put.cluster.world().cut_one_way(DirectedCluster::address('A'), kLibraryHost);
+  if (has_missed_it) put.isolate('B');
+  put.send(put.library);
+  put.cluster.pass(50ms);
+  put.cluster.is_lost = nullptr;
+  put.write('C', "later", put.cluster.door('C').read(put.key, "one").context);
+  put.await_ok();
+  CHECK(put.values('B', "quorum") == "later");
+  put.expect("later");
+}
+
+TEST_CASE("doubled write: a node that was paused undoes nothing (bulk put, delete)") {
+  DoubledPut put(either_rule());
+  put.cluster['A'].host().pause();
+  if (GENERATE(false, true)) {
+    put.library.run(client::write_many_call({{put.key, "doubled", std::nullopt}},
+                                            {put.library.mint_op()}, {}, 2s,
+                                            [&](const auto& all) { put.result = all.front(); }));
+  } else {
+    put.send(put.library, "quorum", std::nullopt);
+  }
+  put.await_ok();
+  put.replace('C', "later");
+  put.cluster.pass(100ms);
+  put.cluster['A'].host().resume();
+  put.expect("later");
+}
+
+TEST_CASE("doubled write: a context replaces all attempts (minted in a hint)") {
+  DoubledPut put(either_rule());
+  for (const char owner : {'A', 'B', 'C'}) put.mute(owner);
+  put.forward("any");
+  put.await_ok();
+  REQUIRE(put.result.hint_holders == std::vector{DirectedCluster::address('D')});
+  put.write('A', "later", put.result.context, "one");
+  CHECK(put.values('A', "one") == "later");
+  put.expect("later");
+}
+
+TEST_CASE("doubled write: either side of a partition may replace it") {
+  DoubledPut put(either_rule());
+  put.isolate('A');
+  put.mute('A');
+  put.forward("one");
+  put.cluster.pass(50ms);
+  put.replace('A', "later", "one");
+  put.await_ok();
+  put.cluster.world().heal_all();
+  put.cluster.pass(2s);
+  put.expect("later");
+}
+
+TEST_CASE("doubled write: a later expiry holds for all attempts") {
+  DoubledPut put(either_rule());
+  put.cluster['A'].host().loop().set_wall_skew(1s);
+  put.isolate('A');
+  put.forward();
+  put.await_ok();
+  client::WriteOptions options;
+  options.expiry = Expiry::after(1s);
+  put.cluster.door('B').core().run(
+      client::expire_call({put.key, std::nullopt, std::nullopt}, options, 2s, [](const auto&) {}));
+  put.cluster.pass(4s);
+  REQUIRE(put.values('B', "quorum").empty());
+  put.expect("");
+}
+
+TEST_CASE("doubled write: increments stay (the key turns serial)") {
+  DoubledPut put(either_rule());
+  const auto increment = [&put] {
+    REQUIRE(put.cluster.door('C').apply(put.key, {{"INCRBY", "1"}}).outcome == client::Outcome::Ok);
+  };
+  SECTION("the first attempt comes late") {
+    put.cluster['A'].host().loop().set_wall_skew(1s);
+    put.isolate('A');
+    put.send(put.cluster.door('D').core(), "quorum", "10");
+    put.await_ok();
+    increment();
+  }
+  SECTION("the retry comes late") {
+    if (GENERATE(false, true)) put.isolate('B');
+    put.cluster.world().cut_one_way(DirectedCluster::address('A'), kLibraryHost);
+    put.send(put.library, "quorum", "10");
+    put.cluster.pass(50ms);
+    increment();
+    put.cluster.is_lost = nullptr;
+    put.await_ok();
+  }
+  put.expect("11");
+}
+
+TEST_CASE("doubled write: its key is purged like any other") {
+  DoubledPut put(ConflictRule::Siblings, true);
+  put.isolate('A');
+  put.forward();
+  put.await_ok();
+  put.replace('B', std::nullopt);
+  put.cluster.heal();
+  put.cluster.pass(30s);
+  const client::ReadResult read = put.cluster.door('A').read(put.key, "all");
+  CHECK(read.outcome == client::Outcome::Ok);
+  CHECK(read.context.empty());
+}
+
+TEST_CASE("doubled write: forms stay as they were while a member runs 0.3") {
+  DirectedCluster cluster("ABCD", 3, [](SimProcess& node) {
+    if (node.address() == DirectedCluster::address('C')) node.config().features = 0b111;
+  });
+  const std::string key = cluster.key_of("A", "BC");
+  cluster['A'].host().pause();
+  REQUIRE(cluster.write('D', key, "quorum"));
+  constexpr std::size_t kContextFormatAt = 17;
+  CHECK(cluster.door('C').read(key, "quorum").context.at(kContextFormatAt) == 1);
+}
+
+}  // namespace
+}  // namespace parley::sim

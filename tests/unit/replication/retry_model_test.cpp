@@ -1,0 +1,201 @@
+// Writes with several attempts, against an ideal model: a write is replaced as a whole once a
+// logged attempt of it is. Every state that a history has had may be merged with any other.
+#include <map>
+#include <set>
+
+#include "base/random.h"
+#include "replication/version/expiry.h"
+#include "replication/version/mint.h"
+#include "replication/version/recent_writes.h"
+#include "replication/version/write_context.h"
+#include "tests/catch.h"
+
+namespace parley::replication {
+namespace {
+
+class Origin final : EpochSource {
+ public:
+  MintDecision mint(const MintRequest& request) {
+    auto decision = decide_mint({storage::Condition::Sound, set}, request, id_, *this, {64, 4_MiB});
+    REQUIRE(decision);
+    set = decision->set;
+    return std::move(*decision);
+  }
+  explicit Origin(std::uint8_t name) { id_.octets[0] = name; }
+  VersionSet set;
+
+ private:
+  EpochBounds bounds() const override { return {0, 0, next_}; }
+  std::optional<std::uint64_t> draw() override { return next_++; }
+  StorageId id_;
+  std::uint64_t next_ = 1;
+};
+
+MintRequest put_of(std::size_t number, const VersionVector& seen = {}) {
+  MintRequest request{{}, std::to_string(number), seen, {}};
+  request.op.octets = {1, static_cast<std::uint8_t>(number),
+                       static_cast<std::uint8_t>(number >> 8)};
+  return request;
+}
+
+MintRequest retry_of(MintRequest request) {
+  request.retry.emplace();
+  return request;
+}
+
+VersionSet joined(VersionSet a, const VersionSet& b) {
+  a.merge(b);
+  return a;
+}
+
+struct AttemptHistory {
+  AttemptHistory(std::uint64_t seed, bool is_lww) : random(seed) {
+    for (int step = 0; step < 20; ++step) {
+      Origin& origin = origins[random.below(origins.size())];
+      const std::uint64_t what = random.below(6);
+      if (what < 2) origin.set.merge(any_state());
+      if (what == 2) touch_values(origin.set, {100 + step}, any_time());
+      if (what > 2) attempt(origin, what == 3 || writes.empty(), is_lww);
+      states.push_back(origin.set);
+    }
+  }
+  const VersionSet& any_state() { return states[random.below(states.size())]; }
+  WallTime any_time() { return {static_cast<std::int64_t>(1 + random.below(50))}; }
+
+  void attempt(Origin& origin, bool is_new, bool is_lww) {
+    if (is_new) {
+      const VersionSet& read = any_state();
+      writes.push_back(put_of(writes.size(), context_of_read(read)));
+      if (is_lww) writes.back().last_writer = LastWriter{{}, read.stamp()};
+    }
+    const std::size_t number = is_new ? writes.size() - 1 : random.below(writes.size());
+    MintRequest request = random.below(2) == 0 ? writes[number] : retry_of(writes[number]);
+    if (request.last_writer) request.last_writer->wall = any_time();
+    const Dot dot = origin.mint(request).dot;
+    attempts[dot] = number;
+    if (request.retry) logged.insert(dot);
+  }
+
+  std::set<Dot> ideal_survivors() const {
+    VersionVector seen;
+    for (const MintRequest& write : writes) seen.merge(write.seen);
+    std::set<std::size_t> replaced;
+    for (const Dot& dot : logged) {
+      if (seen.covers(dot)) replaced.insert(attempts.at(dot));
+    }
+    std::set<Dot> out;
+    for (const auto& [dot, number] : attempts) {
+      if (!seen.covers(dot) && !replaced.contains(number)) out.insert(dot);
+    }
+    return out;
+  }
+
+  Random random;
+  std::vector<Origin> origins{Origin(1), Origin(2), Origin(3)};
+  std::vector<VersionSet> states{VersionSet()};
+  std::vector<MintRequest> writes;
+  std::map<Dot, std::size_t> attempts;
+  std::set<Dot> logged;
+};
+
+TEST_CASE("retry log: merges equal the ideal in any order, and replicas converge", "[model]") {
+  const bool is_lww = GENERATE(false, true);
+  for (std::uint64_t seed = 0; seed < 1000; ++seed) {
+    INFO("seed " << seed << (is_lww ? ", lww" : ""));
+    AttemptHistory history(seed, is_lww);
+    VersionSet all;
+    for (const VersionSet& a : history.states) {
+      const VersionSet &b = history.any_state(), &c = history.any_state();
+      const VersionSet both = joined(a, b);
+      REQUIRE(both == joined(b, a));
+      REQUIRE(joined(both, a) == both);
+      REQUIRE(joined(a, a) == a);
+      REQUIRE(*VersionSet::decode(both.encode()) == both);
+      if (!is_lww) REQUIRE(joined(both, c) == joined(a, joined(b, c)));
+      all.merge(a);
+    }
+    // Where the last writer wins, the order stops to matter once the confirmations are known.
+    const VersionSet &b = history.any_state(), &c = history.any_state();
+    REQUIRE(joined(joined(all, b), c) == joined(joined(all, c), b));
+    std::vector<Origin>& ring = history.origins;
+    for (std::size_t i = 0; i < 9; ++i) ring[(i + 1) % 3].set.merge(ring[i % 3].set);
+    REQUIRE((ring[0].set == ring[1].set && ring[1].set == ring[2].set));
+    std::set<Dot> live;
+    for (const Sibling& one : all.siblings()) live.insert(one.dot);
+    if (!is_lww) REQUIRE(live == history.ideal_survivors());
+  }
+}
+
+TEST_CASE("retry log: only retries fill it, and only a purge or its limit empties it") {
+  Origin cut_off(1), busy(2);
+  cut_off.mint(put_of(0));
+  CHECK(cut_off.set.context().retries() == nullptr);
+  busy.mint(retry_of(put_of(0)));
+  std::size_t number = 1;
+  const auto next = [&] { return put_of(number++, context_of_read(busy.set)); };
+  const auto remembers = [&] { return joined(busy.set, cut_off.set).siblings().size() == 1; };
+  while (number < 3 * RetryLog::kMaxAttempts) busy.mint(next());
+  CHECK(context_of_read(busy.set).retries() == nullptr);
+  SECTION("the limit") {
+    for (std::size_t i = 1; i < RetryLog::kMaxAttempts; ++i) busy.mint(retry_of(next()));
+    CHECK(remembers());
+    busy.mint(retry_of(next()));
+    CHECK(busy.set.context().retries()->attempts.size() == RetryLog::kMaxAttempts);
+  }
+  SECTION("a purge") {
+    const VersionSet before = busy.set;
+    const auto write_at = [&](std::int64_t now, std::int64_t horizon) {
+      MintRequest request = next();
+      request.now = {now};
+      request.horizon = {horizon};
+      busy.mint(request);
+    };
+    write_at(1000 * RetryLog::kMinAgeMs, 0);
+    write_at(RetryLog::kMinAgeMs, 5);
+    CHECK(remembers());
+    write_at(2 * RetryLog::kMinAgeMs, 5);
+    CHECK(joined(busy.set, before).context().retries()->attempts.empty());
+  }
+}
+
+TEST_CASE("retry log: another write under the same op-id is not lost") {
+  Origin first(1), second(2);
+  first.mint(retry_of(put_of(0)));
+  first.mint(put_of(1, context_of_read(first.set)));
+  MintRequest reused = put_of(0);
+  SECTION("another value") { reused.value = "other"; }
+  SECTION("its context covers the earlier one") { reused.seen = context_of_read(first.set); }
+  const Dot dot = first.mint(reused).dot;
+  second.mint(put_of(2));
+  CHECK(std::ranges::count(joined(first.set, second.set).siblings(), dot, &Sibling::dot) == 1);
+}
+
+TEST_CASE("retry log: damaged bytes are refused, or are canonical") {
+  Origin origin(1);
+  origin.mint(retry_of(put_of(0)));
+  const Bytes bytes = origin.mint(retry_of(put_of(1))).set.encode();
+  for (std::size_t at = 0; at < bytes.size(); ++at) {
+    CHECK_FALSE(VersionSet::decode(ByteView(bytes).substr(0, at)));
+    for (const char byte : {'\0', '\2', '\xff'}) {
+      Bytes bent = bytes;
+      bent[at] = byte;
+      if (const auto set = VersionSet::decode(bent)) CHECK(set->encode() == bent);
+    }
+  }
+}
+
+TEST_CASE("recent writes: the oldest one makes room") {
+  Origin origin(1);
+  const Sibling oldest = origin.mint(put_of(0)).set.siblings().back();
+  const Sibling other = origin.mint(put_of(1)).set.siblings().back();
+  RecentWrites recent;
+  recent.add(oldest, {});
+  for (std::size_t i = 1; i < RecentWrites::kMaxWrites; ++i) recent.add(other, {});
+  CHECK(recent.find(write_id(oldest), origin.set.context()).size() == 1);
+  CHECK(recent.find(write_id(oldest), {}).empty());
+  recent.add(other, {});
+  CHECK(recent.find(write_id(oldest), origin.set.context()).empty());
+}
+
+}  // namespace
+}  // namespace parley::replication
