@@ -4,6 +4,7 @@
 #include "replication/expiry/clock_rule.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
+#include "replication/version/replaces_all.h"
 
 namespace parley::replication {
 
@@ -87,6 +88,10 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
                  : mark.millis > 0 || write.view->lacking(membership::Feature::Expiry).empty()) {
     mint.written = next_stamp(after_mark(world.cluster_time().now, mark), 0);
   }
+  // A touch is minted only as the delete of a value whose new time has passed.
+  if ((request.replaces_all || request.touch != Touch::No) && !mint.last_writer &&
+      plan.required >= plan.majority && write.view->layout != nullptr)
+    mint.replaces_until = {world.cluster_time().now.millis + kReplacesAllMs};
   mint.type = request.type;
   mint.update = write.update;
   mint.work = world.rpc.fence().token();

@@ -80,6 +80,12 @@ Reply run_fence(KeyState& state, Arguments arguments) {
   return ok_reply();
 }
 
+Reply run_unfence(KeyState& state, Arguments arguments) {
+  Reply reply = run_fence(state, arguments);
+  if (reply) state.fence = 0;
+  return reply;
+}
+
 }  // namespace
 
 std::vector<Row> condition_rows() {
@@ -101,6 +107,9 @@ std::vector<Row> condition_rows() {
       {"FENCE", 1, 1, Removes, "condition", "TOKEN",
        "Fails if the key has seen a higher fencing token, and otherwise records this one.",
        run_fence},
+      {"UNFENCE", 1, 1, Removes, "condition", "TOKEN",
+       "Fails if the key has seen a higher fencing token, and otherwise removes its fence.",
+       run_unfence},
   };
 }
 

@@ -67,15 +67,32 @@ OpId batch_digest(const std::vector<WriteRequest>& writes, const membership::Vie
   return read_batch_id<OpId>(in);
 }
 
+namespace {
+
+// The stamp has to be above that of every earlier batch, whatever their clocks said.
+VersionSet with_touch_dot(VersionSet set, const Expiry& expiry, WallTime now) {
+  touch_values(set, expiry_time(expiry, now), now,
+               wall_of(set.context().counter(batch_touch_actor())));
+  Stamp touched = 0;
+  for (const Sibling& one : set.siblings()) {
+    if (is_live(one, now)) touched = std::max(touched, expiry_item(one).touched);
+  }
+  set.add_unused_dot({batch_touch_actor(), touched});
+  return set;
+}
+
+}  // namespace
+
 BatchRecord::Write decide_batch_write(const WriteRequest& write,
                                       const membership::KeyspaceRecord& keyspace,
                                       const VersionSet& read, const BatchStamp& stamp) {
   BatchRecord::Write out{keyspace.id, keyspace.number, write.key, {}};
   if (write.touch != Touch::No) {
-    const TouchDecision touch =
+    TouchDecision touch =
         decide_touch(read.serial() != nullptr ? read.serial()->proposal.set : read, Touch::Yes,
                      write.expiry, stamp.now, stamp.mark);
-    if (touch.step == TouchDecision::Step::Store) out.set = touch.set.encode();
+    if (touch.step == TouchDecision::Step::Store)
+      out.set = with_touch_dot(std::move(touch.set), write.expiry, stamp.now).encode();
     if (touch.step != TouchDecision::Step::Delete) return out;
   }
   out.is_delete = !write.value;

@@ -73,6 +73,7 @@ struct MintRequest {
   runtime::WorkToken work = {};
   ValueType type = ValueType::String;
   std::shared_ptr<CrdtUpdate> update = {};  // it makes the value of what the record holds
+  WallTime replaces_until = {};  // as in version/replaces_all.h; 0: only what it has seen
 };
 
 class Replica {

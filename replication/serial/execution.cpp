@@ -5,10 +5,13 @@
 #include "replication/batch/batch_record.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/expiry/touch.h"
+#include "replication/serial/absorption.h"
 #include "replication/serial/command_bytes.h"
 #include "replication/serial/key_state_of.h"
 #include "replication/version/context_token.h"
 #include "replication/version/crdt.h"
+#include "replication/version/purgeable.h"
+#include "replication/version/replaces_all.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
@@ -100,12 +103,13 @@ struct Execution::Applied {
   }
 };
 
-Execution::Execution(Proposal& proposal, const RoundSettings& settings)
+Execution::Execution(Proposal& proposal, const VersionSet& plain, const RoundSettings& settings)
     : proposal_(proposal),
       set_(proposal.set),
       settings_(settings),
       time_(settings.time),
       log_(proposal.results, settings.time) {
+  if (!plain.empty()) absorb_plain(set_, log_, plain, time_);
   // Once this is chosen, a leader with a slower clock cannot show the value again.
   drop_expired_values(set_, time_.safe());
 }
@@ -139,7 +143,10 @@ void Execution::finish() {
   const bool is_young = time_.now.millis < proposal_.id.ballot.time.millis + kYoungBallotMs;
   log_.trim(is_young ? kResultsOfYoungBallot : kUsualResults);
   proposal_.results = log_.encode();
-  proposal_.needed_until = std::max({proposal_.needed_until, time_.safe(), log_.needed_until()});
+  WallTime& needed = proposal_.needed_until;
+  needed =
+      std::max({needed == kNeverPurged ? WallTime{} : needed, time_.safe(), log_.needed_until()});
+  if (proposal_.fence != 0) needed = kNeverPurged;  // for members of 0.3.0, which go by this alone
 }
 
 SerialReply Execution::run(const SerialRequest& request) {
@@ -174,7 +181,7 @@ SerialReply Execution::run(const SerialRequest& request) {
 Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
                                                  const CausalContext& seen) {
   using Kind = SerialRequest::Kind;
-  if (request.kind == Kind::Absorb) return absorbed(request.write);
+  if (request.kind == Kind::Absorb) return absorbed(request, seen);
   if (request.kind == Kind::OpenBatch) return open_batch(request.write);
   if (request.kind == Kind::Read) {
     if (auto error = unreadable()) return std::move(*error);
@@ -199,14 +206,35 @@ Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
   return applied;
 }
 
-// A write that was to replace all values may have come to stand beside one that its read missed.
-Execution::Applied Execution::absorbed(const WriteRequest& write) {
-  const auto own = std::ranges::find(set_.siblings(), write.op, &Sibling::op);
-  if (!write.replaces_all || set_.siblings().size() == 1 || own == set_.siblings().end())
-    return {.has_changed = true};
+// The proposal has the plain write by now, and its coordinator waits to acknowledge it.
+Result<Execution::Applied> Execution::absorbed(const SerialRequest& request,
+                                               const CausalContext& seen) {
+  const WriteRequest& write = request.write;
+  const auto& siblings = settings_.last_writer_wins ? request.plain.siblings() : set_.siblings();
+  const auto own = std::ranges::find(siblings, write.op, &Sibling::op);
+  if (own == siblings.end()) return Applied{.has_changed = true};
+  if (settings_.last_writer_wins && (log_.has(write.op) || is_outstamped(own->dot, set_, log_)))
+    return write_anew(request, *own, seen);
+  // An owner of 0.3.0 does not note in the write that it replaces all.
+  if (!write.replaces_all || siblings.size() == 1 || replaces_until(*own) != WallTime{})
+    return Applied{.has_changed = true};
   auto value = own->tombstone ? std::nullopt : std::optional(own->value);
-  return {.has_changed = true,
-          .dot = replace_all(std::move(value), own->type(), expiry_item(*own).expires)};
+  return Applied{.has_changed = true,
+                 .dot = replace_all(std::move(value), own->type(), expiry_item(*own).expires)};
+}
+
+// As if it had been sent here in the first place, so at most once.
+Result<Execution::Applied> Execution::write_anew(const SerialRequest& request, const Sibling& lost,
+                                                 const CausalContext& seen) {
+  SerialRequest anew{SerialRequest::Kind::Write, request.write,   {}, {},
+                     request.first_sent,         request.is_retry};
+  const WallTime expires = expiry_item(lost).expires;
+  if (!lost.tombstone) anew.write.value = lost.value;
+  anew.write.expiry = expires == kNoExpiry ? Expiry::never() : Expiry::at(expires);
+  anew.write.touch = Touch::No;
+  auto applied = apply_once(anew, seen);
+  if (applied) applied->touched.reset();  // the coordinator would take it for that of a touch
+  return applied;
 }
 
 // The record itself shows an earlier attempt, until a purge passes the time at which it was begun.
@@ -317,13 +345,15 @@ std::uint64_t Execution::next_counter() const {
 
 // What depends on the earlier value keeps that value's stamp, and wins by its dot. With the clock's
 // stamp it would also win over a racing put that it has not seen, which has to come after it.
+// It only has to win over tombstones that others are erasing. No write up to the horizon is still
+// on its way, whereas a batch from before the mark may be.
 Dot Execution::replace_all(std::optional<Bytes> value, ValueType type, WallTime expires) {
   MintRequest mint{{}, std::move(value), set_.context(), {}};
   if (mint.value) {
     mint.type = type;
     mint.expires = expires;
   }
-  const Stamp above_purged = next_stamp({time_.mark.millis + 1}, 0) - 1;
+  const Stamp above_purged = next_stamp({time_.horizon.millis + 1}, 0) - 1;
   return add_version(std::move(mint), std::max(set_.stamp(), above_purged));
 }
 

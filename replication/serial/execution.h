@@ -28,8 +28,8 @@ class Execution {
   // A larger result is not kept: a retry only learns that the operation was applied.
   static constexpr std::size_t kMaxResultBytes = 1_KiB;
 
-  // Both are borrowed. The proposal is complete after finish().
-  Execution(Proposal& proposal, const RoundSettings& settings);
+  // It absorbs `plain` first, and borrows the other two. The proposal is complete after finish().
+  Execution(Proposal& proposal, const VersionSet& plain, const RoundSettings& settings);
 
   SerialReply run(const SerialRequest& request);
   // Further requests are to wait for the next round, so that this turn of the loop stays short.
@@ -51,7 +51,9 @@ class Execution {
   Result<Applied> run_commands(const SerialRequest& request);
   Result<Applied> open_batch(const WriteRequest& write);
   Status update_crdt(values::KeyState& state);
-  Applied absorbed(const WriteRequest& write);
+  Result<Applied> absorbed(const SerialRequest& request, const CausalContext& seen);
+  Result<Applied> write_anew(const SerialRequest& request, const Sibling& lost,
+                             const CausalContext& seen);
   std::optional<Error> unreadable() const;
 
   std::uint64_t next_counter() const;

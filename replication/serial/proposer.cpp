@@ -3,31 +3,10 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "replication/version/batch_dot.h"
 #include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
 
 namespace parley::replication {
-
-namespace {
-
-// The write of a batch takes effect when a proposal first has it. So it also replaces what leaders
-// have written since the batch read the key.
-void absorb_plain(VersionSet& proposed, const VersionSet& plain) {
-  const auto batch = std::ranges::find_if(plain.siblings(), [&](const Sibling& one) {
-    return one.dot.actor == batch_actor() && !proposed.context().covers(one.dot);
-  });
-  if (batch != plain.siblings().end()) {
-    VersionVector by_leaders;
-    by_leaders.add({serial_actor(), proposed.context().counter(serial_actor())});
-    VersionSet replacing;
-    replacing.write(by_leaders, *batch);
-    proposed.merge(replacing);
-  }
-  proposed.merge(plain);
-}
-
-}  // namespace
 
 std::uint64_t fingerprint(const Proposal::Id& id) {
   return hash64("proposal", id.ballot.nonce + id.sequence);
@@ -71,8 +50,7 @@ RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,
         next_stamp(settings.time.safe(), proposal.counter) + settings.nonce % kMaxJump;
   Execution::log_earlier_attempts(proposal, record.plain, settings);
   proposal.id = {record.promise, proposal.id.sequence + 1};
-  if (!record.plain.empty()) absorb_plain(proposal.set, std::exchange(record.plain, {}));
-  Execution execution(proposal, settings);
+  Execution execution(proposal, std::exchange(record.plain, {}), settings);
   round.replies.reserve(requests.size());
   for (const SerialRequest* request : requests) {
     round.replies.push_back(execution.run(*request));

@@ -5,6 +5,11 @@
 #include "base/codec.h"
 
 namespace parley::replication {
+namespace {
+
+constexpr OpId kLossesEntry{{'p', 'a', 'r', 'l', 'e', 'y', ':', 'l', 'o', 's', 's', 'e', 's'}};
+
+}  // namespace
 
 ResultLog::ResultLog(ByteView encoded, const LeaderTime& time) : time_(time) {
   ByteReader in(encoded);
@@ -83,10 +88,30 @@ void ResultLog::add(const Attempt& attempt, Bytes result) {
   if (attempt.is_retry) pinned_until = {attempt.first_sent.millis + kClockToleranceMs};
   if (attempt.is_plain) pinned_until = {attempt.first_sent.millis + kPlainMs};
   if (attempt.first_sent.millis == 0) pinned_until = {time_.now.millis + kCallersIdMs};
-  needed_until_ =
-      std::max(needed_until_, attempt.first_sent.millis == 0 ? pinned_until : attempt.first_sent);
   entries_.push_back({attempt, pinned_until, std::move(result)});
   ++added_;
+}
+
+bool ResultLog::has(const OpId& op) const {
+  return std::ranges::count(entries_, op, &Entry::op) > 0;
+}
+
+ByteView ResultLog::losses() const {
+  const auto entry = std::ranges::find(entries_, kLossesEntry, &Entry::op);
+  return entry == entries_.end() ? ByteView() : ByteView(entry->result);
+}
+
+// Only later puts can push it out, and they make it void.
+void ResultLog::set_losses(Bytes losses) {
+  std::erase_if(entries_, [](const Entry& entry) { return entry.op == kLossesEntry; });
+  if (!losses.empty()) entries_.push_back({{kLossesEntry, 0, {1}}, {INT64_MAX}, std::move(losses)});
+}
+
+WallTime ResultLog::needed_until() const {
+  WallTime latest = dropped_;
+  for (const Entry& entry : entries_)
+    latest = std::max(latest, entry.first_sent.millis == 0 ? entry.pinned_until : entry.first_sent);
+  return latest;
 }
 
 void ResultLog::trim(std::size_t others) {

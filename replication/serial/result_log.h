@@ -54,8 +54,14 @@ class ResultLog {
   // Keeps what was added, what is pinned, and the latest `others`.
   void trim(std::size_t others);
 
+  bool has(const OpId& op) const;
+
+  // What absorption.h remembers; empty: nothing. It is a pinned entry, which every release keeps.
+  ByteView losses() const;
+  void set_losses(Bytes losses);
+
   Bytes encode() const;
-  WallTime needed_until() const { return needed_until_; }  // for what was added
+  WallTime needed_until() const;
 
  private:
   struct Entry : Attempt {
@@ -68,7 +74,7 @@ class ResultLog {
   LeaderTime time_;
   std::vector<Entry> entries_;  // oldest first
   std::size_t added_ = 0;
-  WallTime dropped_, dropped_retry_, needed_until_;
+  WallTime dropped_, dropped_retry_;
 };
 
 }  // namespace parley::replication

@@ -18,6 +18,14 @@ constexpr Actor batch_actor() {
   return actor;
 }
 
+// A touch makes no version. So a batch adds its touch stamp to the context, as a dot of this actor,
+// by which the leader of a serial key tells its first arrival from a replay.
+constexpr Actor batch_touch_actor() {
+  Actor actor;
+  actor.storage.octets.fill(0xfd);
+  return actor;
+}
+
 inline Dot next_batch_dot(const VersionVector& seen, WallTime now, std::uint64_t nonce) {
   const std::uint64_t clock = static_cast<std::uint64_t>(now.millis) << kBatchCounterBits;
   return {batch_actor(),

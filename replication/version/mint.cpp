@@ -10,6 +10,7 @@
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
 #include "replication/version/recent_writes.h"
+#include "replication/version/replaces_all.h"
 #include "replication/version/sent_write.h"
 
 namespace parley::replication {
@@ -257,6 +258,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   if (request.expires != kNoExpiry || request.written != 0)
     set_expiry_item(sibling, {request.written, request.expires});
   sibling.set_type(request.type);
+  if (request.replaces_until != WallTime{}) set_replaces_until(sibling, request.replaces_until);
   if (request.last_writer) {
     const auto& [wall, seen] = *request.last_writer;
     sibling.stamp = next_stamp(wall, std::max(seen, decision.set.stamp()));

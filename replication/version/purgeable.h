@@ -29,6 +29,7 @@ inline WallTime purge_time(const VersionSet& set) {
   if (latest == kNeverPurged) return latest;
   latest = std::max(latest, last_batch_time(set.context()));
   if (const SerialRecord* record = set.serial()) {
+    if (record->proposal.fence != 0) return kNeverPurged;
     // A value in the plain part would come back beside the first proposal after the purge.
     latest = std::max({latest, record->promise.time, record->proposal.needed_until,
                        wall_of(record->proposal.counter), purge_time(record->plain)});

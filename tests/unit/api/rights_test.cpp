@@ -203,7 +203,7 @@ std::vector<Rule> redis_model() {
       {kReaders, {"GETRANGE k 0 1", "EVAL_RO return 1 k", "MULTI \nGET k\nEXEC"}},
       {kWriters, each_with("INCR DECR GETDEL SPOP PARLEY.DELETE", "k")},
       {kWriters, each_with("INCRBY DECRBY INCRBYFLOAT SETNX GETSET APPEND HDEL SADD SREM "
-                           "PARLEY.PUT PARLEY.FENCE PARLEY.UNLOCK PARLEY.IDS",
+                           "PARLEY.PUT PARLEY.FENCE PARLEY.UNFENCE PARLEY.UNLOCK PARLEY.IDS",
                            "k 1")},
       {kWriters,
        each_with("HSET HMSET HSETNX HINCRBY HINCRBYFLOAT SETRANGE PARLEY.LOCK PARLEY.RENEW",

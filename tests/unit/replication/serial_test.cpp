@@ -52,6 +52,9 @@ TEST_CASE("serial record: is purged after its last time, and not with a plain va
   CHECK(purge_time(VersionSet(record)).millis == 6);
   record.proposal.counter = next_stamp({7}, 0);
   CHECK(purge_time(VersionSet(record)).millis == 7);
+  record.proposal.fence = 1;  // as 0.3.0 has stored it
+  CHECK(purge_time(VersionSet(record)) == kNeverPurged);
+  record.proposal.fence = 0;
   record.plain = plain_set(1, "v");
   record.proposal.set.write(record.plain.context(), {{serial_actor(), 1}, true, {}, {}});
   CHECK(purge_time(VersionSet(record)) == kNeverPurged);
