@@ -14,13 +14,35 @@ BatchClients::BatchClients(ClientHost& host) : host_(host), groups_(kBatchGroups
   for (std::size_t i = 0; i < kBatchGroups; ++i) {
     for (const char letter : std::string("abcde", 2 + host.random.below(4))) {
       const auto keyspace = 1 + host.random.below(host.scene.layouts->keyspaces());
-      groups_[i].push_back(host.make_key("batch" + std::to_string(i) + letter,
-                                         static_cast<std::uint32_t>(keyspace)));
+      groups_[i].push_back(
+          host.make_key((i % 4 == 3 ? "batch-ttl" : "batch") + std::to_string(i) + letter,
+                        static_cast<std::uint32_t>(keyspace)));
     }
   }
 }
 
+void BatchClients::watch_clocks() {
+  constexpr std::int64_t kDayMs = 86'400'000;
+  clocks_.look();
+  history_.clock_slack_ms = clocks_.far_off() > 1 ? kDayMs : clocks_.slack_ms(true);
+  host_.after(100ms, [this] { watch_clocks(); });
+}
+
+// Commands give the value new versions and change nothing, so they excuse no write that is lost.
+// Where siblings are kept, they would outlive the plain deletes that race with them.
+void BatchClients::rewrite(const std::string& key, int times) {
+  if (times == 0 || !host_.scene.history.is_lww(key)) return;
+  host_.work_after(1s, [this, &key, times] {
+    host_.tell(key, "a script writes the value again");
+    const Command script{
+        "EVAL", "return redis.call('EXISTS', KEYS[1]) == 1 and redis.call('INCRBY', KEYS[1], 0)"};
+    host_.apply(key, script, "quorum",
+                [this, &key, times](const auto&) { rewrite(key, times - 1); });
+  });
+}
+
 void BatchClients::start() {
+  watch_clocks();
   for (std::size_t i = 0; i < kBatchVisitors; ++i) visit({}, 0);
 }
 
@@ -62,6 +84,9 @@ void BatchClients::send(const Group& group, const std::function<void()>& done) {
   for (const std::string& key : group) {
     if (writes.size() >= 2 && host_.one_in(4)) continue;
     writes[key].kind = host_.one_in(5) ? Delete : host_.one_in(6) ? Touch : Put;
+    if (writes[key].kind == Put && key.starts_with("batch-ttl") && host_.one_in(2))
+      writes[key].expires =
+          fake::wall_at(host_.now() + std::chrono::milliseconds(host_.random.below(6000)));
   }
   Batch& batch = batches_.emplace_back(Batch{history_.add(std::move(writes), host_.now())});
   if (host_.one_in(3)) {  // the caller's own id, with a time or without
@@ -78,6 +103,7 @@ void BatchClients::attempt(Batch& batch, const std::function<void()>& done) {
   for (const auto& [key, write] : batch.op.writes) {
     auto& one = writes.emplace_back(client::BatchWrite{keyspace_name(key), bare_key(key)});
     if (write.kind == BatchOp::Kind::Put) one.value = batch.op.value();
+    if (write.expires.millis != 0) one.expiry = Expiry::at(write.expires);
     one.is_touch = write.kind == BatchOp::Kind::Touch;
     if (one.is_touch) one.expiry = Expiry::at(batch.op.expiry());
     host_.tell(key, batch.op.name() + kKinds[static_cast<int>(write.kind)]);
@@ -103,6 +129,8 @@ void BatchClients::answered(Batch& batch, const client::BatchResult& result) {
   if (batch.outcome.empty()) {
     batch.outcome = result.will_finish ? "will_finish" : text_of(result.outcome);
     batch.id = result.op;
+    for (const auto& [key, write] : op.writes)
+      rewrite(key, result.outcome == client::Outcome::Unknown && host_.one_in(2) ? 10 : 0);
   } else {
     host_.count("batches", "retries");
   }

@@ -1,9 +1,11 @@
 // Clients that visit groups of keys in all keyspaces. They send batches, repeat them under their
-// ids, and in between read the keys, replace or delete them, and make them serial.
+// ids, and in between read the keys, replace or delete them, and make them serial. In one group
+// in four, values expire.
 #pragma once
 
 #include "tests/sim/eventual/batch_history.h"
 #include "tests/sim/eventual/client_host.h"
+#include "tests/sim/run/clock_watch.h"
 
 namespace parley::sim {
 
@@ -32,6 +34,8 @@ class BatchClients {
     int unrefused = 0;         // attempts
     std::string outcome = {};  // of the first one
   };
+  void watch_clocks();
+  void rewrite(const std::string& key, int times);
   const Group& draw_group();
   void visit(const Group& group, std::uint64_t steps);
   void send(const Group& group, const std::function<void()>& done);
@@ -47,6 +51,7 @@ class BatchClients {
   void must_close(Batch& batch, Instant limit);
 
   ClientHost& host_;
+  ClockWatch clocks_{host_.scene};
   BatchHistory history_;
   std::vector<Group> groups_;
   std::size_t used_groups_ = 0;

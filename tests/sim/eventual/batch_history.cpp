@@ -2,11 +2,14 @@
 
 #include <algorithm>
 
+#include "replication/version/serial_record.h"
+#include "tests/fake/fake_world.h"
+
 namespace parley::sim {
 
 struct BatchHistory::Shown {
   const std::string& key;
-  Instant begun;
+  Instant begun, ended;
   std::map<const BatchOp*, WallTime> expiries = {};  // of the values
 
   BatchOp::Kind kind(const BatchOp& op) const { return op.writes.at(key).kind; }
@@ -35,6 +38,7 @@ std::optional<Violation> BatchHistory::stored(const std::string& key,
   BatchOp* op = writer_of(key, sibling.value);
   if (op == nullptr || !op->is_batch) return std::nullopt;
   op->is_committed = true;
+  if (sibling.dot.actor == replication::serial_actor()) return std::nullopt;  // a command kept it
   if (std::exchange(op->writes.at(key).dot, sibling.dot).value_or(sibling.dot) == sibling.dot)
     return std::nullopt;
   return Violation{"twice", key, op->name() + " gets a second version"};
@@ -51,10 +55,33 @@ std::string BatchHistory::judge_shown(const BatchOp& op, const Shown& shown) {
   return {};
 }
 
+// What is wrong with the time that the read shows; empty: nothing.
+std::string BatchHistory::judge_expiry(const BatchOp& op, WallTime expires, const Shown& shown) {
+  if (expires.millis != 0 && expires.millis + clock_slack_ms < fake::wall_at(shown.begun).millis)
+    return " after its time";
+  const bool is_touched = std::ranges::any_of(ops_of(shown.key), [&](const BatchOp* other) {
+    return shown.kind(*other) == BatchOp::Kind::Touch && other->expiry() == expires;
+  });
+  return is_touched || expires == op.writes.at(shown.key).expires ? "" : " with another expiry";
+}
+
+bool BatchHistory::may_have_expired(const BatchOp& op, const Shown& shown) {
+  const std::int64_t expires = op.writes.at(shown.key).expires.millis;
+  const auto is_in_time = [&](Instant when) {
+    return when != Instant::max() && fake::wall_at(when).millis + clock_slack_ms < expires;
+  };
+  if (expires == 0 || is_in_time(shown.ended)) return false;
+  return std::ranges::none_of(ops_of(shown.key), [&](const BatchOp* other) {
+    return shown.kind(*other) == BatchOp::Kind::Touch && shown.stored_at(op) < other->begun &&
+           other->finished < shown.begun && is_in_time(other->finished);
+  });
+}
+
 bool BatchHistory::may_be_replaced(const BatchOp& op, const Shown& shown) {
   return std::ranges::any_of(ops_of(shown.key), [&](const BatchOp* other) {
     return shown.may_follow(*other, op) &&
-           (shown.kind(*other) == BatchOp::Kind::Delete || shown.expiries.contains(other));
+           (shown.kind(*other) == BatchOp::Kind::Delete || shown.expiries.contains(other) ||
+            may_have_expired(*other, shown));
   });
 }
 
@@ -63,7 +90,8 @@ bool BatchHistory::lacks_touch(const BatchOp& touch, const Shown& shown) {
     const auto explains = [&, time = expires](const BatchOp* other) {
       return other->expiry() == time && (other == &touch || shown.may_follow(*other, touch));
     };
-    if (shown.stored_at(*op) < touch.begun && std::ranges::none_of(ops_of(shown.key), explains))
+    if (shown.stored_at(*op) < touch.begun && !may_have_expired(*op, shown) &&
+        std::ranges::none_of(ops_of(shown.key), explains))
       return true;
   }
   return false;
@@ -72,7 +100,7 @@ bool BatchHistory::lacks_touch(const BatchOp& touch, const Shown& shown) {
 std::optional<Violation> BatchHistory::read(const std::string& key,
                                             const std::vector<client::Value>& values, Instant begun,
                                             Instant now) {
-  Shown shown{key, begun};
+  Shown shown{key, begun, now};
   for (const client::Value& value : values) {
     const BatchOp* op = writer_of(key, value.value);
     if (op == nullptr || !op->has_effect)
@@ -80,12 +108,14 @@ std::optional<Violation> BatchHistory::read(const std::string& key,
     shown.expiries[op] = value.expires;
     if (const std::string why = judge_shown(*op, shown); !why.empty())
       return Violation{"resurrected", key, "a read shows " + op->name() + ", which " + why};
+    if (const std::string how = judge_expiry(*op, value.expires, shown); !how.empty())
+      return Violation{"atomic", key, "a read shows " + op->name() + how};
   }
   for (BatchOp* op : ops_of(key)) {
     BatchOp::Write& write = op->writes.at(key);
     if (shown.expiries.contains(op)) {
       write.seen = std::min(write.seen, now);
-    } else if (shown.stored_at(*op) < begun) {
+    } else if (shown.stored_at(*op) < begun && !may_have_expired(*op, shown)) {
       write.gone = std::min(write.gone, now);
       if (write.kind == BatchOp::Kind::Put && !may_be_replaced(*op, shown))
         return Violation{"atomic", key, "a read lacks the put of " + op->name()};

@@ -17,6 +17,7 @@ struct BatchOp {
     // The ends of the first read that showed its value, and of the first that lacked it for good.
     Instant seen = Instant::max(), gone = Instant::max();
     std::optional<replication::Dot> dot = {};
+    WallTime expires = {};  // of a put; 0: never
   };
 
   std::size_t number = 0;
@@ -43,10 +44,14 @@ class BatchHistory {
   std::optional<Violation> read(const std::string& key, const std::vector<client::Value>& values,
                                 Instant begun, Instant now);
 
+  std::int64_t clock_slack_ms = 0;  // by which nodes may be wrong about the time
+
  private:
   struct Shown;
   BatchOp* writer_of(const std::string& key, const Bytes& value);
   std::string judge_shown(const BatchOp& op, const Shown& shown);
+  std::string judge_expiry(const BatchOp& op, WallTime expires, const Shown& shown);
+  bool may_have_expired(const BatchOp& op, const Shown& shown);
   bool may_be_replaced(const BatchOp& op, const Shown& shown);
   bool lacks_touch(const BatchOp& touch, const Shown& shown);
 

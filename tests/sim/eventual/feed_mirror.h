@@ -16,8 +16,8 @@ class FeedMirror {
               const replication::VersionVector& context) {
     State& state = states_[key];
     // A value that has expired returns by a touch that was under way, or at a slower clock.
-    const bool is_gone =
-        state.values.empty() && state.seen.covers(context) && !key.starts_with("session");
+    const bool is_gone = state.values.empty() && state.seen.covers(context) &&
+                         !key.starts_with("session") && !key.starts_with("batch-ttl");
     const bool has_shrunk = !context.covers(state.context);
     const bool is_older =
         may_be_purged(key)

@@ -1,5 +1,6 @@
 // The checkers of batches, CRDTs and the feed get a false history beside each true one.
 #include "tests/catch.h"
+#include "tests/fake/fake_world.h"
 #include "tests/sim/eventual/batch_history.h"
 #include "tests/sim/eventual/crdt_history.h"
 #include "tests/sim/eventual/feed_mirror.h"
@@ -52,6 +53,16 @@ TEST_CASE("batch history: a finished batch has all of its effects, once") {
     touch->finished = at(5);
     CHECK(read(6, {{value.value, {}, touch->expiry()}}) == "none");
     CHECK(read(7, {value}) == "atomic");
+  }
+  SECTION("a put that expires") {
+    const WallTime expires = put->writes.at("key").expires = fake::wall_at(at(8));
+    CHECK(read(4, {{value.value, {}, expires}}) == "none");
+    CHECK(read(4, {value}) == "atomic");
+    CHECK(read(9, {}) == "none");
+    CHECK(read(9, {{value.value, {}, expires}}) == "atomic");
+    CHECK(read(5, {}) == "atomic");
+    add(Touch, 4)->finished = at(5);
+    CHECK(read(9, {}) == "atomic");
   }
   SECTION("a refused batch") {
     BatchOp* refused = add(Put, 4);

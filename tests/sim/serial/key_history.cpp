@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <tuple>
 
+#include "base/collection.h"
 #include "replication/version/expiry.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/serial_record.h"
@@ -12,7 +13,15 @@
 namespace parley::sim {
 namespace {
 
-std::int64_t number_in(const Bytes& value) { return std::strtoll(value.c_str(), nullptr, 10); }
+// The number of a hash is the sum of its values.
+std::int64_t number_in(const Bytes& value) {
+  const auto hash = decode_collection(ValueType::Hash, value);
+  if (!hash) return std::strtoll(value.c_str(), nullptr, 10);
+  std::int64_t sum = 0;
+  for (std::size_t i = 1; i < hash->size(); i += 2) sum += number_in(Bytes((*hash)[i]));
+  return sum;
+}
+
 bool is_leaders(const replication::Dot& dot) { return dot.actor == replication::serial_actor(); }
 
 KeyOp unanswered(KeyOp op) {
@@ -23,6 +32,7 @@ KeyOp unanswered(KeyOp op) {
 
 KeyOp as_read(KeyOp op) {
   op.kind = KeyOp::Kind::Read;
+  op.fence = 0;
   if (!op.shown) op.shown.emplace();
   return op;
 }
@@ -41,6 +51,8 @@ void take_answer(KeyOp& op, const client::ApplyResult& result) {
   if (reply.kind == CommandReply::Kind::Error) op.answer = KeyOp::Answer::Conflict;
   if (reply.kind == CommandReply::Kind::Integer) op.result = reply.integer;
   if (reply.kind == CommandReply::Kind::String) op.result = number_in(reply.text);
+  for (const CommandReply& item : reply.items)
+    op.result = op.result.value_or(0) + number_in(item.text);
 }
 
 std::string answer_text(const KeyOp& op, const client::ApplyResult& result) {
@@ -60,6 +72,7 @@ std::string answer_text(const KeyOp& op, const client::ApplyResult& result) {
 
 KeyCall& KeyHistory::add(KeyCall call) {
   call.op.call = calls_.size();
+  call.is_on_serial_key = is_serial_;
   call.text.insert(0, "c" + std::to_string(calls_.size()) + " ");
   if (call.read != nullptr) {
     call.text += " after c" + std::to_string(call.read->op.call);
@@ -84,6 +97,7 @@ bool KeyHistory::attempt_ended(KeyCall& call, const client::ApplyResult& result,
     return true;
   }
   op.ended = now;
+  if (op.kind >= KeyOp::Kind::PutIfAbsent && op.begun > purged_) is_serial_ = true;
   op.version = number_of(result.version, now);
   if (call.is_answered()) {
     const auto told = [](const KeyOp& one) {
@@ -119,14 +133,24 @@ void KeyHistory::note(const replication::Sibling& sibling, Instant now) {
   if (std::exchange(known.is_stored, true)) return;
   known.id = sibling.op;
   known.value = number_in(sibling.value);
-  known.is_outstamped = last_writer_wins_ && sibling.stamp <= max_stamp_;
-  if (!sibling.op.is_nil()) max_stamp_ = std::max(max_stamp_, sibling.stamp);
+  for (KeyCall& call : calls_) {  // a node has chosen its op-id
+    if (call.op.kind == KeyOp::Kind::Replace && call.op.argument == known.value &&
+        !known.id.is_nil())
+      call.id = known.id;
+  }
+  known.is_outstamped = last_writer_wins_ && !is_serial_ && sibling.stamp <= max_stamp_;
+  if (!is_leaders(sibling.dot)) max_stamp_ = std::max(max_stamp_, sibling.stamp);
 }
 
 void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
-  if (set.empty()) purged_ = now;
   if (const replication::RetryLog* log = set.context().retries()) {
     for (const replication::LoggedAttempt& one : log->attempts) logged_[one.dot] = one.id.op;
+  }
+  if (set.empty()) {
+    purged_ = now;
+    is_serial_ = false;
+    for (KeyCall& call : calls_)
+      call.is_on_serial_key = call.is_on_serial_key && call.is_answered();
   }
   const replication::SerialRecord* record = set.serial();
   for (const auto& sibling : (record != nullptr ? record->plain : set).siblings()) {
@@ -178,6 +202,10 @@ void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyO
   KeyOp op = call.op;
   op.versions = covered_by(call.read);
   const bool is_at_majority = call.level != "one" && call.level != "any";
+  // A leader's version without the op-id is no further attempt, so the write counts only once.
+  const bool is_rewritten = std::ranges::any_of(versions_, [&](const auto& one) {
+    return one.second.number == op.version && one.second.is_stored && one.second.id.is_nil();
+  });
   std::size_t proposed = 0;
   bool is_acked_by_leader = false;
   for (const auto& [dot, known] : versions_) {
@@ -189,11 +217,25 @@ void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyO
         led.push_back(unanswered(op));
       continue;
     }
+    if (is_rewritten) continue;
     KeyOp& mint = unled.emplace_back(is_acked && is_at_majority ? op : unanswered(op));
     mint.version = known.number;
     mint.may_lose = known.is_outstamped;
+    if (op.kind == KeyOp::Kind::Replace) let_spare(mint, call, slack);
   }
-  if (is_acked_by_leader || call.was_led) led.push_back(is_acked_by_leader ? op : unanswered(op));
+  // Its op-id stays unknown if its own round has overwritten it.
+  const bool may_be_led = call.was_led || (op.kind == KeyOp::Kind::Replace && !call.is_answered());
+  if (is_acked_by_leader || may_be_led) led.push_back(is_acked_by_leader ? op : unanswered(op));
+}
+
+void KeyHistory::let_spare(KeyOp& mint, const KeyCall& call, Duration slack) const {
+  std::size_t attempts = 0;
+  for (const auto& [dot, known] : versions_) {
+    if (!is_leaders(dot)) mint.versions.insert(known.number);
+    if (known.id == call.id) ++attempts;
+  }
+  mint.may_spare_all = mint.answer == KeyOp::Answer::None || attempts > 1 || call.was_led ||
+                       mint.ended - mint.begun + slack > 15s;
 }
 
 // Each touch has an expiry of its own. One whose time has passed is minted as a delete.
@@ -212,6 +254,7 @@ void KeyHistory::loosen(KeyOp& op, const std::vector<KeyOp>& unled) const {
     return is_leaders(parse_dot(value.version).value_or(replication::Dot{}));
   };
   if (op.answer != KeyOp::Answer::Ok || calls_[op.call].was_led ||
+      calls_[op.call].is_on_serial_key ||
       std::ranges::any_of(calls_[op.call].result.values, is_leaders_value))
     return;
   std::size_t racing = 0;

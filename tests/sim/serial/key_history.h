@@ -4,9 +4,11 @@
 // are. They keep the guarantees of plain keys, which are weaker in just these ways:
 //  - Each version that was minted for a put or delete is a write of its own. Only the one that a
 //    majority acknowledged has to take effect, and before its answer.
-//  - Where the last writer wins, it may lose to an earlier put or delete with no lower stamp.
-//  - Where siblings are kept, a read amid two or more of them may see any of them.
 //  - A touch reads, and later changes the versions that it has read.
+//  - A put that replaces all may spare other unled values, and any value if it comes late.
+// Until a command has been answered, and again after a purge, the key may be plain. Only then:
+//  - Where the last writer wins, it may lose to an earlier unled write with no lower stamp.
+//  - Where siblings are kept, a read amid two or more of them may see any of them.
 // A leader may repeat a plain put or delete once it can have forgotten the op-id. Pure.
 #pragma once
 
@@ -24,14 +26,16 @@ namespace parley::sim {
 struct KeyCall {
   KeyOp op;
   std::string level, text = {};
-  OpId id = {};                     // nil: the library mints it
-  const KeyCall* read = nullptr;    // whose context or versions it uses
-  client::ApplyResult result = {};  // of the attempt that answered it
-  std::size_t open_attempts = 0;    // that were not refused
-  bool was_led = false;             // a leader's result log has had its op-id
+  OpId id = {};                        // nil: the library mints it
+  const KeyCall* read = nullptr;       // whose context or versions it uses
+  client::ApplyResult result = {};     // of the attempt that answered it
+  std::size_t open_attempts = 0;       // that were not refused
+  bool was_led = false;                // a leader's result log has had its op-id
+  bool is_on_serial_key = false;       // from its beginning to its answer
+  std::vector<Command> commands = {};  // of reads and plain writes: only for the story
 
   bool is_plain_write() const {
-    return op.kind == KeyOp::Kind::Put || op.kind == KeyOp::Kind::Delete;
+    return op.kind >= KeyOp::Kind::Put && op.kind <= KeyOp::Kind::Delete;
   }
   bool is_answered() const { return op.answer != KeyOp::Answer::None; }
 };
@@ -81,6 +85,7 @@ class KeyHistory {
   bool may_be_forgotten(const KeyCall& call, Instant when, Duration slack) const;
   void add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
                  std::vector<KeyOp>& unled) const;
+  void let_spare(KeyOp& mint, const KeyCall& call, Duration slack) const;
   void add_touch(const KeyCall& call, std::vector<KeyOp>& unled) const;
   void loosen(KeyOp& op, const std::vector<KeyOp>& unled) const;
 
@@ -92,6 +97,7 @@ class KeyHistory {
   replication::Stamp max_stamp_ = 0, max_touch_stamp_ = 0;
   replication::VersionVector committed_;
   Instant purged_{};
+  bool is_serial_ = false;  // for certain
   std::vector<Told> story_;
 };
 

@@ -17,11 +17,27 @@ class SpecStep {
     for (const std::size_t index : live) live_.push_back(&state.values[index]);
   }
 
+  // Only an operation that succeeds moves the fence.
   bool fits(bool last_writer_wins, bool is_locked) {
+    if (op_.fence != 0 && op_.fence < state.fence) return answers(Answer::ConditionFailed);
+    const bool has_fitted = fits_unfenced(last_writer_wins, is_locked);
+    if (op_.fence != 0 && outcome_ == Answer::Ok)
+      state.fence = op_.kind == Kind::Unfence ? 0 : op_.fence;
+    return has_fitted;
+  }
+
+  SpecState state;
+
+ private:
+  using Kind = KeyOp::Kind;
+  using Answer = KeyOp::Answer;
+
+  bool fits_unfenced(bool last_writer_wins, bool is_locked) {
     switch (op_.kind) {
       case Kind::Read: return !op_.shown || shows(*op_.shown);
       case Kind::Put:
       case Kind::Delete: return write_plainly(last_writer_wins);
+      case Kind::Replace: return replace_if(true, {written()});
       case Kind::Touch:
         for (SpecValue* value : live_) value->expires = op_.expires;
         return !op_.result || gives(live_.empty() ? 0 : 1);
@@ -36,6 +52,8 @@ class SpecStep {
       case Kind::Increment:
       case Kind::GetDelete: return modify();
       case Kind::Clear: state.lease = {}; return replace_if(true, {});
+      case Kind::Fence:
+      case Kind::Unfence: return answers(Answer::Ok);
       case Kind::Lock: return lock(is_locked);
       case Kind::Renew:
       case Kind::Unlock: return use_token(is_locked);
@@ -44,13 +62,10 @@ class SpecStep {
     PARLEY_UNREACHABLE();
   }
 
-  SpecState state;
-
- private:
-  using Kind = KeyOp::Kind;
-  using Answer = KeyOp::Answer;
-
-  bool answers(Answer answer) const { return op_.answer == Answer::None || op_.answer == answer; }
+  bool answers(Answer answer) {
+    outcome_ = answer;
+    return op_.answer == Answer::None || op_.answer == answer;
+  }
   bool gives(std::optional<std::int64_t> result) const {
     return op_.answer == Answer::None || (op_.answer == Answer::Ok && op_.result == result);
   }
@@ -144,6 +159,7 @@ class SpecStep {
 
   const KeyOp& op_;
   std::vector<SpecValue*> live_;
+  Answer outcome_ = Answer::Ok;
 };
 
 // Each set of values that the operation may find alive.
@@ -161,6 +177,18 @@ std::vector<std::vector<std::size_t>> live_choices(const SpecState& state, const
   return choices;
 }
 
+// Adds the states in which a Replace has left some of the values that it may spare.
+void add_spared(const SpecState& before, const KeyOp& op, std::vector<SpecState>& next) {
+  for (const SpecValue& value : before.values) {
+    if (!op.may_spare_all && !op.versions.contains(value.version)) continue;
+    for (std::size_t i = next.size(); i-- > 0;) {
+      SpecState more = next[i];
+      more.values.insert(std::ranges::lower_bound(more.values, value), value);
+      next.push_back(std::move(more));
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<SpecState> next_states(const SpecState& state, const KeyOp& op, bool last_writer_wins) {
@@ -176,6 +204,7 @@ std::vector<SpecState> next_states(const SpecState& state, const KeyOp& op, bool
       if (std::ranges::count(next, step.state) == 0) next.push_back(std::move(step.state));
     }
   }
+  if (op.kind == KeyOp::Kind::Replace && !last_writer_wins) add_spared(state, op, next);
   if (op.may_lose) next.push_back(state);
   return next;
 }

@@ -28,6 +28,7 @@ struct SpecValue {
 struct SpecState {
   std::vector<SpecValue> values;  // sorted; with expired ones, which another clock may still show
   std::int64_t last_token = 0;    // or id; the highest that somebody was told
+  std::int64_t fence = 0;
   struct Lease {
     std::int64_t holder = 0, token = 0;  // 0: nobody; not told yet
     std::int64_t min_end = 0, max_end = 0;
@@ -40,7 +41,8 @@ struct SpecState {
 struct KeyOp {
   enum class Kind : std::uint8_t {
     Read,
-    Put,  // these three are plain
+    Put,      // these four are plain
+    Replace,  // a put that replaces all values, but perhaps not those of `versions`
     Delete,
     Touch,
     TouchVersion,  // the second half of a plain touch that no leader ran
@@ -50,6 +52,8 @@ struct KeyOp {
     Increment,
     GetDelete,
     Clear,  // DELETE
+    Fence,  // nothing but that
+    Unfence,
     Lock,
     Renew,
     Unlock,
@@ -61,6 +65,7 @@ struct KeyOp {
   std::int64_t argument = 0;              // a value, an amount, a holder or a token
   std::int64_t expires = kNeverExpires;   // of a lease: its length
   std::set<VersionNumber> versions = {};  // of a condition, or what a context covers
+  std::int64_t fence = 0;                 // the token that guards it; 0: none
 
   // Without an answer it takes effect at any time after its beginning, or never.
   Answer answer = Answer::None;
@@ -73,6 +78,7 @@ struct KeyOp {
 
   // What holds for writes that no leader has ordered (key_history.h).
   bool may_lose = false;
+  bool may_spare_all = false;             // of a Replace
   std::set<std::int64_t> unsettled = {};  // a read may show or lack these values
 
   std::size_t call = 0;  // for the story

@@ -109,6 +109,27 @@ TEST_CASE("linearizability: a lock has one holder, and tokens and ids rise") {
   CHECK_FALSE(holds({ok(0, Ids, 10, 1), ok(10, Clear, 0), ok(20, Ids, 1, 10)}));
 }
 
+TEST_CASE("linearizability: a fence holds without a value, and rises only with a success") {
+  const auto fenced = [](std::int64_t token, KeyOp op) {
+    op.fence = token;
+    return op;
+  };
+  const KeyOp fence = fenced(5, ok(0, Fence, 0)), stale = fenced(4, ok(20, Increment, 1, 1));
+  CHECK_FALSE(holds({fence, ok(10, Clear, 0), stale}));
+  CHECK(holds({fence, with(Answer::ConditionFailed, stale), ok(30, Increment, 1, 1)}));
+  CHECK(holds({fence, fenced(5, ok(10, Unfence, 0)), stale}));
+  CHECK(holds({fenced(5, with(Answer::ConditionFailed, onto(1, ok(0, PutIfVersion, 2)))), stale}));
+}
+
+TEST_CASE("linearizability: a put that replaces all takes one step") {
+  const KeyOp first = ok(0, PutIfAbsent, 1), both = shows(10, {{1, 1}, {2, 2}});
+  const KeyOp put = ok(10, Replace, 2), alone = shows(20, {{2, 2}});
+  CHECK(holds({first, put, alone}));
+  CHECK_FALSE(holds({first, put, both}));
+  CHECK(holds({first, onto(1, put), both}));
+  CHECK_FALSE(holds({first, onto(1, put), both, alone}));
+}
+
 TEST_CASE("linearizability: a search that is too long gives up") {
   std::vector<KeyOp> ops = {shows(10, {{-1, 1}})};
   for (int bit = 0; bit < 8; ++bit) ops.push_back(with(Answer::None, ok(0, Increment, 1 << bit)));
@@ -200,6 +221,15 @@ TEST_CASE_METHOD(Calls, "key history: only an unled put may lose, by its stamp o
   level = GENERATE("quorum", "one");
   put(2, is_led ? led(2) : plain(2), is_older ? 10 : 30);
   CHECK(may_show(1, plain(1)) == (!is_led && (is_older || level == "one")));
+}
+
+TEST_CASE_METHOD(Calls, "key history: no stamp excuses a lost put once the key is serial") {
+  const bool is_led = GENERATE(false, true);
+  const auto first = is_led ? led(1) : plain(1);
+  put(1, first, 20);
+  if (!is_led) call(Fence, 3, acked(first));
+  put(2, plain(2), 10);
+  CHECK_FALSE(may_show(1, first));
 }
 
 TEST_CASE_METHOD(Calls,

@@ -17,8 +17,10 @@ constexpr std::int64_t kAnyClockMs = 86'400'000;
 // The last error, if no call succeeds by then.
 std::optional<Error> SerialClients::try_until(Key& key, KeyOp::Kind kind, const SimProcess& node,
                                               Instant limit) {
+  KeyUse use = key.use;
+  use.is_fenced = false;
   for (bool is_overloaded = false;; scene_.pass(1s)) {
-    KeyCall& call = new_call(key, kind);
+    KeyCall& call = new_call(key, kind, use);
     // A busy key may have no room for more op-ids of callers, but must take those of the library.
     if (is_overloaded) call.id = {};
     call.level = "quorum";
@@ -113,7 +115,28 @@ bool SerialClients::has_row(const Key& key) {
   });
 }
 
+// The lowest token shows the checker whether the fence has held.
+void SerialClients::lift_fence(Key& key, Instant limit) {
+  KeyCall stale{
+      {.kind = KeyOp::Kind::Fence, .fence = 1, .begun = scene_.world.now()}, "quorum", "FENCE 1"};
+  stale.commands = {{"FENCE", "1"}};
+  KeyCall& call = key.history.add(std::move(stale));
+  attempt(key, call, &scene_.witness(), Door::kTimeout, [](const auto&) {});
+  scene_.world.run_until([&call] { return call.is_answered(); }, 2 * Door::kTimeout);
+  try_until(key, KeyOp::Kind::Unfence, scene_.witness(), limit);
+}
+
+// Keys with a fence have to outlast the purge of the others.
 void SerialClients::must_vanish(const std::vector<Key*>& keys) {
+  std::vector<Key*> fenced, others;
+  for (Key* key : keys) (key->use.is_fenced ? fenced : others).push_back(key);
+  await_purge(others);
+  const Instant limit = scene_.world.now() + kRecoveryTimeout;
+  for (Key* key : fenced) lift_fence(*key, limit);
+  await_purge(fenced);
+}
+
+void SerialClients::await_purge(const std::vector<Key*>& keys) {
   const Instant limit = scene_.world.now() + kSerialPurgeTimeout;
   for (Key* key : keys) {
     for (; has_row(*key); scene_.pass(5s)) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/sim/serial/replace_put.h"
+
 namespace parley::sim {
 namespace {
 
@@ -47,6 +49,11 @@ SerialClients::SerialClients(Scene& scene)
     for (const Duration pause : {5ms, 100ms}) after(pause, [this] { burst(draw_key(), 1, [] {}); });
   });
   for (std::uint32_t i = 0; i < kVisitors; ++i) after(1s, [this] { visit(); });
+  // These faults hardly ever give a clock that is slow enough to matter, and yet allowed.
+  for (const auto& node : scene.nodes) {
+    if (scene.has(Fault::Skew) || scene.has(Fault::Drift))
+      node->host().loop().set_wall_skew(-std::chrono::milliseconds(random_.below(200)));
+  }
   if (scene.has(Fault::ClientCut)) cut_a_link();
   watch_clocks();
 }
@@ -113,6 +120,9 @@ SerialClients::Key& SerialClients::draw_key() {
 
 void SerialClients::visit() {
   Key& key = draw_key();
+  const bool is_new = key.history.calls().empty() || key.history.is_purged();
+  if (is_new && key.use.kind == KeyUse::Kind::Value && !key.use.is_hash && random_.below(2) == 0)
+    return write_unaware(key, [this, &key] { go_on(key, 1, 1); });
   const int first_step = -static_cast<int>(random_.below(3));
   go_on(key, first_step, 1 + static_cast<int>(random_.below(random_.below(8) == 0 ? 16 : 4)));
 }
@@ -145,16 +155,33 @@ void SerialClients::burst(Key& key, int step, const std::function<void()>& done)
   }
 }
 
-KeyCall& SerialClients::new_call(Key& key, KeyOp::Kind kind) {
-  return key.history.add(draw_call(kind, key.use, key.history, scene_.world.now(), random_));
+// A put enters at an owner that has missed a whole put of the leader, or races with a condition.
+void SerialClients::write_unaware(Key& key, const std::function<void()>& done) {
+  using enum KeyOp::Kind;
+  const SimProcess* unaware = leave_unaware(key);
+  const auto read = [this, &key, done] { start_call(key, Read, nullptr, done); };
+  if (!scene_.history.is_lww(key.name)) {
+    start_call(key, Replace, unaware, [] {});
+    return after(4ms, [this, &key, read] { start_call(key, PutIfAbsent, nullptr, read); });
+  }
+  KeyCall& led = new_call(key, Put, key.use);
+  led.level = "serial";
+  attempt(key, led, nullptr, Door::kTimeout,
+          [this, &key, unaware, read](const auto&) { start_call(key, Put, unaware, read); });
+}
+
+KeyCall& SerialClients::new_call(Key& key, KeyOp::Kind kind, const KeyUse& use) {
+  if (kind == KeyOp::Kind::Replace && scene_.has(Feature::Secured)) kind = KeyOp::Kind::Put;
+  return key.history.add(draw_call(kind, use, key.history, scene_.world.now(), random_));
 }
 
 // A call with an op-id is repeated if its outcome is unknown, and at times for no reason.
 void SerialClients::start_call(Key& key, KeyOp::Kind kind, const SimProcess* node,
                                const std::function<void()>& done) {
-  KeyCall& call = new_call(key, kind);
+  KeyCall& call = new_call(key, kind, key.use);
   const auto repeat = [this, &key, &call] {
-    if (!call.id.is_nil() && call.op.kind != KeyOp::Kind::Touch)
+    if (!call.id.is_nil() && call.op.kind != KeyOp::Kind::Touch &&
+        call.op.kind != KeyOp::Kind::Replace)
       attempt(key, call, draw_node(), Door::kTimeout, [](const auto&) {});
   };
   if (random_.below(call.is_plain_write() ? 12 : 4) == 0)
@@ -203,12 +230,17 @@ void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Dur
                                       timeout,
                                       [ended](const auto& read) { ended(result_of_read(read)); }));
   }
+  if (op.kind == KeyOp::Kind::Replace) {
+    const SimProcess& at = node == nullptr || scene_.is_lost(*node) ? scene_.witness() : *node;
+    return replace_put(host_, at.address(), key.name, std::to_string(op.argument), timeout,
+                       [ended](const client::WriteResult& result) { ended({result}); });
+  }
   client::WriteOptions options;
   options.keyspace = keyspace_name(key.name);
   options.level = call.level;
   options.op = call.id;
   if (op.kind > KeyOp::Kind::Touch)
-    return client::run_apply(core, bare_key(key.name), commands_of(call), options, timeout, ended);
+    return client::run_apply(core, bare_key(key.name), call.commands, options, timeout, ended);
   client::PutItem item{bare_key(key.name), std::nullopt, std::nullopt};
   if (op.kind == KeyOp::Kind::Put) item.value = std::to_string(op.argument);
   if (call.read != nullptr && !call.read->result.context.empty())

@@ -47,7 +47,8 @@ class SerialClients {
   void visit();
   void go_on(Key& key, int step, int last_step);
   void burst(Key& key, int step, const std::function<void()>& done);
-  KeyCall& new_call(Key& key, KeyOp::Kind kind);
+  void write_unaware(Key& key, const std::function<void()>& done);
+  KeyCall& new_call(Key& key, KeyOp::Kind kind, const KeyUse& use);
   void start_call(Key& key, KeyOp::Kind kind, const SimProcess* node,
                   const std::function<void()>& done);
   // Null: by the library's routing.
@@ -61,7 +62,9 @@ class SerialClients {
   bool is_excused(const Key& key) const;
   bool has_converged(const Key& key);
   bool has_row(const Key& key);
+  void lift_fence(Key& key, Instant limit);
   void must_vanish(const std::vector<Key*>& keys);
+  void await_purge(const std::vector<Key*>& keys);
   void judge(const Key& key);
 
   Scene& scene_;
