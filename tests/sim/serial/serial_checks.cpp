@@ -96,6 +96,7 @@ void SerialClients::must_recover(bool has_purges) {
     std::optional<Error> error;
     if (is_readable && key.use.kind == KeyUse::Kind::Value)
       error = try_until(key, KeyOp::Kind::Read, node, limit);
+    scene_.pass(1ms);  // or the delete would excuse a read that finds nothing
     if (!error) error = try_until(key, KeyOp::Kind::Clear, node, limit);
     if (error) {
       return scene_.fail("available", key.name,
@@ -123,6 +124,7 @@ void SerialClients::lift_fence(Key& key, Instant limit) {
   KeyCall& call = key.history.add(std::move(stale));
   attempt(key, call, &scene_.witness(), Door::kTimeout, [](const auto&) {});
   scene_.world.run_until([&call] { return call.is_answered(); }, 2 * Door::kTimeout);
+  scene_.pass(1ms);  // so that the two are not concurrent
   try_until(key, KeyOp::Kind::Unfence, scene_.witness(), limit);
 }
 

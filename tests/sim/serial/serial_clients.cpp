@@ -31,7 +31,9 @@ SerialClients::SerialClients(Scene& scene)
     scene.listings.may_appear(name);
   }
   scene.ledger.on_serial_key = alive_.guard([this](const std::string& name, const auto& set) {
-    std::ranges::find(keys_, name, &Key::name)->history.stored(set, scene_.world.now());
+    Key& key = *std::ranges::find(keys_, name, &Key::name);
+    key.history.stored(set, scene_.world.now());
+    if (std::exchange(key.is_replaced_now, false)) race_with_replace(key);
   });
   scene.ledger.on_commit =
       alive_.guard([this, tell_others = scene.ledger.on_commit](const auto& node, const auto& name,
@@ -91,19 +93,24 @@ void SerialClients::stall(const SimProcess& one, const SimProcess& other) {
                            });
 }
 
-// On even links a put is everywhere before a leader has made its two rounds. So for a moment the
-// last owner hears nothing of the first one, and perhaps of others. Returns that owner, or null.
-const SimProcess* SerialClients::leave_unaware(const Key& key) {
-  // truth/standing.h would take it for a cut.
-  if (scene_.copies || scene_.has(Fault::OldCopy)) return nullptr;
-  if (is_stopped_ || !scene_.layouts->ledger().newest()) return nullptr;
+std::vector<const SimProcess*> SerialClients::owners_of(const Key& key) const {
+  if (!scene_.layouts->ledger().newest()) return {};
   std::vector<const SimProcess*> owners;
   for (const NodeId& owner : scene_.layouts->ledger().owners(key.name)) {
     const auto node =
         std::ranges::find(scene_.nodes, scene_.ledger.address_of(owner), &SimProcess::name);
     if (node != scene_.nodes.end()) owners.push_back(node->get());
   }
-  const bool is_alone = random_.below(2) == 0;
+  return owners;
+}
+
+// On even links a put is everywhere before a leader has made its two rounds. So for a moment the
+// last owner hears nothing of the first one, and perhaps of others. Returns that owner, or null.
+const SimProcess* SerialClients::leave_unaware(const Key& key, bool is_alone) {
+  // truth/standing.h would take it for a cut.
+  if (scene_.copies || scene_.has(Fault::OldCopy)) return nullptr;
+  if (is_stopped_) return nullptr;
+  const auto owners = owners_of(key);
   for (std::size_t i = 0; i + 1 < owners.size() && (i == 0 || is_alone); ++i)
     stall(*owners[i], *owners.back());
   return owners.empty() ? nullptr : owners.back();
@@ -142,7 +149,8 @@ void SerialClients::go_on(Key& key, int step, int last_step) {
 void SerialClients::burst(Key& key, int step, const std::function<void()>& done) {
   const std::uint64_t calls = (step == 0 ? 2 : 1) + random_.below(3);
   const Duration spread = random_.below(2) == 0 ? 1ms : 12ms;
-  const SimProcess* unaware = step == 0 && random_.below(3) != 0 ? leave_unaware(key) : nullptr;
+  const SimProcess* unaware =
+      step == 0 && random_.below(3) != 0 ? leave_unaware(key, random_.below(2) == 0) : nullptr;
   const auto left = std::make_shared<std::uint64_t>(calls);
   for (std::uint64_t i = 0; i < calls; ++i) {
     const bool is_plain = step < 0 || (step == 0 ? i % 2 == 0 : random_.below(3) == 0);
@@ -158,16 +166,29 @@ void SerialClients::burst(Key& key, int step, const std::function<void()>& done)
 // A put enters at an owner that has missed a whole put of the leader, or races with a condition.
 void SerialClients::write_unaware(Key& key, const std::function<void()>& done) {
   using enum KeyOp::Kind;
-  const SimProcess* unaware = leave_unaware(key);
-  const auto read = [this, &key, done] { start_call(key, Read, nullptr, done); };
   if (!scene_.history.is_lww(key.name)) {
-    start_call(key, Replace, unaware, [] {});
-    return after(4ms, [this, &key, read] { start_call(key, PutIfAbsent, nullptr, read); });
+    const auto owners = owners_of(key);
+    key.is_replaced_now = true;
+    return start_call(key, Replace, owners.empty() ? nullptr : owners.back(), done);
   }
+  const SimProcess* unaware = leave_unaware(key, false);
+  // Without the pauses, the checker would take the calls for concurrent.
+  const auto read = [this, &key, done] {
+    after(1ms, [this, &key, done] { start_call(key, Read, nullptr, done); });
+  };
   KeyCall& led = new_call(key, Put, key.use);
   led.level = "serial";
-  attempt(key, led, nullptr, Door::kTimeout,
-          [this, &key, unaware, read](const auto&) { start_call(key, Put, unaware, read); });
+  attempt(key, led, nullptr, Door::kTimeout, [this, &key, unaware, read](const auto&) {
+    after(1ms, [this, &key, unaware, read] { start_call(key, Put, unaware, read); });
+  });
+}
+
+// The put has read the key and has got its version, which no other owner knows yet.
+void SerialClients::race_with_replace(Key& key) {
+  leave_unaware(key, true);
+  after(1ms, [this, &key] { start_call(key, KeyOp::Kind::PutIfAbsent, nullptr, [] {}); });
+  for (int i = 0; i < 4; ++i)
+    after(60ms, [this, &key] { start_call(key, KeyOp::Kind::Read, nullptr, [] {}); });
 }
 
 KeyCall& SerialClients::new_call(Key& key, KeyOp::Kind kind, const KeyUse& use) {

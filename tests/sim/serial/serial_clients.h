@@ -35,6 +35,7 @@ class SerialClients {
     KeyUse use;
     KeyHistory history;
     bool has_lost_majority = false;
+    bool is_replaced_now = false;  // the next version that a store gets starts a race
   };
   using Then = std::function<void(const client::ApplyResult&)>;
 
@@ -42,12 +43,14 @@ class SerialClients {
   void watch_clocks();
   void cut_a_link();
   void stall(const SimProcess& one, const SimProcess& other);
-  const SimProcess* leave_unaware(const Key& key);
+  std::vector<const SimProcess*> owners_of(const Key& key) const;
+  const SimProcess* leave_unaware(const Key& key, bool is_alone);
   Key& draw_key();
   void visit();
   void go_on(Key& key, int step, int last_step);
   void burst(Key& key, int step, const std::function<void()>& done);
   void write_unaware(Key& key, const std::function<void()>& done);
+  void race_with_replace(Key& key);
   KeyCall& new_call(Key& key, KeyOp::Kind kind, const KeyUse& use);
   void start_call(Key& key, KeyOp::Kind kind, const SimProcess* node,
                   const std::function<void()>& done);
