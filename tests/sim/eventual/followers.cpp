@@ -117,7 +117,11 @@ void Followers::must_learn(const Follower& follower, const std::string& key, Ins
 }
 
 void Followers::must_catch_up() {
-  const Instant limit = host_.now() + ClientHost::kSettleTimeout;
+  // An expiry is told when its grace ends, and a seed may draw a longer one than the default.
+  Duration longer{};
+  for (const auto& node : host_.scene.nodes)
+    longer = std::max<Duration>(longer, node->config().replication.expiry_grace() - 60s);
+  const Instant limit = host_.now() + ClientHost::kSettleTimeout + longer;
   for (const Follower& follower : followers_) {
     if (is_blocked(follower)) {
       host_.count("feed", "followers excused");
