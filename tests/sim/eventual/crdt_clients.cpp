@@ -28,7 +28,17 @@ CrdtClients::CrdtClients(ClientHost& host) : host_(host) {
     if (host.scene.history.is_lww(full_key(keyspace, "")) && !host.one_in(16)) continue;
     keys_.push_back({host.make_key("crdt" + std::to_string(keys_.size()), keyspace), host.one_in(2),
                      host.one_in(4), host.one_in(6), host.one_in(3)});
+    keys_.back().expires = !keys_.back().is_deleted && host.one_in(2);
   }
+  watch_clocks();
+}
+
+void CrdtClients::watch_clocks() {
+  for (const auto& node : host_.scene.nodes) {
+    const auto skew = std::abs(node->wall().millis - fake::wall_at(host_.now()).millis);
+    max_skew_ = std::max<Duration>(max_skew_, std::chrono::milliseconds(skew));
+  }
+  host_.work_after(100ms, [this] { watch_clocks(); });
 }
 
 void CrdtClients::start() {
@@ -48,6 +58,38 @@ void CrdtClients::rush() {
   for (std::uint64_t i = host_.random.below(3); i < 3; ++i)
     host_.work_after(host_.one_in(2) ? 1ms : 15ms, [this, &key] { update(key); });
   host_.work_after(100ms, [this, &key] { read(key, false); });
+  if (!key.expires || !host_.one_in(3)) return;
+  const Duration ttl = std::chrono::milliseconds(1000 + host_.random.below(5000));
+  const Instant expires = host_.now() + ttl;
+  host_.work_after(5ms, [=, this, &key] { touch(key, expires); });
+  if (host_.one_in(3)) return;
+  // A replica that misses the second touch takes the value for expired at the last update.
+  host_.work_after(ttl, [=, this, &key] {
+    if (host_.one_in(2)) update(key);
+    touch(key, host_.one_in(2) ? Instant::max() : expires + 1h);
+    host_.work_after(2 * ttl, [this, &key] { update(key); });
+  });
+}
+
+void CrdtClients::touch(Key& key, Instant expires) {
+  client::WriteOptions options;
+  options.keyspace = keyspace_name(key.name);
+  options.level = "quorum";
+  if (expires != Instant::max()) options.expiry = Expiry::at(fake::wall_at(expires));
+  CrdtTouch& op = key.history.touch({host_.now(), expires});
+  const std::string text = "a touch until " + std::to_string(options.expiry.millis);
+  host_.tell(key.name, text);
+  const auto then = [this, &key, &op, text](const client::WriteResult& result) {
+    host_.tell(key.name, text + " is " + text_of(result) + (result.found ? ", found" : ""));
+    host_.count("CRDTs", std::string("touches ") + text_of(result.outcome));
+    if (!result.error && result.found) op.stored = host_.now();
+    // One whose time has passed is a delete, even if it finds no value.
+    const bool is_idle =
+        !result.error && !result.found && op.expires > host_.now() + read_end().slack;
+    op.has_effect = result.outcome != client::Outcome::NotWritten && !is_idle;
+  };
+  host_.any_core().run(client::expire_call({bare_key(key.name), std::nullopt, std::nullopt},
+                                           options, Door::kTimeout, host_.alive.guard(then)));
 }
 
 std::string CrdtClients::draw_level(const Key& key) {
@@ -117,7 +159,7 @@ void CrdtClients::read(Key& key, bool then_deletes) {
 void CrdtClients::judge(const Key& key, const std::vector<client::Value>& values, Instant begun) {
   host_.tell(key.name, "a read shows " + text_of(values));
   const auto elements = crdt_elements(values);
-  auto violation = elements ? key.history.read(*elements, begun)
+  auto violation = elements ? key.history.read(*elements, begun, read_end())
                             : Violation{"twice", "", "no updates add up to " + text_of(values)};
   if (violation) violation->key = key.name;
   host_.judge("CRDTs", "reads", elements && host_.is_excused(key.name), violation);
@@ -141,11 +183,18 @@ void CrdtClients::must_count() {
     }
     // An earlier owner may still have to hand over what it alone has.
     const Instant limit = host_.now() + ClientHost::kSettleTimeout;
-    for (; const auto result = host_.must_read(key.name); host_.scene.pass(2s)) {
+    for (;; host_.scene.pass(2s)) {
+      host_.scene.pass(1ms);  // so that the read begins after all that is stored
+      const Instant begun = host_.now();
+      const auto result = host_.must_read(key.name);
+      if (!result) break;
       const auto elements = crdt_elements(result->values);
-      const bool is_behind = elements && key.history.read(*elements, host_.now());
+      const bool is_behind = elements && key.history.read(*elements, begun, read_end());
       if (is_behind && host_.now() < limit && !host_.is_excused(key.name)) continue;
-      judge(key, result->values, host_.now());
+      judge(key, result->values, begun);
+      // The checks that follow need records that no longer change by themselves.
+      if (key.expires && !result->context.empty())
+        host_.write({key.name, std::nullopt, result->context}, [](const auto&) {});
       break;
     }
     host_.count("CRDTs", "adds that had to win", key.history.winning_adds());

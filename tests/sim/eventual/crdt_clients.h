@@ -1,5 +1,5 @@
 // Clients that update counters and CRDT sets at any level and node, several at nearly the same
-// moment. Some keys are deleted now and then, and some are serial.
+// moment. Some keys are deleted now and then, some get and lose an expiry, and some are serial.
 #pragma once
 
 #include "tests/sim/eventual/client_host.h"
@@ -22,6 +22,7 @@ class CrdtClients {
   struct Key {
     std::string name;
     bool is_counter = false, is_deleted = false, is_serial = false, has_only_majorities = false;
+    bool expires = false;
     std::size_t member = 0;  // that updates of a set name now; earlier ones keep their outcome
     CrdtHistory history = {};
     // What the first store that had a version knew then.
@@ -31,6 +32,9 @@ class CrdtClients {
   };
   std::string draw_level(const Key& key);
   void update(Key& key);
+  void touch(Key& key, Instant expires);
+  void watch_clocks();
+  CrdtReadEnd read_end() const { return {host_.now(), 200ms + 2 * max_skew_}; }
   void ended(Key& key, CrdtOp& op, const client::WriteResult& result);
   void read(Key& key, bool then_deletes);
   void judge(const Key& key, const std::vector<client::Value>& values, Instant begun);
@@ -39,6 +43,7 @@ class CrdtClients {
   ClientHost& host_;
   std::vector<Key> keys_;
   std::size_t bursts_ = 0;
+  Duration max_skew_{};
 };
 
 }  // namespace parley::sim

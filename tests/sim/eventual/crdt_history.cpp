@@ -53,19 +53,50 @@ bool CrdtHistory::is_removed(const CrdtOp& add, Instant by) const {
   return std::ranges::any_of(ops_, removes) && std::ranges::none_of(ops_, is_undone);
 }
 
-std::optional<Violation> CrdtHistory::read(const std::set<std::size_t>& elements,
-                                           Instant begun) const {
-  std::set<std::size_t> added, kept;
+// An expiry spares an add if a later touch came in time, or if the add knew that it had passed.
+bool CrdtHistory::may_have_expired(const CrdtOp& add, CrdtReadEnd end) const {
+  return std::ranges::any_of(touches_, [&](const CrdtTouch& touch) {
+    if (!touch.has_effect || touch.expires > end.at + end.slack) return false;
+    const Instant in_time = touch.expires - end.slack;
+    if (touch.stored >= in_time) return true;
+    if (add.is_majority && add.begun > touch.expires + end.slack) return false;
+    return std::ranges::none_of(touches_, [&](const CrdtTouch& later) {
+      return later.begun > touch.stored && later.stored < in_time;
+    });
+  });
+}
+
+bool CrdtHistory::has_expired(const CrdtOp& add, Instant by, Duration slack) const {
+  return std::ranges::any_of(touches_, [&](const CrdtTouch& touch) {
+    if (touch.expires >= by || touch.expires + slack >= by) return false;
+    const auto may_win = [&](const CrdtTouch& other) {
+      return &other != &touch && other.has_effect && other.stored >= touch.begun &&
+             other.begun < touch.expires + slack;
+    };
+    return std::max(add.stored, touch.stored) < touch.expires - slack &&
+           std::ranges::none_of(touches_, may_win);
+  });
+}
+
+std::optional<Violation> CrdtHistory::read(const std::set<std::size_t>& elements, Instant begun,
+                                           CrdtReadEnd end) const {
+  std::set<std::size_t> added, unexpired, kept;
   for (const CrdtOp& op : ops_) {
     if (op.kind != CrdtOp::Kind::Add || !op.has_effect) continue;
     added.insert(op.element);
-    if (!is_removed(op, begun)) kept.insert(op.element);
+    if (has_expired(op, begun, end.slack)) continue;
+    unexpired.insert(op.element);
+    // A removal does not see what has expired, and a late touch may bring that back.
+    const bool is_in_doubt = may_have_expired(op, end);
+    if (is_in_doubt || !is_removed(op, begun)) kept.insert(op.element);
+    if (is_in_doubt) continue;
     if (op.stored < begun && !elements.contains(op.element) && !may_be_removed(op))
       return Violation{"lost", "", "a read lacks element " + std::to_string(op.element)};
   }
   for (const std::size_t element : elements) {
     if (kept.contains(element)) continue;
-    return Violation{added.contains(element) ? "resurrected" : "ghost", "",
+    const char* rule = unexpired.contains(element) ? "resurrected" : "expired";
+    return Violation{added.contains(element) ? rule : "ghost", "",
                      "a read has element " + std::to_string(element)};
   }
   return std::nullopt;

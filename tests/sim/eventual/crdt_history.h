@@ -23,6 +23,19 @@ struct CrdtOp {
   std::optional<replication::VersionVector> seen = {};  // it knew of nothing else
 };
 
+// A change of the expiry at a majority. Instant::max(): never.
+struct CrdtTouch {
+  Instant begun{}, expires{};
+  Instant stored = Instant::max();  // it was acknowledged, and found a value
+  bool has_effect = true;
+};
+
+// When a read has ended, and by how much the nodes' clocks may have been off until then.
+struct CrdtReadEnd {
+  Instant at{};
+  Duration slack{};
+};
+
 class CrdtHistory {
  public:
   static constexpr std::size_t kMaxCounterUpdates = 30;
@@ -31,18 +44,23 @@ class CrdtHistory {
   static std::optional<std::set<std::size_t>> elements_in(std::int64_t total);
 
   CrdtOp& add(const CrdtOp& op) { return ops_.emplace_back(op); }
+  CrdtTouch& touch(const CrdtTouch& one) { return touches_.emplace_back(one); }
   const std::deque<CrdtOp>& ops() const { return ops_; }
 
   // The violation names no key. Below a majority, `begun` is Instant::min().
-  std::optional<Violation> read(const std::set<std::size_t>& elements, Instant begun) const;
+  std::optional<Violation> read(const std::set<std::size_t>& elements, Instant begun,
+                                CrdtReadEnd end = {}) const;
   // Acknowledged adds that a later or concurrent removal has not seen, and no other has.
   std::size_t winning_adds() const;
 
  private:
   bool may_be_removed(const CrdtOp& add) const;
   bool is_removed(const CrdtOp& add, Instant by) const;
+  bool may_have_expired(const CrdtOp& add, CrdtReadEnd end) const;
+  bool has_expired(const CrdtOp& add, Instant by, Duration slack) const;
 
   std::deque<CrdtOp> ops_;
+  std::deque<CrdtTouch> touches_;
 };
 
 }  // namespace parley::sim

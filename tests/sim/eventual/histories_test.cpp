@@ -101,6 +101,26 @@ TEST_CASE("CRDT history: only a removal that has seen an add takes it away") {
   CHECK(rule_of(history.read({7}, at(7))) == "resurrected");
 }
 
+TEST_CASE("CRDT history: the last touch that came in time decides what expires") {
+  CrdtHistory history;
+  const auto read = [&](const std::set<std::size_t>& elements, int second) {
+    return rule_of(history.read(elements, at(second), {at(second), 1s}));
+  };
+  history.add({CrdtOp::Kind::Add, 7, at(1), true, at(2), at(2)});
+  history.touch({at(3), at(10), at(4)});
+  CHECK(read({}, 8) == "lost");
+  CHECK(read({}, 10) == "none");
+  CHECK(read({7}, 10) == "none");
+  CHECK(read({7}, 12) == "expired");
+  history.add({CrdtOp::Kind::Add, 8, at(12), true, at(13), at(13)});
+  CHECK(read({}, 14) == "lost");
+  CrdtTouch& never = history.touch({at(5), Instant::max()});
+  CHECK(read({8}, 14) == "none");
+  CHECK(read({7, 8}, 14) == "none");
+  never.stored = at(6);
+  CHECK(read({8}, 14) == "lost");
+}
+
 TEST_CASE("feed mirror: a state may repeat or follow a purge, but not go back") {
   const std::vector<client::Value> values{{"value", {}}};
   FeedMirror mirror;
