@@ -5,6 +5,14 @@
 #include "replication/write/pass_ledger.h"
 
 namespace parley::replication {
+namespace {
+
+ReadReach reach_of(const ReplicaPlan& plan, std::size_t owners) {
+  if (owners >= plan.owners.size()) return ReadReach::All;
+  return owners >= plan.majority ? ReadReach::Majority : ReadReach::Minority;
+}
+
+}  // namespace
 
 CrdtOperation::CrdtOperation(Coordination& parts, SerialRequest&& request, PassOn pass_on,
                              std::function<void(SerialReply&&)> reply, std::function<void()> ended)
@@ -78,16 +86,17 @@ void CrdtOperation::ask_next() {
   }));
 }
 
+void CrdtOperation::mint_in_turn() {
+  timer_.at(request_.write.deadline, [this] {
+    finish(SerialReply::failure(
+        {ErrorCode::Overloaded, "commands of other requests left it no time", 100}));
+  });
+  parts_.leader->throttle().run(alive_.guard([this] { mint_here(); }));
+}
+
 void CrdtOperation::read_here() {
-  const auto mint_in_turn = [this] {
-    timer_.at(request_.write.deadline, [this] {
-      finish(SerialReply::failure(
-          {ErrorCode::Overloaded, "commands of other requests left it no time", 100}));
-    });
-    parts_.leader->throttle().run(alive_.guard([this] { mint_here(); }));
-  };
   if (plan_.required == 1) return mint_in_turn();
-  const auto then = [this, mint_in_turn](ReadReply&& read) {
+  const auto then = [this](ReadReply&& read) {
     if (!read.error) return read.is_serial ? ask_leader() : mint_in_turn();
     read.error->message.insert(0, "not written, as the read before it failed: ");
     on_answer(SerialReply::failure(*read.error));
@@ -97,6 +106,23 @@ void CrdtOperation::read_here() {
       parts_, ReadRequest{write.keyspace, write.key, write.level, write.deadline}, false, then,
       [] {});
   read_->start();
+}
+
+// This read only lets expired values go, so the update goes on if it fails.
+void CrdtOperation::read_wider(ReadReach reach) {
+  const auto then = [this, reach](ReadReply&& read) {
+    if (!read.error && read.is_serial) return ask_leader();
+    if (!read.error) wider_reach_ = reach;
+    mint_in_turn();
+  };
+  const WriteRequest& write = request_.write;
+  const Instant now = parts_.world.loop.now();
+  const Duration timeout =
+      std::min<Duration>(parts_.world.options.replica_patience(), (write.deadline - now) / 3);
+  const Level level{reach == ReadReach::All ? Level::Kind::All : Level::Kind::Quorum, 0};
+  wider_read_ = std::make_unique<ReadOperation>(
+      parts_, ReadRequest{write.keyspace, write.key, level, now + timeout}, false, then, [] {});
+  wider_read_->start();
 }
 
 void CrdtOperation::mint_here() {
@@ -109,6 +135,12 @@ void CrdtOperation::mint_here() {
                  after_mark(time.now, world.rpc.fence().numbers().mark),
                  is_unconfirmed && world.clock_trouble && world.clock_trouble(),
                  request_.write.expiry, world.options.value_bytes_most()});
+  update_->is_time_confirmed = !is_unconfirmed;
+  update_->settled = {time.now.millis - to_millis(world.options.expiry_grace())};
+  update_->purged = world.rpc.fence().numbers().horizon;
+  update_->reach = wider_reach_.value_or(reach_of(plan_, plan_.required));
+  if (wider_reach_) update_->read.merge(wider_read_->merged());
+  if (!wider_read_) update_->max_reach = reach_of(plan_, plan_.up_count());
   WriteRequest write = request_.write;
   write.value.emplace();
   is_writing_ = true;
@@ -128,6 +160,8 @@ void CrdtOperation::on_minted(WriteReply&& written) {
   // The record had to come from the disk.
   if (update_->work > 0) parts_.leader->throttle().spend(std::exchange(update_->work, 0));
   if (written.error && written.error->code == ErrorCode::SerialKey) return ask_leader();
+  if (const auto wanted = update_->wanted_read; wanted && written.outcome == Outcome::NotWritten)
+    return timer_.after(0ms, [this, reach = *wanted] { read_wider(reach); });
   SerialReply reply{{std::move(written)}};
   reply.has_changed = !reply.error;
   if (reply.error && reply.error->code == ErrorCode::ConditionFailed) reply.error.reset();

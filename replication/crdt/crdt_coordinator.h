@@ -26,6 +26,8 @@ class CrdtOperation {
   void plan_and_ask();
   void ask_next();
   void read_here();
+  void read_wider(ReadReach reach);
+  void mint_in_turn();
   void mint_here();
   void on_minted(WriteReply&& written);
   void ask_leader();
@@ -41,7 +43,8 @@ class CrdtOperation {
   std::vector<std::size_t> unasked_;  // the first one is next
   ClockGate clock_gate_;
   ClockWait clock_wait_;
-  std::unique_ptr<ReadOperation> read_;
+  std::unique_ptr<ReadOperation> read_, wider_read_;
+  std::optional<ReadReach> wider_reach_;  // set if the wider read has succeeded
   std::shared_ptr<CrdtUpdate> update_;
   std::unique_ptr<DirectWrite> write_;
   bool is_writing_ = false;

@@ -19,8 +19,10 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   before.merge(local.set);
   if (!std::ranges::all_of(before.siblings(), &Sibling::is_understood))
     return Error{ErrorCode::Unsupported, "the value was written by a later version of Parley"};
-  // It might take a live value for expired, and replace it.
+  // It might take a live value for expired.
   if (update.is_clock_wrong && first_expiry(before) != kNoExpiry) return unconfirmed_clock();
+  // An owner with a slower clock must not join them with the generation that follows.
+  if (update.is_time_confirmed) drop_expired_values(before, update.now);
 
   values::KeyState state = key_state_of(request.key.key, before, update.now);
   state.default_expiry = update.default_expiry;
@@ -32,18 +34,28 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   update.replies = std::move(*replies);
   if (state.change == values::KeyState::Change::None) return Error{ErrorCode::ConditionFailed, {}};
 
+  ExpiredSiblings expired(before, update.now, update.purged, limits.set_bytes_most);
+  if (update.is_time_confirmed) expired.drop_confirmed(update.reach, update.settled);
+  const Status room = expired.check_room(state.value ? state.value->size() : 0);
+  // The read may wait in vain, so it is tried once for each generation while there is room.
+  const bool may_read = update.is_time_confirmed && (state.versions.empty() || !room);
+  const ReadReach wanted = expired.wanted_read(update.settled);
+  if (may_read && update.reach < wanted && wanted <= update.max_reach) {
+    update.wanted_read = wanted;
+    return Error{ErrorCode::ConditionFailed, {}};
+  }
+  if (!room) return room.error();
+
   MintRequest write = request;
   write.value = std::move(state.value);
   write.seen = context_of_read(before);
   write.type = state.type;
   write.expires = state.expires;
-  write.written = state.expires == kNoExpiry ? 0 : next_stamp(update.now, 0);
   auto decision = decide_mint(std::move(local), write, own, epochs, limits);
-  if (!decision) return decision;
-  const auto made =
-      std::ranges::find(decision->set.siblings_to_edit(), decision->dot, &Sibling::dot);
-  if (const Status stored = store_crdt(*made, before, state, limits.set_bytes_most); !stored)
-    return stored.error();
+  if (!decision || decision->again) return decision;
+  const Status stored = store_crdt(decision->set, decision->dot, before, expired.take(), state,
+                                   limits.set_bytes_most);
+  if (!stored) return stored.error();
   return decision;
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/expiry.h"
+#include "replication/crdt/expired_siblings.h"
 #include "replication/version/mint.h"
 
 namespace parley::replication {
@@ -15,14 +16,19 @@ struct CrdtUpdate {
   bool is_clock_wrong = false;
   Expiry default_expiry = {};
   std::size_t max_value_bytes = 1_MiB;
+  bool is_time_confirmed = false;
+  WallTime settled = {}, purged = {};         // as in ExpiredSiblings
+  ReadReach reach = ReadReach::Minority;      // of `read`
+  ReadReach max_reach = ReadReach::Minority;  // of a further read that the decision may ask for
 
   // Set by the decision.
   std::vector<CommandReply> replies = {};
   std::size_t work = 0;
+  std::optional<ReadReach> wanted_read = {};
 };
 
 // For a request with an update. Errors: those of decide_mint(), ClockSkew, and ConditionFailed if
-// the commands have their replies and change nothing.
+// the commands have their replies and change nothing, or if it wants a read first.
 Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& request,
                                         const StorageId& own, EpochSource& epochs,
                                         const MintLimits& limits);

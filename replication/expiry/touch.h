@@ -2,7 +2,7 @@
 #pragma once
 
 #include "replication/requests.h"
-#include "replication/version/expiry.h"
+#include "replication/version/crdt_expiry.h"
 #include "replication/version/purgeable.h"
 
 namespace parley::replication {
@@ -23,13 +23,12 @@ inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& ex
   TouchDecision out;
   // A purge may be erasing these, even if this node's clock has gone back.
   for (Sibling& one : read.siblings_to_edit()) {
-    if (purge_time(one) > mark) continue;
-    one.tombstone = true;
-    one.value.clear();
+    if (purge_time(one) <= mark) sweep_value(one);
   }
   std::vector<Sibling> live = live_siblings(read, now);
   out.found.values = static_cast<std::uint32_t>(live.size());
-  for (const Sibling& one : live) out.found.had_expiry |= expiry_item(one).expires != kNoExpiry;
+  for (const Sibling& one : read.siblings())
+    out.found.had_expiry |= is_live(one, now) && expiry_item(one).expires != kNoExpiry;
   out.found.bytes = static_cast<std::uint32_t>(read.value_bytes());
   const WallTime expires = expiry_time(expiry, now);
   if (live.empty() && !(has_passed(expires, now) && has_expiry(read))) return out;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "replication/version/expiry.h"
+#include "replication/version/crdt_expiry.h"
 
 namespace parley::replication {
 namespace {
@@ -237,15 +237,14 @@ Result<InspectCopyReply> describe_copy(const Result<LocalCopy>& copy) {
     text += more;
   };
   const auto visible = set.visible();
-  if (const auto value = std::ranges::find(visible, false, &Sibling::tombstone);
-      value != visible.end())
-    reply.type = value->type();
+  const auto value = std::ranges::find_if(
+      visible, [](const Sibling& one) { return !one.tombstone && !is_swept(one); });
+  if (value != visible.end()) reply.type = value->type();
   for (const Sibling& sibling : visible) join(reply.version, to_text(sibling.dot));
   for (const auto& [actor, counter] : set.context().entries()) {
     join(reply.context, to_text(Dot{actor, counter}));
   }
-  reply.tombstone = !visible.empty() && std::all_of(visible.begin(), visible.end(),
-                                                    [](const Sibling& s) { return s.tombstone; });
+  reply.tombstone = !visible.empty() && value == visible.end();
   return reply;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "replication/batch/batch_record.h"
+#include "replication/crdt/expired_siblings.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/expiry/touch.h"
 #include "replication/serial/absorption.h"
@@ -250,9 +251,11 @@ Result<Execution::Applied> Execution::open_batch(const WriteRequest& write) {
 
 Status Execution::update_crdt(values::KeyState& state) {
   VersionSet before = set_;
-  replace_all(std::move(state.value), state.type, state.expires);
+  ExpiredSiblings expired(before, state.now, time_.mark, settings_.limits.set_bytes_most);
+  expired.drop_confirmed(ReadReach::Majority);
+  const Dot dot = replace_all(std::move(state.value), state.type, state.expires);
   Status stored =
-      store_crdt(set_.siblings_to_edit().front(), before, state, settings_.limits.set_bytes_most);
+      store_crdt(set_, dot, before, expired.take(), state, settings_.limits.set_bytes_most);
   if (!stored) set_ = std::move(before);
   return stored;
 }

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
 #include <set>
 
 #include "base/codec.h"
 #include "base/collection.h"
 #include "base/hash.h"
-#include "replication/version/expiry.h"
+#include "replication/version/crdt_expiry.h"
 
 namespace parley::replication {
 namespace {
@@ -174,6 +175,17 @@ Bytes updated_set(CrdtState set, const Sibling& made, const std::set<ByteView>& 
   return encode_crdt(set);
 }
 
+void put_back_siblings(VersionSet& set, std::vector<Sibling> siblings) {
+  std::ranges::move(set.siblings_to_edit(), std::back_inserter(siblings));
+  std::ranges::stable_sort(siblings, {}, &Sibling::dot);
+  VersionSet all;
+  for (Sibling& one : siblings) {
+    if (!all.context().covers(one.dot)) all.write({}, std::move(one));
+  }
+  for (const auto& [actor, counter] : set.context().entries()) all.add_unused_dot({actor, counter});
+  set = std::move(all);
+}
+
 }  // namespace
 
 void join_crdts(std::vector<Sibling>& live) {
@@ -187,13 +199,23 @@ bool holds_crdt(const VersionSet& set, WallTime now) {
   });
 }
 
-Status store_crdt(Sibling& made, const VersionSet& before, const values::KeyState& state,
+Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
+                  std::vector<Sibling> expired, const values::KeyState& state,
                   std::size_t max_bytes) {
   CrdtState known;
   for (const Sibling& one : before.siblings()) {
     if (is_live(one, state.now)) known = join(known, decode_crdt(one));
   }
-  known.seen.merge(before.context());
+  for (const Element& one : known.elements) known.seen.add(one.dot);  // those of puts
+  Sibling& stored = *std::ranges::find(set.siblings_to_edit(), dot, &Sibling::dot);
+  const std::uint64_t generation = inherit_generation(stored, before, state.now);
+  Sibling made = stored;
+  if (expired.empty()) {
+    known.seen.merge(before.context());
+  } else {
+    // The owner's own dot would cover what it has added to the expired values.
+    made.dot.actor.epoch ^= generation;
+  }
   known.seen.add(made.dot);
   auto value = made.type() == ValueType::Counter
                    ? updated_counter(std::move(known), made)
@@ -204,7 +226,8 @@ Status store_crdt(Sibling& made, const VersionSet& before, const values::KeyStat
                                           std::to_string(max_bytes) +
                                           " bytes; spread it over several keys"};
   }
-  made.value = std::move(*value);
+  stored.value = std::move(*value);
+  if (!expired.empty()) put_back_siblings(set, std::move(expired));
   return Done{};
 }
 

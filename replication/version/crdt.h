@@ -1,7 +1,7 @@
 // Counters and sets that merge by themselves (Bieniusa et al. 2012, "An optimized conflict-free
 // replicated set"). Pure.
 //
-// An update is an ordinary write that replaces all siblings which its owner knows, so replicas
+// An update is an ordinary write that replaces the siblings which its owner joins, so replicas
 // merge it like any other. Its value lists *elements*, each with the dot that made it, and the
 // context that it has seen. Readers join the siblings: an element stays unless some sibling has
 // seen its dot and lacks it. The elements of a set are its members. A counter has one for each
@@ -23,9 +23,11 @@ void join_crdts(std::vector<Sibling>& live);
 
 bool holds_crdt(const VersionSet& set, WallTime now);
 
-// `made` has replaced all of `before`, and its value is what commands made of the joined one. This
-// gives it the form that merges. Error: TooLarge.
-Status store_crdt(Sibling& made, const VersionSet& before, const values::KeyState& state,
+// In `set`, the write `dot` has replaced all of `before`, and its value is what commands made of
+// the joined one. This gives it the form that merges and its generation (crdt_expiry.h), and puts
+// `expired` back beside it. Error: TooLarge.
+Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
+                  std::vector<Sibling> expired, const values::KeyState& state,
                   std::size_t max_bytes);
 
 }  // namespace parley::replication

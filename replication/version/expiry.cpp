@@ -5,6 +5,7 @@
 
 #include "base/codec.h"
 #include "replication/version/crdt.h"
+#include "replication/version/crdt_expiry.h"
 #include "replication/version/purgeable.h"
 #include "replication/version/sent_write.h"
 
@@ -43,7 +44,8 @@ WallTime expiry_time(const Expiry& expiry, WallTime now) {
 }
 
 bool is_live(const Sibling& sibling, WallTime now) {
-  return !sibling.tombstone && !has_passed(expiry_item(sibling).expires, now);
+  if (sibling.tombstone || sibling.items.empty()) return !sibling.tombstone;
+  return !has_passed(expiry_item(sibling).expires, now) && !is_swept(sibling);
 }
 
 bool has_expiry(const VersionSet& set) {
@@ -54,7 +56,7 @@ bool has_expiry(const VersionSet& set) {
 WallTime first_expiry(const VersionSet& set) {
   WallTime first = kNoExpiry;
   for (const Sibling& sibling : set.siblings()) {
-    if (sibling.items.empty() || sibling.tombstone) continue;
+    if (sibling.items.empty() || sibling.tombstone || is_swept(sibling)) continue;
     const WallTime expires = expiry_item(sibling).expires;
     if (first == kNoExpiry || has_passed(expires, first)) first = expires;
   }
@@ -109,9 +111,8 @@ std::size_t drop_expired_values(VersionSet& set, WallTime time) {
     return dropped;
   }
   for (Sibling& sibling : set.siblings_to_edit()) {
-    if (sibling.tombstone || is_live(sibling, time)) continue;
-    sibling.tombstone = true;
-    sibling.value.clear();
+    if (sibling.tombstone || is_live(sibling, time) || is_swept(sibling)) continue;
+    sweep_value(sibling);
     ++dropped;
   }
   return dropped;

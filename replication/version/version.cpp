@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/items.h"
 #include "replication/version/batch_dot.h"
+#include "replication/version/crdt_expiry.h"
 #include "replication/version/expiry.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
@@ -270,6 +271,9 @@ bool VersionSet::merge(const VersionSet& other) {
     return false;
   }
   if (stamp() != 0 || other.stamp() != 0) return keep_latest(other);
+  GenerationTouches touches;
+  touches.collect(siblings_);
+  touches.collect(other.siblings_);
   std::vector<Sibling> out;
   auto mine = siblings_.begin();
   auto theirs = other.siblings_.begin();
@@ -290,6 +294,7 @@ bool VersionSet::merge(const VersionSet& other) {
     }
   }
   if (out.empty()) out = least_batch_write(siblings_, other.siblings_);
+  touches.apply_to(out);
   siblings_ = std::move(out);
   merge_context(other.context_);
   return false;
@@ -304,6 +309,7 @@ bool VersionSet::replaces(const VersionSet& other) const {
   if (context_.retries() != nullptr || other.context_.retries() != nullptr) return false;
   if (!context_.covers(other.context_)) return false;
   if (stamp() != 0 || other.stamp() != 0) return stamp() > other.stamp();
+  if (std::ranges::any_of(other.siblings_, GenerationTouches::has_crdt_expiry)) return false;
   return std::none_of(siblings_.begin(), siblings_.end(),
                       [&](const Sibling& held) { return other.context_.covers(held.dot); });
 }

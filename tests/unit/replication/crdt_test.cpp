@@ -2,6 +2,7 @@
 
 #include "base/collection.h"
 #include "replication/crdt/crdt_update.h"
+#include "replication/expiry/touch.h"
 #include "replication/read/read_reply.h"
 #include "tests/unit/replication/layout_cluster.h"
 
@@ -11,16 +12,27 @@ namespace {
 struct CrdtOwner final : EpochSource {
   EpochBounds bounds() const override { return {floor, 0, next}; }
   std::optional<std::uint64_t> draw() override { return next++; }
-  void run(const Command& command) {
+  bool run(const Command& command, WallTime now = {1}, Expiry ttl = {}) {
     MintRequest request;
-    request.update = std::make_shared<CrdtUpdate>(CrdtUpdate{{command}, {}, {1}});
+    request.update = std::make_shared<CrdtUpdate>(CrdtUpdate{{command}, {}, now, false, ttl});
+    request.update->is_time_confirmed = true;
+    request.update->reach = reach;
     const auto minted =
         decide_crdt_update({storage::Condition::Sound, set}, request, id, *this, {64, 4_MiB});
     if (minted) set = *VersionSet::decode(minted->set.encode());
+    return minted.ok();
+  }
+  void touch(Expiry expiry, WallTime now) {
+    set.merge(decide_touch(set, Touch::Yes, expiry, now).set);
+  }
+  std::string shown(WallTime now) const {
+    const auto values = read_values(set, now);
+    return values.empty() ? "nothing" : values.front().value;
   }
 
   StorageId id;
   std::uint64_t floor = 0, next = 1;
+  ReadReach reach = ReadReach::Minority;
   VersionSet set;
   std::set<int> additions, removals;  // that it has seen, by the step of the addition
 };
@@ -64,6 +76,81 @@ TEST_CASE("crdt: each owner shows what it has seen, once (random updates and mer
     REQUIRE(shown[0].value ==
             (counts ? std::to_string(total) : encode_collection(ValueType::CrdtSet, members)));
   }
+}
+
+std::vector<CrdtOwner> crdt_owners(Random random) {
+  std::vector<CrdtOwner> owners(3);
+  for (CrdtOwner& owner : owners) owner.id = random.id<StorageId>();
+  return owners;
+}
+
+// The first owner keeps the counter alive. The others hear of that late, sweep it and begin anew.
+TEST_CASE("crdt: every update counts while the expiry slides (random merges)", "[crdt]") {
+  Random random(GENERATE(range(std::uint64_t{1}, std::uint64_t{21})));
+  auto owners = crdt_owners(random.fork("ids"));
+  const Expiry ttl = random.below(2) == 0 ? Expiry::never() : Expiry::after(4ms);
+  const auto merge = [](VersionSet& into, const VersionSet& from) {
+    VersionSet reverse = from;
+    reverse.merge(into);
+    if (from.replaces(into)) REQUIRE(reverse == from);
+    into.merge(from);
+    REQUIRE(into == reverse);
+    reverse.merge(from);
+    REQUIRE(into == reverse);
+  };
+  WallTime now{1000};
+  int total = owners[0].run({"ADD", "1"}, now, ttl);
+  for (; now.millis < 1200; ++now.millis) {
+    owners[0].touch(Expiry::after(std::chrono::milliseconds(2 + random.below(8))), now);
+    CrdtOwner& owner = owners[random.below(3)];
+    const auto what = random.below(5);
+    if (what < 2) total += owner.run({"ADD", "1"}, now, ttl);
+    if (what == 2) drop_expired_values(owner.set, now);
+    if (what > 2) merge(owner.set, VersionSet(owners[random.below(3)].set));
+  }
+  for (const std::size_t other : {1U, 2U}) merge(owners[0].set, owners[other].set);
+  CHECK(owners[0].shown(now) == std::to_string(total));
+  CHECK(owners[0].shown({1210}) == "nothing");
+}
+
+TEST_CASE("crdt: an expired count and the next one stay apart", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  CrdtOwner &a = owners[0], &b = owners[1], &c = owners[2];
+  a.run({"ADD", "1000"}, {10}, Expiry::after(90ms));
+  SECTION("a slower clock does not bring it back") {
+    a.run({"ADD", "1"}, {101}, Expiry::after(90ms));
+    b.set = a.set;
+    b.run({"ADD", "1"}, {98});
+    b.touch(Expiry::never(), {99});
+    CHECK(b.shown({500}) == "2");
+  }
+  SECTION("its touch does not end the next one, which a stale owner has joined with it") {
+    b.set = a.set;
+    a.touch(Expiry::after(10ms), {20});
+    c.run({"ADD", "1"}, {40});
+    b.set.merge(c.set);
+    b.run({"ADD", "1"}, {50});
+    a.set.merge(b.set);
+    CHECK(a.shown({60}) != "nothing");
+  }
+}
+
+TEST_CASE("crdt: a touch finds the expiry of any part", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  owners[0].run({"ADD", "1"});
+  owners[1].run({"ADD", "1"}, {1}, Expiry::after(1s));
+  owners[0].set.merge(owners[1].set);
+  CHECK(decide_touch(owners[0].set, Touch::Yes, Expiry::never(), {2}).found.had_expiry);
+}
+
+TEST_CASE("crdt: a key that is full of expired values needs a majority", "[crdt]") {
+  CrdtOwner owner = crdt_owners(Random(1)).front();
+  const Command add{"ADDMEMBER", Bytes(900_KiB, 'x')};
+  for (const int now : {1, 2, 3, 4}) REQUIRE(owner.run(add, {now}, Expiry::after(1ms)));
+  CHECK_FALSE(owner.run(add, {5}));
+  owner.reach = ReadReach::Majority;
+  CHECK(owner.run(add, {5}));
+  CHECK(owner.set.siblings().size() == 2);
 }
 
 struct Crdts : LayoutCluster {
