@@ -35,7 +35,8 @@ struct Generation {
     if (in.left() > 0) {
       is_update = !sibling.tombstone;
       in.raw(kGenerationHeaderBytes + sizeof(std::uint64_t));
-      created.millis = static_cast<std::int64_t>(in.number<std::uint64_t>());
+      for (WallTime* time : {&first_created, &created})
+        time->millis = static_cast<std::int64_t>(in.number<std::uint64_t>());
       min_touch = in.number<Stamp>();
       while (in.ok() && in.left() > 0) ids.insert(in.number<std::uint64_t>());
     }
@@ -46,9 +47,10 @@ struct Generation {
     while (ids.size() > kMaxGenerationIds) ids.erase(std::prev(ids.end()));
     ByteWriter out;
     out.number(kGenerationTag);
-    out.number(static_cast<std::uint16_t>(sizeof(std::uint64_t) * (3 + ids.size())));
+    out.number(static_cast<std::uint16_t>(sizeof(std::uint64_t) * (4 + ids.size())));
     // The mark names its expiry time, so that any touch ends it, also one by an earlier release.
     out.number(static_cast<std::uint64_t>(touch.is_swept ? touch.end.millis : 0));
+    out.number(static_cast<std::uint64_t>(first_created.millis));
     out.number(static_cast<std::uint64_t>(created.millis));
     out.number(min_touch);
     for (const std::uint64_t id : ids) out.number(id);
@@ -67,14 +69,15 @@ struct Generation {
   // It was created during the life of the other, or was live when that was touched.
   bool overlaps(const Generation& other) const {
     if (created >= other.touch.end) return false;
-    if (other.created.millis != 0 && other.created <= created) return true;
+    if (other.first_created <= created) return true;
     return touch.end > std::max(other.created, wall_of(other.touch.stamp));
   }
 
   ValueType type;
   bool is_update = false;  // it has the item, and its value
   GenerationTouches::Touch touch;
-  WallTime created = {};        // of its youngest part; 0: unknown
+  WallTime first_created = kEndOfTime;  // of its oldest part, if that is known
+  WallTime created = {};                // of its youngest part; 0: unknown
   Stamp min_touch = 0;          // earlier touches were meant for what a delete or put has replaced
   std::set<std::uint64_t> ids;  // several once it has joined others
 };
@@ -161,11 +164,15 @@ std::uint64_t inherit_generation(Sibling& made, const VersionSet& before, WallTi
       own.created = std::max(own.created, part.touch.end);  // a faster clock may have swept it
     }
   }
+  own.first_created = live.empty() ? own.created : kEndOfTime;
   if (!live.empty()) {
     own.touch = joined_touch(live);
     own.created = std::ranges::max_element(live, {}, &Generation::created)->created;
     own.ids.clear();
-    for (Generation& part : live) own.ids.merge(part.ids);
+    for (Generation& part : live) {
+      own.first_created = std::min(own.first_created, part.first_created);
+      own.ids.merge(part.ids);
+    }
     // Only a clock that was ahead can have dated a part so.
     if (live.size() > 1 && own.created >= own.touch.end && own.touch.stamp != 0) own.created = now;
   }
