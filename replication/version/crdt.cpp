@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <iterator>
 #include <set>
 
 #include "base/codec.h"
@@ -175,15 +174,20 @@ Bytes updated_set(CrdtState set, const Sibling& made, const std::set<ByteView>& 
   return encode_crdt(set);
 }
 
-void put_back_siblings(VersionSet& set, std::vector<Sibling> siblings) {
-  std::ranges::move(set.siblings_to_edit(), std::back_inserter(siblings));
-  std::ranges::stable_sort(siblings, {}, &Sibling::dot);
-  VersionSet all;
-  for (Sibling& one : siblings) {
-    if (!all.context().covers(one.dot)) all.write({}, std::move(one));
-  }
-  for (const auto& [actor, counter] : set.context().entries()) all.add_unused_dot({actor, counter});
-  set = std::move(all);
+// A dot covers all earlier ones of its actor. So beside expired values, new elements get an actor
+// of which these have nothing that the update has not joined.
+Actor actor_beside(const std::vector<Sibling>& expired, const VersionVector& joined, Actor actor,
+                   std::uint64_t generation) {
+  const auto is_covered = [&](const Sibling& one) {
+    ByteReader in(one.value);
+    if (in.raw(kCrdtMarker.size()) != kCrdtMarker) return false;
+    const auto seen = decode_context(in.sized());
+    return seen && seen->vector.counter(actor) > joined.counter(actor);
+  };
+  do {
+    actor.epoch = hash64(std::to_string(actor.epoch), generation);
+  } while (std::ranges::any_of(expired, is_covered));
+  return actor;
 }
 
 }  // namespace
@@ -213,8 +217,7 @@ Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
   if (expired.empty()) {
     known.seen.merge(before.context());
   } else {
-    // The owner's own dot would cover what it has added to the expired values.
-    made.dot.actor.epoch ^= generation;
+    made.dot.actor = actor_beside(expired, known.seen, dot.actor, generation);
   }
   known.seen.add(made.dot);
   auto value = made.type() == ValueType::Counter
@@ -227,7 +230,7 @@ Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
                                           " bytes; spread it over several keys"};
   }
   stored.value = std::move(*value);
-  if (!expired.empty()) put_back_siblings(set, std::move(expired));
+  set.put_back(std::move(expired));
   return Done{};
 }
 

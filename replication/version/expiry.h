@@ -4,7 +4,8 @@
 // A *touch* gives a value another time and keeps its dot and stamp, so whatever replaces the value
 // also replaces the touched one. Later, each replica turns an expired value into a tombstone of the
 // same dot. Of two siblings with one dot the later touch wins, and only then the tombstone: a
-// replica that has missed a touch cannot destroy the value for the others.
+// replica that has missed a touch cannot destroy the value for the others. CRDTs have further
+// rules (crdt_expiry.h).
 #pragma once
 
 #include <optional>
@@ -47,7 +48,7 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now);
 
 // Gives every live value this expiry time.
 void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark = {});
-// Turns the values that had expired at `time` into tombstones, and counts them.
+// Sweeps the values that had expired at `time` (see sweep_value), and counts them.
 std::size_t drop_expired_values(VersionSet& set, WallTime time);
 
 }  // namespace parley::replication

@@ -300,6 +300,16 @@ bool VersionSet::merge(const VersionSet& other) {
   return false;
 }
 
+void VersionSet::put_back(std::vector<Sibling> replaced) {
+  std::ranges::sort(replaced, {}, &Sibling::dot);
+  for (Sibling& one : replaced) {
+    const auto at = std::ranges::lower_bound(siblings_, one.dot, {}, &Sibling::dot);
+    if (at != siblings_.end() && at->dot == one.dot) continue;
+    context_.add(one.dot);
+    siblings_.insert(at, std::move(one));
+  }
+}
+
 bool VersionSet::replaces(const VersionSet& other) const {
   if (serial_ || other.serial_) {
     return serial_ && other.serial_ && other.serial_->plain.empty() &&

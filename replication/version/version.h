@@ -120,6 +120,8 @@ class VersionSet {
   // A new write: replaces what `seen` covers, adds `sibling`, whose dot must be new here. One with
   // a stamp replaces all that is here, and must win over it.
   void write(const VersionVector& seen, Sibling sibling);
+  // Takes back siblings that the last write() has replaced, before anybody has seen this set.
+  void put_back(std::vector<Sibling> replaced);
   // The one merge: commutative, associative, idempotent. Of siblings with stamps only the greatest
   // (stamp, then dot) stays, whatever was seen by whom: contexts then only say which dots are used.
   // A retry log may lower a stamp, and cannot bring back what had lost to it before.

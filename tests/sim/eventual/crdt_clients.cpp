@@ -58,17 +58,26 @@ void CrdtClients::rush() {
   for (std::uint64_t i = host_.random.below(3); i < 3; ++i)
     host_.work_after(host_.one_in(2) ? 1ms : 15ms, [this, &key] { update(key); });
   host_.work_after(100ms, [this, &key] { read(key, false); });
-  if (!key.expires || !host_.one_in(3)) return;
-  const Duration ttl = std::chrono::milliseconds(1000 + host_.random.below(5000));
-  const Instant expires = host_.now() + ttl;
-  host_.work_after(5ms, [=, this, &key] { touch(key, expires); });
-  if (host_.one_in(3)) return;
-  // A replica that misses the second touch takes the value for expired at the last update.
-  host_.work_after(ttl, [=, this, &key] {
+  if (key.expires && host_.now() > key.last_expiry && host_.one_in(2)) change_expiry(key);
+}
+
+// A replica that misses the second touch takes the value for expired at the last updates.
+void CrdtClients::change_expiry(Key& key) {
+  const Duration ttl = std::chrono::milliseconds(1500 + host_.random.below(4000));
+  const Instant expires = key.last_expiry = host_.now() + ttl;
+  const auto after = [this](Duration pause, const std::function<void()>& task) {
+    runtime::Loop& loop = host_.scene.world.node(Door::kAddress).loop();
+    loop.start_timer(loop.now() + pause,
+                     host_.alive.guard([this, task] { host_.work_after(1ms, task); }));
+  };
+  host_.work_after(host_.one_in(2) ? 5ms : 100ms, [=, this, &key] { touch(key, expires); });
+  if (host_.one_in(4)) return;
+  after(ttl - (host_.one_in(6) ? 5ms : 500ms), [=, this, &key] {
     if (host_.one_in(2)) update(key);
     touch(key, host_.one_in(2) ? Instant::max() : expires + 1h);
-    host_.work_after(2 * ttl, [this, &key] { update(key); });
   });
+  for (const Duration late : {20ms, 50ms, 100ms, 200ms})
+    after(ttl + late, [this, &key] { update(key, true); });
 }
 
 void CrdtClients::touch(Key& key, Instant expires) {
@@ -97,11 +106,12 @@ std::string CrdtClients::draw_level(const Key& key) {
   return host_.one_in(6) ? "any" : "one";
 }
 
-void CrdtClients::update(Key& key) {
+void CrdtClients::update(Key& key, bool prefers_one) {
   const std::size_t element = key.is_counter ? key.history.ops().size() : key.member;
   if (element >= CrdtHistory::kMaxCounterUpdates) return;
   const bool adds = key.is_counter || host_.random.below(5) < 3;
-  const std::string level = key.is_serial && host_.one_in(6) ? "serial" : draw_level(key);
+  std::string level = key.is_serial && host_.one_in(6) ? "serial" : draw_level(key);
+  if (prefers_one && !key.has_only_majorities) level = "one";
   CrdtOp& op = key.history.add({adds ? CrdtOp::Kind::Add : CrdtOp::Kind::Remove, element,
                                 host_.now(), level != "one" && level != "any"});
   const Command command =

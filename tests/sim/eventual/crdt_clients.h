@@ -23,6 +23,7 @@ class CrdtClients {
     std::string name;
     bool is_counter = false, is_deleted = false, is_serial = false, has_only_majorities = false;
     bool expires = false;
+    Instant last_expiry = {};
     std::size_t member = 0;  // that updates of a set name now; earlier ones keep their outcome
     CrdtHistory history = {};
     // What the first store that had a version knew then.
@@ -31,7 +32,8 @@ class CrdtClients {
     std::vector<std::pair<CrdtOp*, std::vector<client::ReplicaReceipt>>> receipts = {};
   };
   std::string draw_level(const Key& key);
-  void update(Key& key);
+  void update(Key& key, bool prefers_one = false);
+  void change_expiry(Key& key);
   void touch(Key& key, Instant expires);
   void watch_clocks();
   CrdtReadEnd read_end() const { return {host_.now(), 200ms + 2 * max_skew_}; }
