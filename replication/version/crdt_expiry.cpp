@@ -119,22 +119,29 @@ GenerationTouches::Touch joined_touch(const std::vector<Generation>& parts) {
 
 void GenerationTouches::add(const Sibling& sibling) {
   const Generation generation(sibling);
-  for (const std::uint64_t id : generation.ids)
-    latest_[id] = std::max(latest_[id], generation.touch);
+  const std::pair entry(generation.touch,
+                        std::vector(generation.ids.begin(), generation.ids.end()));
+  for (const std::uint64_t id : generation.ids) {
+    if (auto& latest = latest_[id]; latest < entry) latest = entry;
+  }
 }
 
 bool GenerationTouches::take_latest(Sibling& sibling) const {
   Generation own(sibling);
   if (!own.is_update) return false;
-  const Touch before = own.touch;
+  const std::vector<std::uint64_t>* more_ids = nullptr;
   for (const std::uint64_t id : own.ids) {
     const auto found = latest_.find(id);
     if (found == latest_.end()) continue;
+    const auto& [touch, ids] = found->second;
     // A stale replica has joined a generation with one that was created after its end.
-    const bool is_older_part = own.ids.size() > 1 && found->second.end <= own.created;
-    if (!is_older_part) own.touch = std::max(own.touch, found->second);
+    const bool is_older_part = own.ids.size() > 1 && touch.end <= own.created;
+    if (is_older_part || touch <= own.touch) continue;
+    own.touch = touch;
+    more_ids = &ids;
   }
-  if (own.touch == before) return false;
+  if (more_ids == nullptr) return false;
+  own.ids.insert(more_ids->begin(), more_ids->end());
   own.store_in(sibling);
   return true;
 }

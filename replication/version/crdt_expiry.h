@@ -48,7 +48,8 @@ class GenerationTouches {
   void spread(std::vector<Sibling>& merged);
   bool take_latest(Sibling& sibling) const;
 
-  std::map<std::uint64_t, Touch> latest_;
+  // With the ids of the sibling that has it, by which later touches will come.
+  std::map<std::uint64_t, std::pair<Touch, std::vector<std::uint64_t>>> latest_;
 };
 
 // Gives an update the generation and the expiry of what is live in `before`. If nothing is, it
