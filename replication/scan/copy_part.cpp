@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/version/deleted.h"
+#include "replication/version/crdt_expiry.h"
 #include "replication/version/expiry.h"
 #include "replication/version/serial_record.h"
 
@@ -16,7 +16,8 @@ void describe_row(const storage::Found& found, CopyRow& row) {
   const auto set = VersionSet::decode(found.value);
   if (!set || !std::ranges::all_of(set->siblings(), &Sibling::is_understood)) return;
   if (set->serial() != nullptr && !set->serial()->is_settled()) return;
-  row.state = is_deleted(*set) ? RowState::Deleted : RowState::Live;
+  const auto is_gone = [](const Sibling& one) { return one.tombstone || is_swept(one); };
+  row.state = std::ranges::all_of(set->siblings(), is_gone) ? RowState::Deleted : RowState::Live;
   row.expires = last_expiry(*set);
 }
 

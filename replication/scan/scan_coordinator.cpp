@@ -212,6 +212,7 @@ void ScanOperation::open(Found& found) const {
     time = parts_.world.cluster_time();
   }
   found.is_there = !has_passed(key.expires, time.now);
+  if (request_.wants == ScanWants::Values && found.values.empty()) found.is_there = false;
   key.unsure = !is_usable(time, span_.plan);
 }
 

@@ -66,7 +66,7 @@ WallTime first_expiry(const VersionSet& set) {
 WallTime last_expiry(const VersionSet& set) {
   WallTime last = kNoExpiry;
   for (const Sibling& sibling : set.siblings()) {
-    if (sibling.tombstone) continue;
+    if (sibling.tombstone || is_swept(sibling)) continue;
     const WallTime expires = expiry_item(sibling).expires;
     if (expires == kNoExpiry) return kNoExpiry;
     last = std::max(last, expires);

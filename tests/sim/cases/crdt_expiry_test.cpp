@@ -222,7 +222,11 @@ TEST_CASE("CRDT expiry: a watch hears of it, and no list has the key") {
   REQUIRE((page.ok() && !page->events.empty()));
   CHECK(page->events.back().key == crdt.key);
   CHECK(page->events.back().values.empty());
-  CHECK(door.list({}).rows.empty());
+  for (const auto wants : {client::ScanWants::Keys, client::ScanWants::Values}) {
+    client::ScanOptions options;
+    options.wants = wants;
+    CHECK(door.list(options).rows.empty());
+  }
 }
 
 TEST_CASE("CRDT expiry: a change reaches the update of a former owner") {
