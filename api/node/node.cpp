@@ -64,7 +64,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
         seeds_(
             config.seeds,
             {{config.listen, config.peer_port}, config.reached_at(), config.machine_addresses},
-            resolver, [this] { return misses_members(); }, loop_, log_),
+            resolver, [this] { return misses_members(view()); }, loop_, log_),
         drain_timer_(loop_) {
     keep_secured_mark(config_, *store_, lifetime_.guard([this](const Status& kept) {
       kept ? begin() : loop_.post(lifetime_.guard([this, kept] { fail(kept.error()); }));
@@ -115,7 +115,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
     return current;
   }
   membership::ViewPtr serving_view() const { return view_if(has_valid_copies); }
-  bool misses_members() const;
   std::optional<Error> clock_trouble() const;
   client::NodeInfo info() const;
   void drain(Instant until, std::function<void()> done);
@@ -379,13 +378,6 @@ KvWorld WiredNode::kv_world() {
           degraded_reads_};
 }
 
-// Some may have moved to where only their names lead.
-bool WiredNode::misses_members() const {
-  const auto current = view();
-  return !current || std::any_of(current->members.begin(), current->members.end(),
-                                 [](const auto& member) { return !member.is_up(); });
-}
-
 std::optional<Error> WiredNode::clock_trouble() const {
   const auto off = gossiper_->clock_off();
   const Duration most = config_.membership.clock_off_most();
@@ -483,7 +475,12 @@ void WiredNode::drain(Instant until, std::function<void()> done) {
   }
   // The next life has to doubt as this one does.
   if (!gossiper_->may_run_twice()) end_life(*store_, identity_);
-  gossiper_->leave(kGoodbyePatience, std::move(done));
+  gossiper_->leave(kGoodbyePatience, [this, done = std::move(done)] {
+    // The store writes all that it was given before it closes.
+    keeper_.flush();
+    if (users_) users_->flush();
+    done();
+  });
 }
 
 }  // namespace

@@ -14,6 +14,10 @@ constexpr Duration kComplainEvery = 1min;
 
 }  // namespace
 
+bool misses_members(const membership::ViewPtr& view) {
+  return !view || !std::ranges::all_of(view->members, &membership::Member::is_up);
+}
+
 SeedBook::SeedBook(const std::vector<Endpoint>& seeds, Self self, runtime::Resolver* resolver,
                    std::function<bool()> looking, runtime::Loop& loop, Logger log)
     : self_(std::move(self)),

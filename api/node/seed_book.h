@@ -10,10 +10,14 @@
 #include "base/lifetime.h"
 #include "base/log.h"
 #include "membership/seeds.h"
+#include "membership/view.h"
 #include "runtime/loop.h"
 #include "runtime/resolver.h"
 
 namespace parley::api {
+
+// Members that are down may have moved to where only their names lead.
+bool misses_members(const membership::ViewPtr& view);
 
 class SeedBook {
  public:

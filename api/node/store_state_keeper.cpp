@@ -31,6 +31,10 @@ void StoreStateKeeper::save(Bytes state, std::function<void()> done) {
   if (!writing_ && !retry_.pending()) write();
 }
 
+void StoreStateKeeper::flush() {
+  if (newest_) store_.put_named(Bytes(kStateName), *newest_, [](const Status&) {});
+}
+
 void StoreStateKeeper::write() {
   writing_ = true;
   const Bytes state = *std::exchange(newest_, std::nullopt);

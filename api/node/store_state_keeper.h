@@ -23,6 +23,8 @@ class StoreStateKeeper final : public membership::StateKeeper {
   // never come last. A full or busy store is tried again until it takes the state; other failures
   // end the process in the store itself.
   void save(Bytes state, std::function<void()> done) override;
+  // Gives the store the state that waits, since there may be no later turn.
+  void flush();
   std::uint64_t commits() const override { return store_.commits(); }
 
  private:

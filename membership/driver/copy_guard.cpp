@@ -35,6 +35,7 @@ std::optional<Endpoint> other_place(const NodeRecord& self, const SavedState& la
 // Only the addresses of the other members stay known. Whatever they say of themselves is newer.
 void forget_other_boots(const NodeId& self, SavedState& state) {
   state.marks.clear();
+  state.later_boots.clear();
   for (NodeRecord& record : state.nodes) {
     if (record.node != self) record.generation = record.version = record.ring.version = 0;
   }

@@ -180,8 +180,9 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
 
 void GossiperDriver::restore(SavedState saved) {
   guard_.restore(saved);
-  saver_.set_saved_marks(saved.marks);
-  exchange_.remember(saved.marks);
+  const KnownBoots boots{saved.marks, saved.later_boots};
+  saver_.set_saved_boots(boots);
+  exchange_.remember(boots);
   for (const NodeRecord& record : saved.nodes) {
     if (record.node != local_.self.node) {
       local_.records.merge(record);
@@ -210,7 +211,9 @@ SavedState GossiperDriver::snapshot() const {
   state.keyspaces = local_.records.all_keyspaces();
   state.layout = local_.records.layout();
   state.voter = local_.voter;
-  state.marks = exchange_.marks();
+  KnownBoots boots = exchange_.known_boots();
+  state.marks = std::move(boots.marks);
+  state.later_boots = std::move(boots.later);
   guard_.save_into(state);
   return state;
 }
@@ -290,6 +293,7 @@ void GossiperDriver::carry_out(SwimOutbox out) {
   if (out.copy_at) guard_.on_copy_at(*out.copy_at);
   if (!out.lives_behind.empty()) guard_.on_boots_behind(out.lives_behind);
   if (out.nonce_learned) saver_.save();
+  if (out.boot_may_be_over) saver_.save_marks();
   if (out.changed || !out.returned.empty()) views_.publish(out.returned);
   for (const OtherLife& other : out.other_lives) guard_.on_other_boot(other);
   arm();
@@ -333,7 +337,10 @@ void GossiperDriver::leave(Duration timeout, std::function<void()> done) {
   swim_.leave(world_.loop.now(), out);
   carry_out(std::move(out));
   stop();
-  swim_driver_.repeat_goodbye(timeout, std::move(done));
+  swim_driver_.repeat_goodbye(timeout, [this, done = std::move(done)] {
+    saver_.flush();  // not earlier, since peers send writes until they hear the goodbye
+    done();
+  });
 }
 
 void GossiperDriver::refuse(const Refusal& refusal) {

@@ -36,7 +36,7 @@ void StateSaver::save(std::function<void()> done) {
 void StateSaver::save_now() {
   saving_ = std::exchange(to_save_, {});
   const SavedState state = snapshot_();
-  saved_marks_ = state.marks;
+  saved_boots_ = {state.marks, state.later_boots};
   keeper_.save(encode_state(state),
                lifetime_.guard([this, ring = ring_step(), votes = state.voter.votes] {
                  saved_votes_ = votes;
@@ -62,9 +62,17 @@ void StateSaver::save_as_member(std::function<void()> done) {
 
 void StateSaver::keep_saving_marks() {
   marks_timer_.after(kMarksInterval, [this] {
-    if (exchange_.marks() != saved_marks_) save();
+    save_marks();
     keep_saving_marks();
   });
+}
+
+void StateSaver::save_marks() {
+  if (to_save_.empty() && has_unsaved_marks()) save();
+}
+
+void StateSaver::flush() {
+  if (!to_save_.empty() || has_unsaved_marks()) keeper_.save(encode_state(snapshot_()), [] {});
 }
 
 }  // namespace parley::membership

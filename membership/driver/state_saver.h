@@ -7,7 +7,7 @@
 #pragma once
 
 #include <functional>
-#include <map>
+#include <utility>
 #include <vector>
 
 #include "base/lifetime.h"
@@ -28,10 +28,13 @@ class StateSaver {
   // Saves that this node is a member, before it acts as one.
   void save_as_member(std::function<void()> done);
 
-  // How many commits the others have is news all the time, and only has to survive a restart of all
-  // nodes. So these marks are saved now and then, until stop().
+  // How many commits the others have is news all the time. So these marks are saved now and then,
+  // until stop(), and whenever one may be final: a node ends before its disk is put back.
   void keep_saving_marks();
-  void set_saved_marks(const std::map<NodeId, LifeMark>& marks) { saved_marks_ = marks; }
+  void save_marks();
+  void set_saved_boots(KnownBoots boots) { saved_boots_ = std::move(boots); }
+  // Gives the keeper all that is unsaved, without waiting for the save under way.
+  void flush();
   void stop() { marks_timer_.cancel(); }
 
   bool is_saving() const { return !saving_.empty(); }
@@ -42,6 +45,7 @@ class StateSaver {
 
  private:
   std::uint64_t ring_step() const;
+  bool has_unsaved_marks() const { return exchange_.known_boots() != saved_boots_; }
   void save_now();
 
   StateKeeper& keeper_;
@@ -51,7 +55,7 @@ class StateSaver {
 
   // Who waits for the save under way, and who for the one after it.
   std::vector<std::function<void()>> saving_, to_save_;
-  std::map<NodeId, LifeMark> saved_marks_;
+  KnownBoots saved_boots_;
   std::uint64_t saved_ring_ = 0;
   std::uint64_t saved_votes_;
   runtime::Timer marks_timer_;

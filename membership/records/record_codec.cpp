@@ -38,6 +38,8 @@ constexpr ByteView kSettledTag = "settled:";
 constexpr ByteView kCommitsTag = "commits:";  // of the life before it
 // With the first half of a member's id: the commits of its life.
 constexpr ByteView kTheirCommitsTag = "commits,";
+// With the same half: the generation and the nonce of a boot that is later than its record.
+constexpr ByteView kLaterGenerationTag = "later-g:", kLaterNonceTag = "later-n:";
 constexpr ByteView kTriedTag = "tried-at";  // eight characters of that address, and its port
 
 template <typename Id>
@@ -68,6 +70,11 @@ void write_marks(ByteWriter& out, const SavedState& state) {
     ++count;
     if (mark.commits != 0) tagged(kTheirCommitsTag, first_half(node), mark.commits);
   }
+  for (const auto& [node, boot] : state.later_boots) {
+    tagged(kLaterGenerationTag, first_half(node), boot.first);
+    tagged(kLaterNonceTag, first_half(node), boot.second.nonce);
+    tagged(kTheirCommitsTag, first_half(node), boot.second.commits);
+  }
   if (state.lives) {
     tagged(kSettledTag, state.lives->settled_commits, state.lives->settled);
     tagged(kLastTag, state.lives->last.first, state.lives->last.second);
@@ -89,6 +96,7 @@ void write_marks(ByteWriter& out, const SavedState& state) {
 
 void read_marks(ByteReader& in, std::uint32_t count, SavedState& state) {
   std::map<std::uint64_t, std::uint64_t> theirs;  // commits, by the first half of a member's id
+  std::map<std::uint64_t, LaterBoots::mapped_type> later;  // by the same half
   const auto lives = [&state]() -> SavedState::Lives& {
     if (!state.lives) state.lives = SavedState::Lives();
     return *state.lives;
@@ -110,6 +118,10 @@ void read_marks(ByteReader& in, std::uint32_t count, SavedState& state) {
       *last = value;
     } else if (tag == kTheirCommitsTag) {
       theirs[about] = value;
+    } else if (tag == kLaterGenerationTag) {
+      later[about].first = value;
+    } else if (tag == kLaterNonceTag) {
+      later[about].second.nonce = value;
     } else if (tag == kTriedTag) {
       if (!state.tried_at) state.tried_at = Endpoint();
       const ByteView part = id.view().substr(tag.size());
@@ -119,7 +131,12 @@ void read_marks(ByteReader& in, std::uint32_t count, SavedState& state) {
       state.marks[id].nonce = value;
     }
   }
-  if (theirs.empty()) return;
+  for (const NodeRecord& record : state.nodes) {
+    const auto boot = later.find(first_half(record.node));
+    if (boot == later.end()) continue;
+    boot->second.second.commits = theirs[boot->first];
+    state.later_boots[record.node] = boot->second;
+  }
   for (auto& [node, mark] : state.marks) {
     const auto commits = theirs.find(first_half(node));
     if (commits != theirs.end()) mark.commits = commits->second;

@@ -25,6 +25,9 @@ std::optional<HeldKeyspace> decode_keyspace(ByteView bytes);
 
 inline constexpr ByteView kStateName = "membership";  // of its SavedState in a store
 
+// The boots that count as their members, but whose records have not arrived yet.
+using LaterBoots = std::map<NodeId, std::pair<Generation, LifeMark>>;
+
 // What membership keeps over a restart.
 struct SavedState {
   ClusterId cluster;
@@ -50,6 +53,7 @@ struct SavedState {
   bool is_upgraded = false;  // as in LocalMember
   LayoutPtr layout = nullptr;
   VoterState voter = {};
+  LaterBoots later_boots = {};
   bool operator==(const SavedState&) const = default;
 };
 Bytes encode_state(const SavedState& state);

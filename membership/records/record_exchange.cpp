@@ -33,14 +33,15 @@ Claim RecordExchange::own_claim() const {
   return claim;
 }
 
-std::map<NodeId, LifeMark> RecordExchange::marks() const {
-  std::map<NodeId, LifeMark> marks;
+KnownBoots RecordExchange::known_boots() const {
+  KnownBoots boots;
   for (const auto& [node, record] : records_.nodes()) {
     const Claim claim = claim_of(record);
-    if (node == self_.node || claim.nonce == 0 || claim.generation != record.generation) continue;
-    marks[node] = claim.mark();
+    if (node == self_.node || claim.nonce == 0) continue;
+    if (claim.generation == record.generation) boots.marks[node] = claim.mark();
+    if (claim.generation > record.generation) boots.later[node] = {claim.generation, claim.mark()};
   }
-  return marks;
+  return boots;
 }
 
 Claim RecordExchange::claim_of(const NodeRecord& record) const {
@@ -49,11 +50,15 @@ Claim RecordExchange::claim_of(const NodeRecord& record) const {
   if (peer != swim_.peers().end()) return peer->second.claim;
   Claim alive = writer_of(record);
   // Of a node that has left, an earlier life may be remembered than the one that left.
-  const auto mark = record.ring.has_left() ? marks_.end() : marks_.find(record.node);
-  if (mark != marks_.end()) {
-    alive.nonce = mark->second.nonce;
-    alive.commits = mark->second.commits;
-  }
+  if (record.ring.has_left()) return alive;
+  LifeMark mark;
+  if (const auto at = remembered_.marks.find(record.node); at != remembered_.marks.end())
+    mark = at->second;
+  const auto later = remembered_.later.find(record.node);
+  if (later != remembered_.later.end() && later->second.first >= record.generation)
+    std::tie(alive.generation, mark) = later->second;
+  alive.nonce = mark.nonce;
+  alive.commits = mark.commits;
   return alive;
 }
 

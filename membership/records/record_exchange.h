@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "membership/messages.h"
+#include "membership/records/record_codec.h"
 #include "membership/records/records.h"
 #include "membership/swim/swim.h"
 
@@ -25,6 +26,13 @@ struct RecordNews {
   std::vector<NodeRecord> joined;  // of members that nobody here had heard of
 };
 
+// The current boots of the other members, by which old copies of their disks are noticed.
+struct KnownBoots {
+  std::map<NodeId, LifeMark> marks;  // of those that their records name
+  LaterBoots later;
+  bool operator==(const KnownBoots&) const = default;
+};
+
 class RecordExchange {
  public:
   // `self` is this node's own record, as it is at any moment; `commits` counts those of its disk.
@@ -33,13 +41,12 @@ class RecordExchange {
       : self_(self), records_(records), swim_(swim), commits_(std::move(commits)) {}
 
   // What the last life knew of the others' lives: believed until Swim has heard of them.
-  void remember(std::map<NodeId, LifeMark> marks) { marks_ = std::move(marks); }
+  void remember(KnownBoots boots) { remembered_ = std::move(boots); }
 
   // What is believed of a member, and of this node.
   Claim claim_of(const NodeRecord& record) const;
   Claim own_claim() const;
-  // What is known of the boots that the other members' records name.
-  std::map<NodeId, LifeMark> marks() const;
+  KnownBoots known_boots() const;
 
   // Asks for all that is known, and tells nothing.
   MemberSync question() const;
@@ -83,7 +90,7 @@ class RecordExchange {
   Records& records_;
   Swim& swim_;
   const std::function<std::uint64_t()> commits_;
-  std::map<NodeId, LifeMark> marks_;
+  KnownBoots remembered_;
   std::map<NodeId, Waiting> waiting_;
 };
 

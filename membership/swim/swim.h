@@ -68,6 +68,7 @@ struct SwimOutbox {
   std::optional<Endpoint> own_place;  // what we asked there came back to us
   std::uint64_t commits_known = 0;    // that this life of ours has told, as others remember
   bool nonce_learned = false;         // of some member's life
+  bool boot_may_be_over = false;      // some member is suspected, dead or has said goodbye
   std::uint64_t probe_failures = 0;   // probes of members believed up that nobody answered
   // What was heard is a member's own answer to a ping of ours, sent so long before.
   std::optional<Duration> round_trip;

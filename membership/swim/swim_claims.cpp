@@ -71,6 +71,7 @@ void Swim::believe(Instant now, const Claim& claim, bool first_hand, SwimOutbox&
   const bool was_up = is_up(peer.claim.liveness);
   if (peer.claim.liveness == Liveness::Alive) --alive_;
   if (claim.liveness == Liveness::Alive) ++alive_;
+  if (claim.liveness != Liveness::Alive) out.boot_may_be_over = true;
   const bool new_life = claim.generation > peer.claim.generation;
   const std::uint64_t nonce = new_life || claim.nonce != 0 ? claim.nonce : peer.claim.nonce;
   if (nonce != 0 && nonce != peer.claim.nonce) out.nonce_learned = true;

@@ -57,6 +57,10 @@ class UserService {
   void set_secrets(const crypto::Secrets& secrets);
   // Asks all members, unless this is ready or asking already.
   void catch_up();
+  // Gives the store a table that is unsaved, since there may be no later tick.
+  void flush() {
+    save([](bool) {});
+  }
   bool is_ready() const { return is_ready_; }
   const auth::UserTable& table() const { return table_; }
 

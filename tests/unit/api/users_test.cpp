@@ -335,7 +335,8 @@ TEST_CASE_METHOD(Three, "user service: a removal holds at once and is saved late
   world.run_for(10s);
   CHECK(a.log.count("users.not_saved") == 1);
   a.disk.heal();
-  world.run_for(10s);
+  SECTION("by itself") { world.run_for(10s); }
+  SECTION("by a clean stop") { a.service->flush(); }
   a.service.reset();
   a.store.reopen();
   CHECK(UserService::stored_in(*a.store)->users() == app_table(true).users());

@@ -229,6 +229,14 @@ TEST_CASE("codec: a state saved by an earlier version is read, to its last bit",
   }
 }
 
+TEST_CASE("codec: a state keeps a boot that is later than its member's record", "[membership]") {
+  SavedState state = some_state();
+  const NodeRecord& member = state.nodes.back();
+  state.marks.erase(member.node);
+  state.later_boots[member.node] = {member.generation + 2, {77, 1234}};
+  CHECK(*decode_state(encode_state(state)) == state);
+}
+
 TEST_CASE("codec: messages of an earlier version are read", "[membership][golden]") {
   const auto read = decode_datagram(kCluster, golden_forms()["datagram, first"]);
   REQUIRE(read.ok());
