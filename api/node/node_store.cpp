@@ -1,5 +1,7 @@
 #include "api/node/node_store.h"
 
+#include <utility>
+
 #include "api/node/node_identity.h"
 #include "repair/purge/purge_state.h"
 #include "replication/version/summary.h"
@@ -69,9 +71,10 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
   store->reset();
   metrics = before;
   purge->sets_aside = false;
+  const auto kept = std::exchange(purge->kept, {});
   const auto report =
       storage::empty_directory({config.data_dir, start.settings, ring::token_of, start.progress},
-                               [&](storage::NamedValues& named) {
+                               kept, [&](storage::NamedValues& named) {
                                  named[repair::PurgeState::kName] = purge->encode();
                                  mark_forgetful(named);
                                });

@@ -19,6 +19,17 @@ bool is_first_to_serve(const membership::View& view) {
   return first != view.members.end() && first->record.node == view.self;
 }
 
+std::string kept_names(const membership::View& view, const OldDiskVerdict& verdict) {
+  std::string names;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (verdict.what != OldDiskVerdict::What::Keep && !verdict.kept.contains(keyspace.number))
+      continue;
+    names += (names.empty() ? "" : ", ") + keyspace.name;
+    if (keyspace.is_dropped()) names += " (in the trash)";
+  }
+  return names;
+}
+
 }  // namespace
 
 Purge::Purge(PurgeWorld world, const PurgeState& stored)
@@ -183,21 +194,22 @@ void Purge::note_holdup(const std::optional<PurgeHoldup>& holdup) {
 void Purge::on_old_disk(const Round& round) {
   for (const auto& [node, report] : round.reports) member_.hear(report.numbers);
   const std::uint64_t fence = member_.missed().value_or(runtime::PurgeNumbers{}).fence;
-  const OldDiskVerdict verdict =
+  OldDiskVerdict verdict =
       judge_old_disk(*round.view, round.reports, fence, world_.store.inventory());
   awaited_ = verdict.because_of;
   if (verdict.what == OldDiskVerdict::What::Wait) return look_later();
   if (round.view->layout != nullptr && !knows_disk_) return look_later();
   // Without room for a second copy the node would never serve again.
   const bool has_room = world_.store.room().free_bytes > world_.store.bytes_on_disk();
-  const bool sets_aside = verdict.what == OldDiskVerdict::What::SetAside && has_room;
-  if (!sets_aside) {
+  if (!has_room) verdict.what = OldDiskVerdict::What::Keep;
+  if (verdict.keeps_some()) {
     world_.log.warn("purge.old_disk_kept", {{"not_whole", verdict.because_of},
                                             {"has_room", has_room},
-                                            {"only_copy_of", verdict.keyspace}});
+                                            {"only_copy_of", verdict.keyspace},
+                                            {"keyspaces", kept_names(*round.view, verdict)}});
   }
-  world_.mark_rebuild(alive_.guard([this, sets_aside] {
-    member_.take_missed(sets_aside, [this] {
+  world_.mark_rebuild(alive_.guard([this, verdict] {
+    member_.take_missed(verdict, [this] {
       world_.restart({ErrorCode::NotReady, "the disk is from before a purge"});
     });
   }));

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "repair/purge/purge_plan.h"
 #include "replication/expiry/sweeper.h"
 
 namespace parley::repair {
@@ -71,11 +70,12 @@ void PurgeMember::hear(const runtime::PurgeNumbers& peer) {
   save();
 }
 
-void PurgeMember::take_missed(bool sets_aside, std::function<void()> done) {
+void PurgeMember::take_missed(const OldDiskVerdict& verdict, std::function<void()> done) {
   raise_numbers(wanted_.numbers, missed_.value_or(wanted_.numbers));
   wanted_.numbers.stage = wanted_.numbers.fence;
-  wanted_.sets_aside = sets_aside;
-  if (!sets_aside) wanted_.kept_old_disk = world_.loop.wall();
+  wanted_.sets_aside = verdict.what == OldDiskVerdict::What::SetAside;
+  if (wanted_.sets_aside) wanted_.kept = verdict.kept;
+  if (verdict.keeps_some()) wanted_.kept_old_disk = world_.loop.wall();
   took_missed_ = std::move(done);
   save();
 }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "repair/purge/purge_plan.h"
 #include "repair/purge/purge_state.h"
 #include "repair/purge/step_work.h"
 
@@ -25,7 +26,7 @@ class PurgeMember {
   // Set if the disk is old: the numbers that it has missed.
   const std::optional<runtime::PurgeNumbers>& missed() const { return missed_; }
   // Takes them, for the next start. `done` comes once that is durable.
-  void take_missed(bool sets_aside, std::function<void()> done);
+  void take_missed(const OldDiskVerdict& verdict, std::function<void()> done);
 
  private:
   Status begin(const PurgeOrder& order);

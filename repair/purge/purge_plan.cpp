@@ -1,6 +1,7 @@
 #include "repair/purge/purge_plan.h"
 
 #include <algorithm>
+#include <map>
 
 #include "membership/layout/layout.h"
 #include "membership/placement.h"
@@ -46,6 +47,40 @@ PurgeHoldup holdup_by_change(const membership::View& view) {
                      "it changes the replication factor of the keyspace '" + keyspace.name + "'");
   }
   return holdup_by(view, view.change->node(), "it joins, leaves or changes its share");
+}
+
+const ring::Ring& ring_before(const membership::View& view) {
+  return view.change != nullptr ? view.change->before() : *view.ring;
+}
+
+bool owns_keys(const membership::View& view) {
+  return std::ranges::count(ring_before(view).nodes(), view.self) > 0;
+}
+
+// The verdict on the keyspaces that have this replication factor.
+OldDiskVerdict judge_factor(const membership::View& view, const PurgeReports& reports,
+                            std::uint64_t fence, std::uint32_t factor) {
+  using What = OldDiskVerdict::What;
+  const ring::Ring& ring = ring_before(view);
+  const bool is_owner = owns_keys(view);
+  OldDiskVerdict verdict{What::Keep};  // unless another node shares its keys
+  std::optional<OldDiskVerdict> keep;
+  for (const NodeId& node : ring.nodes()) {
+    if (node == view.self || (is_owner && ring.common_slots(view.self, node, factor).empty()))
+      continue;
+    const auto* member = view.find(node);
+    const std::string address = member != nullptr ? member->record.address : to_text(node);
+    const auto found = reports.find(node);
+    const bool is_lost = member == nullptr || member->record.ring.is_removed();
+    if (!is_lost && (found == reports.end() || found->second.ring != purge_ring(view))) {
+      return {What::Wait, address};
+    }
+    if (is_lost || found->second.numbers.stage < fence || !found->second.serves)
+      keep = {What::Keep, address};
+    verdict = {What::SetAside};
+  }
+  // A node that only began to join has nothing of its own.
+  return is_owner ? keep.value_or(verdict) : OldDiskVerdict{What::SetAside};
 }
 
 }  // namespace
@@ -130,34 +165,33 @@ bool has_finished(const PurgeReport& report, const PurgeOrder& order) {
 OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& reports,
                               std::uint64_t fence, const storage::Inventory& disk) {
   using What = OldDiskVerdict::What;
-  const ring::Ring& ring = view.change != nullptr ? view.change->before() : *view.ring;
-  const bool is_owner = std::ranges::count(ring.nodes(), view.self) > 0;
-  OldDiskVerdict verdict{What::Keep};  // unless another node shares its keys
-  std::optional<OldDiskVerdict> keep;
-  std::set<std::uint32_t> factors;
+  std::map<std::uint32_t, OldDiskVerdict> by_factor;
+  OldDiskVerdict verdict;
+  bool keeps_all = true;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
-    factors.insert(keyspace.factor_before());
-    if (keyspace.factor_before() == 1 && disk.with_records.contains(keyspace.number))
-      keep = {What::Keep, {}, keyspace.name};
-  }
-  for (const NodeId& node : ring.nodes()) {
-    const auto shares = [&](std::uint32_t factor) {
-      return !ring.common_slots(view.self, node, factor).empty();
-    };
-    if (node == view.self || (is_owner && std::ranges::none_of(factors, shares))) continue;
-    const auto* member = view.find(node);
-    const std::string address = member != nullptr ? member->record.address : to_text(node);
-    const auto found = reports.find(node);
-    const bool is_lost = member == nullptr || member->record.ring.is_removed();
-    if (!is_lost && (found == reports.end() || found->second.ring != purge_ring(view))) {
-      return {What::Wait, address};
+    const std::uint32_t factor = keyspace.factor_before();
+    if (!by_factor.contains(factor)) by_factor[factor] = judge_factor(view, reports, fence, factor);
+    const OldDiskVerdict& one = by_factor[factor];
+    if (one.what == What::Wait) return one;
+    const bool has_records = disk.with_records.contains(keyspace.number);
+    if (!has_records && !disk.with_hints.contains(keyspace.number)) continue;
+    // The purge has delivered the hints, so they matter only if their targets may have forgotten.
+    const bool is_only_copy = one.because_of.empty();
+    if (one.what == What::SetAside || (is_only_copy && !has_records)) {
+      keeps_all = false;
+      continue;
     }
-    if (is_lost || found->second.numbers.stage < fence || !found->second.serves)
-      keep = {What::Keep, address};
-    verdict = {What::SetAside};
+    verdict.kept.insert(keyspace.number);
+    if (is_only_copy) verdict.keyspace = keyspace.name;
+    if (!is_only_copy) verdict.because_of = one.because_of;
   }
-  // A node that only began to join has nothing of its own.
-  return is_owner ? keep.value_or(verdict) : OldDiskVerdict{What::SetAside};
+  // A keyspace of which this node has yet to hear may have one copy.
+  if (view.layout != nullptr && owns_keys(view)) {
+    verdict.kept.insert(disk.with_records.lower_bound(view.layout->next_keyspace_number),
+                        disk.with_records.end());
+  }
+  if (keeps_all && !verdict.kept.empty()) verdict.what = What::Keep;
+  return verdict;
 }
 
 }  // namespace parley::repair

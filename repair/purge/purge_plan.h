@@ -16,6 +16,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,13 +55,18 @@ PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports)
 
 bool has_finished(const PurgeReport& report, const PurgeOrder& order);
 
-// What becomes of this node's disk, which is from before a purge. It is set aside only if all that
-// share keys with it are whole, since it may have the last copy of a write otherwise.
+// What becomes of this node's disk, which is from before a purge. Each keyspace is judged by
+// itself. It is set aside only if other nodes share its keys and all of them are whole, since the
+// disk may have the last copy of a write otherwise.
 struct OldDiskVerdict {
+  // Keep: all that the disk holds. SetAside: all but `kept`.
   enum class What : std::uint8_t { Wait, SetAside, Keep };
   What what = What::SetAside;
-  std::string because_of = {};  // an address
-  std::string keyspace = {};    // of which the disk has the only copy
+  std::string because_of = {};  // the address of a node that is waited for, or is not whole
+  std::string keyspace = {};    // one of which the disk has the only copy
+  std::set<storage::KeyspaceNumber> kept = {};
+
+  bool keeps_some() const { return what == What::Keep || !kept.empty(); }
 };
 OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& reports,
                               std::uint64_t fence, const storage::Inventory& disk = {});

@@ -7,6 +7,12 @@ namespace parley::repair {
 namespace {
 
 constexpr std::uint8_t kPurgeStateFormat = 1;
+// This form lasts until the next start. Earlier versions refuse it, and so lose no only copies.
+constexpr std::uint8_t kPurgeStateFormatKept = 2;
+
+std::uint8_t format_of(const PurgeState& state) {
+  return state.kept.empty() ? kPurgeStateFormat : kPurgeStateFormatKept;
+}
 
 }  // namespace
 
@@ -24,19 +30,23 @@ void PurgeState::note_old_rows() {
 Result<PurgeState> PurgeState::decode(ByteView bytes) {
   ByteReader in(bytes);
   const auto format = in.number<std::uint8_t>();
-  const PurgeState state{runtime::read_purge_numbers(in),
-                         {static_cast<std::int64_t>(in.number<std::uint64_t>())},
-                         in.number<std::uint8_t>() != 0};
-  if (in.complete() && format == kPurgeStateFormat) return state;
+  PurgeState state{runtime::read_purge_numbers(in),
+                   {static_cast<std::int64_t>(in.number<std::uint64_t>())},
+                   in.number<std::uint8_t>() != 0};
+  auto count = format == kPurgeStateFormatKept ? in.number<std::uint32_t>() : 0;
+  for (; count > 0 && in.ok(); --count) state.kept.insert(in.number<storage::KeyspaceNumber>());
+  if (in.complete() && format == format_of(state)) return state;
   return Error{ErrorCode::Damaged, "what this node has stored about purges is unreadable"};
 }
 
 Bytes PurgeState::encode() const {
   ByteWriter out;
-  out.number(kPurgeStateFormat);
+  out.number(format_of(*this));
   runtime::write_purge_numbers(out, numbers);
   out.number(static_cast<std::uint64_t>(kept_old_disk.millis));
   out.number(static_cast<std::uint8_t>(sets_aside));
+  if (!kept.empty()) out.number(static_cast<std::uint32_t>(kept.size()));
+  for (const storage::KeyspaceNumber keyspace : kept) out.number(keyspace);
   return out.take();
 }
 

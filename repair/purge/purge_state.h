@@ -1,6 +1,8 @@
 // What a node keeps on disk about purges, in one named value.
 #pragma once
 
+#include <set>
+
 #include "runtime/rpc/fence.h"
 #include "storage/store.h"
 
@@ -16,8 +18,9 @@ struct PurgeState {
   void note_old_rows();
 
   runtime::PurgeNumbers numbers = {};
-  WallTime kept_old_disk = {};  // when it went on with a disk from before a purge; 0: never
-  bool sets_aside = false;      // the next start does, and the numbers are for the empty file
+  WallTime kept_old_disk = {};  // when it went on with data from before a purge; 0: never
+  bool sets_aside = false;      // the next start does, and the numbers are for the new file
+  std::set<storage::KeyspaceNumber> kept = {};  // what that start copies into the new file
   bool operator==(const PurgeState&) const = default;
 };
 

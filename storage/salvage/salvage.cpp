@@ -24,6 +24,11 @@ std::uint64_t room_for(const RecordKey& key, const Found& found) {
   return bytes + std::min<std::uint64_t>(bytes / 2, kPageBytes) + bytes / 256;
 }
 
+KeyspaceNumber keyspace_of_row(const RecordKey& key) {
+  const auto hint = hint_key_of(key);
+  return hint ? hint->record.keyspace : key.keyspace;
+}
+
 LockResult lock_closed(const ClosedDirectory& directory, const DataFiles& files, bool writes) {
   if (!directory.settings.real_directory) return std::unique_ptr<DirectoryLock>();
   const std::string path = files.path(files.current());
@@ -57,16 +62,18 @@ Result<FileReport> with_reader(const ClosedDirectory& directory, const DataFiles
   return use(reader, std::move(named));
 }
 
+// `only`: the keyspaces to copy; null: all.
 FileReport write_copy(const DataFiles& files, FileReader& reader, const NamedValues& named,
-                      bool with_records = true) {
+                      const std::set<KeyspaceNumber>* only = nullptr) {
   files.prepare(DataFiles::kNew);
   const Connection copy = create_without_log(files.path(DataFiles::kNew), files.settings().vfs);
   TableWriter table(copy, files.settings().summarize);
   WriterRows rows(copy);
   copy.exec("BEGIN");
   FileReport report;
-  if (with_records)
-    report = reader.read([&table](const RecordKey& key, const Found& found) {
+  if (only == nullptr || !only->empty())
+    report = reader.read([&table, only](const RecordKey& key, const Found& found) {
+      if (only != nullptr && !only->contains(keyspace_of_row(key))) return;
       table.put(key, found.digest, found.value);
     });
   for (const auto& [name, value] : named) rows.put_named(name, value);
@@ -177,11 +184,12 @@ Result<FileReport> salvage_directory(const ClosedDirectory& directory, std::uint
 }
 
 Result<FileReport> empty_directory(const ClosedDirectory& directory,
+                                   const std::set<KeyspaceNumber>& kept,
                                    const std::function<void(NamedValues&)>& change) {
   const DataFiles files(directory.settings, directory.path);
   const auto write = [&](FileReader& reader, NamedValues named) {
     change(named);
-    FileReport report = write_copy(files, reader, named, false);
+    FileReport report = write_copy(files, reader, named, &kept);
     report.set_aside = files.path(files.purged_folder());
     return report;
   };

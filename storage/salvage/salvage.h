@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "storage/sqlite/sqlite_settings.h"
@@ -57,9 +58,10 @@ Result<FileReport> salvage_directory(
     const ClosedDirectory& directory, std::uint64_t reserve,
     const std::function<void(NamedValues&, bool may_have_old_rows)>& mark);
 
-// Replaces the database by one with only its named values, as `change` leaves them. The old one
-// goes into a folder, which read_directory() takes.
+// Replaces the database by one with only its named values, as `change` leaves them, and the records
+// and hints of the keyspaces `kept`. The old one goes into a folder, which read_directory() takes.
 Result<FileReport> empty_directory(const ClosedDirectory& directory,
+                                   const std::set<KeyspaceNumber>& kept,
                                    const std::function<void(NamedValues&)>& change);
 
 }  // namespace parley::storage

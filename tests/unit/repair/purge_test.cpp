@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "membership/layout/layout.h"
 #include "repair/purge/purge_plan.h"
 #include "repair/purge/purge_state.h"
 #include "replication/version/epoch_range.h"
@@ -287,6 +288,35 @@ TEST_CASE("old disk: every keyspace counts", "[purge]") {
   CHECK(all.verdict().what == What::Wait);
 }
 
+TEST_CASE("old disk: each keyspace is judged by itself", "[purge]") {
+  Members all(6);
+  membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
+  other = {.id = {}, .name = "other", .replication_factor = 1, .number = 7};
+  storage::Inventory disk{{1, 7}, {}, {}};
+  std::set<storage::KeyspaceNumber> kept{7};
+  SECTION("one has a single copy") {}
+  SECTION("the disk has only hints of the rest") { disk = {{7}, {1}, {}}; }
+  SECTION("the disk has only hints of the one with a single copy") {
+    disk = {{1}, {7}, {}};
+    kept.clear();
+  }
+  SECTION("only one is shared with a node that is not whole") {
+    other.replication_factor = 4;
+    all.report(3).serves = false;
+  }
+  SECTION("one is erased, and one is not heard of yet") {
+    all.view.keyspaces.pop_back();
+    const auto layout = std::make_shared<membership::Layout>();
+    layout->next_keyspace_number = 7;
+    all.view.layout = layout;
+    for (auto& [node, report] : all.reports) report.ring = purge_ring(all.view);
+    disk.with_records.insert(6);
+  }
+  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, disk);
+  CHECK(verdict.what == What::SetAside);
+  CHECK(verdict.kept == kept);
+}
+
 TEST_CASE("old disk: waits for the word of every co-owner", "[purge]") {
   Members all(3);
   SECTION("one is silent") { all.silence(2); }
@@ -307,6 +337,17 @@ TEST_CASE("purge state: is read as it was stored", "[purge]") {
   REQUIRE((none.ok() && read.ok()));
   CHECK(*none == PurgeState{});
   CHECK(*read == kState);
+}
+
+TEST_CASE("purge state: has a new format only while it names kept keyspaces", "[purge]") {
+  PurgeState state = kState;
+  CHECK(state.encode().front() == 1);
+  state.kept = {2, 70'000};
+  const Bytes whole = state.encode();
+  CHECK(whole.front() == 2);
+  CHECK(*state_from(whole) == state);
+  for (std::size_t size = 0; size < whole.size(); ++size)
+    CHECK_FALSE(state_from(whole.substr(0, size)).ok());
 }
 
 TEST_CASE("purge state: is damaged (cut, too long, or of another format)", "[purge]") {
