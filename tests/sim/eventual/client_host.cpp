@@ -11,6 +11,7 @@ ClientHost::ClientHost(Scene& run)
     tell_others(names);
     lose_at_once(names);
   });
+  scene.ledger.on_record_of_copy = alive.guard([this](const std::string& key) { stored(key); });
   if (scene.has(Fault::ClientCut)) cut_a_link();
 }
 
@@ -141,7 +142,7 @@ bool ClientHost::is_excused(const std::string& key) const {
 
 void ClientHost::judge(const std::string& topic, const std::string& what, bool is_excused,
                        const std::optional<Violation>& violation) {
-  if (violation && scene.ledger.purges.has_kept_old_disk)
+  if (violation && scene.ledger.purges.is_kept(violation->key))
     is_excused = is_excused || violation->rule == "resurrected" || violation->rule == "older";
   count(topic, what + (is_excused ? " excused" : " judged"));
   if (!violation) return;

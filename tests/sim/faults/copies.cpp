@@ -81,6 +81,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   const auto written = [this, name = of.name()](const std::string& key, const auto& set) {
     for (const auto& sibling : set.siblings()) scene_.history.stamps.add(key, sibling, false);
     scene_.ledger.came(name, key, set.context());
+    if (scene_.ledger.on_record_of_copy && !set.empty()) scene_.ledger.on_record_of_copy(key);
   };
   copy->process->tap = [written](std::unique_ptr<storage::Store> store) {
     return std::make_unique<TapOfCopy>(std::move(store), written);

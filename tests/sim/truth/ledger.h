@@ -108,6 +108,8 @@ class Ledger {
   std::function<void(const std::string& key, const replication::VersionSet&)> on_serial_key;
   // Any record is decided. Only runs with batches have this.
   std::function<void(const std::string& key, const replication::VersionSet&)> on_record;
+  // The same on a copy of a disk, which may serve in its node's place.
+  std::function<void(const std::string& key)> on_record_of_copy;
   bool is_batch_log(const std::string& key) const {
     return on_record && !history_.replicas.contains(keyspace_of(key));
   }

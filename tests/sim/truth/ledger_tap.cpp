@@ -35,7 +35,7 @@ class LedgerTap final : public storage::ForwardingStore {
       : storage::ForwardingStore(std::move(store)), node_(std::move(node)), ledger_(ledger) {
     if (const auto identity = named(kIdentity)) learn(*identity);
     const auto purge = repair::PurgeState::of(*this);
-    if (purge && purge->kept_old_disk.millis != 0) ledger_.purges.has_kept_old_disk = true;
+    if (purge) ledger_.purges.on_state(node_.address, *purge);
   }
 
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
@@ -126,6 +126,8 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void put_named(Bytes name, Bytes value, storage::Completion<Done> done) override {
     if (name == kIdentity) learn(value);
+    if (name == repair::PurgeState::kName)
+      ledger_.purges.on_state(node_.address, *repair::PurgeState::decode(value));
     if (name == "membership" && ledger_.on_membership) ledger_.on_membership(node_.address, value);
     storage::ForwardingStore::put_named(std::move(name), std::move(value), std::move(done));
   }

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "repair/purge/purge_state.h"
 #include "replication/version/purgeable.h"
+#include "tests/sim/history/key_names.h"
 
 namespace parley::sim {
 
@@ -26,7 +28,7 @@ class PurgeLedger {
   // The version of a value in `set` that an erased record replaces; empty: there is none.
   std::string resurrected(const std::string& key, const replication::VersionSet& set,
                           const repair::PurgeState& state) {
-    if (has_kept_old_disk) return "";
+    if (is_kept(key)) return "";
     for (const Erased& erased : erased_[key]) {
       if (state.numbers.stage < erased.numbers.fence) continue;  // an old disk, which is fenced off
       replication::VersionSet merged = erased.set;
@@ -40,8 +42,21 @@ class PurgeLedger {
     return "";
   }
 
+  // A node saves or finds this state. Only the first one after a verdict names the keyspaces.
+  void on_state(const std::string& node, const repair::PurgeState& state) {
+    const std::int64_t time = state.kept_old_disk.millis;
+    if (time == 0 || !verdicts_.emplace(node, time).second) return;
+    has_kept_old_disk = true;
+    has_kept_all_ = has_kept_all_ || state.kept.empty();
+    kept_.insert(state.kept.begin(), state.kept.end());
+  }
+  // Some node has kept the key's keyspace from before a purge, so deleted values may return.
+  bool is_kept(const std::string& key) const {
+    return has_kept_all_ || (!kept_.empty() && kept_.contains(keyspace_of(key)));
+  }
+
   std::uint64_t purged = 0;
-  bool has_kept_old_disk = false;  // some node has: deleted keys may return
+  bool has_kept_old_disk = false;  // some node has, or a part of one
 
  private:
   struct Erased {
@@ -49,6 +64,9 @@ class PurgeLedger {
     runtime::PurgeNumbers numbers;
   };
   std::map<std::string, std::vector<Erased>> erased_;
+  std::set<std::pair<std::string, std::int64_t>> verdicts_;
+  std::set<storage::KeyspaceNumber> kept_;
+  bool has_kept_all_ = false;
 };
 
 }  // namespace parley::sim

@@ -1,0 +1,247 @@
+// A node starts on a snapshot of its disk: whether the others notice, and what the node keeps.
+#include "tests/sim/cases/directed_cluster.h"
+#include "tests/sim/eventual/client_host.h"
+#include "tests/sim/run/option_draw.h"
+
+namespace parley::sim {
+namespace {
+
+// B is down, so A alone knows what C has stored since the snapshot. A has just restarted, and saves
+// nothing by its timer for some seconds.
+struct OnlyWitness {
+  OnlyWitness() {
+    REQUIRE(cluster.write('A', "before", "all"));
+    cluster['A'].disk_delay = [this] { return disk_delay_of_a; };
+    restart('A');
+    cluster.stop('B');
+    cluster.pass(1s);
+    snapshot = cluster['C'].snapshot();
+  }
+  void restart(char name) {
+    cluster.stop(name);
+    cluster[name].start();
+    REQUIRE(cluster.comes_true([&] { return cluster[name].ready(); }));
+    cluster.pass(1s);
+  }
+  void increment() {
+    REQUIRE(cluster.door('A').apply("counter", {{"INCR"}}).outcome == client::Outcome::Ok);
+    cluster.pass(100ms);
+  }
+  // What B and the restored C show, once they have met A. Anti-entropy is held up, so that C can
+  // only serve its old disk or wait for its rebuild.
+  std::string counter_after_restore() {
+    cluster.is_lost = [](const auto& request) {
+      return request.verb == runtime::Verb::SyncCompare ||
+             request.verb == runtime::Verb::DeliverHints;
+    };
+    cluster['C'].disk().restore(snapshot.disk);
+    cluster.start("AC");
+    cluster.pass(5s);
+    cluster.start("B");
+    if (!cluster.comes_true([this] { return cluster['C'].ready(); }, 5s)) cluster.heal();
+    REQUIRE(cluster.settles("ABC"));
+    cluster.stop('A');
+    return cluster.read('C', "counter", "quorum");
+  }
+
+  Duration disk_delay_of_a{};
+  DirectedCluster cluster{"ABC"};
+  Snapshot snapshot;
+};
+
+TEST_CASE("snapshot: it is noticed (the only witness was stopped)") {
+  OnlyWitness test;
+  test.increment();
+  test.cluster.stop('A');
+  test.cluster.kill("C");
+  CHECK(test.counter_after_restore() == "1");
+}
+
+TEST_CASE("snapshot: it is noticed (the only witness was stopped amid a slow save)") {
+  OnlyWitness test;
+  DirectedCluster& cluster = test.cluster;
+  test.disk_delay_of_a = 60s;
+  cluster.start("B");  // A begins to save this boot
+  cluster.pass(500ms);
+  cluster.kill("B");
+  cluster.pass(1s);
+  const Snapshot snapshot = cluster['C'].snapshot();
+  REQUIRE(cluster.write('C', "last", "one"));
+  cluster.pass(2s);
+  cluster.stop('A');
+  test.disk_delay_of_a = 0s;
+  cluster.kill("C");
+  cluster['C'].disk().restore(snapshot.disk);
+  cluster.start("AC");
+  CHECK(cluster.comes_true([&] { return cluster['C'].lives() > snapshot.life + 1; }, 5s));
+}
+
+TEST_CASE("snapshot: it is noticed (the only witness lost its power after the node's end)") {
+  OnlyWitness test;
+  test.increment();
+  GENERATE(false, true) ? test.cluster.stop('C') : test.cluster.kill("C");
+  test.cluster.pass(1s);
+  test.cluster.kill("A", Death::PowerCut);
+  CHECK(test.counter_after_restore() == "1");
+}
+
+TEST_CASE("snapshot: it is noticed (the only witness of a later boot lost its power)") {
+  OnlyWitness test;
+  const bool has_record = GENERATE(true, false);
+  CAPTURE(has_record);
+  test.cluster.is_lost = [has_record](const auto& request) {
+    return !has_record && request.verb == runtime::Verb::MemberSync;
+  };
+  test.restart('C');
+  test.increment();
+  test.cluster.kill("AC", Death::PowerCut);
+  CHECK(test.counter_after_restore() == "1");
+}
+
+TEST_CASE("snapshot: the node's own disk is taken for none (its boot's record never arrived)") {
+  OnlyWitness test;
+  DirectedCluster& cluster = test.cluster;
+  cluster.is_lost = [](const auto& request) { return request.verb == runtime::Verb::MemberSync; };
+  test.restart('C');
+  test.increment();
+  const std::string down = GENERATE("A", "AC");
+  cluster.kill(down, Death::PowerCut);
+  cluster.heal();
+  cluster.start(down + "B");
+  const std::uint64_t boots = cluster['C'].lives();
+  REQUIRE(cluster.settles("ABC"));
+  cluster.pass(15s);
+  CHECK(cluster['C'].lives() == boots);
+  CHECK(cluster.read('A', "counter", "all") == "1");
+}
+
+// C is down, and has a snapshot from before the purge of `deleted`. Its disk has that key as a
+// record and as a hint, and the only copy of `lone`.
+struct BeforePurge {
+  BeforePurge() {
+    edit([](auto& layout) {
+      return create_keyspace(layout, "ks2", Random(1).id<KeyspaceId>(), {1});
+    });
+    REQUIRE(cluster.write('C', lone, "all"));
+    cluster.stop('B');
+    REQUIRE(cluster.write('C', "deleted", "quorum"));
+    cluster.pass(1s);
+    snapshot = cluster['C'].snapshot();
+    cluster.start("B");
+    REQUIRE(cluster.settles("ABC"));
+    REQUIRE(cluster.write('A', "deleted", "all", std::nullopt));
+    REQUIRE(cluster.write('A', "late", "all"));
+    cluster.pass(15s);
+    REQUIRE(cluster['A'].metrics().total("purged_records_total") == 1);
+    cluster.kill("C");
+    cluster['C'].disk().restore(snapshot.disk);
+  }
+  void edit(const membership::LayoutEdit& change) {
+    REQUIRE(cluster.propose('A', change).ok());
+    cluster.pass(1s);
+  }
+  void check_values() {
+    CHECK(cluster.read('A', "deleted", "all") == "nothing");
+    CHECK(cluster.read('C', "late", "one") == "value");
+    CHECK(cluster.read('A', lone, "all") == "value");
+    CHECK(cluster['C'].metrics().total("purge_old_disk_kept") == 1);
+  }
+
+  DirectedCluster cluster{"ABC", 3, [](SimProcess& node) { turn_purges(node.config(), true); }};
+  const std::string lone = full_key(2, cluster.key_of("C"));
+  Snapshot snapshot;
+};
+
+TEST_CASE("old disk: only the keyspace with one copy is kept") {
+  BeforePurge test;
+  const bool is_in_trash = GENERATE(false, true);
+  CAPTURE(is_in_trash);
+  const WallTime now = test.cluster['A'].wall();
+  if (is_in_trash) test.edit([now](auto& layout) { return drop_keyspace(layout, "ks2", now); });
+  test.cluster.start("C");
+  REQUIRE(test.cluster.settles("ABC"));
+  if (is_in_trash) test.edit([](auto& layout) { return undrop_keyspace(layout, "ks2", "ks2"); });
+  test.check_values();
+}
+
+TEST_CASE("old disk: the same is kept (power cuts while it is set aside)") {
+  BeforePurge test;
+  SimProcess& node = test.cluster['C'];
+  // Each start gets a little further with the new file than the last one.
+  int cuts = 0;
+  for (bool is_cut = true; is_cut; ++cuts) {
+    is_cut = false;
+    node.disk().add_fault([&, left = 2 * cuts](DiskCall call, const auto&) mutable {
+      if (call != DiskCall::Read && node.disk().exists("parley.db.new") && left-- == 0) {
+        is_cut = true;
+        node.disk().power_cut();
+      }
+      return is_cut ? DiskVerdict::IoError : DiskVerdict::Proceed;
+    });
+    node.start();
+    REQUIRE(test.cluster.comes_true([&] { return is_cut || node.ready(); }));
+    node.disk().faults.clear();
+    node.die(Death::PowerCut);
+  }
+  CHECK(cuts > 3);
+  node.start();
+  REQUIRE(test.cluster.settles("ABC"));
+  test.check_values();
+}
+
+TEST_CASE("old disk: the checkers excuse only the keyspaces that were kept") {
+  PurgeLedger ledger;
+  ledger.on_state("A", {.sets_aside = true});
+  CHECK_FALSE(ledger.is_kept("key@2"));
+  ledger.on_state("A", {.kept_old_disk = {1}, .sets_aside = true, .kept = {2}});
+  ledger.on_state("A", {.kept_old_disk = {1}});  // as the next start finds it
+  CHECK(ledger.is_kept("key@2"));
+  CHECK_FALSE(ledger.is_kept("key"));
+  ledger.on_state("A", {.kept_old_disk = {2}});
+  CHECK(ledger.is_kept("key"));
+}
+
+// The node's first disk is an old copy by then. What had one replica is on the other disk alone, so
+// the checkers have to know that such a key was in use, although no node of theirs has stored it.
+TEST_CASE("copies: one that has served in its node's place takes only unreplicated keys away") {
+  RunOptions options = three_nodes();
+  options.faults.emplace();
+  while (Scene(options).history.replicas.at(2).max > 1) ++options.seed;
+  Quiet quiet(options);
+  Scene& scene = quiet.scene;
+  SimProcess &node = *scene.nodes[2], &witness = *scene.nodes[0];
+  REQUIRE(node.config().set_option("membership.takeover_timeout", "5s").ok());
+  ClientHost host(scene);
+  const std::string replicated = host.make_key("batch", 1);
+  std::string lone = host.make_key("batch", 2);
+  while (host.owners(lone).front() != &node) lone = host.make_key("batch", 2);
+  const auto run = [&](SimProcess& process) {
+    process.start();
+    REQUIRE(scene.world.run_until([&] { return process.ready(); }, 120s));
+    scene.world.run_for(5s);
+  };
+
+  node.die(Death::Kill);
+  scene.copies = std::make_unique<Copies>(scene);
+  SimProcess& copy = *scene.copies->add(node, 0).process;
+  run(copy);
+  quiet.put(lone, "value");
+  quiet.put(replicated, "value");
+  CHECK_FALSE(host.is_excused(lone));
+
+  copy.die(Death::Kill);
+  node.on_other_life = nullptr;
+  run(node);
+  scene.lose(node.name());
+  CHECK(quiet.get(node, replicated, "one") == "value");
+  CHECK_FALSE(host.is_excused(replicated));
+  CHECK(quiet.get(witness, lone, "all") == "nothing");
+  CHECK(host.is_excused(lone));
+
+  node.die(Death::Kill);
+  run(copy);
+  CHECK(quiet.get(witness, lone, "all") == "value");
+}
+
+}  // namespace
+}  // namespace parley::sim
