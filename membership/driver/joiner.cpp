@@ -145,6 +145,13 @@ void Joiner::take_slots() {
 void Joiner::take_place(const JoinOutbox::Place& place) {
   const std::string at = to_text(place.member.peer());
   world_.log.info("join.takes_place", {{"of", place.member.node}, {"at", at}});
+  if (place.member.peer() != world_.local.self.peer()) {
+    world_.log.warn(
+        "join.old_node_may_run",
+        {{"at", at},
+         {"advice",
+          "that node must be stopped: if it is only cut off, it can go on serving by itself"}});
+  }
   Refusal refusal{{ErrorCode::NotReady,
                    "this node is empty, and takes the place of the member that was at " + at}};
   refusal.later = place.generation;

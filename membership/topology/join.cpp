@@ -131,8 +131,17 @@ void Join::heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out) 
                            (member.serves ? " to be up again" : " to have fetched what it lacks") +
                            ", as data may be on both disks alone (if it never will, start this "
                            "node with --replace and its own address)");
-    default: return rest(now, "the member at " + at + " to be down, as this node is to replace it");
+    default: break;
   }
+  if (options_.replaces)
+    return rest(now, "the member at " + at + " to be down, as this node is to replace it");
+  // This node has the member's address, so that process has ended.
+  rest(now,
+       "the member at " + at +
+           " to count as lost, as this node is to replace it: that takes seconds after a crash, "
+           "and membership.takeover_timeout (a minute by default) after a clean stop, in case it "
+           "is only moving to another address (to skip that, start this node with --replace " +
+           at + ")");
 }
 
 // Nobody has a cluster. The first seed founds one, or whoever gave one up, but only when it has

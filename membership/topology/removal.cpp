@@ -42,8 +42,9 @@ Status check_majority(const View& view, const std::vector<NodeId>& lost) {
   return Error{
       ErrorCode::Refused,
       "those that remain are no majority, and cannot tell whether " + address +
-          " is lost or only cut off: replace it (parleyd --replace " + address +
-          "), or use parley recover if you know that it is lost for ever" +
+          " is lost or only cut off: make sure that it is stopped, and then replace it (parleyd "
+          "--replace " +
+          address + "), or use parley recover if you know that it is lost for ever" +
           (rebuilding.empty() ? ""
                               : ". Nodes that still fetch their data do not count:" + rebuilding)};
 }

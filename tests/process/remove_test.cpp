@@ -44,10 +44,17 @@ TEST_CASE("remove: five nodes lose one, and four own all", "[remove]") {
   const auto told = cli_json(cluster, 0, {"remove", cluster.address(4)}).json;
   CHECK(told.at("outcome") == "planned");
   CHECK(told.at("others").size() == 4);
+  const std::string warning = cluster.address(4) + " must be stopped first";
+  CHECK(says(plan, warning));
+  CHECK(says(told.at("warning").get<std::string>(), warning));
+  CHECK(told.at("must_be_stopped").at(0) == cluster.address(4));
+  CHECK(says(cluster.cli(0, {"recover", cluster.address(4)}), warning));
+  CHECK(says(cluster.cli(0, {"topology", "plan", "remove", cluster.address(4)}), warning));
   CHECK(cluster.status_of(0, 4) == "DN");
 
   Load load(cluster, {0, 1, 2, 3});
   const auto done = cluster.remove(1, 4, {"--yes"});
+  CHECK(says(done.err, warning));
   CHECK(says(done.err, "lost with its disk is what only " + cluster.address(4)));
   INFO(done.err << cluster.log(0) << cluster.log(1));
   CHECK(done.exit_code == 0);

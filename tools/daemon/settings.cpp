@@ -77,7 +77,8 @@ const std::vector<Setting>& all_settings() {
       {"found", Kind::Switch, "Create a new cluster even though there are seeds."},
       {"replace", Kind::Text,
        "Take the place of the lost member with this address or node id. This applies only "
-       "while --data-dir is empty.",
+       "while --data-dir is empty. Stop that member first: if it is only cut off, it can go on "
+       "serving by itself.",
        "NODE"},
       {"cluster", Kind::Text, "Create or join the cluster of this name. [parley]", "NAME"},
       {"conflict-rule", Kind::Text,

@@ -210,7 +210,9 @@ TEST_CASE("place: of a member that was stopped a moment ago is not taken at its 
   REQUIRE(next.boot(cluster.seeds(2)).ok());
   cluster.world.run_for(50s);
   CHECK(next.refused.empty());
-  CHECK(next.gossiper->waiting_for().find("127.0.0.3:7401 to be down") != std::string::npos);
+  for (const char* words :
+       {"127.0.0.3:7401 to count as lost", "takeover_timeout", "--replace 127.0.0.3:7401"})
+    CHECK(next.gossiper->waiting_for().find(words) != std::string::npos);
   REQUIRE(cluster.world.run_until([&] { return !next.refused.empty(); }, 20s));
   CHECK(next.becomes == cluster[2].id);
 }

@@ -22,6 +22,16 @@ std::int64_t copying_ms(const RingPlan& plan) {
   return static_cast<std::int64_t>((most * 1000 + kBytesASecond - 1) / kBytesASecond);
 }
 
+// No member can tell a lost node from one that is cut off, so every removal says this.
+std::string cut_off_warning(const ChangeArgs& args) {
+  std::string nodes;
+  for (const std::string& node : args.lost) nodes += (nodes.empty() ? "" : ", ") + node;
+  return nodes +
+         " must be stopped first, and never come back: nodes that are only cut off can go on "
+         "serving by themselves. What they acknowledge is then lost, and both sides may give out "
+         "the same locks and ids";
+}
+
 Json plan_json(const ChangeArgs& args, const char* outcome, const RingPlan& plan) {
   Json out = api::listed_json(
       plan, {.first = {"outcome", "address", "node", "state", "copies", "copies_after"},
@@ -42,6 +52,10 @@ Json plan_json(const ChangeArgs& args, const char* outcome, const RingPlan& plan
     out["lost"] = {{"some_copies", plan.lost_some},
                    {"most_copies", plan.lost_most},
                    {"all_copies", plan.lost_all}};
+  }
+  if (args.is_removal() && !args.aborts) {
+    out["must_be_stopped"] = args.lost;
+    out["warning"] = cut_off_warning(args);
   }
   return out;
 }
@@ -177,6 +191,7 @@ void tell_effects(const ChangeArgs& args, const RingPlan& plan) {
         "all levels are served as ever, but for a moment near the end a key whose replicas change "
         "is refused at level all, and needs all its other replicas for quorum");
   }
+  if (args.is_removal()) print_note(cut_off_warning(args));
 }
 
 void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan& plan,
