@@ -3,7 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "membership/layout/layout.h"
 #include "repair/purge/purge_plan.h"
 #include "repair/purge/purge_state.h"
 #include "replication/version/epoch_range.h"
@@ -12,6 +11,7 @@
 #include "storage/forwarding_store.h"
 #include "tests/catch.h"
 #include "tests/unit/repair/memory_floor.h"
+#include "tests/unit/repair/purged_members.h"
 
 namespace parley::repair::purge_test {
 namespace {
@@ -20,47 +20,6 @@ using namespace replication;
 using ring::RingStatus;
 using runtime::PurgeNumbers;
 using storage::Condition;
-using What = OldDiskVerdict::What;
-
-constexpr std::uint64_t kFence = 86;
-
-// Members n0, n1, ... in that order on the ring, as n0 sees them. All have finished a purge.
-struct Members {
-  membership::View view;
-  PurgeReports reports;
-
-  explicit Members(std::size_t count) {
-    view.keyspaces.emplace_back().name = "default";
-    for (std::size_t i = 0; i < count; ++i) {
-      membership::NodeRecord& one = view.members.emplace_back().record;
-      one.node.octets[0] = static_cast<std::uint8_t>(i + 1);
-      one.version = membership::NodeRecord::kFirstVersion;
-      one.address = "n" + std::to_string(i);
-      one.ring = {one.node, 1, RingStatus::Normal, "default", {static_cast<Slot>(1000 * i + 1)}};
-      reports[one.node] = {.numbers = {kFence, kFence, {1000}, {1000}},
-                           .max_horizon = {5000},
-                           .oldest_tombstone = kNeverPurged,
-                           .erased_to = {1000},
-                           .serves = true};
-    }
-    view.self = record(0).node;
-    set_status(0, RingStatus::Normal);
-  }
-
-  void set_status(std::size_t i, RingStatus status) {
-    record(i).ring.status = status;
-    std::vector<ring::RingRecord> records;
-    for (const auto& member : view.members) records.push_back(member.record.ring);
-    view.ring = ring::Ring::build(records);
-    view.change = ring::Change::find(records, [](const NodeId&) { return std::uint64_t{1}; });
-    for (auto& [node, one] : reports) one.ring = view.ring->digest();
-  }
-  membership::NodeRecord& record(std::size_t i) { return view.members.at(i).record; }
-  PurgeReport& report(std::size_t i) { return reports.at(record(i).node); }
-  void silence(std::size_t i) { reports.erase(record(i).node); }
-  PurgeSurvey survey() const { return survey_of(view, reports); }
-  OldDiskVerdict verdict() const { return judge_old_disk(view, reports, kFence); }
-};
 
 std::string text_of(const std::optional<PurgeHoldup>& holdup) {
   return holdup ? holdup->address + ": " + holdup->reason : "none";
@@ -246,90 +205,6 @@ TEST_CASE("purge plan: a step ends by the stage, and the last one by the horizon
   const PurgeOrder erase{80, PurgeStep::Erase, {5000}};
   CHECK_FALSE(has_finished({.numbers = {99, 86, {5000}, {4999}}}, erase));
   CHECK(has_finished({.numbers = {86, 86, {5000}, {5000}}}, erase));
-}
-
-TEST_CASE("old disk: is set aside (all co-owners are whole)", "[purge]") {
-  Members all(6);
-  all.report(0) = {};
-  CHECK(all.verdict().what == What::SetAside);
-  all.silence(3);  // shares no keys with n0
-  CHECK(all.verdict().what == What::SetAside);
-}
-
-TEST_CASE("old disk: is kept (a co-owner is not whole)", "[purge]") {
-  Members all(4);
-  SECTION("it is old too") { all.report(1).numbers = {kFence - 1}; }
-  SECTION("it rebuilds") { all.report(1).serves = all.record(1).serves = false; }
-  SECTION("it is being removed") {
-    all.set_status(1, GENERATE(RingStatus::Removing, RingStatus::Dropped));
-    all.silence(1);
-  }
-  CHECK(all.verdict().what == What::Keep);
-  CHECK(all.verdict().because_of == "n1");
-}
-
-TEST_CASE("old disk: is kept (nobody shares its keys)", "[purge]") {
-  CHECK(Members(1).verdict().what == What::Keep);
-  Members all(3);
-  all.view.keyspaces[0].replication_factor = 1;
-  CHECK(all.verdict().what == What::Keep);
-}
-
-TEST_CASE("old disk: every keyspace counts", "[purge]") {
-  Members all(6);
-  membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
-  other = {.id = {}, .name = "cache", .replication_factor = 1, .number = 7};
-  CHECK(all.verdict().what == What::SetAside);  // the disk has nothing of it
-  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, {{7}, {}, {}});
-  CHECK(verdict.what == What::Keep);
-  CHECK(verdict.keyspace == "cache");
-  other.replication_factor = 4;
-  all.silence(3);
-  CHECK(all.verdict().what == What::Wait);
-}
-
-TEST_CASE("old disk: each keyspace is judged by itself", "[purge]") {
-  Members all(6);
-  membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
-  other = {.id = {}, .name = "other", .replication_factor = 1, .number = 7};
-  storage::Inventory disk{{1, 7}, {}, {}};
-  std::set<storage::KeyspaceNumber> kept{7};
-  SECTION("one has a single copy") {}
-  SECTION("the disk has only hints of the rest") { disk = {{7}, {1}, {}}; }
-  SECTION("the disk has only hints of the one with a single copy") {
-    disk = {{1}, {7}, {}};
-    kept.clear();
-  }
-  SECTION("only one is shared with a node that is not whole") {
-    other.replication_factor = 4;
-    all.report(3).serves = false;
-  }
-  SECTION("one is erased, and one is not heard of yet") {
-    all.view.keyspaces.pop_back();
-    const auto layout = std::make_shared<membership::Layout>();
-    layout->next_keyspace_number = 7;
-    all.view.layout = layout;
-    for (auto& [node, report] : all.reports) report.ring = purge_ring(all.view);
-    disk.with_records.insert(6);
-  }
-  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, disk);
-  CHECK(verdict.what == What::SetAside);
-  CHECK(verdict.kept == kept);
-}
-
-TEST_CASE("old disk: waits for the word of every co-owner", "[purge]") {
-  Members all(3);
-  SECTION("one is silent") { all.silence(2); }
-  SECTION("one knows another ring") { ++all.report(2).ring; }
-  CHECK(all.verdict().what == What::Wait);
-  CHECK(all.verdict().because_of == "n2");
-}
-
-TEST_CASE("old disk: is set aside (its node only began to join)", "[purge]") {
-  Members all(4);
-  all.set_status(0, RingStatus::Joining);
-  all.report(1).serves = all.record(1).serves = false;
-  CHECK(all.verdict().what == What::SetAside);
 }
 
 TEST_CASE("purge state: is read as it was stored", "[purge]") {

@@ -1,0 +1,97 @@
+// The verdict on a disk from before a purge.
+#include "membership/layout/layout.h"
+#include "tests/catch.h"
+#include "tests/unit/repair/purged_members.h"
+
+namespace parley::repair::purge_test {
+namespace {
+
+using ring::RingStatus;
+using What = OldDiskVerdict::What;
+
+TEST_CASE("old disk: is set aside (all co-owners are whole)", "[purge]") {
+  Members all(6);
+  all.report(0) = {};
+  CHECK(all.verdict().what == What::SetAside);
+  all.silence(3);  // shares no keys with n0
+  CHECK(all.verdict().what == What::SetAside);
+}
+
+TEST_CASE("old disk: is kept (a co-owner is not whole)", "[purge]") {
+  Members all(4);
+  SECTION("it is old too") { all.report(1).numbers = {kFence - 1}; }
+  SECTION("it rebuilds") { all.report(1).serves = all.record(1).serves = false; }
+  SECTION("it is being removed") {
+    all.set_status(1, GENERATE(RingStatus::Removing, RingStatus::Dropped));
+    all.silence(1);
+  }
+  CHECK(all.verdict().what == What::Keep);
+  CHECK(all.verdict().because_of == "n1");
+}
+
+TEST_CASE("old disk: is kept (nobody shares its keys)", "[purge]") {
+  CHECK(Members(1).verdict().what == What::Keep);
+  Members all(3);
+  all.view.keyspaces[0].replication_factor = 1;
+  CHECK(all.verdict().what == What::Keep);
+}
+
+TEST_CASE("old disk: every keyspace counts", "[purge]") {
+  Members all(6);
+  membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
+  other = {.id = {}, .name = "cache", .replication_factor = 1, .number = 7};
+  CHECK(all.verdict().what == What::SetAside);  // the disk has nothing of it
+  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, {{7}, {}, {}});
+  CHECK(verdict.what == What::Keep);
+  CHECK(verdict.keyspace == "cache");
+  other.replication_factor = 4;
+  all.silence(3);
+  CHECK(all.verdict().what == What::Wait);
+}
+
+TEST_CASE("old disk: each keyspace is judged by itself", "[purge]") {
+  Members all(6);
+  membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
+  other = {.id = {}, .name = "other", .replication_factor = 1, .number = 7};
+  storage::Inventory disk{{1, 7}, {}, {}};
+  std::set<storage::KeyspaceNumber> kept{7};
+  SECTION("one has a single copy") {}
+  SECTION("the disk has only hints of the rest") { disk = {{7}, {1}, {}}; }
+  SECTION("the disk has only hints of the one with a single copy") {
+    disk = {{1}, {7}, {}};
+    kept.clear();
+  }
+  SECTION("only one is shared with a node that is not whole") {
+    other.replication_factor = 4;
+    all.report(3).serves = false;
+  }
+  SECTION("one is erased, and one is not heard of yet") {
+    all.view.keyspaces.pop_back();
+    const auto layout = std::make_shared<membership::Layout>();
+    layout->next_keyspace_number = 7;
+    all.view.layout = layout;
+    for (auto& [node, report] : all.reports) report.ring = purge_ring(all.view);
+    disk.with_records.insert(6);
+  }
+  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, disk);
+  CHECK(verdict.what == What::SetAside);
+  CHECK(verdict.kept == kept);
+}
+
+TEST_CASE("old disk: waits for the word of every co-owner", "[purge]") {
+  Members all(3);
+  SECTION("one is silent") { all.silence(2); }
+  SECTION("one knows another ring") { ++all.report(2).ring; }
+  CHECK(all.verdict().what == What::Wait);
+  CHECK(all.verdict().because_of == "n2");
+}
+
+TEST_CASE("old disk: is set aside (its node only began to join)", "[purge]") {
+  Members all(4);
+  all.set_status(0, RingStatus::Joining);
+  all.report(1).serves = all.record(1).serves = false;
+  CHECK(all.verdict().what == What::SetAside);
+}
+
+}  // namespace
+}  // namespace parley::repair::purge_test
