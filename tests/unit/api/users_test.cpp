@@ -1,6 +1,7 @@
 // The table of users, logins, the audit log, and how the table spreads.
 #include "api/server/users/user_service.h"
 #include "base/hash.h"
+#include "storage/forwarding_store.h"
 #include "tests/catch.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/fake/temp_store.h"
@@ -335,8 +336,27 @@ TEST_CASE_METHOD(Three, "user service: a removal holds at once and is saved late
   world.run_for(10s);
   CHECK(a.log.count("users.not_saved") == 1);
   a.disk.heal();
-  SECTION("by itself") { world.run_for(10s); }
-  SECTION("by a clean stop") { a.service->flush(); }
+  world.run_for(10s);
+  a.service.reset();
+  a.store.reopen();
+  CHECK(UserService::stored_in(*a.store)->users() == app_table(true).users());
+}
+
+TEST_CASE_METHOD(Three, "user service: a clean stop saves what a busy store has refused",
+                 "[api][users]") {
+  struct BusyStore : storage::ForwardingStore {
+    using ForwardingStore::ForwardingStore;
+    void put_named(Bytes name, Bytes value, storage::Completion<Done> done) override {
+      if (is_busy) return done(Error{ErrorCode::Overloaded, "busy"});
+      ForwardingStore::put_named(std::move(name), std::move(value), std::move(done));
+    }
+    bool is_busy = true;
+  };
+  a.store.put_behind<BusyStore>();
+  a.start();
+  CHECK(push(b, app_table(true)) == "bc");
+  dynamic_cast<BusyStore&>(*a.store).is_busy = false;
+  a.service->flush();
   a.service.reset();
   a.store.reopen();
   CHECK(UserService::stored_in(*a.store)->users() == app_table(true).users());
