@@ -62,6 +62,7 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
       login->take_place = [this, id, remote = connection->remote()] {
         return take_place(id, remote);
       };
+      login->on_limit = [this, &to = *connection](const char* why) { refuse_head(to, why); };
     } else if (!take_place(id, connection->remote())) {
       return turn_away(*connection);
     }
@@ -121,6 +122,16 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
   void turn_away(runtime::Connection& connection) {
     HttpReply reply = site_.refusal(HttpTrouble::NoPlace);
     reply.headers = {{"Connection", "close"}, {"Retry-After", "1"}};
+    connection.send(reply_head(reply, clock_.wall()) + reply.body);
+  }
+
+  // No body is kept before a login, so it is the head that is too long.
+  void refuse_head(runtime::Connection& connection, const std::string& why) {
+    HttpReply reply = site_.malformed(
+        431,
+        why + ": shorten the URL and the headers, or begin the connection with a shorter request");
+    requests_.with({std::to_string(reply.status)}).add();
+    reply.headers.emplace_back("Connection", "close");
     connection.send(reply_head(reply, clock_.wall()) + reply.body);
   }
 

@@ -51,6 +51,9 @@ class OpenRedisPort final : public RedisPort {
     const std::string host = connection->remote().address;
     if (const auto login = connection->login_state(); runtime::is_stranger(login)) {
       login->take_place = [this, number, host] { return take_place(number, host); };
+      login->on_limit = [&to = *connection](const char* why) {
+        to.send(std::string("-NOAUTH written=no: ") + why + ": send AUTH first\r\n");
+      };
     } else if (!take_place(number, host)) {
       return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }

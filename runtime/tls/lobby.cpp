@@ -18,6 +18,10 @@ constexpr Duration kCostOfStep = 30us, kCostOfByte = 150ns;
 constexpr Duration kMaxStepCost = 20ms;
 // So much pause may be owed before it is taken.
 constexpr Duration kLobbyBurst = 2ms;
+// At the limit of bytes, the listener has this long to find a login in what it was given.
+constexpr Duration kLimitGrace = 250ms;
+// A refused connection is closed after so much silence.
+constexpr Duration kRefusedLinger = 1s;
 
 bool is_partial_hello(ByteView bytes) {
   constexpr std::size_t kHeaderBytes = 5;
@@ -45,7 +49,8 @@ class Lobby::Stranger final : public Connection {
         id_(id),
         wire_(std::move(wire)),
         claim_(std::move(claim)),
-        timer_(lobby_->loop_) {
+        timer_(lobby_->loop_),
+        limit_timer_(lobby_->loop_) {
     state_->remote = wire_->remote();
     state_->on_login = lifetime_.guard([this] { admit(); });
     state_->on_refusal = lifetime_.guard([this] { expect_login(); });
@@ -93,7 +98,7 @@ class Lobby::Stranger final : public Connection {
     } else {
       go_on();
     }
-    callbacks_.deliver(some);
+    is_refused_ ? linger() : callbacks_.deliver(some);
     return some.size();
   }
 
@@ -114,11 +119,33 @@ class Lobby::Stranger final : public Connection {
     go_on();
   }
 
+  bool is_at_limit() const {
+    return state_->is_stranger && !state_->discards_input && received_ >= kMaxBytesBeforeLogin;
+  }
+
+  // Many clients read an answer only when they have sent everything, so the rest is discarded.
+  void refuse_if_at_limit() {
+    if (is_at_limit()) {
+      is_refused_ = state_->discards_input = true;
+      state_->take_place = [] { return false; };
+      linger();
+      state_->on_limit("this node takes at most 64 KiB before a login over TLS");
+    }
+    go_on();
+  }
+
+  void linger() {
+    limit_timer_.after(kRefusedLinger, [this] {
+      waiting_.empty() ? expel("it sent too much before a login") : linger();
+    });
+  }
+
   // Past the limit it waits, since a login may be among what was handed on.
   void go_on() {
     if (!wire_) return;
-    const bool may_read = is_reading_ && (!state_->is_stranger || state_->discards_input ||
-                                          received_ < kMaxBytesBeforeLogin);
+    if (is_at_limit() && state_->on_limit && !limit_timer_.pending())
+      limit_timer_.after(kLimitGrace, [this] { refuse_if_at_limit(); });
+    const bool may_read = is_reading_ && !is_at_limit();
     // OpenSSL takes 70 kB for a handshake, so none begins before its first record is there.
     const bool has_work = !waiting_.empty() && !(claim_ && is_partial_hello(waiting_));
     wire_->set_reading(may_read && !has_work);
@@ -163,6 +190,7 @@ class Lobby::Stranger final : public Connection {
     }));
     leave();
     timer_.cancel();
+    limit_timer_.cancel();
     Bytes().swap(waiting_);
     wire_.reset();
   }
@@ -175,8 +203,8 @@ class Lobby::Stranger final : public Connection {
   StreamCallbacks callbacks_;
   Bytes waiting_;  // about one read of the socket
   std::size_t received_ = 0, sent_ = 0;
-  bool is_reading_ = true;
-  Timer timer_;
+  bool is_reading_ = true, is_refused_ = false;
+  Timer timer_, limit_timer_;
   Lifetime lifetime_;
 };
 

@@ -21,6 +21,9 @@ struct LoginState {
 
   // Set by the listener, and called before the first login succeeds. False: there is no place.
   std::function<bool()> take_place = {};
+  // Set by the listener, to send a refusal in its protocol: the limit of bytes is reached without a
+  // login. It is called once, while the connection lives, and no more input follows.
+  std::function<void(const char* why)> on_limit = {};
   // Set by the transport. After on_refusal() the connection is closed unless a login follows soon,
   // so that a removed user keeps no place.
   std::function<void()> on_login = [] {};

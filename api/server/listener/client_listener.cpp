@@ -63,12 +63,14 @@ ServeStatePtr make_state(KvWorld world) {
   return std::make_shared<ServeState>(std::move(world), limits);
 }
 
+using AbortType = capnp::rpc::Exception::Type;
+
 // What a client is told before its connection is closed; its calls fail with this text.
-Bytes farewell(const std::string& reason) {
+Bytes farewell(const std::string& reason, AbortType type = AbortType::OVERLOADED) {
   capnp::MallocMessageBuilder message;
   auto why = message.initRoot<capnp::rpc::Message>().initAbort();
   why.setReason(client::text_for(reason));
-  why.setType(capnp::rpc::Exception::Type::OVERLOADED);
+  why.setType(type);
   const auto words = capnp::messageToFlatArray(message);
   return Bytes(words.asChars().begin(), words.asChars().size());
 }
@@ -230,6 +232,9 @@ void ClientListener::accept(std::unique_ptr<runtime::Connection> connection) {
   if (runtime::is_stranger(login)) {
     login->take_place = [this, id, remote] {
       return take_place(id, *sessions_.at(id)->activity, remote);
+    };
+    login->on_limit = [&to = *connection](const char* why) {
+      to.send(farewell(std::string(why) + ", and did nothing: log in first", AbortType::FAILED));
     };
   } else if (!take_place(id, *activity, remote)) {
     return connection->send(farewell(crowded(room_(), state_->access.options()).message));
