@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "api/auth/audit_log.h"
 #include "api/redis/redis_words.h"
 #include "base/text.h"
 
@@ -18,6 +17,26 @@ std::string reason_of(std::string_view command, ByteView line) {
   const std::string_view word = line.substr(0, line.find_first_of(" :"));
   const bool is_ours = !command.starts_with("EVAL") || std::ranges::count(kOurs, word) > 0;
   return std::string(is_ours ? word : "other");
+}
+
+// An unknown command is named only if it looks like one of a module, such as JSON.GET. A client
+// that has lost its place in the protocol sends keys and values there.
+bool names_a_command(std::string_view line) {
+  constexpr std::string_view kLead = "ERR unknown command '";
+  constexpr std::size_t kMaxNameBytes = 20;
+  return line.starts_with(kLead) && line.size() <= kLead.size() + kMaxNameBytes + 1 &&
+         line.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ.", kLead.size()) == line.size() - 1;
+}
+
+// An error may quote arguments and stored values, and a script can imitate any error. So the log
+// gets only the reason, unless the whole line is known to be the node's own.
+bool may_log_whole(const std::string& command, std::string_view reason, std::string_view line) {
+  constexpr std::string_view kQuoteNothing[] = {
+      "CLOCKSKEW", "CONFLICT",   "CROSSSLOT", "DISKFULL",    "NOAUTH",    "NOPERM",
+      "NOTREADY",  "OVERLOADED", "TOOLARGE",  "UNAVAILABLE", "WRONGPASS", "WRONGTYPE"};
+  if (command.starts_with("EVAL")) return false;
+  return std::ranges::count(kQuoteNothing, reason) > 0 || line == not_served(command).why ||
+         line == wrong_arguments(command) || (command == kUnknownCommand && names_a_command(line));
 }
 
 }  // namespace
@@ -39,15 +58,14 @@ void RedisMeters::note_error(std::string_view command, ByteView answer, const st
   errors_.add();
   command_errors_.with(labels).add();
   // Unknown commands share their labels, but one must not hide the others from the log.
-  const std::vector<std::string> own = {std::string(line)};
+  const std::vector<std::string> own = {
+      may_log_whole(labels[0], labels[1], line) ? std::string(line) : labels[1]};
   const bool by_answer =
       command == kUnknownCommand && (pauses_.size() < kMaxOwnPauses || pauses_.contains(own));
   const auto& key = by_answer ? own : labels;
   if (const auto times = pauses_.try_emplace(key, kLogPause).first->second.count(now)) {
-    log_.warn("redis.command_error", {{"command", command},
-                                      {"answer", auth::redacted(line)},
-                                      {"from", from},
-                                      {"times", *times}});
+    log_.warn("redis.command_error",
+              {{"command", command}, {"answer", own.front()}, {"from", from}, {"times", *times}});
   }
 }
 

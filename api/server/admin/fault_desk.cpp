@@ -156,8 +156,7 @@ Result<std::uint64_t> FaultDesk::inject(const client::FaultSpec& spec) {
   auto id = table_.add(std::move(*fault), real_loop_.now());
   if (!id) return id;
   injected_.add();
-  log_.warn("fault.injected",
-            {{"id", *id}, {"fault", text}, {"for_ms", spec.for_ms}, {"note", spec.note}});
+  log_.warn("fault.injected", {{"id", *id}, {"fault", text}, {"for_ms", spec.for_ms}});
   changed();
   return id;
 }
