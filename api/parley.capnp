@@ -34,7 +34,7 @@
 #
 #   A write replaces exactly what its context covers. So get() the key first, and send the context
 #   of the answer with put() or delete(). The context in a write's own result serves for the next
-#   write. A write without a context replaces nothing: its value stands beside those that are there,
+#   write. A put without a context replaces nothing: its value stands beside those that are there,
 #   and readers get all of them. Where the last writer wins (KeyspaceInfo.conflictRule is `lww`) a
 #   write replaces whatever is there, and a context only makes its time stamp later than what was
 #   read.
@@ -184,6 +184,10 @@ interface KeyValue {
   put @0 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
   # Deletes what write.context covers, as a put would replace it. write.value is ignored. The delete
   # stays as a version of its own, a tombstone.
+  #
+  # If the context is absent (a null pointer), the node reads the key at the level of the write, and
+  # deletes all values that it finds. Each attempt reads anew, so send a context if you may retry.
+  # Nodes older than version 0.4 take an absent context for an empty one.
   delete @1 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
   get @2 (key :Data, options :ReadOptions) -> (result :ReadResult) $right(read);
 
@@ -448,9 +452,12 @@ struct ScanPage {
 struct Write {
   key @0 :Data;
   value @1 :Data;
-  isDelete @2 :Bool;     # putMany only
+  # For putMany only. In delete(), this field together with an opId makes an absent context count as
+  # an empty one: that is how `parley` before version 0.4 deletes after a read that found nothing.
+  isDelete @2 :Bool;
   # What this write replaces: the context that a read or a write of this very key returned. If it is
-  # absent or empty, the write replaces nothing. See "Read before you write" above.
+  # empty, the write replaces nothing. If it is absent, a put replaces nothing, and a delete all.
+  # See "Read before you write" above.
   context @3 :Data;
   # 16 random bytes that name this operation. A retry must carry the same ones. Without them the
   # node makes an id up, and a retry may then leave a second value. Another value under an id that

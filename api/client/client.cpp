@@ -75,11 +75,15 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
     return answer_later(std::move(done), refused<WriteResult>(too_many(), options.level));
   }
   const Duration most = timeout(options.timeout);
-  on_thread([make_call, item = std::move(item), options = std::move(options), most,
-             done = leaving(1, std::move(done))](ClientCore& core) mutable {
+  Bytes key = item.key;
+  auto task = [this, make_call, item = std::move(item), options = std::move(options),
+               done = leaving(1, std::move(done))](ClientCore& core, Duration left) mutable {
     if (options.op.is_nil()) options.op = core.mint_op();
-    core.run(make_call(std::move(item), std::move(options), most, std::move(done)));
-  });
+    if (make_call == write_call && deletes_all(item))
+      return deleter_->del(item.key, options, left, std::move(done));
+    core.run(make_call(std::move(item), std::move(options), left, std::move(done)));
+  };
+  in_order(std::move(key), most, std::move(task));
 }
 
 void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done) {
@@ -92,10 +96,11 @@ void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done)
     return answer_later(std::move(done), refused<ReadResult>(too_many(), options.level));
   }
   const Duration most = timeout(options.timeout);
-  on_thread([key = std::move(key), options = std::move(options), most,
-             done = leaving(1, std::move(done))](ClientCore& core) mutable {
-    core.run(read_call(std::move(key), std::move(options), most, std::move(done)));
-  });
+  auto task = [key, options = std::move(options), done = leaving(1, std::move(done))](
+                  ClientCore& core, Duration left) mutable {
+    core.run(read_call(std::move(key), std::move(options), left, std::move(done)));
+  };
+  in_order(std::move(key), most, std::move(task));
 }
 
 template <typename Options, typename Run>
@@ -108,11 +113,11 @@ void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options opt
     return answer_later(std::move(done), refused<ApplyResult>(valid.error(), options.level));
   }
   const Duration limit = timeout(options.timeout);
-  on_thread([start, key = std::move(key), commands = std::move(commands),
-             options = std::move(options), limit,
-             done = leaving(1, std::move(done))](ClientCore& core) mutable {
-    start(core, std::move(key), std::move(commands), std::move(options), limit, std::move(done));
-  });
+  auto task = [start, key, commands = std::move(commands), options = std::move(options),
+               done = leaving(1, std::move(done))](ClientCore& core, Duration left) mutable {
+    start(core, std::move(key), std::move(commands), std::move(options), left, std::move(done));
+  };
+  in_order(std::move(key), limit, std::move(task));
 }
 
 void Client::Thread::batch(std::vector<BatchWrite> writes, WriteOptions options,
@@ -184,7 +189,12 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
              done = leaving(1, std::move(done))](ClientCore& core) mutable {
     std::vector<OpId> ops;
     ops.reserve(items.size());
-    for (const PutItem& item : items) ops.push_back(item.op.is_nil() ? core.mint_op() : item.op);
+    for (PutItem& item : items) {
+      if (item.op.is_nil()) item.op = core.mint_op();
+      ops.push_back(item.op);
+    }
+    if (std::ranges::any_of(items, deletes_all))
+      return deleter_->put_batch(std::move(items), std::move(options), most, std::move(done));
     batches_->add(
         put_batch_of(std::move(items), std::move(ops), std::move(options), std::move(done)), most);
   });

@@ -40,8 +40,8 @@ struct ClientOptions {
 
 struct PutItem {
   Bytes key;
-  std::optional<Bytes> value;  // nullopt: delete
-  std::optional<Bytes> context;
+  std::optional<Bytes> value;          // nullopt: delete
+  std::optional<Bytes> context;        // as in WriteOptions
   OpId op = {};                        // as in WriteOptions; of batches only
   std::optional<Expiry> expiry = {};   // nullopt: that of the WriteOptions
   std::optional<ValueType> type = {};  // the same
@@ -57,6 +57,7 @@ class Client {
   Client& operator=(const Client&) = delete;
 
   WriteResult put(Bytes key, Bytes value, WriteOptions options = {});
+  // Without a context it reads the key first, and deletes all values that it finds.
   WriteResult del(Bytes key, WriteOptions options = {});
   ReadResult get(Bytes key, ReadOptions options = {});
   // Gives the values of the key another expiry, and leaves their versions as they are. If there is

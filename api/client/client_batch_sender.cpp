@@ -143,11 +143,11 @@ std::unique_ptr<Batch> get_batch_of(std::vector<Bytes> keys, ReadOptions options
   return std::make_unique<GetBatch>(std::move(keys), std::move(options), std::move(done));
 }
 
-void BatchSender::add(std::unique_ptr<Batch> batch, Duration timeout) {
+void BatchSender::add_until(std::unique_ptr<Batch> batch, Instant deadline, Duration timeout) {
   running_.emplace_back();
   Running& running = running_.back();
   running.timeout = timeout;
-  running.deadline = loop_.now() + timeout;
+  running.deadline = deadline;
   running.left = batch->size();
   for (std::size_t i = 0; i < batch->size(); ++i) running.waiting.push_back(i);
   running.batch = std::move(batch);
@@ -173,9 +173,8 @@ void BatchSender::pump() {
       ++at;
       continue;
     }
-    const std::unique_ptr<Batch> ended = std::move(at->batch);
+    at->batch->finish();  // it may add a batch, which this loop has to reach
     at = running_.erase(at);
-    ended->finish();
   }
   pumping_ = false;
   set_timer(now);

@@ -54,7 +54,11 @@ class BatchSender {
   BatchSender& operator=(const BatchSender&) = delete;
 
   // The batch's finish() comes exactly once, at the latest at its deadline.
-  void add(std::unique_ptr<Batch> batch, Duration timeout);
+  void add(std::unique_ptr<Batch> batch, Duration timeout) {
+    add_until(std::move(batch), loop_.now() + timeout, timeout);
+  }
+  // For a part of a call, whose timeout has begun earlier.
+  void add_until(std::unique_ptr<Batch> batch, Instant deadline, Duration timeout);
   // Sends no more; what waits is given up. Before the ClientCore ends what is under way; destroy
   // this after it.
   void close();

@@ -13,6 +13,7 @@
 #include "api/client/client.h"
 #include "api/client/client_batch_sender.h"
 #include "api/client/client_requests.h"
+#include "api/client/deleter.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/asio/asio_loop.h"
@@ -46,6 +47,7 @@ class Client::Thread {
     world_->loop().post([this] {
       batches_->close();
       core_.reset();
+      deleter_.reset();
       batches_.reset();
       world_->stop();
     });
@@ -111,7 +113,17 @@ class Client::Thread {
     core_ = std::make_unique<ClientCore>(endpoints, options_.learn_ring, world_->loop(), network,
                                          Random(runtime::os_entropy32()), login);
     batches_ = std::make_unique<BatchSender>(*core_, world_->loop());
+    deleter_ = std::make_unique<Deleter>(*core_, *batches_);
     world_->run();
+  }
+
+  // As on_thread(), for a call of one key. `task` also gets the time that is left.
+  template <typename Task>
+  void in_order(Bytes key, Duration limit, Task task) {
+    on_thread(
+        [this, key = std::move(key), limit, task = std::move(task)](ClientCore& core) mutable {
+          deleter_->after_deletes(key, limit, std::bind_front(std::move(task), std::ref(core)));
+        });
   }
 
   // Errors come back on the client's thread like any answer.
@@ -126,7 +138,8 @@ class Client::Thread {
   MetricRegistry metrics_;
   std::atomic<std::size_t> under_way_{0};
   std::unique_ptr<runtime::AsioWorld> world_;
-  std::unique_ptr<BatchSender> batches_;  // the thread's, as is the next
+  std::unique_ptr<BatchSender> batches_;  // the thread's, as are the next two
+  std::unique_ptr<Deleter> deleter_;
   std::unique_ptr<ClientCore> core_;
   std::thread thread_;  // last: it uses all of the above
 };

@@ -42,12 +42,13 @@ std::optional<KvVerb> verb_of(kj::HttpMethod method, std::string_view target) {
 }
 
 // These are not in KJ's table, which takes an empty header for none: the write would be carried out
-// without its condition.
+// without its condition or context.
 void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders& out) {
   const auto note = [&](const char* wanted, std::optional<std::string>& text) {
     if (strcasecmp(name.cStr(), wanted) != 0) return;
     (text ? text->append(",") : text.emplace()).append(value.begin(), value.size());
   };
+  note("Parley-Context", out.context);
   note("If-Match", out.if_match);
   note("If-None-Match", out.if_none_match);
   note("Parley-Fence", out.fence);
@@ -121,7 +122,6 @@ class Site final : public HttpSite {
         timer_(timer) {
     kj::HttpHeaderTable::Builder headers;
     accept_ = headers.add("Accept");
-    context_ = headers.add("Parley-Context");
     op_id_ = headers.add("Parley-Op-Id");
     origin_ = headers.add("Origin");
     fetch_site_ = headers.add("Sec-Fetch-Site");
@@ -184,7 +184,7 @@ class Site final : public HttpSite {
   // everything anyway.
   const bool names_;
   kj::Timer& timer_;
-  kj::HttpHeaderId accept_, context_, op_id_, origin_, fetch_site_, last_event_;
+  kj::HttpHeaderId accept_, op_id_, origin_, fetch_site_, last_event_;
   kj::Own<kj::HttpHeaderTable> table_;
 };
 
@@ -239,9 +239,13 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
                            std::string_view target, const kj::HttpHeaders& headers) {
   const auto verb = verb_of(method, target);
   const auto atomic = verb ? std::nullopt : keyspace_before(kAtomicBatchSuffix, target);
-  KvHeaders given{header(headers, accept_), header(headers, context_), header(headers, op_id_)};
+  KvHeaders given{header(headers, accept_), {}, header(headers, op_id_)};
   Status known = Done{};
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
+    if (value.size() == 0 && strcasecmp(name.cStr(), "Parley-Context") == 0) {
+      given.has_empty_context = true;
+      return;
+    }
     const std::string_view text(name.begin(), name.size());
     if (known) known = atomic ? check_atomic_batch_header(text) : check_header(text, verb);
     note_precondition(name, value, given);

@@ -109,13 +109,13 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
         "PATCH changes the expiry of all values that it finds, and takes no context or op-id");
   }
   if (headers.context) {
-    const std::string_view text = trimmed(*headers.context);
-    const auto context = text == kNoContext ? Bytes() : from_base64url(text);
+    const auto context = context_from_text(*headers.context);
     if (!context) {
       return Error{ErrorCode::BadContext, "the context is not what an answer gave"};
     }
     out.context = *context;
   }
+  if (headers.has_empty_context && out.reads_first() && !out.replace) out.context.emplace();
   if (headers.op_id) {
     if (Status read = read_op_id(*headers.op_id, out.op); !read) return read;
   }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/http/preconditions.h"
+#include "api/json/context_text.h"
 #include "api/kv/request.h"
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -17,8 +18,6 @@ namespace parley::api {
 
 // What the path of every key begins with.
 inline constexpr std::string_view kKeysPath = "/v1/";
-// For a context without a byte, as a header without one cannot be told from none.
-inline constexpr const char* kNoContext = "none";
 
 // A Patch changes only the expiry, and a Post runs commands.
 enum class KvVerb : std::uint8_t { Get, Put, Delete, Patch, Post };
@@ -31,6 +30,9 @@ enum class KvAsks : std::uint8_t { Value, Inspection, Endpoints };
 struct KvHeaders {
   std::optional<std::string> accept = {}, context = {}, op_id = {};
   std::optional<std::string> if_match = {}, if_none_match = {}, fence = {};
+  // Parley-Context came without a value. Some programs send that with every request, so it counts
+  // only where nothing else says what to replace.
+  bool has_empty_context = false;
 };
 
 struct KvRequest {

@@ -24,7 +24,8 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
     return invalid("PATCH changes the expiry, and needs ttl=30m, ttl=never or expires_at=TIME");
   }
   // Whether commands write is known only with the body, so apply() plans again.
-  const bool writes = request.verb != KvVerb::Get && request.verb != KvVerb::Post;
+  const bool writes = request.verb == KvVerb::Post ? request.action != KvAction::Commands
+                                                   : request.verb != KvVerb::Get;
   const auto operation = writes                          ? kv::Operation::Write
                          : request.asks == KvAsks::Value ? kv::Operation::Read
                                                          : kv::Operation::Inspect;

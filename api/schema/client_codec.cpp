@@ -129,7 +129,11 @@ void write_write(ByteView key, const std::optional<Bytes>& value,
   out.setKey(data_of(key));
   if (value) out.setValue(data_of(*value));
   out.setIsDelete(!value);
-  if (context) out.setContext(data_of(*context));
+  if (context) {
+    out.setContext(data_of(*context));
+  } else if (!value) {
+    out.initContext(0);  // or each attempt would delete what it finds
+  }
   if (!op.is_nil()) out.setOpId(data_of(op.view()));
 }
 

@@ -21,8 +21,8 @@ namespace parley::client {
 // it was known.
 struct WriteOptions {
   std::string level;
-  std::optional<Bytes>
-      context;  // as a read gave it; nullopt: concurrent with everything (siblings)
+  // As a read gave it, even if it is empty. nullopt: a put replaces nothing, and a delete all.
+  std::optional<Bytes> context;
   bool memory_durability = false;
   OpId op;  // nil: the library mints one and keeps it over its retries
   std::string keyspace = "default";

@@ -74,11 +74,31 @@ KvCalls::Planned KvCalls::plan(schema::ReadOptions::Reader options, kv::Operatio
 
 KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,
                                    schema::WriteOptions::Reader options) const {
-  Write out{plan(options), {}};
+  Write out{{plan(options), {}}};
   if (!out.plan) return out;
   const Status read = api::read_write(write, is_delete, out.argument);
   if (!read) out.plan = read.error();
+  // Released command lines leave an empty context out: see Write.isDelete in parley.capnp.
+  out.deletes_all = is_delete && !write.hasContext() && !(write.getIsDelete() && write.hasOpId());
   return out;
+}
+
+void KvCalls::delete_all(const kv::Plan& plan, kv::Write&& write,
+                         kv::Access::Then<replication::WriteReply> done) const {
+  access().update(
+      caller_, plan, {std::move(write), kv::Replaces::AllValues},
+      [done = std::move(done)](kv::Updated updated) { done(std::move(updated.reply)); });
+}
+
+void KvCalls::start_delete(Write&& call, kv::Access::Then<replication::WriteReply> done) const {
+  if (!call.plan) return done(kv::refused_write(call.plan.error(), call.level));
+  auto ticket = access().admit(caller_, 1, call.argument.key.size());
+  if (!ticket) return done(kv::refused_write(ticket.error(), call.level));
+  delete_all(*call.plan, std::move(call.argument),
+             [ticket = std::move(*ticket), done = std::move(done)](replication::WriteReply reply) {
+               ticket->answered();
+               done(std::move(reply));
+             });
 }
 
 KvCalls::Read KvCalls::read_get(capnp::Data::Reader key,

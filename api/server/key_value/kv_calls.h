@@ -53,7 +53,9 @@ class KvCalls {
   struct Call : Planned {
     Argument argument;
   };
-  using Write = Call<kv::Write>;
+  struct Write : Call<kv::Write> {
+    bool deletes_all = false;
+  };
   using Read = Call<Bytes>;
   using Apply = Call<kv::Apply>;
   Write read_write(schema::Write::Reader write, bool is_delete,
@@ -89,6 +91,14 @@ class KvCalls {
       done(kv::refused_read(call.plan.error(), call.level));
     }
   }
+  template <typename Then>
+  void start(Write&& call, Then done) const {
+    if (call.deletes_all) return start_delete(std::move(call), std::move(done));
+    start(static_cast<Call<kv::Write>&&>(call), std::move(done));
+  }
+  // For a delete without a context that is admitted. `done` comes in a later turn.
+  void delete_all(const kv::Plan& plan, kv::Write&& write,
+                  kv::Access::Then<replication::WriteReply> done) const;
   void start_apply(Apply&& call, kv::Access::Then<replication::ApplyReply> done) const;
   void start_batch(Batch&& call, kv::Access::Then<replication::BatchReply> done) const;
 
@@ -97,6 +107,7 @@ class KvCalls {
   const kv::CallerPtr& caller() const { return caller_; }
 
  private:
+  void start_delete(Write&& call, kv::Access::Then<replication::WriteReply> done) const;
   template <typename Reader>
   Planned plan_any(Reader in, kv::Operation operation) const;
 

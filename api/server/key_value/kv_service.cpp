@@ -3,6 +3,7 @@
 #include <kj/debug.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -42,6 +43,38 @@ kj::Promise<std::vector<Reply>> gather(unsigned items, const kv::TicketPtr& tick
     }
   });
 }
+
+// The items of one putMany. Those behind a delete that reads their key wait for it, or that read
+// might see them.
+class BulkWrites {
+ public:
+  BulkWrites(const KvCalls& calls, const kv::Plan& plan) : calls_(calls), plan_(plan) {}
+
+  void start(kv::Write&& write, bool has_context, kv::Access::Then<WriteReply> done) {
+    const auto found = behind_.find(write.key);
+    const auto queue = found == behind_.end() ? nullptr : found->second;
+    const bool reads = !write.value && !has_context && plan_.keeps_siblings;
+    if (!reads && !queue) return calls_.access().write(plan_, std::move(write), std::move(done));
+    const auto own = reads ? behind_[write.key] = std::make_shared<Queue>() : nullptr;
+    auto run = [calls = calls_, plan = plan_, write = std::move(write), own,
+                done = std::move(done)]() mutable {
+      if (!calls.state()->open) return;
+      if (!own) return calls.access().write(plan, std::move(write), std::move(done));
+      calls.delete_all(plan, std::move(write), [own, done](WriteReply reply) {
+        done(std::move(reply));
+        for (const auto& next : std::exchange(*own, {})) next();
+      });
+    };
+    if (!queue) return run();
+    queue->emplace_back(std::move(run));
+  }
+
+ private:
+  using Queue = std::vector<std::function<void()>>;
+  const KvCalls& calls_;
+  const kv::Plan& plan_;
+  std::map<Bytes, std::shared_ptr<Queue>> behind_;  // the last such delete of each key
+};
 
 Status check_batch(std::size_t items, std::size_t bytes) {
   if (items > client::kBatchItemsMost) {
@@ -86,8 +119,9 @@ kj::Promise<void> KvService::putExpiring(PutExpiringContext context) {
 kj::Promise<void> KvService::expire(ExpireContext context) {
   calls_.state()->require_open();
   const auto params = context.getParams();
-  KvCalls::Write call{calls_.plan(params.getOptions()),
-                      {.key = client::bytes_of(params.getKey()), .touch = replication::Touch::Yes}};
+  KvCalls::Write call{
+      {calls_.plan(params.getOptions()),
+       {.key = client::bytes_of(params.getKey()), .touch = replication::Touch::Yes}}};
   if (const auto expiry = client::read_expiry(params.getExpiry())) {
     call.argument.expiry = *expiry;
   } else {
@@ -147,11 +181,12 @@ kj::Promise<void> KvService::write_many(Context context) {
   if (items == 0) return kj::READY_NOW;
 
   plan->options.trace = false;  // the traces of a batch have no room in one message
+  BulkWrites bulk(calls_, *plan);
   auto all = gather<WriteReply>(items, *ticket, [&](unsigned i, auto done) {
     kv::Write one;
     const Status read = read_write(writes[i], writes[i].getIsDelete(), one);
     if (!read) return done(kv::refused_write(read.error(), plan->level));
-    calls_.access().write(*plan, std::move(one), std::move(done));
+    bulk.start(std::move(one), writes[i].hasContext(), std::move(done));
   });
   return all.then([context](std::vector<WriteReply>&& replies) mutable {
     std::size_t room = 0;

@@ -131,6 +131,7 @@ class Script {
       const auto fill = [&](auto params) {
         params.initWrite().setKey(kj::StringPtr(key.c_str()).asBytes());
         params.getWrite().setValue(kj::StringPtr(value.c_str()).asBytes());
+        params.getWrite().initContext(0);  // or a delete would read first, and lose its place
         if (random_.below(8) == 0) params.getWrite().initOpId(3);
         tune(params.initOptions());
       };

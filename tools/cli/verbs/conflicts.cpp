@@ -9,6 +9,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "api/client/read_before_write.h"
 #include "api/json/row_json.h"
 #include "api/json/value_json.h"
 #include "base/collection.h"
@@ -195,9 +196,7 @@ ExitCode resolve_conflict(client::Client& client, CommandLine line, const Confli
   if (const auto ended = settle_write_level(client.keyspace(line.keyspace), line)) return *ended;
   const client::ReadResult read = client.get(args.key, read_options(line));
   if (read.error) {
-    Error error = *read.error;
-    error.message = "not written, as the read before it failed: " + error.message;
-    return fail_read(line, error, read.connected);
+    return fail_read(line, client::read_before_write_failed(*read.error), read.connected);
   }
   if (read.values.size() < 2) {
     return refuse(line, kNegative, "no_conflict",

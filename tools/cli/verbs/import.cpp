@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/client/read_before_write.h"
 #include "api/rows/repeated_keys.h"
 #include "base/final_error.h"
 #include "tools/cli/line/shared_options.h"
@@ -212,7 +213,7 @@ class Import {
   bool plan(const Row& row, const client::ReadResult& there, std::vector<client::PutItem>& items,
             std::optional<Error>& why) {
     if (there.error && is_final(there.error->code)) {
-      refuse(row, *there.error, "not written: ");
+      refuse(row, client::with_write_right(*there.error), "not written: ");
       return true;
     }
     if (there.error) {

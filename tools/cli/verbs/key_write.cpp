@@ -5,6 +5,8 @@
 #include <chrono>
 #include <cstdio>
 
+#include "api/client/read_before_write.h"
+#include "api/json/context_text.h"
 #include "tools/cli/verbs/key_output.h"
 
 namespace parley::cli {
@@ -61,11 +63,10 @@ std::optional<Bytes> read_first(client::Client& client, const CommandLine& line,
     const bool nothing_to_ask =
         line.level == "any" && seen.connected && seen.error->code == ErrorCode::Unavailable;
     if (nothing_to_ask) return std::nullopt;  // the write goes on blind
-    client::WriteResult result = refused_write(line, *seen.error);
+    client::WriteResult result = refused_write(line, client::read_before_write_failed(*seen.error));
     result.level = seen.level.empty() ? line.level : seen.level;
     result.required = seen.required;
     result.connected = seen.connected;
-    result.error->message = "not written, as the read before it failed: " + result.error->message;
     name_owners(client, line, write.key, result);
     code = fail_read(line, *result.error, seen.connected, put_json(result));
     return std::nullopt;
@@ -74,13 +75,13 @@ std::optional<Bytes> read_first(client::Client& client, const CommandLine& line,
     code = conflict(client, line, write.key, seen);
     return std::nullopt;
   }
-  if (seen.context.empty()) return std::nullopt;
   return seen.context;
 }
 
 ExitCode write_now(client::Client& client, const CommandLine& line, const KeyWrite& write,
                    client::WriteOptions options, client::WriteResult& written,
                    const std::vector<client::TraceRow>& read = {}) {
+  if (!options.context) options.context.emplace();  // or the library would read before a delete
   written = write.value ? client.put(write.key, *write.value, std::move(options))
                         : client.del(write.key, std::move(options));
   return print_write(line, written, read);
@@ -139,7 +140,7 @@ void tell_shell_user(const CommandLine& line, const char* text) {
 
 UsageError read_context(const std::optional<std::string>& text, KeyWrite& write) {
   if (!text) return std::nullopt;
-  const auto context = from_base64url(*text);
+  const auto context = api::context_from_text(*text);
   if (!context) return "--context is malformed: it is not what a read printed";
   write.context = *context;
   return std::nullopt;

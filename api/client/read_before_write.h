@@ -1,0 +1,29 @@
+// What a client reports when the read before its write has failed. Pure.
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+
+namespace parley::client {
+
+// A user who may not read may not write either, and needs to hear of that right.
+inline Error with_write_right(Error error) {
+  if (error.code != ErrorCode::PermissionDenied) return error;
+  for (const std::string before : {"'", " --"}) {
+    const std::string read = before + "read ";
+    if (const auto at = error.message.find(read); at != std::string::npos)
+      error.message.replace(at, read.size(), before + "write ");
+  }
+  return error;
+}
+
+inline Error read_before_write_failed(const Error& why) {
+  Error error = with_write_right(why);
+  const bool is_denied = error.code == ErrorCode::PermissionDenied;
+  error.message.insert(0,
+                       is_denied ? "not written: " : "not written, as the read before it failed: ");
+  return error;
+}
+
+}  // namespace parley::client
