@@ -1,0 +1,326 @@
+#include "tests/process/ports.h"
+
+#include <capnp/rpc-twoparty.h>
+#include <kj/async-io.h>
+
+#include "api/schema/client_codec.h"
+#include "api/schema/commands.h"
+#include "tests/process/sockets.h"
+
+namespace parley::process_test {
+namespace {
+
+namespace schema = api::schema;
+using Verb = PortRequest::Verb;
+using Form = PortRequest::Form;
+
+PortAnswer answer_of(const client::WriteResult& result, bool found = true) {
+  return {result.error ? to_text(result.error->code) : found ? "ok" : "absent"};
+}
+
+PortAnswer answer_of(const client::NumberResult& result) {
+  if (result.error) return {to_text(result.error->code)};
+  return {"ok", std::to_string(result.number)};
+}
+
+PortAnswer answer_of(const client::ReadResult& result) {
+  if (result.error) return {to_text(result.error->code)};
+  return {result.found ? "ok" : "absent", std::to_string(result.values.size()), result.context};
+}
+
+PortAnswer json_answer(const PortRequest& request, const Json& json) {
+  if (json.contains("error")) return {json["error"].at("code")};
+  PortAnswer out{json.value("found", true) ? "ok" : "absent"};
+  if (json.contains("value")) out.data = json["value"].dump();
+  if (json.contains("replies") && request.verb == Verb::Add)
+    out.data = json["replies"].at(0).dump();
+  if (request.verb != Verb::Get) return out;
+  out.data = std::to_string(json.at("values").size());
+  out.context = from_base64url(json.at("context").get<std::string>()).value_or("malformed");
+  return out;
+}
+
+std::optional<Bytes> value_of(const PortRequest& request) {
+  return request.verb == Verb::Put ? std::optional(request.value) : std::nullopt;
+}
+
+std::string context_text(const Bytes& context, bool says_none) {
+  return context.empty() && says_none ? "none" : to_base64url(context);
+}
+
+// Its name and its text.
+std::pair<std::string, std::string> expiry_field(const Expiry& expiry) {
+  if (expiry.kind == Expiry::Kind::At) return {"expires_at", rfc3339_text({expiry.millis})};
+  return {"ttl", expiry.is_never() ? "never" : std::to_string(expiry.millis) + "ms"};
+}
+
+std::string batch_line(const PortRequest& request) {
+  Json line = {{"key", request.key}};
+  if (request.verb == Verb::Put) line["value"] = request.value;
+  if (request.verb == Verb::Delete) line["delete"] = true;
+  if (request.expiry)
+    line[expiry_field(*request.expiry).first] = expiry_field(*request.expiry).second;
+  return line.dump();
+}
+
+// It sets only the fields that the request has.
+class CapnpPort final : public Port {
+ public:
+  explicit CapnpPort(const LocalCluster& cluster)
+      : stream_(io_.provider->getNetwork()
+                    .parseAddress(cluster.client_endpoint(0).c_str())
+                    .wait(io_.waitScope)
+                    ->connect()
+                    .wait(io_.waitScope)),
+        rpc_(*stream_),
+        service_(rpc_.bootstrap().castAs<schema::Parley>().keyValueRequest().send().getService()) {}
+  ~CapnpPort() noexcept override = default;
+
+  PortAnswer send(const PortRequest& request) override {
+    const Expiry expiry = request.expiry.value_or(Expiry::never());
+    switch (request.verb) {
+      case Verb::Get: {
+        auto call = service_.getRequest();
+        call.setKey(client::data_of(request.key));
+        return answer_of(result_of(call, request));
+      }
+      case Verb::Expire: {
+        auto call = service_.expireRequest();
+        call.setKey(client::data_of(request.key));
+        client::write_expiry(expiry, call.initExpiry());
+        const auto result = result_of(call, request);
+        return answer_of(result, result.found);
+      }
+      case Verb::Increment:
+        return answer_of(
+            client::number_result(apply(request, client::increment_commands(1, expiry))));
+      case Verb::Add:
+        return answer_of(client::number_result(apply(request, {Command{"ADD", "1"}})));
+      default: break;
+    }
+    if (!request.condition) return write(request);
+    return answer_of(
+        apply(request, request.verb == Verb::Put
+                           ? client::put_commands(*request.condition, request.value, expiry)
+                           : client::delete_commands(*request.condition)));
+  }
+
+ private:
+  template <typename Params, typename Results>
+  capnp::Response<Results> ask(capnp::Request<Params, Results>& call, const PortRequest& request) {
+    auto options = call.initOptions();
+    options.setTimeoutMs(20'000);
+    if (request.keyspace) options.setKeyspace(request.keyspace->c_str());
+    if (request.level) client::write_level(*request.level, options.initLevel());
+    if constexpr (std::is_same_v<decltype(options), schema::WriteOptions::Builder>) {
+      options.setIgnoresDefaultTtl(request.expiry.has_value());
+      if (request.is_in_memory) options.setDurability(schema::Durability::MEMORY);
+    }
+    return call.send().wait(io_.waitScope);
+  }
+  template <typename Call>
+  auto result_of(Call& call, const PortRequest& request)
+      -> decltype(client::read_result(ask(call, request).getResult())) {
+    return client::read_result(ask(call, request).getResult());
+  }
+
+  client::ApplyResult apply(const PortRequest& request, const std::vector<Command>& commands) {
+    auto call = service_.applyRequest();
+    call.initRequest().setKey(client::data_of(request.key));
+    client::write_commands(commands, call.getRequest());
+    if (!request.op.is_nil()) call.getRequest().setOpId(client::data_of(request.op.view()));
+    return result_of(call, request);
+  }
+
+  static void fill(const PortRequest& request, schema::Write::Builder out) {
+    out.setKey(client::data_of(request.key));
+    if (!request.value.empty()) out.setValue(client::data_of(request.value));
+    if (request.context) out.setContext(client::data_of(*request.context));
+    if (request.expiry) client::write_expiry(*request.expiry, out.initExpiry());
+    if (!request.op.is_nil()) out.setOpId(client::data_of(request.op.view()));
+    // A single delete with this flag is what released command lines send.
+    out.setIsDelete(request.verb == Verb::Delete &&
+                    (request.form == Form::Bulk || request.flag == "blind"));
+  }
+
+  PortAnswer write(const PortRequest& request) {
+    if (request.form == Form::Batch) {
+      auto call = service_.batchRequest();
+      client::write_batch({{"", request.key, value_of(request), request.expiry}}, {},
+                          call.initRequest());
+      return answer_of(result_of(call, request));
+    }
+    if (request.form == Form::Bulk) {
+      auto call = service_.putManyExpiringRequest();
+      const unsigned deletes = request.deletes_before;
+      auto writes = call.initWrites(deletes + 1);
+      for (unsigned i = 0; i < deletes; ++i)
+        fill({.verb = Verb::Delete, .key = request.key, .form = Form::Bulk}, writes[i]);
+      fill(request, writes[deletes]);
+      const auto response = ask(call, request);
+      if (const auto failure = client::read_failure(response.getFailure()))
+        return {to_text(failure->code)};
+      return answer_of(client::read_result(response.getResults()[deletes]));
+    }
+    const auto single = [&](auto call) {
+      fill(request, call.initWrite());
+      return answer_of(result_of(call, request));
+    };
+    if (request.verb == Verb::Delete) return single(service_.deleteRequest());
+    return request.expiry ? single(service_.putExpiringRequest()) : single(service_.putRequest());
+  }
+
+  kj::AsyncIoContext io_ = kj::setupAsyncIo();
+  kj::Own<kj::AsyncIoStream> stream_;
+  capnp::TwoPartyClient rpc_;
+  schema::KeyValue::Client service_;
+};
+
+class LibraryPort final : public Port {
+ public:
+  explicit LibraryPort(const LocalCluster& cluster) : db_(cluster.client({0}, 20s)) {}
+
+  PortAnswer send(const PortRequest& request) override {
+    const Bytes& key = request.key;
+    client::WriteOptions options;
+    options.keyspace = request.keyspace.value_or(options.keyspace);
+    options.level = request.level.value_or("");
+    options.expiry = request.expiry.value_or(Expiry::never());
+    options.ignores_default_ttl = request.expiry.has_value();
+    options.memory_durability = request.is_in_memory;
+    options.op = request.op;
+    switch (request.verb) {
+      case Verb::Get: return answer_of(db_->get(key, {options.level, options.keyspace, {}}));
+      case Verb::Expire: {
+        const auto result = db_->expire(key, options.expiry, options);
+        return answer_of(result, result.found);
+      }
+      case Verb::Increment: return answer_of(db_->increment(key, 1, options));
+      case Verb::Add: return answer_of(db_->add(key, 1, options));
+      default: break;
+    }
+    const auto value = value_of(request);
+    if (const auto& condition = request.condition) {
+      return answer_of(value ? db_->put_if(key, *value, *condition, options)
+                             : db_->del_if(key, *condition, options));
+    }
+    if (request.form == Form::Batch) return answer_of(db_->batch({{"", key, value}}, options));
+    if (request.form == Form::Bulk) {  // one item alone would be sent as a single call
+      return answer_of(
+          db_->put_batch({{"other", {}, {}}, {key, value, request.context}}, options).at(1));
+    }
+    options.context = request.context;
+    return answer_of(value ? db_->put(key, *value, options) : db_->del(key, options));
+  }
+
+ private:
+  const std::unique_ptr<client::Client> db_;
+};
+
+class HttpPort final : public Port {
+ public:
+  explicit HttpPort(const LocalCluster& cluster) : address_(cluster.address(0)) {}
+
+  PortAnswer send(const PortRequest& request) override {
+    constexpr std::array kMethods = {"GET", "PUT", "DELETE", "PATCH", "POST", "POST"};
+    const std::string method = kMethods.at(static_cast<std::size_t>(request.verb));
+    const std::string keyspace = request.keyspace.value_or("");
+    const std::string path = "/v1/" + (keyspace.empty() ? "default" : keyspace);
+    Parameters given = {{"timeout", "20s"}};
+    if (request.level) given["level"] = *request.level;
+    if (request.form == Form::Batch)
+      return json_answer(request, ask("POST", path + ":batch", given, batch_line(request)));
+    if (request.expiry) given.insert(expiry_field(*request.expiry));
+    if (request.is_in_memory) given["durability"] = "memory";
+    if (!request.flag.empty()) given[request.flag] = "true";
+    if (request.form == Form::Bulk) {
+      given.insert({{"method", method}, {"key", request.key}});
+      if (request.verb == Verb::Put) given["value"] = request.value;
+      if (request.context) given["context"] = context_text(*request.context, request.says_none);
+      const Json all = ask("POST", path, {}, Json{{"requests", Json::array({given})}}.dump());
+      return json_answer(request, all.contains("error") ? all : all.front().at(0).at("body"));
+    }
+    if (request.verb == Verb::Get) given["format"] = "json";
+    if (request.verb == Verb::Increment) given["incr"] = "";
+    const std::string body =
+        request.verb == Verb::Add ? R"({"commands":[["ADD",1]]})" : request.value;
+    return json_answer(request,
+                       ask(method, path + "/" + request.key, given, body, headers_of(request)));
+  }
+
+ private:
+  using Parameters = std::map<std::string, std::string>;
+
+  static std::string headers_of(const PortRequest& request) {
+    std::string out;
+    if (request.context)
+      out += "Parley-Context: " + context_text(*request.context, request.says_none) + "\r\n";
+    if (!request.op.is_nil()) out += "Parley-Op-Id: " + to_text(request.op) + "\r\n";
+    const client::Condition condition = request.condition.value_or(client::Condition{});
+    if (condition.if_absent) out += "If-None-Match: *\r\n";
+    if (!condition.if_version.empty()) out += "If-Match: \"" + condition.if_version + "\"\r\n";
+    if (condition.fence) out += "Parley-Fence: " + std::to_string(*condition.fence) + "\r\n";
+    return out;
+  }
+
+  Json ask(const std::string& method, const std::string& path, const Parameters& given,
+           const std::string& body, const std::string& headers = "") const {
+    std::string text = method + " " + path + "?";
+    for (const auto& [name, value] : given) text += name + "=" + value + "&";
+    text += " HTTP/1.0\r\n" + headers + "Content-Length: " + std::to_string(body.size());
+    const std::string answer = send_tcp(address_, 7404, text + "\r\n\r\n" + body, 30s).answer;
+    return Json::parse(answer.substr(answer.find("\r\n\r\n")));
+  }
+
+  const std::string address_;
+};
+
+class CliPort final : public Port {
+ public:
+  explicit CliPort(LocalCluster& cluster) : cluster_(cluster) {}
+
+  PortAnswer send(const PortRequest& request) override {
+    constexpr std::array kVerbs = {"get", "put", "del", "expire", "incr", "add"};
+    std::vector<std::string> words = {kVerbs.at(static_cast<std::size_t>(request.verb)),
+                                      request.key};
+    const auto add = [&words](const std::string& name, const std::string& text) {
+      words.insert(words.end(), {name, text});
+    };
+    if (request.verb == Verb::Add) words.insert(words.begin(), "counter");
+    if (request.verb == Verb::Put) words.push_back(request.value);
+    if (request.expiry) {
+      const auto [name, text] = expiry_field(*request.expiry);
+      if (name != "ttl") words.emplace_back("--expires-at");
+      if (name == "ttl" && request.verb != Verb::Expire) words.emplace_back("--ttl");
+      words.push_back(text);
+    }
+    if (request.form == Form::Batch) words = {"batch", "-"};
+    add("--timeout", "20s");
+    if (request.keyspace) add("-k", *request.keyspace);
+    if (request.level) add("-c", *request.level);
+    if (request.context) add("--context", context_text(*request.context, request.says_none));
+    if (request.is_in_memory) add("--durability", "memory");
+    if (!request.flag.empty()) words.push_back("--" + request.flag);
+    if (!request.op.is_nil()) add("--op-id", to_text(request.op));
+    const client::Condition condition = request.condition.value_or(client::Condition{});
+    if (condition.if_absent) words.emplace_back("--if-absent");
+    if (!condition.if_version.empty()) add("--if-version", condition.if_version);
+    if (condition.fence) add("--fence", std::to_string(*condition.fence));
+    const std::string input = request.form == Form::Batch ? batch_line(request) : "";
+    return json_answer(request, cli_json(cluster_, 0, words, input).json);
+  }
+
+ private:
+  LocalCluster& cluster_;
+};
+
+}  // namespace
+
+std::unique_ptr<Port> open_port(const std::string& name, LocalCluster& cluster) {
+  if (name == "capnp") return std::make_unique<CapnpPort>(cluster);
+  if (name == "library") return std::make_unique<LibraryPort>(cluster);
+  if (name == "http") return std::make_unique<HttpPort>(cluster);
+  return std::make_unique<CliPort>(cluster);
+}
+
+}  // namespace parley::process_test
