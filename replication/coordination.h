@@ -16,6 +16,7 @@
 #include "replication/replica/replica_client.h"
 #include "replication/request_counts.h"
 #include "replication/request_trace.h"
+#include "replication/throttles.h"
 #include "replication/world.h"
 
 namespace parley::replication {
@@ -49,6 +50,7 @@ struct Coordination {
   SlowOwners& slow_owners;
   Random& random;
   CoordinationMetrics& metrics;
+  Throttles& throttles;
   DivergenceObserver* observer = nullptr;
   Leader* leader = nullptr;
   const OpenBatches* open_batches = nullptr;

@@ -6,6 +6,7 @@
 
 #include "replication/requests.h"
 #include "replication/scan/scan.h"
+#include "runtime/throttle.h"
 
 namespace parley::replication {
 
@@ -30,6 +31,8 @@ class Coordinator {
   virtual std::size_t writes_here() const = 0;
   // Null if this one counts nothing.
   virtual const KeyspaceCounts* keyspace_counts() const { return nullptr; }
+  // All scripts of a node take turns there. Null if this one runs none.
+  virtual runtime::Throttle* script_throttle() { return nullptr; }
 };
 
 }  // namespace parley::replication

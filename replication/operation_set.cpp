@@ -39,7 +39,17 @@ OperationSet::Asker<Reply> OperationSet::client(RequestCounts::Op op, const Requ
 // memory, and end within twice the patience.
 bool OperationSet::is_full() const {
   const std::size_t most = parts_.world.options.in_flight_most();
-  return in_flight() >= most || operations_ >= 2 * most || !pace_.allows(in_flight());
+  return in_flight() >= most || operations_ >= 2 * most || !pace_.allows(paced());
+}
+
+// Those that wait in a throttle delay no other request, and must not keep small ones out.
+std::size_t OperationSet::paced() const {
+  const std::size_t all = in_flight();
+  if (all < Pace::kAlways) return all;
+  const Throttles& at = parts_.throttles;
+  const std::size_t waiting = at.reads.waiting() + at.rounds.waiting() + at.script_reads.waiting() +
+                              at.script_rounds.waiting() + at.scripts.waiting();
+  return all - std::min(all, waiting);
 }
 
 template <typename Kind, typename Reply, typename... Arguments>
@@ -163,7 +173,10 @@ void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done
   auto own =
       request.at_once && !is_full() ? own_reads_.take(request, asker.counted->begun) : std::nullopt;
   if (own) {
-    const auto copy = parts_.replica.known(own->key);
+    const auto copy = parts_.replica.known(own->key, runtime::Throttle::kSmallBytes);
+    // A large one takes its turn, for which it needs an operation.
+    if (!copy && parts_.replica.known_bytes(own->key))
+      return run<ReadOperation>(std::move(asker), level, std::move(request), false);
     if (!copy) {
       return own_reads_.begin(
           std::move(request), std::move(*own),
@@ -199,7 +212,8 @@ void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> d
   WriteRequest& first = request.writes.at(0);
   first.others_left = request.others_left;
   auto asker = client(RequestCounts::Op::Write, first, std::move(done));
-  for (const WriteRequest& write : request.writes) asker.bytes += value_bytes(write);
+  // It holds each value twice: in its record, and in the request that logs that.
+  for (const WriteRequest& write : request.writes) asker.bytes += 2 * value_bytes(write);
   const Level level = first.level;
   run<BatchOperation>(std::move(asker), level, std::move(request));
 }

@@ -45,6 +45,7 @@ class OperationSet final : public Coordinator {
   bool is_full() const override;
   std::size_t writes_here() const override { return parts_.writes_here; }
   const KeyspaceCounts* keyspace_counts() const override { return &keyspace_counts_; }
+  runtime::Throttle* script_throttle() override { return &parts_.throttles.scripts; }
 
  private:
   // What the metrics need of a client's request.
@@ -89,6 +90,7 @@ class OperationSet final : public Coordinator {
   void tell(const Asker<Reply>& asker, Reply&& reply);
   template <typename Kind, typename Reply>
   void bury(std::uint32_t place);
+  std::size_t paced() const;
 
   Coordination& parts_;
   CopyLister lister_;

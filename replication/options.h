@@ -77,6 +77,13 @@ struct ReplicationOptions : OptionGroup {
       {1_MiB, 65536_MiB},
       "Writes that are in progress, or still owe a replica its copy or hint, may hold this "
       "many bytes. Further writes are refused as overloaded."};
+  CountOption max_loaded_bytes{
+      *this,
+      "max_loaded_bytes",
+      256_MiB,
+      {16_MiB, 65536_MiB},
+      "Reads, commands and scripts in progress may hold this many bytes of stored values and "
+      "results. Further ones wait, and are refused as overloaded if their time runs out."};
   DurationOption latency_half_life{
       *this,
       "latency_half_life",

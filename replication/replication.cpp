@@ -47,8 +47,8 @@ class StoreReplication final : public Replication {
         latencies_(world_.options.latency_half_life()),
         peers_(world_, *replica_, hints_, latencies_, slow_owners_),
         metrics_(world_.metrics),
-        parts_{world_,     *replica_,    hints_,  minter_, peers_,
-               latencies_, slow_owners_, random_, metrics_},
+        parts_{world_,     *replica_,    hints_,  minter_,  peers_,
+               latencies_, slow_owners_, random_, metrics_, throttles_},
         leader_(parts_),
         batches_(parts_, open_batches_),
         coordinator_(parts_),
@@ -119,6 +119,7 @@ class StoreReplication final : public Replication {
   SlowOwners slow_owners_;
   ReplicaClient peers_;
   CoordinationMetrics metrics_;
+  Throttles throttles_{world_.loop, world_.options.max_loaded_bytes(), world_.metrics};
   Coordination parts_;
   Leader leader_;
   BatchFinisher batches_;

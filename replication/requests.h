@@ -103,6 +103,8 @@ struct ReadRequest {
   bool others_left = false;  // as in WriteRequest
   bool at_once = false;      // the answer may come inside the call
   bool wants_fingerprint = false;
+  // Once this is true, a read that waits for room may be refused. Valid until the reply, or null.
+  const bool* is_unwanted = nullptr;
 };
 
 struct ReadValue {

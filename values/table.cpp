@@ -87,6 +87,18 @@ Result<Effect> check(std::span<const Command> commands) {
   return effect;
 }
 
+bool has_script(std::span<const Command> commands) {
+  return std::ranges::any_of(commands, [](const Command& one) {
+    return !one.empty() && (is_word(one[0], "EVAL") || is_word(one[0], "EVAL_RO"));
+  });
+}
+
+std::size_t memory_of(const std::vector<CommandReply>& replies) {
+  std::size_t bytes = replies.capacity() * sizeof(CommandReply);
+  for (const CommandReply& reply : replies) bytes += reply.text.size() + memory_of(reply.items);
+  return bytes;
+}
+
 std::size_t size_of(std::span<const Command> commands) {
   std::size_t bytes = 0;
   for (const Command& command : commands) {

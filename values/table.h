@@ -36,6 +36,9 @@ const Row* find_row(std::string_view name);  // in any case; null if there is no
 // The greatest effect among them. InvalidArgument: an empty list, an unknown name, or a wrong
 // number of arguments. TooLarge: past a limit above.
 Result<Effect> check(std::span<const Command> commands);
+bool has_script(std::span<const Command> commands);
+// The memory that they take.
+std::size_t memory_of(const std::vector<CommandReply>& replies);
 // As it counts against kMaxCommandBytes.
 std::size_t size_of(std::span<const Command> commands);
 

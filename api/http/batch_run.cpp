@@ -83,6 +83,7 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
         for (std::size_t i = 0; i < all.size(); ++i) {
           if (batch->terms.answered) batch->terms.answered(all[i]);
           batch->reply.add(all[i], reads[i], batch->items[first + i].line);
+          all[i].held.reset();
           if (const auto room = batch->room_for(all[i].body.size()))
             batch->answered.push_back(*room);
         }

@@ -1,10 +1,13 @@
 #include "api/http/feed_streams.h"
 
+#include <deque>
 #include <utility>
 
 #include "api/http/body_stream.h"
+#include "api/http/in_turn.h"
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
+#include "api/json/json_draft.h"
 #include "api/json/value_json.h"
 #include "api/server/later.h"
 #include "base/final_error.h"
@@ -15,31 +18,43 @@ namespace {
 constexpr const char* kEventStreamType = "text/event-stream";
 constexpr const char* kReconnectField = "retry: 1000\n";
 constexpr Duration kHeartbeat = 5s, kFeedRetryPause = 250ms, kFeedRetryTimeout = 10s;
-constexpr std::size_t kEventChunkBytes = 64_KiB, kMaxHeldPageBytes = 128_MiB;
+constexpr std::size_t kEventChunkBytes = 64_KiB;
 
 // The data is ASCII on one line, since some readers also split lines at U+2028 and its like.
-Bytes event_text(const Json& json, const std::string& id = "") {
-  return "event: " + json.at("event").get<std::string>() +
-         "\ndata: " + json.dump(-1, ' ', true, Json::error_handler_t::replace) +
-         (id.empty() ? "" : "\nid: " + id) + "\n\n";
-}
+class EventText {
+ public:
+  explicit EventText(const Json& json, const std::string& id = "")
+      : head_("event: " + json.at("event").get<std::string>() + "\ndata: "),
+        draft_(json_draft(json)),
+        tail_((id.empty() ? "" : "\nid: " + id) + "\n\n") {}
 
-Bytes end_event_text(const Json& error) { return event_text({{"event", "end"}, {"error", error}}); }
+  std::size_t bytes() const { return sizeof(*this) + draft_.capacity(); }
+  bool has_begun() const { return head_.empty(); }
+  // Goes on until `out` has about `max_size` bytes. True: that was the end.
+  bool write(Bytes& out, std::size_t max_size) {
+    out += std::exchange(head_, {});
+    written_ += escape_draft(ByteView(draft_).substr(written_), JsonCharset::Ascii, max_size, out);
+    if (written_ < draft_.size()) return false;
+    out += tail_;
+    return true;
+  }
+
+ private:
+  Bytes head_, draft_, tail_;
+  std::size_t written_ = 0;
+};
+
+Bytes end_event_text(const Json& error) {
+  Bytes out;
+  EventText(Json{{"event", "end"}, {"error", error}}).write(out, out.npos);
+  return out;
+}
 
 client::FeedEvent plain_event(replication::FeedEvent event) {
   using From = replication::FeedEvent::Kind;
   using To = client::FeedEvent::Kind;
   if (event.kind != From::Change) return {event.kind == From::Reset ? To::Reset : To::Synced};
   return {To::Change, std::move(event.key), values_of(event.values), std::move(event.context)};
-}
-
-std::size_t feed_page_bytes(const replication::FeedPage& page) {
-  std::size_t bytes = 0;
-  for (const auto& event : page.events) {
-    bytes += sizeof(event) + event.key.size() + event.context.size();
-    for (const auto& value : event.values) bytes += sizeof(value) + value.value.size();
-  }
-  return bytes;
 }
 
 Error node_is_stopping() { return {ErrorCode::NotReady, "this node is stopping", 1000}; }
@@ -81,19 +96,25 @@ class FeedStreams::Stream final : public BodyStream {
     if (all_.access_.gate().is_closed()) return Status(node_is_stopping());
     return later<Page>([this](auto done) { follower_->next(kHeartbeat, std::move(done)); })
         .exclusiveJoin(all_.drained_.addBranch().then([] { return Page(node_is_stopping()); }))
-        .then([this](Page&& page) { return page ? take(std::move(*page)) : page.error(); });
+        .then([this](Page&& page) -> kj::Promise<Status> {
+          if (!page) return Status(page.error());
+          const std::size_t bytes = kv::memory_of(*page);
+          return in_turn<Status>(all_.access_, bytes, [this, got = std::move(*page)]() mutable {
+            take(std::move(got));
+            return Status(Done{});
+          });
+        });
   }
 
   kj::Promise<Bytes> next() override {
     if (has_ended_) return Bytes();
-    if (sent_ < text_.size() || at_ < page_.events.size()) {
+    if (!events_.empty()) {
       // Others have their turns between the chunks.
       return later<bool>([this](auto done) {
                all_.access_.loop().post([done = std::move(done)] { done(true); });
              })
           .then([this](bool) { return chunk(); });
     }
-    room_.reset();
     all_.access_.note_output(*caller_, caller_->on_the_way, 0);
     return fetch().then([this](Status&& got) -> kj::Promise<Bytes> {
       if (got) return chunk();
@@ -105,71 +126,71 @@ class FeedStreams::Stream final : public BodyStream {
   }
 
  private:
-  // A small page always has room, so that those who keep up do not suffer from those who do not.
-  Status take(replication::FeedPage page) {
+  // The position holds only after the whole page, so only its last event has an id.
+  void take(replication::FeedPage page) {
     failing_since_.reset();
-    if (const std::size_t bytes = feed_page_bytes(page); bytes > kEventChunkBytes) {
-      auto room = all_.access_.extend(caller_, 0, bytes);
-      has_lost_page_ = !room;
-      if (!room) return Error{ErrorCode::Overloaded, "too many events wait to be read", 1000};
-      room_ = std::move(*room);
+    page_deadline_ = all_.access_.loop().now() + all_.access_.options().unread_most();
+    std::size_t bytes = 0;
+    for (replication::FeedEvent& event : page.events) {
+      const std::string id = &event == &page.events.back() ? page.position : "";
+      bytes += events_.emplace_back(event_json(plain_event(std::move(event))), id).bytes();
     }
-    page_ = std::move(page);
-    at_ = 0;
     // An event and not a comment, since some libraries note an id only if it comes with data.
-    if (page_.events.empty()) text_ += event_text({{"event", "heartbeat"}}, page_.position);
-    return Done{};
+    if (events_.empty()) events_.emplace_back(Json{{"event", "heartbeat"}}, page.position);
+    room_ = std::move(page.room);
+    if (room_) room_->resize(bytes);
   }
 
   bool retries(ErrorCode code) {
-    if (is_final(code) || code == ErrorCode::Unauthenticated || has_lost_page_ ||
-        all_.access_.gate().is_closed())
+    if (is_final(code) || code == ErrorCode::Unauthenticated || all_.access_.gate().is_closed())
       return false;
     const Instant now = all_.access_.loop().now();
     if (!failing_since_) failing_since_ = now;
     return now - *failing_since_ < kFeedRetryTimeout;
   }
 
-  // The position holds only after the whole page, so only its last event has an id.
   Bytes chunk() {
-    if (sent_ == 0) {
-      const Status allowed = all_.access_.authorize(*caller_, Right::Read, keyspace_);
-      if (!allowed) return end(allowed.error());
+    kv::Access& access = all_.access_;
+    if (room_ && access.budget().pages.waiting() > 0 && access.loop().now() > page_deadline_) {
+      // Readers drop an event that is not whole, unless more follows it.
+      const bool is_cut = events_.front().has_begun();
+      const Bytes why = end({ErrorCode::Overloaded, "this stream is read too slowly", 1000});
+      return is_cut ? Bytes() : why;
     }
-    while (text_.size() < kEventChunkBytes && at_ < page_.events.size()) {
-      const Json json = event_json(plain_event(std::move(page_.events[at_++])));
-      text_ += event_text(json, at_ == page_.events.size() ? page_.position : "");
+    const Status allowed = access.authorize(*caller_, Right::Read, keyspace_);
+    Bytes out = std::exchange(preamble_, {});
+    while (out.size() < kEventChunkBytes && !events_.empty()) {
+      if (!allowed && !events_.front().has_begun()) return out + end(allowed.error());
+      if (events_.front().write(out, kEventChunkBytes)) events_.pop_front();
     }
-    Bytes out = text_.substr(sent_, kEventChunkBytes);
-    sent_ += out.size();
-    if (sent_ == text_.size()) {
-      Bytes().swap(text_);
-      sent_ = 0;
-    }
+    if (events_.empty()) room_.reset();
     return out;
   }
 
   Bytes end(const Error& why) {
     has_ended_ = true;
     follower_.reset();
+    events_.clear();
+    room_.reset();
     return end_event_text(error_json(why));
   }
 
   FeedStreams& all_;
   const kv::CallerPtr caller_;
   const std::string keyspace_;
-  kv::TicketPtr place_, room_;
+  kv::TicketPtr place_;
   std::unique_ptr<replication::Follower> follower_;
-  replication::FeedPage page_;
-  Bytes text_ = kReconnectField;   // whole events
-  std::size_t at_ = 0, sent_ = 0;  // in the page, and in the text
+  Bytes preamble_ = kReconnectField;
+  std::deque<EventText> events_;  // of one page
+  runtime::Throttle::TicketPtr room_;
+  Instant page_deadline_;  // from then on it gives way to pages that wait for room
   std::optional<Instant> failing_since_;
-  bool has_lost_page_ = false, has_ended_ = false;
+  bool has_ended_ = false;
 };
 
 // The further call is for the admission of each page.
 FeedStreams::FeedStreams(KvWorld world, kj::Timer& timer, std::size_t max_streams)
-    : access_(std::move(world), {.calls_most = max_streams + 1, .bytes_most = kMaxHeldPageBytes}),
+    : access_(std::move(world), {.calls_most = max_streams + 1}),
       timer_(timer),
       max_streams_(max_streams) {}
 

@@ -10,6 +10,7 @@
 #include "api/http/batch_run.h"
 #include "api/http/feed_streams.h"
 #include "api/http/http_login.h"
+#include "api/http/in_turn.h"
 #include "api/http/kv_reply.h"
 #include "api/http/kv_work.h"
 #include "api/http/page_guard.h"
@@ -96,6 +97,7 @@ struct Task {
   std::string too_large = "only PUT and POST take a body";
   std::size_t answer_bytes = 0;  // that are held while it is made, if they are many
   bool writes = false;           // its answer is told even if there is no room for it
+  bool parses_body = true;
   std::function<kj::Promise<HttpReply>(Bytes)> run;
 };
 
@@ -341,6 +343,7 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, KvRequest request) {
   task.writes = job->request.verb != KvVerb::Get;
   if (job->request.verb == KvVerb::Put) {
     task.body_most = terms_.value_bytes_most();
+    task.parses_body = false;
     task.too_large = "a value has at most " + std::to_string(task.body_most) + " bytes";
   } else if (job->request.verb == KvVerb::Post) {
     task.body_most = kBatchBytesMost;
@@ -381,15 +384,19 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
       .then([this, request](RequestBody&& taken) -> kj::Promise<HttpReply> {
         if (!request->early) request->early = judge(*request, taken);
         const bool is_told = request->early || request->task.writes;
-        kj::Promise<HttpReply> reply = request->early
-                                           ? kj::Promise<HttpReply>(std::move(*request->early))
-                                           : request->task.run(std::move(taken.bytes));
+        const std::size_t parsed = request->task.parses_body ? taken.bytes.size() : 0;
+        auto run = [request, bytes = std::move(taken.bytes)]() mutable {
+          return request->task.run(std::move(bytes));
+        };
+        auto reply = request->early ? kj::Promise<HttpReply>(std::move(*request->early))
+                                    : in_turn<HttpReply>(access_, parsed, std::move(run));
         return reply.then([this, is_told, request](HttpReply&& ready) {
           // Counted until the client has it. What was begun before the node stops is still told.
+          ready.held = request->body = request->answer = nullptr;
           const auto room = access_.extend(request->caller, 1, ready.body.size());
           if (!room && !is_told) ready = refusal_reply(room.error());
           if (request->is_reconnect) invite_reconnect(ready);
-          ready.held = room ? *room : request->place;
+          ready.held = room ? *room : access_.count(request->caller, ready.body.size());
           // Else the client's next request would be cut off.
           ready.is_last = access_.gate().is_closed();
           ready.headers.emplace_back("X-Content-Type-Options", "nosniff");

@@ -137,12 +137,15 @@ kj::Promise<void> HttpConnection::send(HttpReply reply) {
   }
   if (reply.stream && !head_.is_http_1_0)
     reply.headers.emplace_back("Transfer-Encoding", "chunked");
-  auto bytes = kj::heap<Bytes>(reply_head(reply, world_.clock.wall()));
-  if (head_.method != kj::HttpMethod::HEAD) *bytes += reply.body;
-  auto written = stream_->write(bytes->data(), bytes->size());
-  if (!reply.stream) return written.attach(kj::mv(bytes), std::move(reply.held));
+  const Bytes head = reply_head(reply, world_.clock.wall());
+  if (head_.method == kj::HttpMethod::HEAD) reply.body.clear();
+  const kj::ArrayPtr<const kj::byte> pieces[] = {
+      kj::arrayPtr(head.data(), head.size()).asBytes(),
+      kj::arrayPtr(reply.body.c_str(), reply.body.size()).asBytes()};
+  auto written = stream_->write(kj::arrayPtr(pieces, 2));  // which copies them at once
+  if (!reply.stream) return written.attach(std::move(reply.held));
   return written.then([this, &body = *reply.stream] { return send_stream(body); })
-      .attach(kj::mv(bytes), std::shared_ptr(reply.stream));
+      .attach(std::shared_ptr(reply.stream));
 }
 
 kj::Promise<void> HttpConnection::send_stream(BodyStream& body) {

@@ -6,6 +6,7 @@
 
 #include "api/http/apply_reply.h"
 #include "api/http/apply_request.h"
+#include "api/http/in_turn.h"
 #include "api/http/kv_reply.h"
 #include "api/json/cluster_json.h"
 #include "api/server/admin/cluster_admin_rows.h"
@@ -16,6 +17,25 @@ namespace parley::api {
 namespace {
 
 HttpReply json_reply(const Json& json) { return {200, kJsonType, json_text(json) + "\n"}; }
+
+// Makes the answer to a reply of `bytes` in its turn. Both count from the moment that they exist.
+template <typename Encode, typename Refuse>
+kj::Promise<HttpReply> encode_counted(kv::Access& access, const kv::CallerPtr& caller,
+                                      std::size_t bytes, Encode encode, Refuse refuse) {
+  if (bytes <= kMaxUnthrottledBytes) return encode();
+  auto held = access.extend(caller, 0, bytes);
+  if (!held) return refuse(held.error());
+  return in_turn<HttpReply>(
+      access, bytes,
+      [&access, caller, held = std::move(*held), encode = std::move(encode), refuse]() mutable {
+        HttpReply answer = encode();
+        held.reset();
+        const auto room = access.extend(caller, 0, answer.body.size());
+        if (!room) return refuse(room.error());
+        answer.held = *room;
+        return answer;
+      });
+}
 
 }  // namespace
 
@@ -43,8 +63,16 @@ kj::Promise<HttpReply> KvWork::carry_out(KvJob job, Bytes value) {
   return later<replication::ReadReply>([&](auto done) {
            access_.read(job.plan, std::move(job.request.key), std::move(done));
          })
-      .then([json = job.request.json, conditions = std::move(job.request.conditions)](
-                replication::ReadReply&& seen) { return read_reply(seen, json, conditions); });
+      .then([this, caller = job.caller, json = job.request.json,
+             conditions = std::move(job.request.conditions)](replication::ReadReply&& reply) {
+        const std::size_t bytes = kv::reply_bytes_least(reply);
+        return encode_counted(
+            access_, caller, bytes,
+            [seen = std::move(reply), json, conditions] {
+              return read_reply(seen, json, conditions);
+            },
+            [](const Error& why) { return refusal_reply(why); });
+      });
 }
 
 kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
@@ -73,7 +101,6 @@ kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
 }
 
 kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
-  constexpr std::size_t kMaxReceiptBytes = 16_KiB;  // so much is sent even if there is no room
   const KvRequest& request = job.request;
   auto own = commands_of(request, std::move(body));
   if (!own) return refusal_reply(own.error(), true);
@@ -95,11 +122,14 @@ kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
       [&](auto done) { access_.apply(*plan, std::move(wanted), std::move(done)); });
   return applied.attach(std::move(*held))
       .then([this, writes, job = std::move(job)](replication::ApplyReply&& reply) {
-        HttpReply answer = apply_reply(job.request, std::move(reply));
-        if (answer.body.size() <= kMaxReceiptBytes) return answer;
-        const auto room = access_.extend(job.caller, 0, answer.body.size());
-        if (room) return answer;
-        return no_room_reply(room.error(), writes && answer.status == 200);
+        const std::size_t bytes = kv::memory_of(reply);
+        const bool wrote = writes && reply.outcome != replication::Outcome::NotWritten;
+        return encode_counted(
+            access_, job.caller, bytes,
+            [asked = job.request, result = std::move(reply)]() mutable {
+              return apply_reply(asked, std::move(result));
+            },
+            [wrote](const Error& why) { return no_room_reply(why, wrote); });
       });
 }
 
@@ -133,17 +163,18 @@ kj::Promise<HttpReply> KvWork::list(const kv::Caller& caller, ListRequest reques
   auto listed = later<replication::ScanReply>(
       [&](auto done) { access_.scan(*plan, request.scan, std::move(done)); });
   return listed.then([this, request = std::move(request)](replication::ScanReply&& page) {
-    return write_out(std::make_shared<ListAnswer>(std::move(page), request));
+    const std::size_t bytes = kv::memory_of(page);
+    return write_out(std::make_shared<ListAnswer>(std::move(page), request), bytes);
   });
 }
 
 // Others have their turns between the parts.
-kj::Promise<HttpReply> KvWork::write_out(std::shared_ptr<ListAnswer> answer) {
-  if (answer->write_part()) return answer->take();
-  return later<bool>(
-             [this](auto done) { access_.loop().post([done = std::move(done)] { done(true); }); })
-      .then([this, answer = std::move(answer)](bool) mutable {
-        return write_out(std::move(answer));
+kj::Promise<HttpReply> KvWork::write_out(std::shared_ptr<ListAnswer> answer, std::size_t bytes) {
+  auto written = in_turn<bool>(access_, bytes, [answer] { return answer->write_part(); });
+  return written.then(
+      [this, answer = std::move(answer), bytes](bool is_whole) -> kj::Promise<HttpReply> {
+        if (is_whole) return answer->take();
+        return write_out(answer, bytes);
       });
 }
 

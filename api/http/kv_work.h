@@ -39,7 +39,7 @@ class KvWork {
   kj::Promise<HttpReply> write(KvJob job, Bytes value);
   kj::Promise<HttpReply> apply(KvJob job, Bytes body);
   kj::Promise<HttpReply> inspect(const KvJob& job);
-  kj::Promise<HttpReply> write_out(std::shared_ptr<ListAnswer> answer);
+  kj::Promise<HttpReply> write_out(std::shared_ptr<ListAnswer> answer, std::size_t bytes);
 
   kv::Access& access_;
   ClusterAdmin& admin_;

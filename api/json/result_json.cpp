@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 
+#include "api/json/json_draft.h"
 #include "api/json/value_json.h"
 
 namespace parley::api {
@@ -52,7 +53,15 @@ Json get_json(const client::ReadResult& result) {
 }
 
 std::string json_text(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string draft = json_draft(json);
+  std::size_t controls = 0;
+  for (const char one : std::string_view(draft))
+    controls += static_cast<unsigned char>(one) < ' ' ? 1 : 0;
+  if (controls == 0) return draft;
+  std::string text;
+  text.reserve(draft.size() + 5 * controls + 1);  // most callers add a line end
+  escape_draft(draft, JsonCharset::Utf8, text.npos, text);
+  return text;
 }
 
 }  // namespace parley::api

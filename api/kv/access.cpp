@@ -17,6 +17,7 @@ using replication::ReadReply;
 using replication::WriteReply;
 
 constexpr Duration kDefaultTimeout = 2s;
+constexpr std::size_t kMaxPostedBytes = 4_MiB;
 
 Level default_level(const membership::KeyspaceRecord& keyspace, Operation operation) {
   constexpr Level kQuorum{Level::Kind::Quorum, 0};
@@ -31,8 +32,15 @@ Level default_level(const membership::KeyspaceRecord& keyspace, Operation operat
 
 replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_once) {
   PARLEY_CHECK(plan.operation == Operation::Read || plan.operation == Operation::Write);
-  return {plan.keyspace,      std::move(key),           plan.level, plan.deadline,
-          plan.options.trace, plan.options.others_left, at_once};
+  return {plan.keyspace,
+          std::move(key),
+          plan.level,
+          plan.deadline,
+          plan.options.trace,
+          plan.options.others_left,
+          at_once,
+          false,
+          plan.options.or_level ? nullptr : plan.is_unwanted};
 }
 
 // nullopt: it is the level itself.
@@ -55,6 +63,11 @@ Result<membership::ViewPtr> Access::view() const {
 
 Duration Access::timeout(const std::optional<Duration>& wanted) const {
   return std::min<Duration>(wanted.value_or(kDefaultTimeout), world_.options.timeout_most());
+}
+
+runtime::Throttle& Access::script_throttle() const {
+  runtime::Throttle* const shared = world_.coordinator.script_throttle();
+  return shared != nullptr ? *shared : budget().coding;
 }
 
 Status Access::log_in(Caller& caller, std::string_view password) const {
@@ -182,16 +195,18 @@ void Access::read(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
 void Access::read_later(const Plan& plan, Bytes key, Then<ReadReply> done) {
   if (plan.options.or_level || plan.options.is_background)
     return read_degradable(plan, std::move(key), std::move(done));
-  if (plan.level.kind != Level::Kind::One) {
+  if (plan.level.kind != Level::Kind::One || posted_bytes_ > kMaxPostedBytes) {
     return world_.coordinator.read(read_request(plan, std::move(key), false), std::move(done));
   }
   // At this level it is cheaper to get the answer at once and to post it.
-  read(plan, std::move(key),
-       [&loop = world_.loop, done = std::move(done)](ReadReply reply) mutable {
-         loop.post([done = std::move(done), reply = std::move(reply)]() mutable {
-           done(std::move(reply));
-         });
-       });
+  read(plan, std::move(key), alive_.guard([this, done = std::move(done)](ReadReply reply) mutable {
+    posted_bytes_ += reply_bytes_least(reply);
+    world_.loop.post(
+        alive_.guard([this, done = std::move(done), reply = std::move(reply)]() mutable {
+          posted_bytes_ -= reply_bytes_least(reply);
+          done(std::move(reply));
+        }));
+  }));
 }
 
 void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "api/kv/call_gate.h"
+#include "api/kv/client_budget.h"
 #include "api/kv/request.h"
 #include "api/kv/serve_options.h"
 #include "api/kv/shedding.h"
@@ -49,18 +50,23 @@ struct KvWorld {
   replication::Feed& feed;
   kv::BackgroundQueue& background;
   Counter& degraded_reads;
+  // The copies of a world share it.
+  std::shared_ptr<kv::ClientBudget> budget =
+      std::make_shared<kv::ClientBudget>(loop, options.max_client_bytes());
 };
 
 namespace kv {
 
 using TicketPtr = CallGate::TicketPtr;
+using CountedBuffer = CallGate::Buffer;
 
 class Access {
  public:
   template <typename Reply>
   using Then = std::function<void(Reply)>;
 
-  Access(KvWorld world, const CallLimits& limits) : world_(std::move(world)), gate_(limits) {}
+  Access(KvWorld world, const CallLimits& limits)
+      : world_(std::move(world)), gate_(limits, world_.budget->bytes) {}
 
   runtime::Loop& loop() const { return world_.loop; }
   const ServeOptions& options() const { return world_.options; }
@@ -99,7 +105,16 @@ class Access {
   Result<TicketPtr> extend(const CallerPtr& caller, std::size_t calls, std::size_t bytes) {
     return gate_.extend(caller, calls, bytes);
   }
+  TicketPtr count(const CallerPtr& caller, std::size_t bytes) { return gate_.count(caller, bytes); }
   Status admit_answer(Caller& caller, std::size_t bytes) {
+    // Small answers that pile up in one connection are not small.
+    const bool is_small = bytes + caller.unread <= CallGate::kSmallBytes;
+    if (!is_small && !gate_.node_has_room(std::max(bytes, CallGate::kSmallBytes + 1)))
+      return CallGate::node_is_full();
+    return admit_counted_answer(caller, bytes);
+  }
+  // For one that has its room on the node already.
+  Status admit_counted_answer(Caller& caller, std::size_t bytes) {
     return gate_.admit_answer(caller, bytes, world_.loop.now());
   }
   void note_output(Caller& caller, std::size_t written, std::size_t unread) {
@@ -107,6 +122,8 @@ class Access {
   }
   void drain() { gate_.close(); }
   const CallGate& gate() const { return gate_; }
+  ClientBudget& budget() const { return *world_.budget; }
+  runtime::Throttle& script_throttle() const;
 
   // --- Shedding, for protocols that know how long a request has waited to be read. ---
 
@@ -201,7 +218,8 @@ class Access {
   const KvWorld world_;
   CallGate gate_;
   Shedding shedding_;
-  std::size_t backlog_ = 0;  // messages that wait for their turn in all connections
+  std::size_t backlog_ = 0;       // messages that wait for their turn in all connections
+  std::size_t posted_bytes_ = 0;  // of the replies of read_later()
   Lifetime alive_;
 };
 

@@ -93,8 +93,8 @@ Result<std::unique_ptr<replication::Follower>> Access::watch(const CallerPtr& ca
     audit(*caller, "turn on the feed of " + name);
     world_.editor.enable_feed(name, std::move(done));
   };
-  auto follower =
-      world_.feed.follow(**serving, {std::move(wanted), keyspace->name, plan.timeout, enable});
+  auto follower = world_.feed.follow(
+      **serving, {std::move(wanted), keyspace->name, plan.timeout, enable, &budget().pages});
   if (!follower) return follower;
   return std::unique_ptr<replication::Follower>(
       std::make_unique<CheckedFollower>(*this, caller, keyspace->name, std::move(*follower)));

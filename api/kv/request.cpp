@@ -51,6 +51,29 @@ std::size_t reply_bytes_least(const replication::ApplyReply& reply) {
   return bytes;
 }
 
+static std::size_t memory_of(const std::vector<replication::ReadValue>& values) {
+  std::size_t bytes = 0;
+  for (const auto& value : values) bytes += sizeof(value) + value.value.size();
+  return bytes;
+}
+
+std::size_t memory_of(const replication::ApplyReply& reply) {
+  return values::memory_of(reply.replies) + memory_of(reply.values);
+}
+
+std::size_t memory_of(const replication::ScanReply& reply) {
+  std::size_t bytes = 0;
+  for (const auto& row : reply.rows) bytes += sizeof(row) + row.key.size() + memory_of(row.values);
+  return bytes;
+}
+
+std::size_t memory_of(const replication::FeedPage& page) {
+  std::size_t bytes = 0;
+  for (const auto& event : page.events)
+    bytes += sizeof(event) + event.key.size() + event.context.size() + memory_of(event.values);
+  return bytes;
+}
+
 Operation operation_of(const std::vector<Command>& commands) {
   const auto effect = values::check(commands);
   return effect && *effect != values::Effect::Reads ? Operation::Write : Operation::Read;

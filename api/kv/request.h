@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "membership/view.h"
+#include "replication/feed/follower.h"
 #include "replication/requests.h"
 #include "replication/scan/scan.h"
 
@@ -51,6 +52,7 @@ class Plan {
   replication::Level level;
   Duration timeout{};
   Instant deadline;
+  const bool* is_unwanted = nullptr;  // as in replication::ReadRequest
 
  private:
   friend class Access;
@@ -116,6 +118,11 @@ replication::ReadReply refused_read(Error error, std::optional<replication::Leve
 // What a reply takes at least. For CallGate, which keeps counting the bytes that are never written.
 std::size_t reply_bytes_least(const replication::ReadReply& reply);
 std::size_t reply_bytes_least(const replication::ApplyReply& reply);
+
+// The memory that they take.
+std::size_t memory_of(const replication::ApplyReply& reply);
+std::size_t memory_of(const replication::ScanReply& reply);
+std::size_t memory_of(const replication::FeedPage& page);
 
 inline constexpr std::size_t kScanRowsUsual = 1000, kScanRowsMost = 10'000;
 // Of a page: a limit of 0 is the default, and a higher one than the maximum is the maximum. Keys

@@ -63,6 +63,13 @@ struct ServeOptions : OptionGroup {
       {8_MiB, 1024_MiB},
       "A client's reads are refused as overloaded once it leaves this many bytes of answers "
       "unread, or all clients together twice as many."};
+  CountOption max_client_bytes{
+      *this,
+      "max_client_bytes",
+      1024_MiB,
+      {32_MiB, 65536_MiB},
+      "Requests and unsent answers of all ports together may hold this many bytes. Further large "
+      "ones wait, or are refused as overloaded."};
   DurationOption timeout_most{*this,
                               "max_timeout",
                               60s,

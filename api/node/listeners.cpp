@@ -9,6 +9,9 @@ namespace parley::api {
 Status Listeners::open() {
   const NodeConfig& config = world_.config;
   runtime::Network& network = world_.security.clients();
+  held_.emplace(world_.metrics, "client_held_bytes",
+                "Bytes of requests, unsent answers and pages of watches, on all ports.",
+                [this] { return static_cast<double>(world_.kv.budget->held_bytes()); });
   const auto room_now = [this] { return room(); };
   auto clients = ClientListener::open({config.listen, config.client_port}, world_.kv, world_.admin,
                                       network, world_.log, world_.metrics, room_now);

@@ -38,6 +38,7 @@ class Listeners {
   std::string metrics_text() const;
 
   const World world_;
+  std::optional<Gauge> held_;
   std::unique_ptr<ClientListener> clients_;
   std::unique_ptr<ConsoleService> console_;
   std::unique_ptr<HttpService> http_;

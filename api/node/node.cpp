@@ -355,7 +355,7 @@ Status WiredNode::build_face() {
                         *slot_sums_, [this] { return info(); }, faults_.get(), change_->for_admin(),
                         purge_.get(), user_admin_.get()});
   broker_ = std::make_unique<pubsub::Broker>(
-      loop_, *rpc_, [this] { return view(); }, metrics_);
+      loop_, *rpc_, [this] { return view(); }, metrics_, config_.serve.max_client_bytes());
   background_ = std::make_unique<kv::BackgroundQueue>(
       loop_, replication_->coordinator(), config_.replication.in_flight_most(), metrics_);
   listeners_ = std::make_unique<Listeners>(

@@ -1,11 +1,13 @@
 #include "api/pubsub/broker.h"
 
+#include <algorithm>
+
 #include "base/codec.h"
 
 namespace parley::api::pubsub {
 namespace {
 
-constexpr std::size_t kMaxThrottledBytes = 64_MiB;
+constexpr std::size_t kMaxBrokerQueueBytes = 64_MiB;
 
 Error too_many_messages() {
   return {ErrorCode::Overloaded, "not published: too many messages are under way; try again", 50};
@@ -14,12 +16,13 @@ Error too_many_messages() {
 }  // namespace
 
 Broker::Broker(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership::ViewPtr()> view,
-               MetricRegistry& metrics)
+               MetricRegistry& metrics, std::size_t client_bytes)
     : loop_(loop),
       rpc_(rpc),
+      max_queue_bytes_(std::min(kMaxBrokerQueueBytes, client_bytes / 8)),
       published_(metrics, "pubsub_published_total", "Messages published through this node."),
-      subscriptions_(loop, metrics),
-      forwarder_(loop, rpc, std::move(view), metrics),
+      subscriptions_(loop, metrics, 2 * max_queue_bytes_),
+      forwarder_(loop, rpc, std::move(view), metrics, max_queue_bytes_),
       throttle_(loop) {
   rpc_.serve(runtime::Verb::PeerPublish, runtime::Admission::Members,
              [this](const runtime::RpcRequest& request, const runtime::Responder& respond) {
@@ -31,7 +34,7 @@ Broker::~Broker() { rpc_.serve(runtime::Verb::PeerPublish, runtime::Admission::M
 
 void Broker::publish(Message&& message, std::function<void(Result<std::size_t>)> done) {
   if (const Status fits = check_size(message); !fits) return done(fits.error());
-  if (throttled_bytes_ > kMaxThrottledBytes || !forwarder_.has_room(message)) {
+  if (throttled_bytes_ > max_queue_bytes_ || !forwarder_.has_room(message)) {
     return done(too_many_messages());
   }
   published_.add();
@@ -45,7 +48,7 @@ void Broker::publish(Message&& message, std::function<void(Result<std::size_t>)>
 }
 
 void Broker::receive(const runtime::RpcRequest& request, const runtime::Responder& respond) {
-  if (throttled_bytes_ > kMaxThrottledBytes) return respond(too_many_messages());
+  if (throttled_bytes_ > max_queue_bytes_) return respond(too_many_messages());
   const auto parcel = decode_parcel(request.body);
   if (!parcel) return respond(parcel.error());
   // A call that its sender has given up may arrive after the next one, on an older connection.

@@ -5,14 +5,16 @@
 
 #include "api/pubsub/forwarder.h"
 #include "api/pubsub/subscriptions.h"
-#include "replication/serial/command_throttle.h"
+#include "base/lifetime.h"
+#include "runtime/throttle.h"
 
 namespace parley::api::pubsub {
 
 class Broker {
  public:
+  // Its queues are shorter if `client_bytes`, which is serve.max_client_bytes, is low.
   Broker(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership::ViewPtr()> view,
-         MetricRegistry& metrics);
+         MetricRegistry& metrics, std::size_t client_bytes = SIZE_MAX);
   ~Broker();
 
   // As kv::Access::publish.
@@ -25,10 +27,11 @@ class Broker {
 
   runtime::Loop& loop_;
   runtime::Rpc& rpc_;
+  const std::size_t max_queue_bytes_;
   Counter published_;
   Subscriptions subscriptions_;
   Forwarder forwarder_;
-  replication::CommandThrottle throttle_;  // since a message may meet many patterns and subscribers
+  runtime::Throttle throttle_;  // since a message may meet many patterns and subscribers
   std::size_t throttled_bytes_ = 0;
   std::map<NodeId, std::pair<Generation, std::uint64_t>> last_parcels_;
   Lifetime alive_;

@@ -18,8 +18,10 @@ bool takes_messages(const membership::Member* member) {
 }  // namespace
 
 Forwarder::Forwarder(runtime::Loop& loop, runtime::Rpc& rpc,
-                     std::function<membership::ViewPtr()> view, MetricRegistry& metrics)
+                     std::function<membership::ViewPtr()> view, MetricRegistry& metrics,
+                     std::size_t max_queue_bytes)
     : loop_(loop),
+      max_queue_bytes_(max_queue_bytes),
       rpc_(rpc),
       view_(std::move(view)),
       failed_(metrics, "pubsub_forwards_failed_total",
@@ -43,8 +45,8 @@ void Forwarder::Peer::stop_waiting() {
 }
 
 bool Forwarder::has_room(const Message& message) const {
-  return std::ranges::all_of(peers_, [&message](const auto& one) {
-    return one.second.is_late || one.second.bytes + message.size() <= kMaxQueueBytes;
+  return std::ranges::all_of(peers_, [&](const auto& one) {
+    return one.second.is_late || one.second.bytes + message.size() <= max_queue_bytes_;
   });
 }
 
@@ -63,7 +65,7 @@ void Forwarder::forward(const MessagePtr& message, const TallyPtr& tally) {
     peer.queue.push_back({message, peer.is_late ? nullptr : tally});
     peer.bytes += message->size();
     if (!peer.is_late) ++tally->nodes_left;
-    while (peer.is_late && peer.bytes > kMaxQueueBytes) {
+    while (peer.is_late && peer.bytes > max_queue_bytes_) {
       peer.pop();
       failed_.add();
     }
@@ -105,7 +107,7 @@ void Forwarder::answered(const NodeId& node, const Result<Bytes>& answer) {
       const auto count = matches.number<std::uint32_t>();
       if (tally) tally->add(count);
     }
-    if (peer.timer.pending() && peer.bytes < kMaxQueueBytes / 2) peer.is_late = false;
+    if (peer.timer.pending() && peer.bytes < max_queue_bytes_ / 2) peer.is_late = false;
   } else {
     peer.stop_waiting();
     failed_.add(peer.sent.size());

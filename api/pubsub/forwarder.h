@@ -28,11 +28,10 @@ class Forwarder {
  public:
   // A peer is late once a call has failed or taken this long, and until it is quick again.
   static constexpr Duration kMaxWait = 250ms;
-  // All queues end with the same messages, so this also bounds them together.
-  static constexpr std::size_t kMaxQueueBytes = 64_MiB;
 
+  // All queues end with the same messages, so `max_queue_bytes` also bounds them together.
   Forwarder(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership::ViewPtr()> view,
-            MetricRegistry& metrics);
+            MetricRegistry& metrics, std::size_t max_queue_bytes);
 
   // A late peer always has room, since it loses its oldest messages.
   bool has_room(const Message& message) const;
@@ -62,6 +61,7 @@ class Forwarder {
   void answered(const NodeId& node, const Result<Bytes>& answer);
 
   runtime::Loop& loop_;
+  const std::size_t max_queue_bytes_;
   runtime::Rpc& rpc_;
   const std::function<membership::ViewPtr()> view_;
   Counter failed_;

@@ -108,7 +108,7 @@ class Subscriptions::Mailbox final : public Subscriber {
     if (name_bytes_ + more > kMaxOwnNameBytes) {
       return Error{ErrorCode::TooLarge, "this client has too many subscriptions; end some of them"};
     }
-    if (all_.name_bytes_ + more <= kMaxNameBytes && patterns <= kMaxPatterns) return Done{};
+    if (all_.name_bytes_ + more <= all_.max_backlog_ / 2 && patterns <= kMaxPatterns) return Done{};
     return Error{ErrorCode::Overloaded,
                  std::string("this node has too many ") +
                      (patterns > kMaxPatterns ? "different patterns" : "subscriptions") +
@@ -143,8 +143,9 @@ class Subscriptions::Mailbox final : public Subscriber {
   Lifetime alive_;
 };
 
-Subscriptions::Subscriptions(runtime::Loop& loop, MetricRegistry& metrics)
+Subscriptions::Subscriptions(runtime::Loop& loop, MetricRegistry& metrics, std::size_t max_backlog)
     : loop_(loop),
+      max_backlog_(max_backlog),
       dropped_(metrics, "pubsub_subscribers_dropped_total",
                "Subscribers dropped because too many messages waited for them."),
       open_(metrics, "pubsub_subscribers", "Subscribers of this node now.",
@@ -204,7 +205,7 @@ Subscriptions::Delivered Subscriptions::deliver(const MessagePtr& message) {
     if (topic.glob->matches(message->channel)) deliver_to(topic);
   }
   for (Mailbox* mailbox : slow) drop_slow(*mailbox);
-  while (*backlog_ > kMaxBacklog) {
+  while (*backlog_ > max_backlog_) {
     const auto slowest = std::ranges::max_element(
         mailboxes_, {}, [](const auto& one) { return one.second->bytes(); });
     if (slowest == mailboxes_.end() || slowest->second->bytes() == 0) break;

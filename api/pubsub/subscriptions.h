@@ -20,18 +20,19 @@ struct Permit {
 
 class Subscriptions {
  public:
-  // Of one subscriber, and of all. A name counts with 256 bytes more than it has.
-  static constexpr std::size_t kMaxOwnNameBytes = 16_MiB, kMaxNameBytes = 64_MiB;
-  static constexpr std::size_t kMaxOwnBacklog = 32_MiB, kMaxBacklog = 128_MiB;
+  // Of one subscriber. A name counts with 256 bytes more than it has.
+  static constexpr std::size_t kMaxOwnNameBytes = 16_MiB;
+  static constexpr std::size_t kMaxOwnBacklog = 32_MiB;
   static constexpr std::size_t kMaxSubscribers = 16384, kMaxPatterns = 1024;
 
-  Subscriptions(runtime::Loop& loop, MetricRegistry& metrics);
+  // `max_backlog` is of all subscribers, whose names may take half as much again.
+  Subscriptions(runtime::Loop& loop, MetricRegistry& metrics, std::size_t max_backlog);
 
   Result<std::unique_ptr<Subscriber>> subscribe(Permit permit, SubscribeRequest wanted);
 
   struct Delivered {
     std::size_t matches = 0;
-    std::size_t work = 0;  // as replication::CommandThrottle counts it
+    std::size_t work = 0;  // as runtime::Throttle counts it
   };
   Delivered deliver(const MessagePtr& message);
 
@@ -57,6 +58,7 @@ class Subscriptions {
   void check_permits();
 
   runtime::Loop& loop_;
+  const std::size_t max_backlog_;
   Mailboxes mailboxes_;
   std::map<Bytes, Topic> channels_, patterns_;
   std::uint64_t last_id_ = 0;

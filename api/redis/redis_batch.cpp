@@ -93,7 +93,7 @@ std::string run_on_key(RedisSession& session, BatchExec& batch, KeyCommands& key
   if (read.error && !session.was_flushed(batch.read_plan)) return error_line(*read.error, "no");
   PlainResult result = run_plain_commands(key.commands, read.values, batch.read_plan.default_expiry,
                                           session.access.loop().wall());
-  session.scripts.throttle.spend(result.work);
+  session.access.budget().coding.spend(result.work);
   if (!result.refusal.empty()) return result.refusal;
   const auto room = session.access.extend(session.caller, 0, result.reply_bytes);
   if (!room) return error_line(room.error(), "no");
@@ -108,7 +108,11 @@ void read_next_key(RedisSession& session, const BatchExecPtr& batch) {
   if (batch->next == batch->keys.end()) return;
   const auto key = batch->next++;
   auto then = session.alive.guard([&session, batch, key](replication::ReadReply&& reply) {
-    auto run = [&session, batch, key, read = std::move(reply)] {
+    if (batch->failed) return;
+    const auto room = session.access.extend(session.caller, 0, kv::reply_bytes_least(reply));
+    batch->failed = !room;
+    if (!room) return session.refuse(batch->exec->call, error_line(room.error(), "no"));
+    auto run = [&session, batch, key, held = *room, read = std::move(reply)] {
       if (batch->failed) return;
       const std::string trouble = run_on_key(session, *batch, key->second, read);
       batch->failed = !trouble.empty();
@@ -116,7 +120,7 @@ void read_next_key(RedisSession& session, const BatchExecPtr& batch) {
       if (++batch->ended == batch->keys.size()) return write_batch(session, batch);
       read_next_key(session, batch);
     };
-    session.scripts.throttle.run(session.alive.guard(std::move(run)));
+    session.access.budget().coding.run(session.alive.guard(std::move(run)));
   });
   if (!needs_read(key->second.commands, batch->read_plan)) {
     return session.access.loop().post([then]() mutable { then(replication::ReadReply{}); });

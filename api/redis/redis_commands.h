@@ -69,4 +69,7 @@ const RedisWord* word_of(const Bytes& name);
 // `refusal`: why the command is not to be carried out; its answer says so.
 void run_command(RedisSession& session, RedisCall&& call, const std::optional<Error>& refusal);
 
+// The port itself has to compile or run a script for this command.
+bool runs_lua_here(const RedisWord& word, const std::vector<Bytes>& words, ScriptCache& scripts);
+
 }  // namespace parley::api

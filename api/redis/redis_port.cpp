@@ -93,7 +93,7 @@ class OpenRedisPort final : public RedisPort {
   KvWork work_;
   RedisPortFacts facts_;
   RedisMeters meters_;
-  RedisScripts scripts_{{}, replication::CommandThrottle(access_.loop())};
+  RedisScripts scripts_;
 
   Counter displaced_, refused_;
   Gauge open_;

@@ -12,20 +12,11 @@ void eval_command(RedisSession& session, RedisCall&& call) {
   if (number_of(call.words[2]) != 0u) return table_command(session, std::move(call));
   const auto source = script_of(call.words, session.scripts.cache);
   if (!source) return session.refuse(call, source.error().message);
-  call.words[1] = Bytes(*source);
-  auto run = [&session, call = std::move(call), out = session.answer()]() mutable {
-    constexpr std::size_t kWorkPerMicrosecond = 4000;
-    const runtime::Loop& loop = session.access.loop();
-    const Instant begun = loop.now();
-    const auto seed =
-        static_cast<std::uint64_t>(loop.wall().millis) ^ (++session.scripts.runs << 32);
-    const auto arguments = std::span(call.words).subspan(3);
-    out.reply(values::run_script_without_key(call.words[1], arguments, loop.wall(), seed));
-    const auto micros = static_cast<std::size_t>((loop.now() - begun) / 1us);
-    session.scripts.throttle.spend(micros * kWorkPerMicrosecond);
-    call.done(out.take());
-  };
-  session.scripts.throttle.run(session.alive.guard(std::move(run)));
+  const WallTime now = session.access.loop().wall();
+  const auto seed = static_cast<std::uint64_t>(now.millis) ^ (++session.scripts.runs << 32);
+  const auto arguments = std::span(call.words).subspan(3);
+  call.done(
+      session.answer().reply(values::run_script_without_key(*source, arguments, now, seed)).take());
 }
 
 void flush_scripts(RedisSession& session, const RedisCall& call) {
@@ -72,6 +63,14 @@ RedisRow eval_row(Right right, std::string_view name, std::string_view summary) 
 }
 
 }  // namespace
+
+bool runs_lua_here(const RedisWord& word, const std::vector<Bytes>& words, ScriptCache& scripts) {
+  if (words.size() < 3) return false;
+  if (!word.is_script) return word.name == "SCRIPT" && capitals(words[1].substr(0, 8)) == "LOAD";
+  if (number_of(words[2]) == 0u) return true;
+  return !word.name.starts_with("EVALSHA") && words[1].size() <= values::kMaxScriptBytes &&
+         scripts.find(values::script_sha1(words[1])) == nullptr;
+}
 
 std::vector<RedisRow> script_commands() {
   return {

@@ -22,7 +22,6 @@
 #include "api/redis/resp.h"
 #include "api/redis/written_copies.h"
 #include "base/lifetime.h"
-#include "replication/serial/command_throttle.h"
 
 namespace parley::api {
 
@@ -80,8 +79,7 @@ using RedisExecPtr = std::shared_ptr<RedisExec>;
 // What all connections of a port share for their scripts.
 struct RedisScripts {
   ScriptCache cache;
-  replication::CommandThrottle throttle;  // of the scripts and commands that the port runs itself
-  std::uint64_t runs = 0;                 // of such scripts, for their seeds
+  std::uint64_t runs = 0;  // of scripts without a key, for their seeds
 };
 
 struct RedisSession {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/server/listener/connection_room.h"
+#include "replication/throttles.h"
 
 namespace parley::api {
 namespace {
@@ -69,7 +70,7 @@ void RedisVisit::go_on() {
     more = send_ready();
     more = send_messages() || more;
     while (!closing_ && read_next() && may_begin()) {
-      begin();
+      begin_in_turn();
       more = true;
     }
   }
@@ -99,7 +100,9 @@ void RedisVisit::watch_sending() {
     leaving_bytes_ -= leaving_.front().bytes;
     leaving_.pop_front();
   }
-  const bool blocked = unsent >= kUnsentMost;
+  const std::size_t backlog = small_answer_bytes_ + unsent - std::min(unsent, leaving_bytes_);
+  backlog_.resize(backlog > kSmallAnswer ? backlog : 0);
+  const bool blocked = unsent >= max_unsent();
   const bool lags = blocked || (session_.subscriber && !leaving_.empty());
   if (!lags || unsent < unsent_last_) stuck_since_.reset();
   unsent_last_ = unsent;
@@ -110,10 +113,14 @@ void RedisVisit::watch_sending() {
     return drop_subscriber({ErrorCode::Overloaded, "this subscriber has stopped reading"});
   }
   const bool has_messages = waiting_messages() > 0;
-  if (blocked || has_messages || !leaving_.empty()) {
+  if (blocked || has_messages || !leaving_.empty() || backlog > kSmallAnswer) {
     timer_.after(has_messages && lags && stuck < kLook ? kQuickLook : kLook, [this] { go_on(); });
   }
   connection_->set_reading(!next_ && !blocked && !closing_);
+}
+
+std::size_t RedisVisit::max_unsent() const {
+  return access_.gate().is_memory_short() ? 2 * kSmallAnswer : kUnsentMost;
 }
 
 // A command that is not whole holds memory too, and has to end some time.
@@ -179,7 +186,8 @@ std::size_t RedisVisit::expected_bytes() const {
 bool RedisVisit::may_begin() const {
   if (under_way_ >= kAtOnceMost || slots_.size() >= 4 * kAtOnceMost) return false;
   if (under_way_ > 0 && bytes_under_way_ + expected_bytes() > kBytesAtOnce) return false;
-  if (connection_->unsent_bytes() >= kUnsentMost) return false;
+  if (connection_->unsent_bytes() >= max_unsent() || is_waiting(turn_)) return false;
+  if (small_answer_bytes_ >= max_unsent()) return false;
   if (session_.awaits_keyspace || (under_way_ > 0 && runs_alone_)) return false;
   if (session_.subscriber && (earlier_messages_ > 0 || session_.subscriber->failure()))
     return false;
@@ -195,6 +203,27 @@ bool RedisVisit::may_begin() const {
   if (next_is(RedisKind::Commits) && keys.size() > 1 && keys_.size() > kAtOnceMost) return false;
   return keys_.empty() || std::none_of(keys.begin(), keys.end(),
                                        [this](ByteView key) { return keys_.contains(Bytes(key)); });
+}
+
+// Later commands wait behind it, since they may name the script that it loads.
+void RedisVisit::begin_in_turn() {
+  if (!next_ || next_word_ == nullptr || next_->refusal || access_.needs_login(*session_.caller))
+    return begin();
+  const bool runs_lua = runs_lua_here(*next_word_, next_->words, session_.scripts.cache);
+  if (!runs_lua && !next_is(RedisKind::Imports)) return begin();
+  (runs_lua ? access_.script_throttle() : access_.budget().coding).run(turn_, 0, [this] {
+    turn_timer_.cancel();
+    const bool outer = std::exchange(going_on_, true);
+    begin();
+    going_on_ = outer;
+    go_on();
+  });
+  if (!is_waiting(turn_)) return;
+  turn_timer_.after(access_.options().message_most(), [this] {
+    turn_.reset();
+    if (next_) next_->refusal = replication::no_time_for_commands();
+    go_on();
+  });
 }
 
 void RedisVisit::begin() {
@@ -258,6 +287,7 @@ void RedisVisit::answered(const std::shared_ptr<Slot>& slot, Bytes answer) {
   if (answer.starts_with('-')) {
     meters_.note_error(slot->command, answer, host_, access_.loop().now());
   }
+  if (!slot->ticket) small_answer_bytes_ += slot->small_bytes = answer.size();
   slot->answer = std::move(answer);
   go_on();
 }
@@ -266,11 +296,13 @@ bool RedisVisit::send_ready() {
   Bytes out;
   while (!slots_.empty() && slots_.front()->answer &&
          connection_->unsent_bytes() + out.size() < kUnsentMost) {
-    out += *slots_.front()->answer;
+    small_answer_bytes_ -= slots_.front()->small_bytes;
     if (slots_.front()->ticket) {
       leaving_.push_back({slots_.front()->answer->size(), slots_.front()->ticket});
       leaving_bytes_ += leaving_.back().bytes;
     }
+    Bytes& answer = *slots_.front()->answer;
+    out = out.empty() ? std::move(answer) : std::move(out) + answer;
     slots_.pop_front();
   }
   if (out.empty()) return false;
@@ -286,9 +318,21 @@ std::size_t RedisVisit::waiting_messages() const {
 // Messages fill only half of the buffer, so replies that are ready have left before them, and
 // commands are still read.
 bool RedisVisit::send_messages() {
-  if (waiting_messages() == 0) return false;
+  if (waiting_messages() == 0 || is_waiting(message_turn_) ||
+      connection_->unsent_bytes() >= kUnsentMost / 2)
+    return false;
+  if (session_.subscriber->next_bytes() <= kSmallAnswer) return send_next_messages();
+  const std::size_t before = waiting_messages();
+  access_.budget().coding.run(message_turn_, 0, [this] {
+    if (waiting_messages() > 0 && connection_->unsent_bytes() < kUnsentMost / 2 &&
+        send_next_messages())
+      go_on();
+  });
+  return waiting_messages() < before;
+}
+
+bool RedisVisit::send_next_messages() {
   const std::size_t unsent = connection_->unsent_bytes();
-  if (unsent >= kUnsentMost / 2) return false;
   const std::size_t bytes = std::max(session_.subscriber->next_bytes(), kSmallAnswer);
   const bool is_small = unsent < kSmallAnswer && bytes == kSmallAnswer;
   if (!is_small && !message_access_.extend(session_.caller, 0, bytes)) return false;
@@ -317,6 +361,8 @@ void RedisVisit::end() {
   if (std::exchange(is_over_, true)) return;
   timer_.cancel();
   partial_timer_.cancel();
+  turn_timer_.cancel();
+  turn_ = message_turn_ = nullptr;
   transaction_timer_.cancel();
   alive_.reset();  // what is under way has nobody to tell
   access_.loop().post(alive_.guard(ended_));

@@ -22,7 +22,7 @@ class RedisVisit {
              RedisMeters& meters, const RedisPortFacts& port, RedisScripts& scripts,
              kv::Access& message_access, std::function<void()> ended);
 
-  bool busy() const { return !slots_.empty() || session_.subscriber; }
+  bool busy() const { return !slots_.empty() || next_ || session_.subscriber; }
   Instant quiet_since() const { return quiet_since_; }
   bool has_asked() const { return has_asked_; }
   const std::string& host() const { return host_; }
@@ -35,7 +35,8 @@ class RedisVisit {
     kv::TicketPtr ticket;  // of the command, and then of its answer
     std::optional<Bytes> answer;
     bool reads = false, may_write = false, publishes = false;
-    std::size_t bytes = 0;  // of the command, and those expected of its answer
+    std::size_t bytes = 0;        // of the command, and those expected of its answer
+    std::size_t small_bytes = 0;  // of an answer without a ticket
   };
 
   void receive(ByteView bytes);
@@ -46,11 +47,14 @@ class RedisVisit {
   bool next_reads() const;
   std::vector<ByteView> next_keys() const;
   bool may_begin() const;
+  void begin_in_turn();
   void begin();
+  std::size_t max_unsent() const;
   void answered(const std::shared_ptr<Slot>& slot, Bytes answer);
   bool send_ready();
   std::size_t waiting_messages() const;
   bool send_messages();
+  bool send_next_messages();
   void drop_subscriber(const Error& why);
   void watch_sending();
   void watch_partial();
@@ -89,7 +93,10 @@ class RedisVisit {
   std::optional<Instant> stuck_since_;  // its client reads nothing
   kv::TicketPtr partial_;               // of a command that is not whole, or has not begun
   std::size_t partial_bytes_ = 0;
-  runtime::Timer timer_, partial_timer_, transaction_timer_;
+  std::size_t small_answer_bytes_ = 0;         // in the slots
+  kv::CountedBuffer backlog_{access_.gate()};  // those, and all that is unsent without a ticket
+  runtime::Throttle::TicketPtr turn_, message_turn_;  // of the next command, and the next message
+  runtime::Timer timer_, partial_timer_, transaction_timer_, turn_timer_{access_.loop()};
   RedisSession session_;
   Lifetime alive_;
 };

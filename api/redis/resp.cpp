@@ -130,7 +130,7 @@ void RespReader::refuse(Error error) {
   command_.words.resize(std::min(command_.words.size(), kRefusedWords));
   bytes_ = 0;
   for (Bytes& word : command_.words) {
-    word = word.substr(0, kRefusedWordBytes);
+    word.substr(0, kRefusedWordBytes).swap(word);
     bytes_ += word.size();
   }
   if (!word_) return;
@@ -149,7 +149,7 @@ void RespReader::skip_bytes() {
 void RespReader::let_go() {
   if (at_ < in_.size() && at_ <= kTakenMost) return;
   in_.erase(0, at_);
-  if (in_.empty() && in_.capacity() > kTakenMost) Bytes().swap(in_);
+  if (in_.capacity() > std::max(kTakenMost, 2 * in_.size())) in_.shrink_to_fit();
   seen_ = at_ = 0;
 }
 

@@ -141,6 +141,7 @@ void BatchOperation::end_read(std::size_t index) {
   if (trouble_ || log_call_) return;
   const bool is_touch = request_.writes[index].touch != Touch::No;
   reads_[index].set = is_touch ? read->merged() : read->merged().without_values();
+  if (is_touch) touched_room_.push_back(read->room());
   touched_bytes_ += reads_[index].set.value_bytes();
   if (touched_bytes_ > BatchRecord::kMaxBytes) trouble_ = batch_record_too_large();
 }
@@ -187,6 +188,7 @@ void BatchOperation::ask_log(SerialRequest request) {
 }
 
 void BatchOperation::on_log(SerialReply&& reply) {
+  touched_room_.clear();
   if (!reply.error) {
     if (reply.has_changed) return replay(true);
     if (!reply.set.empty()) return continue_earlier(reply.set.siblings().front());

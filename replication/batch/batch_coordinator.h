@@ -56,7 +56,8 @@ class BatchOperation {
   ClockGate clock_gate_;
   bool needs_clock_gate_ = false;
   ClockWait clock_wait_;
-  std::vector<Read> reads_;  // one for each write
+  std::vector<Read> reads_;                                 // one for each write
+  std::vector<runtime::Throttle::TicketPtr> touched_room_;  // for their values, until logged
   std::size_t unread_ = 0, touched_bytes_ = 0;
   std::optional<Error> trouble_;  // why this attempt cannot log the batch, or meet its levels
   std::optional<LeaderCall> log_call_;

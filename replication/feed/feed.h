@@ -16,6 +16,7 @@ struct FollowRequest : WatchRequest {
   Duration read_timeout = 2s;
   // Turns the feed on if it is off, and brings this node the newest layout. It may answer at once.
   std::function<void(std::function<void(Status)>)> enable = nullptr;
+  runtime::Throttle* pages = nullptr;  // where large pages wait for room; null: nowhere
 };
 
 class Feed {

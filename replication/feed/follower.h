@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "replication/requests.h"
+#include "runtime/throttle.h"
 
 namespace parley::replication {
 
@@ -32,7 +33,8 @@ struct FeedEvent {
 
 struct FeedPage {
   std::vector<FeedEvent> events;
-  std::string position;  // after all of them, in base64url
+  std::string position;                    // after all of them, in base64url
+  runtime::Throttle::TicketPtr room = {};  // for its values; null if they are few
 };
 
 class Follower {

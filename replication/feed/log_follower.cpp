@@ -77,6 +77,7 @@ void LogFollower::step() {
   if (is_enabling_ || round_.open > 0 || !follow_view()) return;
   if (opening_) return open(*opening_);
   if (!end_round()) return;
+  if (is_waiting(room_)) return wait_for_room();
   poll_logs();
   scan();
   round_ = {backlog_.begin_round(loop_.now()), loop_.now()};
@@ -275,11 +276,30 @@ void LogFollower::on_read(std::size_t index, ReadReply reply) {
     failure_ = retryable(
         "the key " + key_text(ByteView(read.key).substr(0, 64)) + " has changed and cannot be read",
         reply.error);
-  } else if (round_.bytes < max_page_bytes_) {
+  } else if (round_.bytes < max_page_bytes_ && find_room(round_.bytes + bytes)) {
     round_.bytes += bytes;
     read.reply = std::move(reply);
   }
   read_more();
+}
+
+// False: the value is dropped, and a later round has its key again. A small page always has room,
+// so that those who keep up do not suffer from those who do not.
+bool LogFollower::find_room(std::size_t bytes) {
+  if (request_.pages == nullptr || bytes <= runtime::Throttle::kSmallBytes) return true;
+  if (!room_) request_.pages->run(room_, bytes, [this] { wake(); });
+  if (room_->is_waiting()) {
+    round_.next = round_.reads.size();
+    return false;
+  }
+  room_->resize(bytes);
+  return true;
+}
+
+void LogFollower::wait_for_room() {
+  const Instant until = deadline_ + kCatchUpGrace;
+  if (!events_.empty() || loop_.now() >= until) return give();
+  wake_at(until);
 }
 
 // A later event of a key replaces the earlier one.
@@ -322,6 +342,7 @@ bool LogFollower::is_cut_off() const {
 void LogFollower::wait() {
   const bool is_idle = backlog_.is_empty() && count(Source::State::Behind) == 0;
   const Instant until = is_idle ? deadline_ : deadline_ + kCatchUpGrace;
+  if (is_idle && events_.empty()) room_.reset();
   // Silence must not look as if nothing had changed.
   if (is_idle && is_cut_off()) return fail(too_few_logs());
   if (loop_.now() >= until) return give();
@@ -336,13 +357,16 @@ void LogFollower::give() {
   if (std::exchange(event_bytes_, 0) >= max_page_bytes_)
     max_page_bytes_ = std::min(2 * max_page_bytes_, kFeedPageBytes);
   FeedPage page{std::exchange(events_, {}),
-                encode_position(backlog_.position(), request_.keyspace, request_.prefix)};
+                encode_position(backlog_.position(), request_.keyspace, request_.prefix),
+                std::exchange(room_, nullptr)};
+  if (is_waiting(page.room)) page.room.reset();
   std::exchange(done_, nullptr)(std::move(page));
 }
 
 void LogFollower::fail(Error error) {
   timer_.cancel();
   round_ = {};
+  if (events_.empty()) room_.reset();
   retry_at_ = loop_.now() + kFollowRetry;
   // The next call asks them before it counts them as failed.
   std::erase_if(sources_,

@@ -52,6 +52,8 @@ class LogFollower final : public Follower {
   void scan();
   void read_more();
   void on_read(std::size_t index, ReadReply reply);
+  bool find_room(std::size_t bytes);
+  void wait_for_room();
   void gather(std::vector<FeedEvent> events);
   bool end_round();
   bool is_cut_off() const;
@@ -79,6 +81,7 @@ class LogFollower final : public Follower {
 
   std::vector<FeedEvent> events_;  // of the next page, which the position has passed already
   std::size_t event_bytes_ = 0;
+  runtime::Throttle::TicketPtr room_;  // for them, and for the reads of the round
   Instant gather_until_ = {};
   // It doubles with each full page. So even a client that loses its connection after a few events
   // gets a new position each time.

@@ -23,6 +23,7 @@ struct ReadAnswer {
   // The replica has the set whose digest the read has sent, and did not send it.
   static ReadAnswer held(std::uint64_t digest) { return {digest, {}, std::nullopt}; }
   bool has_set() const { return set || !bytes.empty(); }
+  std::size_t size() const { return set ? set->value_bytes() : bytes.size(); }
   // Not yet known to be a version set at all.
   static ReadAnswer received(ByteView key, Bytes bytes) {
     if (bytes.empty()) return none();

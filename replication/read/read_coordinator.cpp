@@ -82,7 +82,9 @@ void ReadOperation::advance() {
 // a set, so that the read can end while the own disk hangs.
 void ReadOperation::ask(const std::vector<std::size_t>& owners) {
   const bool asks_own = std::ranges::find(owners, plan_.self) != owners.end();
-  const bool has_own = asks_own && read_at_once();
+  const OwnCopy own = asks_own ? read_at_once() : OwnCopy::NotHere;
+  if (own == OwnCopy::BeginsAgain) return;
+  const bool has_own = own == OwnCopy::Counted;
   std::uint64_t held = merge_->digest();
   if (asks_own && !has_own && owners.size() > 1 && merge_->asked() == owners.size()) {
     held = parts_.peers.likely_digest(plan_);
@@ -94,13 +96,50 @@ void ReadOperation::ask(const std::vector<std::size_t>& owners) {
   if (has_own) advance();
 }
 
-bool ReadOperation::read_at_once() {
-  auto answer = parts_.peers.known_copy(plan_);
-  if (!answer) return false;
+ReadOperation::OwnCopy ReadOperation::read_at_once() {
+  auto answer = parts_.peers.known_copy(plan_, room_ ? SIZE_MAX : runtime::Throttle::kSmallBytes);
+  if (!answer) {
+    const auto bytes = room_ ? std::nullopt : parts_.replica.known_bytes(plan_.key);
+    if (!bytes) return OwnCopy::NotHere;
+    wait_for_room(2 * *bytes);
+    return OwnCopy::BeginsAgain;
+  }
+  if (!find_room(*answer)) return OwnCopy::BeginsAgain;
   trace_.answered(trace_.sent(plan_.self_node, plan_.owners[*plan_.self].peer.address, "read"),
                   *answer);
   count(*plan_.self, std::move(*answer));
-  return true;
+  return OwnCopy::Counted;
+}
+
+// False: the read begins again, and may have ended already.
+bool ReadOperation::find_room(const Result<ReadAnswer>& answer) {
+  const std::size_t size = answer ? answer->size() : 0;
+  if (size <= Throttles::kUncountedBytes || merge_->step() != ReadMerge::Step::Ask) return true;
+  // The values are in the set and in the reply, and perhaps in a peer's bytes or a proposal.
+  const std::size_t bytes = size * (answer->set && answer->set->serial() == nullptr ? 2 : 3);
+  if (room_) {
+    room_->resize(std::max(room_->bytes(), bytes));
+    return true;
+  }
+  room_ = throttle_->try_hold(bytes);
+  if (room_) return true;
+  wait_for_room(bytes);
+  return false;
+}
+
+void ReadOperation::wait_for_room(std::size_t bytes) {
+  ++round_;  // who answers now is late
+  if (throttle_->waiting() > parts_.world.options.in_flight_most() / 2)
+    return refuse(no_room_for_value());
+  // With less time left it would load its value in vain, and then blame the replicas.
+  const Duration left = request_.deadline - parts_.world.loop.now();
+  ring_timer_.after(left * 7 / 8, [this] { refuse(no_room_for_value()); });
+  throttle_->run(room_, bytes, [this] {
+    ring_timer_.cancel();
+    if (request_.is_unwanted != nullptr && *request_.is_unwanted)
+      return refuse(no_room_for_value());
+    plan_and_ask();
+  });
 }
 
 void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
@@ -115,7 +154,7 @@ void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
 }
 
 void ReadOperation::hedge() {
-  if (finished_ || merge_->step() != ReadMerge::Step::Ask) return;
+  if (finished_ || is_waiting(room_) || merge_->step() != ReadMerge::Step::Ask) return;
   const Instant now = parts_.world.loop.now();
   const Duration pause = parts_.world.options.read_hedge();
   hedge_timer_.at(now + pause, [this] { hedge(); });
@@ -128,7 +167,7 @@ void ReadOperation::hedge() {
 }
 
 void ReadOperation::on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer) {
-  if (finished_ || round != round_) return;
+  if (finished_ || round != round_ || !find_room(answer)) return;
   count(owner, std::move(answer));
   advance();
 }
@@ -243,6 +282,7 @@ void ReadOperation::answer_from_hints() {
 void ReadOperation::on_deadline() {
   if (finished_) return;
   if (search_ != nullptr && !search_->merged().empty()) return answer_from_hints();
+  if (is_waiting(room_)) return refuse(no_room_for_value());
   refuse({ErrorCode::Unavailable, shortfall(" before the deadline")});
 }
 
@@ -327,6 +367,7 @@ void ReadOperation::refuse(Error error) {
 void ReadOperation::finish(ReadReply&& reply) {
   if (finished_) return;
   finished_ = true;
+  if (is_waiting(room_)) room_.reset();
   reply.level = request_.level;
   reply.required = plan_.required;
   if (merge_) {

@@ -1,6 +1,9 @@
 // ReadOperation: one client read. Asks as many owners as the level needs, hedges the slow ones,
 // repairs before answering where the level demands it; at `any` the hints answer if no replica
 // does. A serial record is not repaired so: its leader answers instead.
+//
+// The size of a value shows only when it is found. If there is no room for it then, the read drops
+// it, waits for that room, and begins again. So a small read never waits for large ones.
 #pragma once
 
 #include <map>
@@ -22,7 +25,11 @@ class ReadOperation {
   // `is_late`: the copy here was asked before, and keeps silent.
   ReadOperation(Coordination& parts, ReadRequest&& request, bool is_late,
                 std::function<void(ReadReply&&)> reply, std::function<void()> ended);
+  // Before start(): what it loads counts there, and not among the plain reads.
+  void count_in(runtime::Throttle& throttle) { throttle_ = &throttle; }
   void start();
+  // For whoever keeps the values longer than this operation. It may be null.
+  const runtime::Throttle::TicketPtr& room() const { return room_; }
   // What the replicas hold together, once they have given the reply its values.
   const VersionSet& merged() const { return by_leader_ ? by_leader_->set : merge_->merged(); }
   WallTime time() const { return time_; }  // by which they expired; 0: none has an expiry
@@ -31,7 +38,10 @@ class ReadOperation {
   void plan_and_ask();
   void advance();
   void ask(const std::vector<std::size_t>& owners);
-  bool read_at_once();
+  enum class OwnCopy : std::uint8_t { Counted, NotHere, BeginsAgain };
+  OwnCopy read_at_once();
+  bool find_room(const Result<ReadAnswer>& answer);
+  void wait_for_room(std::size_t bytes);
   void ask_one(std::size_t owner, std::uint64_t held);
   void hedge();
   void on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer);
@@ -78,6 +88,8 @@ class ReadOperation {
   };
   std::unique_ptr<ByLeader> by_leader_;
   WallTime time_;
+  runtime::Throttle* throttle_ = &parts_.throttles.reads;
+  runtime::Throttle::TicketPtr room_;
   runtime::Timer deadline_timer_, hedge_timer_, patience_timer_, ring_timer_;
   Lifetime alive_;
 };

@@ -133,13 +133,19 @@ class StoreReplica final : public Replica {
     }));
   }
 
-  std::optional<Result<LocalCopy>> known(const storage::RecordKey& key) override {
+  std::optional<Result<LocalCopy>> known(const storage::RecordKey& key,
+                                         std::size_t max_bytes) override {
     const storage::Found* found = store_.known(key);
-    if (found == nullptr) return std::nullopt;
+    if (found == nullptr || found->value.size() > max_bytes) return std::nullopt;
     return look_inside(key, *found);
   }
 
   const RecentWrites* recent_writes() override { return recent().get(); }
+  std::optional<std::size_t> known_bytes(const storage::RecordKey& key) override {
+    const storage::Found* found = store_.known(key);
+    return found == nullptr ? std::nullopt : std::optional(found->value.size());
+  }
+
   void expect(Token token) override { store_.expect(token); }
 
   std::uint64_t likely_digest(const storage::RecordKey& key) override {

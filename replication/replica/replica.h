@@ -83,8 +83,13 @@ class Replica {
 
   // Errors: Damaged (no answer: there was a record, it is unreadable), Overloaded.
   virtual void read(const storage::RecordKey& key, std::function<void(Result<LocalCopy>)> done) = 0;
-  // What read() would answer, if memory has it; nullopt: ask read().
-  virtual std::optional<Result<LocalCopy>> known(const storage::RecordKey& /*key*/) {
+  // What read() would answer, if memory has it and it is no larger; nullopt: ask read().
+  virtual std::optional<Result<LocalCopy>> known(const storage::RecordKey& /*key*/,
+                                                 std::size_t /*max_bytes*/) {
+    return std::nullopt;
+  }
+  // The size of the record, if memory has it.
+  virtual std::optional<std::size_t> known_bytes(const storage::RecordKey& /*key*/) {
     return std::nullopt;
   }
   virtual const RecentWrites* recent_writes() { return nullptr; }

@@ -132,9 +132,10 @@ Result<ReadAnswer> ReplicaClient::own_answer(Result<LocalCopy>&& copy, Instant a
   return ReadAnswer::decoded(copy->digest, std::move(copy->set));
 }
 
-std::optional<Result<ReadAnswer>> ReplicaClient::known_copy(const ReplicaPlan& plan) {
+std::optional<Result<ReadAnswer>> ReplicaClient::known_copy(const ReplicaPlan& plan,
+                                                            std::size_t max_bytes) {
   const Instant asked = world_.loop.now();
-  auto copy = replica_.known(plan.key);
+  auto copy = replica_.known(plan.key, max_bytes);
   if (!copy) return std::nullopt;
   return own_answer(std::move(*copy), asked);
 }

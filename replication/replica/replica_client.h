@@ -60,8 +60,8 @@ class ReplicaClient {
                     std::function<void(Result<std::uint64_t>)> done);
   void ask_leader(const PlannedOwner& to, const ReplicaPlan& plan, const SerialRequest& request,
                   std::function<void(Result<SerialReply>)> done);
-  // What read_copy() would answer of the own copy, if that can be had at once.
-  std::optional<Result<ReadAnswer>> known_copy(const ReplicaPlan& plan);
+  // What read_copy() would answer of the own copy, if that can be had at once and is no larger.
+  std::optional<Result<ReadAnswer>> known_copy(const ReplicaPlan& plan, std::size_t max_bytes);
   std::uint64_t likely_digest(const ReplicaPlan& plan) { return replica_.likely_digest(plan.key); }
   // Another node does not send a set with the digest `held`.
   void read_copy(const PlannedOwner& to, const ReplicaPlan& plan, std::uint64_t held,

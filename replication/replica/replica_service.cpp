@@ -106,20 +106,61 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
                  request.onto);
 }
 
-void ReplicaService::read_copy(const runtime::RpcRequest&, ReadCopyRequest&& request,
+struct ReplicaService::CopyRead {
+  CopyOf copy;
+  std::uint64_t ring_digest, held;
+  bool verify;
+  NodeId peer;
+  Instant received, deadline;
+  runtime::Responder respond;
+  std::size_t room = 0;  // that it has waited for
+};
+
+void ReplicaService::read_copy(const runtime::RpcRequest& rpc, ReadCopyRequest&& request,
                                const storage::RecordKey& key, runtime::Responder respond) {
-  const Instant received = world_.loop.now();
+  CopyRead read{
+      std::move(request.copy), rpc.ring_digest, request.held,      request.verify, rpc.from,
+      world_.loop.now(),       rpc.deadline,    std::move(respond)};
   replica_.expect(key.token);
-  replica_.read_stored(key, request.held, request.verify,
-                       alive_.guard([this, respond = std::move(respond), received,
-                                     held = request.held](Result<StoredCopy>&& copy) {
-                         if (!copy) return respond(copy.error());
-                         const ServiceTimes times = times_since(received);
-                         const Instant answered{times.answered};
-                         latencies_.served(LatencyBook::Own::Read, answered - received, answered);
-                         const bool is_held = held != 0 && copy->digest == held;
-                         respond(encode_read_copy_reply({std::move(copy->set), times, is_held}));
-                       }));
+  if (!window_.is_idle() && read.held == 0) {
+    const std::size_t bytes = replica_.known_bytes(key).value_or(0);
+    if (!window_.has_room(read.peer, bytes)) return load_later(std::move(read), bytes);
+  }
+  load(key, std::move(read));
+}
+
+void ReplicaService::load(const storage::RecordKey& key, CopyRead&& read) {
+  const std::uint64_t held = read.held;
+  const bool verify = read.verify;
+  replica_.read_stored(
+      key, held, verify,
+      alive_.guard([this, held, it = std::move(read)](Result<StoredCopy>&& copy) mutable {
+        if (it.room > 0) window_.answered(it.peer, it.room);
+        if (!copy) return it.respond(copy.error());
+        if (it.room == 0 && !window_.has_room(it.peer, copy->set.size()))
+          return load_later(std::move(it), copy->set.size());
+        const ServiceTimes times = times_since(it.received);
+        const Instant answered{times.answered};
+        latencies_.served(LatencyBook::Own::Read, answered - it.received, answered);
+        const bool is_held = held != 0 && copy->digest == held;
+        it.respond(encode_read_copy_reply({std::move(copy->set), times, is_held}));
+      }));
+}
+
+void ReplicaService::load_later(CopyRead&& read, std::size_t bytes) {
+  read.room = bytes;
+  const NodeId peer = read.peer;
+  // The answer has to get through the window, and a refusal too.
+  const Instant until = read.deadline - (read.deadline - read.received) / 4;
+  window_.wait(peer, bytes, until, [this, it = std::move(read)](bool has_room) mutable {
+    if (!has_room)
+      return it.respond(Error{ErrorCode::Overloaded, "too many large values wait to be sent", 100});
+    // A record that has been handed over and erased meanwhile must not pass for a missing one.
+    const auto key = admitted(it.copy, it.ring_digest, true);
+    if (key) return load(*key, std::move(it));
+    window_.answered(it.peer, it.room);
+    it.respond(key.error());
+  });
 }
 
 void ReplicaService::store_hint(const runtime::RpcRequest&, StoreHintRequest&& request,

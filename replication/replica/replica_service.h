@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "base/lifetime.h"
+#include "replication/replica/answer_window.h"
 #include "replication/replica/replica_client.h"
 #include "replication/replica/replica_codec_lead.h"
 
@@ -36,6 +37,9 @@ class ReplicaService {
                   const storage::RecordKey& key, runtime::Responder respond);
   void read_copy(const runtime::RpcRequest& rpc, ReadCopyRequest&& request,
                  const storage::RecordKey& key, runtime::Responder respond);
+  struct CopyRead;
+  void load(const storage::RecordKey& key, CopyRead&& read);
+  void load_later(CopyRead&& read, std::size_t bytes);
   void store_hint(const runtime::RpcRequest& rpc, StoreHintRequest&& request,
                   const storage::RecordKey& key, runtime::Responder respond);
   void find_hints(const runtime::RpcRequest& rpc, FindHintsRequest&& request,
@@ -57,6 +61,7 @@ class ReplicaService {
   CoordinateFn coordinate_;
   LeadFn lead_;
   std::vector<runtime::Verb> served_;
+  AnswerWindow window_{world_.loop, world_.rpc};
   Lifetime alive_;
 };
 

@@ -1,7 +1,6 @@
 #include "replication/serial/apply_coordinator.h"
 
 #include "replication/serial/key_state_of.h"
-#include "replication/serial/leader.h"
 
 namespace parley::replication {
 
@@ -26,6 +25,10 @@ void ApplyOperation::start() {
         ReadRequest{request_.keyspace, request_.key, request_.level, request_.deadline,
                     request_.trace},
         false, [this](ReadReply&& read) { on_read(std::move(read)); }, [] {});
+    if (values::has_script(request_.commands)) {
+      throttle_ = &parts_.throttles.scripts;
+      read_->count_in(parts_.throttles.script_reads);
+    }
     return read_->start();
   }
   SerialRequest serial{SerialRequest::Kind::Commands,
@@ -55,12 +58,10 @@ void ApplyOperation::start() {
 
 void ApplyOperation::on_read(ReadReply&& read) {
   if (read.error) return run_here(std::move(read));
-  deadline_timer_.at(request_.deadline, [this] {
-    finish(SerialReply::failure(
-        {ErrorCode::Overloaded, "scripts of other requests left it no time", 100}));
-  });
-  parts_.leader->throttle().run(
-      alive_.guard([this, found = std::move(read)]() mutable { run_here(std::move(found)); }));
+  deadline_timer_.at(request_.deadline,
+                     [this] { finish(SerialReply::failure(no_time_for_commands())); });
+  throttle_->run(turn_, 0,
+                 [this, found = std::move(read)]() mutable { run_here(std::move(found)); });
 }
 
 void ApplyOperation::run_here(ReadReply&& read) {
@@ -77,7 +78,7 @@ void ApplyOperation::run_here(ReadReply&& read) {
   state.max_value_bytes = parts_.world.options.value_bytes_most();
   state.seed = parts_.random.next();
   auto replies = values::run(request_.commands, state);
-  parts_.leader->throttle().spend(state.work);
+  throttle_->spend(state.work);
   if (replies) {
     reply.outcome = Outcome::Ok;
     reply.replies = std::move(*replies);
@@ -90,6 +91,7 @@ void ApplyOperation::run_here(ReadReply&& read) {
 
 void ApplyOperation::finish(ApplyReply&& reply) {
   alive_.reset();
+  turn_.reset();
   deadline_timer_.cancel();
   if (!reply.level) reply.level = request_.level;
   reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });

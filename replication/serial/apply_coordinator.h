@@ -32,6 +32,8 @@ class ApplyOperation {
   std::unique_ptr<ReadOperation> read_;
   std::optional<LeaderCall> call_;
   std::unique_ptr<CrdtOperation> crdt_;
+  runtime::Throttle* throttle_ = &parts_.throttles.commands;
+  runtime::Throttle::TicketPtr turn_;
   runtime::Timer deadline_timer_;
   Lifetime alive_;
 };

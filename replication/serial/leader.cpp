@@ -10,6 +10,13 @@ namespace {
 constexpr std::size_t kMaxRoundRequests = 256, kRememberedKeys = 1 << 18;
 constexpr Duration kMaxBackoff = 250ms;
 
+bool is_script_request(const PendingPtr& one) { return values::has_script(one->request->commands); }
+
+bool next_round_has_script(const std::deque<PendingPtr>& requests) {
+  const auto count = static_cast<std::ptrdiff_t>(std::min(requests.size(), kMaxRoundRequests));
+  return std::any_of(requests.begin(), requests.begin() + count, is_script_request);
+}
+
 }  // namespace
 
 Leader::Leader(Coordination& parts)
@@ -30,16 +37,63 @@ void Leader::submit(const storage::RecordKey& key, PendingPtr request) {
   if (is_new) step_after(at, {});
 }
 
+std::optional<Error> Leader::withdraw(const storage::RecordKey& key) {
+  const auto at = queues_.find(key);
+  if (at == queues_.end()) return std::nullopt;
+  Queue& queue = at->second;
+  if (!is_waiting(queue.turn) && !is_waiting(queue.room)) {
+    const bool waited_longer = queue.begun - queue.ready > parts_.world.loop.now() - queue.begun;
+    return waited_longer ? std::optional(no_time_for_commands()) : std::nullopt;
+  }
+  Error cause = is_waiting(queue.room) ? no_room_for_value() : no_time_for_commands();
+  while (!queue.requests.empty() && !queue.requests.front()->done) queue.requests.pop_front();
+  if (queue.requests.empty()) queues_.erase(at);
+  return cause;
+}
+
 void Leader::step_after(Queues::iterator at, Duration pause) {
-  const auto next = [this, at] { throttle_.run([this, at] { step(at); }); };
+  const auto next = [this, at] {
+    at->second.ready = parts_.world.loop.now();
+    step_in_turn(at);
+  };
   if (pause == Duration{}) return parts_.world.loop.post(alive_.guard(next));
   at->second.pause.after(pause, next);
+}
+
+void Leader::step_in_turn(Queues::iterator at) {
+  Throttles& all = parts_.throttles;
+  auto& turns = next_round_has_script(at->second.requests) ? all.scripts : all.commands;
+  turns.run(at->second.turn, 0, [this, at] { step(at); });
+}
+
+// The round corrects this estimate. False: the key takes another step once it has the room.
+bool Leader::find_room(Queues::iterator at) {
+  Queue& queue = at->second;
+  if (queue.room) return true;
+  const bool has_script = next_round_has_script(queue.requests);
+  auto& room = has_script ? parts_.throttles.script_rounds : parts_.throttles.rounds;
+  const auto known = parts_.replica.known_bytes(at->first);
+  std::size_t bytes = known ? Round::kCopies * *known : parts_.world.options.value_bytes_most();
+  bytes += queue.requests.front()->request->bytes();
+  // A script runs out of turn if its record comes from the disk, so only one may wait for that.
+  if (has_script) bytes += known ? values::kMaxReplyBytes : room.max_bytes();
+  queue.room = room.try_hold(bytes);
+  if (queue.room) return true;
+  room.run(queue.room, bytes, [this, at] { step_in_turn(at); });
+  return false;
 }
 
 void Leader::step(Queues::iterator at) {
   auto& requests = at->second.requests;
   while (!requests.empty() && !requests.front()->done) requests.pop_front();
+  // After a long wait, a round that has little time left would most likely end as unknown.
+  const Instant now = parts_.world.loop.now(), needed = now + (now - at->second.ready) / 8;
+  for (; needed > now + 1ms && !requests.empty() &&
+         requests.front()->request->write.deadline < needed;
+       requests.pop_front())
+    fail(std::move(requests.front()), no_time_for_commands());
   if (!requests.empty()) {
+    if (!find_room(at)) return;
     auto view = parts_.world.view();
     auto plan = view == nullptr ? Result<ReplicaPlan>(not_ready())
                                 : plan_replicas(*view, requests.front()->request->write.keyspace,
@@ -81,6 +135,7 @@ void Leader::begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaP
   queue.begun = parts_.world.loop.now();
   const auto place = rounds_.add(parts_, std::move(view), std::move(plan),
                                  std::exchange(queue.memory, {}), std::move(batch));
+  rounds_[place].count_in(queue.room);
   rounds_[place].start(
       [this, at](Round::End&& end) { on_round(at, std::move(end)); },
       [this, place] {
@@ -123,6 +178,7 @@ void Leader::on_round(Queues::iterator at, Round::End&& end) {
     std::erase(end.requests, nullptr);
     queue.memory = {};
   }
+  if (queue.memory.learned.value_bytes() <= Throttles::kUncountedBytes) queue.room.reset();
   queue.requests.insert(queue.requests.begin(), end.requests.begin(), end.requests.end());
   step_after(at, pause);
 }

@@ -1,6 +1,7 @@
 // Leader: the serial requests that wait at this node. Each key has one round at a time, which takes
 // all that have come since the last one, so a busy key needs one round trip and one flush for many
-// requests. The coordinator's limits bound the queues. A driver.
+// requests. The coordinator's limits bound the queues. A round waits for its turn, and for room
+// for its record and results. A driver.
 #pragma once
 
 #include <deque>
@@ -8,7 +9,6 @@
 #include <vector>
 
 #include "base/pool.h"
-#include "replication/serial/command_throttle.h"
 #include "replication/serial/round.h"
 
 namespace parley::replication {
@@ -19,8 +19,9 @@ class Leader {
 
   // The reply comes in a later turn, or not at all once the deadline has passed.
   void submit(const storage::RecordKey& key, PendingPtr request);
-  // Also for commands that only read.
-  CommandThrottle& throttle() { return throttle_; }
+  // A request of this key has given up. Tells what held the key up, unless that was its replicas.
+  std::optional<Error> withdraw(const storage::RecordKey& key);
+  runtime::Throttle& throttle() { return parts_.throttles.commands; }
 
  private:
   // It exists while a round of its key, or the pause before one, is under way.
@@ -28,23 +29,26 @@ class Leader {
     explicit Queue(runtime::Loop& loop) : pause(loop) {}
     std::deque<PendingPtr> requests;
     LeaderMemory memory;
-    runtime::WorkToken work;      // for the sets in `memory`
-    std::uint64_t placement = 0;  // the key and its owners, of which `memory` speaks
-    Instant begun;                // the last round
-    int preemptions = 0;          // since the last proposal was chosen
+    runtime::WorkToken work;                  // for the sets in `memory`
+    std::uint64_t placement = 0;              // the key and its owners, of which `memory` speaks
+    Instant begun;                            // the last round
+    int preemptions = 0;                      // since the last proposal was chosen
+    runtime::Throttle::TicketPtr turn, room;  // for the next round
+    Instant ready;                            // since when that waits for them
     runtime::Timer pause;
   };
   using Queues = std::map<storage::RecordKey, Queue>;
 
   void step(Queues::iterator at);
   void step_after(Queues::iterator at, Duration pause);
+  void step_in_turn(Queues::iterator at);
+  bool find_room(Queues::iterator at);
   void begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaPlan plan);
   void on_round(Queues::iterator at, Round::End&& end);
   void fail(PendingPtr request, const Error& error);
   std::uint64_t& chosen_at(std::uint64_t placement);
 
   Coordination& parts_;
-  CommandThrottle throttle_{parts_.world.loop};
   Queues queues_;
   Pool<Round> rounds_;
   // LeaderMemory::chosen plus the placement, by that placement. A key that is pushed out prepares.

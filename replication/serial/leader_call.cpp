@@ -35,9 +35,9 @@ void LeaderCall::start() {
   }
   if (write.op.is_nil()) write.op = parts_.random.id<OpId>();
   deadline_timer_.at(write.deadline, [this] {
-    finish(
-        SerialReply::failure({ErrorCode::Unavailable,
-                              "too few replicas of the serial key answered before the deadline"}));
+    finish(SerialReply::failure(give_up_own().value_or(
+        Error{ErrorCode::Unavailable,
+              "too few replicas of the serial key answered before the deadline"})));
   });
   plan_and_ask();
 }
@@ -133,8 +133,20 @@ void LeaderCall::withdraw_own() {
   std::exchange(own_, nullptr)->done = nullptr;
 }
 
-void LeaderCall::finish(SerialReply&& reply) {
+// The request may stay in its key's queue for a while, but no round looks into it any more.
+std::optional<Error> LeaderCall::give_up_own() {
+  if (!own_) return std::nullopt;
   withdraw_own();
+  if (request_->bytes() > Throttles::kUncountedBytes) {
+    request_->commands.clear();
+    request_->plain = {};
+    request_->write.value.reset();
+  }
+  return parts_.leader->withdraw(plan_.key);
+}
+
+void LeaderCall::finish(SerialReply&& reply) {
+  give_up_own();
   alive_.reset();
   deadline_timer_.cancel();
   next_timer_.cancel();

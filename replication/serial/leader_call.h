@@ -28,6 +28,7 @@ class LeaderCall {
   void ask_next();
   void on_answer(std::size_t row, SerialReply&& answer);
   void withdraw_own();
+  std::optional<Error> give_up_own();
   void finish(SerialReply&& reply);
 
   Coordination& parts_;

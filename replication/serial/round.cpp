@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "replication/expiry/clock_rule.h"
-#include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 
 namespace parley::replication {
@@ -103,7 +102,7 @@ Result<VersionSet> Round::decide(const VersionSet& own) {
   const RoundSettings now = settings();
   if (auto refusal = refusal_for_crdt(own, asked, now.time.now)) return std::move(*refusal);
   RoundDecision round = decide_round(own, memory_, asked, now);
-  parts_.leader->throttle().spend(round.work);
+  count_cost(round);
   if (needs_gate(round.record.proposal.set)) return unconfirmed_clock();
   phase_ = round.phase;
   promise_ = round.record.promise;
@@ -119,6 +118,18 @@ Result<VersionSet> Round::decide(const VersionSet& own) {
   VersionSet record(std::move(round.record));
   if (phase_ != Phase::Propose) memory_.learned = record;
   return record;
+}
+
+void Round::count_cost(const RoundDecision& round) {
+  std::size_t bytes =
+      kCopies * (round.record.proposal.set.value_bytes() + round.record.plain.value_bytes());
+  bool has_script = false;
+  for (std::size_t i = 0; i < round.replies.size(); ++i) {
+    bytes += values::memory_of(round.replies[i].replies) + round.replies[i].set.value_bytes();
+    has_script = has_script || values::has_script(requests_[i]->request->commands);
+  }
+  room_->resize(bytes);
+  (has_script ? parts_.throttles.scripts : parts_.throttles.commands).spend(round.work);
 }
 
 void Round::send(Bytes record) {
@@ -277,6 +288,7 @@ void Round::answer_ready() {
   }
   if (requests_.empty() && (votes_.settled() || is_past_timeout_))
     std::exchange(is_over_, nullptr)();
+  if (requests_.empty()) room_.reset();
   Pending::tell(ready);
 }
 

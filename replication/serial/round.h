@@ -40,10 +40,15 @@ class Round {
     Error error = {};                  // if it failed; WrongRing and DiskFull if any owner said so
   };
 
+  // Of its record, which it has encoded, as a proposal, and as the set that shows it.
+  static constexpr std::size_t kCopies = 3;
+
   // The plan is for a majority, and has this node among its owners. Neither callback comes inside
   // start(), and neither may destroy this object. `is_over`: nothing is left to do.
   Round(Coordination& parts, membership::ViewPtr view, ReplicaPlan plan, LeaderMemory memory,
         std::vector<PendingPtr> requests);
+  // Before start(): the ticket for its record and results, until all requests are answered.
+  void count_in(runtime::Throttle::TicketPtr room) { room_ = std::move(room); }
   void start(std::function<void(End&&)> ended, std::function<void()> is_over);
 
  private:
@@ -51,6 +56,7 @@ class Round {
   void pass_clock_gate();
   RoundSettings settings() const;
   Result<VersionSet> decide(const VersionSet& own);
+  void count_cost(const RoundDecision& round);
   void send(Bytes record);
   void on_stored(std::size_t owner, const Result<std::uint64_t>& digest);
   void on_differs(std::size_t owner, const Result<ReadAnswer>& answer);
@@ -93,6 +99,7 @@ class Round {
   };
   std::vector<TracedCall> traced_;
   WriteHere here_;
+  runtime::Throttle::TicketPtr room_;
   runtime::WorkToken work_;
   runtime::Timer timeout_;
   Lifetime alive_;

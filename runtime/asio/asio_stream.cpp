@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <asio/error.hpp>
 #include <cerrno>
 #include <span>
@@ -19,7 +20,7 @@ using asio::ip::tcp;
 // Reads of one readiness, so that one fast peer cannot hold the loop.
 constexpr int kReadsPerTurn = 4;
 // An output buffer that grew past this is given back once it is empty.
-constexpr std::size_t kWriteBufferKept = 1_MiB;
+constexpr std::size_t kWriteBufferKept = 64_KiB;
 // How long a destroyed stream may go on sending what it was given.
 constexpr Duration kLinger = 2s;
 
@@ -183,6 +184,9 @@ class Stream final : public Flushable,
       write_waiting_ = call.result == -EAGAIN;
       wrote(call);
     }
+    // A slow reader must not keep much more than unsent_bytes() tells.
+    if (written_ > std::max(kWriteBufferKept, writing_.size() / 2))
+      writing_.substr(std::exchange(written_, 0)).swap(writing_);
   }
 
   void broken(const std::error_code& why) {

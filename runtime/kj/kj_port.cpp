@@ -15,7 +15,8 @@ namespace {
 
 // Bounds a turn at about a millisecond (an event costs 0.1 to 1 us), so that KJ cannot starve
 // membership and peers.
-constexpr unsigned kEventsPerTurn = 1000;
+constexpr unsigned kEventsPerTurn = 1000, kEventsPerLook = 20;
+constexpr Duration kMaxKjTurn = 2ms;  // a single event may copy megabytes
 
 kj::TimePoint kj_time(Instant at) {
   return kj::origin<kj::TimePoint>() + at.time_since_epoch().count() * kj::NANOSECONDS;
@@ -90,7 +91,11 @@ struct KjPort::State final : public kj::EventPort {
 
   void turn() {
     turn_posted = false;
-    kj_loop.run(kEventsPerTurn);
+    const Instant end = loop.now() + kMaxKjTurn;
+    for (unsigned events = 0; events < kEventsPerTurn; events += kEventsPerLook) {
+      kj_loop.run(kEventsPerLook);
+      if (!kj_loop.isRunnable() || loop.now() >= end) break;
+    }
     if (kj_loop.isRunnable()) return post_turn();
     ++pauses;
   }

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 
+#include "runtime/kj/buffer_meter.h"
 #include "runtime/kj/message_door.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
@@ -70,6 +71,7 @@ struct KjStreamLimits {
   // Cap'n Proto streams, whenever bytes came: whether a message is not whole yet. Under the same
   // terms.
   std::function<void(bool partial)> on_input = {};
+  std::shared_ptr<BufferMeter> meter = {};  // may be null
 };
 
 // Takes over a connection, on the thread of a KjPort. A message over a limit fails the stream with

@@ -32,6 +32,8 @@ constexpr int kShownPerTurn = 16, kShownAtEnd = std::numeric_limits<int>::max();
 constexpr Duration kShownFor = 500us;
 // So much is read while the door is behind: how long a message waits in the kernel cannot be seen.
 constexpr std::size_t kReadAheadMost = 256_KiB;
+constexpr std::size_t kUnmeteredOutput = 32_KiB;
+constexpr Duration kMeterLook = 20ms;
 
 class KjStream final : public kj::AsyncIoStream {
  public:
@@ -45,7 +47,8 @@ class KjStream final : public kj::AsyncIoStream {
         gone_(kj::newPromiseAndFulfiller<void>()),
         gone_promise_(gone_.promise.fork()),
         patience_timer_(loop_),
-        drain_timer_(loop_) {
+        drain_timer_(loop_),
+        meter_timer_(loop_) {
     if (limits_.capnp_frames) {
       guard_.emplace(limits_.segments_most, limits_.message_bytes_most);
     }
@@ -222,20 +225,35 @@ class KjStream final : public kj::AsyncIoStream {
     if (connection_ == nullptr || dead_ || discarding_) return;
     const std::size_t most = limits_.buffered_bytes_most / (reading_ ? 1 : 2);
     const bool is_far_ahead = shows_later_ && received_.unseen().size() > kReadAheadMost;
-    const bool wanted = !withholding() && !is_far_ahead && received_.size() <= most;
+    const bool has_room = (received_.extra_bytes() == 0 && !is_input_metered_) || meter_input();
+    const bool wanted = has_room && !withholding() && !is_far_ahead && received_.size() <= most;
     if (wanted == reading_) return;
     reading_ = wanted;
     connection_->set_reading(wanted);
     expect_message();
   }
 
+  bool meter_input() {
+    if (!limits_.meter || !guard_) return true;
+    is_input_metered_ = received_.extra_bytes() > 0;
+    const bool has_work = shows_later_ || withholding() || received_.size() > 0;
+    const std::size_t missing = has_work ? 0 : std::max<std::size_t>(guard_->missing_bytes(), 1);
+    const bool has_room =
+        limits_.meter->hold_input({received_.extra_bytes(), missing, guard_->messages()},
+                                  lifetime_.guard([this] { adjust_reading(); }));
+    awaits_room_ = !has_room && !has_work;
+    if (!has_room) expect_message();
+    return has_room;
+  }
+
   // The clock runs while the peer owes a message, its first or the rest of one that it began, and
-  // nothing but the peer holds it up.
+  // nothing but the peer or the lack of memory holds it up.
   void expect_message() {
     if (!guard_) return;
     const bool first = guard_->messages() == 0;
     const bool owed = first || !guard_->between_messages();
-    if (!owed || !reading_ || discarding_ || dead_) return patience_timer_.cancel();
+    if (!owed || (!reading_ && !awaits_room_) || discarding_ || dead_)
+      return patience_timer_.cancel();
     const Duration most = first ? limits_.first_message_most : limits_.message_most;
     if (most <= 0s) return;
     if (patience_timer_.pending() && expected_ == guard_->messages()) return;
@@ -295,7 +313,25 @@ class KjStream final : public kj::AsyncIoStream {
   bool pass_out(Bytes bytes) {
     const std::size_t size = bytes.size();
     connection_->send(std::move(bytes));
-    if (connection_->unsent_bytes() <= limits_.buffered_bytes_most) {
+    return check_unsent(size);
+  }
+
+  bool may_leave_unsent(std::size_t unsent) {
+    if (limits_.meter && (unsent > kUnmeteredOutput || is_output_metered_)) {
+      is_output_metered_ = unsent > kUnmeteredOutput;
+      if (is_output_metered_ && !meter_timer_.pending()) {
+        meter_timer_.after(kMeterLook, [this] {
+          if (!dead_ && !draining_) check_unsent(0);
+        });
+      }
+      if (!limits_.meter->hold_output(is_output_metered_ ? unsent : 0)) return false;
+    }
+    return unsent <= limits_.buffered_bytes_most;
+  }
+
+  // `size`: what has just been written.
+  bool check_unsent(std::size_t size) {
+    if (may_leave_unsent(connection_->unsent_bytes())) {
       tell_output(size, 0);
       return true;
     }
@@ -327,7 +363,7 @@ class KjStream final : public kj::AsyncIoStream {
   void look_at_drain() {
     if (connection_ == nullptr || dead_) return;
     const std::size_t unsent = connection_->unsent_bytes();
-    if (unsent <= limits_.buffered_bytes_most) return end_drain();
+    if (may_leave_unsent(unsent)) return end_drain();
     tell_output(0, unsent);
     if (loop_.now() - behind_since_ >= limits_.write_stall_most * kStallsToCatchUp) {
       return give_up("peer is behind with reading for too long");
@@ -401,6 +437,7 @@ class KjStream final : public kj::AsyncIoStream {
   PendingRead* read_ = nullptr;
   bool reading_ = true;
   bool discarding_ = false;
+  bool is_input_metered_ = false, awaits_room_ = false;
   std::uint64_t expected_ = 0;  // the number of the message that the timer waits for
   Timer patience_timer_;
   ReaderProgress reader_;
@@ -417,7 +454,8 @@ class KjStream final : public kj::AsyncIoStream {
   Instant marked_at_;     // when the peer had last taken write_progress_least
   Instant behind_since_;  // when it began to drain
   Duration drain_look_ = kDrainLookLeast;
-  Timer drain_timer_;
+  bool is_output_metered_ = false;
+  Timer drain_timer_, meter_timer_;
   Lifetime lifetime_;
 };
 

@@ -13,6 +13,10 @@ namespace parley::runtime {
 
 class ReadBuffer {
  public:
+  static constexpr std::size_t kKeptBytes = 64_KiB;
+
+  // The memory that it takes; 0 while that is no more than an idle one may keep.
+  std::size_t extra_bytes() const { return bytes_.capacity() > kKeptBytes ? bytes_.capacity() : 0; }
   // Where new bytes go.
   Bytes& tail() { return bytes_; }
   ByteView unseen() const { return ByteView(bytes_).substr(seen_); }
@@ -39,7 +43,7 @@ class ReadBuffer {
   }
   void clear() {
     begin_ = given_ = seen_ = 0;
-    if (bytes_.capacity() > 256_KiB) {
+    if (bytes_.capacity() > kKeptBytes) {
       Bytes().swap(bytes_);  // an idle connection keeps no large buffer
     } else {
       bytes_.clear();
@@ -55,6 +59,7 @@ class ReadBuffer {
     if (begin_ + gap <= 64_KiB || begin_ + gap <= bytes_.size() / 2) return;
     const std::size_t gone = begin_ / 8 * 8;  // messages stay aligned
     bytes_.erase(given_, gap).erase(0, gone);
+    if (bytes_.size() < bytes_.capacity() / 4) bytes_.shrink_to_fit();
     begin_ -= gone;
     seen_ = given_ -= gone;
   }

@@ -30,6 +30,8 @@ class SegmentGuard {
 
   // True between two messages: an end of the stream here cuts nothing off.
   bool between_messages() const { return table_.empty() && body_left_ == 0; }
+  // Of the message that has begun, once its table is whole.
+  std::uint64_t missing_bytes() const { return body_left_; }
   // Messages whose last byte has come.
   std::uint64_t messages() const { return messages_; }
 

@@ -91,6 +91,10 @@ class FramedRpc final : public Rpc {
     for (const auto& [key, channel] : std::exchange(channels_, {})) draining_.push_back(channel);
   }
 
+  std::size_t unsent_answer_bytes(const NodeId& peer) const override {
+    return server_->unsent_answer_bytes(peer);
+  }
+
   void peer_recovered(const Endpoint& peer) override {
     for (const auto kind : {Channel::Foreground, Channel::Bulk}) {
       const auto found = channels_.find({peer, kind});

@@ -167,6 +167,8 @@ class Rpc {
 
   // Further calls go over new connections. The present ones close when their calls have ended.
   virtual void reconnect() {}
+  // Of the answers to this peer's foreground calls.
+  virtual std::size_t unsent_answer_bytes(const NodeId& /*peer*/) const { return 0; }
   // SWIM heard from this peer again: forget the back-off and dial at once if calls wait.
   virtual void peer_recovered(const Endpoint& peer) = 0;
 

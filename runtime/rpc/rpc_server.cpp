@@ -225,6 +225,15 @@ void RpcServer::tend() {
   }
 }
 
+// The peer may have given up all connections but its newest.
+std::size_t RpcServer::unsent_answer_bytes(const NodeId& peer) const {
+  const auto newest = std::find_if(in_order_.rbegin(), in_order_.rend(), [&peer](const auto& link) {
+    return link->greeted() && link->peer().node == peer &&
+           link->peer().channel == Channel::Foreground;
+  });
+  return newest == in_order_.rend() ? 0 : (*newest)->unsent_bytes();
+}
+
 void RpcServer::stop() {
   listener_.reset();
   for (const auto& link : std::exchange(in_order_, {})) link->close();

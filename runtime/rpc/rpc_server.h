@@ -20,6 +20,7 @@ class RpcServer final : public RpcLinkObserver, public std::enable_shared_from_t
   void serve(Verb verb, Admission admission, RpcHandler handler);
   void on_identity_changed();
   void tend();
+  std::size_t unsent_answer_bytes(const NodeId& peer) const;
   // No callback and no handler comes after it.
   void stop();
 

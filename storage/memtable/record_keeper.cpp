@@ -128,7 +128,13 @@ void RecordKeeper::loaded(Loading::iterator at, Result<Found> found) {
   }
   memory_.make_room();
   const auto alive = world_.alive;  // an answer may destroy the store
-  for (const auto& done : waiting.reads) {
+  std::size_t copied = 0;
+  for (auto& done : waiting.reads) {
+    if (copied > kSliceBytes) {  // each read gets a copy, and the loop has other work too
+      world_.post([later = std::move(done), version] { later(version.found()); });
+      continue;
+    }
+    if (version) copied += version.value().size();
     version ? done(version.found()) : done(found.error());
     if (!*alive) return;
   }

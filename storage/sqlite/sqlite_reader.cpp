@@ -12,6 +12,7 @@ namespace {
 constexpr Duration kTransactionMost = 5ms;
 constexpr std::size_t kListedInOneStep = 4096;  // about 1 ms
 constexpr std::size_t kTokenPageRows = 512;
+constexpr std::size_t kMaxUndeliveredBytes = 8_MiB;
 constexpr int kMaxTokenPages = 16;  // in one transaction
 
 Token highest_token(Slot slot) { return static_cast<Token>(slot) << 48 | ((Token{1} << 48) - 1); }
@@ -89,9 +90,17 @@ Result<Found> SqliteReader::record(const RecordKey& key) {
   }
 }
 
+// A busy loop would let the records pile up. So further gets go round behind those answers.
 bool SqliteReader::read(GetRecord& request, Answers& answers) {
+  if (undelivered_bytes_ > kMaxUndeliveredBytes) {
+    answers.push_back(
+        {0, [this, again = std::move(request)]() mutable { world_.ask_again(std::move(again)); }});
+    return true;
+  }
   Found found = lookup_.get(request.key).found;
-  answers.push_back({0, [done = std::move(request.done), found = std::move(found)]() mutable {
+  undelivered_bytes_ += found.value.size();
+  answers.push_back({0, [this, done = std::move(request.done), found = std::move(found)]() mutable {
+                       undelivered_bytes_ -= found.value.size();
                        done(std::move(found));
                      }});
   return true;

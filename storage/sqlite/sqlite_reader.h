@@ -2,6 +2,7 @@
 // inline), over a connection of its own that never writes or checkpoints.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <variant>
@@ -63,6 +64,8 @@ class SqliteReader {
     // next listing asks again. (Whoever asks for one record marks it by himself.)
     std::function<void(WriteRequest)> mark;
     std::function<void(const Error&)> fatal;
+    // On the loop: queues a get again that was put off.
+    std::function<void(GetRecord)> ask_again = {};
   };
 
   SqliteReader(Connection connection, World world);
@@ -85,7 +88,8 @@ class SqliteReader {
   std::vector<ListedRecord> list_table(const ListRecords& request);
   void fail(std::deque<ReadRequest>& queue, Answers& answers, const SqliteError& error);
 
-  bool others_first_ = false;  // gets took all of the last transaction
+  bool others_first_ = false;                       // gets took all of the last transaction
+  std::atomic<std::size_t> undelivered_bytes_ = 0;  // of records that the loop has yet to take
   Connection connection_;
   Statement begin_, commit_;
   TableLookup lookup_;

@@ -303,6 +303,7 @@ SqliteReader::World SqliteStore::reader_world(const SqliteSettings& settings) {
     delivery.answers = std::move(answers);
     post([this, delivery = std::move(delivery)]() mutable { deliver(shared_, delivery); });
   };
+  world.ask_again = [this](GetRecord get) { reads_->push_always(std::move(get), sizeof(get)); };
   world.mark = [this](WriteRequest request) {
     (void)writes_->push(std::move(request), sizeof(WriteRequest));
   };

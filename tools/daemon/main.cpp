@@ -32,6 +32,7 @@
 #include "tools/daemon/ending.h"
 #include "tools/daemon/exit_code.h"
 #include "tools/daemon/key_files.h"
+#include "tools/daemon/memory_defaults.h"
 #include "tools/daemon/notify_socket.h"
 #include "tools/daemon/reload.h"
 #include "tools/daemon/service_report.h"
@@ -336,12 +337,15 @@ int main(int argc, char** argv) {
   SignalWatch::of_process().listen(end_at_once);
   std::vector<std::string> variables;
   for (char** one = environ; *one != nullptr; ++one) variables.emplace_back(*one);
-  const ReadConfig read = [&, again = false](DaemonConfig& config) mutable {
+  const ReadConfig read = [&, again = false,
+                           memory = usable_memory()](DaemonConfig& config) mutable {
     if (std::exchange(again, true) && configured_by_pipe(argc, argv)) {
       std::fprintf(stderr, "parleyd: --config names a pipe, which can be read only once\n");
       return kMisconfigured;
     }
-    return read_command_line(argc, argv, variables, config);
+    const int exit_code = read_command_line(argc, argv, variables, config);
+    fit_defaults(config, memory);
+    return exit_code;
   };
   DaemonConfig config;
   std::string errors;

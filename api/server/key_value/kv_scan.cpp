@@ -51,14 +51,16 @@ kj::Promise<void> KvService::scan(ScanContext context) {
     state->access.scan(*plan, std::move(*request),
                        [done, held = *ticket](ScanReply reply) { done(std::move(reply)); });
   });
-  return page.then([state, caller = calls_.caller(), context](ScanReply&& reply) mutable {
-    state->require_open();
-    const std::size_t bytes = page_bytes(reply, 0);  // at least
-    const Status room =
-        reply.error ? Status(*reply.error) : state->access.admit_answer(*caller, bytes);
-    if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
-    write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 56))).initPage());
-  });
+  context.releaseParams();
+  return page.then(
+      [state, caller = calls_.caller(), held = *ticket, context](ScanReply&& reply) mutable {
+        state->require_open();
+        const std::size_t bytes = page_bytes(reply, 0);  // at least
+        const Status room =
+            reply.error ? Status(*reply.error) : state->access.admit_counted_answer(*caller, bytes);
+        if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
+        write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 56))).initPage());
+      });
 }
 
 }  // namespace parley::api

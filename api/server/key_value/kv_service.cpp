@@ -76,6 +76,28 @@ class BulkWrites {
   std::map<Bytes, std::shared_ptr<Queue>> behind_;  // the last such delete of each key
 };
 
+// The values of one getMany count as they come, and those that cannot be sent are not kept.
+struct GatheredValues {
+  std::vector<kv::TicketPtr> rooms;
+  std::size_t bytes = 0;
+  bool is_full = false;
+
+  void add(const KvCalls& calls, ReadReply& reply) {
+    const bool was_left_out = is_full && reply.error && reply.error->code == ErrorCode::Overloaded;
+    const std::size_t more = reply_bytes(reply);
+    if (was_left_out || bytes + more > kReplyBytesMost) {
+      is_full = is_full || more <= kReplyBytesMost;
+      reply =
+          kv::refused_read({ErrorCode::Overloaded, "no more room in this reply", 1}, reply.level);
+    } else if (const auto room = calls.access().extend(calls.caller(), 0, more)) {
+      rooms.push_back(*room);
+      bytes += more;
+    } else {
+      reply = kv::refused_read(room.error(), reply.level);
+    }
+  }
+};
+
 Status check_batch(std::size_t items, std::size_t bytes) {
   if (items > client::kBatchItemsMost) {
     return Error{ErrorCode::TooLarge,
@@ -105,6 +127,7 @@ template <typename Context>
 kj::Promise<void> KvService::start_write(Context context, KvCalls::Write call) {
   auto reply =
       later<WriteReply>([&](auto done) { calls_.start(std::move(call), std::move(done)); });
+  context.releaseParams();
   return reply.then([context](WriteReply&& done) mutable {
     write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
   });
@@ -135,6 +158,7 @@ kj::Promise<void> KvService::apply(ApplyContext context) {
   auto reply = later<replication::ApplyReply>([&](auto done) {
     calls_.start_apply(calls_.read_apply(context.getParams()), std::move(done));
   });
+  context.releaseParams();
   return reply.then([context](replication::ApplyReply&& done) mutable {
     write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
   });
@@ -145,6 +169,7 @@ kj::Promise<void> KvService::batch(BatchContext context) {
   auto reply = later<replication::BatchReply>([&](auto done) {
     calls_.start_batch(calls_.read_batch(context.getParams()), std::move(done));
   });
+  context.releaseParams();
   return reply.then([context](replication::BatchReply&& done) mutable {
     write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
   });
@@ -156,6 +181,7 @@ kj::Promise<void> KvService::get(GetContext context) {
   auto reply = later<ReadReply>([&](auto done) {
     calls_.start(calls_.read_get(params.getKey(), params.getOptions()), std::move(done));
   });
+  context.releaseParams();
   return reply.then([context](ReadReply&& done) mutable {
     write_result(done, context.getResults(room_for(reply_bytes(done))).initResult());
   });
@@ -188,6 +214,7 @@ kj::Promise<void> KvService::write_many(Context context) {
     if (!read) return done(kv::refused_write(read.error(), plan->level));
     bulk.start(std::move(one), writes[i].hasContext(), std::move(done));
   });
+  context.releaseParams();
   return all.then([context](std::vector<WriteReply>&& replies) mutable {
     std::size_t room = 0;
     for (const WriteReply& reply : replies) room += reply_bytes(reply);
@@ -218,22 +245,24 @@ kj::Promise<void> KvService::getMany(GetManyContext context) {
   if (items == 0) return kj::READY_NOW;
 
   plan->options.trace = plan->options.others_left = false;
+  const auto values = std::make_shared<GatheredValues>();
+  plan->is_unwanted = &values->is_full;
   auto all = gather<ReadReply>(items, *ticket, [&](unsigned i, auto done) {
-    calls_.access().read(*plan, client::bytes_of(keys[i]), std::move(done));
+    calls_.access().read(*plan, client::bytes_of(keys[i]),
+                         [calls = calls_, values, done](ReadReply reply) {
+                           values->add(calls, reply);
+                           done(std::move(reply));
+                         });
   });
-  return all.then([state = calls_.state(), caller = calls_.caller(),
+  context.releaseParams();
+  return all.then([state = calls_.state(), caller = calls_.caller(), values,
                    context](std::vector<ReadReply>&& replies) mutable {
     state->require_open();
     auto results = context.getResults().initResults(static_cast<unsigned>(replies.size()));
-    std::size_t used = 0;
     for (unsigned i = 0; i < replies.size(); ++i) {
-      const std::size_t more = reply_bytes(replies[i]);
       const Status room =
-          used + more > kReplyBytesMost
-              ? Error{ErrorCode::Overloaded, "no more room in this reply", 1}
-              : state->access.admit_answer(*caller, kv::reply_bytes_least(replies[i]));
+          state->access.admit_counted_answer(*caller, kv::reply_bytes_least(replies[i]));
       if (!room) replies[i] = kv::refused_read(room.error(), replies[i].level);
-      used += reply_bytes(replies[i]);
       write_result(replies[i], results[i]);
     }
   });

@@ -10,7 +10,9 @@
 namespace parley::api {
 namespace {
 
-using Deliveries = std::vector<pubsub::Delivery>;
+struct Deliveries : std::vector<pubsub::Delivery> {
+  kv::TicketPtr room = {};  // for their copies in the answer
+};
 
 constexpr Duration kMaxStreamWait = 60s, kMaxStreamIdle = 5min;
 constexpr long kMaxConnectionStreams = 1024;
@@ -19,10 +21,10 @@ constexpr std::size_t kMaxSubscribeNames = 1024;
 // Gives a subscriber the next() of a follower.
 class MessageSource {
  public:
-  explicit MessageSource(runtime::Loop& loop) : timer_(loop) {}
+  explicit MessageSource(const KvCalls& calls) : calls_(calls), timer_(calls.access().loop()) {}
 
-  Status subscribe(const KvCalls& calls, const kv::Plan& plan) {
-    auto made = calls.access().subscribe(calls.caller(), plan, {[this] { answer_if_ready(); }});
+  Status subscribe(const kv::Plan& plan) {
+    auto made = calls_.access().subscribe(calls_.caller(), plan, {[this] { answer_if_ready(); }});
     if (!made) return made.error();
     subscriber_ = std::move(*made);
     return Done{};
@@ -40,22 +42,46 @@ class MessageSource {
   }
   void next(Duration max_wait, std::function<void(Result<Deliveries>)> done) {
     done_ = std::move(done);
-    timer_.after(is_ready() ? Duration{} : max_wait, [this] { answer(); });
+    deadline_ = calls_.access().loop().now() + max_wait;
+    timer_.after(is_ready() ? Duration{} : max_wait, [this] { answer_in_turn(); });
   }
 
  private:
   bool is_ready() const { return subscriber_->waiting() > 0 || subscriber_->failure(); }
   void answer_if_ready() {
-    if (done_ && is_ready()) answer();
+    if (done_ && is_ready()) answer_in_turn();
   }
-  void answer() {
+  void answer_in_turn() {
     timer_.cancel();
-    Deliveries taken = subscriber_->take(1_MiB);
+    if (subscriber_->next_bytes() <= kSmallPageBytes) return answer();
+    calls_.access().budget().coding.run(turn_, 0, [this] { answer(); });
+  }
+  // Messages for which there is no room stay where all subscribers share them.
+  void answer() {
+    turn_.reset();
+    kv::Access& access = calls_.access();
+    const bool takes_many = subscriber_->waiting() > 1 && !access.gate().is_memory_short();
+    const std::size_t bytes =
+        std::max<std::size_t>(subscriber_->next_bytes(), takes_many ? 1_MiB : kSmallPageBytes);
+    const auto room =
+        bytes > kSmallPageBytes ? access.extend(calls_.caller(), 0, bytes) : kv::TicketPtr();
+    if (!room && access.loop().now() < deadline_)
+      return timer_.after(kRoomPause, [this] { answer_in_turn(); });
+    // The answer is built and copied in later turns.
+    if (room && subscriber_->next_bytes() > kSmallPageBytes)
+      access.budget().coding.spend(4 * bytes);
+    Deliveries taken = room ? Deliveries{subscriber_->take(bytes), *room} : Deliveries{};
     const auto done = std::exchange(done_, nullptr);
     if (const auto& failure = subscriber_->failure()) return done(*failure);
     done(std::move(taken));
   }
 
+  static constexpr std::size_t kSmallPageBytes = 16_KiB;
+  static constexpr Duration kRoomPause = 20ms;
+
+  const KvCalls calls_;
+  Instant deadline_;
+  runtime::Throttle::TicketPtr turn_;
   runtime::Timer timer_;
   std::function<void(Result<Deliveries>)> done_;
   std::unique_ptr<pubsub::Subscriber> subscriber_;
@@ -83,7 +109,7 @@ std::size_t stream_page_bytes(const Deliveries& page, std::size_t overhead) {
 // A follower has its pages admitted itself.
 Status admit_stream_page(const KvCalls&, const replication::FeedPage&) { return Done{}; }
 Status admit_stream_page(const KvCalls& calls, const Deliveries& page) {
-  return calls.access().admit_answer(*calls.caller(), stream_page_bytes(page, 0));
+  return calls.access().admit_counted_answer(*calls.caller(), stream_page_bytes(page, 0));
 }
 
 void write_stream_page(const replication::FeedPage& page, schema::Feed::Page::Builder out) {
@@ -142,6 +168,7 @@ class StreamService final : public Guarded<Interface> {
       return kj::READY_NOW;
     }
     const Duration wait = std::chrono::milliseconds(context.getParams().getMaxWaitMs());
+    context.releaseParams();
     restart_idle_timer();
     auto page = later<Result<Page>>([&](auto done) {
       waiting_ = done;
@@ -227,8 +254,8 @@ kj::Promise<void> KvService::subscribe(SubscribeContext context) {
     return refuse(context, {names == 0 ? ErrorCode::InvalidArgument : ErrorCode::TooLarge,
                             "a subscription needs 1 to 1024 channels and patterns"});
   }
-  auto source = std::make_unique<MessageSource>(calls_.access().loop());
-  Status added = source->subscribe(calls_, *plan);
+  auto source = std::make_unique<MessageSource>(calls_);
+  Status added = source->subscribe(*plan);
   if (added) added = source->add(pubsub::Match::Channel, params.getChannels());
   if (added) added = source->add(pubsub::Match::Pattern, params.getPatterns());
   if (!added) return refuse(context, added.error());
@@ -253,6 +280,7 @@ kj::Promise<void> KvService::publish(PublishContext context) {
                               done(std::move(counted));
                             });
   });
+  context.releaseParams();
   return receivers.then([context](Result<std::size_t>&& counted) mutable {
     auto results = context.getResults(room_for(256));
     if (!counted) return client::write_failure(counted.error(), results.initFailure());

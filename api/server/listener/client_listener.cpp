@@ -10,6 +10,7 @@
 #include "api/schema/client_codec.h"
 #include "api/server/admin/admin_service.h"
 #include "api/server/key_value/short_way.h"
+#include "api/server/listener/connection_meter.h"
 #include "api/server/message_limits.h"
 #include "runtime/kj/kj_port.h"
 
@@ -267,7 +268,11 @@ bool ClientListener::take_place(std::uint64_t id, Activity& activity, const Endp
 void ClientListener::welcome(std::uint64_t id, std::unique_ptr<runtime::Connection> connection,
                              const std::shared_ptr<Activity>& activity) {
   accepted_.add();
-  const runtime::KjStreamLimits limits = limits_for(*connection, activity);
+  runtime::KjStreamLimits limits = limits_for(*connection, activity);
+  limits.meter = std::make_shared<ConnectionMeter>(state_, [this, id, tell = limits.on_given_up] {
+    tell({ErrorCode::NoAnswer, "it paused within a large message while memory was short"});
+    forget(id);
+  });
   schema::Parley::Client bootstrap = kj::heap<Bootstrap>(admin_, state_, activity->caller);
   auto door = std::make_unique<ShortWay>(KvCalls(state_, activity->caller),
                                          [activity] { return activity->place == Place::Served; });

@@ -36,6 +36,9 @@ class CountingRpc final : public runtime::Rpc {
   void admit_members(Admits admits) override { real_->admit_members(std::move(admits)); }
   void exchange_commits(std::function<std::uint64_t()> own, HeardCommits heard) override;
   void peer_recovered(const Endpoint& peer) override { real_->peer_recovered(peer); }
+  std::size_t unsent_answer_bytes(const NodeId& peer) const override {
+    return real_->unsent_answer_bytes(peer);
+  }
   void on_peer_broken(std::function<void(NodeId, const Endpoint&)> observer) override;
 
   // What this node answers to `verb` from now on instead of serving it; nullopt: nothing, ever.

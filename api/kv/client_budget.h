@@ -1,0 +1,28 @@
+// ClientBudget: the memory and the time that all ports of a node share.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+
+#include "api/kv/call_gate.h"
+#include "runtime/throttle.h"
+
+namespace parley::api::kv {
+
+struct ClientBudget {
+  // `max_bytes`: serve.max_client_bytes.
+  ClientBudget(runtime::Loop& loop, std::size_t max_bytes)
+      : bytes(std::make_shared<SharedBytes>(SharedBytes{max_bytes})),
+        receiving(loop, max_bytes / 8),
+        pages(loop, std::min<std::size_t>(max_bytes / 2, 128_MiB)),
+        coding(loop) {}
+
+  std::size_t held_bytes() const { return bytes->held + pages.held_bytes(); }
+
+  const std::shared_ptr<SharedBytes> bytes;
+  runtime::Throttle receiving;  // the rest of large messages, while memory is short
+  runtime::Throttle pages;      // of watches, from their reads until they are sent
+  runtime::Throttle coding;     // the time for parsing large requests and encoding large answers
+};
+
+}  // namespace parley::api::kv
