@@ -65,7 +65,12 @@ Status RpcChannel::admit(const Call& call) const {
                  kRetryAfterMs};
   }
   const std::size_t unsent = waiting_bytes_ + (link_ ? link_->unsent_bytes() : 0);
-  if (unsent > options.unsent_bytes_most()) {
+  // Large calls stop just short of the limit, so that they do not keep small reads out.
+  constexpr std::size_t kLargeCallBytes = 64_KiB, kKeptBytes = 1_MiB, kMinBacklog = 8_MiB;
+  const std::size_t more = call.body.size() > kLargeCallBytes && unsent > kMinBacklog
+                               ? call.body.size() + kKeptBytes
+                               : 0;
+  if (unsent + more > options.unsent_bytes_most()) {
     return Error{ErrorCode::Overloaded, "too many bytes wait to be sent to " + to_text(to_),
                  kRetryAfterMs};
   }

@@ -360,7 +360,7 @@ std::vector<std::string> run_storm(Storm& storm, const std::vector<Kind>& kinds)
     waits.push_back(std::chrono::steady_clock::now() - begun);
     work.push_back(loop_time(node) - before);
     const std::string error = small.at(waits.size() % 2).run(storm, "");
-    if (error.find("retry_after_ms") != error.npos) failure = invalid(error);
+    if (lower_case(error).find("overloaded") != error.npos) failure = invalid(error);
     return failure || asking == 0;
   }));
   storm.is_over = true;
