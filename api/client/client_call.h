@@ -55,6 +55,8 @@ class CallPlan {
   // under the first attempt (it may just have been old).
   std::optional<Endpoint> pick(const std::vector<Endpoint>& order) const;
   void exhausted() { exhausted_ = true; }
+  // Patience ends now, if the call may be hedged.
+  void hedge_early() { ask_ = ask_ || hedging_; }
   // Not now: it is looked at again after a refusal, or when patience ends once more.
   void put_off(Instant now) {
     ask_ = false;

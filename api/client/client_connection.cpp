@@ -94,6 +94,10 @@ void ClientConnection::when_ready(std::function<void(Status)> ready) {
   }
 }
 
+void ClientConnection::open_in_background() {
+  if (session_ == nullptr && loop_.now() >= dial_not_before_) dial();
+}
+
 void ClientConnection::dial() {
   if (std::exchange(dialling_, true)) return;
   network_.connect("", endpoint_, kDialTimeout,

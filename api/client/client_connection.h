@@ -29,6 +29,12 @@ class ClientConnection {
   // have been sent: it is Unreachable, or why the login was refused. A node that refused a moment
   // ago is not dialled again at once: the same error.
   void when_ready(std::function<void(Status)> ready);
+  // True if a node has answered on a connection that still stands.
+  bool is_open() const {
+    return session_ != nullptr && !first_word_.pending() && (is_node_ || login_);
+  }
+  // Dials if that is due, with nobody waiting for it.
+  void open_in_background();
   // Only in the turn in which when_ready() said yes.
   api::schema::KeyValue::Client key_value();
   api::schema::Admin::Client admin();

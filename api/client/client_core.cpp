@@ -8,6 +8,8 @@ namespace parley::client {
 
 namespace {
 
+constexpr Duration kHungDial = 200ms;  // less than the patience of any call
+
 // The node answers a little before we stop listening, so that its receipt still arrives.
 std::uint32_t timeout_for_node(Duration left) {
   const Duration margin = std::min<Duration>(100ms, left / 10);
@@ -34,7 +36,9 @@ struct ClientCore::Running {
   RunningList::iterator self;
   bool ended = false;
   bool paid_for_refusal = false;  // the budget paid for a retry after a refusal, not for a hedge
+  bool has_dial_hung = false;
   runtime::Timer timer;
+  std::optional<runtime::Timer> dial_timer;
   Lifetime lifetime;
 };
 
@@ -110,18 +114,53 @@ void ClientCore::ask(Running& running, Instant now) {
   auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed,
                              running.call->keyspace(), terms.to_leader);
   running.call->reorder(order);
-  const auto endpoint = running.plan.pick(order);
-  if (!endpoint) return running.plan.exhausted();
+  const auto best = running.plan.pick(order);
+  if (!best) return running.plan.exhausted();
   if (running.plan.adds_load()) {
     if (!budget_.take(now)) return running.plan.put_off(now);
     running.paid_for_refusal = !is_hedge;
   }
-  const std::size_t attempt = running.plan.begin(*endpoint, now);
+  ClientConnection* to = &connection(*best);
+  if (!to->is_open()) to = &connection(avoid_dial(running, order, *best));
+  const std::size_t attempt = running.plan.begin(to->endpoint(), now);
   running.attempts.emplace_back(nullptr);
   running.sent_at.emplace_back();
   running.others_left.push_back(running.plan.goes_on(order));
-  connection(*endpoint).when_ready(running.lifetime.guard(
+  to->when_ready(running.lifetime.guard(
       [this, &running, attempt](const Status& status) { ready(running, attempt, status); }));
+}
+
+std::optional<Endpoint> ClientCore::pick_open(const Running& running, std::vector<Endpoint> order,
+                                              bool only_healthy) const {
+  std::erase_if(order, [&](const Endpoint& one) {
+    const auto found = connections_.find(one);
+    return found == connections_.end() || !found->second->is_open() ||
+           (only_healthy && router_.has_failed(one));
+  });
+  return running.plan.pick(order);
+}
+
+// Returns where the next attempt goes, given that `best` would have to be dialled.
+Endpoint ClientCore::avoid_dial(Running& running, const std::vector<Endpoint>& order,
+                                const Endpoint& best) {
+  const Purpose purpose = running.call->terms().purpose;
+  const bool is_for_keys = purpose == Purpose::Read || purpose == Purpose::Write;
+  if (!is_for_keys || !router_.has_ring() || !pick_open(running, order, false)) return best;
+  const auto other = pick_open(running, order, !running.has_dial_hung);
+  if (has_dial_hung_ && other) {
+    connection(best).open_in_background();
+    return *other;
+  }
+  const std::size_t attempt = running.attempts.size();
+  if (!running.dial_timer) running.dial_timer.emplace(loop_);
+  running.dial_timer->after(kHungDial, [this, &running, attempt] {
+    if (running.ended || running.sent_at[attempt] || !running.plan.is_live(attempt)) return;
+    has_dial_hung_ = running.has_dial_hung = true;
+    if (!running.call->terms().hedging) return;
+    running.plan.hedge_early();
+    advance(running);
+  });
+  return best;
 }
 
 void ClientCore::ready(Running& running, std::size_t attempt, const Status& status) {

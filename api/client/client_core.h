@@ -1,6 +1,10 @@
 // ClientCore: the client library below its thread. Owns the connections and the calls under way;
 // who is asked and what is said in the end is decided by ClientRouter and CallPlan. A driver; loop
 // thread only, with a KjPort on it.
+//
+// The ring may name nodes that this client cannot reach, as from behind a forwarded port. So once a
+// dial has hung, requests for keys no longer wait for dials while a healthy connection is open.
+// They go through that one, and the better node is dialled in the background.
 #pragma once
 
 #include <functional>
@@ -99,6 +103,9 @@ class ClientCore {
   void advance(Running& running);
   void wait(Running& running, Instant until);
   void ask(Running& running, Instant now);
+  std::optional<Endpoint> pick_open(const Running& running, std::vector<Endpoint> order,
+                                    bool only_healthy) const;
+  Endpoint avoid_dial(Running& running, const std::vector<Endpoint>& order, const Endpoint& best);
   void ready(Running& running, std::size_t attempt, const Status& status);
   void note_wait(const Running& running, std::size_t attempt);
   void verdict(Running& running, std::size_t attempt, Verdict verdict);
@@ -119,6 +126,7 @@ class ClientCore {
   RunningList running_;
   RunningList ended_;  // destroyed in a later turn: a promise cannot destroy itself
   bool clearing_ = false, is_closing_ = false;
+  bool has_dial_hung_ = false;
   std::optional<std::pair<WallTime, Instant>> told_time_;
   Lifetime lifetime_;
 };

@@ -59,6 +59,7 @@ class ClientRouter {
   void waited(const Endpoint& endpoint, Purpose purpose, Duration time, Instant now);
   // It could not be reached, its connection broke, it is not serving, or it keeps silent.
   void failed(const Endpoint& endpoint, Instant now);
+  bool has_failed(const Endpoint& endpoint) const { return penalties_.contains(endpoint); }
 
  private:
   struct Penalty {
