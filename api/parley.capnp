@@ -726,6 +726,12 @@ interface Admin {
   # slot is the top 16 bits of its token. `keyspaceId` is KeyspaceInfo.id.
   slotSums @33 (keyspace :Text, first :UInt32, count :UInt32, timeoutMs :UInt32)
       -> (keyspaceId :Text, slots :List(SlotSum), failure :Failure) $right(read);
+
+  # Gives the user of that name the rights that `user` lists, or with `revokes` takes them away. Its
+  # other rights and its password stay. It needs TLS, may be repeated, and spreads like addUser().
+  # `unsupported` names a member that has to be upgraded first.
+  changeRights @34 (user :User, revokes :Bool, timeoutMs :UInt32)
+      -> (change :UserChange, failure :Failure) $right(admin);
 }
 
 struct SlotSum {
@@ -737,10 +743,14 @@ struct SlotSum {
 
 struct User {
   name @0 :Text;
-  read @1 :List(Text);         # keyspaces
+  read @1 :List(Text);         # keyspaces; "*" stands for all, also later ones
   write @2 :List(Text);
   observe @3 :Bool;
   admin @4 :Bool;
+  # Only in answers: rights to keyspaces that were dropped. Each is a name while the keyspace is in
+  # the trash, and afterwards the first KeyspaceInfo.id that it had.
+  droppedRead @5 :List(Text);
+  droppedWrite @6 :List(Text);
 }
 
 struct UserChange {

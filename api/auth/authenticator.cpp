@@ -101,8 +101,8 @@ Status Authenticator::authorize(const Login& login, Right right, const Keyspace&
   } else {
     const std::string flag = flag_of(right, keyspace.name);
     error = {ErrorCode::PermissionDenied, "user " + user->name + " lacks the right '" + flag +
-                                              "': `parley user add NAME --" + flag +
-                                              "` makes a user who has it"};
+                                              "': an admin gives it with `parley user grant " +
+                                              user->name + " --" + flag + "`"};
   }
   audit_.denied(remote_of(login), user == nullptr ? "-" : user->name, error.message);
   return error;

@@ -1,6 +1,7 @@
 #include "api/auth/user_table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/auth/audit_log.h"
 #include "base/codec.h"
@@ -9,7 +10,8 @@
 namespace parley::api::auth {
 namespace {
 
-constexpr std::uint8_t kTableFormat = 1;
+// A table without changed rights keeps the first format, which earlier versions read.
+constexpr std::uint8_t kTableFormat = 1, kFormatWithChanges = 2;
 constexpr std::size_t kHashBytes = 32;
 
 Status check_user(const Bytes& password_hash, const User& user) {
@@ -25,17 +27,51 @@ Status check_user(const Bytes& password_hash, const User& user) {
   return Done{};
 }
 
+const char* wider_right_text(const User& user, const Grant& grant) {
+  if (user.holds({Right::Admin})) return "--admin";
+  return user.holds({Right::Write, grant.keyspace}) ? "--write" : "--read-all";
+}
+
+bool read_changes(ByteReader& in, User& user) {
+  for (auto left = in.number<std::uint32_t>(); left > 0; --left) {
+    const auto right = static_cast<Right>(in.number<std::uint8_t>());
+    const auto id = KeyspaceId::from_bytes(in.raw(sizeof(KeyspaceId)));
+    if (!id || right < Right::Read || right > Right::Admin) return false;
+    user.changes[{right, *id}] = in.number<std::uint64_t>();
+  }
+  return true;
+}
+
 }  // namespace
+
+bool User::holds(const Grant& grant) const {
+  if (const auto found = changes.find(grant); found != changes.end()) return found->second % 2 == 1;
+  if (grant.right == Right::Read) return read.contains(grant.keyspace);
+  if (grant.right == Right::Write) return write.contains(grant.keyspace);
+  return grant.right == Right::Admin ? admin : grant.right == Right::Observe && observe;
+}
+
+Grants User::grants() const {
+  Grants out = {{Right::Observe}, {Right::Admin}};
+  for (const KeyspaceId& id : read) out.insert({Right::Read, id});
+  for (const KeyspaceId& id : write) out.insert({Right::Write, id});
+  for (const auto& [grant, count] : changes) out.insert(grant);
+  std::erase_if(out, [this](const Grant& grant) { return !holds(grant); });
+  return out;
+}
 
 bool User::has(Right right, const KeyspaceId& keyspace) const {
   if (is_removed) return false;
   switch (right) {
     case Right::None:
     case Right::Login: return true;
-    case Right::Read: return admin || write.contains(keyspace) || read.contains(keyspace);
-    case Right::Write: return admin || write.contains(keyspace);
-    case Right::Observe: return admin || observe;
-    case Right::Admin: return admin;
+    case Right::Read:
+      // The nil id is that of a Redis database which a read would create.
+      return has(Right::Write, keyspace) || holds({right, keyspace}) ||
+             (!keyspace.is_nil() && holds({right, kEveryKeyspace}));
+    case Right::Write: return holds({right, keyspace}) || holds({Right::Admin});
+    case Right::Observe: return holds({right}) || holds({Right::Admin});
+    case Right::Admin: return holds({right});
   }
   return false;
 }
@@ -43,10 +79,15 @@ bool User::has(Right right, const KeyspaceId& keyspace) const {
 Status UserTable::add(const Bytes& password_hash, const User& user) {
   if (Status sound = check_user(password_hash, user); !sound) return sound;
   if (const User* known = find(password_hash)) {
-    if (*known == user) return Done{};
+    User as_added = *known;
+    as_added.changes.clear();
+    const Grants held = known->grants(), wanted = user.grants();
+    if (as_added == user && std::ranges::includes(held, wanted)) return Done{};
+    if (known->name == user.name && held == wanted) return Done{};
     if (known->is_removed) return invalid("this password was revoked for good: use a new one");
-    return invalid("this password belongs to user " + known->name +
-                   ", whose name and rights cannot change: use a new one");
+    return invalid(
+        "this password belongs to user " + known->name +
+        ", which this cannot change: use a new one, or `parley user grant` and `revoke`");
   }
   const auto is_namesake = [&user](const auto& one) {
     return !one.second.is_removed && one.second.name == user.name;
@@ -73,13 +114,60 @@ bool UserTable::remove(const std::string& name) {
   return found;
 }
 
+template <typename Edit>
+Status UserTable::edit_users(const std::string& name, const Grants& grants, const Edit& edit) {
+  if (grants.empty())
+    return invalid(
+        "name a right: --read KEYSPACE, --read-all, --write KEYSPACE, --observe or --admin");
+  UserTable edited;
+  for (const auto& [hash, user] : users_) {
+    if (user.is_removed || user.name != name) continue;
+    if (Status done = edit(edited.users_[hash] = user); !done) return done;
+  }
+  if (edited.users_.empty()) return Error{ErrorCode::NotFound, "there is no such user"};
+  merge(edited);
+  return Done{};
+}
+
+Status UserTable::grant(const std::string& name, const Grants& grants) {
+  return edit_users(name, grants, [&](User& user) -> Status {
+    for (const Grant& one : grants) {
+      if (!user.holds(one)) ++user.changes[one];
+    }
+    if (user.changes.size() <= kMaxChanges) return Done{};
+    return Error{ErrorCode::TooLarge,
+                 "nothing was changed: at most " + std::to_string(kMaxChanges) +
+                     " different rights of a user can change, so add a new one"};
+  });
+}
+
+Status UserTable::revoke(const std::string& name, const Grants& grants) {
+  return edit_users(name, grants, [&](User& user) -> Status {
+    for (const Grant& one : grants) {
+      std::uint64_t& count = user.changes[one];
+      count += 2 - count % 2;
+    }
+    for (const Grant& one : grants) {
+      if (!user.has(one.right, one.keyspace)) continue;
+      return invalid("nothing was changed: user " + name + " would keep that right through " +
+                     wider_right_text(user, one) + ", so revoke that too");
+    }
+    return Done{};
+  });
+}
+
 bool UserTable::merge(const UserTable& other) {
   bool changed = false;
   for (const auto& [hash, user] : other.users_) {
     const auto [held, is_new] = users_.try_emplace(hash, user);
-    if (!is_new && held->second >= user) continue;
-    held->second = user;
-    changed = true;
+    User merged = held->second >= user ? held->second : user;
+    for (const User* side : {&std::as_const(held->second), &user}) {
+      for (const auto& [right, count] : side->changes)
+        merged.changes[right] = std::max(merged.changes[right], count);
+    }
+    if (merged.is_removed) merged.changes.clear();
+    changed = changed || is_new || merged != held->second;
+    held->second = std::move(merged);
   }
   return changed;
 }
@@ -91,7 +179,9 @@ const User* UserTable::find(const Bytes& password_hash) const {
 
 Bytes UserTable::encode() const {
   ByteWriter out;
-  out.number(kTableFormat);
+  const bool has_changes =
+      std::ranges::any_of(users_, [](const auto& one) { return !one.second.changes.empty(); });
+  out.number(has_changes ? kFormatWithChanges : kTableFormat);
   for (const auto& [hash, user] : users_) {
     out.raw(hash);
     out.sized(user.name);
@@ -101,13 +191,20 @@ Bytes UserTable::encode() const {
       out.number(static_cast<std::uint32_t>(keyspaces->size()));
       for (const KeyspaceId& id : *keyspaces) out.raw(id.view());
     }
+    if (has_changes) out.number(static_cast<std::uint32_t>(user.changes.size()));
+    for (const auto& [changed, count] : user.changes) {
+      out.number(static_cast<std::uint8_t>(changed.right));
+      out.raw(changed.keyspace.view());
+      out.number(count);
+    }
   }
   return out.take();
 }
 
 std::optional<UserTable> UserTable::decode(ByteView bytes) {
   ByteReader in(bytes);
-  if (in.number<std::uint8_t>() != kTableFormat) return std::nullopt;
+  const auto format = in.number<std::uint8_t>();
+  if (format != kTableFormat && format != kFormatWithChanges) return std::nullopt;
   UserTable out;
   while (in.ok() && in.left() > 0) {
     User& user = out.users_[Bytes(in.raw(kHashBytes))];
@@ -121,6 +218,7 @@ std::optional<UserTable> UserTable::decode(ByteView bytes) {
         keyspaces->insert(*id);
       }
     }
+    if (format == kFormatWithChanges && !read_changes(in, user)) return std::nullopt;
   }
   if (!in.ok()) return std::nullopt;
   return out;

@@ -189,11 +189,14 @@ class Client {
   Status erase_keyspace(std::string name);
   Status set_redis_compat(bool enabled);
 
-  // The users of a secured cluster. Both changes may be repeated.
+  // The users of a secured cluster. All changes may be repeated.
   Result<Gathered<User>> users();
   // `password`: from new_password(). Only its hash is sent.
   Result<UserChange> add_user(User user, const std::string& password);
   Result<UserChange> remove_user(std::string name);
+  // These change only the rights that `user` lists, of the user with that name.
+  Result<UserChange> grant_rights(User user);
+  Result<UserChange> revoke_rights(User user);
   static std::string new_password();
   // The secrets of each member. Empty if the node that answers has none.
   Result<std::vector<NodeSecurity>> security();

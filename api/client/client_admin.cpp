@@ -39,6 +39,14 @@ auto settings_params(std::string name, KeyspaceSettings settings) {
   };
 }
 
+auto rights_ask(User user, bool revokes) {
+  const auto fill = [user = std::move(user), revokes](auto& out) {
+    write_struct(user, out.initUser());
+    out.setRevokes(revokes);
+  };
+  return admin_ask(&AdminClient::changeRightsRequest, fill, kReadChange);
+}
+
 // What could not be sent. The node judges the rest.
 Status check_settings(const KeyspaceSettings& settings) {
   if (settings.ttl_ms.value_or(0) < 0) return invalid("a time to live cannot be negative");
@@ -290,6 +298,15 @@ Result<UserChange> Client::remove_user(std::string name) {
   return thread_->admin(
       admin_ask(&AdminClient::removeUserRequest, name_param(std::move(name)), kReadChange),
       Purpose::Change);
+}
+
+// A second copy of either request could arrive late, and undo the opposite change.
+Result<UserChange> Client::grant_rights(User user) {
+  return thread_->admin(rights_ask(std::move(user), false), Purpose::ChangeOnce);
+}
+
+Result<UserChange> Client::revoke_rights(User user) {
+  return thread_->admin(rights_ask(std::move(user), true), Purpose::ChangeOnce);
 }
 
 Result<std::vector<NodeSecurity>> Client::security() {

@@ -63,7 +63,7 @@ PARLEY_FIELDS(LatencyBucket, from_ms, to_ms, weight);
 PARLEY_FIELDS(PeerLatencies, node, address, write_out, write_back, read_out, read_back);
 PARLEY_FIELDS(NodeLatencies, node, address, mint, merge, read, peers);
 
-PARLEY_FIELDS(User, name, read, write, observe, admin);
+PARLEY_FIELDS(User, name, read, write, observe, admin, dropped_read, dropped_write);
 PARLEY_FIELDS(UserChange, members, pending);
 PARLEY_FIELDS(NodeSecurity, address, fingerprints, insecure);
 

@@ -7,10 +7,14 @@
 
 namespace parley::client {
 
+// In User::read, this stands for all keyspaces, also later ones.
+inline constexpr const char* kAllKeyspaces = "*";
+
 struct User {
   std::string name;
   std::vector<std::string> read = {}, write = {};  // keyspaces; writing includes reading
   bool observe = false, admin = false;             // an admin may do everything
+  std::vector<std::string> dropped_read = {}, dropped_write = {};  // as in parley.capnp
   bool operator==(const User&) const = default;
 };
 

@@ -374,6 +374,18 @@ kj::Promise<void> AdminService::removeUser(RemoveUserContext context) {
       [](const auto& value, auto out) { write_struct(value, out.initChange()); });
 }
 
+kj::Promise<void> AdminService::changeRights(ChangeRightsContext context) {
+  return answer_later<client::UserChange>(
+      context,
+      [this](auto in, auto done) {
+        const auto users = user_admin();
+        if (!users) return done(users.error());
+        (*users)->change_rights(client::read_struct(in.getUser()), in.getRevokes(),
+                                timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initChange()); });
+}
+
 kj::Promise<void> AdminService::security(SecurityContext context) {
   using Rows = std::vector<client::NodeSecurity>;
   return answer_later<Rows>(

@@ -41,6 +41,7 @@ class AdminService final : public Guarded<schema::Admin> {
   kj::Promise<void> users(UsersContext context) override;
   kj::Promise<void> addUser(AddUserContext context) override;
   kj::Promise<void> removeUser(RemoveUserContext context) override;
+  kj::Promise<void> changeRights(ChangeRightsContext context) override;
   kj::Promise<void> security(SecurityContext context) override;
   kj::Promise<void> keyspaces(KeyspacesContext context) override;
   kj::Promise<void> createKeyspace(CreateKeyspaceContext context) override;

@@ -28,9 +28,17 @@ class UserAdmin {
   void add(const client::User& user, const Bytes& password_hash, Duration timeout,
            const Then<client::UserChange>& done);
   void remove(const std::string& name, Duration timeout, const Then<client::UserChange>& done);
+  // Grants or revokes the rights that `user` lists.
+  void change_rights(const client::User& user, bool revokes, Duration timeout,
+                     const Then<client::UserChange>& done);
   void security(Duration timeout, const Then<std::vector<client::NodeSecurity>>& done);
 
  private:
+  // `next` gets the time that is left.
+  void with_databases(const client::User& user, Duration timeout,
+                      const Then<client::UserChange>& done, std::function<void(Duration)> next);
+  void change_in_table(const client::User& user, bool revokes, Duration timeout,
+                       const Then<client::UserChange>& done);
   void add_to_table(const client::User& user, const Bytes& password_hash, Duration timeout,
                     const Then<client::UserChange>& done);
   template <typename T, typename Next>

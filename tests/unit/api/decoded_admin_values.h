@@ -181,7 +181,9 @@ inline Values user(const User& in) {
           {"read", in.read},
           {"write", in.write},
           {"observe", in.observe},
-          {"admin", in.admin}};
+          {"admin", in.admin},
+          {"droppedRead", in.dropped_read},
+          {"droppedWrite", in.dropped_write}};
 }
 inline Values user_change(const UserChange& in) {
   return {{"members", in.members}, {"pending", in.pending}};

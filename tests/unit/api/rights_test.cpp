@@ -101,7 +101,7 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
           {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
                                "purge users addUser removeUser createKeyspace alterKeyspace "
                                "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "
-                               "setRedisCompat")}};
+                               "setRedisCompat changeRights")}};
 }
 
 // Empty: the question got no results.

@@ -1,4 +1,5 @@
 // The table of users, logins, the audit log, and how the table spreads.
+#include "api/server/users/user_admin.h"
 #include "api/server/users/user_service.h"
 #include "base/hash.h"
 #include "storage/forwarding_store.h"
@@ -115,6 +116,59 @@ TEST_CASE("user table: a password keeps its rights, and never comes back", "[api
   CHECK(table.remove("app"));
   for (const Bytes& hash : {used, fresh}) CHECK(fails_with(table.add(hash, app), "revoked"));
   CHECK(table.add(sha256("third"), app).ok());
+}
+
+TEST_CASE("user table: the bytes of changed rights never change", "[api][users][golden]") {
+  UserTable table;
+  REQUIRE(table.add(Bytes(32, '\x11'), {.name = "a", .admin = true}).ok());
+  REQUIRE(table.grant("a", {{Right::Read, kEveryKeyspace}}).ok());
+  const Bytes bytes = table.encode();
+  CHECK(to_hex(bytes) == "02" + std::string(64, '1') + "01000000610000010000000000000000" +
+                             "01000000022a" + std::string(30, '0') + "0100000000000000");
+  CHECK(UserTable::decode(bytes).value_or(UserTable()).users() == table.users());
+  CHECK_FALSE(UserTable::decode('\3' + bytes.substr(1)));
+  for (std::size_t size = 2; size < bytes.size(); ++size)
+    CHECK_FALSE(UserTable::decode(bytes.substr(0, size)));
+}
+
+TEST_CASE("user table: merges of changed rights commute, associate and repeat", "[api][users]") {
+  Random random(2);
+  const auto changed_table = [&random] {
+    UserTable out = random_table(random);
+    for (int i = 0; i < 8; ++i) {
+      const std::string name(1, static_cast<char>('a' + random.below(4)));
+      const Grants one = {{static_cast<Right>(2 + random.below(4))}};
+      (void)(random.below(2) == 0 ? out.grant(name, one) : out.revoke(name, one));
+    }
+    return out;
+  };
+  for (int round = 0; round < 300; ++round) {
+    const UserTable a = changed_table(), b = changed_table(), c = changed_table();
+    const UserTable both = merged(a, b);
+    REQUIRE(both.encode() == merged(b, a).encode());
+    REQUIRE(both.encode() == merged(both, a).encode());
+    REQUIRE(merged(both, c).encode() == merged(a, merged(b, c)).encode());
+  }
+}
+
+TEST_CASE("user table: a revocation passes a concurrent grant, and spares other rights",
+          "[api][users]") {
+  const KeyspaceId carts{{1}}, logs{{2}};
+  UserTable here = app_table(), there = here;
+  const auto has = [&here](Right right, const KeyspaceId& id) {
+    return here.users().begin()->second.has(right, id);
+  };
+  REQUIRE(here.revoke("app", {{Right::Write, carts}, {Right::Observe}}).ok());
+  REQUIRE(there.grant("app", {{Right::Write, carts}, {Right::Write, logs}, {Right::Observe}}).ok());
+  here.merge(there);
+  CHECK(here.users().begin()->second.grants() == Grants{{Right::Write, logs}});
+  CHECK(fails_with(here.revoke("app", {{Right::Read, logs}}), "through --write"));
+  REQUIRE(here.grant("app", {{Right::Read, kEveryKeyspace}, {Right::Observe}}).ok());
+  CHECK((has(Right::Read, carts) && has(Right::Observe, {})));
+  CHECK_FALSE((has(Right::Write, carts) || has(Right::Read, {})));
+  here.merge(app_table(true));
+  CHECK(here.encode() == app_table(true).encode());
+  CHECK(is(here.grant("app", {{Right::Admin}}), ErrorCode::NotFound));
 }
 
 struct Desk {
@@ -286,6 +340,26 @@ struct Three {
   fake::World world;
   Member a{world, 1}, b{world, 2}, c{world, 3};
 };
+
+TEST_CASE_METHOD(Three, "user admin: rights change only once all members can read that",
+                 "[api][users]") {
+  UserAdmin admin(*a.service, [this] { return a.view; });
+  const auto grant = [&](membership::Features features_of_c) {
+    for (auto& member : a.view->members)
+      member.record.version = membership::NodeRecord::kFirstVersion;
+    a.view->members.back().record.version = std::uint64_t{features_of_c}
+                                            << membership::NodeRecord::kFeaturesAt;
+    std::string said;
+    admin.change_rights({.name = "app", .admin = true}, false, 2s,
+                        [&](const auto& change) { said = change ? "ok" : change.error().message; });
+    REQUIRE(world.run_until([&] { return !said.empty(); }, 3s));
+    return said;
+  };
+  CHECK(grant(0b111).starts_with("nothing was changed: the node at 127.0.0.3 runs"));
+  CHECK(a.service->table().encode() == app_table().encode());
+  CHECK(grant(membership::kFeatures) == "ok");
+  CHECK(UserService::stored_in(*c.store)->users().begin()->second.has(Right::Admin, {}));
+}
 
 TEST_CASE_METHOD(Three, "user service: a cut-off node serves logins, and later learns of a removal",
                  "[api][users]") {

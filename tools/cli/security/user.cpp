@@ -1,4 +1,4 @@
-// `parley user add`, `list` and `remove`.
+// `parley user add`, `list`, `grant`, `revoke` and `remove`.
 #include <fmt/format.h>
 
 #include <utility>
@@ -21,14 +21,31 @@ UsageError split_keyspace_lists(std::vector<std::string>& names) {
   return std::nullopt;
 }
 
-struct AddUserArgs {
+struct RightsArgs {
   client::User user;
+  bool reads_all = false;
+
+  void declare(Verb& verb) {
+    verb.argument("NAME", user.name, "The user's name");
+    verb.option("--read", "KEYSPACE", user.read, "The right to read these keyspaces");
+    verb.flag("--read-all", reads_all, "The right to read all keyspaces, also later ones");
+    verb.option("--write", "KEYSPACE", user.write, "The right to read and write these keyspaces");
+    verb.flag("--observe", user.observe, "The right to see status, metrics and console");
+    verb.flag("--admin", user.admin, "The right to do everything");
+  }
+  UsageError check(CommandLine&) {
+    if (reads_all) user.read.emplace_back(client::kAllKeyspaces);
+    if (auto wrong = split_keyspace_lists(user.read)) return wrong;
+    return split_keyspace_lists(user.write);
+  }
+};
+
+struct AddUserArgs : RightsArgs {
   std::string password;  // empty: one is made
 
   UsageError check(CommandLine& line) {
     if (auto wrong = read_endpoints(line)) return wrong;
-    if (auto wrong = split_keyspace_lists(user.read)) return wrong;
-    if (auto wrong = split_keyspace_lists(user.write)) return wrong;
+    if (auto wrong = RightsArgs::check(line)) return wrong;
     const auto file = std::exchange(line.password_file, std::nullopt);
     if (!file) return read_login(line);
     const auto read = read_password_file(*file);
@@ -55,6 +72,17 @@ ExitCode user_change_failed(const CommandLine& line, Error error, Json known = J
   return fail(line, error, error.code != ErrorCode::Unreachable, std::move(known));
 }
 
+// Empty: all members have it.
+std::string pending_members_text(const client::UserChange& change) {
+  if (change.pending.empty()) return "";
+  return "; it has not reached " + comma_list(change.pending) + " yet, and will by itself";
+}
+
+Status check_on_majority(const client::UserChange& change, const std::string& done) {
+  if (2 * change.pending.size() < change.members) return Done{};
+  return Error{ErrorCode::Unknown, done + ", but not on a majority" + pending_members_text(change)};
+}
+
 ExitCode user_add(client::Client& client, const CommandLine& line, const AddUserArgs& args) {
   const bool is_made = args.password.empty();
   const std::string password = is_made ? client::Client::new_password() : args.password;
@@ -70,16 +98,35 @@ ExitCode user_add(client::Client& client, const CommandLine& line, const AddUser
   }
   if (!change) return user_change_failed(line, change.error(), json);
   const std::string added = "added user " + args.user.name;
-  const std::string pending =
-      "; it has not reached " + comma_list(change->pending) + " yet, and will by itself";
-  if (2 * change->pending.size() >= change->members) {
-    return fail(line, {ErrorCode::Unknown, added + ", but not on a majority" + pending}, true,
-                json);
-  }
+  if (const Status safe = check_on_majority(*change, added); !safe)
+    return fail(line, safe.error(), true, json);
   fmt::print(stderr, "{}{}{}\n", added, is_made ? ", whose password is shown only this once" : "",
-             change->pending.empty() ? "" : pending);
+             pending_members_text(*change));
   if (line.output == OutputForm::Json) print_json(json);
   return kOk;
+}
+
+ExitCode user_grant(client::Client& client, const CommandLine& line, const RightsArgs& args) {
+  const auto change = client.grant_rights(args.user);
+  if (!change) return user_change_failed(line, change.error());
+  const Json json = user_change_json(args.user.name, *change);
+  const std::string granted = "granted to user " + args.user.name;
+  if (const Status safe = check_on_majority(*change, granted); !safe)
+    return fail(line, safe.error(), true, json);
+  return print_answer_line(line, json, granted + pending_members_text(*change));
+}
+
+ExitCode user_revoke(client::Client& client, const CommandLine& line, const RightsArgs& args) {
+  const auto change = client.revoke_rights(args.user);
+  if (!change) return user_change_failed(line, change.error());
+  const Json json = user_change_json(args.user.name, *change);
+  const std::string revoked = "revoked from user " + args.user.name;
+  if (change->pending.empty()) return print_answer_line(line, json, revoked + " on all nodes");
+  return fail(line,
+              {ErrorCode::Unknown,
+               revoked + " on the other nodes, but the right may still hold at " +
+                   comma_list(change->pending) + ": repeat this command until it succeeds"},
+              true, json);
 }
 
 ExitCode user_remove(client::Client& client, const CommandLine& line, const RemoveUserArgs& args) {
@@ -121,21 +168,24 @@ ExitCode user_list(client::Client& client, const CommandLine& line) {
 
 }  // namespace
 
-void declare_user(Verb& verb) { verb.define_family("Add, list or remove users"); }
+void declare_user(Verb& verb) { verb.define_family("Add, list, change or remove users"); }
 
 void declare_user_add(Verb& verb) {
-  client::User& user = verb.define("Add a user, and print its password once", user_add).user;
-  verb.argument("NAME", user.name, "The user's name");
-  verb.option("--read", "KEYSPACE", user.read, "Let it read these keyspaces");
-  verb.option("--write", "KEYSPACE", user.write, "Let it read and write these keyspaces");
-  verb.flag("--observe", user.observe, "Let it see the status, the metrics and the console");
-  verb.flag("--admin", user.admin, "Let it do everything");
+  verb.define("Add a user, and print its password once", user_add).declare(verb);
   verb.footer =
       "Here --password-file gives the new user its password, from `parley password\n"
       "new`. The command can then be repeated.";
 }
 
 void declare_user_list(Verb& verb) { verb.define("List the users and their rights", user_list); }
+
+void declare_user_grant(Verb& verb) {
+  verb.define("Give a user more rights; its password stays", user_grant).declare(verb);
+}
+
+void declare_user_revoke(Verb& verb) {
+  verb.define("Take rights from a user; its password stays", user_revoke).declare(verb);
+}
 
 void declare_user_remove(Verb& verb) {
   auto& args = verb.define("Revoke a user's password for good", user_remove);
