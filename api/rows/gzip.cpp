@@ -74,9 +74,11 @@ Result<Bytes> gunzip(ByteView compressed, std::size_t max_bytes) {
   }
 }
 
-GzipWriter::GzipWriter() : stream_(std::make_unique<z_stream>()), buffer_(kGzipPieceBytes, '\0') {
-  const int status = deflateInit2(stream_.get(), Z_DEFAULT_COMPRESSION, Z_DEFLATED, kGzipWindowBits,
-                                  kGzipMemoryLevel, Z_DEFAULT_STRATEGY);
+GzipWriter::GzipWriter(Level level)
+    : stream_(std::make_unique<z_stream>()), buffer_(kGzipPieceBytes, '\0') {
+  const int status =
+      deflateInit2(stream_.get(), level == Level::Fastest ? Z_BEST_SPEED : Z_DEFAULT_COMPRESSION,
+                   Z_DEFLATED, kGzipWindowBits, kGzipMemoryLevel, Z_DEFAULT_STRATEGY);
   PARLEY_CHECK(status == Z_OK);
 }
 

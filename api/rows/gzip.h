@@ -38,7 +38,8 @@ Result<Bytes> gunzip(ByteView compressed, std::size_t max_bytes);
 // Each call returns the next bytes of the file, if there are any yet.
 class GzipWriter {
  public:
-  GzipWriter();
+  enum class Level : bool { Default, Fastest };
+  explicit GzipWriter(Level level = Level::Default);
   ~GzipWriter();
 
   Bytes add(ByteView bytes);

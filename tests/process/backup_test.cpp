@@ -4,6 +4,7 @@
 #include <atomic>
 #include <thread>
 
+#include "base/random.h"
 #include "tests/process/expected.h"
 #include "tests/process/firewall.h"
 #include "tests/process/own_cluster.h"
@@ -158,10 +159,11 @@ TEST_CASE("backup: a repeat reads what has changed, and follows a truncation", "
   site.ok({"expire", "k3", "1h"});
   CHECK(site.ok({"backup", site.directory})["read"] == 3);
   CHECK(site.saved(site.directory) == site.contents());
-  const Words files = files_of(site.directory);
-  CHECK(files.size() == 65);
+  site.ok({"backup", "prune", site.directory, "--keep", "1"});
+  const Words files = files_of(site.directory, "default.");
+  CHECK(files.size() == 64);
   CHECK(site.ok({"backup", site.directory, "--full"})["read"] == 1000);
-  CHECK(files_of(site.directory) == files);
+  CHECK(files_of(site.directory, "default.") == files);
   REQUIRE(site.client->truncate_keyspace("default").ok());
   CHECK(says(site.run({"backup", site.directory}), "was dropped or truncated"));
   CHECK(site.ok({"backup", "verify", site.directory})["keys"] == 0);
@@ -195,7 +197,7 @@ TEST_CASE("backup: goes on after a kill, which leaves the last one whole", "[bac
   CHECK(site.saved(site.directory) == first);
   CHECK(site.ok({"backup", site.directory})["unchanged"] > 400);
   CHECK(site.saved(site.directory) == site.contents());
-  CHECK(files_of(site.directory).size() == 65);
+  CHECK(files_of(site.directory).size() == 2 * 65 + 1);
 }
 
 TEST_CASE("backup: a restore goes on after a kill, and merges only if told to", "[backup]") {
@@ -231,9 +233,9 @@ TEST_CASE("backup: bad files are named before anything is written, and mended", 
   site.ok({"backup", site.directory});
   const Words parts = files_of(site.directory, "default.");
   std::string text = local::read_file(parts[60]);
-  text[text.rfind('a')] = 'b';
+  text[text.size() / 2] ^= 1;
   std::ofstream(parts[60]) << text;
-  fs::resize_file(parts[61], local::read_file(parts[61]).find('\n') + 1);
+  fs::resize_file(parts[61], fs::file_size(parts[61]) - 1);
   fs::copy_file(parts[0], parts[62], fs::copy_options::overwrite_existing);
   fs::remove(parts[63]);
   for (const RunResult& result : {site.run({"backup", "verify", site.directory}),
@@ -253,6 +255,7 @@ TEST_CASE("backup: bad files are named before anything is written, and mended", 
   check_refused(site.run({"backup", site.directory, "-k", "default"}), 2, "leave out -k");
   check_refused(site.run({"backup", site.scratch.path()}), 2, "holds other files");
   fs::resize_file(site.directory + "/manifest.json", 1000);
+  for (const std::string& copy : files_of(site.directory, "generation-")) fs::remove(copy);
   for (const char* verb : {"backup", "restore"})
     check_refused(site.run({verb, site.directory}), 2, "manifest.json is damaged");
 }
@@ -264,12 +267,20 @@ TEST_CASE("backup: a full disk leaves the last one whole", "[backup]") {
   site.add(1000, "a");
   site.ok({"backup", disk.path()});
   const Contents first = site.contents();
-  site.add(1000, std::string(2000, 'b'));
+  Random random(1);
+  for (int i = 0; i < 100; ++i) {
+    Bytes noise(20'000, '\0');
+    for (char& one : noise) one = static_cast<char>(random.below(256));
+    REQUIRE_FALSE(site.client->put("large" + std::to_string(i), noise).error);
+  }
   check_refused(site.run({"backup", disk.path()}), 9, "No space left on device");
   disk.fill();
   CHECK(site.saved(disk.path()) == first);
   disk.resize("8m");
   CHECK(site.ok({"backup", disk.path()})["unchanged"] > 0);
+  disk.fill();
+  CHECK(site.ok({"backup", "prune", disk.path(), "--keep", "1"})["removed"].size() == 1);
+  CHECK(fs::space(disk.path()).available > 0);
   CHECK((site.saved(disk.path()) == site.contents()));
 }
 

@@ -90,6 +90,13 @@ TEST_CASE("released cluster: it opens whole at new addresses, and takes new writ
   cluster.ok("[ $(as app lock report -- printenv PARLEY_LOCK_TOKEN) -gt $(cat token) ]");
   cluster.ok("[ $(as app id) -gt $(cat id) ]");
   cluster.ok("as app incr stock 1; as app counter add views 1; operator backup backup");
+  // The release's backup is now the first generation, and shares its files with the second.
+  const Json saved = Json::parse(cluster.ok("parley backup list backup -o json")).at("generations");
+  CHECK(saved.at(1).at("added_bytes") < saved.at(1).at("bytes"));
+  cluster.ok(
+      "parley backup verify backup; operator restore backup --generation 1 -k default --as old");
+  CHECK(cluster.ok("operator get name -k old") == "ann");
+  cluster.ok("parley backup prune backup --keep 1; parley backup verify backup");
 
   // The second start runs on what this version has written.
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster.nodes().terminate(i) == 0);

@@ -14,13 +14,15 @@ Manifest sample_manifest() {
   part.slots.back() = {0, 0, false};
   part.bytes = 50;
   part.checksum = 0xf123456789abcdef;
-  return {"cluster", "shop", "", "2030-01-31T12:00:00.000Z", true, {carts}};
+  return {"cluster",         "shop",        "", "2030-01-31T12:00:00.000Z", true, {carts}, 7,
+          {{"carts", 3, 9}}, {{"logs", ""}}};
 }
 
 TEST_CASE("manifest: is read as it was written, or not at all", "[backup]") {
   const Manifest manifest = sample_manifest();
   const std::string text = encode_manifest(manifest);
   CHECK(*decode_manifest(text) == manifest);
+  CHECK(*decode_manifest(encode_manifest(without_sums(manifest))) == without_sums(manifest));
   Random random(1);
   for (int run = 0; run < 300; ++run) {
     const auto read = decode_manifest(fake::mutated(text, random));
@@ -31,7 +33,7 @@ TEST_CASE("manifest: is read as it was written, or not at all", "[backup]") {
 
 TEST_CASE("manifest: foreign, later and impossible ones are refused", "[backup]") {
   CHECK(decode_manifest("[1]").error().message == "was not written by parley backup");
-  CHECK(decode_manifest(R"({"parley_backup":2})").error().message.starts_with("has a format"));
+  CHECK(decode_manifest(R"({"parley_backup":3})").error().message.starts_with("has a format"));
   Manifest manifest = sample_manifest();
   SECTION("a path") { manifest.keyspaces[0].name = "../carts"; }
   SECTION("a part too few") { manifest.keyspaces[0].parts.pop_back(); }

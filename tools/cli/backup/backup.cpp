@@ -1,13 +1,15 @@
-// `parley backup` and `backup verify`.
+// `parley backup`: adds a generation, and then removes old ones.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
 
-#include "base/address.h"
 #include "base/text.h"
 #include "tools/cli/backup/backup_args.h"
 #include "tools/cli/backup/keyspace_saver.h"
+#include "tools/cli/backup/losses.h"
+#include "tools/cli/backup/majority_node.h"
+#include "tools/cli/backup/prune.h"
 #include "tools/cli/backup/verify.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
@@ -21,18 +23,7 @@ namespace {
 // during the last pass is newer than the backup, which may or may not show it.
 constexpr int kMaxPasses = 3;
 
-// `backup verify` shares them, and so takes the -k of `backup`.
-struct BackupArgs : BackupSelection {
-  bool full = false;
-
-  UsageError check(CommandLine& line) const {
-    if (auto wrong = check_directory(line)) return wrong;
-    if (full && line.needs != Needs::Cluster) return "`backup verify` takes no --full";
-    return std::nullopt;
-  }
-};
-
-// A backup replaces the one before it, so a mistake here would destroy that.
+// New generations push out the old ones, so a mistake here would destroy those.
 Status check_succession(const Directory& directory, const Manifest& next) {
   if (!directory.has_finished()) return Done{};
   const Manifest& last = directory.finished();
@@ -48,42 +39,6 @@ Status check_succession(const Directory& directory, const Manifest& next) {
                  ", or name another directory");
 }
 
-// These two are about the node that gave the status.
-bool reaches(const client::ClusterStatus& status, const client::StatusRow& node) {
-  return node.status.starts_with('U') && std::ranges::count(status.no_answer, node.address) == 0;
-}
-
-bool reaches_majority(const client::ClusterStatus& status) {
-  int lead = 0;
-  for (const client::StatusRow& node : status.nodes) {
-    if (node.tokens > 0) lead += reaches(status, node) ? 1 : -1;
-  }
-  return lead > 0;
-}
-
-// Asks a majority of the members, and returns the endpoint of the one with the newest layout among
-// those that reach a majority. Empty: none is better than the node that gave `status`.
-std::string better_endpoint(const client::ClusterStatus& status, const CommandLine& line,
-                            const Patience& patience) {
-  const bool is_cut_off = !reaches_majority(status);
-  std::uint64_t min_layout = is_cut_off ? 0 : status.layout + 1;
-  std::string best;
-  std::size_t asked = 0;
-  for (const client::StatusRow& node : status.nodes) {
-    if (patience.is_over() || (!is_cut_off && 2 * asked > status.nodes.size())) break;
-    if (!is_cut_off && !reaches(status, node)) continue;
-    ++asked;
-    const std::string endpoint = to_text(Endpoint{node.address, node.client_port});
-    const auto one = client_of_one(line, endpoint);
-    const auto seen = one ? (*one)->status() : one.error();
-    if (!seen || seen->cluster_id != status.cluster_id) continue;
-    if (!reaches_majority(*seen) || seen->layout < min_layout) continue;
-    min_layout = seen->layout + 1;
-    best = endpoint;
-  }
-  return best;
-}
-
 class Backup {
  public:
   Backup(client::Client& client, const CommandLine& line, const BackupArgs& args)
@@ -94,8 +49,8 @@ class Backup {
       return failed(line_, {ready.error().code, "nothing was saved: " + ready.error().message});
     const Status saved = save();
     progress_.clear();
-    if (saved) return report();
-    const char* kept = directory_->has_finished() ? ", and the one before it is kept" : "";
+    if (saved) return finish();
+    const char* kept = directory_->has_finished() ? ", and the earlier generations are kept" : "";
     return failed(line_, {saved.error().code,
                           fmt::format("{}; this backup is unfinished{}: run it again to go on",
                                       saved.error().message, kept)});
@@ -112,11 +67,13 @@ class Backup {
     if (!directory) return directory.error();
     directory_ = std::move(*directory);
     const Status follows = check_succession(*directory_, manifest_);
-    return follows ? directory_->begin() : follows;
+    if (!follows) return follows.error();
+    for (const auto& [name, why] : directory_->damage()) warnings_.add(why);
+    manifest_.generation = directory_->next_generation();
+    return directory_->begin();
   }
 
-  // A node that is or was cut off lists outdated keyspaces, while the scans succeed through other
-  // nodes. So this turns to a node that reaches a majority. False: there is none.
+  // False: no node reaches a majority.
   Result<bool> turn_to_majority() {
     const auto status = patiently(patience_, [this] { return client_->status(); });
     if (!status) return status.error();
@@ -130,6 +87,7 @@ class Backup {
     options.learn_ring = true;
     auto made = client::Client::make(std::move(options));
     if (!made) return made.error();
+    savers_.clear();  // they refer to the client
     other_client_ = std::move(*made);
     client_ = other_client_.get();
     return true;
@@ -144,7 +102,7 @@ class Backup {
       return Error{ErrorCode::Unavailable,
                    why + " to confirm that " + last.name + " was dropped or truncated"};
     }
-    warn(why + ", so the newest keyspaces may be missing");
+    warnings_.add(why + ", so the newest keyspaces may be missing");
     return Done{};
   }
 
@@ -176,60 +134,123 @@ class Backup {
         return std::ranges::none_of(
             wanted_, [&](const auto& one) { return one.name == saved.name && one.id == saved.id; });
       });
-      for (const client::KeyspaceInfo& keyspace : wanted_) {
-        if (manifest_.find(keyspace.name) != nullptr) continue;
-        const Status saved = save_keyspace(keyspace);
-        // If it was dropped, the next list lacks it.
-        if (saved || (saved.error().code == ErrorCode::NotFound && pass < kMaxPasses)) continue;
-        return Error{saved.error().code,
-                     "keyspace " + keyspace.name + ": " + saved.error().message};
-      }
+      if (Status saved = save_keyspaces(pass == kMaxPasses); !saved) return saved;
     }
-    const Status accepted = has_majority_ ? Status(Done{}) : accept_list_of_minority();
-    return accepted ? directory_->finish(manifest_) : accepted;
+    std::erase_if(failures_, [this](const auto& one) {
+      return std::ranges::count(wanted_, one.first, &client::KeyspaceInfo::name) == 0;
+    });
+    if (manifest_.keyspaces.empty()) return failures_.begin()->second;
+    carry_unread_over();
+    if (Status accepted = has_majority_ ? Status(Done{}) : accept_list_of_minority(); !accepted)
+      return accepted;
+    note_losses();
+    return directory_->finish(manifest_);
   }
 
-  Status save_keyspace(const client::KeyspaceInfo& keyspace) {
+  // A keyspace that cannot be read must not use up the time of the others. So only the last pass
+  // waits for it, and only until one has been given up.
+  Status save_keyspaces(bool is_last_pass) {
+    Waits waits = is_last_pass ? Waits::Always : Waits::IfBusy;
+    for (const client::KeyspaceInfo& keyspace : wanted_) {
+      const std::string& name = keyspace.name;
+      const bool has_failed = failures_.contains(name);
+      if (manifest_.find(name) != nullptr || (has_failed && !is_last_pass)) continue;
+      KeyspaceSaver& saver = saver_of(keyspace);
+      auto saved = saver.save(waits);
+      if (saved) {
+        keys_read_[name] = saver.keys_read();
+        manifest_.keyspaces.push_back(std::move(*saved));
+        failures_.erase(name);
+        savers_.erase({name, keyspace.id});
+        continue;
+      }
+      if (has_failed && patience_.is_over()) continue;
+      Error error{saved.error().code, "keyspace " + name + ": " + saved.error().message};
+      if (!saver.has_scan_failed() || patience_.is_over()) return error;
+      if (!is_final(error.code)) waits = Waits::IfBusy;
+      failures_[name] = std::move(error);
+    }
+    return Done{};
+  }
+
+  KeyspaceSaver& saver_of(const client::KeyspaceInfo& keyspace) {
     const auto show = [this, before = manifest_.keys()](std::uint64_t keys, double share) {
       const auto done = static_cast<double>(manifest_.keyspaces.size());
       progress_.show(before + keys, (done + share) / static_cast<double>(wanted_.size()));
     };
-    KeyspaceSaver saver({*client_, patience_, *directory_, args_.full, show,
-                         [this](const std::string& text) { warn(text); }},
-                        keyspace);
-    auto saved = saver.save();
-    if (!saved) return saved.error();
-    keys_read_[keyspace.name] = saver.keys_read();
-    manifest_.keyspaces.push_back(std::move(*saved));
-    return Done{};
+    const KeyspaceSaver::World world{
+        *client_,   patience_, *directory_,
+        args_.full, show,      [this](const std::string& text) { warnings_.add(text); }};
+    return savers_.try_emplace({keyspace.name, keyspace.id}, world, keyspace).first->second;
   }
 
-  void warn(const std::string& text) {
-    progress_.clear();
-    std::fprintf(stderr, "parley: warning: %s\n", text.c_str());
-    warnings_.push_back(text);
-  }
-
-  ExitCode report() {
-    for (const SavedKeyspace& last : directory_->finished().keyspaces) {
-      if (is_kept(last)) continue;
-      warn("the keyspace " + last.name +
-           " was dropped or truncated, so its former keys have left the backup");
+  // The last copy of such a keyspace stays, however many runs fail to read it.
+  void carry_unread_over() {
+    const Manifest& last = directory_->finished();
+    for (const auto& [name, error] : failures_) {
+      warnings_.add(error.message);
+      keys_read_.erase(name);
+      std::string& copied_at = manifest_.unread[name];
+      const SavedKeyspace* copy = last.find(name);
+      if (copy == nullptr) continue;
+      copied_at = last.unread.contains(name) ? last.unread.at(name) : last.began_at;
+      manifest_.keyspaces.push_back(*copy);
     }
+  }
+
+  void note_losses() {
+    const Manifest& last = directory_->finished();
+    for (const Loss& loss : last.losses) {
+      if (directory_->generations().contains(loss.generation) ||
+          directory_->unreadable().contains(loss.generation))
+        manifest_.losses.push_back(loss);
+    }
+    for (const Loss& loss : find_losses(*directory_, manifest_)) {
+      manifest_.losses.push_back(loss);
+      warnings_.add(
+          fmt::format("the keyspace {} {} since {}, which has {} of its keys", loss.keyspace,
+                      is_kept(*last.find(loss.keyspace)) ? "has lost a tenth of its keys or more"
+                                                         : "was dropped or truncated",
+                      generation_text(last), loss.keys));
+    }
+  }
+
+  // The generation is safe by now, so what fails here is only a warning.
+  GenerationNumbers remove_old() {
+    auto removed = directory_->unreadable().empty()
+                       ? prune(*directory_, args_.keep, warnings_)
+                       : invalid(
+                             "it is unknown which files a damaged generation needs, and parley "
+                             "backup prune gives it up");
+    if (const Status copied = directory_->copy_manifest(); !copied)
+      warnings_.add(copied.error().message);
+    if (removed) return std::move(*removed);
+    warnings_.add("old generations stay: " + removed.error().message);
+    return {};
+  }
+
+  ExitCode finish() {
+    const GenerationNumbers removed = remove_old();
+    warnings_.add_all(unread_notes(manifest_));
     std::uint64_t read = 0;
     for (const SavedKeyspace& keyspace : manifest_.keyspaces) read += keys_read_[keyspace.name];
     const std::uint64_t reused = manifest_.keys() - read;
-    if (line_.output != OutputForm::Json) {
-      const std::string text =
-          fmt::format("saved {}: {} read, {} unchanged\n", summary_text(manifest_), read, reused);
-      std::fputs(text.c_str(), stderr);
-      return kOk;
-    }
-    Json json = summary_json(manifest_);
+    Json json = warnings_.added_to(summary_json(manifest_));
     json["read"] = read;
     json["unchanged"] = reused;
-    if (!warnings_.empty()) json["warnings"] = warnings_;
-    print_json(json);
+    json["removed"] = removed;
+    if (line_.output != OutputForm::Json) {
+      print_note(fmt::format("saved {}: {} read, {} unchanged; this is generation {}{}",
+                             summary_text(manifest_), read, reused, manifest_.generation,
+                             removed.empty() ? "" : "; " + removed_text(removed)));
+    }
+    if (!failures_.empty()) {
+      return fail_read(line_,
+                       {failures_.begin()->second.code,
+                        "all keyspaces were saved except " + comma_list(unread_names(manifest_))},
+                       true, json);
+    }
+    if (line_.output == OutputForm::Json) print_json(json);
     return kOk;
   }
 
@@ -244,33 +265,13 @@ class Backup {
   std::vector<client::KeyspaceInfo> wanted_;
   Manifest manifest_;
   std::map<std::string, std::uint64_t> keys_read_;
-  std::vector<std::string> warnings_;
+  std::map<std::pair<std::string, std::string>, KeyspaceSaver> savers_;  // by name and id
+  std::map<std::string, Error> failures_;  // of keyspaces that could not be read
+  Warnings warnings_{&progress_};
 };
 
 ExitCode make_backup(client::Client& client, const CommandLine& line, const BackupArgs& args) {
   return Backup(client, line, args).run();
-}
-
-ExitCode verify_backup(const CommandLine& line, const BackupArgs& args) {
-  const auto directory = Directory::open(args.directory, Directory::Use::Read);
-  if (!directory) return fail(line, directory.error());
-  const auto manifest = select_keyspace(**directory, args.keyspace);
-  if (!manifest) return fail(line, manifest.error());
-  const ExitCode code =
-      verify_files(line, **directory, *manifest, "parley backup reads their keys again");
-  if (code != kOk) return code;
-  const bool has_unfinished = (*directory)->has_unfinished();
-  if (has_unfinished)
-    std::fputs("parley: warning: a later backup is unfinished: run parley backup again\n", stderr);
-  if (line.output == OutputForm::Json) {
-    Json json = summary_json(*manifest);
-    json["has_unfinished"] = has_unfinished;
-    print_json(json);
-  } else {
-    print_line("ok: " + summary_text(*manifest) + " from the cluster " + manifest->cluster_name +
-               ", begun at " + manifest->began_at);
-  }
-  return kOk;
 }
 
 }  // namespace
@@ -279,17 +280,16 @@ ExitCode verify_backup(const CommandLine& line, const BackupArgs& args) {
 namespace parley::cli {
 
 void declare_backup(Verb& verb) {
-  auto& args = verb.define("Save all keyspaces in a directory, or update it", backup::make_backup);
-  args.declare_directory(verb).is_required = false;  // `verify` may stand there
+  auto& args =
+      verb.define("Save all keyspaces in a directory, as a new generation", backup::make_backup);
+  args.declare_directory(verb).is_required = false;  // a verb may stand there
   args.declare_keyspace(verb);
   verb.flag("--full", args.full, "Read all keys, also those that have not changed");
+  args.declare_keep(verb);
   verb.footer =
-      "Repeat it to bring the backup up to date, or to go on after an interruption.\n"
-      "The last finished backup stays whole until then. Users are not saved.";
-}
-
-void declare_backup_verify(Verb& verb) {
-  verb.define("Check a backup, and ask no cluster", backup::verify_backup).declare_directory(verb);
+      "Repeat it to add a generation, or to go on after an interruption. Without\n"
+      "--keep, the generation before a large loss of keys is held back as well.\n"
+      "Users are not saved.";
 }
 
 }  // namespace parley::cli

@@ -1,8 +1,10 @@
-// What `backup`, `backup verify` and `restore` all take (docs/operate/backup.md).
+// The arguments of `backup`, of the verbs below it, and of `restore` (docs/operate/backup.md).
 #pragma once
 
+#include <optional>
 #include <string>
 
+#include "base/expiry.h"
 #include "tools/cli/line/verb.h"
 
 namespace parley::cli {
@@ -12,9 +14,14 @@ inline UsageError refuse_empty(const std::string& text) {
   return text.empty() ? UsageError("it is empty") : std::nullopt;
 }
 
+inline UsageError refuse_zero(const std::string& text) {
+  return text.empty() || text.starts_with('0') ? UsageError("it must be 1 or more") : std::nullopt;
+}
+
 struct BackupSelection {
   std::string directory;
   std::string keyspace;  // empty: all
+  std::optional<std::uint64_t> generation;
 
   Parameter& declare_directory(Verb& verb) {
     Parameter& argument = verb.argument("DIR", directory, "The directory of the backup");
@@ -25,10 +32,60 @@ struct BackupSelection {
     verb.option("-k,--keyspace", "KEYSPACE", keyspace, "Take only this keyspace [all]").validate =
         refuse_empty;
   }
+  void declare_generation(Verb& verb, const char* help) {
+    verb.option("--generation", "N", generation, help).validate = refuse_zero;
+  }
   UsageError check_directory(const CommandLine& line) const {
     if (directory == "-") return "a backup is a directory: export and import take -";
     if (!directory.empty()) return std::nullopt;
     return "DIR is required: `parley " + std::string(line.verb.name) + " DIR`";
+  }
+};
+
+// The verbs below `backup` share them.
+struct BackupArgs : BackupSelection {
+  bool full = false;
+  std::optional<std::uint32_t> keep;
+
+  void declare_keep(Verb& verb) {
+    verb.option("--keep", "N", keep, "Keep the newest N generations, and hold no other back [2]")
+        .validate = refuse_zero;
+  }
+  UsageError check(CommandLine& line) const {
+    if (auto wrong = check_directory(line)) return wrong;
+    const std::string verb = line.verb.name;
+    if (verb == "backup") return std::nullopt;
+    const bool prunes = verb == "backup prune";
+    if (full) return "`" + verb + "` takes no --full";
+    if (keep && !prunes) return "`" + verb + "` takes no --keep";
+    if (prunes && !keyspace.empty())
+      return "`backup prune` removes whole generations: leave out -k";
+    return std::nullopt;
+  }
+};
+
+struct RestoreArgs : BackupSelection {
+  std::string new_name;
+  Bytes prefix;
+  std::uint32_t factor = 0;  // 0: as in the backup
+  std::optional<std::string> at_text;
+  std::optional<WallTime> at;
+  bool missing = false, replace = false, skips_damaged = false, is_dry_run = false;
+
+  bool merges() const { return missing || replace; }
+  std::string target_of(const std::string& saved) const {
+    return new_name.empty() ? saved : new_name;
+  }
+  UsageError check(CommandLine& line) {
+    if (auto wrong = check_directory(line)) return wrong;
+    if (missing && replace) return "--missing and --replace exclude each other";
+    line.writes = !is_dry_run;
+    if (!at_text) return std::nullopt;
+    if (generation) return "--generation and --at exclude each other";
+    const auto time = parse_expiry_time(*at_text);
+    if (!time) return "--at wants a date, a time and a zone, as in 2030-01-31T12:00:00Z";
+    at = WallTime{time->millis};
+    return std::nullopt;
   }
 };
 

@@ -11,29 +11,35 @@ namespace parley::cli::backup {
 
 inline Error out_of_time() { return {ErrorCode::Unavailable, "the time of --timeout is over"}; }
 
+// With Waits::IfBusy, a call is repeated only to give way to other requests.
+enum class Waits : bool { IfBusy, Always };
+
 // Repeats `call`, which returns a Result, while that may help.
 template <typename Call>
-auto patiently(Patience& patience, const Call& call) {
+auto patiently(Patience& patience, const Call& call, Waits waits = Waits::Always) {
   while (true) {
     auto result = call();
     if (result) patience.moved();
     if (result || result.error().code == ErrorCode::Unsupported ||
+        (waits == Waits::IfBusy && result.error().code != ErrorCode::Overloaded) ||
         !patience.try_again(result.error()))
       return result;
   }
 }
 
 inline Result<client::ScanPage> scan_at_quorum(client::Client& client, Patience& patience,
-                                               client::ScanOptions options) {
+                                               client::ScanOptions options,
+                                               Waits waits = Waits::Always) {
   options.level = "quorum";
   options.is_background = true;
-  return patiently(patience, [&]() -> Result<client::ScanPage> {
+  const auto scan = [&]() -> Result<client::ScanPage> {
     if (patience.is_over()) return out_of_time();
     options.timeout = patience.question();
     client::ScanPage page = client.scan(options);
     if (page.error) return *page.error;
     return page;
-  });
+  };
+  return patiently(patience, scan, waits);
 }
 
 // Nodes of the versions before keyspaces have only `default`.

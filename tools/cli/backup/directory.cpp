@@ -5,7 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
 #include <set>
 
@@ -26,12 +28,16 @@ Error system_failure(ErrorCode code, const char* action, const fs::path& path) {
   return {code, std::string("cannot ") + action + " " + path.string() + ": " + why};
 }
 
-std::set<std::string> names_in(const fs::path& path) {
-  std::set<std::string> names;
-  std::error_code error;
-  for (fs::directory_iterator at(path, error), end; !error && at != end; at.increment(error))
-    names.insert(at->path().filename());
-  return names;
+std::string generation_name(std::uint64_t number) {
+  return "generation-" + std::to_string(number) + ".json";
+}
+
+Result<Manifest> read_manifest(const fs::path& path) {
+  const auto text = read_whole(path);
+  if (!text) return text.error();
+  auto manifest = decode_manifest(*text);
+  if (manifest) return manifest;
+  return Error{manifest.error().code, path.string() + " " + manifest.error().message};
 }
 
 // Only its owner may enter it, since it holds all data.
@@ -45,6 +51,15 @@ bool make_private_directory(const fs::path& path) {
 }
 
 }  // namespace
+
+Result<std::set<std::string>> names_in(const fs::path& path) {
+  std::set<std::string> names;
+  std::error_code error;
+  for (fs::directory_iterator at(path, error), end; !error && at != end; at.increment(error))
+    names.insert(at->path().filename());
+  if (error) return invalid("cannot list " + path.string() + ": " + error.message());
+  return names;
+}
 
 Status write_whole(const fs::path& path, ByteView text) {
   WholeFile file(path.string());
@@ -83,26 +98,53 @@ Status Directory::lock(Use use) {
     return invalid(path_.string() + " is no directory: single files are for export and import");
   }
   if (descriptor_ < 0) return system_failure(ErrorCode::InvalidArgument, "open", path_);
+  if (use == Use::List) return Done{};
   // Some network file systems have no locks, and backups to them must work too.
-  const int kind = use == Use::Write ? LOCK_EX : LOCK_SH;
+  const int kind = use == Use::Read ? LOCK_SH : LOCK_EX;
   if (flock(descriptor_, kind | LOCK_NB) == 0 || errno != EWOULDBLOCK) return Done{};
   return invalid(path_.string() + " is in use by another backup or restore: wait until it ends");
 }
 
-Status Directory::load(Use use) {
-  std::set<std::string> names = names_in(path_);
-  if (names.contains(kManifestName)) {
-    const auto text = read_whole(path_ / kManifestName);
-    if (!text) return text.error();
-    auto manifest = decode_manifest(*text);
-    if (!manifest) {
-      return invalid((path_ / kManifestName).string() + " " + manifest.error().message +
-                     (use == Use::Write ? "; name an empty directory" : ""));
+void Directory::load_generations(const std::set<std::string>& names) {
+  for (const std::string& name : names) {
+    std::uint64_t number = 0;
+    std::from_chars(name.data() + (name.find('-') + 1), name.data() + name.size(), number);
+    if (name != generation_name(number)) continue;
+    auto manifest = read_manifest(path_ / name);
+    if (manifest && manifest->generation == number) {
+      generations_[number] = std::move(*manifest);
+    } else {
+      damage_[name] = manifest ? (path_ / name).string() + " holds another generation"
+                               : manifest.error().message;
+      unreadable_.insert(number);
     }
-    finished_ = std::move(*manifest);
+  }
+  if (!generations_.empty()) finished_ = generations_.rbegin()->second;
+}
+
+Status Directory::load(Use use) {
+  auto listed = names_in(path_);
+  if (!listed) return listed.error();
+  std::set<std::string>& names = *listed;
+  load_generations(names);
+  auto newest = read_manifest(path_ / kManifestName);
+  if (newest && newest->generation < finished_.generation)
+    newest = invalid((path_ / kManifestName).string() + " is outdated");
+  if (newest) {
+    finished_ = std::move(*newest);
+    Manifest copy = without_sums(finished_);
+    needs_copy_ = generations_[finished_.generation] != copy;
+    generations_[finished_.generation] = std::move(copy);
+    unreadable_.erase(finished_.generation);
     return Done{};
   }
-  if (use == Use::Read) {
+  if (has_finished() && newest.error().code != ErrorCode::Unsupported) {
+    damage_[kManifestName] = newest.error().message;
+    return Done{};
+  }
+  if (names.contains(kManifestName))
+    return invalid(newest.error().message + (use == Use::Write ? "; name an empty directory" : ""));
+  if (use != Use::Write) {
     return invalid(path_.string() + (has_unfinished()
                                          ? " holds an unfinished backup: run parley backup again"
                                          : " is no backup: it has no manifest.json"));
@@ -110,6 +152,11 @@ Status Directory::load(Use use) {
   names.erase("lost+found");
   if (names.empty() || has_unfinished()) return Done{};
   return invalid(path_.string() + " holds other files and no backup: name an empty directory");
+}
+
+std::uint64_t Directory::next_generation() const {
+  return 1 + std::max(has_finished() ? finished_.generation : 0,
+                      unreadable_.empty() ? 0 : *unreadable_.rbegin());
 }
 
 bool Directory::has_unfinished() const {
@@ -148,28 +195,66 @@ Status Directory::note(const SavedKeyspace& keyspace, std::size_t number, const 
   const OpenFile file(std::fopen(path.c_str(), "wbe"));
   if (!file || std::fputs(text.c_str(), file.get()) < 0 || std::fflush(file.get()) != 0)
     return system_failure(ErrorCode::Internal, "write", path);
-  const SavedKeyspace* kept = finished_.find(keyspace.name);
-  if (before && before->checksum != part.checksum &&
-      (kept == nullptr || kept->parts[number].checksum != before->checksum))
-    unlink(file_of(keyspace.name, number, *before).c_str());
+  if (!before || before->checksum == part.checksum || !unreadable_.empty()) return Done{};
+  for (const auto& [generation, manifest] : generations_) {
+    const SavedKeyspace* kept = manifest.find(keyspace.name);
+    if (kept != nullptr && kept->parts[number].checksum == before->checksum) return Done{};
+  }
+  unlink(file_of(keyspace.name, number, *before).c_str());
   return Done{};
 }
 
-Status Directory::finish(const Manifest& manifest) const {
-  if (fsync(descriptor_) != 0 && errno != EINVAL)
-    return system_failure(ErrorCode::Internal, "sync", path_);
-  if (Status kept = write_whole(path_ / kManifestName, encode_manifest(manifest)); !kept)
-    return kept;
-  // What cannot be removed does no harm, and the next backup tries again.
+Status Directory::sync() const {
+  if (fsync(descriptor_) == 0 || errno == EINVAL) return Done{};
+  return system_failure(ErrorCode::Internal, "sync", path_);
+}
+
+Status Directory::copy_manifest() {
+  if (!needs_copy_) return Done{};
+  const std::uint64_t number = finished_.generation;
+  Status copied =
+      write_whole(path_ / generation_name(number), encode_manifest(generations_.at(number)));
+  needs_copy_ = !copied;
+  return copied;
+}
+
+Status Directory::finish(const Manifest& manifest) {
+  Status done = copy_manifest();
+  if (done) done = sync();
+  if (done) done = write_whole(path_ / kManifestName, encode_manifest(manifest));
+  if (!done) return done;
+  finished_ = manifest;
+  generations_[manifest.generation] = without_sums(manifest);
+  needs_copy_ = true;
+  // Notes that cannot be removed do no harm, and the next backup tries again.
   std::error_code ignored;
   fs::remove_all(path_ / kUnfinishedName, ignored);
-  std::set<std::string> unused = names_in(path_);
-  for (const SavedKeyspace& keyspace : manifest.keyspaces) {
-    for (std::size_t i = 0; i < kParts; ++i)
-      unused.erase(part_name(keyspace.name, i, keyspace.parts[i]));
+  return Done{};
+}
+
+Status Directory::remove(const GenerationNumbers& numbers) {
+  PARLEY_CHECK(!numbers.contains(finished_.generation) &&
+               std::ranges::includes(numbers, unreadable_));
+  const auto remove_file = [this](const std::string& name) -> Status {
+    if (unlink((path_ / name).c_str()) == 0 || errno == ENOENT) return Done{};
+    return system_failure(ErrorCode::Internal, "remove", path_ / name);
+  };
+  // A run that was killed may have left the newest manifest unsynced.
+  if (Status synced = sync(); !synced) return synced;
+  for (const std::uint64_t number : numbers) {
+    if (Status removed = remove_file(generation_name(number)); !removed) return removed;
+    generations_.erase(number);
+    unreadable_.erase(number);
   }
-  for (const std::string& name : unused) {
-    if (is_part_name(name)) fs::remove(path_ / name, ignored);
+  if (Status synced = sync(); !synced) return synced;
+  auto unused = names_in(path_);
+  if (!unused) return unused.error();
+  for (const auto& [number, manifest] : generations_) {
+    for (const auto& [name, size] : manifest.files()) unused->erase(name);
+  }
+  for (const std::string& name : *unused) {
+    if (!is_part_name(name)) continue;
+    if (Status removed = remove_file(name); !removed) return removed;
   }
   return Done{};
 }

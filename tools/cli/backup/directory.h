@@ -1,5 +1,8 @@
-// The directory of a backup. manifest.json is replaced last, and only then are the files of the
-// backup before it removed. Until then parley-unfinished/ has a note of each part that is done.
+// The directory of a backup. manifest.json describes the newest generation, which is finished when
+// that file is replaced. Until then parley-unfinished/ has a note of each part that is done. Each
+// generation also has a file generation-N.json, without the sums, at the latest before
+// manifest.json is replaced again. A part is removed only once no such file on disk names it. So a
+// run may end at any moment.
 #pragma once
 
 #include <filesystem>
@@ -7,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "tools/cli/backup/manifest.h"
+#include "tools/cli/backup/generations.h"
 
 namespace parley::cli::backup {
 
@@ -16,11 +19,13 @@ Status write_whole(const std::filesystem::path& path, ByteView text);
 // For manifests and notes. Errors InvalidArgument.
 Result<std::string> read_whole(const std::filesystem::path& path);
 
+Result<std::set<std::string>> names_in(const std::filesystem::path& path);
+
 class Directory {
  public:
-  enum class Use : std::uint8_t { Read, Write };
-  // Locks it. To be read it needs a finished backup. To be written it may also be new, empty, or
-  // hold an unfinished one. Errors InvalidArgument.
+  enum class Use : std::uint8_t { List, Read, Prune, Write };
+  // Locks it, except for a list. It needs a finished generation, but to be written it may also be
+  // new, empty, or hold an unfinished one. Errors InvalidArgument.
   static Result<std::unique_ptr<Directory>> open(const std::string& path, Use use);
   ~Directory();
   Directory(const Directory&) = delete;
@@ -28,7 +33,12 @@ class Directory {
 
   const std::filesystem::path& path() const { return path_; }
   bool has_finished() const { return !finished_.cluster_id.empty(); }
-  const Manifest& finished() const { return finished_; }  // empty if there is none
+  const Manifest& finished() const { return finished_; }  // the newest; empty if there is none
+  const Generations& generations() const { return generations_; }
+  // What is wrong with manifests, by their names, and the generations that are lost by that.
+  const std::map<std::string, std::string>& damage() const { return damage_; }
+  const GenerationNumbers& unreadable() const { return unreadable_; }
+  std::uint64_t next_generation() const;
   bool has_unfinished() const;
   std::filesystem::path file_of(const std::string& keyspace, std::size_t number,
                                 const Part& part) const;
@@ -36,19 +46,30 @@ class Directory {
   Status begin() const;
   std::filesystem::path draft() const;
   std::optional<Part> noted(const SavedKeyspace& keyspace, std::size_t number) const;
-  // Removes the file of the part that was noted before, unless the finished backup needs it.
+  // Removes the file of the part that was noted before, unless a generation needs it.
   Status note(const SavedKeyspace& keyspace, std::size_t number, const Part& part) const;
-  Status finish(const Manifest& manifest) const;
+  Status finish(const Manifest& manifest);
+  // Gives the newest generation its own file, if that is missing.
+  Status copy_manifest();
+  // Removes these generations, which include the unreadable ones, and then all parts that no other
+  // one needs. It needs no free space.
+  Status remove(const GenerationNumbers& numbers);
 
  private:
   explicit Directory(const std::string& path) : path_(path) {}
   Status lock(Use use);
   Status load(Use use);
+  void load_generations(const std::set<std::string>& names);
+  Status sync() const;
   std::filesystem::path note_of(const SavedKeyspace& keyspace, std::size_t number) const;
 
   const std::filesystem::path path_;
   int descriptor_ = -1;
   Manifest finished_;
+  bool needs_copy_ = false;
+  Generations generations_;
+  std::map<std::string, std::string> damage_;
+  GenerationNumbers unreadable_;
 };
 
 }  // namespace parley::cli::backup

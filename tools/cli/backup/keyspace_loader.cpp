@@ -3,12 +3,14 @@
 #include <algorithm>
 
 #include "api/schema/commands.h"
+#include "ring/ring.h"
 #include "tools/cli/backup/rising_numbers.h"
 
 namespace parley::cli::backup {
 namespace {
 
 constexpr std::size_t kMaxBatchRows = 512, kMaxBatchBytes = 4_MiB;
+constexpr std::size_t kMinRowsForSums = 16;
 
 bool concerns_only_its_key(ErrorCode code) {
   return code == ErrorCode::TooLarge || code == ErrorCode::SiblingCap ||
@@ -29,17 +31,57 @@ Status KeyspaceLoader::flush() {
   bytes_ = 0;
   if (rows_.empty()) return Done{};
   world_.patience.moved();  // the time for reading files is no silence of the cluster
-  return patiently(world_.patience, [this] { return attempt(); });
+  Status done = patiently(world_.patience, [this] { return attempt(); });
+  if (!done || unconfirmed_.empty()) return done;
+  return write_again();
 }
 
-std::vector<client::ReadResult> KeyspaceLoader::read_keys() const {
+// If a value of the earlier run was deleted or overwritten since, its op-id may count as a late
+// retry, which changes nothing. So keys with a past are read once more, and get new op-ids if need
+// be.
+Status KeyspaceLoader::write_again() {
+  RestoredKeys counts;
+  KeyspaceLoader again(
+      {world_.client, world_.patience, world_.keyspace, world_.terms, {}, counts, world_.refused});
+  again.rows_ = std::exchange(unconfirmed_, {});
+  Status done = again.flush();
+  world_.counts.refused += counts.refused;
+  return done;
+}
+
+// If a majority agrees that a slot has no records, its keys need not be read one by one. The rows
+// are in the order of their tokens, and of one part, so one question covers them.
+std::vector<bool> KeyspaceLoader::find_absent() {
+  std::vector<bool> absent(rows_.size());
+  if (!asks_for_sums_ || rows_.size() < kMinRowsForSums) return absent;
+  const auto slot = [](const Row& row) -> std::uint32_t {
+    return slot_of(ring::token_of(row.key));
+  };
+  const std::uint32_t first = slot(rows_.front());
+  const auto sums = world_.sums(first, slot(rows_.back()) - first + 1);
+  for (std::size_t i = 0; i < rows_.size(); ++i) {
+    const std::uint32_t at = slot(rows_[i]) - first;
+    absent[i] = at < sums.size() && sums[at].is_agreed() && sums[at].sum == 0;
+  }
+  asks_for_sums_ = std::find(absent.begin(), absent.end(), true) != absent.end();
+  return absent;
+}
+
+std::vector<client::ReadResult> KeyspaceLoader::read_keys() {
+  const std::vector<bool> absent = find_absent();
   std::vector<Bytes> keys;
-  keys.reserve(rows_.size());
-  for (const Row& row : rows_) keys.push_back(row.key);
-  return world_.client.get_batch(std::move(keys), {.level = "quorum",
-                                                   .keyspace = world_.keyspace,
-                                                   .timeout = world_.patience.question(),
-                                                   .is_background = true});
+  for (std::size_t i = 0; i < rows_.size(); ++i) {
+    if (!absent[i]) keys.push_back(rows_[i].key);
+  }
+  auto read = world_.client.get_batch(std::move(keys), {.level = "quorum",
+                                                        .keyspace = world_.keyspace,
+                                                        .timeout = world_.patience.question(),
+                                                        .is_background = true});
+  std::vector<client::ReadResult> out(rows_.size());
+  for (std::size_t i = 0, next = 0; i < rows_.size(); ++i) {
+    if (!absent[i]) out[i] = std::move(read[next++]);
+  }
+  return out;
 }
 
 client::WriteOptions KeyspaceLoader::write_options() const {
@@ -60,6 +102,10 @@ Result<bool> KeyspaceLoader::raise_number(const Row& row, const client::ReadResu
     const auto seen = world_.client.inspect(row.key, world_.keyspace);
     if (!seen) return seen.error();
     if (std::ranges::none_of(seen->replicas, &client::InspectRow::is_serial)) return false;
+  }
+  if (world_.is_dry_run) {
+    ++(would_raise(row, there) ? world_.counts.written : world_.counts.unchanged);
+    return true;
   }
   const client::NumberResult raised =
       client::number_result(world_.client.apply(row.key, {std::move(*command)}, write_options()));
@@ -84,7 +130,9 @@ Status KeyspaceLoader::attempt() {
     if (step.what == ImportStep::What::Refuse) there[i].error = invalid("it has several values");
     std::ranges::move(step.writes, std::back_inserter(items));
   }
-  const auto results = world_.client.put_batch(std::move(items), write_options());
+  const auto results = world_.is_dry_run
+                           ? std::vector<client::WriteResult>(items.size())
+                           : world_.client.put_batch(std::move(items), write_options());
 
   Status status = Done{};
   std::vector<Row> left;
@@ -92,7 +140,11 @@ Status KeyspaceLoader::attempt() {
     std::optional<Error> error = std::move(there[i].error);
     for (std::size_t item = first; item < ends[i] && !error; ++item) error = results[item].error;
     if (!error) {
-      if (first < ends[i]) ++world_.counts.written;
+      if (first == ends[i]) continue;
+      ++world_.counts.written;
+      if (there[i].found) ++world_.counts.replaced;
+      if (world_.is_resumed && !world_.is_dry_run && !there[i].context.empty())
+        unconfirmed_.push_back(std::move(rows_[i]));
     } else if (concerns_only_its_key(error->code)) {
       ++world_.counts.refused;
       world_.refused(rows_[i].key, *error);

@@ -1,4 +1,5 @@
-// KeyspaceLoader: writes rows into one keyspace at quorum, in batches. Driver of plan_row().
+// KeyspaceLoader: writes the rows of one part into a keyspace at quorum, in batches. Driver of
+// plan_row().
 #pragma once
 
 #include <functional>
@@ -11,6 +12,7 @@ namespace parley::cli::backup {
 
 struct RestoredKeys {
   std::uint64_t written = 0, unchanged = 0, kept = 0, refused = 0;
+  std::uint64_t replaced = 0;  // of the written ones, those that had a value
 };
 
 class KeyspaceLoader {
@@ -24,6 +26,10 @@ class KeyspaceLoader {
     RestoredKeys& counts;
     // For a key that the cluster will not take, such as one over its limits.
     std::function<void(const Bytes& key, const Error&)> refused;
+    bool is_resumed = false;  // an earlier run has used `restore_id`
+    bool is_dry_run = false;  // it only counts
+    // Of `count` slots from `first` on, or none. Without it, each key is read.
+    std::function<std::vector<client::SlotSum>(std::uint32_t first, std::uint32_t count)> sums = {};
   };
   explicit KeyspaceLoader(World world) : world_(std::move(world)) {}
 
@@ -34,14 +40,18 @@ class KeyspaceLoader {
  private:
   // The rows that have failed stay, and the error is that of one of them.
   Status attempt();
-  std::vector<client::ReadResult> read_keys() const;
+  Status write_again();
+  std::vector<bool> find_absent();
+  std::vector<client::ReadResult> read_keys();
   client::WriteOptions write_options() const;
   // True: the key is a lock or sequence, whose number is now at least that of the row.
   Result<bool> raise_number(const Row& row, const client::ReadResult& there);
 
   const World world_;
   std::vector<Row> rows_;
+  std::vector<Row> unconfirmed_;
   std::size_t bytes_ = 0;
+  bool asks_for_sums_ = world_.sums != nullptr;
 };
 
 }  // namespace parley::cli::backup

@@ -40,11 +40,17 @@ std::filesystem::path KeyspaceSaver::file_of(const Part& part) const {
   return world_.directory.file_of(saved_.name, saved_.parts.size(), part);
 }
 
-Result<SavedKeyspace> KeyspaceSaver::save() {
+Result<SavedKeyspace> KeyspaceSaver::save(Waits waits) {
+  waits_ = waits;
+  has_scan_failed_ = false;
   while (saved_.parts.size() < kParts) {
     if (world_.patience.is_over()) return out_of_time();
+    const std::uint64_t read_before = keys_read_;
     auto part = save_part();
-    if (!part) return part.error();
+    if (!part) {
+      keys_read_ = read_before;
+      return part.error();
+    }
     keys_ += part->keys();
     saved_.parts.push_back(std::move(*part));
     world_.patience.moved();
@@ -61,6 +67,7 @@ Part KeyspaceSaver::earlier_part() const {
   const SavedKeyspace* finished = world_.directory.finished().find(saved_.name);
   if (finished == nullptr || finished->id != saved_.id) return {};
   const Part& part = finished->parts[number];
+  if (!part.has_sums()) return {};
   const Status sound = PartReader(file_of(part), part).finish();
   if (sound) return part;
   world_.warn(sound.error().message + ", so its keys are read again");
@@ -102,6 +109,7 @@ Result<Part> KeyspaceSaver::save_part() {
   }
   Status done = copy_slots(earlier, next, kPartSlots, in, out);
   if (done) done = in.finish();
+  if (done) done = out.end();
   if (done) done = out.keep(file_of(part));
   if (done) done = world_.directory.note(saved_, saved_.parts.size(), part);
   if (!done) return done.error();
@@ -120,7 +128,8 @@ Status KeyspaceSaver::read_run(const SlotRun& run, PartWriter& out) {
   options.limit =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(run.earlier_keys + 16, kMaxPageKeys));
   while (true) {
-    const auto page = scan_at_quorum(world_.client, world_.patience, options);
+    const auto page = scan_at_quorum(world_.client, world_.patience, options, waits_);
+    has_scan_failed_ = !page;
     if (!page) return page.error();
     for (const client::ScannedKey& row : page->rows) {
       const Token token = ring::token_of(row.key);

@@ -23,8 +23,10 @@ class KeyspaceSaver {
   };
   KeyspaceSaver(World world, const client::KeyspaceInfo& keyspace);
 
-  // Once.
-  Result<SavedKeyspace> save();
+  // After an error it may be called again, and goes on with the part that failed.
+  Result<SavedKeyspace> save(Waits waits);
+  // True if the last error was the cluster's, and not one of the directory.
+  bool has_scan_failed() const { return has_scan_failed_; }
   std::uint64_t keys_read() const { return keys_read_; }
 
  private:
@@ -39,6 +41,8 @@ class KeyspaceSaver {
   const World world_;
   SavedKeyspace saved_;
   std::uint64_t keys_ = 0, keys_read_ = 0;
+  Waits waits_ = Waits::Always;
+  bool has_scan_failed_ = false;
   bool has_sums_ = true;  // false: the nodes are of an earlier version
 };
 

@@ -16,7 +16,7 @@ namespace {
 
 using api::Json;
 
-constexpr int kFormat = 1;
+constexpr int kFormat = 2;
 constexpr const char* kFormatField = "parley_backup";
 constexpr std::size_t kMaxManifestValues = 1'000'000;
 
@@ -42,7 +42,8 @@ Result<T> read_sealed(std::string_view text, const Read& read) {
   if (!json->contains(kFormatField)) return invalid("was not written by parley backup");
   try {
     if (json->at(kFormatField).get<int>() > kFormat)
-      return invalid("has a format that only a later version of parley reads");
+      return Error{ErrorCode::Unsupported,
+                   "has a format that only a later version of parley reads"};
     const auto checksum = json->at("checksum").get<std::string>();
     json->erase("checksum");
     if (checksum != hex_number(hash64(json->dump())))
@@ -54,6 +55,13 @@ Result<T> read_sealed(std::string_view text, const Read& read) {
 }
 
 Json part_json(const Part& part) {
+  Json json = {{"bytes", part.bytes},
+               {"gzip_bytes", part.gzip_bytes},
+               {"checksum", hex_number(part.checksum)}};
+  if (part.slots.size() == 1) {
+    json["keys"] = part.keys();
+    return json;
+  }
   ByteWriter slots;
   for (std::size_t i = 0; i < part.slots.size(); ++i) {
     const SavedSlot& slot = part.slots[i];
@@ -63,16 +71,21 @@ Json part_json(const Part& part) {
     slots.number(slot.keys);
     slots.number(static_cast<std::uint8_t>(slot.has_sum));
   }
-  return {{"bytes", part.bytes},
-          {"checksum", hex_number(part.checksum)},
-          {"slots", to_base64url(slots.bytes())}};
+  json["slots"] = to_base64url(slots.bytes());
+  return json;
+}
+
+std::vector<SavedSlot> one_slot(std::uint64_t keys) {
+  return {SavedSlot{0, static_cast<std::uint32_t>(keys), false}};
 }
 
 Part read_part(const Json& json) {
   Part part;
   json.at("bytes").get_to(part.bytes);
   part.checksum = std::stoull(json.at("checksum").get<std::string>(), nullptr, 16);
-  const auto decoded = from_base64url(json.at("slots").get<std::string>());
+  part.gzip_bytes = json.value("gzip_bytes", std::uint64_t{0});
+  if (!json.contains("slots")) part.slots = one_slot(json.at("keys").get<std::uint32_t>());
+  const auto decoded = from_base64url(json.value("slots", std::string()));
   ByteReader in(decoded ? ByteView(*decoded) : ByteView());
   while (in.ok() && in.left() > 0) {
     SavedSlot& slot = part.slots.at(in.number<std::uint16_t>());
@@ -131,20 +144,40 @@ const SavedKeyspace* Manifest::find(const std::string& name) const {
   return found == keyspaces.end() ? nullptr : &*found;
 }
 
+std::uint64_t SavedKeyspace::keys() const {
+  std::uint64_t total = 0;
+  for (const Part& part : parts) total += part.keys();
+  return total;
+}
+
 std::uint64_t Manifest::keys() const {
   std::uint64_t total = 0;
-  for (const SavedKeyspace& keyspace : keyspaces) {
-    for (const Part& part : keyspace.parts) total += part.keys();
-  }
+  for (const SavedKeyspace& keyspace : keyspaces) total += keyspace.keys();
   return total;
 }
 
 std::uint64_t Manifest::bytes() const {
   std::uint64_t total = 0;
-  for (const SavedKeyspace& keyspace : keyspaces) {
-    for (const Part& part : keyspace.parts) total += part.bytes;
-  }
+  for (const auto& [name, size] : files()) total += size;
   return total;
+}
+
+std::map<std::string, std::uint64_t> Manifest::files() const {
+  std::map<std::string, std::uint64_t> out;
+  for (const SavedKeyspace& keyspace : keyspaces) {
+    for (std::size_t i = 0; i < keyspace.parts.size(); ++i) {
+      const Part& part = keyspace.parts[i];
+      if (part.bytes > 0) out[part_name(keyspace.name, i, part)] = part.file_bytes();
+    }
+  }
+  return out;
+}
+
+Manifest without_sums(Manifest manifest) {
+  for (SavedKeyspace& keyspace : manifest.keyspaces) {
+    for (Part& part : keyspace.parts) part.slots = one_slot(part.keys());
+  }
+  return manifest;
 }
 
 client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace) {
@@ -157,10 +190,12 @@ client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace) {
 }
 
 std::string part_name(const std::string& keyspace, std::size_t number, const Part& part) {
-  return fmt::format("{}.{:02}.{}.jsonl", keyspace, number, hex_number(part.checksum));
+  return fmt::format("{}.{:02}.{}.jsonl{}", keyspace, number, hex_number(part.checksum),
+                     part.gzip_bytes != 0 ? ".gz" : "");
 }
 
 bool is_part_name(std::string_view name) {
+  if (name.ends_with(".gz")) name.remove_suffix(3);
   std::string pattern = "?*.[0-9][0-9].";
   for (int digit = 0; digit < 16; ++digit) pattern += "[0-9a-f]";
   return Glob(pattern + ".jsonl").matches(name);
@@ -169,11 +204,18 @@ bool is_part_name(std::string_view name) {
 std::string encode_manifest(const Manifest& manifest) {
   Json keyspaces = Json::array();
   for (const SavedKeyspace& one : manifest.keyspaces) keyspaces.push_back(saved_keyspace_json(one));
+  Json losses = Json::array();
+  for (const Loss& one : manifest.losses)
+    losses.push_back(
+        {{"keyspace", one.keyspace}, {"generation", one.generation}, {"keys", one.keys}});
   return sealed({{"cluster_id", manifest.cluster_id},
                  {"cluster_name", manifest.cluster_name},
                  {"only_keyspace", manifest.only_keyspace},
                  {"began_at", manifest.began_at},
                  {"redis_compat", manifest.redis_compat},
+                 {"generation", manifest.generation},
+                 {"losses", std::move(losses)},
+                 {"unread", manifest.unread},
                  {"keyspaces", std::move(keyspaces)}});
 }
 
@@ -190,6 +232,15 @@ Result<Manifest> decode_manifest(std::string_view text) {
       expect(out.find(keyspace.name) == nullptr);
       out.keyspaces.push_back(std::move(keyspace));
     }
+    if (json.at(kFormatField) == 1) return out;
+    json.at("generation").get_to(out.generation);
+    json.at("unread").get_to(out.unread);
+    for (const Json& one : json.at("losses")) {
+      Loss& loss = out.losses.emplace_back();
+      one.at("keyspace").get_to(loss.keyspace);
+      one.at("generation").get_to(loss.generation);
+      one.at("keys").get_to(loss.keys);
+    }
     return out;
   });
 }
@@ -200,7 +251,7 @@ std::string encode_note(const Part& part, const std::string& origin) {
 
 Result<Part> decode_note(std::string_view text, const std::string& origin) {
   return read_sealed<Part>(text, [&origin](const Json& json) {
-    expect(json.at("origin").get<std::string>() == origin);
+    expect(json.at("origin").get<std::string>() == origin && json.at("part").contains("slots"));
     return read_part(json.at("part"));
   });
 }

@@ -1,7 +1,8 @@
-// What a backup consists of, and the JSON that says so. Pure.
+// What a generation of a backup consists of, and the JSON that says so. Pure.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -24,12 +25,16 @@ struct SavedSlot {
 
 // One file, with a line for each key in the order of their tokens. An empty part has no file.
 struct Part {
+  // Only the newest generation has the sums. In the others, one slot stands for all.
   std::vector<SavedSlot> slots = std::vector<SavedSlot>(kPartSlots);
-  std::uint64_t bytes = 0;
-  std::uint64_t checksum = 0;  // hash64 of each line, seeded with the result of the line before
+  std::uint64_t bytes = 0;       // of the lines
+  std::uint64_t checksum = 0;    // hash64 of each line, seeded with the result of the line before
+  std::uint64_t gzip_bytes = 0;  // 0: the file is of format 1, and not compressed
   bool operator==(const Part&) const = default;
 
   std::uint64_t keys() const;
+  std::uint64_t file_bytes() const { return gzip_bytes != 0 ? gzip_bytes : bytes; }
+  bool has_sums() const { return slots.size() == kPartSlots; }
 };
 
 struct SavedKeyspace {
@@ -37,6 +42,15 @@ struct SavedKeyspace {
   client::KeyspaceSettings settings;
   std::vector<Part> parts = {};
   bool operator==(const SavedKeyspace&) const = default;
+
+  std::uint64_t keys() const;
+};
+
+// The generation after `generation` lacked this keyspace, or a tenth of its `keys`.
+struct Loss {
+  std::string keyspace;
+  std::uint64_t generation = 0, keys = 0;
+  bool operator==(const Loss&) const = default;
 };
 
 struct Manifest {
@@ -45,22 +59,32 @@ struct Manifest {
   std::string began_at;       // RFC 3339, for people
   bool redis_compat = false;
   std::vector<SavedKeyspace> keyspaces = {};
+  std::uint64_t generation = 1;
+  std::vector<Loss> losses = {};  // up to this generation, oldest first
+  // The keyspaces that could not be read, each with `began_at` of the older copy that this
+  // generation has instead, or with nothing.
+  std::map<std::string, std::string> unread = {};
   bool operator==(const Manifest&) const = default;
 
   const SavedKeyspace* find(const std::string& name) const;
   std::uint64_t keys() const;
-  std::uint64_t bytes() const;
+  std::uint64_t bytes() const;  // of the files
+  // The size of each by its name.
+  std::map<std::string, std::uint64_t> files() const;
 };
+
+Manifest without_sums(Manifest manifest);
 
 // A factor that is changing counts as changed.
 client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace);
 
-// "carts.07.0123456789abcdef.jsonl". Other contents get another name, so no backup overwrites what
-// the one before it needs.
+// "carts.07.0123456789abcdef.jsonl.gz". Other contents get another name, so no backup overwrites
+// what the one before it needs.
 std::string part_name(const std::string& keyspace, std::size_t number, const Part& part);
 bool is_part_name(std::string_view name);
 
-// The errors are InvalidArgument, and their messages go on from the name of the file.
+// The errors are InvalidArgument, or Unsupported for a later format. Their messages go on from the
+// name of the file.
 std::string encode_manifest(const Manifest& manifest);
 Result<Manifest> decode_manifest(std::string_view text);
 // A note keeps a part of an unfinished backup. It is valid only for the same `origin`.

@@ -32,13 +32,21 @@ Status PartWriter::add(std::size_t slot, ByteView line) {
     unlink(draft_.c_str());
     file_.reset(std::fopen(draft_.c_str(), "wbxe"));
   }
-  if (!file_ || std::fwrite(line.data(), 1, line.size(), file_.get()) != line.size())
-    return failure();
+  if (!file_) return failure();
   ++part_.slots[slot].keys;
   part_.bytes += line.size();
   part_.checksum = hash64(line, part_.checksum);
-  return Done{};
+  return write(gzip_.add(line));
 }
+
+Status PartWriter::write(ByteView compressed) {
+  part_.gzip_bytes += compressed.size();
+  if (std::fwrite(compressed.data(), 1, compressed.size(), file_.get()) == compressed.size())
+    return Done{};
+  return failure();
+}
+
+Status PartWriter::end() { return file_ ? write(gzip_.end()) : Done{}; }
 
 Status PartWriter::keep(const std::filesystem::path& path) {
   if (!file_) return Done{};
@@ -51,13 +59,15 @@ Status PartWriter::keep(const std::filesystem::path& path) {
 PartReader::PartReader(std::filesystem::path path, const Part& part)
     : path_(std::move(path)), part_(part) {
   if (part.bytes == 0) return;
+  // A compressed file may have been written anew by another zlib, so its size proves nothing.
+  if (part.gzip_bytes != 0) gzip_ = std::make_unique<api::GzipReader>();
   std::error_code error;
   const std::uint64_t size = std::filesystem::file_size(path_, error);
   if (error == std::errc::no_such_file_or_directory) {
     fail("is missing");
   } else if (error) {
     fail("cannot be read: " + error.message());
-  } else if (size != part.bytes) {
+  } else if (!gzip_ && size != part.bytes) {
     fail(fmt::format("is {}: it has {} bytes, not {}", size < part.bytes ? "cut short" : "too long",
                      size, part.bytes));
   } else {
@@ -71,6 +81,31 @@ void PartReader::fail(const std::string& why) {
   file_.reset();
 }
 
+Bytes PartReader::read_file() {
+  Bytes piece(kReadBytes, '\0');
+  piece.resize(std::fread(piece.data(), 1, piece.size(), file_.get()));
+  if (std::ferror(file_.get()) == 0) return piece;
+  fail(std::string("cannot be read: ") + std::strerror(errno));
+  return {};
+}
+
+Bytes PartReader::read_text() {
+  if (!gzip_) return read_file();
+  while (file_) {
+    const bool has_ended = std::feof(file_.get()) != 0;
+    if (has_ended) gzip_->end();
+    auto text = gzip_->next();
+    if (!text) {
+      fail("is damaged or cut short");
+    } else if (!text->empty() || has_ended) {
+      return std::move(*text);
+    } else {
+      gzip_->add(read_file());
+    }
+  }
+  return {};
+}
+
 ByteView PartReader::next_line() {
   for (std::size_t searched = at_; file_;) {
     if (const std::size_t end = buffer_.find('\n', searched); end != Bytes::npos) {
@@ -82,9 +117,7 @@ ByteView PartReader::next_line() {
     }
     buffer_.erase(0, std::exchange(at_, 0));
     searched = buffer_.size();
-    buffer_.resize(searched + kReadBytes);
-    buffer_.resize(searched + std::fread(&buffer_[searched], 1, kReadBytes, file_.get()));
-    if (std::ferror(file_.get()) != 0) fail(std::string("cannot be read: ") + std::strerror(errno));
+    buffer_ += read_text();
     if (searched > kMaxRowBytes) fail("is damaged: a line is too long");
     if (buffer_.size() == searched) file_.reset();
   }

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "api/rows/gzip.h"
 #include "api/rows/rows.h"
 #include "tools/cli/backup/manifest.h"
 
@@ -25,14 +26,18 @@ class PartWriter {
   // With its line end. `slot` counts within the part, and never goes down.
   Status add(std::size_t slot, ByteView line);
   Part& part() { return part_; }
+  // Comes after the last line, and completes part().
+  Status end();
   // Syncs the file, and gives it this name. The caller syncs the directory.
   Status keep(const std::filesystem::path& path);
 
  private:
   Error failure() const;
+  Status write(ByteView compressed);
 
   const std::filesystem::path draft_;
   OpenFile file_;
+  api::GzipWriter gzip_{api::GzipWriter::Level::Fastest};
   Part part_;
 };
 
@@ -50,10 +55,14 @@ class PartReader {
 
  private:
   void fail(const std::string& why);
+  // Both give nothing at the end, and after a failure.
+  Bytes read_file();
+  Bytes read_text();
 
   const std::filesystem::path path_;
   const Part& part_;
   OpenFile file_;
+  std::unique_ptr<api::GzipReader> gzip_;
   Bytes buffer_;
   std::size_t at_ = 0;
   std::uint64_t lines_ = 0, checksum_ = 0;

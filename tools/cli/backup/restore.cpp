@@ -1,316 +1,329 @@
-// `parley restore`: checks the cluster and the files, makes the keyspaces, and then writes the
-// keys.
+// `parley restore`: chooses a generation, checks the cluster and the files, makes the keyspaces,
+// and then writes the keys.
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "base/text.h"
 #include "runtime/asio/asio_loop.h"
-#include "tools/cli/backup/backup_args.h"
-#include "tools/cli/backup/keyspace_loader.h"
+#include "tools/cli/backup/majority_node.h"
 #include "tools/cli/backup/part_file.h"
-#include "tools/cli/backup/restore_mark.h"
+#include "tools/cli/backup/restore_notes.h"
+#include "tools/cli/backup/restore_targets.h"
 #include "tools/cli/backup/verify.h"
-#include "tools/cli/print/progress_line.h"
+#include "tools/cli/transfer/machine_time.h"
 
 namespace parley::cli::backup {
 namespace {
 
 constexpr std::uint64_t kMaxNamedKeys = 100;
 
-struct RestoreArgs : BackupSelection {
-  std::string new_name;
-  Bytes prefix;
-  std::uint32_t factor = 0;  // 0: as in the backup
-  bool missing = false, replace = false;
-
-  UsageError check(CommandLine& line) const {
-    if (auto wrong = check_directory(line)) return wrong;
-    if (missing && replace) return "--missing and --replace exclude each other";
-    return std::nullopt;
+bool has_expired(const Row& row, WallTime now) {
+  for (std::size_t i = 0; i < row.values.size(); ++i) {
+    const Expiry expiry = row.expiry_of(i).value_or(Expiry::never());
+    if (expiry.kind != Expiry::Kind::At || expiry.millis > now.millis) return false;
   }
-};
+  return true;
+}
 
-struct Target {
-  const SavedKeyspace* saved = nullptr;
-  std::string name;
-  client::KeyspaceSettings settings;
-  TargetStep step = TargetStep::Create;
-  client::KeyspaceInfo keyspace = {};  // once it exists
-  RestoreMark mark = {};
-};
+Json restored_json(const RestoredKeys& counts) {
+  return {{"written", counts.written},
+          {"unchanged", counts.unchanged},
+          {"kept", counts.kept},
+          {"refused", counts.refused},
+          {"replaced", counts.replaced}};
+}
+
+// What is done to the cluster besides writing keys, as words for `parley`.
+std::vector<std::string> planned_changes(RestoreTargets& targets) {
+  std::vector<std::string> out;
+  for (const Target& one : targets.all()) {
+    if (one.step == TargetStep::Create) {
+      out.push_back("keyspace create " + one.name + " " + settings_flags(one.settings));
+    } else if (one.step == TargetStep::Alter) {
+      const client::KeyspaceSettings present = settings_of(one.keyspace);
+      out.push_back("keyspace alter " + one.name + " " +
+                    settings_flags(altered_settings(one.keyspace, one.settings), &present));
+    }
+  }
+  if (targets.sets_redis_compat()) out.emplace_back("redis-compat on");
+  return out;
+}
 
 class Restore {
  public:
-  Restore(client::Client& client, const CommandLine& line, const RestoreArgs& args)
-      : client_(client), line_(line), args_(args), patience_(line) {}
+  Restore(client::Client& client, const CommandLine& line, const RestoreArgs& args,
+          const Directory& directory)
+      : client_(client), line_(line), args_(args), directory_(directory), patience_(line) {}
 
   ExitCode run() {
-    Status done = open();
-    if (done) done = plan();
-    if (!done) return stop(done.error());
-    const ExitCode verified = verify_files(line_, *directory_, manifest_, "nothing was written");
-    if (verified != kOk) return verified;
+    if (const Status planned = plan(); !planned) return stop(planned.error());
+    lost_keys_ = files_.check(manifest_);
+    if (lost_keys_ > 0 && !args_.skips_damaged) {
+      return files_.fail_with(
+          line_, fmt::format("nothing was written; --skip-damaged restores all but their {} keys",
+                             lost_keys_));
+    }
     patience_.moved();
-    for (Target& target : targets_) {
-      if (done) done = prepare(target);
-    }
-    if (done && sets_redis_compat_) {
-      has_begun_ = true;
-      done = patiently(patience_, [this] { return client_.set_redis_compat(true); });
-    }
-    for (Target& target : targets_) {
-      if (done) done = load(target);
+    for (const Target& target : targets_.all()) save_mark(target);
+    Status done = args_.is_dry_run ? Status(Done{}) : targets_.prepare();
+    // What an earlier run has done is checked last, so that each run gets further.
+    for (Target& target : targets_.all()) parts_done_before_[target.name] = target.mark.parts_done;
+    for (const auto step : {&Restore::load_rest, &Restore::check_done_parts}) {
+      for (Target& target : targets_.all()) {
+        if (done) done = (this->*step)(target);
+      }
     }
     progress_.clear();
-    return done ? finish() : stop(done.error());
+    if (done) done = targets_.compare(*any_node_);
+    if (done) return finish();
+    const bool is_denied =
+        done.error().code == ErrorCode::PermissionDenied && totals().written == 0;
+    if (!has_begun() || (is_denied && !targets_.has_begun())) take_marks_back();
+    return stop(done.error());
   }
 
  private:
-  bool merges() const { return args_.missing || args_.replace; }
-
-  Status open() {
-    auto directory = Directory::open(args_.directory, Directory::Use::Read);
-    if (!directory) return directory.error();
-    directory_ = std::move(*directory);
-    auto manifest = select_keyspace(*directory_, args_.keyspace);
-    if (!manifest) return manifest.error();
-    manifest_ = std::move(*manifest);
-    if (args_.new_name.empty() || manifest_.keyspaces.size() == 1) return Done{};
-    return invalid("the backup has several keyspaces: say with -k which one --as means");
-  }
+  bool has_begun() const { return has_sent_keys_ || targets_.has_begun(); }
 
   // Changes nothing.
   Status plan() {
+    for (const auto& [name, why] : directory_.damage()) warnings_.add(why);
     const auto member = ask_a_member(client_, patience_);
-    if (!member) return member.error();
-    cluster_id_ = member->cluster_id;
-    const auto list = list_keyspaces(client_, patience_);
-    if (!list) return list.error();
-    sets_redis_compat_ = manifest_.redis_compat && !list->redis_compat && !merges() &&
-                         manifest_.only_keyspace.empty() && args_.new_name.empty();
-    targets_.reserve(manifest_.keyspaces.size());
-    for (const SavedKeyspace& saved : manifest_.keyspaces) {
-      Target target{&saved, args_.new_name.empty() ? saved.name : args_.new_name,
-                    settings_with_factor(saved.settings, args_.factor)};
-      TargetState state{.merges = merges()};
-      const auto there =
-          std::ranges::find(list->keyspaces, target.name, &client::KeyspaceInfo::name);
-      if (there != list->keyspaces.end()) {
-        state.keyspace = &*there;
-        target.keyspace = *there;
-        const bool resumes = !mark_of(target).restore_id.empty();
-        const Result<bool> has = resumes || merges() ? Result<bool>(false) : has_keys(target.name);
-        if (!has) return has.error();
-        state.has_other_keys = *has;
-      }
-      const auto step = plan_target(saved.name, target.settings, state);
-      if (!step) return step.error();
-      target.step = *step;
-      targets_.push_back(std::move(target));
+    const auto present = member ? list_keyspaces(client_, patience_) : member.error();
+    auto marks = present ? read_marks(directory_) : present.error();
+    if (!marks) return marks.error();
+    marks_ = std::make_unique<OwnMarks>(directory_, args_, member->cluster_id, *present,
+                                        std::move(*marks));
+    if (Status chosen = choose_generation(); !chosen) return chosen;
+    if (!args_.new_name.empty() && manifest_.keyspaces.size() != 1)
+      return invalid("the backup has several keyspaces: say with -k which one --as means");
+    auto any_node = client_of_any(client_, line_);
+    if (!any_node) return any_node.error();
+    any_node_ = std::move(*any_node);
+    Status planned = targets_.plan(manifest_, *present, *marks_);
+    changes_ = planned_changes(targets_);
+    return planned;
+  }
+
+  Status choose_generation() {
+    const Generations& all = directory_.generations();
+    Result<std::uint64_t> number = args_.at ? generation_at(all, *args_.at) : marks_->generation();
+    if (args_.generation) number = *args_.generation;
+    auto manifest = number ? select_generation(all, *number, args_.keyspace) : number.error();
+    if (!manifest) return manifest.error();
+    manifest_ = std::move(*manifest);
+    total_keys_ = manifest_.keys();
+    const std::uint64_t newest = all.rbegin()->first;
+    if (!args_.generation && !args_.at && *number != newest) {
+      warnings_.add(fmt::format(
+          "this goes on with the unfinished restore of {}; --generation {} takes the newest",
+          generation_text(manifest_), newest));
     }
+    warnings_.add_all(loss_notes(all, manifest_));
+    warnings_.add_all(unread_notes(manifest_));
     return Done{};
-  }
-
-  Result<bool> has_keys(const std::string& keyspace) {
-    client::ScanOptions options;
-    options.keyspace = keyspace;
-    options.limit = 1;
-    do {
-      const auto page = scan_at_quorum(client_, patience_, options);
-      if (!page) return page.error();
-      if (page->count > 0) return true;
-      options.from = page->next;
-    } while (options.from != 0);
-    return false;
-  }
-
-  // A truncation gives the keyspace another id, so the restore then begins anew.
-  RestoreMark mark_of(const Target& target) const {
-    return RestoreMark::find(*directory_, *target.saved,
-                             fmt::format("{} {} {} {} {}", cluster_id_, target.keyspace.id,
-                                         args_.missing, args_.replace, args_.prefix));
-  }
-
-  Result<client::KeyspaceInfo> apply_settings(const Target& target) {
-    if (target.step == TargetStep::Create)
-      return client_.create_keyspace(target.name, target.settings);
-    const auto now = client_.keyspace(target.name);
-    if (!now) return now.error();
-    const client::KeyspaceSettings& wanted = target.settings;
-    // A cluster with members of an earlier version can do this much.
-    if (settings_of(*now).replication_factor == wanted.replication_factor &&
-        now->later_factor == 0 && now->ttl_ms == wanted.ttl_ms &&
-        now->feed_bytes == wanted.feed_bytes.value_or(now->feed_bytes))
-      return client_.set_consistency(target.name, wanted.read_level, wanted.write_level);
-    // A level that is a number is valid only once there are so many replicas.
-    client::KeyspaceSettings possible = settings_with_factor(wanted, now->replication_factor);
-    possible.replication_factor = wanted.replication_factor;
-    auto altered = client_.alter_keyspace(target.name, possible);
-    has_begun_ = has_begun_ || altered;
-    if (!altered || possible == wanted) return altered;
-    return Error{ErrorCode::NotReady, "its replication factor is still changing"};
-  }
-
-  Status prepare(Target& target) {
-    if (target.step != TargetStep::Keep) {
-      auto made = patiently(patience_, [&] {
-        auto attempt = apply_settings(target);
-        has_begun_ = has_begun_ || attempt || exit_code_of(attempt.error().code) == kUnknown;
-        return attempt;
-      });
-      if (!made) return in_keyspace(target, made.error());
-      target.keyspace = std::move(*made);
-    }
-    if (!merges() || target.step == TargetStep::Create) warn_of_levels(target);
-    return Done{};
-  }
-
-  void warn_of_levels(const Target& target) {
-    const std::uint32_t needed = std::max(number_of_level(target.settings.read_level),
-                                          number_of_level(target.settings.write_level));
-    if (needed <= 1) return;
-    const auto cluster = client_.status();
-    if (!cluster || cluster->nodes.size() >= needed) return;
-    warn(
-        fmt::format("a default level of the keyspace {} needs {} nodes: add some, or lower it "
-                    "with parley keyspace alter",
-                    target.name, needed));
   }
 
   bool save_mark(const Target& target) {
     if (!can_mark_) return false;
     const Status saved = target.mark.save();
     if (!saved) {
-      warn(saved.error().message + ", so an interrupted restore will begin anew" +
-           (merges() ? "" : ", and need --missing"));
+      warnings_.add(fmt::format(
+          "{}, so an interrupted restore will begin anew, and need --generation {}{}",
+          saved.error().message, manifest_.generation, args_.merges() ? "" : " --missing"));
     }
     can_mark_ = saved.ok();
     return can_mark_;
   }
 
-  // A mark lets the next run into a keyspace that has keys, so an untouched keyspace gets none.
-  Status load(Target& target) {
-    target.mark = mark_of(target);
-    if (!target.mark.restore_id.empty()) return load_parts(target);
-    target.mark.restore_id = runtime::os_entropy32();
-    if (!save_mark(target)) target.mark.restore_id.clear();
-    const std::uint64_t written = counts_.written;
-    Status loaded = load_parts(target);
-    std::error_code ignored;
-    if (!loaded && loaded.error().code == ErrorCode::PermissionDenied && counts_.written == written)
-      std::filesystem::remove(target.mark.path, ignored);
-    return loaded;
+  // A run that has changed nothing leaves no unfinished restore behind.
+  void take_marks_back() {
+    if (args_.is_dry_run) return;
+    for (Target& target : targets_.all()) {
+      if (const RestoreMark* earlier = marks_->find(target.saved->name)) {
+        target.mark = *earlier;
+        save_mark(target);
+      } else {
+        target.mark.remove();
+      }
+    }
   }
 
-  Status load_parts(Target& target) {
-    const auto refused = [&](const Bytes& key, const Error& error) {
-      if (counts_.refused > kMaxNamedKeys) return;
-      warn("the key " + key_text(key) + " of " + target.name + " is refused: " + error.message);
-    };
-    KeyspaceLoader loader({client_,
-                           patience_,
-                           target.name,
-                           {args_.replace, target.keyspace.conflict_rule == "lww"},
-                           target.mark.restore_id,
-                           counts_,
-                           refused});
-    const auto total = static_cast<double>(manifest_.keys());
-    const auto take = [&](Row row) -> Status {
-      ++rows_seen_;
-      progress_.show(rows_seen_, static_cast<double>(rows_seen_ + rows_skipped_) / total);
-      if (!row.key.starts_with(args_.prefix)) return Done{};
-      has_begun_ = true;
-      return loader.add(std::move(row));
-    };
-    for (std::uint32_t i = 0; i < kParts; ++i) {
-      const Part& part = target.saved->parts[i];
-      if (i < target.mark.parts_done || part.bytes == 0) {
-        rows_skipped_ += part.keys();
-        continue;
+  // The id in a mark lets the next run into a keyspace with keys, so an untouched one gets none.
+  Status load_rest(Target& target) {
+    RestoreMark& mark = target.mark;
+    const bool is_resumed = !mark.restore_id.empty();
+    if (!is_resumed) {
+      mark.restore_id = runtime::os_entropy32();
+      mark.keyspace_id = target.keyspace.id;
+      if (!save_mark(target)) mark.restore_id.clear();
+    }
+    for (std::uint32_t i = mark.parts_done; i < kParts; ++i) {
+      if (Status done = load_part(target, i, is_resumed); !done) {
+        if (!is_resumed && done.error().code == ErrorCode::PermissionDenied &&
+            target.counts.written == 0) {
+          mark.restore_id.clear();
+          mark.parts_done = 0;
+          save_mark(target);
+        }
+        return done;
       }
-      Status done =
-          PartReader(directory_->file_of(target.saved->name, i, part), part).read_rows(take);
-      if (done) done = loader.flush();
-      if (!done) return in_keyspace(target, done.error());
-      if (counts_.refused > 0) continue;  // the next run has to try those keys again
-      target.mark.parts_done = i + 1;
-      save_mark(target);
+      mark.parts_done = i + 1;
+      if (target.saved->parts[i].bytes > 0) save_mark(target);
     }
     return Done{};
   }
 
-  static Error in_keyspace(const Target& target, const Error& error) {
-    return {error.code, "keyspace " + key_text(target.name) + ": " + error.message};
+  Status check_done_parts(Target& target) {
+    const std::uint64_t unchanged = target.counts.unchanged;
+    const std::uint32_t end = std::min(parts_done_before_[target.name], kParts);
+    Status done = Done{};
+    for (std::uint32_t i = 0; done && i < end; ++i) done = load_part(target, i, true);
+    rows_skipped_ += std::exchange(target.counts.unchanged, unchanged) - unchanged;
+    return done;
   }
 
-  void warn(const std::string& text) {
-    progress_.clear();
-    std::fprintf(stderr, "parley: warning: %s\n", text.c_str());
-    warnings_.push_back(text);
+  Status load_part(Target& target, std::uint32_t number, bool is_resumed) {
+    const Part& part = target.saved->parts[number];
+    const std::string file = part_name(target.saved->name, number, part);
+    if (files_.damaged().contains(file)) return Done{};
+    const auto refused = [&](const Bytes& key, const Error& error) {
+      if (++named_keys_ > kMaxNamedKeys) return;
+      warnings_.add("the key " + key_text(key) + " of " + target.name +
+                    " is refused: " + error.message);
+    };
+    const auto sums = [&](std::uint32_t first,
+                          std::uint32_t count) -> std::vector<client::SlotSum> {
+      if (!has_sums_) return {};
+      auto answer = any_node_->slot_sums(target.name, first, count);
+      has_sums_ = answer.ok();
+      if (!answer || answer->keyspace_id != target.keyspace.id) return {};
+      return std::move(answer->slots);
+    };
+    const ImportTerms terms{args_.replace, target.keyspace.conflict_rule == "lww"};
+    KeyspaceLoader loader({client_, patience_, target.name, terms, target.mark.restore_id,
+                           target.counts, refused, is_resumed, args_.is_dry_run, sums});
+    const auto take = [&, now = machine_time()](Row row) -> Status {
+      ++rows_seen_;
+      progress_.show(rows_seen_,
+                     static_cast<double>(rows_seen_) / static_cast<double>(total_keys_));
+      if (!row.key.starts_with(args_.prefix)) return Done{};
+      if (has_expired(row, now)) ++rows_expired_;
+      if (args_.is_dry_run && target.step == TargetStep::Create) {
+        ++target.counts.written;
+        return Done{};
+      }
+      has_sent_keys_ = !args_.is_dry_run;
+      return loader.add(std::move(row));
+    };
+    Status done = PartReader(directory_.path() / file, part).read_rows(take);
+    if (done) done = loader.flush();
+    if (!done) return in_keyspace(target, done.error());
+    return done;
   }
 
-  Json counts_json() const {
-    Json json = {{"written", counts_.written},
-                 {"unchanged", counts_.unchanged},
-                 {"kept", counts_.kept},
-                 {"refused", counts_.refused},
-                 {"skipped", rows_skipped_}};
-    if (!warnings_.empty()) json["warnings"] = warnings_;
-    return json;
+  RestoredKeys totals() {
+    RestoredKeys out;
+    for (const Target& target : targets_.all()) {
+      for (const auto count :
+           {&RestoredKeys::written, &RestoredKeys::unchanged, &RestoredKeys::kept,
+            &RestoredKeys::refused, &RestoredKeys::replaced})
+        out.*count += target.counts.*count;
+    }
+    return out;
   }
 
-  ExitCode stop(const Error& error) const {
-    if (!has_begun_) return failed(line_, {error.code, "nothing was written: " + error.message});
-    const ExitCode code = fail(
-        line_,
-        {error.code,
-         fmt::format("{}; the restore is unfinished, with at least {} keys written: run it again "
-                     "to go on",
-                     error.message, counts_.written)},
-        true, counts_json());
+  Json answer_json() {
+    Json json = restored_json(totals());
+    json["skipped"] = rows_skipped_;
+    json["expired"] = rows_expired_;
+    json["lost"] = lost_keys_;
+    json["damaged"] = files_.damaged();
+    json["generation"] = manifest_.generation;
+    json["dry_run"] = args_.is_dry_run;
+    json["changes"] = changes_;
+    for (const Target& one : targets_.all())
+      json["keyspaces"][one.name] = restored_json(one.counts);
+    return warnings_.added_to(std::move(json));
+  }
+
+  std::string counts_text(const RestoredKeys& counts) const {
+    std::string text =
+        fmt::format("{} {}, {} were there already", counts.written,
+                    args_.is_dry_run ? "would be written" : "written", counts.unchanged);
+    if (counts.replaced > 0)
+      text += fmt::format(", {} of the written had another value", counts.replaced);
+    if (counts.kept > 0)
+      text += fmt::format(", {} keep another value (--replace writes these too)", counts.kept);
+    return text;
+  }
+
+  void print_outcome() {
+    std::string text = generation_text(manifest_) + ": " + counts_text(totals());
+    if (rows_skipped_ > 0) text += fmt::format(", {} were done by an earlier run", rows_skipped_);
+    if (rows_expired_ > 0) text += fmt::format("; {} have expired since the backup", rows_expired_);
+    if (!args_.is_dry_run) return print_note("restored " + text);
+    for (const std::string& change : changes_) print_line("would run: " + change);
+    for (const Target& one : targets_.all())
+      print_line("keyspace " + one.name + ": " + counts_text(one.counts));
+    print_line("dry run of " + text);
+  }
+
+  ExitCode stop(const Error& error) {
+    if (!has_begun()) return failed(line_, {error.code, "nothing was written: " + error.message});
+    const std::string text = fmt::format(
+        "{}; the restore is unfinished, with at least {} keys written: run it again to go on",
+        error.message, totals().written);
+    const ExitCode code = fail(line_, {error.code, text}, true, answer_json());
     return code == kNotAuthorised ? code : kUnknown;
   }
 
-  ExitCode finish() const {
-    if (counts_.refused > 0) {
+  ExitCode finish() {
+    const RestoredKeys counts = totals();
+    if (counts.refused > 0) {
       return stop({ErrorCode::TooLarge,
                    fmt::format("{} keys were refused, so raise the limits that are named above",
-                               counts_.refused)});
+                               counts.refused)});
     }
-    std::error_code ignored;
-    for (const Target& target : targets_) std::filesystem::remove(target.mark.path, ignored);
-    if (line_.output == OutputForm::Json) {
-      print_json(counts_json());
-    } else {
-      std::string text = fmt::format("restored the backup of {}: {} written, {} were there already",
-                                     manifest_.began_at, counts_.written, counts_.unchanged);
-      if (rows_skipped_ > 0) text += fmt::format(", {} were done by an earlier run", rows_skipped_);
-      if (counts_.kept > 0)
-        text += fmt::format(", {} keep another value (--replace writes these too)", counts_.kept);
-      std::fprintf(stderr, "%s\n", text.c_str());
+    for (const Target& target : targets_.all()) {
+      if (!args_.is_dry_run) target.mark.remove();
     }
-    return counts_.kept > 0 && !merges() ? kConflict : kOk;
+    if (lost_keys_ > 0) {
+      warnings_.add(fmt::format("the {} keys of the damaged files are missing{}", lost_keys_,
+                                directory_.generations().size() > 1
+                                    ? ": another --generation with --missing may have them"
+                                    : ""));
+    }
+    line_.output == OutputForm::Json ? print_json(answer_json()) : print_outcome();
+    const bool differs =
+        (counts.kept > 0 && !args_.merges()) || lost_keys_ > 0 || targets_.mixes_databases();
+    return differs ? kConflict : kOk;
   }
 
   client::Client& client_;
+  std::unique_ptr<client::Client> any_node_;
   const CommandLine& line_;
   const RestoreArgs& args_;
+  const Directory& directory_;
   Patience patience_;
-  ProgressLine progress_{true, "restoring: "};
-  std::unique_ptr<Directory> directory_;
+  ProgressLine progress_{true, args_.is_dry_run ? "comparing: " : "restoring: "};
+  Warnings warnings_{&progress_};
+  FileCheck files_{directory_};
   Manifest manifest_;
-  std::string cluster_id_;
-  std::vector<Target> targets_;
-  bool sets_redis_compat_ = false, can_mark_ = true;
-  bool has_begun_ = false;  // the cluster may have changed
-  RestoredKeys counts_;
-  std::uint64_t rows_seen_ = 0, rows_skipped_ = 0;
-  std::vector<std::string> warnings_;
+  std::unique_ptr<OwnMarks> marks_;
+  RestoreTargets targets_{client_, patience_, args_, warnings_};
+  std::vector<std::string> changes_;
+  std::map<std::string, std::uint32_t> parts_done_before_;
+  bool can_mark_ = !args_.is_dry_run, has_sent_keys_ = false, has_sums_ = true;
+  std::uint64_t total_keys_ = 0, lost_keys_ = 0, named_keys_ = 0;
+  std::uint64_t rows_seen_ = 0, rows_skipped_ = 0, rows_expired_ = 0;
 };
 
 ExitCode restore_backup(client::Client& client, const CommandLine& line, const RestoreArgs& args) {
-  return Restore(client, line, args).run();
+  const auto directory = Directory::open(args.directory, Directory::Use::Read);
+  if (directory) return Restore(client, line, args, **directory).run();
+  return failed(line, invalid("nothing was written: " + directory.error().message));
 }
 
 }  // namespace
@@ -322,18 +335,21 @@ void declare_restore(Verb& verb) {
   auto& args = verb.define("Write a backup into a cluster of any size", backup::restore_backup);
   args.declare_directory(verb);
   args.declare_keyspace(verb);
+  args.declare_generation(verb, "Take this generation [the newest]");
+  verb.option("--at", "TIME", args.at_text,
+              "Take the newest that began by then, such as 2030-01-31T12:00:00Z");
   verb.option("--as", "NAME", args.new_name, "Give the keyspace this name").validate = refuse_empty;
   verb.option("--rf", "N", args.factor, "Set the replication factor [as in the backup]").validate =
-      [](const std::string& text) {
-        return text.starts_with('0') ? UsageError("it must be 1 or more") : std::nullopt;
-      };
+      refuse_zero;
   verb.option("--prefix", "TEXT", args.prefix, "Take only keys that begin with this text")
       .validate = refuse_empty;
   verb.flag("--missing", args.missing, "Add the keys that an existing keyspace lacks");
   verb.flag("--replace", args.replace, "Also write keys that have another value");
+  verb.flag("--skip-damaged", args.skips_damaged, "Go on without the keys of damaged files");
+  verb.flag("--dry-run", args.is_dry_run, "Only say what would be written and changed");
   verb.footer =
       "Without --missing or --replace, each keyspace must be new or empty.\n"
-      "Repeat it to go on after an interruption.";
+      "Repeat it to go on after an interruption, with the same generation.";
 }
 
 }  // namespace parley::cli

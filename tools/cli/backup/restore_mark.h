@@ -1,42 +1,60 @@
-// RestoreMark: how far the restore of one keyspace has come, in a small file beside the backup.
+// RestoreMark: a small file in the backup's directory, for each keyspace of an unfinished restore.
+// It keeps its generation from being removed, leads the next run to that generation, and lets it
+// into the keyspace although that has keys. It proves nothing about these keys, which may have
+// changed since.
 #pragma once
-
-#include <fmt/format.h>
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
-#include "base/codec.h"
-#include "base/hash.h"
+#include "tools/cli/backup/backup_args.h"
 #include "tools/cli/backup/directory.h"
 
 namespace parley::cli::backup {
 
 struct RestoreMark {
   std::filesystem::path path;
-  Bytes restore_id = {};  // random; empty: there is no such file
+  Bytes restore_id = {};  // random; empty: no key was written yet
   std::uint32_t parts_done = 0;
+  // A mark of format 1 ends here, and has the rest in its name.
+  std::uint64_t generation = 1;
+  std::string cluster_id = {}, source = {}, target = {};
+  std::string keyspace_id = {};  // empty: the target has yet to be created
+  Bytes prefix = {};
+  bool missing = false, replace = false;
+  bool is_format_1 = false;  // not stored
 
-  // Only a restore of the same rows with the same `terms` finds a mark again.
-  static RestoreMark find(const Directory& directory, const SavedKeyspace& rows, ByteView terms) {
-    std::uint64_t name = 0;
-    for (const Part& part : rows.parts) name = hash64(terms, name + part.checksum);
-    RestoreMark mark{directory.path() / fmt::format("restore-{:016x}", name)};
-    const auto text = read_whole(mark.path);
-    if (!text) return mark;
-    ByteReader in(*text);
-    const RestoreMark found{mark.path, Bytes(in.sized()), in.number<std::uint32_t>()};
-    return found.encode() == *text ? found : mark;
-  }
+  Status save() const;
+  void remove() const;
+};
 
-  Bytes encode() const {
-    ByteWriter out;
-    out.sized(restore_id);
-    out.number(parts_done);
-    out.number(hash64(out.bytes()));
-    return out.take();
-  }
-  Status save() const { return write_whole(path, encode()); }
+// Damaged ones are left out.
+Result<std::vector<RestoreMark>> read_marks(const Directory& directory);
+
+// The marks that concern one command line and its cluster.
+class OwnMarks {
+ public:
+  OwnMarks(const Directory& directory, const RestoreArgs& args, std::string cluster_id,
+           const client::KeyspaceList& present, std::vector<RestoreMark> all);
+
+  // That of the unfinished restore, or else the newest. InvalidArgument: the operator has to say.
+  Result<std::uint64_t> generation() const;
+  // Of any generation and options; or null.
+  const RestoreMark* find(const std::string& source) const;
+  // The one that was found, if this run goes on from it, and else a new one to take its place.
+  RestoreMark mark_for(const std::string& source, std::uint64_t generation) const;
+
+ private:
+  RestoreMark new_mark(const std::string& source, std::uint64_t generation) const;
+  void complete_format_1(RestoreMark& mark) const;
+  bool is_current(const RestoreMark& mark) const;
+
+  const Directory& directory_;
+  const RestoreArgs& args_;
+  const std::string cluster_id_;
+  std::map<std::string, std::string> keyspace_ids_;
+  std::vector<RestoreMark> marks_;
 };
 
 }  // namespace parley::cli::backup

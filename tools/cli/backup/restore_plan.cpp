@@ -19,6 +19,12 @@ client::KeyspaceSettings settings_with_factor(client::KeyspaceSettings saved,
   return saved;
 }
 
+client::KeyspaceSettings altered_settings(const client::KeyspaceInfo& keyspace,
+                                          client::KeyspaceSettings saved) {
+  if (!saved.feed_bytes) saved.feed_bytes = settings_of(keyspace).feed_bytes;
+  return saved;
+}
+
 std::uint32_t number_of_level(const std::string& level) {
   std::uint32_t number = 0;
   std::from_chars(level.data(), level.data() + level.size(), number);
@@ -47,9 +53,8 @@ Result<TargetStep> plan_target(const std::string& saved, const client::KeyspaceS
                    "with --replace, or " +
                    beside);
   }
-  client::KeyspaceSettings present = settings_of(there);
-  if (!settings.feed_bytes) present.feed_bytes.reset();
-  return present == settings ? TargetStep::Keep : TargetStep::Alter;
+  return settings_of(there) == altered_settings(there, settings) ? TargetStep::Keep
+                                                                 : TargetStep::Alter;
 }
 
 ImportStep plan_row(const Row& row, const client::ReadResult& there, const ImportTerms& terms,

@@ -9,6 +9,10 @@ namespace parley::cli::backup {
 // With this factor, unless it is 0. Levels that are numbers are lowered to fit it.
 client::KeyspaceSettings settings_with_factor(client::KeyspaceSettings saved, std::uint32_t factor);
 
+// What TargetStep::Alter makes of that keyspace.
+client::KeyspaceSettings altered_settings(const client::KeyspaceInfo& keyspace,
+                                          client::KeyspaceSettings saved);
+
 // 0 for a word, such as "quorum".
 std::uint32_t number_of_level(const std::string& level);
 

@@ -59,4 +59,10 @@ std::optional<Command> raise_command(const Row& row, const client::ReadResult& t
   return Command{"EVAL", kRaiseLock, std::to_string(saved), std::to_string(saved + 1)};
 }
 
+bool would_raise(const Row& row, const client::ReadResult& there) {
+  const client::Value& live = there.values.front();
+  return last_given(row.key, live.type, live.value) <
+         last_given(row.key, row.type_of(0), row.values.front());
+}
+
 }  // namespace parley::cli::backup

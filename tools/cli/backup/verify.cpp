@@ -2,50 +2,70 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
 #include "tools/cli/backup/part_file.h"
 #include "tools/cli/print/progress_line.h"
 
 namespace parley::cli::backup {
 
-Result<Manifest> select_keyspace(const Directory& directory, const std::string& name) {
-  Manifest manifest = directory.finished();
-  if (name.empty()) return manifest;
-  std::string names;
-  for (const SavedKeyspace& one : manifest.keyspaces)
-    names += (names.empty() ? "" : ", ") + one.name;
-  manifest.only_keyspace = name;
-  std::erase_if(manifest.keyspaces, [&name](const auto& one) { return one.name != name; });
-  if (!manifest.keyspaces.empty()) return manifest;
-  return invalid("the backup has no keyspace '" + key_text(name) + "', but only " + names);
-}
-
-ExitCode verify_files(const CommandLine& line, const Directory& directory, const Manifest& manifest,
-                      const std::string& advice) {
+std::uint64_t FileCheck::check(const Manifest& manifest) {
   ProgressLine progress(true, "verifying: ");
   const auto total = static_cast<double>(manifest.keys());
-  std::uint64_t keys = 0;
-  std::vector<std::string> damaged;
+  std::uint64_t keys = 0, lost = 0;
+  const auto count = [&](const api::Row&) {
+    ++keys;
+    progress.show(keys, static_cast<double>(keys) / total);
+    return Done{};
+  };
   for (const SavedKeyspace& keyspace : manifest.keyspaces) {
     for (std::size_t i = 0; i < kParts; ++i) {
-      const auto path = directory.file_of(keyspace.name, i, keyspace.parts[i]);
-      const Status sound = PartReader(path, keyspace.parts[i]).read_rows([&](const api::Row&) {
-        ++keys;
-        progress.show(keys, static_cast<double>(keys) / total);
-        return Done{};
-      });
-      if (sound) continue;
-      progress.clear();
-      std::fprintf(stderr, "parley: %s\n", sound.error().message.c_str());
-      damaged.push_back(path.filename());
+      const Part& part = keyspace.parts[i];
+      const std::string name = part_name(keyspace.name, i, part);
+      if (!read_.insert(name).second) {
+        keys += part.keys();
+      } else if (const Status sound = PartReader(directory_.path() / name, part).read_rows(count);
+                 !sound) {
+        progress.clear();
+        print_note(fmt::format("parley: {} (keyspace {}, keys: {})", sound.error().message,
+                               keyspace.name, part.keys()));
+        damaged_.insert(name);
+      }
+      if (damaged_.contains(name)) lost += part.keys();
     }
   }
   progress.clear();
-  if (damaged.empty()) return kOk;
+  return lost;
+}
+
+void FileCheck::check_manifests() {
+  for (const auto& [name, why] : directory_.damage()) {
+    print_note("parley: " + why);
+    damaged_.insert(name);
+  }
+}
+
+ExitCode FileCheck::fail_with(const CommandLine& line, const std::string& advice) const {
   return fail(
       line,
-      invalid(fmt::format("the backup is damaged in {} of its files: {}", damaged.size(), advice)),
-      true, {{"damaged", damaged}});
+      invalid(fmt::format("the backup is damaged in {} of its files: {}", damaged_.size(), advice)),
+      true, {{"damaged", damaged_}});
+}
+
+std::vector<std::string> unread_names(const Manifest& manifest) {
+  std::vector<std::string> out;
+  out.reserve(manifest.unread.size());
+  for (const auto& [name, copied_at] : manifest.unread) out.push_back(name);
+  return out;
+}
+
+std::vector<std::string> unread_notes(const Manifest& manifest) {
+  std::vector<std::string> out;
+  out.reserve(manifest.unread.size());
+  for (const auto& [name, copied_at] : manifest.unread) {
+    out.push_back(fmt::format(
+        "the keyspace {} could not be read, so generation {} {}", name, manifest.generation,
+        copied_at.empty() ? "lacks it" : "has its older copy of " + copied_at));
+  }
+  return out;
 }
 
 std::string summary_text(const Manifest& manifest) {
@@ -58,11 +78,10 @@ std::string summary_text(const Manifest& manifest) {
 Json summary_json(const Manifest& manifest) {
   Json names = Json::array();
   for (const SavedKeyspace& keyspace : manifest.keyspaces) names.push_back(keyspace.name);
-  return {{"cluster_id", manifest.cluster_id},
-          {"began_at", manifest.began_at},
-          {"keyspaces", std::move(names)},
-          {"keys", manifest.keys()},
-          {"bytes", manifest.bytes()}};
+  return {{"cluster_id", manifest.cluster_id}, {"began_at", manifest.began_at},
+          {"keyspaces", std::move(names)},     {"keys", manifest.keys()},
+          {"bytes", manifest.bytes()},         {"generation", manifest.generation},
+          {"unread", unread_names(manifest)}};
 }
 
 }  // namespace parley::cli::backup

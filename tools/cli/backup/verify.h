@@ -8,12 +8,25 @@
 
 namespace parley::cli::backup {
 
-// The finished backup with only this keyspace; all of it for an empty name.
-Result<Manifest> select_keyspace(const Directory& directory, const std::string& name);
+// Reads every row, and names each damaged file on standard error. It reads no file twice.
+class FileCheck {
+ public:
+  explicit FileCheck(const Directory& directory) : directory_(directory) {}
 
-// Reads every row. If files are damaged, it names each one, and ends its message with `advice`.
-ExitCode verify_files(const CommandLine& line, const Directory& directory, const Manifest& manifest,
-                      const std::string& advice);
+  // Returns how many of its keys are in damaged files.
+  std::uint64_t check(const Manifest& manifest);
+  void check_manifests();
+  const std::set<std::string>& damaged() const { return damaged_; }
+  ExitCode fail_with(const CommandLine& line, const std::string& advice) const;
+
+ private:
+  const Directory& directory_;
+  std::set<std::string> read_, damaged_;
+};
+
+// Of the keyspaces that could not be read.
+std::vector<std::string> unread_names(const Manifest& manifest);
+std::vector<std::string> unread_notes(const Manifest& manifest);
 
 // "1200 keys of 2 keyspaces (1.2 MiB)"
 std::string summary_text(const Manifest& manifest);

@@ -61,6 +61,8 @@ constexpr VerbRow kVerbRows[] = {
     {"compact", VERB(declare_compact), kAllKeys, Needs::Endpoints},
     {"backup", VERB(declare_backup), kAllKeys, Needs::Cluster, 2s, kBulk, "snapshot: DIR"},
     {"backup verify", VERB(declare_backup_verify), kSub, Needs::Login, 2s, kInShell},
+    {"backup list", VERB(declare_backup_list), kSub, Needs::Login, 2s, kInShell},
+    {"backup prune", VERB(declare_backup_prune), kSub, Needs::Login, 2s, kInShell},
     {"restore", VERB(declare_restore), kAllKeys, Needs::Cluster, 2s, kBulk | kWrites},
 
     {"keyspace", VERB(declare_keyspace), kKeyspaces, Needs::Cluster, 2s, kKeyspaceNames},
@@ -124,6 +126,8 @@ constexpr VerbRow kVerbRows[] = {
     {"user", VERB(declare_user), kSecurity, Needs::Cluster, 2s, kUnlisted},
     {"user add", VERB(declare_user_add), kSub, Needs::Cluster, 2s, kOwnLogin},
     {"user list", VERB(declare_user_list), kSub, Needs::Cluster},
+    {"user grant", VERB(declare_user_grant), kSub, Needs::Cluster},
+    {"user revoke", VERB(declare_user_revoke), kSub, Needs::Cluster},
     {"user remove", VERB(declare_user_remove), kSub, Needs::Cluster},
     {"password", VERB(declare_password), kSecurity, Needs::Endpoints},
     {"password new", VERB(declare_password_new), kSub, Needs::Endpoints},

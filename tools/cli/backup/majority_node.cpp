@@ -1,0 +1,72 @@
+#include "tools/cli/backup/majority_node.h"
+
+#include <algorithm>
+#include <future>
+#include <map>
+
+#include "base/address.h"
+#include "tools/cli/verbs/one_node.h"
+
+namespace parley::cli::backup {
+namespace {
+
+// Nodes are asked together, so that those which this machine cannot reach cost one timeout.
+constexpr std::size_t kMaxAskedAtOnce = 16;
+
+bool reaches(const client::ClusterStatus& status, const client::StatusRow& node) {
+  return node.status.starts_with('U') && std::ranges::count(status.no_answer, node.address) == 0;
+}
+
+Result<client::ClusterStatus> status_at(const CommandLine& line, const std::string& endpoint) {
+  const auto one = client_of_one(line, endpoint);
+  return one ? (*one)->status() : one.error();
+}
+
+}  // namespace
+
+bool reaches_majority(const client::ClusterStatus& status) {
+  int lead = 0;
+  for (const client::StatusRow& node : status.nodes) {
+    if (node.tokens > 0) lead += reaches(status, node) ? 1 : -1;
+  }
+  return lead > 0;
+}
+
+std::string better_endpoint(const client::ClusterStatus& status, const CommandLine& line,
+                            const Patience& patience) {
+  const bool is_cut_off = !reaches_majority(status);
+  std::vector<std::string> endpoints;
+  for (const client::StatusRow& node : status.nodes) {
+    if (is_cut_off || (reaches(status, node) && 2 * endpoints.size() <= status.nodes.size()))
+      endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
+  }
+  std::uint64_t min_layout = is_cut_off ? 0 : status.layout + 1;
+  std::string best;
+  while (!endpoints.empty() && !patience.is_over()) {
+    std::map<std::string, std::future<Result<client::ClusterStatus>>> answers;
+    for (; !endpoints.empty() && answers.size() < kMaxAskedAtOnce; endpoints.pop_back())
+      answers[endpoints.back()] =
+          std::async(std::launch::async, status_at, std::cref(line), endpoints.back());
+    for (auto& [endpoint, answer] : answers) {
+      const auto seen = answer.get();
+      if (!seen || seen->cluster_id != status.cluster_id) continue;
+      if (!reaches_majority(*seen) || seen->layout < min_layout) continue;
+      min_layout = seen->layout + 1;
+      best = endpoint;
+    }
+  }
+  return best;
+}
+
+Result<std::unique_ptr<client::Client>> client_of_any(client::Client& client,
+                                                      const CommandLine& line) {
+  client::ClientOptions options = client_options(line);
+  options.timeout = std::min<Duration>(line.timeout, 10s);
+  if (const auto status = client.status()) {
+    for (const client::StatusRow& node : status->nodes)
+      options.endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
+  }
+  return client::Client::make(std::move(options));
+}
+
+}  // namespace parley::cli::backup

@@ -1,0 +1,114 @@
+#include "tools/cli/backup/restore_notes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tools/cli/print/output.h"
+
+namespace parley::cli::backup {
+namespace {
+
+std::vector<std::string> each_setting(const client::KeyspaceSettings& settings) {
+  const std::int64_t ttl = settings.ttl_ms.value_or(0);
+  const std::uint64_t feed = settings.feed_bytes.value_or(0);
+  const std::string exact_ttl = ttl % 1000 == 0 ? ttl_text(ttl) : fmt::format("{}ms", ttl);
+  return {fmt::format("--rf {}", settings.replication_factor),
+          "--conflicts " + settings.conflict_rule,
+          "--read " + settings.read_level,
+          "--write " + settings.write_level,
+          "--ttl " + (ttl == 0 ? "never" : exact_ttl),
+          "--feed " + (feed == 0 ? "off" : std::to_string(feed))};
+}
+
+bool lists(const std::vector<std::string>& names, const std::string& name) {
+  return std::ranges::count(names, name) > 0;
+}
+
+bool had_erased_keyspace(const client::User& user, const std::vector<client::KeyspaceInfo>& trash) {
+  const auto is_erased = [&trash](const std::string& name) {
+    return std::ranges::count(trash, name, &client::KeyspaceInfo::name) == 0;
+  };
+  return std::ranges::any_of(user.dropped_read, is_erased) ||
+         std::ranges::any_of(user.dropped_write, is_erased);
+}
+
+}  // namespace
+
+std::vector<std::string> loss_notes(const Generations& all, const Manifest& chosen) {
+  std::vector<std::string> out;
+  for (const Loss& loss : losses_to_name(all, chosen)) {
+    const SavedKeyspace* now = chosen.find(loss.keyspace);
+    out.push_back(fmt::format(
+        "the keyspace {} lost keys after {}, which has {} of them, while generation {} {}: "
+        "--generation {} takes the older one",
+        loss.keyspace, generation_text(all.at(loss.generation)), loss.keys, chosen.generation,
+        now == nullptr ? "lacks the keyspace" : fmt::format("has {}", now->keys()),
+        loss.generation));
+  }
+  return out;
+}
+
+std::string settings_flags(const client::KeyspaceSettings& settings,
+                           const client::KeyspaceSettings* other) {
+  std::string out;
+  for (const std::string& flag : each_setting(settings)) {
+    if (other == nullptr || !lists(each_setting(*other), flag))
+      out += (out.empty() ? "" : " ") + flag;
+  }
+  return out;
+}
+
+std::vector<std::string> settings_notes(const std::string& keyspace,
+                                        const client::KeyspaceSettings& saved,
+                                        const client::KeyspaceSettings& present) {
+  std::vector<std::string> out;
+  if (saved.conflict_rule != present.conflict_rule) {
+    out.push_back(fmt::format("the keyspace {} keeps the conflict rule {}, and was saved with {}",
+                              keyspace, present.conflict_rule, saved.conflict_rule));
+  }
+  client::KeyspaceSettings possible = saved;
+  possible.conflict_rule = present.conflict_rule;
+  if (const std::string flags = settings_flags(possible, &present); !flags.empty()) {
+    out.push_back(
+        fmt::format("the keyspace {0} keeps {1}, unlike its backup: `parley keyspace alter {0} "
+                    "{2}` changes that",
+                    keyspace, settings_flags(present, &possible), flags));
+  }
+  return out;
+}
+
+std::vector<std::string> rights_notes(const SavedKeyspace& saved, const std::string& target,
+                                      const std::vector<client::User>& users,
+                                      const std::vector<client::KeyspaceInfo>& trash) {
+  const auto had = [&](const std::vector<std::string>& dropped) {
+    return lists(dropped, target) || lists(dropped, saved.id);
+  };
+  std::vector<std::string> out, perhaps;
+  bool is_used = false;
+  for (const client::User& user : users) {
+    const bool writes = lists(user.write, target), reads = lists(user.read, target);
+    is_used = is_used || writes || reads;
+    if (user.admin || writes) continue;
+    const bool may_read = reads || lists(user.read, client::kAllKeyspaces);
+    if (had(user.dropped_write) || (had(user.dropped_read) && !may_read)) {
+      out.push_back(
+          fmt::format("user {0} lost its right when the keyspace was dropped: `parley user grant "
+                      "{0} --{1} {2}` gives it back",
+                      user.name, had(user.dropped_write) ? "write" : "read", target));
+    } else if (had_erased_keyspace(user, trash)) {
+      perhaps.push_back(user.name);
+    }
+  }
+  if (is_used || !out.empty()) return out;
+  // Nothing tells the first id of a keyspace that was truncated before the backup, and erased
+  // since.
+  return {fmt::format(
+      "no user has a right of its own to the keyspace {}{}: use parley user add, or parley user "
+      "grant",
+      target,
+      perhaps.empty() ? ""
+                      : ", and " + comma_list(perhaps) + " lost one to a keyspace that is erased")};
+}
+
+}  // namespace parley::cli::backup
