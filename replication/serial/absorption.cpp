@@ -5,6 +5,7 @@
 #include "replication/version/batch_dot.h"
 #include "replication/version/expiry.h"
 #include "replication/version/replaces_all.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/serial_record.h"
 
 namespace parley::replication {
@@ -58,9 +59,10 @@ void apply_batch_write(VersionSet& proposed, const VersionSet& plain) {
 void apply_replace_all(VersionSet& proposed, const ResultLog& log, const VersionSet& plain,
                        const LeaderTime& time) {
   const auto is_value = [&](const Sibling& one) { return is_live(one, time.safe()); };
+  const RetryLog* retries = proposed.context().retries();
   const auto write = std::ranges::find_if(plain.siblings(), [&](const Sibling& one) {
-    const bool is_repeated =
-        log.has(one.op) || std::ranges::count(proposed.siblings(), one.op, &Sibling::op) > 0;
+    const bool is_repeated = log.has(one.op) || (retries != nullptr && !retries->of(one).empty()) ||
+                             std::ranges::count(proposed.siblings(), one.op, &Sibling::op) > 0;
     return time.now < replaces_until(one) && !proposed.context().covers(one.dot) && !is_repeated;
   });
   if (write == plain.siblings().end() || std::ranges::none_of(proposed.siblings(), is_value))

@@ -283,7 +283,8 @@ Result<Execution::Applied> Execution::put(const WriteRequest& write, const Causa
   if (write.retry_age) mint.retry.emplace();
   mint.recent = settings_.recent;
   for (const LoggedAttempt& known : known_attempts(set_, mint)) {
-    if (!seen.vector.covers(known.dot)) return Applied{.has_changed = true, .dot = known.dot};
+    if (!seen.vector.covers(known.dot) && !is_outstamped(known.dot, set_, log_))
+      return Applied{.has_changed = true, .dot = known.dot};
   }
   if (const Status within = check_limits(set_, mint, settings_.limits); !within)
     return Applied{within.error()};

@@ -90,6 +90,21 @@ TEST_CASE("serial key: a write from a slow clock is ordered (its owner has misse
   CHECK(one.add('A', 1) == (value ? "101" : "1"));
 }
 
+TEST_CASE("serial key: an attempt that has lost by its stamp does not stand for its write") {
+  MeetingKey one(ConflictRule::LastWriterWins, false, "ABCD");
+  one.skew('C', -3s);
+  one.connect("AB");
+  REQUIRE(one.cluster.write('A', one.key, "serial", "1"));
+  one.connect("ABCD");
+  one.lose_also([forwards = 0](const Request& request) mutable {
+    return request.verb == Verb::CoordinatePut && (++forwards == 1 || request.to != 'C');
+  });
+  one.cluster.door('D').core().run(
+      client::write_call({one.key, "100", Bytes()}, {}, 5s, one.keep_result()));
+  REQUIRE(one.result().outcome == Outcome::Ok);
+  CHECK(one.values() == "100");
+}
+
 TEST_CASE("serial key: a put that has taken effect is not written again") {
   MeetingKey one(ConflictRule::LastWriterWins);
   one.leave_c_unaware();
