@@ -135,8 +135,7 @@ void CrdtOperation::mint_here() {
                  after_mark(time.now, world.rpc.fence().numbers().mark),
                  is_unconfirmed && world.clock_trouble && world.clock_trouble(),
                  request_.write.expiry, world.options.value_bytes_most()});
-  update_->is_time_confirmed = time.source == membership::ClusterTime::Source::OwnClock ||
-                               time.source == membership::ClusterTime::Source::OtherClocks;
+  update_->is_time_confirmed = time.is_fresh();
   update_->settled = {time.now.millis - to_millis(world.options.expiry_grace())};
   update_->purged = world.rpc.fence().numbers().horizon;
   update_->reach = wider_reach_.value_or(reach_of(plan_, plan_.required));
