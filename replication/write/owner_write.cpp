@@ -275,7 +275,8 @@ void OwnerWrite::on_deadline() {
     if (minted_) keep_missing_hints();
     evaluate();
   });
-  if (!replied_) answer(reached() ? Outcome::Ok : Outcome::Unknown);
+  const bool is_last_round = is_confirming_ || !needs_confirmation(plan_, write_.request);
+  if (!replied_) answer(reached() && is_last_round ? Outcome::Ok : Outcome::Unknown);
   go_on();
 }
 
@@ -318,6 +319,9 @@ void OwnerWrite::end_if_complete() {
 }
 
 Error OwnerWrite::shortfall() const {
+  if (reached())
+    return {ErrorCode::Unknown,
+            "no time was left to confirm the retry; the write may appear later"};
   std::string acked;
   for (std::size_t i = 0; i < quorum_.size(); ++i) {
     const ReplicaState state = quorum_.state(i);
