@@ -42,10 +42,17 @@ void Round::start(std::function<void(End&&)> ended, std::function<void()> is_ove
   rewrite();
 }
 
+// The gate lets all its rounds go at once, so each takes another turn for its commands.
 void Round::pass_clock_gate() {
-  if (!clock_gate_.holds(
-          parts_.world, plan_.required, deadline_, alive_, [this] { rewrite(); },
-          [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
+  const auto rewrite_in_turn = [this] {
+    const bool has_script = std::ranges::any_of(requests_, [](const PendingPtr& one) {
+      return values::has_script(one->request->commands);
+    });
+    auto& turns = has_script ? parts_.throttles.scripts : parts_.throttles.commands;
+    turns.run(alive_.guard([this] { rewrite(); }));
+  };
+  if (!clock_gate_.holds(parts_.world, plan_.required, deadline_, alive_, rewrite_in_turn,
+                         [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
     rewrite();
 }
 
