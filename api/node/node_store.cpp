@@ -13,7 +13,6 @@ namespace {
 Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config, StoreStart start,
                                                         runtime::Loop& loop, const Logger& log,
                                                         MetricRegistry& metrics) {
-  start.settings.summarize = replication::summary_of;
   const auto open = [&] {
     return storage::open_sqlite_store_with(start.settings, config.data_dir, config.storage, loop,
                                            log, metrics, start.fatal);
@@ -63,6 +62,7 @@ Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config
 Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config, StoreStart start,
                                                         runtime::Loop& loop, const Logger& log,
                                                         MetricRegistry& metrics) {
+  start.settings.summarize = replication::summary_of;
   const MetricRegistry before = metrics;
   auto store = open_or_salvage(config, start, loop, log, metrics);
   if (!store) return store;
@@ -79,7 +79,10 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
                                  mark_forgetful(named);
                                });
   if (!report) return report.error();
-  log.warn("purge.old_disk_set_aside", {{"folder", report->set_aside}});
+  log.warn("purge.old_disk_set_aside", {{"folder", report->set_aside},
+                                        {"damaged", report->damaged},
+                                        {"bad_pages", report->bad_pages},
+                                        {"bad_rows", report->bad_rows}});
   start.damage.reset();
   return open_or_salvage(config, start, loop, log, metrics);
 }
