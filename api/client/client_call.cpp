@@ -113,7 +113,10 @@ std::optional<std::size_t> CallPlan::first_open(std::size_t except) const {
 }
 
 void CallPlan::sent(std::size_t attempt) {
-  attempts_[attempt].retry_of = first_open(attempt);
+  std::optional<std::size_t> first = first_open(attempt);
+  // An attempt with a slow dial is sent after those that began later.
+  while (first && retry_of(*first) > first) first = retry_of(*first);
+  attempts_[attempt].retry_of = first;
   if (attempts_[attempt].phase == Phase::Dialling) attempts_[attempt].phase = Phase::Sent;
 }
 

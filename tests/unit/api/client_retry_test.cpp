@@ -38,5 +38,20 @@ TEST_CASE("call plan: a first attempt that succeeds after its hedge is repeated 
   CHECK(plan.ending().outcome == Outcome::Ok);
 }
 
+TEST_CASE("call plan: a retry's age counts from the attempt that was sent first (a slow dial)") {
+  const Endpoint slow{"127.0.0.1", 1}, open{"127.0.0.2", 1};
+  const Instant now{};
+  CallPlan plan(Purpose::Write, now, 2s, true, true);
+  const std::size_t late = plan.begin(slow, now);
+  const std::size_t early = plan.begin(open, now);
+  plan.sent(early);
+  plan.sent(late);
+  CHECK(plan.retry_of(late) == early);
+  plan.answered(early, {Outcome::Ok, std::nullopt});
+  const std::size_t repeat = plan.begin(open, now);
+  plan.sent(repeat);
+  CHECK(plan.retry_of(repeat) == early);
+}
+
 }  // namespace
 }  // namespace parley::client
