@@ -67,8 +67,16 @@ void apply_replace_all(VersionSet& proposed, const ResultLog& log, const Version
   });
   if (write == plain.siblings().end() || std::ranges::none_of(proposed.siblings(), is_value))
     return;
-  proposed.write(VersionVector(proposed.context()), *write);
+  const VersionVector seen = proposed.context();
+  proposed.write(seen, *write);
   for (const Sibling& other : plain.siblings()) proposed.add_unused_dot(other.dot);
+  // Its other attempts stay, or the retry log would take the whole write for replaced.
+  std::vector<Sibling> attempts;
+  for (const Sibling& other : plain.siblings()) {
+    if (!other.op.is_nil() && other.op == write->op && !seen.covers(other.dot))
+      attempts.push_back(other);
+  }
+  proposed.put_back(std::move(attempts));
 }
 
 }  // namespace
