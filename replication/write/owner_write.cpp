@@ -60,7 +60,8 @@ void OwnerWrite::confirm() {
   is_confirming_ = true;
   VersionSet set = std::move(*VersionSet::decode(minted_->set));
   // Another attempt may have come meanwhile, and have been read.
-  if (const auto own = parts_.replica.known(plan_.key); own && *own && !(*own)->set.serial())
+  if (const auto own = parts_.replica.known(plan_.key, SIZE_MAX);
+      own && *own && !(*own)->set.serial())
     set.merge((*own)->set);
   confirm_attempt(set, write_id(write_.request.op, write_.request.value),
                   parts_.world.cluster_time().now);
