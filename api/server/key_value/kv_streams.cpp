@@ -49,15 +49,20 @@ class MessageSource {
  private:
   bool is_ready() const { return subscriber_->waiting() > 0 || subscriber_->failure(); }
   void answer_if_ready() {
-    if (done_ && is_ready()) answer_in_turn();
+    // A further message must not cost it its place in the queue.
+    if (done_ && is_ready() && !is_waiting(turn_)) answer_in_turn();
   }
   void answer_in_turn() {
-    timer_.cancel();
     if (subscriber_->next_bytes() <= kSmallPageBytes) return answer();
+    timer_.after(calls_.access().options().message_most(), [this] {
+      turn_.reset();
+      std::exchange(done_, nullptr)(Deliveries{});
+    });
     calls_.access().budget().coding.run(turn_, 0, [this] { answer(); });
   }
   // Messages for which there is no room stay where all subscribers share them.
   void answer() {
+    timer_.cancel();
     turn_.reset();
     kv::Access& access = calls_.access();
     const bool takes_many = subscriber_->waiting() > 1 && !access.gate().is_memory_short();
