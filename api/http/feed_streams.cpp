@@ -99,9 +99,13 @@ class FeedStreams::Stream final : public BodyStream {
         .then([this](Page&& page) -> kj::Promise<Status> {
           if (!page) return Status(page.error());
           const std::size_t bytes = kv::memory_of(*page);
-          return in_turn<Status>(all_.access_, bytes, [this, got = std::move(*page)]() mutable {
+          auto encode = [this, got = std::move(*page)]() mutable {
             take(std::move(got));
             return Status(Done{});
+          };
+          return in_turn<Status>(all_.access_, bytes, std::move(encode), [this](const Error& why) {
+            follower_.reset();  // it is past this page, so the client has to connect again
+            return Status(why);
           });
         });
   }
@@ -118,7 +122,7 @@ class FeedStreams::Stream final : public BodyStream {
     all_.access_.note_output(*caller_, caller_->on_the_way, 0);
     return fetch().then([this](Status&& got) -> kj::Promise<Bytes> {
       if (got) return chunk();
-      if (!retries(got.error().code)) return end(got.error());
+      if (!follower_ || !retries(got.error().code)) return end(got.error());
       return all_.timer_.afterDelay(kFeedRetryPause.count() * kj::NANOSECONDS).then([this] {
         return next();
       });

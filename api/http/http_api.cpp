@@ -388,8 +388,9 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
         auto run = [request, bytes = std::move(taken.bytes)]() mutable {
           return request->task.run(std::move(bytes));
         };
+        const auto refuse = [](const Error& why) { return refusal_reply(why, true); };
         auto reply = request->early ? kj::Promise<HttpReply>(std::move(*request->early))
-                                    : in_turn<HttpReply>(access_, parsed, std::move(run));
+                                    : in_turn<HttpReply>(access_, parsed, std::move(run), refuse);
         return reply.then([this, is_told, request](HttpReply&& ready) {
           // Counted until the client has it. What was begun before the node stops is still told.
           ready.held = request->body = request->answer = nullptr;

@@ -34,7 +34,8 @@ kj::Promise<HttpReply> encode_counted(kv::Access& access, const kv::CallerPtr& c
         if (!room) return refuse(room.error());
         answer.held = *room;
         return answer;
-      });
+      },
+      refuse);
 }
 
 }  // namespace
@@ -170,10 +171,13 @@ kj::Promise<HttpReply> KvWork::list(const kv::Caller& caller, ListRequest reques
 
 // Others have their turns between the parts.
 kj::Promise<HttpReply> KvWork::write_out(std::shared_ptr<ListAnswer> answer, std::size_t bytes) {
-  auto written = in_turn<bool>(access_, bytes, [answer] { return answer->write_part(); });
+  auto written = in_turn<Result<bool>>(
+      access_, bytes, [answer] { return Result<bool>(answer->write_part()); },
+      [](const Error& why) { return Result<bool>(why); });
   return written.then(
-      [this, answer = std::move(answer), bytes](bool is_whole) -> kj::Promise<HttpReply> {
-        if (is_whole) return answer->take();
+      [this, answer = std::move(answer), bytes](Result<bool>&& is_whole) -> kj::Promise<HttpReply> {
+        if (!is_whole.ok()) return refusal_reply(is_whole.error());
+        if (*is_whole) return answer->take();
         return write_out(answer, bytes);
       });
 }

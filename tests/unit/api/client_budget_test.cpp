@@ -1,4 +1,5 @@
 // The memory and the time that all ports share.
+#include "api/http/in_turn.h"
 #include "api/json/json_draft.h"
 #include "api/server/listener/connection_meter.h"
 #include "tests/unit/api/redis_world.h"
@@ -60,6 +61,21 @@ TEST_CASE_METHOD(fake::RedisWorld,
   CHECK(client->received.starts_with(is_late ? "-OVERLOADED written=no" : "$40"));
   CHECK(client->received.ends_with(is_late ? ":0\r\n" : ":1\r\n"));
   CHECK(kv.budget->coding.waiting() == 0);
+}
+
+TEST_CASE_METHOD(fake::RedisWorld, "client budget: JSON is encoded in turn, or refused in time",
+                 "[budget]") {
+  kv::Access access(kv_parts.world(options), {});
+  const bool is_late = GENERATE(false, true);
+  access.budget().coding.spend(is_late ? 400'000_MiB : 4000_MiB);
+  int status = 0;
+  auto answer = in_turn<int>(
+      access, 1_MiB, [] { return 200; }, [](const Error&) { return 503; });
+  const auto told = answer.then([&status](int got) { status = got; }).eagerlyEvaluate(nullptr);
+  CHECK(access.budget().coding.waiting() == 1);
+  world.run_for(31s);
+  CHECK(status == (is_late ? 503 : 200));
+  CHECK(access.budget().coding.waiting() == 0);
 }
 
 TEST_CASE("json draft: its text is that of the library, however it is cut", "[budget]") {
