@@ -131,6 +131,7 @@ void BatchOperation::read_all(bool at_own_level, Instant deadline, void (BatchOp
     ReadRequest read{write.keyspace, write.key, at_own_level ? write.level : Level{}, deadline};
     reads_[i].operation =
         std::make_unique<ReadOperation>(parts_, std::move(read), false, done, [] {});
+    if (own_throttle_ && touched_room_) reads_[i].operation->count_in(*own_throttle_);
     reads_[i].operation->start();
   }
 }
@@ -141,13 +142,38 @@ void BatchOperation::end_read(std::size_t index) {
   if (trouble_ || log_call_) return;
   const bool is_touch = request_.writes[index].touch != Touch::No;
   reads_[index].set = is_touch ? read->merged() : read->merged().without_values();
-  if (is_touch) touched_room_.push_back(read->room());
+  if (is_touch && reads_.size() == 1) touched_room_ = read->room();
+  if (read->room()) max_read_bytes_ = std::max(max_read_bytes_, read->room()->bytes());
   touched_bytes_ += reads_[index].set.value_bytes();
   if (touched_bytes_ > BatchRecord::kMaxBytes) trouble_ = batch_record_too_large();
+  if (!keeps_values()) reads_[index].set = VersionSet();
+  if (touched_room_) touched_room_->resize(std::max(touched_room_->bytes(), 2 * touched_bytes_));
+}
+
+bool BatchOperation::keeps_values() const {
+  return own_throttle_ || reads_.size() == 1 || touched_bytes_ <= runtime::Throttle::kSmallBytes;
+}
+
+void BatchOperation::read_again_with_room() {
+  runtime::Loop& loop = parts_.world.loop;
+  const Duration left = request_.deadline - loop.now();
+  const std::size_t bytes = 2 * std::exchange(touched_bytes_, 0);
+  reads_.clear();
+  own_throttle_.emplace(loop, bytes);
+  timer_.after(left / 2, [this] {
+    touched_room_.reset();
+    refuse(no_room_for_value());
+  });
+  // The room is for what is kept and what is being read. A throttle lets one read exceed it.
+  parts_.throttles.reads.run(touched_room_, 2 * bytes + max_read_bytes_, [this, left] {
+    timer_.cancel();
+    read_all(false, request_.deadline - left / 3, &BatchOperation::log);
+  });
 }
 
 void BatchOperation::log() {
   if (trouble_) return refuse(*trouble_);
+  if (!keeps_values()) return read_again_with_room();
   const membership::ClusterTime time = parts_.world.cluster_time();
   if (time.source == membership::ClusterTime::Source::Unconfirmed) {
     if (!clock_wait_.pauses_again(parts_.world.loop.now(), request_.deadline))
@@ -188,7 +214,7 @@ void BatchOperation::ask_log(SerialRequest request) {
 }
 
 void BatchOperation::on_log(SerialReply&& reply) {
-  touched_room_.clear();
+  touched_room_.reset();
   if (!reply.error) {
     if (reply.has_changed) return replay(true);
     if (!reply.set.empty()) return continue_earlier(reply.set.siblings().front());

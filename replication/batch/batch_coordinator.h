@@ -4,6 +4,9 @@
 // Until the record is proposed, the outcome of a first attempt is not_written. Once it is chosen,
 // the batch will finish. A retry that cannot log it still looks for the record of an earlier
 // attempt.
+//
+// A batch holds no room while it waits for more, or batches would block each other. If its touches
+// meet large values, it only measures them, waits for room for all, and reads again within that.
 #pragma once
 
 #include <memory>
@@ -36,6 +39,8 @@ class BatchOperation {
   void begin();
   void read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)());
   void end_read(std::size_t index);
+  bool keeps_values() const;
+  void read_again_with_room();
   void log();
   void refuse(Error error);
   void ask_log(SerialRequest request);
@@ -56,9 +61,10 @@ class BatchOperation {
   ClockGate clock_gate_;
   bool needs_clock_gate_ = false;
   ClockWait clock_wait_;
-  std::vector<Read> reads_;                                 // one for each write
-  std::vector<runtime::Throttle::TicketPtr> touched_room_;  // for their values, until logged
-  std::size_t unread_ = 0, touched_bytes_ = 0;
+  std::optional<runtime::Throttle> own_throttle_;  // for reads within `touched_room_`
+  std::vector<Read> reads_;                        // one for each write
+  runtime::Throttle::TicketPtr touched_room_;      // for their values, until logged
+  std::size_t unread_ = 0, touched_bytes_ = 0, max_read_bytes_ = 0;
   std::optional<Error> trouble_;  // why this attempt cannot log the batch, or meet its levels
   std::optional<LeaderCall> log_call_;
   std::optional<BatchReplay> replay_;
