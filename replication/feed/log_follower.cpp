@@ -60,6 +60,7 @@ LogFollower::LogFollower(Feed& feed, FollowRequest request, std::optional<Positi
 void LogFollower::next(Duration max_wait, std::function<void(Result<FeedPage>)> done) {
   PARLEY_CHECK(!done_);
   done_ = std::move(done);
+  timer_.cancel();
   deadline_ = loop_.now() + (is_first_ ? Duration{0} : max_wait);
   wake();
 }
@@ -287,7 +288,13 @@ void LogFollower::on_read(std::size_t index, ReadReply reply) {
 // so that those who keep up do not suffer from those who do not.
 bool LogFollower::find_room(std::size_t bytes) {
   if (request_.pages == nullptr || bytes <= runtime::Throttle::kSmallBytes) return true;
-  if (!room_) request_.pages->run(room_, bytes, [this] { wake(); });
+  if (!room_) {
+    request_.pages->run(room_, bytes, [this] {
+      if (done_) return wake();
+      // A client that does not ask again must not keep the room from others.
+      if (events_.empty()) timer_.after(kCatchUpGrace, [this] { room_.reset(); });
+    });
+  }
   if (room_->is_waiting()) {
     round_.next = round_.reads.size();
     return false;
@@ -359,7 +366,7 @@ void LogFollower::give() {
   FeedPage page{std::exchange(events_, {}),
                 encode_position(backlog_.position(), request_.keyspace, request_.prefix),
                 std::exchange(room_, nullptr)};
-  if (is_waiting(page.room)) page.room.reset();
+  if (is_waiting(page.room)) room_.swap(page.room);  // the next call has its place in the queue
   std::exchange(done_, nullptr)(std::move(page));
 }
 
