@@ -9,6 +9,7 @@
 #include "base/batch.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/placement.h"
+#include "replication/throttles.h"
 
 namespace parley::api {
 namespace {
@@ -104,6 +105,33 @@ std::string run_on_key(RedisSession& session, BatchExec& batch, KeyCommands& key
   return "";
 }
 
+// The session owns the place in the queue, so work that waits ends with it.
+void run_key_in_turn(RedisSession& session, const BatchExecPtr& batch, std::function<void()> work) {
+  struct Turn {
+    explicit Turn(runtime::Loop& loop) : timer(loop) {}
+    runtime::Timer timer;
+    runtime::Throttle::TicketPtr ticket;
+    kj::Own<kj::PromiseFulfiller<void>> ended;
+  };
+  auto owned = kj::heap<Turn>(session.access.loop());
+  Turn& turn = *owned;
+  session.access.budget().coding.run(turn.ticket, 0, [&turn, work = std::move(work)] {
+    turn.timer.cancel();
+    if (turn.ended.get() != nullptr) turn.ended->fulfill();
+    work();
+  });
+  if (!is_waiting(turn.ticket)) return;
+  auto pair = kj::newPromiseAndFulfiller<void>();
+  turn.ended = kj::mv(pair.fulfiller);
+  turn.timer.after(session.access.options().message_most(), [&session, &turn, batch] {
+    turn.ticket.reset();
+    turn.ended->fulfill();
+    if (std::exchange(batch->failed, true)) return;
+    session.refuse(batch->exec->call, error_line(replication::no_time_for_commands(), "no"));
+  });
+  session.keep(pair.promise.attach(kj::mv(owned)));
+}
+
 void read_next_key(RedisSession& session, const BatchExecPtr& batch) {
   if (batch->next == batch->keys.end()) return;
   const auto key = batch->next++;
@@ -120,7 +148,7 @@ void read_next_key(RedisSession& session, const BatchExecPtr& batch) {
       if (++batch->ended == batch->keys.size()) return write_batch(session, batch);
       read_next_key(session, batch);
     };
-    session.access.budget().coding.run(session.alive.guard(std::move(run)));
+    run_key_in_turn(session, batch, std::move(run));
   });
   if (!needs_read(key->second.commands, batch->read_plan)) {
     return session.access.loop().post([then]() mutable { then(replication::ReadReply{}); });
