@@ -141,9 +141,17 @@ kj::Promise<HttpReply> KvWork::inspect(const KvJob& job) {
   }
   return later<replication::InspectReply>(
              [&](auto done) { access_.inspect(job.plan, job.request.key, std::move(done)); })
-      .then([](replication::InspectReply&& reply) {
-        const auto seen = inspect_result(reply);
-        return seen ? json_reply(inspect_json(*seen)) : refusal_reply(seen.error());
+      .then([this, caller = job.caller](replication::InspectReply&& reply) {
+        std::size_t bytes = 0;
+        for (const auto& row : reply.replicas)
+          bytes += sizeof(row) + row.version.size() + row.context.size();
+        return encode_counted(
+            access_, caller, bytes,
+            [found = std::move(reply)] {
+              const auto seen = inspect_result(found);
+              return seen ? json_reply(inspect_json(*seen)) : refusal_reply(seen.error());
+            },
+            [](const Error& why) { return refusal_reply(why); });
       });
 }
 
