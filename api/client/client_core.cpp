@@ -143,6 +143,7 @@ std::optional<Endpoint> ClientCore::pick_open(const Running& running, std::vecto
 // Returns where the next attempt goes, given that `best` would have to be dialled.
 Endpoint ClientCore::avoid_dial(Running& running, const std::vector<Endpoint>& order,
                                 const Endpoint& best) {
+  if (running.call->terms().keeps_order) return best;
   const Purpose purpose = running.call->terms().purpose;
   const bool is_for_keys = purpose == Purpose::Read || purpose == Purpose::Write;
   if (!is_for_keys || !router_.has_ring() || !pick_open(running, order, false)) return best;

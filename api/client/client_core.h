@@ -44,6 +44,7 @@ class ClientCall {
     // In place of hedging: a node that is slow to connect is given up for the next one.
     bool skips_slow_dial = false;
     bool marks_retries = false;  // as in CallPlan
+    bool keeps_order = false;    // so it takes no other node just because that one is connected
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;
