@@ -174,7 +174,9 @@ def options_page(parleyd: Path) -> list[str]:
         "## Tuning options",
         (
             "A former name works wherever the current one does, and releases before 0.3.0 know "
-            "only that one. Giving the two names different values is an error."
+            "only that one. Giving the two names different values is an error. With less "
+            "than 8 GiB of memory, [some limits of bytes](../operate/sizing.md#memory) have lower "
+            "defaults."
         ),
         output_of(parleyd, "--print-options").rstrip("\n"),
         "## Options that change without a restart",
