@@ -33,6 +33,7 @@ struct StoreCopyReply {
   receivedNs @1 :Int64;  # by the replica's monotonic clock: only differences mean something
   answeredNs @2 :Int64;
   metPromise @3 :Bool;  # the set was a plain one, and the record is serial
+  confirmed @4 :UInt32;  # lww: confirmed_digest() of the record; 0 if that equals the set
 }
 
 struct ReadCopyRequest {
@@ -132,6 +133,7 @@ struct CoordinatePutRequest {
   type @12 :UInt8;        # 0 string, 1 hash, 2 set
   replacesAll @13 :Bool;  # if the key is serial, whatever the context says
   retryAgeMs @14 :UInt32; # as in WriteOptions of api/parley.capnp
+  timeoutMs @15 :UInt32;  # lww: of the call when it was sent, which tells its age; 0: not told
 }
 
 struct CoordinatePutReply {

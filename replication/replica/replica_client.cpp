@@ -93,6 +93,13 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
     }
     return replica_.merge(plan.key, copy.set(), copy.durability(), std::move(merged), still_owned);
   }
+  send_copy(to, copy, deadline,
+            [done = std::move(done)](const auto& reply) { done(as_status(reply)); });
+}
+
+void ReplicaClient::send_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
+                              std::function<void(const Result<StoreCopyReply>&)> done) {
+  const ReplicaPlan& plan = copy.plan();
   const Instant sent = world_.loop.now();
   call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline - sent,
        decode_store_copy_reply,
@@ -102,7 +109,7 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
          if (durability == storage::Durability::Fsync) {
            note(node, LatencyBook::Question::Write, sent, reply);
          }
-         done(as_status(reply));
+         done(reply);
        });
 }
 
@@ -200,7 +207,11 @@ void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan&
 void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan,
                                    const WriteRequest& request, Instant deadline,
                                    std::function<void(Result<WriteReply>)> done) {
-  const auto message = CoordinatePutRequest::of(copy_of(plan), request);
+  auto message = CoordinatePutRequest::of(copy_of(plan), request);
+  if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
+    message.timeout_ms = static_cast<std::uint32_t>(
+        std::clamp<std::int64_t>(to_millis(deadline - world_.loop.now()), 0, UINT32_MAX));
+  }
   const auto verb =
       request.uses_expiry() ? runtime::Verb::CoordinateExpiry : runtime::Verb::CoordinatePut;
   // A write that needs all owners is as slow as the slowest, whoever mints it.

@@ -55,6 +55,9 @@ class ReplicaClient {
   // Durable (as asked for) when it succeeds, and also with SerialKey.
   void store_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
                   std::function<void(Status)> done);
+  // The same to another node, with its whole reply.
+  void send_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
+                 std::function<void(const Result<StoreCopyReply>&)> done);
   // A serial record, to another node. `done` gets the digest of what that holds afterwards.
   void store_serial(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
                     std::function<void(Result<std::uint64_t>)> done);

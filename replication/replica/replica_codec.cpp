@@ -45,16 +45,17 @@ Bytes encode_store_copy_reply(const StoreCopyReply& message) {
   return build_flat<Root>(0, [&](Root::Builder out) {
     out.setDigest(message.digest);
     out.setMetPromise(message.met_promise);
+    out.setConfirmed(message.confirmed);
     put_times(message.times, out);
   });
 }
 
 Result<StoreCopyReply> decode_store_copy_reply(ByteView bytes) {
   using Root = wire::StoreCopyReply;
-  return decode_flat<StoreCopyReply, Root>(
-      bytes, [](Root::Reader in) -> std::optional<StoreCopyReply> {
-        return StoreCopyReply{in.getDigest(), take_times(in), in.getMetPromise()};
-      });
+  return decode_flat<StoreCopyReply,
+                     Root>(bytes, [](Root::Reader in) -> std::optional<StoreCopyReply> {
+    return StoreCopyReply{in.getDigest(), take_times(in), in.getMetPromise(), in.getConfirmed()};
+  });
 }
 
 Bytes encode_read_copy_request(const ReadCopyRequest& message) {

@@ -36,6 +36,7 @@ struct StoreCopyReply {
   std::uint64_t digest = 0;
   ServiceTimes times = {};
   bool met_promise = false;
+  std::uint32_t confirmed = 0;
 };
 
 struct ReadCopyRequest {
@@ -96,6 +97,7 @@ struct CoordinatePutRequest {
   ValueType type = ValueType::String;
   bool replaces_all = false;
   RetryAge retry_age = {};
+  std::uint32_t timeout_ms = 0;
 
   static CoordinatePutRequest of(CopyOf copy, const WriteRequest& write);
   WriteRequest take_write();  // without a deadline; `copy` stays

@@ -151,6 +151,7 @@ Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
     out.setType(static_cast<std::uint8_t>(message.type));
     out.setReplacesAll(message.replaces_all);
     out.setRetryAgeMs(retry_age_code(message.retry_age));
+    out.setTimeoutMs(message.timeout_ms);
   });
 }
 
@@ -176,6 +177,7 @@ Result<CoordinatePutRequest> decode_coordinate_put_request(ByteView bytes) {
         message.type = ValueType{in.getType()};
         message.replaces_all = in.getReplacesAll();
         message.retry_age = retry_age_from_code(in.getRetryAgeMs());
+        message.timeout_ms = in.getTimeoutMs();
         if (message.touch > Touch::AndGet || message.type > kMaxValueType) return std::nullopt;
         return message;
       });

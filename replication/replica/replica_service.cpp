@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "membership/placement.h"
+#include "replication/version/confirmed_digest.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -80,12 +81,18 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
                                 const storage::RecordKey& key, runtime::Responder respond) {
   const Instant received = world_.loop.now();
   const auto durability = request.durability;
+  std::optional<storage::RecordKey> lww_key;
+  if (world_.view()->keyspace(request.copy.keyspace)->conflict_rule ==
+      membership::ConflictRule::LastWriterWins)
+    lww_key = key;
+  const std::uint64_t sent = lww_key ? storage::record_digest(key.key, request.set) : 0;
   // The store takes what it is given in turn. So what an earlier ring admitted is stored before the
   // next ring is, and whoever joins finds it here.
   auto still_owned = [this, ring = rpc.ring_digest, copy = std::move(request.copy)] {
     return admitted(copy, ring, true).ok();
   };
-  auto done = alive_.guard([this, respond = std::move(respond), received,
+  auto done = alive_.guard([this, respond = std::move(respond), received, sent,
+                            lww_key = std::move(lww_key),
                             durability](const Result<storage::Updated>& merged) {
     if (!merged) return respond(merged.error());
     const ServiceTimes times = times_since(received);
@@ -95,8 +102,13 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
                       on_disk ? std::optional<Duration>(answered - received) : std::nullopt,
                       answered);
     if (on_disk) slow_owners_.wrote(SlowOwners::kHere, answered - received, answered);
-    respond(encode_store_copy_reply(
-        {merged ? merged->digest : 0, times, merged && merged->met_promise}));
+    StoreCopyReply reply{merged ? merged->digest : 0, times, merged && merged->met_promise};
+    if (!lww_key || reply.digest == sent) return respond(encode_store_copy_reply(reply));
+    replica_.read(*lww_key, alive_.guard([respond, reply](const Result<LocalCopy>& own) mutable {
+      if (!own) return respond(Error{ErrorCode::Unknown, own.error().message});
+      reply.confirmed = confirmed_digest(own->set);
+      respond(encode_store_copy_reply(reply));
+    }));
   });
   if (request.is_urgent) {
     return replica_.merge_urgent(key, std::move(request.set), durability, std::move(done),
@@ -213,6 +225,13 @@ void ReplicaService::coordinate_put(const runtime::RpcRequest& rpc, CoordinatePu
                                     const storage::RecordKey&, runtime::Responder respond) {
   WriteRequest write = request.take_write();
   write.deadline = own_deadline(rpc);
+  if (request.timeout_ms != 0) {
+    // The sender of an attempt that took so long may have had its hedge acknowledged.
+    const Duration age =
+        std::chrono::milliseconds(request.timeout_ms) - (rpc.deadline - world_.loop.now());
+    if (age >= (write.retry_age ? Duration{} : world_.options.pass_hedge()))
+      write.retry_age = write.retry_age.value_or(Duration{}) + age;
+  }
   coordinate_(
       std::move(write), alive_.guard([respond = std::move(respond)](const WriteReply& reply) {
         const bool untouched =

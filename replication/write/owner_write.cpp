@@ -4,6 +4,7 @@
 
 #include "base/prefetch.h"
 #include "membership/placement.h"
+#include "replication/version/confirmed_digest.h"
 #include "replication/version/context_token.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/write_context.h"
@@ -63,9 +64,11 @@ void OwnerWrite::confirm() {
   if (const auto own = parts_.replica.known(plan_.key, SIZE_MAX);
       own && *own && !(*own)->set.serial())
     set.merge((*own)->set);
-  confirm_attempt(set, write_id(write_.request.op, write_.request.value),
-                  parts_.world.cluster_time().now);
-  context_ = context_after_write(write_.seen, minted_->dot, set);
+  if (needs_confirmation(plan_, write_.request)) {
+    confirm_attempt(set, write_id(write_.request.op, write_.request.value),
+                    parts_.world.cluster_time().now);
+    context_ = context_after_write(write_.seen, minted_->dot, set);
+  }
   minted_->set = set.encode();
   minted_->onto = 0;
   stored_.reset();
@@ -82,16 +85,18 @@ void OwnerWrite::store_everywhere() {
     return fan_out();
   }
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "write");
-  parts_.replica.merge(plan_.key, minted_->set, write_.request.durability,
-                       alive_.guard([this, row](const Result<storage::Updated>& merged) {
-                         write_.trace.answered(row, merged);
-                         met_promise_ = met_promise_ || (merged && merged->met_promise);
-                         on_stored(merged ? Status(Done{}) : Status(merged.error()));
-                       }),
-                       [this_ring = plan_.ring_digest, &world = parts_.world] {
-                         const auto view = world.view();
-                         return view != nullptr && placement_tag(*view) == this_ring;
-                       });
+  parts_.replica.merge(
+      plan_.key, minted_->set, write_.request.durability,
+      alive_.guard([this, row, is_second = is_confirming_](const Result<storage::Updated>& merged) {
+        write_.trace.answered(row, merged);
+        met_promise_ = met_promise_ || (merged && merged->met_promise);
+        if (is_second == is_confirming_)
+          on_stored(merged ? Status(Done{}) : Status(merged.error()));
+      }),
+      [this_ring = plan_.ring_digest, &world = parts_.world] {
+        const auto view = world.view();
+        return view != nullptr && placement_tag(*view) == this_ring;
+      });
   fan_out();
 }
 
@@ -143,14 +148,48 @@ void OwnerWrite::send(std::size_t owner, OutgoingCopy& copy) {
   // After the deadline nobody waits, but the copies still have to get where they belong.
   const Instant least = parts_.world.loop.now() + parts_.world.options.replica_patience();
   const PlannedOwner& to = plan_.owners[owner];
-  parts_.peers.store_copy(
-      to, copy, std::max(write_.request.deadline, least),
-      alive_.guard([this, owner, round = round_,
-                    row = write_.trace.sent(to.node, to.peer.address, "write")](const Status& ack) {
-        prefetch(this, sizeof *this);
-        write_.trace.answered(row, ack);
-        on_ack(owner, round, ack);
-      }));
+  parts_.peers.send_copy(to, copy, std::max(write_.request.deadline, least),
+                         alive_.guard([this, owner, round = round_,
+                                       row = write_.trace.sent(to.node, to.peer.address, "write")](
+                                          const Result<StoreCopyReply>& reply) {
+                           prefetch(this, sizeof *this);
+                           Status ack = reply ? Status(Done{}) : Status(reply.error());
+                           if (reply && reply->met_promise)
+                             ack = Error{ErrorCode::SerialKey, "the key has a leader"};
+                           write_.trace.answered(row, ack);
+                           if (ack && round == round_ && lacks_retries(*reply))
+                             return fetch_retries(owner);
+                           on_ack(owner, round, ack);
+                         }));
+}
+
+bool OwnerWrite::lacks_retries(const StoreCopyReply& reply) const {
+  return reply.confirmed != 0 && plan_.required > 1 && !replied_ && !is_confirming_ &&
+         reply.confirmed != confirmed_digest(*VersionSet::decode(minted_->set));
+}
+
+// The owner's ack counts once its log is in the set.
+void OwnerWrite::fetch_retries(std::size_t owner) {
+  auto then = [this, owner, round = round_](const Result<ReadAnswer>& copy) {
+    if (round != round_ || replied_) return on_ack(owner, round, Done{});
+    const Result<VersionSet> theirs = !copy       ? Result<VersionSet>(copy.error())
+                                      : copy->set ? Result<VersionSet>(*copy->set)
+                                                  : VersionSet::decode(copy->bytes);
+    if (!theirs) return on_ack(owner, round, Error{ErrorCode::Unknown, theirs.error().message});
+    if (theirs->serial() != nullptr) return on_ack(owner, round, Error{ErrorCode::SerialKey, {}});
+    VersionSet set = std::move(*VersionSet::decode(minted_->set));
+    set.merge(*theirs);
+    minted_->set = set.encode();
+    minted_->onto = 0;
+    has_fetched_ = true;
+    on_ack(owner, round, Done{});
+  };
+  parts_.peers.read_copy(plan_.owners[owner], plan_, 0, write_.request.deadline,
+                         alive_.guard(then));
+}
+
+bool OwnerWrite::needs_second_round() const {
+  return !is_confirming_ && (has_fetched_ || needs_confirmation(plan_, write_.request));
 }
 
 void OwnerWrite::on_ack(std::size_t owner, std::uint64_t round, const Status& ack) {
@@ -276,8 +315,7 @@ void OwnerWrite::on_deadline() {
     if (minted_) keep_missing_hints();
     evaluate();
   });
-  const bool is_last_round = is_confirming_ || !needs_confirmation(plan_, write_.request);
-  if (!replied_) answer(reached() && is_last_round ? Outcome::Ok : Outcome::Unknown);
+  if (!replied_) answer(reached() && !needs_second_round() ? Outcome::Ok : Outcome::Unknown);
   go_on();
 }
 
@@ -302,8 +340,7 @@ void OwnerWrite::evaluate() {
   const bool own_ended = stored_ || past_patience_;
   if (!replied_ && own_ended && quorum_.hints_settled()) {
     if (reached()) {
-      return needs_confirmation(plan_, write_.request) && !is_confirming_ ? confirm()
-                                                                          : answer(Outcome::Ok);
+      return needs_second_round() ? confirm() : answer(Outcome::Ok);
     } else if (is_undone() && quorum_.is_nowhere() && round_ == 0) {
       return decline();
     } else if (quorum_.settled()) {

@@ -4,6 +4,7 @@
 //
 // Where the last writer wins, a retry that has reached its level goes to the owners a second time,
 // now as confirmed (version/retry_log.h). The stamp of an origin that is cut off must not count.
+// So does any write whose origin learns from an owner that it has missed a confirmed retry.
 #pragma once
 
 #include <functional>
@@ -48,6 +49,9 @@ class OwnerWrite {
   void send(std::size_t owner, OutgoingCopy& copy);
   void on_failed(std::size_t owner, ErrorCode code);
   void on_ack(std::size_t owner, std::uint64_t round, const Status& ack);
+  bool lacks_retries(const StoreCopyReply& reply) const;
+  void fetch_retries(std::size_t owner);
+  bool needs_second_round() const;
   void ask_again();
   void count_own();
   void keep_hint(std::size_t owner);
@@ -79,7 +83,7 @@ class OwnerWrite {
   std::vector<std::size_t> wrong_ring_;
   bool replied_ = false, met_promise_ = false;
   bool past_patience_ = false, past_deadline_ = false;
-  bool over_ = false, is_confirming_ = false;
+  bool over_ = false, is_confirming_ = false, has_fetched_ = false;
   runtime::Timer deadline_timer_, patience_timer_, ring_timer_;
 };
 

@@ -162,6 +162,34 @@ TEST_CASE("doubled write: a node that was paused undoes nothing (bulk put, delet
   put.expect("later");
 }
 
+TEST_CASE("doubled write: a quorum keeps a later write (its origin gets the first attempt late)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  put.isolate('A');
+  put.cluster.world().cut_one_way(kLibraryHost, DirectedCluster::address('A'));
+  put.send(put.library);
+  put.await_ok();
+  put.cluster.is_lost = [](const auto& request) { return request.to != 'B'; };
+  REQUIRE(put.cluster.write('A', put.key, "quorum", "later"));
+  put.cluster.is_lost = [](const auto&) { return true; };
+  put.cluster.world().heal_all();
+  put.cluster.pass(1s);
+  put.isolate('B');
+  CHECK(put.values('A', "quorum") == "later");
+  put.expect("later");
+}
+
+TEST_CASE("doubled write: a lone copy of a later write stays (a forwarded attempt comes late)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  put.isolate('A');
+  put.cluster.world().cut_one_way(DirectedCluster::address('D'), DirectedCluster::address('A'));
+  put.forward();
+  put.await_ok();
+  REQUIRE(put.cluster.write('A', put.key, "one", "later"));
+  put.cluster.world().heal_all();
+  put.cluster.pass(3s);
+  put.expect("later");
+}
+
 TEST_CASE("doubled write: a context replaces all attempts (minted in a hint)") {
   DoubledPut put(either_rule());
   for (const char owner : {'A', 'B', 'C'}) put.mute(owner);
