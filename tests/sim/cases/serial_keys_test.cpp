@@ -144,7 +144,10 @@ TEST_CASE("serial key: a leader finds a put that came after the others had purge
   VersionSet own, others;
   LeaderMemory memory;
   const auto run = [&](const Bytes& command, WallTime now, WallTime mark) {
-    SerialRequest request{SerialRequest::Kind::Commands, {}, {}, {{command}}, now};
+    SerialRequest request;
+    request.kind = SerialRequest::Kind::Commands;
+    request.commands = {{command}};
+    request.first_sent = now;
     request.write.op.octets[0] = static_cast<std::uint8_t>(command.front());
     for (std::uint64_t nonce = 1;; ++nonce) {
       REQUIRE(nonce < 5);
