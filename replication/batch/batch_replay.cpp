@@ -1,8 +1,57 @@
 #include "replication/batch/batch_replay.h"
 
+#include <deque>
+#include <memory>
+
 #include "membership/layout/erased.h"
 
 namespace parley::replication {
+namespace {
+
+// A batch may have more writes than a node admits at once, and would then fail in every replay.
+// So a finisher sends the failed writes once more, one at a time, until one fails again.
+class ReplayRetries : public std::enable_shared_from_this<ReplayRetries> {
+ public:
+  using Written = std::function<void(WriteReply&&)>;
+  using Send = std::function<void(Written)>;
+
+  // Returns the callback for the first attempt of a write.
+  Written add(Send send, Written written) {
+    ++unanswered_;
+    return [self = shared_from_this(), send = std::move(send),
+            written = std::move(written)](WriteReply&& reply) mutable {
+      if (reply.error) {
+        self->failed_.emplace_back(std::move(send), written);
+      } else {
+        written(std::move(reply));
+      }
+      self->count_down();
+    };
+  }
+
+  // It is also called once after the last add().
+  void count_down() {
+    if (--unanswered_ == 0) send_next();
+  }
+
+ private:
+  void send_next() {
+    if (failed_.empty()) return;
+    const Send send = std::move(failed_.front().first);
+    send([self = shared_from_this()](WriteReply&& reply) {
+      do {
+        self->failed_.front().second(WriteReply(reply));
+        self->failed_.pop_front();
+      } while (reply.error && !self->failed_.empty());
+      self->send_next();
+    });
+  }
+
+  std::size_t unanswered_ = 1;
+  std::deque<std::pair<Send, Written>> failed_;
+};
+
+}  // namespace
 
 SerialRequest batch_log_request(SerialRequest::Kind kind, const KeyspaceId& log, const OpId& batch,
                                 Instant deadline) {
@@ -23,6 +72,8 @@ void BatchReplay::start(const BatchRecord& record, std::vector<WriteRequest> wan
   // That purge has waited for the batch, so only an old disk can have brought it back.
   const bool is_purged = record.begun <= parts_.world.rpc.fence().numbers().horizon;
   const auto view = parts_.world.view();
+  const auto retries = wanted.empty() ? std::make_shared<ReplayRetries>() : nullptr;
+  const Duration timeout = deadline - parts_.world.loop.now();
   wanted.resize(record.writes.size());
   for (std::size_t i = 0; i < wanted.size() && !is_purged; ++i) {
     const BatchRecord::Write& write = record.writes[i];
@@ -34,10 +85,20 @@ void BatchReplay::start(const BatchRecord& record, std::vector<WriteRequest> wan
     if (!write.is_delete && request.touch == Touch::No) request.value.emplace();
     ++unanswered_;
     ++running_;
-    const auto written = [this, i](WriteReply&& reply) { on_written(i, reply.error); };
-    writes_.emplace_back(parts_, std::move(request), written, [this] { on_ended(); })
+    ReplayRetries::Written written = [this, i](WriteReply&& reply) { on_written(i, reply.error); };
+    if (retries) {
+      auto again = [this, request, set = write.set, timeout](ReplayRetries::Written then) mutable {
+        request.deadline = parts_.world.loop.now() + timeout;
+        ++running_;
+        writes_.emplace_back(parts_, std::move(request), std::move(then), [this] { on_ended(); })
+            .store(set);
+      };
+      written = retries->add(std::move(again), std::move(written));
+    }
+    writes_.emplace_back(parts_, std::move(request), std::move(written), [this] { on_ended(); })
         .store(write.set);
   }
+  if (retries) retries->count_down();
   on_written(0, std::nullopt);
 }
 

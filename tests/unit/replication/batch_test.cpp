@@ -67,6 +67,20 @@ TEST_CASE("batch: is whole or absent (all nodes are killed at each step)", "[bat
   CHECK(ends == std::set<std::string>{"", "aaa", "ok aaa"});
 }
 
+TEST_CASE("batch: is finished (more serial keys than their leaders admit at once)", "[batch]") {
+  Batches c;
+  BatchRequest wanted = c.writing("a");
+  for (int i = 0; i < 40; ++i)
+    wanted.writes.push_back(c.request("key" + std::to_string(i), "a", "quorum"));
+  for (const WriteRequest& write : wanted.writes)
+    REQUIRE_FALSE(c.put(0, write.key, "0", "serial").error);
+  REQUIRE(c.options.in_flight_most.set(2));
+  REQUIRE(c.batch(c.other, wanted).will_finish);
+  c.world.run_for(60s);
+  CHECK_FALSE(c.has_open());
+  for (const WriteRequest& write : wanted.writes) CHECK(c.text(write.key) == "a");
+}
+
 TEST_CASE("batch: a retry or replay brings back nothing that was replaced", "[batch]") {
   Batches c(GENERATE(false, true));
   if (GENERATE(false, true)) REQUIRE_FALSE(c.put(0, "k", "0", "serial").error);
