@@ -96,11 +96,12 @@ PassLedger::Step PassLedger::step() const {
     // whoever passes the write.
     return is_own_view(*best_) && !order_.empty() ? Step::TryNext : Step::Give;
   }
-  // One that coordinated and reached nobody else may be the one that is cut off, and said so early
-  // because it knows. That is no better than silence. One that others acked is not cut off: what
-  // is missing has been refused, and asking again would be load on who sheds it.
+  // An owner that reached no majority may be the one that is cut off, and said so early because it
+  // knows. That is no better than silence. One that a majority acked is not cut off: what is
+  // missing has been refused, and asking again would be load on who sheds it.
   if (best_ && best_->outcome == Outcome::Unknown) {
-    return order_.empty() || acks(*best_) > 1 ? Step::Give : Step::TryLater;
+    const bool has_majority = 2 * acks(*best_) > best_->replicas.size();
+    return order_.empty() || has_majority ? Step::Give : Step::TryLater;
   }
   if (!order_.empty()) return Step::TryNext;
   if (wrong_ring_) return Step::Replan;

@@ -161,6 +161,16 @@ TEST_CASE("pass ledger: an owner that others acked and one refused is not asked 
   CHECK(ledger.step() == Step::Give);
 }
 
+TEST_CASE("pass ledger: the next owner is asked (only two of five replicas acked)",
+          "[replication][pass]") {
+  auto ledger = passing(1, 2);
+  auto reply = reply_of(Outcome::Unknown, ErrorCode::Unknown);
+  reply.replicas.resize(5);
+  reply.replicas[0].state = reply.replicas[1].state = ReplicaState::Durable;
+  ledger.answered(reply);
+  CHECK(ledger.step() == Step::TryLater);
+}
+
 TEST_CASE("pass ledger: of two that fell short the one with more acks is given",
           "[replication][pass]") {
   auto ledger = passing(2);
