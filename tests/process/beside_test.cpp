@@ -218,11 +218,14 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
 
   REQUIRE(cluster.terminate(3) == 0);
-  if (format_of(cluster.data_dir(3)) == released_format) {  // the upgrade can be taken back
+  if (format_of(cluster.data_dir(3)) == released_format) {
+    // The release opens this file, but refuses the state of an upgraded cluster and harms nothing.
     cluster.use_program(3, released + "/parleyd");
     cluster.launch(3);
-    REQUIRE(cluster.wait_ready(3));
-    cluster.await_members();
+    CHECK(cluster.process(3)->wait(20s) == 1);
+    CHECK(says(cluster.log(3), "a format that this version does not know"));
+    cluster.use_program(3, "");
+    cluster.take_part(3);
     CHECK(count_wrong(*cluster.client({3}, 20s, false), expected) == 0);
     return;
   }
@@ -237,6 +240,23 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(says(refusal.err, "written by a newer version"));
   CHECK(refusal.err.find('\n') + 1 == refusal.err.size());
   CHECK((local::read_file(database) == before));
+}
+
+TEST_CASE("beside: a node goes back to the release (another member is not upgraded yet)",
+          "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_layouts(released)) return;
+  Upgrading cluster(released, 3, 3);
+  cluster.upgrade(0);
+  cluster.upgrade(1);
+  Expected expected;
+  write_all(*cluster.client({0}, 20s, false), "mixed-", 300, "value ", expected);
+  for (const std::size_t i : {0U, 1U}) {
+    REQUIRE(cluster.terminate(i) == 0);
+    cluster.use_program(i, released + "/parleyd");
+    cluster.take_part(i);
+  }
+  CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
 }
 
 TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member down",
@@ -273,7 +293,6 @@ TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member
   CHECK(count_wrong(*cluster.client({2}, 20s, false), carts, "quorum", "carts") == 0);
 
   cluster.use_program(5, released + "/parleyd");
-  if (!is_before_layouts(released)) return cluster.add(5);
   cluster.launch(5);
   CHECK(cluster.process(5)->wait(20s) == 1);
   INFO(cluster.log(5));
