@@ -19,6 +19,13 @@ bool is_first_to_serve(const membership::View& view) {
   return first != view.members.end() && first->record.node == view.self;
 }
 
+// Two drivers that begin at once refuse each other. Equal pauses would make them collide again.
+Duration collision_backoff(const membership::View& view) {
+  const auto self =
+      std::ranges::find(view.members, view.self, [](const auto& one) { return one.record.node; });
+  return kPurgeRetry + kPurgeRetry * (self - view.members.begin()) / std::ssize(view.members);
+}
+
 std::string kept_names(const membership::View& view, const OldDiskVerdict& verdict) {
   std::string names;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
@@ -157,7 +164,9 @@ void Purge::on_step(const Round& round) {
                                                       : purge_holdup(view);
   if (end) {
     note_holdup(end);
-    return look_later();
+    if (!round.refusal || driven_.step != PurgeStep::Begin || !is_asked_for()) return look_later();
+    driven_ = {};
+    return look_after(collision_backoff(view));
   }
   const auto finished = std::ranges::count_if(
       round.reports, [this](const auto& one) { return has_finished(one.second, driven_); });

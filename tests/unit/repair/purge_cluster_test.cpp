@@ -67,6 +67,14 @@ struct PurgingCluster : RepairingCluster {
   Bytes old_set, first_context, last_context;
 };
 
+TEST_CASE("purge: ends (two nodes are asked for it at the same moment)", "[purge]") {
+  PurgingCluster cluster(false);
+  cluster.purges[cluster.owner]->ask_for(
+      {cluster.nodes[cluster.owner].host->loop().wall().millis - 1000});
+  cluster.ask_for_purge();
+  CHECK(cluster.rows_after(10s) == 0);
+}
+
 TEST_CASE("purge: a message from before it is refused", "[purge]") {
   PurgingCluster cluster(GENERATE(false, true));
   cluster.purge();
