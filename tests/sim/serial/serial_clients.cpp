@@ -238,12 +238,17 @@ void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Dur
                             const Then& done) {
   const Call terms{scene_.world.now(), timeout};
   key.history.attempt_began(call, node != nullptr ? node->name() : "any node", terms.begun);
-  const Then ended = alive_.guard([this, &key, &call, terms, done](const auto& result) {
-    scene_.history.check_deadline(key.name, call.text.c_str(), terms, scene_.world.now());
-    if (!key.history.attempt_ended(call, result, scene_.world.now()) && !is_excused(key))
-      scene_.fail("twice", key.name, call.text + " gets two answers under one op-id");
-    done(result);
-  });
+  // Retries are not marked before the upgrade has ended, so they count as the caller's own.
+  const bool is_unmarked =
+      call.is_plain_write() && !scene_.history.logs_retries && !scene_.layouts->ledger().newest();
+  const Then ended =
+      alive_.guard([this, &key, &call, terms, is_unmarked, done](const auto& result) {
+        if (is_unmarked && result.outcome == client::Outcome::Ok) ++call.open_attempts;
+        scene_.history.check_deadline(key.name, call.text.c_str(), terms, scene_.world.now());
+        if (!key.history.attempt_ended(call, result, scene_.world.now()) && !is_excused(key))
+          scene_.fail("twice", key.name, call.text + " gets two answers under one op-id");
+        done(result);
+      });
   client::ClientCore& core = core_for(node);
   const KeyOp& op = call.op;
   if (op.kind == KeyOp::Kind::Read) {
