@@ -103,6 +103,8 @@ parley_process_tests()
 set_tests_properties(process.group_commit PROPERTIES RUN_SERIAL ON)
 # The level depends on how long a purge takes, so the machine's load must not change.
 set_tests_properties(process.purge_steady PROPERTIES RUN_SERIAL ON)
+# Its clients have the lowest priority, and beside other tests they would miss the node's timeouts.
+set_tests_properties(process.memory PROPERTIES RUN_SERIAL ON)
 set_tests_properties(process.readme PROPERTIES TIMEOUT 900)  # it compiles a floor
 set_tests_properties(process.pages PROPERTIES TIMEOUT 900)  # it runs the whole manual
 # It compiles the client library.
