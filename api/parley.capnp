@@ -709,11 +709,13 @@ interface Admin {
   alterKeyspace @27 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
   # Empties the keyspace, and gives it a new id. Its settings and its users' rights stay. The data is
-  # in the trash, until the next truncation at most.
+  # in the trash, until the next truncation at most. `erased`, here and in the next call, lists the
+  # keyspaces with keys that were erased from the trash to make room.
   truncateKeyspace @28 (name :Text, timeoutMs :UInt32)
-      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+      -> (keyspace :KeyspaceInfo, failure :Failure, erased :List(KeyspaceInfo)) $right(admin);
   # Moves the keyspace to the trash, from where it is erased after a day. `refused`: that is full.
-  dropKeyspace @29 (name :Text, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
+  dropKeyspace @29 (name :Text, timeoutMs :UInt32)
+      -> (failure :Failure, erased :List(KeyspaceInfo)) $right(admin);
   # Takes the newest keyspace of that name out of the trash. It keeps its name if `newName` is empty.
   undropKeyspace @30 (name :Text, newName :Text, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
@@ -732,6 +734,10 @@ interface Admin {
   # `unsupported` names a member that has to be upgraded first.
   changeRights @34 (user :User, revokes :Bool, timeoutMs :UInt32)
       -> (change :UserChange, failure :Failure) $right(admin);
+
+  # What needs attention in the cluster, as the node asked sees it. A node that is not ready answers
+  # too, and has a finding that says why.
+  doctor @35 (timeoutMs :UInt32) -> (diagnosis :Diagnosis, failure :Failure) $right(observe);
 }
 
 struct SlotSum {
@@ -767,11 +773,12 @@ struct NodeSecurity {
 struct RingOrder {
   word @0 :Word;
   nodes @1 :List(Text);        # Each is an address, an address with a port, or an id. Only orders
-                               # about lost nodes may name several.
+                               # about lost nodes or racks may name several.
   rack @2 :Text;               # shift and plans: the wanted rack; empty: the present one
   vnodes @3 :UInt32;           # the same: the wanted number of virtual nodes; 0: the present one
   ring @4 :Text;               # `ring` of the plan that was looked at. Refused, with nothing begun, if
                                # the ring is another one by now. Empty: whatever the ring is.
+  racks @5 :List(Text);        # tellRacks and enableRacks: one for each of `nodes`
 
   enum Word {
     tell @0;                   # Change nothing, and only tell what leaving means and how far it is.
@@ -791,6 +798,11 @@ struct RingOrder {
                                # Use it only for nodes that are lost for ever.
     undo @10;                  # Take back the node's join, leave or shift. Refused if that has
                                # ended or gone too far.
+    # The cluster begins to spread replicas over racks. Members that `nodes` does not name take the
+    # rack that they were last started with.
+    tellRacks @11;
+    enableRacks @12;
+    abortRacks @13;
   }
 }
 
@@ -824,6 +836,8 @@ struct RingPlan {
     copiesAfter @2 :UInt32;
     lostMost @3 :Float64;
     lostAll @4 :Float64;
+    levelWarning @5 :Text;     # what the change means for its default levels; empty: nothing
+    levelsFail @6 :Bool;       # Requests at a default level fail afterwards.
   }
 
   struct Row {
@@ -834,6 +848,7 @@ struct RingPlan {
     ownsAfter @4 :Float64;     # and after
     gainsBytes @5 :UInt64;     # roughly how much data it copies for that
     losesBytes @6 :UInt64;     # roughly how much it erases afterwards, as it no longer owns it
+    rack @7 :Text;             # after the change
   }
 }
 
@@ -852,6 +867,7 @@ struct RingChange {
   factor @11 :UInt32;          # before the change
   factorAfter @12 :UInt32;
   hasLayout @13 :Bool;         # as in RingPlan
+  waitsFor @14 :List(Text);    # addresses of the members that block it; empty while it only copies
 
   enum Kind {
     none @0;
@@ -861,6 +877,7 @@ struct RingChange {
     shift @4;
     rebuild @5;                # No change: a node fetches what its disk lacks.
     factor @6;                 # No node changes, but the replication factor of a keyspace.
+    racks @7;                  # The cluster begins to spread replicas over racks.
   }
 
   struct Row {
@@ -981,12 +998,43 @@ struct ClusterStatus {
     clientPort @10 :UInt16;
     freeBytes @11 :UInt64;     # room on its disk until it refuses writes, as it last reported
     capacityBytes @12 :UInt64; # the size of that disk; 0: neither number is known
+    name @13 :Text;            # empty: it has none
+    version @14 :Text;         # of its parleyd; empty: not known
+    refusal @15 :Text;         # why it and the node asked refuse each other; empty: they do not
+    # The next four are as it last reported them. Nodes older than version 0.4 report none.
+    notReady @16 :Text;        # what it is waiting for; empty: nothing
+    askedName @17 :Text;       # as in NodeInfo, like the next two
+    certificateExpiresMs @18 :UInt64;
+    certificateError @19 :Text;
+    # How far its clock is at least ahead of that of the node asked, or behind if it is negative.
+    clockAheadMs @20 :Int64;
+    hasClock @21 :Bool;        # It has just told its time, so clockAheadMs is known.
   }
 
   struct Waiting {
     address @0 :Text;
     node @1 :Text;
     waitsFor @2 :Text;         # for people, as its own log says it
+    name @3 :Text;
+  }
+}
+
+# Nodes are called by their name, or by their address if they have none.
+struct Diagnosis {
+  severity @0 :Text;           # "critical" or "warning" if a finding is, and otherwise "ok"
+  cluster @1 :Text;            # its name
+  seenBy @2 :Text;             # the node asked
+  members @3 :UInt32;          # 0: the node asked knows none yet
+  membersUp @4 :UInt32;
+  findings @5 :List(Finding);  # the most severe first, and each id at most once
+
+  struct Finding {
+    id @0 :Text;               # keeps its meaning; docs/operate/doctor.md lists them
+    severity @1 :Text;         # "critical", "warning" or "notice"
+    summary @2 :Text;          # one line for people, like the next; their words may change
+    cure @3 :Text;
+    nodes @4 :List(Text);      # all that it concerns
+    keyspaces @5 :List(Text);
   }
 }
 
@@ -1049,6 +1097,11 @@ struct NodeInfo {
   ready @16 :Text;             # "ready", or what it is waiting for
   options @17 :List(Option);
   work @18 :List(WorkRow);     # the requests that it has carried out since it started
+  name @19 :Text;              # empty: it has none
+  askedName @20 :Text;         # its --name, which differs if another member has that name
+  certificateExpiresMs @21 :UInt64;  # since 1970: the earliest end in --tls-cert; 0: it has none
+  # Why clients cannot use its certificate, or why it has not taken a new one; empty: all is well.
+  certificateError @22 :Text;
 
   struct Option {
     name @0 :Text;
@@ -1098,6 +1151,7 @@ struct RepairRow {
   keysTotal @4 :UInt64;
   running @5 :Bool;            # A comparison is under way.
   equal @6 :Bool;              # The last comparison found no difference.
+  knownMs @7 :Int64;           # since the holder began to compare itself with the peer; 0: not known
 }
 
 struct KeyspaceInfo {

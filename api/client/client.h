@@ -125,6 +125,8 @@ class Client {
   // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if
   // none does.
   Result<ClusterStatus> status(std::string keyspace = "default");
+  // What needs attention, and what to do about it. It works with nodes of every version.
+  Result<Diagnosis> doctor();
   Result<RingInfo> ring();
   Result<NodeInfo> info();
   Result<std::vector<GossipRow>> gossip();

@@ -9,11 +9,14 @@
 namespace parley::client::wire {
 
 PARLEY_FIELDS(StatusRow, address, status, node, rack, dc, load_bytes, owns, hints_for, tokens,
-              faults, client_port, free_bytes, capacity_bytes);
-PARLEY_FIELDS(WaitingRow, address, node, waits_for);
+              faults, client_port, free_bytes, capacity_bytes, name, version, refusal, not_ready,
+              asked_name, certificate_expires_ms, certificate_error, clock_ahead_ms, has_clock);
+PARLEY_FIELDS(WaitingRow, address, node, waits_for, name);
 PARLEY_FIELDS(PurgeStatus, erased_to_ms, target_ms, running, held_up_by, reason, old_disks);
 PARLEY_FIELDS(ClusterStatus, nodes, ring_digest, views_agree, cluster_name, cluster_id, no_answer,
               spreads_over_racks, waiting, purge, layout, missed_change);
+PARLEY_FIELDS(Finding, id, severity, summary, cure, nodes, keyspaces);
+PARLEY_FIELDS(Diagnosis, severity, cluster, seen_by, members, members_up, findings);
 
 PARLEY_FIELDS(RingRow, slot, node, address, rack);
 PARLEY_FIELDS(RingInfo, digest, vnodes);
@@ -26,11 +29,12 @@ PARLEY_FIELDS(WorkRow, op, level, ok, refused, unknown, seconds_sum, buckets);
 PARLEY_FIELDS(decltype(NodeInfo::options)::value_type, name, value);
 PARLEY_FIELDS(NodeInfo, node, address, version, cluster_name, cluster_id, storage_id, data_dir,
               client_port, peer_port, http_port, generation, uptime_ms, load_bytes, hints, rack, dc,
-              ready, options, work);
+              ready, options, work, name, asked_name, certificate_expires_ms, certificate_error);
 PARLEY_FIELDS(GossipRow, node, address, liveness, generation, incarnation, last_heard_ms, rtt_ms,
               view_digest, ring_digest);
 PARLEY_FIELDS(HintRow, holder, target, target_node, hints, sole_hints, bytes, oldest_ms);
-PARLEY_FIELDS(RepairRow, holder, peer, last_sync_ms, keys_last, keys_total, running, equal);
+PARLEY_FIELDS(RepairRow, holder, peer, last_sync_ms, keys_last, keys_total, running, equal,
+              known_ms);
 
 PARLEY_FIELDS(KeyspaceInfo, name, id, conflict_rule, read_level, write_level, replication_factor,
               version, ttl_ms, later_factor, dropped_at_ms, is_truncated, feed_bytes);
@@ -41,15 +45,16 @@ PARLEY_FIELDS(KeyspaceSettings, replication_factor, conflict_rule, read_level, w
 PARLEY_FIELDS(SlotSum, sum, witness);
 PARLEY_FIELDS(SlotSums, keyspace_id, slots);
 
-PARLEY_FIELDS(RingOrder, word, nodes, rack, vnodes, ring);
-PARLEY_FIELDS(RingPlanRow, address, node, serves, owns, owns_after, gains_bytes, loses_bytes);
-PARLEY_FIELDS(RingPlanKeyspace, name, copies, copies_after, lost_most, lost_all);
+PARLEY_FIELDS(RingOrder, word, nodes, rack, vnodes, ring, racks);
+PARLEY_FIELDS(RingPlanRow, address, node, serves, owns, owns_after, gains_bytes, loses_bytes, rack);
+PARLEY_FIELDS(RingPlanKeyspace, name, copies, copies_after, lost_most, lost_all, level_warning,
+              levels_fail);
 PARLEY_FIELDS(RingPlan, address, node, state, others, copies, copies_after, moving, own, is_over,
               lost_some, lost_most, lost_all, ring, obstacle, racks, racks_after, has_layout,
               keyspaces);
 PARLEY_FIELDS(RingChangeRow, address, node, gains, copied, has_all);
 PARLEY_FIELDS(RingChange, kind, address, node, state, is_last, copied, left_ms, can_end, rows,
-              no_answer, nodes, keyspace, factor, factor_after, has_layout);
+              no_answer, nodes, keyspace, factor, factor_after, has_layout, waits_for);
 PARLEY_FIELDS(RingEvent, at_ms, what, address, node, rack, vnodes, nodes, ring_digest);
 
 PARLEY_FIELDS(ConflictRow, key, versions);

@@ -25,11 +25,22 @@ struct StatusRow {
   std::uint16_t client_port = 0;
   std::uint64_t free_bytes = 0;      // room on its disk until it refuses writes
   std::uint64_t capacity_bytes = 0;  // the size of that disk; 0: neither number is known
+  std::string name = {};             // empty: it has none
+  std::string version = {};          // empty: not known
+  std::string refusal = {};          // why it and the node asked refuse each other
+  // The next four are as it last reported them.
+  std::string not_ready = {};   // what it is waiting for
+  std::string asked_name = {};  // as in NodeInfo, like the next two
+  std::uint64_t certificate_expires_ms = 0;
+  std::string certificate_error = {};
+  std::int64_t clock_ahead_ms = 0;  // at least, of the clock of the node asked
+  bool has_clock = false;           // it has just told its time, so that number is known
 };
 // A node that is to join, and has to wait.
 struct WaitingRow {
   std::string address, node;
   std::string waits_for;  // as its own log says it
+  std::string name = {};
   bool operator==(const WaitingRow&) const = default;
 };
 // Times are milliseconds since 1970.
@@ -55,6 +66,21 @@ struct ClusterStatus {
   PurgeStatus purge = {};
   std::uint64_t layout = 0;                     // its number; 0: some member is too old for one
   std::vector<std::string> missed_change = {};  // addresses of members that have yet to catch up
+};
+// Nodes are called by their name, or by their address if they have none.
+struct Finding {
+  std::string id;             // keeps its meaning; docs/operate/doctor.md lists them
+  std::string severity;       // "critical", "warning" or "notice"
+  std::string summary, cure;  // for people
+  std::vector<std::string> nodes = {}, keyspaces = {};  // all that it concerns
+  bool operator==(const Finding&) const = default;
+};
+struct Diagnosis {
+  std::string severity;  // "critical" or "warning" if a finding is, and otherwise "ok"
+  std::string cluster, seen_by;
+  std::uint32_t members = 0, members_up = 0;  // 0: the node asked knows none yet
+  std::vector<Finding> findings;              // the most severe first, and each id at most once
+  bool is_ok() const { return severity == "ok"; }
 };
 // What the nodes said that are up and answered in time, and the addresses of those that did not.
 template <typename Row>
@@ -109,6 +135,10 @@ struct NodeInfo {
   std::string rack, dc, ready;                               // "ready", or why not
   std::vector<std::pair<std::string, std::string>> options;  // name, value
   std::vector<WorkRow> work;
+  std::string name = {};        // empty: it has none
+  std::string asked_name = {};  // its --name, which differs if another member has that name
+  std::uint64_t certificate_expires_ms = 0;  // since 1970: the earliest end in --tls-cert; 0: none
+  std::string certificate_error = {};        // why it is unusable, or why a new one was not taken
 };
 struct GossipRow {
   std::string node, address, liveness;
@@ -129,6 +159,7 @@ struct RepairRow {
   std::int64_t last_sync_ms = -1;
   std::uint64_t keys_last = 0, keys_total = 0;
   bool running = false, equal = false;
+  std::int64_t known_ms = 0;  // since the holder began to compare itself with it; 0: not known
 };
 struct KeyspaceInfo {
   std::string name, id, conflict_rule, read_level, write_level;
@@ -179,13 +210,17 @@ enum class RingWord : std::uint8_t {
   TellJoin = 8,
   Recover = 9,
   Undo = 10,
+  TellRacks = 11,
+  EnableRacks = 12,
+  AbortRacks = 13,
 };
 struct RingOrder {
   RingWord word = RingWord::Tell;
-  std::vector<std::string> nodes;  // several only of those that are lost
-  std::string rack;                // Shift, TellJoin; empty: as it is
-  std::uint32_t vnodes = 0;        // the same
-  std::string ring = {};           // as the plan named it: refused if it is another one by now
+  std::vector<std::string> nodes;       // several only of those that are lost
+  std::string rack;                     // Shift, TellJoin; empty: as it is
+  std::uint32_t vnodes = 0;             // the same
+  std::string ring = {};                // as the plan named it: refused if it is another one by now
+  std::vector<std::string> racks = {};  // TellRacks, EnableRacks: one for each of `nodes`
   bool operator==(const RingOrder&) const = default;
 };
 
@@ -196,12 +231,15 @@ struct RingPlanRow {
   double owns = 0, owns_after = 0;  // share of the keys, as in StatusRow
   std::uint64_t gains_bytes = 0;    // roughly
   std::uint64_t loses_bytes = 0;
+  std::string rack = {};  // after the change
   bool operator==(const RingPlanRow&) const = default;
 };
 struct RingPlanKeyspace {
   std::string name;
   std::uint32_t copies = 0, copies_after = 0;
   double lost_most = 0, lost_all = 0;
+  std::string level_warning = {};  // what the change means for its default levels
+  bool levels_fail = false;        // requests at a default level fail afterwards
   bool operator==(const RingPlanKeyspace&) const = default;
 };
 struct RingPlan {
@@ -224,7 +262,16 @@ struct RingPlan {
 };
 
 // What changes at the moment.
-enum class RingChangeKind : std::uint8_t { None, Join, Leave, Removal, Shift, Rebuild, Factor };
+enum class RingChangeKind : std::uint8_t {
+  None,
+  Join,
+  Leave,
+  Removal,
+  Shift,
+  Rebuild,
+  Factor,
+  Racks
+};
 struct RingChangeRow {
   std::string address, node;
   double gains = 0;   // share of the keys
@@ -246,6 +293,7 @@ struct RingChange {
   std::string keyspace = {};               // whose factor changes
   std::uint32_t factor = 0, factor_after = 0;
   bool has_layout = false;
+  std::vector<std::string> waits_for = {};  // addresses of the members that block it
   // If the nodes that gain keys do not answer, nobody knows how far they are.
   bool knows_progress() const { return !rows.empty() || no_answer.empty(); }
   bool operator==(const RingChange&) const = default;

@@ -48,7 +48,7 @@ ConflictPage read_struct(schema::Admin::ConflictsResults::Reader in) {
 void write_struct(const RingOrder& in, schema::RingOrder::Builder out) { write_fields(in, out); }
 
 std::optional<RingOrder> read_struct(schema::RingOrder::Reader in) {
-  if (in.getWord() > schema::RingOrder::Word::UNDO) return std::nullopt;
+  if (in.getWord() > schema::RingOrder::Word::ABORT_RACKS) return std::nullopt;
   return read_fields<RingOrder>(in);
 }
 

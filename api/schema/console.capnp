@@ -30,7 +30,17 @@ struct Cluster {
   waiting @18 :List(Waiting);   # nodes that are to join, and have to wait
   change @19 :Change;           # missing while no node joins, leaves, shifts or rebuilds itself
   keyspaces @20 :List(Keyspace);  # by name, and those in the trash last
+  findings @21 :List(Finding);  # those of `parley doctor`
 
+  # As Diagnosis.Finding of parley.capnp.
+  struct Finding {
+    id @0 :Text;
+    severity @1 :Text;
+    summary @2 :Text;
+    cure @3 :Text;
+    nodes @4 :List(Text);
+    keyspaces @5 :List(Text);
+  }
   struct Keyspace {
     name @0 :Text;
     factor @1 :UInt32;
@@ -68,6 +78,7 @@ struct Cluster {
     faultCount @23 :Float64;    # as it last said
     freeBytes @24 :Float64;     # room on its disk until it refuses writes
     capacityBytes @25 :Float64; # the size of that disk; 0: neither number is known
+    name @26 :Text;             # empty: it has none
   }
   struct Change {
     kind @0 :Kind;
@@ -84,11 +95,13 @@ struct Cluster {
       shift @4;
       rebuild @5;
       factor @6;                # of a keyspace: see Keyspace.laterFactor
+      racks @7;                 # are being turned on
     }
   }
   struct Waiting {
     address @0 :Text;
     waitsFor @1 :Text;          # as its own log says it
+    name @2 :Text;
   }
   struct Fault {
     id @0 :Float64;

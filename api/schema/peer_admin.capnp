@@ -43,6 +43,7 @@ struct RepairStatusReply {
     keysTotal @3 :UInt64;
     running @4 :Bool;
     equal @5 :Bool;
+    knownMs @6 :Int64;      # since it began to compare itself with the peer
   }
 }
 
@@ -114,10 +115,17 @@ struct LoadReply {
   waiting @2 :List(Waiting);  # who asked this node to let it join, and has to wait
   freeBytes @3 :UInt64;     # until writes are refused
   capacityBytes @4 :UInt64; # of the disk; 0: neither number is known
+  wallMs @5 :Int64;         # Unix time by its clock; 0: not told
+  version @6 :Text;         # as in ClusterStatus.Row of parley.capnp, like the next four
+  notReady @7 :Text;
+  askedName @8 :Text;
+  certificateExpiresMs @9 :UInt64;
+  certificateError @10 :Text;
 
   struct Waiting {
     address @0 :Text;
     node @1 :Text;
     waitsFor @2 :Text;      # in its own words
+    name @3 :Text;
   }
 }

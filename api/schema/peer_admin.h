@@ -31,6 +31,7 @@ struct PeerSyncRow {
   std::int64_t last_sync_ms = -1;
   std::uint64_t keys_last = 0, keys_total = 0;
   bool running = false, equal = false;
+  std::int64_t known_ms = 0;
   bool operator==(const PeerSyncRow&) const = default;
 };
 
@@ -94,6 +95,11 @@ struct PeerLoad {
   std::uint64_t bytes_on_disk = 0, faults = 0;
   std::vector<client::WaitingRow> waiting = {};      // who asked this node to let it join
   std::uint64_t free_bytes = 0, capacity_bytes = 0;  // as in StatusRow
+  WallTime wall = {};                                // 0: not told
+  // The rest is as in StatusRow too.
+  std::string version = {}, not_ready = {}, asked_name = {};
+  std::uint64_t certificate_expires_ms = 0;
+  std::string certificate_error = {};
   bool operator==(const PeerLoad&) const = default;
 };
 Bytes encode_load_reply(const PeerLoad& load);
@@ -129,11 +135,13 @@ Result<ConflictPart> decode_conflict_part(ByteView bytes);
 namespace parley::client::wire {
 
 PARLEY_FIELDS(api::PeerHintTotal, target, hints, sole_hints, bytes, oldest_ms);
-PARLEY_FIELDS(api::PeerSyncRow, peer, last_sync_ms, keys_last, keys_total, running, equal);
+PARLEY_FIELDS(api::PeerSyncRow, peer, last_sync_ms, keys_last, keys_total, running, equal,
+              known_ms);
 PARLEY_FIELDS(api::PeerTaken, has_all, gains, filled, keeps, kept_filled, since_ms, filled_first,
               is_full);
 PARLEY_FIELDS(api::PeerRingEvent, at_ms, what, node, address, rack, vnodes, nodes, ring_digest);
-PARLEY_FIELDS(api::PeerLoad, bytes, faults, waiting, free_bytes, capacity_bytes);
+PARLEY_FIELDS(api::PeerLoad, bytes, faults, waiting, free_bytes, capacity_bytes, wall_ms, version,
+              not_ready, asked_name, certificate_expires_ms, certificate_error);
 PARLEY_FIELDS(api::ConflictQuestion, keyspace, after, rows_most, time_ms);
 PARLEY_FIELDS(api::FoundConflict, key, set);
 PARLEY_FIELDS(api::ConflictPart, rows, scanned_to, ended);

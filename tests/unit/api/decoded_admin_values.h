@@ -19,10 +19,20 @@ inline Values status_row(const StatusRow& in) {
           {"faults", in.faults},
           {"clientPort", in.client_port},
           {"freeBytes", in.free_bytes},
-          {"capacityBytes", in.capacity_bytes}};
+          {"capacityBytes", in.capacity_bytes},
+          {"name", in.name},
+          {"version", in.version},
+          {"refusal", in.refusal},
+          {"notReady", in.not_ready},
+          {"askedName", in.asked_name},
+          {"certificateExpiresMs", in.certificate_expires_ms},
+          {"certificateError", in.certificate_error},
+          {"clockAheadMs", in.clock_ahead_ms},
+          {"hasClock", in.has_clock}};
 }
 inline Values waiting_row(const WaitingRow& in) {
-  return {{"address", in.address}, {"node", in.node}, {"waitsFor", in.waits_for}};
+  return {
+      {"address", in.address}, {"node", in.node}, {"waitsFor", in.waits_for}, {"name", in.name}};
 }
 inline Values purge_status(const PurgeStatus& in) {
   return {{"erasedToMs", in.erased_to_ms}, {"targetMs", in.target_ms}, {"running", in.running},
@@ -40,6 +50,15 @@ inline Values cluster_status(const ClusterStatus& in) {
           {"purge", purge_status(in.purge)},
           {"layout", in.layout},
           {"missedChange", in.missed_change}};
+}
+inline Values finding(const Finding& in) {
+  return {{"id", in.id},     {"severity", in.severity}, {"summary", in.summary},
+          {"cure", in.cure}, {"nodes", in.nodes},       {"keyspaces", in.keyspaces}};
+}
+inline Values diagnosis(const Diagnosis& in) {
+  return {{"severity", in.severity},    {"cluster", in.cluster},
+          {"seenBy", in.seen_by},       {"members", in.members},
+          {"membersUp", in.members_up}, {"findings", each(in.findings, finding)}};
 }
 inline Values ring_row(const RingRow& in) {
   return {{"slot", in.slot}, {"node", in.node}, {"address", in.address}, {"rack", in.rack}};
@@ -97,7 +116,11 @@ inline Values node_info(const NodeInfo& in) {
           {"dc", in.dc},
           {"ready", in.ready},
           {"options", each(in.options, option)},
-          {"work", each(in.work, work_row)}};
+          {"work", each(in.work, work_row)},
+          {"name", in.name},
+          {"askedName", in.asked_name},
+          {"certificateExpiresMs", in.certificate_expires_ms},
+          {"certificateError", in.certificate_error}};
 }
 inline Values gossip_row(const GossipRow& in) {
   return {{"node", in.node},
@@ -122,7 +145,8 @@ inline Values repair_row(const RepairRow& in) {
           {"keysLast", in.keys_last},
           {"keysTotal", in.keys_total},
           {"running", in.running},
-          {"equal", in.equal}};
+          {"equal", in.equal},
+          {"knownMs", in.known_ms}};
 }
 inline Values conflict_row(const ConflictRow& in) {
   return {{"key", in.key}, {"versions", in.versions}};
@@ -206,25 +230,27 @@ inline Values ring_order(const RingOrder& in) {
                                     {Shift, "shift"},
                                     {TellJoin, "tellJoin"},
                                     {Recover, "recover"},
-                                    {Undo, "undo"}});
-  return {{"word", word},
-          {"nodes", in.nodes},
-          {"rack", in.rack},
-          {"vnodes", in.vnodes},
-          {"ring", in.ring}};
+                                    {Undo, "undo"},
+                                    {TellRacks, "tellRacks"},
+                                    {EnableRacks, "enableRacks"},
+                                    {AbortRacks, "abortRacks"}});
+  return {{"word", word},        {"nodes", in.nodes}, {"rack", in.rack},
+          {"vnodes", in.vnodes}, {"ring", in.ring},   {"racks", in.racks}};
 }
 inline Values plan_row(const RingPlanRow& in) {
-  return {{"address", in.address},       {"node", in.node},
-          {"serves", in.serves},         {"owns", in.owns},
-          {"ownsAfter", in.owns_after},  {"gainsBytes", in.gains_bytes},
-          {"losesBytes", in.loses_bytes}};
+  return {{"address", in.address},        {"node", in.node},
+          {"serves", in.serves},          {"owns", in.owns},
+          {"ownsAfter", in.owns_after},   {"gainsBytes", in.gains_bytes},
+          {"losesBytes", in.loses_bytes}, {"rack", in.rack}};
 }
 inline Values plan_keyspace(const RingPlanKeyspace& in) {
   return {{"name", in.name},
           {"copies", in.copies},
           {"copiesAfter", in.copies_after},
           {"lostMost", in.lost_most},
-          {"lostAll", in.lost_all}};
+          {"lostAll", in.lost_all},
+          {"levelWarning", in.level_warning},
+          {"levelsFail", in.levels_fail}};
 }
 inline Values ring_plan(const RingPlan& in) {
   return {{"address", in.address},
@@ -261,7 +287,8 @@ inline Values ring_change(const RingChange& in) {
                                     {Removal, "removal"},
                                     {Shift, "shift"},
                                     {Rebuild, "rebuild"},
-                                    {Factor, "factor"}});
+                                    {Factor, "factor"},
+                                    {Racks, "racks"}});
   return {{"kind", kind},
           {"address", in.address},
           {"node", in.node},
@@ -275,7 +302,8 @@ inline Values ring_change(const RingChange& in) {
           {"keyspace", in.keyspace},
           {"factor", in.factor},
           {"factorAfter", in.factor_after},
-          {"hasLayout", in.has_layout}};
+          {"hasLayout", in.has_layout},
+          {"waitsFor", in.waits_for}};
 }
 inline Values ring_event(const RingEvent& in) {
   using enum RingEventKind;
@@ -325,7 +353,8 @@ inline Values hint_total(const api::PeerHintTotal& in) {
 }
 inline Values sync_row(const api::PeerSyncRow& in) {
   return {{"peer", in.peer.view()},     {"lastSyncMs", in.last_sync_ms}, {"keysLast", in.keys_last},
-          {"keysTotal", in.keys_total}, {"running", in.running},         {"equal", in.equal}};
+          {"keysTotal", in.keys_total}, {"running", in.running},         {"equal", in.equal},
+          {"knownMs", in.known_ms}};
 }
 inline Values change_request(const RingOrder& in) {
   return {{"what", in.word}, {"rack", in.rack}, {"vnodes", in.vnodes}};
@@ -351,7 +380,13 @@ inline Values load(const api::PeerLoad& in) {
           {"faults", in.faults},
           {"waiting", each(in.waiting, waiting_row)},
           {"freeBytes", in.free_bytes},
-          {"capacityBytes", in.capacity_bytes}};
+          {"capacityBytes", in.capacity_bytes},
+          {"wallMs", in.wall.millis},
+          {"version", in.version},
+          {"notReady", in.not_ready},
+          {"askedName", in.asked_name},
+          {"certificateExpiresMs", in.certificate_expires_ms},
+          {"certificateError", in.certificate_error}};
 }
 inline Values conflict_question(const api::ConflictQuestion& in) {
   return {{"keyspace", in.keyspace.view()},

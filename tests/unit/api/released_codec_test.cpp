@@ -74,6 +74,7 @@ CodecChecks admin_codecs() {
   using namespace decoded;
   return {admin_codec<schema::ClusterStatus>(cluster_status),
           admin_codec<schema::PurgeStatus>(purge_status),
+          admin_codec<schema::Diagnosis>(diagnosis),
           admin_codec<schema::RingInfo>(ring_info),
           admin_codec<schema::ReplicaAddress>(replica_address),
           admin_codec<schema::InspectResult>(inspect_result),
