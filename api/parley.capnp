@@ -622,7 +622,7 @@ interface Admin {
   # The hints that all nodes keep, by holder and target.
   hints @6 (timeoutMs :UInt32)
       -> (rows :List(HintRow), failure :Failure, noAnswer :List(Text)) $right(observe);
-  # Drops hints on all nodes that are up. `target` is an address or a node id; if it is empty, the
+  # Drops hints on all nodes that are up. `target` is a name, address or id; if it is empty, the
   # hints for all nodes are meant. Hints that may be the only copy of an acknowledged write stay.
   dropHints @7 (target :Text, timeoutMs :UInt32) -> (dropped :UInt64, failure :Failure)
       $right(admin);
@@ -772,7 +772,7 @@ struct NodeSecurity {
 
 struct RingOrder {
   word @0 :Word;
-  nodes @1 :List(Text);        # Each is an address, an address with a port, or an id. Only orders
+  nodes @1 :List(Text);        # Each is a name, an address, one with a port, or an id. Only orders
                                # about lost nodes or racks may name several.
   rack @2 :Text;               # shift and plans: the wanted rack; empty: the present one
   vnodes @3 :UInt32;           # the same: the wanted number of virtual nodes; 0: the present one
@@ -898,6 +898,7 @@ struct RingEvent {
   vnodes @5 :UInt32;           # how many it has from then on
   nodes @6 :UInt32;            # how many nodes own keys from then on
   ringDigest @7 :Text;
+  name @8 :Text;               # the last one that the node has had; empty: none
 
   enum What {
     joined @0;

@@ -13,6 +13,17 @@ std::optional<std::uint8_t> take_item(ByteReader& items) {
   return items.ok() ? std::optional(tag) : std::nullopt;
 }
 
+// The items from the first one on whose tag is at least `tag`.
+ByteView items_from(ByteView items, unsigned tag) {
+  for (ByteReader in(items); in.left() > 0;) {
+    const ByteView rest = items.substr(items.size() - in.left());
+    const auto next = take_item(in);
+    if (!next) break;
+    if (*next >= tag) return rest;
+  }
+  return items.substr(items.size());
+}
+
 }  // namespace
 
 bool are_items(ByteView bytes) {
@@ -29,6 +40,24 @@ bool are_items(ByteView bytes) {
 std::optional<std::uint8_t> first_tag(ByteView items) {
   ByteReader in(items);
   return take_item(in);
+}
+
+ByteView find_item(ByteView items, std::uint8_t tag) {
+  ByteReader in(items_from(items, tag));
+  if (in.left() == 0 || in.number<std::uint8_t>() != tag) return {};
+  return in.raw(in.number<std::uint16_t>());
+}
+
+Bytes with_item(ByteView items, std::uint8_t tag, ByteView contents) {
+  ByteWriter out;
+  out.raw(items.substr(0, items.size() - items_from(items, tag).size()));
+  if (!contents.empty()) {
+    out.number(tag);
+    out.number(static_cast<std::uint16_t>(contents.size()));
+    out.raw(contents);
+  }
+  out.raw(items_from(items, tag + 1U));
+  return out.take();
 }
 
 }  // namespace parley

@@ -13,5 +13,8 @@ namespace parley {
 bool are_items(ByteView bytes);
 // The least tag; nullopt: there is no item.
 std::optional<std::uint8_t> first_tag(ByteView items);
+// The contents of that item. To these two, an empty item is the same as none.
+ByteView find_item(ByteView items, std::uint8_t tag);
+Bytes with_item(ByteView items, std::uint8_t tag, ByteView contents);
 
 }  // namespace parley

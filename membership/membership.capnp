@@ -9,7 +9,9 @@ struct JoinAsk {
   node @0 :Data;
   clusterName @1 :Text;
   wouldFound @2 :Bool;      # the sender is the first of its own seeds
-  at @3 :Text;              # where peers reach the sender: ADDRESS:PORT
+  # Where peers reach the sender: ADDRESS:PORT. One that goes by names says NAME@ADDRESS:PORT, in
+  # which versions without names find no member's address.
+  at @3 :Text;
   replaces @4 :Text;        # the member whose place its operator wants it to take; empty: not said
   features @5 :UInt16;      # that the sender has (features.h)
   waitsFor @6 :Text;        # why its last attempt to join ended, for people; empty: there was none

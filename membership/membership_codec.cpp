@@ -1,5 +1,6 @@
 #include "membership/membership_codec.h"
 
+#include "base/text.h"
 #include "membership/flat_codec.h"
 #include "membership/layout/layout_codec.h"
 #include "membership/membership.capnp.h"
@@ -89,7 +90,7 @@ Bytes encode_join_ask(const JoinAsk& m) {
   out.setNode(data_of(m.node.view()));
   out.setClusterName(m.cluster_name);
   out.setWouldFound(m.would_found);
-  out.setAt(m.at);
+  out.setAt(m.name ? *m.name + "@" + m.at : m.at);
   out.setReplaces(m.replaces);
   out.setFeatures(m.features);
   out.setWaitsFor(m.waits_for);
@@ -101,9 +102,15 @@ Result<JoinAsk> decode_join_ask(ByteView bytes) {
       read_flat<wire::JoinAsk>(bytes, [](wire::JoinAsk::Reader in) -> std::optional<JoinAsk> {
         const auto node = read_id<NodeId>(in.getNode());
         if (!node) return std::nullopt;
-        return JoinAsk{*node,           in.getClusterName(), in.getWouldFound(),
-                       in.getAt(),      in.getReplaces(),    in.getFeatures(),
-                       in.getWaitsFor()};
+        JoinAsk m{*node,           in.getClusterName(), in.getWouldFound(),
+                  in.getAt(),      in.getReplaces(),    in.getFeatures(),
+                  in.getWaitsFor()};
+        if (const auto end = m.at.find('@'); end != std::string::npos) {
+          m.name = m.at.substr(0, end);
+          m.at.erase(0, end + 1);
+          if (!m.name->empty() && !is_name(*m.name)) return std::nullopt;
+        }
+        return m;
       }));
 }
 

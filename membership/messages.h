@@ -1,6 +1,7 @@
 // What membership says over streams, apart from the bytes (membership_codec.h).
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ struct JoinAsk {
   std::string replaces = {};  // the member whose place it is to take, as its operator named it
   Features features = kFeatures;
   std::string waits_for = {};  // why its last attempt ended, for people
+  // Its name, perhaps the empty one, if it goes by names: `at` then gives it nobody's place.
+  std::optional<std::string> name = std::nullopt;
   bool operator==(const JoinAsk&) const = default;
 };
 

@@ -190,7 +190,7 @@ function(parley_sim_tests)
   target_link_libraries(test_sim PRIVATE parley_simulator)
   # All features at once, so that every pair meets; then as `./dev sim` draws them.
   parley_sim_seeds(.all_features 1 2 --clients 1 --seconds 20
-    --features racks,scans,changes,sizes,purges,secured,serial,eventual)
+    --features racks,scans,changes,sizes,purges,secured,serial,eventual,names)
   parley_sim_seeds(.drawn 101 10 --seconds 30)
   # The clients of serial keys and batches take most of a run's time, and have sets of their own.
   set(plain --serial no --eventual no)
@@ -213,6 +213,8 @@ function(parley_sim_tests)
   # The same while addresses change, and disks, links and clocks fail.
   parley_sim_seeds(.changes_amid_moves 4005001 15 ${plain} --change-pause 1500 --pause 5000
     --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
+  parley_sim_seeds(.names 4014001 8 --features names --clients 1 --seconds 30
+    --faults wipe,join,${crashes})
   parley_sim_seeds(.absent 4006001 20 ${plain} --seconds 10 --faults absent,factor)
   # TLS, sealed gossip, users and rotations, with an outsider on the network.
   parley_sim_seeds(.secured 4007001 3 ${plain} --secured yes --seconds 40 --twice)

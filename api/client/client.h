@@ -134,7 +134,7 @@ class Client {
   Result<InspectResult> inspect(Bytes key, std::string keyspace = "default");
   // Of every node that is up, asked through the one connected to.
   Result<Gathered<HintRow>> hints();
-  // How many were dropped, over all nodes that are up. `target`: an address or a node id; empty:
+  // How many were dropped, over all nodes that are up. `target`: a name, address or id; empty:
   // all targets. Hints that may be the only copy of an acknowledged write stay. Error Unknown: some
   // node that is up did not answer and may still hold hints.
   Result<std::uint64_t> drop_hints(std::string target);

@@ -3,6 +3,7 @@
 #include "api/node/option_names.h"
 #include "base/address.h"
 #include "base/text.h"
+#include "membership/layout/names.h"
 #include "membership/topology/replacement.h"
 
 namespace parley::api {
@@ -114,6 +115,10 @@ Status NodeConfig::check() const {
       return invalid(std::string(name) + " must be 1 to " + std::to_string(kNameBytesMost) +
                      " letters, digits, '-', '_' or '.'");
     }
+  }
+  if (!node_name.empty()) {
+    const Status valid = membership::check_node_name(node_name);
+    if (!valid.ok()) return invalid("--name " + valid.error().message);
   }
   if (!replace.empty()) {
     const Status named = membership::check_member_name(replace);

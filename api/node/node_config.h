@@ -49,6 +49,7 @@ struct NodeConfig {
   bool found = false;
   // While the data directory is empty: the member that is lost, and whose place this node takes.
   std::string replace;
+  std::string node_name;  // --name; empty: none
   std::string cluster = "parley";
   // Of the keyspace `default`, if this node founds the cluster; else what the founder said holds.
   std::optional<membership::ConflictRule> conflict_rule;

@@ -1,5 +1,7 @@
 #include "api/node/self_description.h"
 
+#include "membership/layout/names.h"
+
 namespace parley::api {
 
 membership::NodeRecord own_record(const NodeConfig& config, const NodeIdentity& identity) {
@@ -24,6 +26,7 @@ membership::GossiperStart own_start(const NodeConfig& config, const NodeIdentity
   start.bind_port = config.peer_port;
   start.found = config.found;
   start.replaces = config.replace;
+  start.name = config.node_name;
   start.vnodes = config.vnodes;
   start.conflict_rule = config.conflict_rule;
   start.ended_well = identity.ended_well;
@@ -41,7 +44,9 @@ client::NodeInfo own_info(const NodeConfig& config, const NodeIdentity& identity
   info.version = PARLEY_VERSION;
   info.cluster_name = config.cluster;
   info.rack = config.rack;
+  info.asked_name = config.node_name;
   if (view != nullptr) {
+    info.name = name_of(*view, identity.node);
     info.cluster_id = to_text(view->cluster);
     // Not always what was asked for (LocalMember::keep_rack).
     if (const auto* self = view->find(identity.node)) info.rack = self->record.rack;

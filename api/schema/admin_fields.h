@@ -55,7 +55,7 @@ PARLEY_FIELDS(RingPlan, address, node, state, others, copies, copies_after, movi
 PARLEY_FIELDS(RingChangeRow, address, node, gains, copied, has_all);
 PARLEY_FIELDS(RingChange, kind, address, node, state, is_last, copied, left_ms, can_end, rows,
               no_answer, nodes, keyspace, factor, factor_after, has_layout, waits_for);
-PARLEY_FIELDS(RingEvent, at_ms, what, address, node, rack, vnodes, nodes, ring_digest);
+PARLEY_FIELDS(RingEvent, at_ms, what, address, node, rack, vnodes, nodes, ring_digest, name);
 
 PARLEY_FIELDS(ConflictRow, key, versions);
 PARLEY_FIELDS(ConflictPage, rows, next, no_answer);

@@ -307,6 +307,7 @@ struct RingEvent {
   std::string address, node, rack;
   std::uint32_t vnodes = 0, nodes = 0;  // from then on: its own, and how many nodes own keys
   std::string ring_digest;
+  std::string name = {};  // the last one that the node has had
   bool operator==(const RingEvent&) const = default;
 };
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "membership/layout/names.h"
 #include "membership/membership_codec.h"
 
 namespace parley::membership {
@@ -50,7 +51,8 @@ void Founder::found() {
   local.records.merge(
       default_keyspace(local.cluster.id, start.conflict_rule.value_or(ConflictRule::Siblings)));
   if (has_feature(start.features, Feature::Layout)) {
-    Layout first = first_layout({self}, local.records.all_keyspaces().front().record);
+    Layout first =
+        first_layout({with_name(self, start.name)}, local.records.all_keyspaces().front().record);
     first.members.front().disk = local.voter.disk;
     first.redis_compat = start.redis_compat;
     local.records.merge(std::make_shared<const Layout>(std::move(first)));

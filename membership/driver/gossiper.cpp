@@ -13,6 +13,7 @@
 
 #include "membership/driver/consent_bridge.h"
 #include "membership/driver/joiner.h"
+#include "membership/driver/name_claim.h"
 #include "membership/driver/seed_search.h"
 #include "membership/driver/swim_driver.h"
 
@@ -110,6 +111,7 @@ class GossiperDriver final : public Gossiper {
   ViewPublisher views_;
   ClockCheck clocks_;
   LayoutFollower layouts_;
+  NameClaim name_claim_{world_, views_, layouts_};
   SwimDriver swim_driver_;
   JoinService joins_;
   RecordSync sync_;

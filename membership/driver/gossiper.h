@@ -64,6 +64,7 @@ struct GossiperStart {
   std::function<void(Generation later)> in_doubt = nullptr;
   Features features = kFeatures;  // that this node tells the others of
   bool redis_compat = false;      // --redis-compat, if this node founds the cluster
+  std::string name = {};          // --name (layout/names.h)
 };
 
 // One row of `parley gossip`.

@@ -125,7 +125,8 @@ std::optional<Error> JoinService::lacks_expiry(const JoinAsk& ask) const {
                                        " does not know: start a newer version"};
 }
 
-// An address alone proves a place only if the question comes from there.
+// An address alone proves a place only if the question comes from there, and from a node that does
+// not go by names.
 Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::string& from) const {
   const LocalMember& local = world_.local;
   const ViewPtr& view = views_.latest();
@@ -141,11 +142,11 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
     const Member* member = view ? view->find(node) : nullptr;
     return !view || (member != nullptr && (member->is_up() || moves(*member)));
   };
-  const auto found =
-      find_place(local.records.nodes(), at.address == from ? at : Endpoint{}, ask.replaces, is_up,
-                 [&view](const NodeId& one, const NodeId& other) {
-                   return !view || share_keys(*view, one, other);
-                 });
+  const bool by_address = !ask.name && at.address == from;
+  const auto found = find_place(local.records.nodes(), by_address ? at : Endpoint{}, ask.replaces,
+                                is_up, [&view](const NodeId& one, const NodeId& other) {
+                                  return !view || share_keys(*view, one, other);
+                                });
   if (!found.ok()) return found.error();
   JoinAskReply reply;
   reply.place = found->verdict;
@@ -156,6 +157,7 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
   reply.cluster = local.cluster.id;
   reply.cluster_name = world_.start.cluster_name;
   reply.nodes = {member};
+  if (ask.name) reply.layout = local.records.layout_news().brief();
   reply.place_generation = member.generation;
   const auto peer = swim_.peers().find(member.node);
   if (peer != swim_.peers().end()) {

@@ -1,8 +1,10 @@
 #include "membership/driver/joiner.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "membership/driver/dismissal.h"
+#include "membership/layout/names.h"
 #include "membership/membership_codec.h"
 
 namespace parley::membership {
@@ -30,7 +32,8 @@ void Joiner::start(bool gave_up) {
   options.cluster_name = world_.start.cluster_name;
   options.seeds = world_.seeds();
   options.found = world_.start.found;
-  options.replaces = !world_.start.replaces.empty();
+  options.replaces = world_.start.replaces;
+  options.name = world_.start.name;
   options.copies = !local.self.serves;
   options.gave_up = gave_up;
   options.retry = world_.options.join_retry();
@@ -57,7 +60,9 @@ void Joiner::tick() {
 }
 
 void Joiner::carry_out(const JoinOutbox& out) {
-  for (const Endpoint& seed : out.asks) ask_seed(seed);
+  for (const Endpoint& seed : out.asks)
+    ask(seed, join_->goes_by_names() ? "" : world_.start.replaces, &Join::on_ask_answer);
+  for (const Endpoint& member : out.place_asks) ask(member, out.place_of, &Join::on_place_answer);
   if (out.applies_to) apply_to(*out.applies_to);
   consent_.carry_out(*join_, out);
   if (out.found) founder_.found();
@@ -75,26 +80,31 @@ void Joiner::carry_out(const JoinOutbox& out) {
   rearm_();
 }
 
-void Joiner::ask_seed(const Endpoint& seed) {
+void Joiner::ask(const Endpoint& node, const std::string& replaces,
+                 decltype(&Join::on_ask_answer) on_answer) {
   const GossiperStart& start = world_.start;
   const NodeRecord& self = world_.local.self;
-  const JoinAsk ask{self.node,      start.cluster_name, join_->would_found(), to_text(self.peer()),
-                    start.replaces, start.features,     join_->waiting_for()};
-  world_.rpc.call(seed, runtime::Verb::JoinAsk, encode_join_ask(ask), kJoinAskTimeout,
-                  [this, seed](const Result<Bytes>& answer) {
+  JoinAsk question{self.node, start.cluster_name, join_->would_found(), to_text(self.peer()),
+                   replaces,  start.features,     join_->waiting_for()};
+  if (join_->goes_by_names()) question.name = start.name;
+  world_.rpc.call(node, runtime::Verb::JoinAsk, encode_join_ask(question), kJoinAskTimeout,
+                  [this, node, on_answer](const Result<Bytes>& answer) {
                     JoinOutbox out;
-                    join_->on_ask_answer(world_.loop.now(), seed,
-                                         answer ? decode_join_ask_reply(*answer) : answer.error(),
-                                         out);
+                    std::invoke(on_answer, *join_, world_.loop.now(), node,
+                                answer ? decode_join_ask_reply(*answer) : answer.error(), out);
                     carry_out(out);
                   });
 }
 
+// A member of an earlier version would admit a name twice. NameClaim then asks for it afterwards.
 void Joiner::apply_to(const Endpoint& member) {
   const LocalMember& local = world_.local;
-  const JoinRequest request{
-      join_->shown().cluster,
-      {local.self, static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk}};
+  const bool checks_names = std::ranges::any_of(join_->shown().nodes, [this](const auto& record) {
+    return record.node == join_->shown().node && record.has(Feature::Release4);
+  });
+  const JoinRequest request{join_->shown().cluster,
+                            {with_name(local.self, checks_names ? world_.start.name : ""),
+                             static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk}};
   world_.rpc.call(member, runtime::Verb::LayoutJoin, encode(request), kAdmissionTimeout,
                   [this](const Result<Bytes>& answer) {
                     JoinOutbox out;

@@ -31,7 +31,8 @@ class Joiner {
   const Join* join() const { return join_ ? &*join_ : nullptr; }
 
  private:
-  void ask_seed(const Endpoint& seed);
+  void ask(const Endpoint& node, const std::string& replaces,
+           decltype(&Join::on_ask_answer) on_answer);
   void apply_to(const Endpoint& member);
   void take_slots();
   void take_place(const JoinOutbox::Place& place);

@@ -1,12 +1,18 @@
 #include "membership/layout/admissions.h"
 
 #include "membership/layout/layout_codec.h"
+#include "membership/layout/names.h"
 
 namespace parley::membership {
 namespace {
 
 // Finding slots for them keeps the loop busy.
 constexpr std::size_t kMaxWaiting = 32;
+
+bool has_namesake(const Layout& layout, const Applicant& applicant) {
+  const std::string name = name_of(applicant.record);
+  return due_name(layout, applicant.record.node, name) != name;
+}
 
 }  // namespace
 
@@ -46,7 +52,7 @@ void Admissions::propose() {
 // One that has stopped asking may be gone, and the change would wait for it.
 Status Admissions::admit(Layout& layout) const {
   for (const auto& [node, waiting] : waiting_) {
-    if (world_.loop.now() >= waiting.deadline) continue;
+    if (world_.loop.now() >= waiting.deadline || has_namesake(layout, waiting.applicant)) continue;
     if (Status begun = begin_join(layout, waiting.applicant); !begun) return begun;
   }
   return Done{};
@@ -55,6 +61,10 @@ Status Admissions::admit(Layout& layout) const {
 void Admissions::answer(const Result<LayoutPtr>& chosen) {
   std::erase_if(waiting_, [&](const auto& one) {
     const auto& [node, waiting] = one;
+    if (chosen && has_namesake(**chosen, waiting.applicant)) {
+      waiting.respond(Error{ErrorCode::NotReady, "another node has just taken its name", 200});
+      return true;
+    }
     if (chosen && (*chosen)->find(node) == nullptr) return world_.loop.now() >= waiting.deadline;
     waiting.respond(chosen ? Result<Bytes>(Bytes()) : chosen.error());
     return true;

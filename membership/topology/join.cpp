@@ -3,8 +3,25 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/text.h"
+#include "membership/layout/names.h"
 
 namespace parley::membership {
+namespace {
+
+// A poll asks all members.
+constexpr Duration kMinPollPause = 1s;
+
+const LayoutMember* shown_as(const JoinAskReply& shown, const std::string& name) {
+  return shown.layout.layout != nullptr ? find_named(*shown.layout.layout, name) : nullptr;
+}
+
+const NodeRecord* shown_record(const JoinAskReply& shown, const NodeId& node) {
+  const auto at = std::ranges::find(shown.nodes, node, &NodeRecord::node);
+  return at == shown.nodes.end() ? nullptr : &*at;
+}
+
+}  // namespace
 
 bool Join::is_final(const Error& error) {
   return error.code == ErrorCode::Refused || error.code == ErrorCode::WrongCluster ||
@@ -52,6 +69,21 @@ void Join::rest(Instant now, std::string why) {
   wake_ = now + options_.retry;
 }
 
+bool Join::goes_by_names() const {
+  return !options_.name.empty() || check_node_name(options_.replaces).ok();
+}
+
+bool Join::founds_alone() const {
+  return options_.replaces.empty() && ((options_.found && options_.name.empty()) || alone());
+}
+
+// A founder that has lost its disk is started with --found again. So one with a name first asks its
+// seeds, and joins as any other node if that name is a member's.
+bool Join::forbids_founding(const Result<JoinAskReply>& answer) const {
+  return options_.name.empty() || options_.known || options_.copies ||
+         (answer && shown_as(*answer, options_.name) != nullptr);
+}
+
 void Join::begin(Instant now, JoinOutbox& out) {
   answers_.clear();
   shown_.reset();
@@ -75,13 +107,14 @@ void Join::begin(Instant now, JoinOutbox& out) {
 void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAskReply>& answer,
                          JoinOutbox& out) {
   if (phase_ != Phase::Asking) return;
-  if (!answer.ok() && is_final(answer.error())) {
+  options_.found = options_.found && !forbids_founding(answer);
+  if (!answer.ok() && is_final(answer.error()) && !options_.found) {
     phase_ = Phase::Over;
     out.refused = answer.error();
     return;
   }
   answers_[seed] = answer;
-  if (answer.ok() && answer->has_cluster) {
+  if (answer.ok() && answer->has_cluster && !options_.found) {
     if (options_.known && answer->cluster != *options_.known) {
       phase_ = Phase::Over;
       out.refused =
@@ -91,6 +124,7 @@ void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAsk
       return;
     }
     if (answer->place != PlaceVerdict::None) return heed_place(now, *answer, out);
+    if (goes_by_names() && seeks_place(now, seed, *answer, out)) return;
     if (answer->holds_data && !options_.copies) {
       phase_ = Phase::Over;
       out.copies_first = true;
@@ -103,6 +137,58 @@ void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAsk
   const bool all = std::all_of(answers_.begin(), answers_.end(),
                                [](const auto& a) { return a.second.has_value(); });
   if (all) judge_answers(now, out);
+}
+
+// The own name goes before --replace, which a template may give to all nodes. False: this node has
+// its place, or joins as a new member.
+bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& shown,
+                       JoinOutbox& out) {
+  const NodeRecord* own = shown_record(shown, options_.self);
+  if (own != nullptr && own->ring.has_place()) return false;
+  const std::string& replaces = options_.replaces;
+  const LayoutMember* namesake = shown_as(shown, options_.name);
+  const LayoutMember* replaced = shown_as(shown, replaces);
+  if (namesake == nullptr &&
+      (replaces.empty() || lower_case(replaces) == lower_case(options_.name)))
+    return false;
+  if (namesake != nullptr && !namesake->record.ring.has_place()) {
+    rest(now, "the removal of the member " + options_.name + " to end, as this node has its name");
+    return true;
+  }
+  const LayoutMember* member = namesake != nullptr ? namesake : replaced;
+  phase_ = Phase::Polling;
+  out.place_of = member != nullptr ? to_text(member->record.node) : replaces;
+  out.place_asks = {seed};
+  poll_.reset();
+  if (member == replaced) return true;
+  const NodeRecord* record = shown_record(shown, member->record.node);
+  if (record != nullptr && refers_to(replaces, *record)) return true;
+  const PlacePoll& poll = poll_.emplace(shown, member->record.node);
+  out.place_asks.assign(poll.awaited().begin(), poll.awaited().end());
+  return true;
+}
+
+void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinAskReply>& answer,
+                           JoinOutbox& out) {
+  if (phase_ != Phase::Polling) return;
+  if (!poll_) {
+    if (answer && answer->place != PlaceVerdict::None) return heed_place(now, *answer, out);
+    if (answer || !is_final(answer.error()))
+      return rest(now, "a seed to tell whether the member to replace is down");
+    phase_ = Phase::Over;
+    out.refused = answer.error();
+    return;
+  }
+  poll_->on_answer(from, answer);
+  if (!poll_->awaited().empty()) return;
+  const auto generation = poll_->verdict();
+  if (generation) {
+    phase_ = Phase::Over;
+    out.place = {poll_->member(), *generation};
+    return;
+  }
+  rest(now, generation.error().message);
+  wake_ = std::max(wake_, now + kMinPollPause);
 }
 
 void Join::heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out) {
@@ -133,7 +219,7 @@ void Join::heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out) 
                            "node with --replace and its own address)");
     default: break;
   }
-  if (options_.replaces)
+  if (!options_.replaces.empty())
     return rest(now, "the member at " + at + " to be down, as this node is to replace it");
   // This node has the member's address, so that process has ended.
   rest(now,
@@ -148,17 +234,25 @@ void Join::heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out) 
 // heard that from every other seed: silence may hide a cluster.
 void Join::judge_answers(Instant now, JoinOutbox& out) {
   std::vector<std::string> silent = unresolved_;
-  std::optional<Endpoint> rival;
+  std::optional<Endpoint> rival, starting;
   for (const auto& [seed, answer] : answers_) {
     if (!(*answer).ok()) {
       silent.push_back(to_text(seed));
+      if ((*answer).error().code == ErrorCode::NotReady) starting = seed;
     } else if ((**answer).would_found && (**answer).node < options_.self) {
       rival = seed;  // its seeds name another order; the lower id founds
     }
   }
   if (options_.known) return rest(now, "a member of the cluster that this node began to join");
-  if (!may_found() || options_.replaces) {
-    const char* const first = options_.replaces
+  if (options_.found) {
+    if (starting)
+      return rest(now, "a seed that is about to be in a cluster: " + to_text(*starting));
+    phase_ = Phase::Over;
+    out.found = true;
+    return;
+  }
+  if (!may_found() || !options_.replaces.empty()) {
+    const char* const first = !options_.replaces.empty()
                                   ? "a seed to be in the cluster of the member to replace"
                                   : "the first seed to found the cluster";
     return rest(now, silent.empty() ? first : "seeds that do not answer: " + listed(silent));

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "membership/messages.h"
 #include "membership/seeds.h"
+#include "membership/topology/place_poll.h"
 
 namespace parley::membership {
 
@@ -20,7 +21,8 @@ struct JoinOptions {
   Seeds seeds;
   std::vector<Endpoint> members;   // of the cluster that was begun to join: as good as seeds
   bool found = false;              // --found
-  bool replaces = false;           // --replace: it is to become a member, and founds nothing
+  std::string replaces;            // --replace: it is to become a member, and founds nothing
+  std::string name;                // --name
   bool copies = false;             // this life serves nothing before it has its share of the data
   bool gave_up = false;            // a cluster of its own, for that of a seed
   std::optional<ClusterId> known;  // a join that was begun in an earlier life: this one or none
@@ -39,6 +41,8 @@ struct JoinOutbox {
     Generation generation = 0;
   };
   std::vector<Endpoint> asks;
+  std::vector<Endpoint> place_asks;  // ask these whether the place of `place_of` is free
+  std::string place_of;
   std::optional<Endpoint> applies_to;  // ask this member to put us into the layout
   bool found = false;                  // mint a cluster, save it, become its first member
   bool allocate = false;  // take slots on the shown ring, save durably, then on_saved()
@@ -62,6 +66,8 @@ class Join {
   void set_seeds(Seeds seeds);
   void on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAskReply>& answer,
                      JoinOutbox& out);
+  void on_place_answer(Instant now, const Endpoint& from, const Result<JoinAskReply>& answer,
+                       JoinOutbox& out);
   void on_admission(Instant now, const Status& answer, JoinOutbox& out);
   void on_saved(Instant now, JoinOutbox& out);
   void on_tick(Instant now, JoinOutbox& out);
@@ -69,8 +75,11 @@ class Join {
 
   // What to answer to other nodes that ask while we have no cluster.
   bool would_found() const {
-    return !options_.replaces && (may_found() || options_.found || alone());
+    return options_.replaces.empty() && (may_found() || options_.found || alone());
   }
+  // This node has a name, or is to replace a member by its name. It then finds its place in the
+  // cluster that a seed shows, so the seed may run a version without names.
+  bool goes_by_names() const;
   // No cluster to join has been found, nor is one being founded.
   bool is_looking() const { return phase_ == Phase::Resting || phase_ == Phase::Asking; }
   // The member list that slots go by; valid once a seed has shown its cluster.
@@ -79,7 +88,15 @@ class Join {
   const std::string& waiting_for() const { return waiting_for_; }
 
  protected:
-  enum class Phase : std::uint8_t { Resting, Asking, Applying, WithoutLayout, Saving, Over };
+  enum class Phase : std::uint8_t {
+    Resting,
+    Asking,
+    Polling,
+    Applying,
+    WithoutLayout,
+    Saving,
+    Over
+  };
 
   // The shown cluster has no layout: see membership/consent/consent_join.h.
   virtual void begin_without_layout(Instant now, JoinOutbox& out) = 0;
@@ -98,9 +115,11 @@ class Join {
   // Of nodes that gave up their clusters for each other's, none need be the first seed.
   bool may_found() const { return first_seed_ || options_.gave_up; }
   bool alone() const { return others_.empty() && unresolved_.empty(); }
-  bool founds_alone() const { return !options_.replaces && (options_.found || alone()); }
+  bool founds_alone() const;
+  bool forbids_founding(const Result<JoinAskReply>& answer) const;
   void begin(Instant now, JoinOutbox& out);
   void judge_answers(Instant now, JoinOutbox& out);
+  bool seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
   void heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out);
   void heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
 
@@ -112,6 +131,7 @@ class Join {
   Instant wake_{};
   std::map<Endpoint, std::optional<Result<JoinAskReply>>> answers_;
   std::optional<JoinAskReply> shown_;
+  std::optional<PlacePoll> poll_;  // none if the operator has named the member: one seed is enough
 };
 
 // A member's consent to one joiner at a time.

@@ -7,7 +7,7 @@ namespace parley::membership {
 
 namespace {
 
-bool has(const std::vector<NodeId>& nodes, const NodeId& node) {
+bool is_listed(const std::vector<NodeId>& nodes, const NodeId& node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
@@ -29,7 +29,7 @@ Status check_majority(const View& view, const std::vector<NodeId>& lost) {
   for (const Member& member : view.members) {
     const NodeRecord& record = member.record;
     if (record.ring.owns() && !record.ring.comes()) ++owners;
-    const bool is_gone = has(lost, record.node) || record.ring.is_removed();
+    const bool is_gone = is_listed(lost, record.node) || record.ring.is_removed();
     if (record.node != view.self && (is_gone || !record.ring.has_place())) continue;
     if (record.serves || record.ring.comes()) {
       ++remain;

@@ -6,6 +6,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "membership/layout/names.h"
 
 namespace parley::membership {
 namespace {
@@ -36,24 +37,38 @@ const NodeRecord* find(const Members& members, const std::function<bool(const No
 }  // namespace
 
 Status check_member_name(std::string_view text) {
+  if (check_node_name(text)) return Done{};
   const auto place = parse_place(text, 1);
   if (parse_uuid(text) || (place.ok() && canonical_address(place->address))) return Done{};
-  return Error{ErrorCode::InvalidArgument,
-               "must be the member's address or node id, as `parley status` shows them, not '" +
-                   std::string(text) + "'"};
+  return Error{
+      ErrorCode::InvalidArgument,
+      "must be the member's name, address or node id, as `parley status` shows them, not '" +
+          std::string(text) + "'"};
+}
+
+bool refers_to(std::string_view text, const NodeRecord& record) {
+  if (text.empty()) return false;
+  if (const auto id = parse_uuid(text)) return record.node.view() == *id;
+  if (const auto place = parse_place(text, 0)) return record.peer() == *place;
+  const auto host = parse_host(text);
+  return host.ok() && record.peer().address == *host;
+}
+
+const NodeRecord* absent_co_owner(const Members& members, const NodeId& member,
+                                  const std::function<bool(const NodeId&)>& is_up,
+                                  const ShareKeys& share_keys) {
+  return find(members, is_up, [&](const NodeRecord& record) {
+    const bool had_data = record.ring.owns() && !record.ring.comes();
+    return record.node != member && had_data && (!record.serves || !is_up(record.node)) &&
+           (!share_keys || share_keys(member, record.node));
+  });
 }
 
 Result<PlaceFound> find_place(const Members& members, const Endpoint& at, std::string_view replaces,
                               const std::function<bool(const NodeId&)>& is_up,
                               const ShareKeys& share_keys) {
-  const auto id = parse_uuid(replaces);
-  const auto place = parse_place(replaces, 0);
-  const auto host = parse_host(replaces);
-  const NodeRecord* member = find(members, is_up, [&](const NodeRecord& record) {
-    if (id) return Bytes(record.node.view()) == *id;
-    if (place.ok()) return record.peer() == *place;
-    return host.ok() && record.peer().address == *host;
-  });
+  const NodeRecord* member = find(
+      members, is_up, [replaces](const NodeRecord& record) { return refers_to(replaces, record); });
   // Whoever took a place long ago is started with the same words when its own disk is lost.
   const bool is_named = member != nullptr;
   if (!is_named) {
@@ -66,11 +81,7 @@ Result<PlaceFound> find_place(const Members& members, const Endpoint& at, std::s
   }
   if (is_up(member->node)) return PlaceFound{PlaceVerdict::IsUp, member};
   if (is_named) return PlaceFound{PlaceVerdict::Free, member};
-  const NodeRecord* other = find(members, is_up, [&](const NodeRecord& record) {
-    const bool had_data = record.ring.owns() && !record.ring.comes();
-    return record.node != member->node && had_data && (!record.serves || !is_up(record.node)) &&
-           (!share_keys || share_keys(member->node, record.node));
-  });
+  const NodeRecord* other = absent_co_owner(members, member->node, is_up, share_keys);
   if (other != nullptr) return PlaceFound{PlaceVerdict::Another, other};
   return PlaceFound{PlaceVerdict::Free, member};
 }

@@ -13,6 +13,8 @@
 // - Writes may be on two lost disks alone. So while a co-owner is down or rebuilds itself, a
 //   lost disk is replaced only if the operator says so: the rebuild would need that member anyway.
 //   (One that joins for the first time has lost nothing.)
+// - A node with a name gets no place by its address. It finds the member itself, and asks about it
+//   by its id (place_poll.h).
 #pragma once
 
 #include <functional>
@@ -37,11 +39,18 @@ struct PlaceFound {
   const NodeRecord* member = nullptr;  // whose place it is; with Another, the other one
 };
 
-// A node id, an address, or an address with its peer port. InvalidArgument: none of these.
+// A name, a node id, an address, or an address with its peer port. InvalidArgument: none of these.
 Status check_member_name(std::string_view text);
+// Is `text` the id or the address of this member?
+bool refers_to(std::string_view text, const NodeRecord& record);
 
 // Do two members own some key together? Empty: all do.
 using ShareKeys = std::function<bool(const NodeId&, const NodeId&)>;
+
+// Another member that shares keys with this one, and is down or rebuilds itself. Null: none does.
+const NodeRecord* absent_co_owner(const std::map<NodeId, NodeRecord>& members, const NodeId& member,
+                                  const std::function<bool(const NodeId&)>& is_up,
+                                  const ShareKeys& share_keys);
 
 // `at`: where the empty node is; `replaces`: as its operator named the member, or empty.
 // Errors: Refused (no member has that name).

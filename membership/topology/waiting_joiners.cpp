@@ -26,13 +26,13 @@ void WaitingJoiners::heard(Instant now, const JoinAsk& ask) {
   const std::string& text = ask.waits_for;
   const bool is_told = at && !text.empty() && std::none_of(text.begin(), text.end(), is_control);
   if (!is_told || (joiners_.size() >= kJoinersMost && joiners_.count(*at) == 0)) return;
-  joiners_[*at] = {now, ask.node, text.substr(0, kWaitTextMost)};
+  joiners_[*at] = {now, ask.node, text.substr(0, kWaitTextMost), ask.name.value_or("")};
 }
 
 std::vector<WaitingJoiner> WaitingJoiners::list(Instant now) const {
   std::vector<WaitingJoiner> out;
   for (const auto& [at, heard] : joiners_) {
-    if (!is_late(now, heard)) out.push_back({heard.node, at, heard.waits_for});
+    if (!is_late(now, heard)) out.push_back({heard.node, at, heard.waits_for, heard.name});
   }
   return out;
 }

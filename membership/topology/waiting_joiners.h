@@ -16,6 +16,7 @@ struct WaitingJoiner {
   NodeId node;
   Endpoint at;            // where peers reach it
   std::string waits_for;  // as its own log says it
+  std::string name = {};
   bool operator==(const WaitingJoiner&) const = default;
 };
 
@@ -32,7 +33,7 @@ class WaitingJoiners {
   struct Heard {
     Instant at{};
     NodeId node;
-    std::string waits_for;
+    std::string waits_for, name;
   };
   bool is_late(Instant now, const Heard& heard) const { return now - heard.at > kept_for_; }
 

@@ -141,7 +141,7 @@ Status apply_words(const Told& told, DaemonConfig& config) {
   for (const auto& [name, value] :
        {std::pair{"cluster", &node.cluster}, std::pair{"rack", &node.rack},
         std::pair{"dc", &node.dc}, std::pair{"replace", &node.replace},
-        std::pair{"console-token", &node.console_token}}) {
+        std::pair{"name", &node.node_name}, std::pair{"console-token", &node.console_token}}) {
     if (const Word* word = told.find(name)) *value = trimmed(word->text);
   }
   for (const auto& [name, value] :

@@ -74,6 +74,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"allowed-hosts", comma_separated(node.allowed_hosts)},
       {"seeds", seeds},
       {"found", node.found ? "true" : "false"},
+      {"name", node.node_name},
       {"replace", node.replace},
       {"cluster", node.cluster},
       {"conflict-rule", node.conflict_rule ? membership::to_text(*node.conflict_rule) : ""},

@@ -75,8 +75,12 @@ const std::vector<Setting>& all_settings() {
        "Find the cluster through the peer ports of these nodes. Use commas or repeat the flag.",
        "HOST[:PORT]"},
       {"found", Kind::Switch, "Create a new cluster even though there are seeds."},
+      {"name", Kind::Text,
+       "Give this node a name, which commands accept. With an empty --data-dir, it takes the place "
+       "of the member of that name once a majority sees that one as down. [none]",
+       "NAME"},
       {"replace", Kind::Text,
-       "Take the place of the lost member with this address or node id. This applies only "
+       "Take the place of the lost member with this name, address or node id. This applies only "
        "while --data-dir is empty. Stop that member first: if it is only cut off, it can go on "
        "serving by itself.",
        "NODE"},

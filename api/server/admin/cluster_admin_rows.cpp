@@ -6,6 +6,7 @@
 #include "base/address.h"
 #include "base/codec.h"
 #include "membership/layout/layout.h"
+#include "membership/layout/names.h"
 #include "membership/placement.h"
 #include "replication/level.h"
 
@@ -82,6 +83,7 @@ client::StatusRow status_row(const View& view, const membership::Member& member)
     case ring::RingStatus::Removed: row.status += "L"; break;
   }
   row.node = to_text(record.node);
+  row.name = name_of(view, record.node);
   row.rack = record.rack;
   row.dc = record.dc;
   return row;
@@ -113,7 +115,7 @@ client::GossipRow gossip_row(const membership::GossipRow& row) {
 }
 
 client::WaitingRow waiting_row(const membership::WaitingJoiner& joiner) {
-  return {joiner.at.address, to_text(joiner.node), joiner.waits_for};
+  return {joiner.at.address, to_text(joiner.node), joiner.waits_for, joiner.name};
 }
 
 std::vector<client::WaitingRow> all_waiting(const std::vector<client::WaitingRow>& own,
@@ -269,6 +271,7 @@ std::vector<client::WorkRow> work_rows(const MetricRegistry& metrics) {
 
 Result<std::optional<NodeId>> find_target(const View& view, const std::string& target) {
   if (target.empty()) return std::optional<NodeId>{};
+  if (const auto named = find_named(view, target)) return named;
   const auto address = canonical_address(target);
   const auto peer = parse_endpoint(target);
   for (const membership::Member& member : view.members) {
@@ -279,7 +282,7 @@ Result<std::optional<NodeId>> find_target(const View& view, const std::string& t
     }
   }
   return Error{ErrorCode::NotFound,
-               "no node has the address or id \"" + target.substr(0, 64) + "\"", 0};
+               "no node has the name, address or id \"" + target.substr(0, 64) + "\"", 0};
 }
 
 Result<membership::KeyspaceChange> parse_levels(const membership::KeyspaceRecord& keyspace,

@@ -484,7 +484,7 @@ void ClusterAdminService::ring_history(Duration timeout,
       **view, Verb::PeerRingHistory, {}, short_question(timeout), decode_ring_events,
       [this, view = *view, done = std::move(done)](auto answers) {
         answers.emplace(view->self, world_.ring.events());
-        done(client::Gathered<client::RingEvent>{history_report(answers),
+        done(client::Gathered<client::RingEvent>{history_report(answers, *view),
                                                  silent_of(*view, answers)});
       });
 }

@@ -6,6 +6,7 @@
 #include "api/server/admin/cluster_admin_rows.h"
 #include "base/address.h"
 #include "base/text.h"
+#include "membership/layout/names.h"
 
 namespace parley::api {
 namespace {
@@ -307,6 +308,7 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
 
 Result<NodeId> find_leaver(const View& view, const std::string& text, bool is_up) {
   if (text.empty()) return Error{ErrorCode::InvalidArgument, "no node is named"};
+  if (const auto named = find_named(view, text)) return *named;
   std::vector<const Member*> found;
   for (const Member& member : view.members) {
     if (is_named(member.record, text)) found.push_back(&member);
@@ -318,7 +320,8 @@ Result<NodeId> find_leaver(const View& view, const std::string& text, bool is_up
     std::erase_if(found, [&is_meant](const Member* member) { return !is_meant(member); });
   }
   const std::string quoted = "\"" + text.substr(0, 64) + "\"";
-  if (found.empty()) return Error{ErrorCode::NotFound, "no node has the address or id " + quoted};
+  if (found.empty())
+    return Error{ErrorCode::NotFound, "no node has the name, address or id " + quoted};
   if (found.size() == 1) return found.front()->record.node;
   return Error{ErrorCode::InvalidArgument,
                "several nodes have the address " + quoted + ": name one by its id"};

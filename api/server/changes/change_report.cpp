@@ -7,6 +7,7 @@
 
 #include "api/server/admin/cluster_admin_rows.h"
 #include "membership/layout/change_progress.h"
+#include "membership/layout/names.h"
 #include "ring/shares.h"
 
 namespace parley::api {
@@ -195,7 +196,7 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
 }
 
 std::vector<client::RingEvent> history_report(
-    const PeerAnswers<std::vector<PeerRingEvent>>& answers) {
+    const PeerAnswers<std::vector<PeerRingEvent>>& answers, const membership::View& view) {
   using client::RingEventKind;
   // A node joins once and goes once. It may come to the same stand several times.
   using What = std::tuple<NodeId, RingEventKind, std::uint64_t>;
@@ -219,7 +220,8 @@ std::vector<client::RingEvent> history_report(
   out.reserve(first.size());
   for (const auto& [what, event] : first) {
     out.push_back({event.at.millis, event.what, event.address, to_text(event.node), event.rack,
-                   event.vnodes, event.nodes, digest_text(event.ring_digest)});
+                   event.vnodes, event.nodes, digest_text(event.ring_digest),
+                   name_of(view, event.node)});
   }
   std::stable_sort(out.begin(), out.end(),
                    [](const auto& a, const auto& b) { return a.at_ms < b.at_ms; });

@@ -20,6 +20,6 @@ client::RingChange change_report(const membership::View& view,
 
 // Each event once, as the first one that saw it tells it; oldest first.
 std::vector<client::RingEvent> history_report(
-    const PeerAnswers<std::vector<PeerRingEvent>>& answers);
+    const PeerAnswers<std::vector<PeerRingEvent>>& answers, const membership::View& view);
 
 }  // namespace parley::api

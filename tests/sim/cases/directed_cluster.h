@@ -43,9 +43,9 @@ class DirectedCluster {
     if (node) return *node;
     node = std::make_unique<SimProcess>(scene_.world, scene_.kj, scene_.vfs, address(name), seeds_,
                                         scene_.draw(address(name)), scene_.log());
-    node->make_network = [this, name, &host = node->host()] {
+    node->make_network = [this, name, &process = *node] {
       return std::make_unique<RequestFilter>(
-          host.network(), [this, name](const runtime::Frame& frame, const Endpoint& to) {
+          process.host().network(), [this, name](const runtime::Frame& frame, const Endpoint& to) {
             return is_lost && is_lost({name, name_at(to.address), frame.header.verb, frame.body});
           });
     };

@@ -203,12 +203,12 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
     replace_machine(stroke, victim);
 }
 
-// Its operator names whose place the new one takes.
+// Its operator names whose place the new one takes, unless it has a name.
 void Nemesis::replace_machine(Stroke& stroke, SimProcess& victim) {
   const std::string old = victim.address();
   victim.move(free_address(stroke.random));
   vacated_.push_back(old);
-  victim.config().replace = old;
+  if (victim.config().node_name.empty()) victim.config().replace = old;
   victim.config().seeds = draw_seeds(victim, stroke.random);
   tell(stroke, victim.name() + " is replaced at " + victim.address());
   options_.on_move();

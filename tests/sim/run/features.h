@@ -21,6 +21,7 @@ enum class Feature : std::uint8_t {
   Secured,
   Serial,
   Eventual,
+  Names,
 };
 
 struct FeatureRow {
@@ -39,7 +40,8 @@ inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Purges, "purges", 1, 2, false, "sessions that expire, and frequent purges"},
     {Feature::Secured, "secured", 1, 12, false, "a secret, users and an outsider"},
     {Feature::Serial, "serial", 1, 4, true, "clients of serial keys"},
-    {Feature::Eventual, "eventual", 1, 4, true, "batches, CRDTs and followers of the feed"}};
+    {Feature::Eventual, "eventual", 1, 4, true, "batches, CRDTs and followers of the feed"},
+    {Feature::Names, "names", 1, 3, true, "most nodes have names, and replace by them"}};
 
 // Features that are turned on or off, whatever the seed draws.
 using GivenFeatures = std::map<Feature, bool>;

@@ -172,6 +172,8 @@ void Scene::make_nodes() {
     if (security) security->enrol(*nodes.back());
     if (has(Feature::Racks))
       config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
+    if (has(Feature::Names) && draw("name of " + seed.address).below(4) != 0)
+      config.node_name = "node-" + std::to_string(nodes.size());
     truth.hints_age = config.replication.hint_age_most() < kHintsLast;
     nodes.back()->on_end = [this] { history.process_ended(world.now()); };
     nodes.back()->on_other_life = [this, node = nodes.back().get()](const Error& why) {

@@ -70,6 +70,9 @@ class SimProcess {
   void propose(membership::LayoutEdit edit, membership::LayoutProposer::Chosen done);
   // Null: it has none, or does not run.
   membership::LayoutPtr layout() const;
+  membership::ViewPtr view() const { return node_ ? node_->view() : nullptr; }
+  // As /readyz says it. While it runs.
+  std::optional<std::string> not_ready() const { return node_->not_ready(); }
   bool takes_orders() const { return ready_ && !failed_ && !stopping_ && !host_->paused(); }
 
   bool running() const { return node_ != nullptr; }

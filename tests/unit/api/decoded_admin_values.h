@@ -312,7 +312,8 @@ inline Values ring_event(const RingEvent& in) {
   return {{"atMs", in.at_ms},      {"what", what},
           {"address", in.address}, {"node", in.node},
           {"rack", in.rack},       {"vnodes", in.vnodes},
-          {"nodes", in.nodes},     {"ringDigest", in.ring_digest}};
+          {"nodes", in.nodes},     {"ringDigest", in.ring_digest},
+          {"name", in.name}};
 }
 
 // --- Faults ---

@@ -162,7 +162,7 @@ TEST_CASE("history report: each event once, by whoever saw it first", "[api]") {
       {node(2),
        std::vector{event(40, RingEventKind::Joined, 7), event(99, RingEventKind::Shifted, 3)}},
       {node(3), Error{ErrorCode::NoAnswer, "silent"}}};
-  const auto events = history_report(answers);
+  const auto events = history_report(answers, {});
   REQUIRE(events.size() == 3);
   CHECK(events[0].at_ms == 40);
   CHECK(events[1].at_ms == 90);
@@ -181,7 +181,7 @@ TEST_CASE("history report: the same stand several times, and one end of a remova
       {node(2),
        std::vector{event(31, RingEventKind::Shifted, 2), event(40, RingEventKind::Left, 3)}}};
   std::vector<std::pair<std::int64_t, RingEventKind>> told;
-  for (const auto& one : history_report(answers)) told.emplace_back(one.at_ms, one.what);
+  for (const auto& one : history_report(answers, {})) told.emplace_back(one.at_ms, one.what);
   CHECK(told == std::vector<std::pair<std::int64_t, RingEventKind>>{{10, RingEventKind::Shifted},
                                                                     {20, RingEventKind::Shifted},
                                                                     {30, RingEventKind::Shifted},

@@ -222,7 +222,7 @@ TEST_CASE("join: a node that is to replace a member founds no cluster", "[member
   for (const std::vector<std::uint8_t>& seeds :
        std::vector<std::vector<std::uint8_t>>{{}, {9}, {9, 1}, {1, 9}}) {
     auto replacing = options(9, seeds);
-    replacing.replaces = true;
+    replacing.replaces = "127.0.0.9";
     Bench bench(replacing);
     if (seeds.size() == 2) bench.answer(1, none(1));
     CHECK_FALSE(bench.out.found);

@@ -115,14 +115,13 @@ TEST_CASE("place: of two lost disks none is replaced that is not named", "[membe
 }
 
 TEST_CASE("place: how a member may be named", "[membership]") {
-  for (const char* name : {"127.0.0.3", "127.0.0.3:7401", "::1", "[::1]:7401", "localhost",
-                           "3c29be83-5fee-b8e5-7117-6690337a4f00"}) {
+  for (const char* name : {"127.0.0.3", "127.0.0.3:7401", "::1", "[::1]:7401", "localhost", "db-3",
+                           "db2.example.com", "3c29be83-5fee-b8e5-7117-6690337a4f00"}) {
     INFO(name);
     CHECK(check_member_name(name).ok());
   }
-  // Members are known by their addresses, and what a lost one's name means now is another question.
-  for (const char* name : {"", "db-3", "db-3:7401", "db2.example.com", "http://db-3",
-                           "127.0.0.3:port", "1.2.3", "a b"}) {
+  // A name is that of a member, and is not resolved, so it has no port.
+  for (const char* name : {"", "db-3:7401", "http://db-3", "127.0.0.3:port", "1.2.3", "a b"}) {
     INFO(name);
     CHECK_FALSE(check_member_name(name).ok());
   }

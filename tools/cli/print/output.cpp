@@ -67,8 +67,8 @@ void print_line(const std::string& text) {
 
 void name_waiting(const std::vector<client::WaitingRow>& waiting) {
   for (const auto& row : waiting) {
-    std::fprintf(stderr, "%s is to join, and waits for %s\n", row.address.c_str(),
-                 row.waits_for.c_str());
+    const std::string node = row.name.empty() ? row.address : row.name + " at " + row.address;
+    std::fprintf(stderr, "%s is to join, and waits for %s\n", node.c_str(), row.waits_for.c_str());
   }
 }
 

@@ -127,7 +127,8 @@ std::optional<ChangeArgs> without_gone(client::Client& client, const CommandLine
     const auto endpoint = parse_endpoint(text);
     const auto gone =
         std::find_if(history->rows.rbegin(), history->rows.rend(), [&](const auto& e) {
-          const bool is_it = e.node == text || e.address == (endpoint ? endpoint->address : text);
+          const bool is_it = e.node == text || e.address == (endpoint ? endpoint->address : text) ||
+                             lower_case(e.name) == lower_case(text);
           return is_it && (e.what == RingEventKind::Left || e.what == RingEventKind::Removed);
         });
     if (gone == history->rows.rend()) return false;
@@ -214,9 +215,9 @@ ChangeArgs& define_change(Verb& verb, const char* summary) {
   args.way = way_of(verb.name);
   args.is_plan = !verb.row.has(kWrites);
   if (args.is_removal()) {
-    verb.argument("NODE", args.lost, "The addresses or ids of the lost nodes");
+    verb.argument("NODE", args.lost, "The names, addresses or ids of the lost nodes");
   } else if (args.way.tell != RingWord::TellJoin) {
-    verb.argument("NODE", args.node, "The node's address or id");
+    verb.argument("NODE", args.node, "The node's name, address or id");
   }
   if (args.is_plan) {
     verb.footer = "This only shows the plan, and changes nothing.";

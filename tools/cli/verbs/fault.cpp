@@ -29,8 +29,8 @@ constexpr const char* kFaultFooter =
     "  parley fault pause 5 10s\n"
     "  parley fault skew 2 1h --behind\n"
     "  parley fault heal\n"
-    "\nName nodes by their rows in `parley status` (1,3), by address, by the beginning\n"
-    "of their ids, or as all."
+    "\nName nodes by their rows in `parley status` (1,3), by name, by address, by the\n"
+    "beginning of their ids, or as all."
     "\nClients are never cut off, so that faults can always be healed.";
 
 UsageError check_fault_time(const char* option, const std::string& text, Duration& out) {

@@ -8,6 +8,7 @@
 
 #include "base/address.h"
 #include "base/option.h"
+#include "base/text.h"
 #include "runtime/faults/fault_table.h"
 #include "tools/cli/line/split.h"
 
@@ -19,6 +20,9 @@ using Places = std::vector<std::size_t>;
 constexpr std::size_t kIdDigitsLeast = 4;
 
 Result<std::size_t> find_node(const std::vector<NamedNode>& nodes, const std::string& word) {
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (!word.empty() && lower_case(nodes[i].name) == lower_case(word)) return i;
+  }
   const std::string digits = word.starts_with('n') ? word.substr(1) : word;
   const bool number = !digits.empty() && digits.size() <= 4 &&
                       digits.find_first_not_of("0123456789") == std::string::npos;
@@ -226,7 +230,8 @@ Result<std::vector<FaultOrder>> on_nodes(client::FaultSpec spec, const FaultWord
 
 std::vector<NamedNode> nodes_of(const client::ClusterStatus& status) {
   std::vector<NamedNode> nodes;
-  for (const auto& row : status.nodes) nodes.push_back({row.address, row.node, row.client_port});
+  for (const auto& row : status.nodes)
+    nodes.push_back({row.address, row.node, row.client_port, row.name});
   return nodes;
 }
 

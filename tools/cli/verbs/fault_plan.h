@@ -33,11 +33,12 @@ struct FaultWords {
   bool one_way = false, behind = false;
 };
 
-// A node that can be named: by its address, its place in the list (3 or n3), or the beginning of
-// its id (4 digits at least).
+// A node that can be named: by its name, or else by its address, its place in the list (3 or n3),
+// or the beginning of its id (4 digits at least).
 struct NamedNode {
   std::string address, node;
   std::uint16_t client_port = 0;
+  std::string name = {};
 };
 
 // In the order of the rows of `status`, so that the third one there is 3 here.

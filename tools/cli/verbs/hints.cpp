@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "api/json/listed_json.h"
+#include "base/text.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 
@@ -33,16 +34,27 @@ struct DropHintsArgs {
   std::string target;  // empty: all
 };
 
+// Rows of hints have no names.
+std::string id_if_name(client::Client& client, const std::string& target) {
+  if (target.empty() || is_numeric_address(target)) return target;
+  const auto status = client.status();
+  if (!status) return target;
+  for (const auto& row : status->nodes) {
+    if (lower_case(row.name) == lower_case(target)) return row.node;
+  }
+  return target;
+}
+
 ExitCode hints_drop(client::Client& client, const CommandLine& line, const DropHintsArgs& args) {
   const auto result = client.drop_hints(args.target);
   if (!result.ok()) return failed_order(line, result.error());
   const auto left = client.hints();
   if (!left.ok())
     return failed_order(line, left.error(), fmt::format("{} dropped; what stayed: ", *result));
+  const std::string target = id_if_name(client, args.target);
   std::uint64_t kept = 0;
   for (const auto& row : left->rows) {
-    const bool meant =
-        args.target.empty() || args.target == row.target || args.target == row.target_node;
+    const bool meant = target.empty() || target == row.target || target == row.target_node;
     if (meant) kept += row.sole_hints;
   }
   name_silent(line, left->no_answer);
@@ -67,8 +79,8 @@ void declare_hints(Verb& verb) {
 
 void declare_hints_drop(Verb& verb) {
   auto& args = verb.define("Drop hints, and leave the repair to anti-entropy", hints_drop);
-  verb.option("--target", "ADDRESS", args.target,
-              "Drop only the hints for this address or node id");
+  verb.option("--target", "NODE", args.target,
+              "Drop only the hints for this name, address or node id");
 }
 
 }  // namespace parley::cli

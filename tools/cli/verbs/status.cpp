@@ -25,6 +25,14 @@ void name_faults(const CommandLine& line, const client::ClusterStatus& status) {
   }
 }
 
+// The column comes last, so that scripts find the others where they are without names.
+void add_names(Rows& rows, const std::vector<client::StatusRow>& nodes) {
+  if (std::ranges::all_of(nodes, [](const auto& node) { return node.name.empty(); })) return;
+  rows.front().emplace_back("Name");
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    rows[i + 1].push_back(nodes[i].name.empty() ? "-" : nodes[i].name);
+}
+
 // Where the terminal is too narrow for whole ids, their beginnings tell nodes apart.
 void shorten_ids(Rows& rows, std::size_t column) {
   constexpr std::size_t kDigits = 8;
@@ -100,6 +108,7 @@ ExitCode show_status(client::Client& client, const CommandLine& line) {
                     std::to_string(node.tokens), fmt::format("{:.1f}%", node.owns * 100),
                     std::to_string(node.hints_for), node.node, node.rack, free_text(node)});
   }
+  add_names(rows, result->nodes);
   constexpr std::size_t kIdColumn = 6;
   shorten_ids(rows, kIdColumn);
   if (line.output != OutputForm::Json) {
