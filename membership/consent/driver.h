@@ -33,8 +33,8 @@ class ConsentDriver final : public ConsentSteps {
   bool hear(const MemberSync& message);
   // Its join may have been taken back, and that be on its way to the disk.
   bool is_join_aborted() const { return world_.self.ring.comes() && ends_for_good(); }
-  // This node has its data now. True if that ends a join.
-  bool end_join();
+  // This node has its data now, which ends its join if there is one.
+  void end_join();
   ring::RingStatus status_to_save(const ring::RingRecord& own) const;
   void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                        std::function<void(Result<KeyspaceRecord>)> done);

@@ -81,11 +81,10 @@ void ConsentDriver::enter_ring() {
   if (world_.self.ring.comes() && !ends_for_good_) change_own_ring(ring::RingStatus::Entering);
 }
 
-bool ConsentDriver::end_join() {
-  if (!world_.self.ring.comes() || has_layout()) return false;
+void ConsentDriver::end_join() {
+  if (!world_.self.ring.comes() || has_layout()) return;
   world_.self.ring.status = ring::RingStatus::Normal;
   ++world_.self.ring.version;
-  return true;
 }
 
 }  // namespace parley::membership

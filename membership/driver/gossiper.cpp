@@ -275,13 +275,14 @@ void GossiperDriver::begin_serving() {
   if (local_.self.serves || consent_.is_join_aborted()) return;
   guard_.end_rebuild();
   local_.self.serves = true;
-  const bool ends_join = consent_.end_join();
+  consent_.end_join();
   ++local_.self.version;
   if (local_.is_member || local_.was_member) local_.records.merge(local_.self);
   if (!local_.is_member) return;  // become_member() tells the others
   saver_.save();
   views_.publish();
-  ends_join ? sync_.announce_ring() : sync_.announce();
+  // Now that this node is ready, another one may be stopped. Quorums then need this one at once.
+  sync_.announce_ring();
 }
 
 bool GossiperDriver::hear_of_self(const MemberSync& message) {

@@ -179,6 +179,33 @@ TEST_CASE("names: only one of two empty namesakes serves") {
   CHECK(cluster.read(d ? 'E' : 'D', "key", "all") == "value");
 }
 
+TEST_CASE("names: a node that still copies its data comes back at another address") {
+  const std::string name = GENERATE("pod-C", "pod-D");
+  NamedCluster cluster("ABC");
+  if (name == "pod-C") cluster.lose("C");
+  cluster.is_lost = [](const auto& request) { return request.verb == runtime::Verb::SyncCompare; };
+  cluster.start_as('D', name);
+  REQUIRE(cluster.comes_true([&] { return cluster['D'].view() != nullptr; }));
+  const NodeId id = cluster['D'].view()->self;
+  cluster.pass(1s);
+  GENERATE(true, false) ? cluster.lose("D") : cluster.kill("D");
+  cluster.heal();
+  cluster['D'].move(cluster.address('E'));
+  cluster.start("D");
+  REQUIRE(cluster.serves('D'));
+  CHECK(cluster['D'].view()->self == id);
+}
+
+TEST_CASE("names: all members count on a replacement as soon as it is ready") {
+  NamedCluster cluster("ABC");
+  cluster.lose("C");
+  cluster.start_as('D', "pod-C");
+  REQUIRE(cluster.comes_true([&] { return cluster['D'].ready(); }));
+  cluster.pass(20ms);
+  CHECK(cluster['A'].view()->others_serve());
+  CHECK(cluster['B'].view()->others_serve());
+}
+
 TEST_CASE("names: two lost disks wait for the operator") {
   NamedCluster cluster(GENERATE("ABC", "ABCDE"));
   cluster.lose("BC");
