@@ -38,7 +38,8 @@ struct Missed {
 };
 
 struct LayoutMember {
-  // Its `ring` is binding. The rest tells a node that has never heard of it where to look first.
+  // Its `ring` and its name (names.h) are binding. The rest tells a node that has never heard of it
+  // where to look first.
   NodeRecord record;
   std::uint64_t disk = 0;  // only the disk with this number has its vote (paxos.h)
   bool has_joined = true;

@@ -377,3 +377,30 @@ TEST_CASE("beside: a secured cluster is upgraded node by node, and keeps its use
   INFO(status.err);
   CHECK(status.exit_code == 0);
 }
+
+TEST_CASE("beside: a member takes a name in its upgrade, and is replaced by it", "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty()) return;
+  Upgrading cluster(released, 4, 3);
+  cluster.order(0, {"put", "key", "value", "-c", "all"});
+  const auto has_name = [&cluster](std::size_t i, const std::string& name) {
+    return eventually(30s, [&] { return info_of(cluster, i).name == name; });
+  };
+  for (const std::size_t i : {2U, 3U}) cluster.add_flags(i, {"--name", "db"});
+  cluster.upgrade(2);
+  if (is_before_layouts(released)) {
+    for (const std::size_t i : {0U, 1U}) cluster.upgrade(i);
+  }
+  REQUIRE(has_name(2, "db"));
+  const std::string id = info_of(cluster, 2).node;
+  cluster.kill9(2);
+  std::filesystem::remove_all(cluster.data_dir(2));
+  cluster.set_flags(2, {"--name", "other"});
+  cluster.launch(2);
+  REQUIRE(cluster.wait_ready(2, 60s));
+  CHECK(info_of(cluster, 2).node != id);
+  CHECK(has_name(2, "other"));
+  cluster.add(3);
+  CHECK(info_of(cluster, 3).node == id);
+  cluster.order(3, {"get", "key", "-c", "all"});
+}
