@@ -709,8 +709,8 @@ interface Admin {
   alterKeyspace @27 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
   # Empties the keyspace, and gives it a new id. Its settings and its users' rights stay. The data is
-  # in the trash, until the next truncation at most. `erased`, here and in the next call, lists the
-  # keyspaces with keys that were erased from the trash to make room.
+  # in the trash, which keeps three truncations of a name. `erased`, here and in the next call,
+  # lists the keyspaces with keys that were erased from the trash to make room.
   truncateKeyspace @28 (name :Text, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure, erased :List(KeyspaceInfo)) $right(admin);
   # Moves the keyspace to the trash, from where it is erased after a day. `refused`: that is full.
@@ -800,9 +800,9 @@ struct RingOrder {
                                # ended or gone too far.
     # The cluster begins to spread replicas over racks. Members that `nodes` does not name take the
     # rack that they were last started with.
-    tellRacks @11;
-    enableRacks @12;
-    abortRacks @13;
+    tellRacks @11;             # RingPlan.others has all members, and isOver says that racks are on.
+    enableRacks @12;           # `refused` names members without a rack, `unsupported` older ones.
+    abortRacks @13;            # Refused once the change has ended.
   }
 }
 

@@ -90,6 +90,9 @@ std::shared_ptr<const Change> Change::of_all(std::span<const RingRecord> records
   std::vector<RingRecord> before(records.begin(), records.end()), after = before;
   for (std::size_t i = 0; i < records.size(); ++i) {
     const RingRecord& record = records[i];
+    before[i].set_spreading(false);
+    after[i].set_spreading(true);
+    if (record.other_rack && change->is_of_factor()) change->kind_ = Kind::Racks;
     if (!record.moves()) continue;
     if (change->is_of_factor() || (record.is_removed() && !change->is_removal())) {
       change->node_ = record.node;

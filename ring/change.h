@@ -24,13 +24,15 @@ class Change {
                                             const std::function<std::uint64_t(const NodeId&)>& life,
                                             const Build& build = Ring::build);
 
-  // The change of a layout, in which any number of nodes move; none if only a factor changes.
-  // Its kind and node() are those of a lost node if there is one, and else of the first that moves.
+  // The change of a layout, in which any number of nodes move; none if a factor changes or racks
+  // are turned on. Its kind and node() are those of a lost node if there is one, and else of the
+  // first that moves.
   static std::shared_ptr<const Change> of_all(std::span<const RingRecord> records, bool is_made,
                                               std::uint64_t id, const Build& build = Ring::build);
 
   const NodeId& node() const { return node_; }
   bool is_of_factor() const { return kind_ == Kind::Factor; }
+  bool is_of_racks() const { return kind_ == Kind::Racks; }
   bool is_leave() const { return kind_ == Kind::Leave || is_removal(); }
   // A leave of a node that is lost: nothing can be had from it.
   bool is_removal() const { return kind_ == Kind::Removal; }
@@ -58,7 +60,7 @@ class Change {
   SlotSet common_slots(const NodeId& a, const NodeId& b, std::size_t count) const;
 
  private:
-  enum class Kind : std::uint8_t { Join, Leave, Removal, Shift, Factor };
+  enum class Kind : std::uint8_t { Join, Leave, Removal, Shift, Factor, Racks };
 
   NodeId node_;
   Kind kind_ = Kind::Join;

@@ -15,8 +15,8 @@ namespace {
 
 // A total order, so that the choice among one node's records never depends on their order.
 bool newer(const RingRecord& a, const RingRecord& b) {
-  return std::tie(a.version, a.status, a.slots, a.rack, a.spreads, a.way) >
-         std::tie(b.version, b.status, b.slots, b.rack, b.spreads, b.way);
+  return std::tie(a.version, a.status, a.slots, a.rack, a.spreads, a.way, a.other_rack) >
+         std::tie(b.version, b.status, b.slots, b.rack, b.spreads, b.way, b.other_rack);
 }
 
 std::map<NodeId, const RingRecord*> newest_by_node(std::span<const RingRecord> records) {

@@ -50,11 +50,14 @@ struct RingRecord {
   std::string rack;
   std::vector<Slot> slots;  // sorted, distinct
   // Replicas go to different racks, as far as there are some. Either all nodes of a cluster say so,
-  // from its founding on, or none.
+  // or none.
   bool spreads = false;
   // Of one that shifts: its next stand, or with Shifted the one before; then where it goes after
   // that. One that is lost while it is Shifted keeps the first.
   std::vector<Stand> way = {};
+  // Every member has this while racks are being turned on: its later rack, or in the hand-over its
+  // earlier one.
+  std::optional<std::string> other_rack = {};
   bool operator==(const RingRecord&) const = default;
 
   Stand stand() const { return {rack, slots}; }
@@ -63,6 +66,13 @@ struct RingRecord {
     std::swap(rack, way.front().rack);
     std::swap(slots, way.front().slots);
   }
+
+  // Chooses the placement before or after racks are turned on, if that change is under way.
+  void set_spreading(bool is_on) {
+    if (other_rack && std::exchange(spreads, is_on) != is_on) std::swap(rack, *other_rack);
+  }
+  // Racks are on for good, so this one overrules the node's --rack.
+  bool binds_rack() const { return spreads && !other_rack; }
 
   bool owns() const {
     return status == RingStatus::Normal || status == RingStatus::Entering ||

@@ -56,7 +56,7 @@ Status check_settings(const KeyspaceSettings& settings) {
 
 bool only_tells(RingWord word) {
   return word == RingWord::Tell || word == RingWord::TellRemoval || word == RingWord::TellShift ||
-         word == RingWord::TellJoin;
+         word == RingWord::TellJoin || word == RingWord::TellRacks;
 }
 
 }  // namespace

@@ -107,9 +107,14 @@ void RingHistory::view_changed() {
     // One that rests is removed in one step, and never leaves by itself.
     if (ring.is_removed() || ring::rests(ring)) lost_.insert(member.record.node);
   }
+  if (view->change && view->change->is_of_racks()) saw_racks_change_ = true;
   if (view->change) return;
   const auto lost = std::exchange(lost_, {});
   if (view->ring->digest() == memory_.last.digest) return;
+  // When racks are turned on, each node enters one, even if it was started with that name before.
+  if (view->ring->spreads() && std::exchange(saw_racks_change_, false)) {
+    for (auto& [node, stand] : memory_.last.nodes) stand.rack.clear();
+  }
   RingSeen now = ring_seen(*view);
   auto events = compare(memory_.last, now, loop_.wall(), lost);
   if (memory_.last.nodes.empty()) events.clear();  // it has just come to know the ring

@@ -57,6 +57,7 @@ class RingHistory {
   const membership::Gossiper& gossiper_;
   RingMemory memory_;
   std::set<NodeId> lost_;
+  bool saw_racks_change_ = false;
   Lifetime lifetime_;
 };
 

@@ -20,7 +20,9 @@ void when_fit_to_return(storage::Store& store, const std::function<void()>& done
   const auto bytes = store.named(kStateName);
   if (!bytes) return done();
   const auto state = membership::decode_state(*bytes);
-  const auto moves = [](const membership::NodeRecord& node) { return node.ring.moves(); };
+  const auto moves = [](const membership::NodeRecord& node) {
+    return node.ring.moves() || node.ring.other_rack;
+  };
   if (state.ok() && std::ranges::any_of(state->nodes, moves)) return store.when_surveyed(done);
   done();
 }

@@ -59,7 +59,7 @@ void LayoutFollower::follow(SwimOutbox& out) {
   followed_ = local.records.layout();
   if (const LayoutMember* own = followed_->find(local.self.node)) {
     local.self.ring = own->record.ring;
-    if (local.self.ring.spreads) local.self.rack = local.self.ring.rack;
+    if (local.self.ring.binds_rack()) local.self.rack = local.self.ring.rack;
   }
   proposer_.layout_changed();
   if (!local.is_member) return;

@@ -38,9 +38,9 @@ void LocalMember::clear_place(const std::string& rack) {
 }
 
 void LocalMember::keep_rack() {
-  if (self.ring.spreads) {
+  if (self.ring.binds_rack()) {
     self.rack = self.ring.rack;
-  } else {
+  } else if (!self.ring.spreads) {
     self.ring.rack = self.rack;
   }
 }

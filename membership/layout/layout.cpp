@@ -56,7 +56,13 @@ std::vector<ring::RingRecord> Layout::ring_records() const {
 
 bool Layout::is_changing() const {
   return std::ranges::any_of(members, [](const auto& one) { return one.record.ring.moves(); }) ||
-         std::ranges::any_of(keyspaces, [](const auto& one) { return one.later_factor != 0; });
+         std::ranges::any_of(keyspaces, [](const auto& one) { return one.later_factor != 0; }) ||
+         is_enabling_racks();
+}
+
+bool Layout::is_enabling_racks() const {
+  return std::ranges::any_of(
+      members, [](const auto& one) { return one.record.ring.other_rack.has_value(); });
 }
 
 Layout first_layout(const std::vector<NodeRecord>& nodes, const KeyspaceRecord& keyspace) {

@@ -75,6 +75,7 @@ struct Layout {
   LayoutMember* find(const NodeId& node);
   std::vector<ring::RingRecord> ring_records() const;
   bool is_changing() const;
+  bool is_enabling_racks() const;
 };
 using LayoutPtr = std::shared_ptr<const Layout>;
 

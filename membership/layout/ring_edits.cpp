@@ -32,11 +32,14 @@ void set_status(LayoutMember& member, RingStatus status) {
   member.is_lost = member.is_lost && ring.is_removed();
   if (!ring.has_left()) return;
   ring.slots.clear();
+  ring.other_rack.reset();
   member.missed = {};
 }
 
 void take_step(Layout& layout, RingStatus Statuses::*from, RingStatus Statuses::*to) {
   for (LayoutMember& member : layout.members) {
+    member.record.ring.set_spreading(to != &Statuses::copying);
+    if (to == &Statuses::end) member.record.ring.other_rack.reset();
     const auto* step = std::ranges::find(kSteps, member.record.ring.status, from);
     if (step == kSteps.end()) continue;
     set_status(member, step->*to);
@@ -66,6 +69,7 @@ Status check_changes(const Layout& layout, bool joins_pass) {
     if (keyspace.later_factor != 0)
       return busy("the keyspace '" + keyspace.name + "' changes its factor");
   }
+  if (layout.is_enabling_racks()) return busy("racks are being turned on");
   return Done{};
 }
 
@@ -130,8 +134,9 @@ Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wi
   LayoutMember* member = layout.find(node);
   if (member == nullptr || member->record.ring.has_left()) return no_member();
   RingRecord& ring = member->record.ring;
-  if (ring::has_wish(ring, wish)) return Done{};
-  if (!wish.rack.empty() && !ring.spreads) return Error{ErrorCode::Refused, kRacksDoNotCount};
+  if (ring::has_wish(ring, wish) && !ring.other_rack) return Done{};
+  if (!wish.rack.empty() && !ring.spreads && !ring.other_rack)
+    return Error{ErrorCode::Refused, kRacksDoNotCount};
   if (Status idle = check_no_change(layout); !idle) return idle;
   if (std::ranges::count_if(layout.members, &LayoutMember::votes) < 2)
     return Error{ErrorCode::Refused, "it is the only node"};
@@ -168,6 +173,38 @@ Status abort_change(Layout& layout, const NodeId& node) {
   if (!member->record.ring.moves()) return Done{};
   step_back(layout);
   set_status(*member, member->has_joined ? RingStatus::Normal : RingStatus::Left);
+  return Done{};
+}
+
+Status begin_racks(Layout& layout, const MemberRacks& racks) {
+  Status idle = check_no_change(layout);
+  for (LayoutMember& member : layout.members) {
+    RingRecord later = member.record.ring;
+    if (later.has_left()) continue;
+    later.set_spreading(true);
+    if (!later.spreads && !idle) return idle;
+    const auto rack = racks.find(later.node);
+    if (rack == racks.end())
+      return Error{ErrorCode::Refused, "a node has joined meanwhile: look at the new plan first"};
+    if (!later.spreads) {
+      member.record.ring.other_rack = rack->second;
+    } else if (later.rack != rack->second) {
+      return Error{ErrorCode::Refused,
+                   member.record.address + " has been given the rack " + later.rack +
+                       " already: once racks are on, parley rack moves it to another one"};
+    }
+  }
+  return Done{};
+}
+
+Status abort_racks(Layout& layout) {
+  if (layout.is_enabling_racks()) step_back(layout);
+  for (LayoutMember& member : layout.members) {
+    RingRecord& ring = member.record.ring;
+    if (ring.owns() && ring.spreads)
+      return Error{ErrorCode::Refused, "racks are on already, and cannot be turned off"};
+    ring.other_rack.reset();
+  }
   return Done{};
 }
 

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <map>
+#include <string>
 #include <vector>
 
 #include "membership/layout/layout.h"
@@ -35,6 +36,13 @@ Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wi
 Status begin_removal(Layout& layout, const std::vector<NodeId>& lost);
 // The node stays as it was before the change; a joiner is out.
 Status abort_change(Layout& layout, const NodeId& node);
+
+using MemberRacks = std::map<NodeId, std::string>;
+// Turns racks on. All members keep their slots, and `racks` has to name each of them. It is ok, and
+// changes nothing, if it was begun before with these racks. Errors: NotReady, Refused.
+Status begin_racks(Layout& layout, const MemberRacks& racks);
+// Refused if racks are on for good.
+Status abort_racks(Layout& layout);
 
 void hand_over(Layout& layout);
 void step_back(Layout& layout);

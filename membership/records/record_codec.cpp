@@ -19,6 +19,7 @@ constexpr std::uint8_t kKeyspaceFormFirst = 1;  // one version for both levels
 constexpr std::uint8_t kServesNot = 0x80;       // beside the status on the ring
 constexpr std::uint8_t kSpreads = 0x40;         // the same
 constexpr std::uint8_t kShifts = 0x20;          // the same: stands follow behind the slots
+constexpr std::uint8_t kOtherRack = 0x10;       // the same: a rack follows; it needs Release4
 constexpr std::size_t kStandsMost = 2;
 constexpr std::uint32_t kStateMagic = 0x4d594c50;  // "PLYM"
 constexpr std::uint16_t kStateForm = 2;
@@ -193,11 +194,13 @@ Bytes encode_record(const NodeRecord& record) {
   out.number(record.ring.version);
   const auto status = static_cast<std::uint8_t>(record.ring.status);
   const int flags = (record.serves ? 0 : kServesNot) | (record.ring.spreads ? kSpreads : 0) |
-                    (record.ring.way.empty() ? 0 : kShifts);
+                    (record.ring.way.empty() ? 0 : kShifts) |
+                    (record.ring.other_rack ? kOtherRack : 0);
   out.number(static_cast<std::uint8_t>(status | flags));
   out.sized(record.ring.rack);
   write_slots(out, record.ring.slots);
   write_way(out, record.ring.way);
+  if (record.ring.other_rack) out.sized(*record.ring.other_rack);
   out.raw(record.items);
   return out.take();
 }
@@ -221,10 +224,13 @@ std::optional<NodeRecord> decode_record(ByteView bytes) {
   const auto flags = in.number<std::uint8_t>();
   record.serves = (flags & kServesNot) == 0;
   record.ring.spreads = (flags & kSpreads) != 0;
-  const auto status = static_cast<std::uint8_t>(flags & ~(kServesNot | kSpreads | kShifts));
+  const auto status =
+      static_cast<std::uint8_t>(flags & ~(kServesNot | kSpreads | kShifts | kOtherRack));
   record.ring.rack = read_text(in);
   if (!read_slots(in, record.ring.slots)) return std::nullopt;
   if ((flags & kShifts) != 0 && !read_way(in, record.ring.way)) return std::nullopt;
+  if ((flags & kOtherRack) != 0 && record.ring.other_rack.emplace(read_text(in)).size() > kTextMost)
+    return std::nullopt;
   record.ring.status = static_cast<ring::RingStatus>(status);
   // Whoever shifts says where to, or from where.
   if (record.ring.shifts() && record.ring.way.empty()) return std::nullopt;

@@ -46,7 +46,7 @@ bool Records::merge(const NodeRecord& record) {
   if (member == nullptr) return false;
   NodeRecord placed = record;
   placed.ring = member->record.ring;
-  if (placed.ring.spreads) placed.rack = placed.ring.rack;
+  if (placed.ring.binds_rack()) placed.rack = placed.ring.rack;
   return merge_placed(placed);
 }
 

@@ -11,8 +11,7 @@
 namespace parley::membership {
 
 inline constexpr const char* kRacksDoNotCount =
-    "racks do not count in this cluster: start the node with another --rack to change what is "
-    "shown";
+    "racks do not count in this cluster: parley enable-racks turns them on";
 
 // Refused: it is up. `leads`: the node that is asked is fit to lead a removal.
 Status may_remove(const Member& lost, bool leads);

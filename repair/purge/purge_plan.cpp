@@ -41,6 +41,7 @@ PurgeHoldup holdup_by(const membership::View& view, const NodeId& node, std::str
 }
 
 PurgeHoldup holdup_by_change(const membership::View& view) {
+  if (view.change->is_of_racks()) return holdup_by(view, view.self, "racks are being turned on");
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
     if (!view.change->is_of_factor() || keyspace.later_factor == 0) continue;
     return holdup_by(view, view.self,

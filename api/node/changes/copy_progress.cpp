@@ -5,9 +5,9 @@ namespace parley::api {
 void CopyProgress::view_changed() {
   const auto view = gossiper_.view();
   if (!view) return;
-  // A change of a factor names no node.
+  // A change of a factor or of all racks names no node.
   NodeId mover = view->change ? view->change->node() : NodeId{};
-  if (view->change && view->change->is_of_factor()) mover = view->self;
+  if (view->change && mover.is_nil()) mover = view->self;
   if (mover_ == mover) return;
   mover_ = mover;
   begun_ = loop_.now();

@@ -2,6 +2,7 @@
 
 #include "api/server/changes/change_plan.h"
 #include "api/server/changes/change_report.h"
+#include "api/server/changes/rack_order.h"
 #include "membership/topology/removal.h"
 
 namespace parley::api {
@@ -82,7 +83,7 @@ std::string RingChanges::join_state() const {
 }
 
 void RingChanges::heed(const RingOrder& order, Heeded done) {
-  if (order.nodes.empty()) return heed_own(order, std::move(done));
+  if (order.nodes.empty() || is_of_racks(order.word)) return heed_own(order, std::move(done));
   const auto view = world_.gossiper.view();
   if (view == nullptr) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
   const auto absent = find_lost(*view, order.nodes);
@@ -90,6 +91,7 @@ void RingChanges::heed(const RingOrder& order, Heeded done) {
 }
 
 void RingChanges::heed_own(const RingOrder& order, Heeded done) {
+  if (is_of_racks(order.word)) return heed_racks(order, std::move(done));
   const auto view = world_.view();
   if (view == nullptr) return own_change_.heed(order, std::move(done));
   const NodeId self = view->self;
@@ -106,6 +108,36 @@ void RingChanges::heed_own(const RingOrder& order, Heeded done) {
     case RingWord::Undo: return heed_absent({self}, order.word, std::move(done));
     default: return done(state_of({self}));
   }
+}
+
+void RingChanges::heed_racks(const RingOrder& order, Heeded done) {
+  const auto view = world_.gossiper.view();
+  if (view == nullptr) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
+  const auto racks = racks_of(*view, order);
+  if (!racks) return done(racks.error());
+  if (order.word == RingWord::TellRacks) return done(state_of_racks());
+  membership::LayoutEdit edit = membership::abort_racks;
+  const bool begins = order.word == RingWord::EnableRacks;
+  if (begins) {
+    if (const Status free = check_racks(*view, *racks); !free) return done(free.error());
+    // Whoever repeats the order only wants to watch, which needs no majority.
+    if (has_racks(*view) || is_enabling_racks(*view)) return done(state_of_racks());
+    edit = [wanted = *racks](Layout& layout) { return begin_racks(layout, wanted); };
+  }
+  world_.gossiper.layouts().propose(
+      {std::move(edit)},
+      lifetime_.guard([this, begins, done = std::move(done)](const auto& chosen) {
+        if (!chosen) return done(chosen.error());
+        begins ? world_.log.info("racks.begun") : world_.log.info("racks.aborted");
+        done(state_of_racks());
+      }));
+}
+
+std::string RingChanges::state_of_racks() {
+  const auto view = world_.gossiper.view();
+  if (view == nullptr) return {};
+  if (has_racks(*view)) return "racks are on";
+  return is_enabling_racks(*view) ? state_text() : "";
 }
 
 void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, Heeded done) {

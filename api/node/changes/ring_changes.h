@@ -34,7 +34,7 @@ class RingChanges {
   ~RingChanges();
 
   void view_changed();
-  // Of this node, or of the absent ones that the order names.
+  // Of this node, of the absent ones that the order names, or of all racks.
   void heed(const RingOrder& order, Heeded done);
   RingWorld for_admin();
 
@@ -45,10 +45,12 @@ class RingChanges {
 
  private:
   void heed_own(const RingOrder& order, Heeded done);
+  void heed_racks(const RingOrder& order, Heeded done);
   void heed_absent(const std::vector<NodeId>& nodes, RingWord word, Heeded done);
   void propose(membership::Proposal proposal, const std::vector<NodeId>& nodes, const char* event,
                Heeded done);
   std::string state_of(const std::vector<NodeId>& nodes);
+  std::string state_of_racks();
   std::string state_text();
 
   StoredData data_;

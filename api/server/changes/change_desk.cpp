@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/changes/rack_order.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/member.h"
 #include "membership/topology/removal.h"
@@ -22,7 +23,7 @@ ring::ShiftWish wish_of(const RingOrder& order) { return {order.rack, order.vnod
 
 bool begins(RingWord word) {
   return word == RingWord::Leave || word == RingWord::Shift || word == RingWord::Remove ||
-         word == RingWord::Recover;
+         word == RingWord::Recover || word == RingWord::EnableRacks;
 }
 
 // With a layout, any member can abort the change of a node that is down.
@@ -33,7 +34,7 @@ bool aborts_for(const membership::View& view, RingWord word, const NodeId& node)
 
 Status check_layout(const membership::View& view) {
   if (view.layout == nullptr) return Done{};
-  if (view.change && view.change->is_of_factor()) return membership::check_no_change(*view.layout);
+  if (view.change && view.change->node().is_nil()) return membership::check_no_change(*view.layout);
   std::size_t voters = 0, up = 0;
   for (const membership::LayoutMember& member : view.layout->members) {
     if (!member.votes()) continue;
@@ -48,6 +49,7 @@ Status check_layout(const membership::View& view) {
 Status check_ring(const membership::View& view, const RingOrder& order,
                   const std::vector<NodeId>& nodes) {
   if (order.ring.empty() || order.ring == digest_text(view.ring->digest())) return Done{};
+  if (is_of_racks(order.word) && view.ring->spreads()) return Done{};
   const bool is_repeated = std::any_of(nodes.begin(), nodes.end(), [&](const NodeId& node) {
     const ring::RingRecord& ring = view.find(node)->record.ring;
     if (is_shift(order.word)) return ring.shifts() || ring::has_wish(ring, wish_of(order));
@@ -61,13 +63,18 @@ Status check_ring(const membership::View& view, const RingOrder& order,
 // What can be told before anybody is asked.
 Status obstacle_to(const membership::View& view, const RingOrder& order,
                    const std::vector<NodeId>& nodes) {
+  if (is_of_racks(order.word)) {
+    Status free = check_racks(view, *racks_of(view, order));
+    return !free || has_racks(view) || is_enabling_racks(view) ? free : check_layout(view);
+  }
   for (const membership::Member* member : view.lacking(membership::Feature::Changes)) {
     const bool is_lost = is_of_lost(order.word) &&
                          std::find(nodes.begin(), nodes.end(), member->record.node) != nodes.end();
     if (!is_lost && !member->record.ring.is_removed()) return too_old(member->record);
   }
   if (is_of_lost(order.word)) return membership::check_majority(view, nodes);
-  if (is_shift(order.word) && !order.rack.empty() && !view.ring->spreads()) {
+  if (is_shift(order.word) && !order.rack.empty() && !view.ring->spreads() &&
+      !is_enabling_racks(view)) {
     return Error{ErrorCode::Refused, membership::kRacksDoNotCount};
   }
   return check_layout(view);
@@ -78,6 +85,10 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
 Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
                                                    const RingOrder& order) {
   if (order.word == RingWord::TellJoin) return std::vector<NodeId>();
+  if (is_of_racks(order.word)) {
+    if (const auto racks = racks_of(view, order); !racks) return racks.error();
+    return std::vector<NodeId>();
+  }
   if (is_of_lost(order.word)) {
     auto lost = find_lost(view, order.nodes);
     if (!lost) return lost.error();
@@ -150,7 +161,7 @@ void ChangeDesk::ask_here(Place errand) {
   if (tells) return heeded(std::string());
   RingOrder order = errand->order;
   if (order.word == RingWord::TellShift) order.word = RingWord::Tell;
-  order.nodes.clear();
+  if (!is_of_racks(word)) order.nodes.clear();
   world_.ring.heed(order, std::move(heeded));
 }
 
@@ -177,6 +188,8 @@ void ChangeDesk::ask_there(Place errand, const Endpoint& peer, Duration timeout)
 
 client::RingPlan ChangeDesk::plan_of(const Errand& errand) {
   const auto wish = wish_of(errand.order);
+  if (is_of_racks(errand.order.word))
+    return planner_.racks(*errand.view, *racks_of(*errand.view, errand.order), *errand.bytes);
   if (errand.nodes.empty()) return planner_.join(*errand.view, wish, *errand.bytes);
   if (is_shift(errand.order.word)) {
     return planner_.shift(*errand.view, errand.nodes.front(), wish, *errand.bytes);

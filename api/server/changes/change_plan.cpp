@@ -4,6 +4,7 @@
 #include <set>
 
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/changes/rack_order.h"
 #include "base/address.h"
 #include "base/text.h"
 #include "membership/layout/names.h"
@@ -87,6 +88,7 @@ client::RingPlanRow row_of(const View& view, const Member& member, const ring::S
   row.address = member.record.address;
   row.node = to_text(member.record.node);
   row.serves = member.record.serves && view.is_up(member.record.node);
+  row.rack = member.record.rack;
   row.owns = shares.before;
   row.owns_after = shares.after;
   return row;
@@ -262,6 +264,7 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
     row.gains_bytes = bytes_of(gains, share, bytes_on_disk);
     row.loses_bytes = bytes_of(losses({held.before, held.after, gains}), share, bytes_on_disk);
     if (other == node) {
+      if (!record.way.empty() && record.spreads) row.rack = record.way.back().rack;
       plan.own = std::move(row);
     } else {
       plan.others.push_back(std::move(row));
@@ -300,9 +303,44 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
   }
   sort_by_address(plan.others);
   plan.own.serves = true;
+  plan.own.rack = joiner.rack;
   plan.own.owns_after = at(by_node, joiner.node).after;
   plan.own.gains_bytes =
       bytes_of(at(data, joiner.node).after, at(data, view.self).before, bytes_here);
+  return plan;
+}
+
+client::RingPlan ChangePlanner::racks(const View& view, const std::map<NodeId, std::string>& racks,
+                                      std::uint64_t bytes_here) {
+  const auto rack_of = [&racks](const NodeId& node) {
+    return racks.contains(node) ? racks.at(node) : std::string();
+  };
+  auto now = records_of(view), then = now;
+  for (std::size_t i = 0; i < now.size(); ++i) {
+    now[i].set_spreading(false);
+    then[i].spreads = true;
+    then[i].rack = rack_of(then[i].node);
+  }
+  const Ring before = shelf_.get(now), after = shelf_.get(then);
+  const ByNode& by_node = shares(before, after, factor_of(view));
+  const ByNode data = data_shares(view, before, after);
+  const double own_share = at(data, view.self).before;
+  client::RingPlan plan;
+  plan.is_over = has_racks(view) && now == then;
+  count_copies(plan, *before, *after, view);
+  plan.racks = count_racks(now, *before);
+  plan.racks_after = count_racks(then, *after);
+  for (const Member& member : view.members) {
+    const NodeId& node = member.record.node;
+    if (member.record.ring.moves()) plan.moving = member.record.address;
+    if (!member.record.ring.owns()) continue;
+    auto row = row_of(view, member, at(by_node, node));
+    row.rack = rack_of(node);
+    row.gains_bytes = bytes_of(at(data, node).gains, own_share, bytes_here);
+    row.loses_bytes = bytes_of(losses(at(data, node)), own_share, bytes_here);
+    plan.others.push_back(std::move(row));
+  }
+  sort_by_address(plan.others);
   return plan;
 }
 

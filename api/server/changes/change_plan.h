@@ -31,6 +31,9 @@ class ChangePlanner {
   // A new node. `bytes_here`: on the disk of this one.
   client::RingPlan join(const membership::View& view, const ring::ShiftWish& wish,
                         std::uint64_t bytes_here);
+  // Racks are turned on. Members that `racks` leaves out are taken to share one.
+  client::RingPlan racks(const membership::View& view, const std::map<NodeId, std::string>& racks,
+                         std::uint64_t bytes_here);
 
  private:
   using ByNode = std::map<NodeId, ring::Shares>;

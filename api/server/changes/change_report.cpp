@@ -33,6 +33,7 @@ const Member* find_mover(const View& view) {
 RingChangeKind kind_of(const View& view) {
   if (!view.change) return RingChangeKind::Rebuild;
   if (view.change->is_of_factor()) return RingChangeKind::Factor;
+  if (view.change->is_of_racks()) return RingChangeKind::Racks;
   if (view.change->is_shift()) return RingChangeKind::Shift;
   if (view.change->is_removal()) return RingChangeKind::Removal;
   return view.change->is_leave() ? RingChangeKind::Leave : RingChangeKind::Join;

@@ -31,6 +31,9 @@ constexpr Way kWays[] = {
      " keeps its share: somebody has ended the change"},
     {"rack", RingWord::TellShift, RingWord::Shift, RingWord::Stay, " is changing its rack",
      " is in its new rack", " goes on with it", " keeps its rack: somebody has ended the change"},
+    {"enable-racks", RingWord::TellRacks, RingWord::EnableRacks, RingWord::AbortRacks,
+     "racks are being turned on", "racks are on", "racks are still being turned on",
+     "racks stay off: somebody has ended the change"},
     {"join", RingWord::TellJoin, RingWord::TellJoin, RingWord::TellJoin, "", "", "", ""},
 };
 
@@ -42,6 +45,10 @@ const Way& way_of(std::string_view verb) {
 client::RingOrder order_of(const ChangeArgs& args, RingWord word) {
   client::RingOrder order{word, args.lost, args.rack, args.vnodes, args.ring};
   if (!args.node.empty()) order.nodes = {args.node};
+  for (const std::string& pair : args.racks) {
+    order.nodes.push_back(pair.substr(0, pair.find('=')));
+    order.racks.push_back(pair.substr(pair.find('=') + 1));
+  }
   return order;
 }
 
@@ -86,6 +93,24 @@ ExitCode wait_until_over(client::Client& client, const CommandLine& line, const 
   }
   print_note("parley: interrupted; " + address + args.way.goes_on + ". To watch it: " +
              to_type(args, "--yes", begun) + "; to end that: " + to_type(args, "--abort", begun));
+  return kInterrupted;
+}
+
+ExitCode wait_for_racks(client::Client& client, const CommandLine& line, const ChangeArgs& args) {
+  constexpr int kMaxIdleAnswers = 10;  // the node that answers may not have heard of it yet
+  ChangeWait wait(line, "racks", args.way.goes_on);
+  for (int idle = 0; !ChangeWait::is_interrupted();) {
+    const auto plan = client.change_ring({RingWord::TellRacks, {}, {}});
+    if (plan && plan->is_over) {
+      print_outcome(line, args, "enabled", *plan, args.way.over);
+      return kOk;
+    }
+    idle = plan && plan->state.empty() ? idle + 1 : 0;
+    if (idle > kMaxIdleAnswers) return fail_change(line, {ErrorCode::Refused, args.way.stays});
+    if (const auto ended = wait.pause(progress_of(plan))) return *ended;
+  }
+  print_note(std::string("parley: interrupted; ") + args.way.goes_on +
+             ". To watch it: parley topology status; to end that: parley topology abort");
   return kInterrupted;
 }
 
@@ -155,6 +180,7 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
 // No such member: perhaps no more.
 ExitCode not_found(client::Client& client, const CommandLine& line, const ChangeArgs& args,
                    const Error& error) {
+  if (args.is_of_racks()) return fail_change(line, error);
   const auto rest = without_gone(client, line, args);
   if (!rest) return fail_change(line, error);
   const bool all_gone = rest->lost.empty() && rest->node.empty();
@@ -184,15 +210,20 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
     return not_found(client, line, args, begun.error());
   }
   if (!begun) return fail_change(line, begun.error());
+  if (args.is_of_racks() && begun->is_over) {
+    print_outcome(line, args, "enabled", *begun, args.way.over);
+    return kOk;
+  }
   const auto warnings = warnings_of(everybody == nullptr ? client : *everybody, *begun);
   std::ranges::for_each(warnings, print_note);
   if (warnings.empty()) tell_time(*begun);
   tell_effects(args, *begun);
   if (args.no_wait || everybody == nullptr) {
-    const char* outcome = args.is_shift() ? "shifts" : "leaves";
+    const char* outcome = args.is_of_racks() ? "begun" : args.is_shift() ? "shifts" : "leaves";
     print_outcome(line, args, outcome, *begun, begun->address + args.way.begun);
     return kOk;
   }
+  if (args.is_of_racks()) return wait_for_racks(*everybody, line, args);
   if (nodes->empty()) nodes->push_back(*begun);
   for (const RingPlan& node : *nodes) {
     const ExitCode ended = wait_until_over(*everybody, line, args, node);
@@ -216,7 +247,7 @@ ChangeArgs& define_change(Verb& verb, const char* summary) {
   args.is_plan = !verb.row.has(kWrites);
   if (args.is_removal()) {
     verb.argument("NODE", args.lost, "The names, addresses or ids of the lost nodes");
-  } else if (args.way.tell != RingWord::TellJoin) {
+  } else if (args.way.tell != RingWord::TellJoin && !args.is_of_racks()) {
     verb.argument("NODE", args.node, "The node's name, address or id");
   }
   if (args.is_plan) {
@@ -227,7 +258,7 @@ ChangeArgs& define_change(Verb& verb, const char* summary) {
   verb.flag("--no-wait", args.no_wait, "Start the change and return at once; this needs --yes");
   verb.option("--ring", "RING", args.ring,
               "Start only if the ring is still the one that the plan named; this needs --yes");
-  if (!args.is_shift()) {
+  if (!args.is_shift() && !args.is_of_racks()) {
     verb.flag("--abort", args.aborts, "Cancel the change, so that the node stays a member");
   }
   return args;
@@ -239,6 +270,11 @@ UsageError ChangeArgs::check(CommandLine& line) const {
   line.writes = !is_plan && (line.yes || aborts);
   if (no_wait && (!line.yes || aborts)) return "--no-wait goes with --yes";
   if (!ring.empty() && (!line.yes || aborts)) return "--ring goes with --yes";
+  for (const std::string& pair : racks) {
+    const std::size_t at = pair.find('=');
+    if (at == 0 || at == std::string::npos) return "'" + pair + "' is not of the form NODE=RACK";
+    if (auto wrong = check_rack(pair.substr(at + 1))) return wrong;
+  }
   const bool wants_weight = is_shift() && rack.empty();
   if (wants_weight && (vnodes < 1 || vnodes > 1024)) return "VNODES must be in 1..1024";
   return std::nullopt;
@@ -263,6 +299,13 @@ void declare_weight(Verb& verb) {
 void declare_rack(Verb& verb) {
   auto& args = define_change(verb, "Move a node to another rack");
   verb.argument("RACK", args.rack, "The name of the new rack").validate = check_rack;
+}
+
+void declare_enable_racks(Verb& verb) {
+  auto& args = define_change(verb, "Begin to spread replicas across racks");
+  verb.optional_argument(
+      "NODE=RACK", args.racks,
+      "The racks of nodes; the others have the --rack that they were last started with");
 }
 
 void declare_topology_plan(Verb& verb) {

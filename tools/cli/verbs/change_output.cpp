@@ -132,10 +132,12 @@ void warn_of_loss(const ChangeArgs& args, const RingPlan& plan) {
 
 void print_rows(const ChangeArgs& args, const RingPlan& plan) {
   Rows rows = {{"ADDRESS", "OWNS", "AFTER", "TO COPY", "TO ERASE"}};
-  const auto add = [&rows](const client::RingPlanRow& row, const std::string& address) {
+  if (args.is_of_racks()) rows.back().emplace_back("RACK");
+  const auto add = [&rows, &args](const client::RingPlanRow& row, const std::string& address) {
     rows.push_back({address, fmt::format("{:.1f}%", row.owns * 100),
                     fmt::format("{:.1f}%", row.owns_after * 100), bytes_text(row.gains_bytes),
                     bytes_text(row.loses_bytes)});
+    if (args.is_of_racks()) rows.back().push_back(row.rack);
   };
   if (args.is_shift()) add(plan.own, plan.own.address);
   if (args.way.tell == RingWord::TellJoin) add(plan.own, "new node");
@@ -147,10 +149,11 @@ void print_rows(const ChangeArgs& args, const RingPlan& plan) {
 
 std::string to_type(const ChangeArgs& args, const char* flag, const RingPlan& plan) {
   const bool aborts = std::string_view(flag) == "--abort", begins = plan.state.empty();
-  if (aborts && args.is_shift()) return "parley topology abort";
+  if (aborts && (args.is_shift() || args.is_of_racks())) return "parley topology abort";
   std::string out = std::string("parley ") + args.way.verb + " " + flag;
   for (const std::string& node : args.lost) out += " " + node;
-  if (args.lost.empty()) out += " " + plan.address;
+  for (const std::string& rack : args.racks) out += " " + rack;
+  if (args.lost.empty() && !args.is_of_racks()) out += " " + plan.address;
   if (args.vnodes > 0) out += " " + std::to_string(args.vnodes);
   if (!args.rack.empty()) out += " " + args.rack;
   return begins && !plan.ring.empty() ? out + " --ring " + plan.ring : out;
@@ -201,6 +204,9 @@ void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan&
     json["room_warnings"] = warnings;
     return print_json(json);
   }
+  // Without the racks of all members, the shares would mislead.
+  if (args.is_of_racks() && !plan.obstacle.empty())
+    return print_note("it cannot begin: " + plan.obstacle);
   print_rows(args, plan);
   if (plan.is_over) return print_note(plan.address + args.way.over);
   std::ranges::for_each(warnings, print_note);

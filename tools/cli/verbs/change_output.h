@@ -19,13 +19,15 @@ struct ChangeArgs {
   Way way{};
   bool is_plan = false;  // the verb stands below `topology plan`
   std::string node, rack;
-  std::vector<std::string> lost;  // remove, recover
+  std::vector<std::string> lost;   // remove, recover
+  std::vector<std::string> racks;  // enable-racks: each is NODE=RACK
   std::uint32_t vnodes = 0;
   std::string ring;  // that the plan was for
   bool aborts = false, no_wait = false;
 
   bool is_shift() const { return way.tell == client::RingWord::TellShift; }
   bool is_removal() const { return way.tell == client::RingWord::TellRemoval; }
+  bool is_of_racks() const { return way.tell == client::RingWord::TellRacks; }
   UsageError check(CommandLine& line) const;
 };
 

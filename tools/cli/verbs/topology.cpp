@@ -34,6 +34,7 @@ const char* to_text(RingChangeKind kind) {
     case RingChangeKind::Shift: return "shift";
     case RingChangeKind::Rebuild: return "rebuild";
     case RingChangeKind::Factor: return "factor";
+    case RingChangeKind::Racks: return "racks";
   }
   return "?";
 }
@@ -46,6 +47,7 @@ const char* what_happens(RingChangeKind kind) {
     case RingChangeKind::Leave: return " leaves the cluster";
     case RingChangeKind::Removal: return " is being removed";
     case RingChangeKind::Shift: return " is getting another share of the keys, or another rack";
+    case RingChangeKind::Racks: return "racks are being turned on";
     case RingChangeKind::Rebuild: return " fetches what its disk lacks";
   }
   return "";
@@ -184,6 +186,11 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line) {
     return kNegative;
   }
   if (kind == RingChangeKind::Factor) return abort_factor(client, line, *change);
+  if (kind == RingChangeKind::Racks) {
+    const auto aborted = order(client, line, {RingWord::AbortRacks, {}, {}});
+    return aborted ? print_taken_back(line, *change, "racks stay off")
+                   : fail_change(line, aborted.error());
+  }
   const bool joins = kind == RingChangeKind::Join;
   client::RingOrder back{RingWord::Undo, {change->node}, {}};
   if (kind == RingChangeKind::Removal) back.word = RingWord::Keep;
