@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/changes/level_warnings.h"
 #include "api/server/changes/rack_order.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/member.h"
@@ -205,6 +206,7 @@ void ChangeDesk::finish(Place errand) {
     errands_.erase(errand);
     if (!*over.state) return over.done(over.state->error());
     client::RingPlan plan = plan_of(over);
+    add_level_warnings(*over.view, plan);
     plan.state = **over.state;
     plan.ring = digest_text(over.view->ring->digest());
     const Status free = obstacle_to(*over.view, over.order, over.nodes);

@@ -1,6 +1,7 @@
 // `parley consistency`, `consistency show` and `consistency set`: the default levels of a keyspace.
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/keyspace.h"
 
 namespace parley::cli {
 namespace {
@@ -39,6 +40,7 @@ struct DefaultLevelArgs {
 ExitCode consistency_set(client::Client& client, const CommandLine& line,
                          const DefaultLevelArgs& args) {
   const auto keyspace = client.set_consistency(line.keyspace, args.read, args.write);
+  if (keyspace) warn_of_default_levels(client, *keyspace);
   return keyspace ? print_default_levels(line, *keyspace) : failed_order(line, keyspace.error());
 }
 

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <tuple>
 
 #include "api/json/listed_json.h"
 #include "tools/cli/print/output.h"
@@ -42,6 +44,8 @@ Json plan_json(const ChangeArgs& args, const char* outcome, const RingPlan& plan
   out["keyspaces"] = Json::array();
   for (const auto& one : plan.keyspaces) {
     Json row = {{"keyspace", one.name}, {"copies", one.copies}, {"copies_after", one.copies_after}};
+    row["level_warning"] = one.level_warning;
+    row["levels_fail"] = one.levels_fail;
     if (args.is_removal())
       row["lost"] = {{"most_copies", one.lost_most}, {"all_copies", one.lost_all}};
     out["keyspaces"].push_back(std::move(row));
@@ -67,9 +71,9 @@ std::vector<RingPlanKeyspace> keyspace_groups(const RingPlan& plan) {
     return {{"", plan.copies, plan.copies_after, plan.lost_most, plan.lost_all}};
   std::vector<RingPlanKeyspace> groups;
   for (const RingPlanKeyspace& one : plan.keyspaces) {
-    const auto alike = std::ranges::find_if(groups, [&one](RingPlanKeyspace group) {
-      group.name = one.name;
-      return group == one;
+    const auto alike = std::ranges::find_if(groups, [&one](const RingPlanKeyspace& group) {
+      return std::tie(group.copies, group.copies_after, group.lost_most, group.lost_all) ==
+             std::tie(one.copies, one.copies_after, one.lost_most, one.lost_all);
     });
     if (alike == groups.end())
       groups.push_back(one);
@@ -99,6 +103,26 @@ void warn_of_racks(const RingPlan& plan, const RingPlanKeyspace& group) {
   print_note(fmt::format(
       "{}too few racks remain: of some keys one rack will have {} of the {} copies{}", group.name,
       together, copies, counts ? ", and without that rack there is no quorum for them" : ""));
+}
+
+void print_level_warnings(const RingPlan& plan) {
+  std::map<std::string, std::string> names;  // by warning
+  for (const RingPlanKeyspace& one : plan.keyspaces) {
+    if (one.level_warning.empty()) continue;
+    std::string& list = names[one.level_warning];
+    list += (list.empty() ? "'" : ", '") + one.name + "'";
+  }
+  for (const auto& [warning, list] : names) print_note(fmt::format("in {}: {}", list, warning));
+}
+
+std::string served_levels(const RingPlan& plan) {
+  const bool lacks_copies = std::ranges::any_of(
+      keyspace_groups(plan), [](const auto& group) { return group.copies_after < group.copies; });
+  if (lacks_copies)
+    return fmt::format("levels that are a number above {} will be refused", plan.others.size());
+  if (!absent_of(plan).empty())
+    return "levels above quorum may be refused until all nodes are back";
+  return "all levels are served as ever";
 }
 
 void warn_of_lost_copies(const RingPlanKeyspace& group) {
@@ -185,14 +209,15 @@ void tell_effects(const ChangeArgs& args, const RingPlan& plan) {
     warn_of_copies(group);
     warn_of_racks(plan, group);
   }
+  print_level_warnings(plan);
   if (args.is_removal() && !plan.others.empty()) {
     warn_of_loss(args, plan);
   } else if (!plan.others.empty() && plan.has_layout) {
-    print_note("all levels are served as ever");
+    print_note(served_levels(plan));
   } else if (!plan.others.empty()) {
-    print_note(
-        "all levels are served as ever, but for a moment near the end a key whose replicas change "
-        "is refused at level all, and needs all its other replicas for quorum");
+    print_note(served_levels(plan) +
+               "; for a moment near the end a key whose replicas change "
+               "is refused at level all, and needs all its other replicas for quorum");
   }
   if (args.is_removal()) print_note(cut_off_warning(args));
 }

@@ -10,6 +10,7 @@
 #include "base/feed_size.h"
 #include "base/option.h"
 #include "base/text.h"
+#include "replication/default_levels.h"
 #include "tools/cli/line/level_word.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
@@ -156,17 +157,22 @@ ExitCode fail_edit(
   return fail_change(line, error);
 }
 
+// A node that does not tell its ring is taken to have enough peers.
+std::size_t copies_of(client::Client& client, std::size_t factor) {
+  const auto ring = client.ring();
+  if (!ring) return factor;
+  std::set<std::string> nodes;
+  for (const auto& vnode : ring->vnodes) nodes.insert(vnode.node);
+  return std::min(nodes.size(), factor);
+}
+
 void warn_of_factor(client::Client& client, std::uint32_t factor) {
   if (factor == 0) return;
   if (factor == 1) return print_note("each key has one copy, which is lost with its disk");
   if (factor == 2) print_note("with two copies, requests at quorum need both");
-  const auto ring = client.ring();
-  if (!ring) return;
-  std::set<std::string> nodes;
-  for (const auto& vnode : ring->vnodes) nodes.insert(vnode.node);
-  if (nodes.size() >= factor) return;
-  print_note(
-      fmt::format("each key has {} of its {} copies until more nodes join", nodes.size(), factor));
+  if (const std::size_t copies = copies_of(client, factor); copies < factor)
+    print_note(
+        fmt::format("each key has {} of its {} copies until more nodes join", copies, factor));
 }
 
 // In steps of 10 %, so that a long change prints few lines.
@@ -227,6 +233,7 @@ ExitCode keyspace_create(client::Client& client, const CommandLine& line,
   const auto made = client.create_keyspace(line.keyspace, args.settings);
   if (!made) return fail_edit(line, made.error());
   warn_of_factor(client, args.settings.replication_factor);
+  warn_of_default_levels(client, *made);
   return print_keyspace(line, *made);
 }
 
@@ -234,6 +241,7 @@ ExitCode keyspace_alter(client::Client& client, const CommandLine& line, const A
   const auto begun = client.alter_keyspace(line.keyspace, args.settings);
   if (!begun) return fail_edit(line, begun.error());
   warn_of_factor(client, args.settings.replication_factor);
+  if (args.factor || args.read || args.write) warn_of_default_levels(client, *begun);
   if (args.no_wait || args.settings.replication_factor == 0 || begun->later_factor == 0)
     return print_keyspace(line, *begun);
   const auto everybody = client_of_all(client, line);
@@ -265,7 +273,9 @@ ExitCode keyspace_drop(client::Client& client, const CommandLine& line) {
 
 ExitCode keyspace_undrop(client::Client& client, const CommandLine& line, const UndropArgs& args) {
   const auto back = client.undrop_keyspace(line.keyspace, args.new_name.value_or(""));
-  return back ? print_keyspace(line, *back) : fail_edit(line, back.error());
+  if (!back) return fail_edit(line, back.error());
+  warn_of_default_levels(client, *back);
+  return print_keyspace(line, *back);
 }
 
 ExitCode keyspace_erase(client::Client& client, const CommandLine& line) {
@@ -309,6 +319,21 @@ void add_settings(Verb& verb, KeyspaceSettingsArgs& args, bool is_new) {
 }
 
 }  // namespace
+
+void warn_of_default_levels(client::Client& client, const KeyspaceInfo& keyspace) {
+  const auto read = replication::parse_level(keyspace.read_level);
+  const auto write = replication::parse_level(keyspace.write_level);
+  if (!read || !write || std::max(read->number, write->number) < 2) return;
+  const std::size_t copies = copies_of(
+      client, keyspace.later_factor != 0 ? keyspace.later_factor : keyspace.replication_factor);
+  for (const std::size_t down : {0U, 1U}) {
+    const std::string requests = replication::failing_defaults({*read, *write}, copies, down);
+    if (requests.empty()) continue;
+    return print_note(
+        fmt::format("in '{}': {} fail {}", keyspace.name, requests,
+                    down == 0 ? "until more nodes join" : "whenever a replica is down"));
+  }
+}
 
 void declare_keyspace(Verb& verb) {
   verb.define("Create, list, alter or drop keyspaces", keyspace_list);

@@ -3,9 +3,14 @@
 
 #include <cstdint>
 
+#include "api/client.h"
+
 namespace parley::cli {
 
 // The largest that nodes accept.
 inline constexpr std::uint32_t kMaxReplicationFactor = 7;
+
+// Warns if a default level is a number that needs more nodes than there are, or all replicas.
+void warn_of_default_levels(client::Client& client, const client::KeyspaceInfo& keyspace);
 
 }  // namespace parley::cli

@@ -1,0 +1,99 @@
+#include "api/server/changes/level_warnings.h"
+
+#include <algorithm>
+#include <map>
+
+#include "replication/default_levels.h"
+
+namespace parley::api {
+namespace {
+
+using replication::failing_defaults;
+using RackSizes = std::map<std::string, std::size_t>;
+
+// Owners are chosen in rounds of one node of each rack (ring/ring.h).
+std::size_t max_copies_per_rack(const RackSizes& racks, std::size_t copies) {
+  std::size_t rounds = 0;
+  for (std::size_t placed = 0; placed < copies && rounds < copies; ++rounds) {
+    for (const auto& [rack, nodes] : racks) placed += nodes > rounds ? 1 : 0;
+  }
+  return rounds;
+}
+
+// What all keyspaces of a plan have in common.
+struct PlanSetting {
+  RackSizes racks, racks_after;  // empty where they do not count
+  std::vector<NodeId> absent;
+  std::string absent_text;
+
+  PlanSetting(const membership::View& view, const client::RingPlan& plan) {
+    for (const membership::Member& member : view.members) {
+      const membership::NodeRecord& record = member.record;
+      if (!record.ring.has_place() || record.ring.comes()) continue;
+      if (plan.racks > 0) ++racks[record.ring.rack];
+      if (member.serves()) continue;
+      absent.push_back(record.node);
+      absent_text += (absent_text.empty() ? "" : ", ") + record.address;
+    }
+    if (plan.racks_after == 0) return;
+    for (const client::RingPlanRow& row : plan.others) ++racks_after[row.rack];
+    if (!plan.own.rack.empty()) ++racks_after[plan.own.rack];
+  }
+};
+
+std::size_t max_absent_copies(const membership::View& view, const std::vector<NodeId>& absent,
+                              std::size_t copies) {
+  if (absent.empty()) return 0;
+  const ring::Ring& ring = view.change != nullptr ? view.change->before() : *view.ring;
+  std::size_t max = 0;
+  for (const ring::Ring::Vnode& vnode : ring.vnodes()) {
+    auto owners = ring.preference_list(vnode.slot, copies);
+    max = std::max(max, std::erase_if(owners, [&absent](const NodeId& node) {
+                     return std::ranges::count(absent, node) > 0;
+                   }));
+  }
+  return max;
+}
+
+std::string lost_tolerance(const replication::DefaultLevels& levels,
+                           const client::RingPlanKeyspace& row, const PlanSetting& setting) {
+  const std::string by_node = failing_defaults(levels, row.copies_after, 1);
+  if (row.copies_after < row.copies && by_node != failing_defaults(levels, row.copies, 1))
+    return by_node + " will fail whenever a node is down";
+  const auto by_rack = [&levels](const RackSizes& racks, std::size_t copies) {
+    return racks.empty() ? ""
+                         : failing_defaults(levels, copies, max_copies_per_rack(racks, copies));
+  };
+  const std::string after = by_rack(setting.racks_after, row.copies_after);
+  if (after.empty() || after == by_node || after == by_rack(setting.racks, row.copies)) return {};
+  return after + " will fail when the largest rack is down";
+}
+
+}  // namespace
+
+void add_level_warnings(const membership::View& view, client::RingPlan& plan) {
+  const PlanSetting setting(view, plan);
+  std::map<std::size_t, std::size_t> absent_copies;  // by the number of copies
+  for (client::RingPlanKeyspace& row : plan.keyspaces) {
+    const membership::KeyspaceRecord* keyspace = view.keyspace(row.name);
+    if (keyspace == nullptr || keyspace->is_system() || row.copies_after == 0) continue;
+    const auto levels = replication::default_levels(*keyspace);
+    if (!absent_copies.contains(row.copies))
+      absent_copies[row.copies] = max_absent_copies(view, setting.absent, row.copies);
+    const std::size_t absent = absent_copies[row.copies];
+    const std::string afterwards = failing_defaults(levels, row.copies_after);
+    const std::string meanwhile = absent == 0 ? "" : failing_defaults(levels, row.copies, absent);
+    row.levels_fail = !afterwards.empty();
+    if (row.levels_fail) {
+      row.level_warning = afterwards + " will fail for lack of nodes: lower the level to " +
+                          std::to_string(row.copies_after) + " or less with parley keyspace alter";
+    } else if (!meanwhile.empty()) {
+      row.level_warning =
+          meanwhile + " fail for some keys until the return or removal of " + setting.absent_text;
+    } else {
+      row.level_warning = lost_tolerance(levels, row, setting);
+    }
+  }
+}
+
+}  // namespace parley::api
