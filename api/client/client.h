@@ -181,11 +181,14 @@ class Client {
   // Another factor begins a change, which has ended when `later_factor` is 0 again. The earlier
   // factor aborts it. NotReady: another change is under way.
   Result<KeyspaceInfo> alter_keyspace(std::string name, KeyspaceSettings settings);
-  // The next four are never sent again once an attempt may have been carried out.
-  Result<KeyspaceInfo> truncate_keyspace(std::string name);
+  // The next four are never sent again once an attempt may have been carried out. `erased` gets the
+  // earlier truncations that may have held keys, and were erased from the trash to make room.
+  Result<KeyspaceInfo> truncate_keyspace(std::string name,
+                                         std::vector<KeyspaceInfo>* erased = nullptr);
   // Moves it to the trash, for a day.
-  Status drop_keyspace(std::string name);
-  // Takes the newest of that name out of the trash. An empty `new_name` keeps the name.
+  Status drop_keyspace(std::string name, std::vector<KeyspaceInfo>* erased = nullptr);
+  // Takes the newest of that name out of the trash, but empty truncations last. An empty `new_name`
+  // keeps the name.
   Result<KeyspaceInfo> undrop_keyspace(std::string name, std::string new_name = "");
   // Erases all of that name that are in the trash.
   Status erase_keyspace(std::string name);

@@ -10,6 +10,7 @@ namespace {
 constexpr bool kNoHedging = false;
 
 constexpr auto kReadKeyspace = [](auto in) { return read_struct(in.getKeyspace()); };
+constexpr auto kReadErased = [](auto in) { return read_rows<KeyspaceInfo>(in.getErased()); };
 constexpr auto kReadStatus = [](auto in) { return read_struct(in.getStatus()); };
 constexpr auto kReadChange = [](auto in) { return read_struct(in.getChange()); };
 constexpr auto kReadResults = [](auto in) { return read_struct(in); };
@@ -192,16 +193,24 @@ Result<KeyspaceInfo> Client::alter_keyspace(std::string name, KeyspaceSettings s
                         Purpose::Change, kNoHedging);
 }
 
-Result<KeyspaceInfo> Client::truncate_keyspace(std::string name) {
-  return thread_->admin(
-      admin_ask(&AdminClient::truncateKeyspaceRequest, name_param(std::move(name)), kReadKeyspace),
+Result<KeyspaceInfo> Client::truncate_keyspace(std::string name,
+                                               std::vector<KeyspaceInfo>* erased) {
+  const auto read = [](auto in) { return std::pair(kReadKeyspace(in), kReadErased(in)); };
+  auto answer = thread_->admin(
+      admin_ask(&AdminClient::truncateKeyspaceRequest, name_param(std::move(name)), read),
       Purpose::ChangeOnce, kNoHedging);
+  if (!answer) return answer.error();
+  if (erased != nullptr) *erased = std::move(answer->second);
+  return std::move(answer->first);
 }
 
-Status Client::drop_keyspace(std::string name) {
-  return thread_->admin(
-      admin_ask(&AdminClient::dropKeyspaceRequest, name_param(std::move(name)), kReadNothing),
+Status Client::drop_keyspace(std::string name, std::vector<KeyspaceInfo>* erased) {
+  auto answer = thread_->admin(
+      admin_ask(&AdminClient::dropKeyspaceRequest, name_param(std::move(name)), kReadErased),
       Purpose::ChangeOnce, kNoHedging);
+  if (!answer) return answer.error();
+  if (erased != nullptr) *erased = std::move(*answer);
+  return Done{};
 }
 
 Result<KeyspaceInfo> Client::undrop_keyspace(std::string name, std::string new_name) {

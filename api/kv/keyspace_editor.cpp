@@ -32,7 +32,8 @@ bool is_unused_database(const membership::View& view, std::string_view name) {
   return false;
 }
 
-Status KeyspaceEditor::Edit::apply(membership::Layout& layout, Random ids, WallTime now) const {
+Status KeyspaceEditor::Edit::apply(membership::Layout& layout, Random ids, WallTime now,
+                                   membership::TrashAccount* trash) const {
   if (kind == Kind::EnableFeed) {
     const auto* there = membership::find_keyspace(layout, *names.begin());
     if (there != nullptr && there->feed_bytes > 0) return Done{};
@@ -49,7 +50,7 @@ Status KeyspaceEditor::Edit::apply(membership::Layout& layout, Random ids, WallT
     Status status = Done{};
     if (truncates && there != nullptr) {
       if (allowed && !allowed->contains(there->rights_id())) return outdated;
-      status = membership::truncate_keyspace(layout, name, id, now);
+      status = membership::truncate_keyspace(layout, name, id, now, trash);
     } else if (!truncates && there == nullptr) {
       status = membership::create_keyspace(
           layout, name, id, {.conflict_rule = membership::ConflictRule::LastWriterWins});
@@ -88,8 +89,9 @@ void KeyspaceEditor::enqueue(const Edit& edit, Then done) {
 }
 
 void KeyspaceEditor::propose(const Edit& edit) {
-  auto apply = [edit, ids = random_.fork("edit"), now = loop_.wall()](membership::Layout& layout) {
-    return edit.apply(layout, ids, now);
+  auto apply = [edit, ids = random_.fork("edit"), now = loop_.wall()](
+                   membership::Layout& layout, membership::TrashAccount* trash = nullptr) {
+    return edit.apply(layout, ids, now, trash);
   };
   auto then = [this, edit,
                earlier = queues_[edit].size()](const Result<membership::LayoutPtr>& chosen) {
@@ -101,7 +103,11 @@ void KeyspaceEditor::propose(const Edit& edit) {
     retry_at_ = loop_.now() + kCreationPause;
     finish(edit, served, not_created(*edit.names.begin(), last_failure_));
   };
-  proposer_.propose({std::move(apply), kEditTimeout}, alive_.guard(std::move(then)));
+  if (edit.kind != Edit::Kind::Truncate)
+    return proposer_.propose({std::move(apply), kEditTimeout}, alive_.guard(std::move(then)));
+  trash_.propose(
+      edit.names, [apply](auto& layout, auto& trash) { return apply(layout, &trash); },
+      kEditTimeout, alive_.guard([then](const auto& chosen, const auto&) { then(chosen); }));
 }
 
 void KeyspaceEditor::finish(const Edit& edit, std::size_t served, const Status& status) {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/kv/trash_editor.h"
 #include "base/lifetime.h"
 #include "base/random.h"
 #include "membership/layout/proposer.h"
@@ -31,8 +32,9 @@ class KeyspaceEditor {
 
   static constexpr std::size_t kMaxWaiting = 8192;
 
-  KeyspaceEditor(membership::LayoutProposer& proposer, runtime::Loop& loop, Random random)
-      : proposer_(proposer), loop_(loop), random_(std::move(random)) {}
+  KeyspaceEditor(membership::LayoutProposer& proposer, TrashEditor& trash, runtime::Loop& loop,
+                 Random random)
+      : proposer_(proposer), trash_(trash), loop_(loop), random_(std::move(random)) {}
 
   // Those that exist stay as they are. The error is never Unknown, since no data is at stake.
   void create_databases(Names names, Then done);
@@ -51,13 +53,15 @@ class KeyspaceEditor {
     Names names;
     Allowed allowed = {};
     auto operator<=>(const Edit&) const = default;
-    Status apply(membership::Layout& layout, Random ids, WallTime now) const;
+    Status apply(membership::Layout& layout, Random ids, WallTime now,
+                 membership::TrashAccount* trash) const;
   };
   void enqueue(const Edit& edit, Then done);
   void propose(const Edit& edit);
   void finish(const Edit& edit, std::size_t served, const Status& status);
 
   membership::LayoutProposer& proposer_;
+  TrashEditor& trash_;
   runtime::Loop& loop_;
   Random random_;
   std::map<Edit, std::vector<Then>> queues_;  // each has a proposal under way

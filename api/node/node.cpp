@@ -21,6 +21,7 @@
 #include "api/server/admin/fault_desk.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/slot_sums.h"
+#include "api/server/admin/trash_service.h"
 #include "api/server/users/user_admin.h"
 #include "base/hash.h"
 #include "base/lifetime.h"
@@ -159,6 +160,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
   std::unique_ptr<EarlierPlace> earlier_;  // null: no other process can have this disk
   std::unique_ptr<RingChanges> change_;
+  std::unique_ptr<TrashService> trash_;
   std::unique_ptr<kv::KeyspaceEditor> editor_;
   std::unique_ptr<UserService> users_;  // null, as is the next: there is no secret
   std::unique_ptr<UserAdmin> user_admin_;
@@ -330,7 +332,8 @@ Status WiredNode::build_purge() {
 }
 
 Status WiredNode::build_users() {
-  editor_ = std::make_unique<kv::KeyspaceEditor>(gossiper_->layouts(), loop_,
+  trash_ = std::make_unique<TrashService>(loop_, *rpc_, *store_, *repair_, *gossiper_, log_);
+  editor_ = std::make_unique<kv::KeyspaceEditor>(gossiper_->layouts(), *trash_, loop_,
                                                  Random(random_.secret("databases")));
   if (security_.authenticator() == nullptr) return Done{};
   auto stored = UserService::stored_in(*store_);
@@ -346,8 +349,8 @@ Status WiredNode::build_users() {
 }
 
 Status WiredNode::build_face() {
-  keyspaces_ =
-      std::make_unique<KeyspaceAdmin>(*gossiper_, loop_, Random(random_.secret("keyspaces")));
+  keyspaces_ = std::make_unique<KeyspaceAdmin>(*gossiper_, *trash_, loop_,
+                                               Random(random_.secret("keyspaces")));
   slot_sums_ = std::make_unique<SlotSumService>(
       SlotSumService::World{loop_, *rpc_, *store_, *repair_, [this] { return serving_view(); }});
   admin_ = std::make_unique<ClusterAdminService>(

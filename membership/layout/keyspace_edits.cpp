@@ -25,11 +25,6 @@ KeyspaceRecord* find_live(Layout& layout, std::string_view name) {
   return const_cast<KeyspaceRecord*>(find_keyspace(layout, name));
 }
 
-std::size_t trash_size(const Layout& layout) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(layout.keyspaces, &KeyspaceRecord::is_dropped));
-}
-
 Status check_new_name(const Layout& layout, std::string_view name) {
   if (name.empty() || name.size() > kMaxNameBytes ||
       name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-") != std::string_view::npos) {
@@ -83,25 +78,16 @@ Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings
 }
 
 // Nobody could name it there to abort a change of its factor, so that ends now. Keyspaces of one
-// name get rising times, whatever the clocks say.
-void put_in_trash(Layout& layout, KeyspaceRecord& keyspace, WallTime now) {
+// name get rising times, whatever the clocks say. False: the trash is full.
+bool put_in_trash(Layout& layout, KeyspaceRecord& keyspace, WallTime now, TrashAccount* account) {
   if (keyspace.later_factor != 0) step_back(layout);
   keyspace.earlier_factor = keyspace.later_factor = 0;
   for (const KeyspaceRecord& one : layout.keyspaces) {
     if (one.name == keyspace.name) now.millis = std::max(now.millis, one.dropped_at.millis + 1);
   }
   keyspace.dropped_at = now;
-}
-
-// Leftovers of truncations give way, the oldest first.
-bool make_room_in_trash(Layout& layout) {
-  if (trash_size(layout) <= kMaxTrash) return true;
-  const auto oldest = std::ranges::min_element(layout.keyspaces, {}, [](const KeyspaceRecord& one) {
-    return std::pair(!one.is_truncated, one.dropped_at.millis);
-  });
-  if (!oldest->is_truncated) return false;
-  layout.keyspaces.erase(oldest);
-  return true;
+  TrashAccount unknown;
+  return make_room_in_trash(layout, keyspace.number, account != nullptr ? *account : unknown);
 }
 
 }  // namespace
@@ -168,10 +154,8 @@ Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSetti
   return Done{};
 }
 
-Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId& id,
-                         WallTime now) {
-  std::erase_if(layout.keyspaces,
-                [name](const auto& one) { return one.is_truncated && one.name == name; });
+Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId& id, WallTime now,
+                         TrashAccount* account) {
   KeyspaceRecord* keyspace = find_live(layout, name);
   if (keyspace == nullptr || keyspace->is_system()) return not_found(name);
   KeyspaceRecord old = *keyspace;
@@ -183,26 +167,28 @@ Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId
   keyspace->id = id;
   if (Status given = give_number(layout, *keyspace); !given) return given;
   ++keyspace->version;
-  put_in_trash(layout, layout.keyspaces.emplace_back(std::move(old)), now);
-  make_room_in_trash(layout);
+  put_in_trash(layout, layout.keyspaces.emplace_back(std::move(old)), now, account);
   return Done{};
 }
 
-Status drop_keyspace(Layout& layout, std::string_view name, WallTime now) {
+Status drop_keyspace(Layout& layout, std::string_view name, WallTime now, TrashAccount* account) {
   if (name == "default") return invalid("the keyspace 'default' cannot be dropped: truncate it");
   KeyspaceRecord* keyspace = find_live(layout, name);
   if (keyspace == nullptr || keyspace->is_system()) return not_found(name);
-  put_in_trash(layout, *keyspace, now);
-  if (make_room_in_trash(layout)) return Done{};
+  if (put_in_trash(layout, *keyspace, now, account)) return Done{};
   return Error{ErrorCode::Refused, "the trash holds " + std::to_string(kMaxTrash) +
                                        " keyspaces: make room with parley keyspace erase"};
 }
 
-Status undrop_keyspace(Layout& layout, std::string_view name, const std::string& new_name) {
+Status undrop_keyspace(Layout& layout, std::string_view name, const std::string& new_name,
+                       const TrashAccount& account) {
+  const auto rank = [&account](const KeyspaceRecord& one) {
+    return std::pair(!one.is_truncated || !account.is_empty(one), one.dropped_at);
+  };
   KeyspaceRecord* newest = nullptr;
   for (KeyspaceRecord& one : layout.keyspaces) {
     if (one.name != name || !one.is_dropped()) continue;
-    if (newest == nullptr || newest->dropped_at < one.dropped_at) newest = &one;
+    if (newest == nullptr || rank(*newest) < rank(one)) newest = &one;
   }
   if (newest == nullptr) return not_in_trash(name);
   if (find_keyspace(layout, new_name) != nullptr) {

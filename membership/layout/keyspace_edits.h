@@ -7,12 +7,12 @@
 #include <string_view>
 
 #include "membership/layout/layout.h"
+#include "membership/layout/trash.h"
 
 namespace parley::membership {
 
 inline constexpr std::uint32_t kMaxFactor = 7;
 inline constexpr std::size_t kMaxKeyspaces = 64;
-inline constexpr std::size_t kMaxTrash = 32;
 inline constexpr unsigned kRedisDatabases = 16;
 
 // What is not named has its default in a new keyspace, and stays as it is in an altered one.
@@ -36,13 +36,17 @@ Status create_system_keyspace(Layout& layout, const KeyspaceId& id);
 // Another factor begins a change, and the earlier one aborts it. Errors: InvalidArgument, NotFound,
 // NotReady (another change is under way).
 Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSettings& settings);
-// The name gets the fresh `id`. The data stays in the trash until the next truncation, or until a
-// dropped keyspace needs its place.
-Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId& id, WallTime now);
+// The name gets the fresh `id`. The data goes to the trash, where earlier truncations may give way
+// (trash.h). Without an `account`, all are taken to hold keys.
+Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId& id, WallTime now,
+                         TrashAccount* account = nullptr);
 // Errors: NotFound, InvalidArgument (it is `default`), Refused (the trash is full).
-Status drop_keyspace(Layout& layout, std::string_view name, WallTime now);
-// Takes the newest of that name out of the trash, and calls it `new_name`.
-Status undrop_keyspace(Layout& layout, std::string_view name, const std::string& new_name);
+Status drop_keyspace(Layout& layout, std::string_view name, WallTime now,
+                     TrashAccount* account = nullptr);
+// Takes the newest of that name out of the trash, and calls it `new_name`. An empty truncation
+// comes last.
+Status undrop_keyspace(Layout& layout, std::string_view name, const std::string& new_name,
+                       const TrashAccount& account = {});
 // Erases all of that name that are in the trash.
 Status erase_keyspace(Layout& layout, std::string_view name);
 void erase_dropped_before(Layout& layout, WallTime time);

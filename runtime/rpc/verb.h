@@ -59,6 +59,8 @@ enum class Verb : std::uint16_t {
   ListChanges = 77,  // the keys that have changed there since a position
   // api/pubsub
   PeerPublish = 78,  // messages for the subscribers there
+  // api/server/admin/trash_service
+  PeerKeyspaceSizes = 79,  // how much it holds of some keyspaces
 };
 
 // Whether the request or its answer speaks of a replica's records.

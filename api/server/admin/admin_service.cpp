@@ -225,17 +225,26 @@ kj::Promise<void> AdminService::alterKeyspace(AlterKeyspaceContext context) {
 }
 
 kj::Promise<void> AdminService::truncateKeyspace(TruncateKeyspaceContext context) {
-  return change_keyspaces<client::KeyspaceInfo>(
-      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
-        admin.truncate(text_of(in.getName()), time, done);
+  return answer_later<KeyspaceAdmin::Trashed>(
+      context,
+      [this](auto in, auto done) {
+        admin_.keyspace_admin().truncate(text_of(in.getName()), timeout(in.getTimeoutMs()), done);
+      },
+      [](const auto& value, auto out) {
+        write_struct(value.keyspace, out.initKeyspace());
+        write_rows(value.erased, out.initErased(count(value.erased.size())));
       });
 }
 
 kj::Promise<void> AdminService::dropKeyspace(DropKeyspaceContext context) {
-  return change_keyspaces<Done>(context,
-                                [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
-                                  admin.drop(text_of(in.getName()), time, done);
-                                });
+  return answer_later<KeyspaceAdmin::Trashed>(
+      context,
+      [this](auto in, auto done) {
+        admin_.keyspace_admin().drop(text_of(in.getName()), timeout(in.getTimeoutMs()), done);
+      },
+      [](const auto& value, auto out) {
+        write_rows(value.erased, out.initErased(count(value.erased.size())));
+      });
 }
 
 kj::Promise<void> AdminService::undropKeyspace(UndropKeyspaceContext context) {

@@ -59,6 +59,17 @@ LayoutProposer::Chosen answer_with_status(const KeyspaceAdmin::Finished& done) {
       [done](const Result<LayoutPtr>& layout) { done(layout ? Status(Done{}) : layout.error()); };
 }
 
+std::vector<client::KeyspaceInfo> keyspace_infos(
+    const std::vector<membership::KeyspaceRecord>& records) {
+  std::vector<client::KeyspaceInfo> infos;
+  infos.reserve(records.size());
+  for (const auto& record : records) infos.push_back(keyspace_info(record));
+  return infos;
+}
+
+// The rest of the time is for telling the other members.
+Duration time_to_agree(Duration timeout) { return timeout - timeout / 3; }
+
 }  // namespace
 
 Result<client::KeyspaceList> KeyspaceAdmin::list() const {
@@ -91,8 +102,7 @@ Result<client::ClusterStatus> KeyspaceAdmin::with_shares_of(const std::string& n
 
 void KeyspaceAdmin::propose(membership::LayoutEdit edit, Duration timeout,
                             LayoutProposer::Chosen done) {
-  // The rest of the time is for telling the other members.
-  gossiper_.layouts().propose({std::move(edit), timeout - timeout / 3}, std::move(done));
+  gossiper_.layouts().propose({std::move(edit), time_to_agree(timeout)}, std::move(done));
 }
 
 void KeyspaceAdmin::create(const std::string& name, const client::KeyspaceSettings& settings,
@@ -132,31 +142,43 @@ void KeyspaceAdmin::with_time(Duration timeout,
   if (!gossiper_.compare_clocks({true, begun + timeout / 3, alive_.guard(go_on)})) go_on(true);
 }
 
-void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const Changed& done) {
-  with_time(timeout, [this, name, done](WallTime now, Duration left) {
-    const auto edit = [name, id = random_.id<KeyspaceId>(), now](Layout& layout) {
-      return membership::truncate_keyspace(layout, name, id, now);
+void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const MovedToTrash& done) {
+  const auto answer = [name, done](const Result<LayoutPtr>& layout, const auto& erased) {
+    answer_with_keyspace(name, [&](const Result<client::KeyspaceInfo>& emptied) {
+      if (!emptied) return done(emptied.error());
+      done(Trashed{*emptied, keyspace_infos(erased)});
+    })(layout);
+  };
+  with_time(timeout, [this, name, answer](WallTime now, Duration left) {
+    const auto edit = [name, id = random_.id<KeyspaceId>(), now](Layout& layout, auto& account) {
+      return membership::truncate_keyspace(layout, name, id, now, &account);
     };
-    propose(edit, left, answer_with_keyspace(name, done));
+    trash_.propose({name}, edit, time_to_agree(left), answer);
   });
 }
 
-void KeyspaceAdmin::drop(const std::string& name, Duration timeout, const Finished& done) {
-  with_time(timeout, [this, name, done](WallTime now, Duration left) {
-    const auto edit = [name, now](Layout& layout) {
-      return membership::drop_keyspace(layout, name, now);
+void KeyspaceAdmin::drop(const std::string& name, Duration timeout, const MovedToTrash& done) {
+  const auto answer = [done](const Result<LayoutPtr>& layout, const auto& erased) {
+    if (!layout) return done(layout.error());
+    done(Trashed{{}, keyspace_infos(erased)});
+  };
+  with_time(timeout, [this, name, answer](WallTime now, Duration left) {
+    const auto edit = [name, now](Layout& layout, auto& account) {
+      return membership::drop_keyspace(layout, name, now, &account);
     };
-    propose(edit, left, answer_with_status(done));
+    trash_.propose({name}, edit, time_to_agree(left), answer);
   });
 }
 
 void KeyspaceAdmin::undrop(const std::string& name, const std::string& new_name, Duration timeout,
                            const Changed& done) {
   const std::string& later_name = new_name.empty() ? name : new_name;
-  const auto edit = [name, later_name](Layout& layout) {
-    return membership::undrop_keyspace(layout, name, later_name);
+  const auto edit = [name, later_name](Layout& layout, const auto& account) {
+    return membership::undrop_keyspace(layout, name, later_name, account);
   };
-  propose(edit, timeout, answer_with_keyspace(later_name, done));
+  trash_.propose({}, edit, time_to_agree(timeout),
+                 [answer = answer_with_keyspace(later_name, done)](
+                     const auto& layout, const auto&) { answer(layout); });
 }
 
 void KeyspaceAdmin::erase(const std::string& name, Duration timeout, const Finished& done) {

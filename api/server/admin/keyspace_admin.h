@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "api/kv/trash_editor.h"
 #include "api/schema/admin_rows.h"
 #include "base/lifetime.h"
 #include "base/random.h"
@@ -17,9 +18,15 @@ class KeyspaceAdmin {
  public:
   using Changed = std::function<void(Result<client::KeyspaceInfo>)>;
   using Finished = std::function<void(Status)>;
+  struct Trashed {
+    client::KeyspaceInfo keyspace;             // after a truncation
+    std::vector<client::KeyspaceInfo> erased;  // trash with keys that has given way
+  };
+  using MovedToTrash = std::function<void(Result<Trashed>)>;
 
-  KeyspaceAdmin(membership::Gossiper& gossiper, const runtime::Clock& clock, Random random)
-      : gossiper_(gossiper), clock_(clock), random_(std::move(random)) {}
+  KeyspaceAdmin(membership::Gossiper& gossiper, kv::TrashEditor& trash, const runtime::Clock& clock,
+                Random random)
+      : gossiper_(gossiper), trash_(trash), clock_(clock), random_(std::move(random)) {}
 
   Result<client::KeyspaceList> list() const;
   // The same status, with each node's share of this keyspace.
@@ -30,8 +37,8 @@ class KeyspaceAdmin {
               const Changed& done);
   void alter(const std::string& name, const client::KeyspaceSettings& settings, Duration timeout,
              const Changed& done);
-  void truncate(const std::string& name, Duration timeout, const Changed& done);
-  void drop(const std::string& name, Duration timeout, const Finished& done);
+  void truncate(const std::string& name, Duration timeout, const MovedToTrash& done);
+  void drop(const std::string& name, Duration timeout, const MovedToTrash& done);
   // An empty `new_name` keeps the name.
   void undrop(const std::string& name, const std::string& new_name, Duration timeout,
               const Changed& done);
@@ -44,6 +51,7 @@ class KeyspaceAdmin {
                std::function<void(Result<membership::LayoutPtr>)> done);
 
   membership::Gossiper& gossiper_;
+  kv::TrashEditor& trash_;
   const runtime::Clock& clock_;
   Random random_;
   Lifetime alive_;

@@ -4,6 +4,7 @@
 
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/slot_sums.h"
+#include "api/server/admin/trash_service.h"
 #include "tests/unit/api/fixed_gossiper.h"
 #include "tests/unit/repair/memory_floor.h"
 
@@ -54,13 +55,15 @@ struct AdminParts {
              const Endpoint& at = {})
       : store(loop),
         rpc(board, loop, node, at),
-        keyspaces(gossiper, loop, Random(1)),
+        trash(loop, rpc, store, repair, gossiper, {}),
+        keyspaces(gossiper, trash, loop, Random(1)),
         slot_sums({loop, rpc, store, repair, [this] { return gossiper.view(); }}) {}
 
   repair::test::MemoryStore store;
   repair::test::MemoryRpc rpc;
   FixedGossiper gossiper;
   CountedRepair repair;
+  TrashService trash;
   KeyspaceAdmin keyspaces;
   SlotSumService slot_sums;
 };

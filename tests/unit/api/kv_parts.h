@@ -22,6 +22,21 @@ struct AgreeingProposer final : membership::LayoutProposer {
   runtime::Loop& loop;
 };
 
+// No size is known.
+struct UnmeasuredTrash final : api::kv::TrashEditor {
+  explicit UnmeasuredTrash(membership::LayoutProposer& a_proposer) : proposer(a_proposer) {}
+  void propose(const std::set<std::string>&, Edit edit, Duration timeout, Chosen done) override {
+    const auto apply = [edit = std::move(edit)](membership::Layout& layout) {
+      membership::TrashAccount account;
+      return edit(layout, account);
+    };
+    proposer.propose({apply, timeout},
+                     [done = std::move(done)](const auto& chosen) { done(chosen, {}); });
+  }
+
+  membership::LayoutProposer& proposer;
+};
+
 struct KvParts {
   static constexpr std::size_t kCapacity = 2048;  // of the coordinator
 
@@ -31,7 +46,8 @@ struct KvParts {
       : loop(a_loop),
         coordinator(a_coordinator),
         view(std::move(a_view)),
-        editor(proposer != nullptr ? *proposer : agreeing, loop, Random(1)) {}
+        trash(proposer != nullptr ? *proposer : agreeing),
+        editor(trash.proposer, trash, loop, Random(1)) {}
 
   api::KvWorld world(const api::ServeOptions& options, const char* waiting_for = "",
                      api::auth::Authenticator* authenticator = nullptr) {
@@ -47,6 +63,7 @@ struct KvParts {
   repair::test::Switchboard board;
   repair::test::MemoryRpc rpc{board, loop, {}, {}};
   AgreeingProposer agreeing{loop};
+  UnmeasuredTrash trash;
   api::kv::KeyspaceEditor editor;
   api::pubsub::Broker broker{loop, rpc, view, metrics};
   replication::Feed feed{{loop, rpc, nullptr, view}, coordinator, 4_KiB, metrics};

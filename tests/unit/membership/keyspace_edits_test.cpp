@@ -112,7 +112,7 @@ TEST_CASE("keyspace edits: one factor changes at a time, and can be aborted", "[
   for (const KeyspaceRecord& one : all.layout.keyspaces) CHECK(one.replication_factor == 3);
 }
 
-TEST_CASE("keyspace edits: a truncation keeps the rights, and the last data", "[keyspace_edits]") {
+TEST_CASE("keyspace edits: a truncation keeps the rights, and the data", "[keyspace_edits]") {
   Catalogue all;
   const KeyspaceRecord first = all.at("default");
   all.truncate("default");
@@ -126,7 +126,9 @@ TEST_CASE("keyspace edits: a truncation keeps the rights, and the last data", "[
   CHECK(all.undrop("default", "saved") == "ok");
   CHECK(all.at("saved").number == second.number);
   CHECK(all.at("saved").rights_id() != first.id);
-  CHECK(all.undrop("default", "older") == "not_found");
+  CHECK(all.undrop("default", "older") == "ok");
+  CHECK(all.at("older").number == first.number);
+  CHECK(all.undrop("default", "oldest") == "not_found");
 }
 
 TEST_CASE("keyspace edits: the last one dropped comes back first (a clock is behind)",

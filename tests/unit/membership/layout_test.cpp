@@ -156,7 +156,7 @@ TEST_CASE("layout: the epoch counts hand-overs, and the stage what has to be cop
   CHECK(step(hand_over) == "1 anew");
   CHECK(step(alter_keyspace, "default", KeyspaceSettings{.ttl_ms = 5}) == "1");
   CHECK(step(create_carts, 2U) == "1 anew");
-  CHECK(step(truncate_keyspace, "carts", KeyspaceId{{9}}, WallTime{1}) == "1");
+  CHECK(step(truncate_keyspace, "carts", KeyspaceId{{9}}, WallTime{1}, nullptr) == "1");
   CHECK(step(step_back) == "2 anew");
   CHECK(step(hand_over) == "3 anew");
   CHECK(step(end_with_all) == "4 anew");
@@ -352,7 +352,7 @@ TEST_CASE("change progress: it names the keyspace that waits") {
   CHECK(blocked_by(view_of(layout, "B")).empty());
   layout = after(layout, create_carts, 2U);
   CHECK(blocked_by(view_of(layout, "B")) == "the keyspace 'carts' waits for 127.0.0.2");
-  View rebuilding = view_of(after(layout, drop_keyspace, "carts", WallTime{1}));
+  View rebuilding = view_of(after(layout, drop_keyspace, "carts", WallTime{1}, nullptr));
   rebuilding.members[1].record.serves = false;
   CHECK(blocked_by(rebuilding) == "the keyspace 'carts' in the trash waits for 127.0.0.2");
 }

@@ -145,9 +145,15 @@ ExitCode print_keyspace(const CommandLine& line, const KeyspaceInfo& keyspace) {
   return kOk;
 }
 
-ExitCode print_fate(const CommandLine& line, const char* outcome) {
-  return print_answer_line(line, {{"outcome", outcome}, {"keyspace", line.keyspace}},
-                           outcome + (" " + line.keyspace));
+ExitCode print_fate(const CommandLine& line, const char* outcome,
+                    const std::vector<KeyspaceInfo>& erased = {}) {
+  for (const KeyspaceInfo& one : erased) {
+    print_note(fmt::format("erased from the trash to make room: the keys that {} had until {}",
+                           one.name, rfc3339_text({one.dropped_at_ms})));
+  }
+  Json json = {{"outcome", outcome}, {"keyspace", line.keyspace}};
+  if (!erased.empty()) json["erased"] = keyspaces_json(erased);
+  return print_answer_line(line, json, outcome + (" " + line.keyspace));
 }
 
 ExitCode fail_edit(
@@ -249,7 +255,8 @@ ExitCode keyspace_alter(client::Client& client, const CommandLine& line, const A
 }
 
 ExitCode keyspace_truncate(client::Client& client, const CommandLine& line) {
-  const auto emptied = client.truncate_keyspace(line.keyspace);
+  std::vector<KeyspaceInfo> erased;
+  const auto emptied = client.truncate_keyspace(line.keyspace, &erased);
   if (!emptied) return fail_edit(line, emptied.error());
   if (const auto list = client.keyspaces()) {
     const bool is_kept = std::ranges::any_of(list->trash, [&line](const KeyspaceInfo& one) {
@@ -260,21 +267,28 @@ ExitCode keyspace_truncate(client::Client& client, const CommandLine& line) {
                    : "the trash could not keep the keys, so they are erased");
   }
   line.contexts->forget_keyspace(line.keyspace);
-  return print_fate(line, "truncated");
+  return print_fate(line, "truncated", erased);
 }
 
 ExitCode keyspace_drop(client::Client& client, const CommandLine& line) {
-  const Status dropped = client.drop_keyspace(line.keyspace);
+  std::vector<KeyspaceInfo> erased;
+  const Status dropped = client.drop_keyspace(line.keyspace, &erased);
   if (!dropped) return fail_edit(line, dropped.error());
   print_note("to get it back from the trash: parley keyspace undrop " + line.keyspace);
   line.contexts->forget_keyspace(line.keyspace);
-  return print_fate(line, "dropped");
+  return print_fate(line, "dropped", erased);
 }
 
 ExitCode keyspace_undrop(client::Client& client, const CommandLine& line, const UndropArgs& args) {
   const auto back = client.undrop_keyspace(line.keyspace, args.new_name.value_or(""));
   if (!back) return fail_edit(line, back.error());
   warn_of_default_levels(client, *back);
+  const auto list = client.keyspaces();
+  const auto is_another = [&](const KeyspaceInfo& one) {
+    return one.name == line.keyspace && one.id != back->id;
+  };
+  if (list && std::ranges::any_of(list->trash, is_another))
+    print_note("the trash has more of " + line.keyspace + ": repeat this with another --as NAME");
   return print_keyspace(line, *back);
 }
 

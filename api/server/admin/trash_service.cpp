@@ -1,0 +1,137 @@
+#include "api/server/admin/trash_service.h"
+
+#include "base/codec.h"
+#include "base/expiry.h"
+#include "membership/layout/keyspace_edits.h"
+#include "membership/layout/proposer.h"
+#include "repair/anti_entropy/slot_index.h"
+
+namespace parley::api {
+namespace {
+
+constexpr Duration kMaxSizesWait = 500ms;
+
+// The request has the numbers of keyspaces, and the answer their sizes.
+Bytes encode_size_list(const std::vector<std::uint32_t>& numbers) {
+  ByteWriter out;
+  out.number(static_cast<std::uint32_t>(numbers.size()));
+  for (const std::uint32_t number : numbers) out.number(number);
+  return out.take();
+}
+
+Result<std::vector<std::uint32_t>> decode_size_list(ByteView bytes) {
+  ByteReader in(bytes);
+  const auto count = in.number<std::uint32_t>();
+  if (count > membership::kMaxKeyspaces + membership::kMaxTrash)
+    return invalid("too many keyspaces");
+  std::vector<std::uint32_t> numbers(count);
+  for (std::uint32_t& number : numbers) number = in.number<std::uint32_t>();
+  if (!in.ok()) return invalid("malformed list of keyspaces");
+  return numbers;
+}
+
+}  // namespace
+
+TrashService::TrashService(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store,
+                           const repair::Repair& repair, membership::Gossiper& gossiper, Logger log)
+    : loop_(loop),
+      rpc_(rpc),
+      store_(store),
+      repair_(repair),
+      gossiper_(gossiper),
+      log_(std::move(log)),
+      rounds_(loop, rpc) {
+  rpc_.serve(runtime::Verb::PeerKeyspaceSizes, runtime::Admission::Members,
+             [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
+               const auto keyspaces = decode_size_list(in.body);
+               if (!keyspaces) return respond(keyspaces.error());
+               answer(*keyspaces, [respond](const Result<Numbers>& sizes) {
+                 respond(sizes ? Result<Bytes>(encode_size_list(*sizes)) : sizes.error());
+               });
+             });
+}
+
+TrashService::~TrashService() {
+  rpc_.serve(runtime::Verb::PeerKeyspaceSizes, runtime::Admission::Members, nullptr);
+}
+
+// A write that was acknowledged from memory is in the sums only after its commit.
+void TrashService::answer(const Numbers& keyspaces, std::function<void(Result<Numbers>)> done) {
+  store_.after_commits(
+      lifetime_.guard([this, keyspaces, done = std::move(done)] { done(own_sizes(keyspaces)); }));
+}
+
+Result<TrashService::Numbers> TrashService::own_sizes(const Numbers& keyspaces) const {
+  const repair::SlotIndex* index = repair_.slot_index();
+  if (index == nullptr) return Error{ErrorCode::NotReady, "this node has no slot sums yet"};
+  // A hint may be the only copy of a write, and a damaged record is in no sum.
+  const bool has_hints = std::ranges::any_of(store_.hint_totals(),
+                                             [](const auto& one) { return one.second.hints > 0; });
+  Numbers sizes;
+  for (const std::uint32_t keyspace : keyspaces) {
+    const bool may_have_more =
+        repair_.has_damage() || (has_hints && store_.inventory().with_hints.contains(keyspace));
+    std::uint32_t size = may_have_more ? 1 : 0;
+    for (std::size_t group = 0; group < repair::kGroupCount; ++group) {
+      for (const std::uint64_t sum : index->group_sums(keyspace, group)) size += sum != 0 ? 1 : 0;
+    }
+    sizes.push_back(size);
+  }
+  return sizes;
+}
+
+void TrashService::propose(const std::set<std::string>& added, Edit edit, Duration timeout,
+                           Chosen done) {
+  const auto view = gossiper_.view();
+  if (view == nullptr || view->layout == nullptr || !needs_sizes(*view->layout, added.size()))
+    return propose_with({}, std::move(edit), timeout, std::move(done));
+  membership::TrashAccount account;
+  Numbers keyspaces;
+  for (const membership::KeyspaceRecord& keyspace : view->keyspaces) {
+    const bool is_added = !keyspace.is_dropped() && added.contains(keyspace.name);
+    if (is_added) account.live.insert(keyspace.number);
+    if (is_added || keyspace.is_truncated) keyspaces.push_back(keyspace.number);
+  }
+  // This node's disk is not waited for. If it is behind, the sizes here may be too low by a little.
+  const auto is_committed = std::make_shared<bool>(false);
+  store_.after_commits([is_committed] { *is_committed = true; });
+  auto then = [this, view, keyspaces, account, is_committed, edit = std::move(edit),
+               done = std::move(done),
+               deadline = loop_.now() + timeout](PeerAnswers<Numbers> answers) {
+    answers.emplace(view->self, own_sizes(keyspaces));
+    std::erase_if(answers, [&keyspaces](const auto& one) {
+      return !one.second || one.second->size() != keyspaces.size();
+    });
+    membership::TrashAccount measured = account;
+    for (std::size_t i = 0; i < keyspaces.size(); ++i) {
+      std::uint64_t& size = measured.sizes[keyspaces[i]];
+      size = view->members.size() - answers.size() + (*is_committed ? 0 : 1);
+      for (const auto& [node, sizes] : answers) size += (*sizes)[i];
+    }
+    propose_with(std::move(measured), edit, deadline - loop_.now(), done);
+  };
+  rounds_.ask<Numbers>(*view, runtime::Verb::PeerKeyspaceSizes, encode_size_list(keyspaces),
+                       std::min<Duration>(kMaxSizesWait, timeout / 4), decode_size_list,
+                       std::move(then));
+}
+
+void TrashService::propose_with(membership::TrashAccount measured, Edit edit, Duration timeout,
+                                Chosen done) {
+  const auto account = std::make_shared<membership::TrashAccount>(std::move(measured));
+  auto apply = [account, edit = std::move(edit)](membership::Layout& layout) {
+    account->erased.clear();  // it runs again if another edit is chosen first
+    return edit(layout, *account);
+  };
+  auto then = [this, account, done = std::move(done)](const Result<membership::LayoutPtr>& chosen) {
+    if (!chosen && chosen.error().code != ErrorCode::Unknown) account->erased.clear();
+    for (const membership::KeyspaceRecord& one : account->erased) {
+      log_.warn("trash.erased_early", {{"keyspace", one.name},
+                                       {"truncated_at", rfc3339_text(one.dropped_at)},
+                                       {"outcome", chosen ? "ok" : "unknown"}});
+    }
+    done(chosen, account->erased);
+  };
+  gossiper_.layouts().propose({std::move(apply), timeout}, lifetime_.guard(std::move(then)));
+}
+
+}  // namespace parley::api
