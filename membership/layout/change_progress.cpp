@@ -160,6 +160,24 @@ std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) 
 
 std::string blocked_by(const View& view) { return blocked_by(view, moved_ranges(view)); }
 
+std::set<NodeId> blocking_members(const View& view) {
+  std::set<NodeId> nodes;
+  for (const Member& member : view.members) {
+    const ring::RingRecord& ring = member.record.ring;
+    if (ring.moves() && !ring.is_removed() && !member.is_up()) nodes.insert(ring.node);
+  }
+  for (const MovedRange& range : moved_ranges(view)) {
+    for (const auto* owners : {&range.earlier, &range.later}) {
+      const auto absent = missing_majority(view, *owners);
+      nodes.insert(absent.begin(), absent.end());
+    }
+  }
+  std::erase_if(nodes, [&view](const NodeId& node) {
+    return view.is_up(node) && view.find(node)->record.ring.comes();
+  });
+  return nodes;
+}
+
 ChangeVerdict judge_change(const View& view, const std::vector<MovedRange>& ranges,
                            const ProgressReports& reports) {
   ChangeVerdict verdict;

@@ -47,6 +47,8 @@ bool is_present(const View& view, const NodeId& node);
 // Why the change cannot end with those that are present, for people; empty if it can.
 std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges);
 std::string blocked_by(const View& view);
+// All whose absence blocks it. A joiner that copies is not one of them.
+std::set<NodeId> blocking_members(const View& view);
 
 struct ChangeVerdict {
   std::set<NodeId> awaited;         // none: the next step may be taken

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "membership/layout/layout.h"
+#include "membership/layout/outdated.h"
 #include "membership/placement.h"
 
 namespace parley::repair {
@@ -98,6 +99,8 @@ std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
   for (const membership::Member& member : view.members) {
     if (!member.is_up())
       return PurgeHoldup{member.record.address, "it is down, so start, replace or remove it"};
+    if (const std::string obstacle = version_obstacle(view, member); !obstacle.empty())
+      return PurgeHoldup{member.record.address, "it " + obstacle};
   }
   if (view.change != nullptr) return holdup_by_change(view);
   if (view.has_missed_changes) {
@@ -145,6 +148,7 @@ PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports)
     if (!out.holdup && !trouble.empty()) out.holdup = {address, trouble};
     if (found == reports.end()) continue;
     const PurgeReport& report = found->second;
+    if (report.erased_to < out.horizon) out.erasing = address;
     if (report.has_kept_old_disk) out.kept_old_disks.push_back(address);
     if (out.is_running && !report.waits_for.empty()) out.slowest = {address, report.waits_for};
   }

@@ -46,6 +46,7 @@ struct PurgeSurvey {
   std::optional<PurgeHoldup> holdup = {};   // no purge can begin
   std::optional<PurgeHoldup> slowest = {};  // a member whose step takes long
   std::vector<std::string> kept_old_disks = {};
+  std::string erasing = {};  // a member that has not erased all up to the horizon yet
 
   // Each purge makes backups useless for a quick restore, so they are rare unless room is short.
   bool is_due(Duration after) const;

@@ -104,7 +104,7 @@ PageLines comparable_lines(const PageLines& lines, bool is_placement_random) {
   bool is_level_all = false;     // any other receipt may leave before the last replica has answered
   bool is_after_read = false;
   for (const std::string& line : lines) {
-    if (line.empty()) continue;
+    if (line.empty() || line.starts_with("still waiting for n")) continue;  // on a slow machine
     if (line.starts_with("version ")) is_level_all = line.find(" level all ") != std::string::npos;
     if (line.starts_with("parley: ") || line.starts_with("exit ")) is_after_read = false;
     const std::string settled = is_level_all ? line : std::regex_replace(line, kPending, "durable");

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <utility>
 
 #include "tools/local/node_command.h"
 
@@ -16,7 +18,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kSeedsMost = 3;
-constexpr Duration kAnswerPatience = 1s;
+constexpr Duration kAnswerPatience = 1s, kQuietWait = 3s;
 constexpr std::uintmax_t kLastWordsBytes = 256 * 1024;
 
 NodeCommand command_of(const std::string& parleyd, const ClusterPlan& plan, std::size_t i) {
@@ -172,9 +174,17 @@ std::optional<std::pair<std::string, client::ClusterStatus>> DetachedCluster::as
   return std::nullopt;
 }
 
+void DetachedCluster::tell_wait(Clock::time_point begun, std::size_t i, const std::string& why) {
+  if (Clock::now() - begun < kQuietWait) return;
+  const std::string text = plan().name(i) + ": " + why;
+  if (std::exchange(told_, text) != text)
+    std::fprintf(stderr, "still waiting for %s\n", text.c_str());
+}
+
 Status DetachedCluster::wait_ready(const Nodes& nodes, bool settled, WallDuration limit,
                                    const std::function<bool()>& stop) {
-  const auto deadline = Clock::now() + limit;
+  const auto begun = Clock::now();
+  const auto deadline = begun + limit;
   std::set<std::string> addresses;
   for (const std::size_t i : nodes) addresses.insert(plan().address(i));
   const auto wait = [&](std::size_t i, const std::function<bool()>& done) {
@@ -186,9 +196,10 @@ Status DetachedCluster::wait_ready(const Nodes& nodes, bool settled, WallDuratio
       const auto client = client_of(i, kAnswerPatience);
       std::string why = "it does not see all the others up";
       const bool done = wait(i, [&] {
-        if (whole) return sees_up(*client, addresses);
-        why = why_not_ready_of(*client);
-        return why.empty();
+        if (!whole) why = why_not_ready_of(*client);
+        if (whole ? sees_up(*client, addresses) : why.empty()) return true;
+        tell_wait(begun, i, why);
+        return false;
       });
       const std::string name = plan().name(i);
       if (state(i) == State::Dead) {

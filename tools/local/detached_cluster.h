@@ -1,6 +1,7 @@
 // The nodes of a cluster directory as processes that outlive the command.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -54,6 +55,11 @@ class DetachedCluster {
       const Nodes& nodes, bool settled, WallDuration limit,
       const std::function<bool()>& stop = [] { return false; });
 
+  // Says on standard error what has been awaited since `begun`, once that is long, and if it is
+  // new.
+  void tell_wait(std::chrono::steady_clock::time_point begun, std::size_t i,
+                 const std::string& why);
+
  private:
   struct Node {
     std::optional<DetachedProcess> process;
@@ -64,6 +70,7 @@ class DetachedCluster {
 
   ClusterDirectory directory_;
   std::vector<Node> nodes_;
+  std::string told_;
 };
 
 }  // namespace parley::local

@@ -3,6 +3,7 @@
 #include "api/server/changes/change_plan.h"
 #include "api/server/changes/change_report.h"
 #include "api/server/changes/rack_order.h"
+#include "membership/layout/outdated.h"
 #include "membership/topology/removal.h"
 
 namespace parley::api {
@@ -79,7 +80,8 @@ RingWorld RingChanges::for_admin() {
 std::string RingChanges::join_state() const {
   const auto view = world_.view();
   const std::string blocked = view != nullptr ? blocked_by(*view) : "";
-  return "it joins the ring" + (blocked.empty() ? "" : ", and " + blocked);
+  return "it joins the ring" +
+         (blocked.empty() ? "" : ", and " + blocked + version_obstacles(*view));
 }
 
 void RingChanges::heed(const RingOrder& order, Heeded done) {
@@ -192,7 +194,8 @@ void RingChanges::propose(membership::Proposal proposal, const std::vector<NodeI
 
 std::string RingChanges::state_text() {
   const ChangeState state = driver_.state();
-  return state.text + full_disks_text(state.full_disks);
+  if (state.text.empty()) return {};
+  return state.text + version_obstacles(*world_.view()) + full_disks_text(state.full_disks);
 }
 
 std::string RingChanges::state_of(const std::vector<NodeId>& nodes) {

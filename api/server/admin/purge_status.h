@@ -15,6 +15,9 @@ inline client::PurgeStatus purge_status(const repair::PurgeSurvey& survey, bool 
   if (holdup && (is_asked_for || survey.is_running || survey.has_old_tombstones)) {
     out.held_up_by = holdup->address;
     out.reason = holdup->reason;
+  } else if (is_asked_for && !survey.erasing.empty()) {
+    out.held_up_by = survey.erasing;
+    out.reason = "it is still erasing";
   }
   return out;
 }

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <tuple>
 
 #include "api/server/admin/cluster_admin_rows.h"
 #include "membership/layout/change_progress.h"
 #include "membership/layout/names.h"
+#include "membership/layout/outdated.h"
 #include "ring/shares.h"
 
 namespace parley::api {
@@ -86,8 +88,8 @@ std::vector<std::string> awaited_full_disks(const View& view,
 }
 
 // Whom all wait for. A node that rebuilds itself or joins is not waited for, but works.
-std::string absent_text(const View& view, const Member& mover) {
-  std::string down;
+std::set<NodeId> absent_members(const View& view, const Member& mover) {
+  std::set<NodeId> absent;
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     const bool is_up = view.is_up(record.node);
@@ -96,9 +98,32 @@ std::string absent_text(const View& view, const Member& mover) {
       continue;
     }
     const bool must_serve = record.node != mover.record.node && !mover.record.ring.is_removed();
-    if (!is_up || (must_serve && !record.serves)) add(down, record.address);
+    if (!is_up || (must_serve && !record.serves)) absent.insert(record.node);
   }
+  return absent;
+}
+
+std::string absent_text(const View& view, const Member& mover) {
+  std::string down;
+  for (const NodeId& node : absent_members(view, mover)) add(down, view.find(node)->record.address);
   return down.empty() ? "" : "it waits until all nodes serve: " + down;
+}
+
+// `addresses`: of the full disks that it waits for.
+std::vector<std::string> blockers_of(const View& view, const Member* mover,
+                                     std::vector<std::string> addresses) {
+  const bool is_of_layout = view.layout != nullptr && view.change != nullptr;
+  const auto absent = is_of_layout ? blocking_members(view) : absent_members(view, *mover);
+  for (const Member& member : view.members) {
+    // Nodes that rebuild themselves do not wait for each other.
+    const bool is_absent = absent.contains(member.record.node) && (view.change || !member.is_up());
+    const bool is_needed = &member == mover || is_present(view, member.record.node);
+    if (is_absent || (is_needed && is_too_old(view, member)))
+      addresses.push_back(member.record.address);
+  }
+  std::ranges::sort(addresses, {}, address_order);
+  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+  return addresses;
 }
 
 std::string copying_text(const View& view, const RingChange& change,
@@ -189,8 +214,15 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
   out.copied = wanted > 0 ? there / wanted : (out.no_answer.empty() ? 1 : 0);
   sort_by_address(out.rows);
   const auto full = awaited_full_disks(view, answers);
-  if (!full.empty()) out.left_ms = -1;
-  if (state.empty()) state = blocked.empty() ? copying_text(view, out, answers) : blocked;
+  out.waits_for = blockers_of(view, mover, full);
+  const bool is_stuck = mover != nullptr && is_too_old(view, *mover);
+  if (!full.empty() || is_stuck) out.left_ms = -1;
+  if (state.empty()) {
+    state = is_stuck          ? "it stands still"
+            : blocked.empty() ? copying_text(view, out, answers)
+                              : blocked;
+    state += version_obstacles(view);
+  }
   if (state.find(kFullDisk) == std::string::npos) state += full_disks_text(full);
   out.state = std::move(state);
   return out;

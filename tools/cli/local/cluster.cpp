@@ -148,15 +148,23 @@ Result<DetachedCluster> prepare(const UpArgs& args, const std::string& parleyd) 
   return cluster;
 }
 
-// Those that had to be killed.
-Nodes end_nodes(DetachedCluster& cluster, const Nodes& nodes, WallDuration limit) {
+// False: one of them still runs after `limit`.
+bool stop_nodes(DetachedCluster& cluster, const Nodes& nodes, WallDuration limit) {
+  const auto begun = std::chrono::steady_clock::now();
   for (const std::size_t i : nodes) cluster.ask_to_end(i);
-  local::eventually(limit, [&] {
+  return local::eventually(limit, [&] {
     for (const std::size_t i : nodes) {
-      if (cluster.state(i) != State::Dead) return false;
+      if (cluster.state(i) == State::Dead) continue;
+      cluster.tell_wait(begun, i, "it is stopping");
+      return false;
     }
     return true;
   });
+}
+
+// Those that had to be killed.
+Nodes end_nodes(DetachedCluster& cluster, const Nodes& nodes, WallDuration limit) {
+  stop_nodes(cluster, nodes, limit);
   Nodes killed;
   for (const std::size_t i : nodes) {
     if (cluster.state(i) == State::Dead) continue;
@@ -353,8 +361,7 @@ ExitCode cluster_resume(const CommandLine& line, const LocalArgs& args) {
 // One after the other, so that no more than one is away because of us.
 Status restart_one(DetachedCluster& cluster, const std::string& parleyd, std::size_t i,
                    WallDuration limit) {
-  cluster.ask_to_end(i);
-  if (!cluster.wait_dead(i, limit)) {
+  if (!stop_nodes(cluster, {i}, limit) || !cluster.wait_dead(i, limit)) {
     return Error{ErrorCode::Unknown, cluster.plan().name(i) + " was told to stop and still runs"};
   }
   const Status started = cluster.start(parleyd, {i});

@@ -16,6 +16,7 @@
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/serial/watchdog.h"
+#include "tools/cli/verbs/absent_members.h"
 #include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
@@ -149,7 +150,7 @@ class LockedRun {
           waits_ ? code != kUsage && code != kNotAuthorised && (result.connected || told)
                  : result.outcome != client::Outcome::NotWritten && attempt < kMaxLockAttempts;
       if (!goes_on || time_since_boot() >= deadline) return refuse(result, error);
-      if (waits_ && told != error.code) print_note("waiting: " + error.message);
+      if (waits_ && told != error.code) print_note("waiting: " + cause_of_wait(line_, error));
       told = error.code;
       const auto jittered = std::chrono::duration_cast<Duration>(pause * (1 + random.unit()) / 2);
       const int number = signals_.wait_for(std::min(jittered, deadline - time_since_boot()));

@@ -57,7 +57,7 @@ std::optional<Error> print_messages(client::Subscription& subscription, const Co
   std::uint64_t count = 0;
   for (bool has_begun = false;; has_begun = true) {
     const auto page =
-        next_page<client::MessagePage>(subscription, end, kPageWait, has_begun, failure);
+        next_page<client::MessagePage>(line, subscription, end, kPageWait, has_begun, failure);
     if (!page) return failure;
     if (!has_begun) print_note("subscribed");
     if (page->has_gap) {

@@ -8,6 +8,7 @@
 #include "base/final_error.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/stream/stream_end.h"
+#include "tools/cli/verbs/absent_members.h"
 
 namespace parley::cli {
 
@@ -15,8 +16,8 @@ inline constexpr Duration kPageWait = 10s, kStreamPause = 200ms;
 
 // Once a stream has begun, it outlasts any outage. nullopt: its end has come, or `failure` is set.
 template <typename Page, typename Stream>
-std::optional<Page> next_page(Stream& stream, const StreamEnd& end, Duration wait, bool has_begun,
-                              std::optional<Error>& failure) {
+std::optional<Page> next_page(const CommandLine& line, Stream& stream, const StreamEnd& end,
+                              Duration wait, bool has_begun, std::optional<Error>& failure) {
   for (bool has_failed = false; !end.has_come(); has_failed = true) {
     Result<Page> page = stream.next(has_failed ? Duration{} : wait);
     if (page && has_failed) print_note("the cluster answers again");
@@ -27,7 +28,7 @@ std::optional<Page> next_page(Stream& stream, const StreamEnd& end, Duration wai
       failure = error;
       break;
     }
-    if (!has_failed) print_note("waiting for the cluster: " + error.message);
+    if (!has_failed) print_note("waiting for the cluster: " + cause_of_wait(line, error));
     end.sleep(std::max<Duration>(kStreamPause, error.retry_after_ms * 1ms));
   }
   return std::nullopt;

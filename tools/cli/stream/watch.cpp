@@ -115,7 +115,7 @@ class WatchRun {
 
   bool take_page(bool has_begun) {
     const auto page = next_page<client::FeedPage>(
-        watch_, end_, is_unsaved() ? kSaveInterval : kPageWait, has_begun, failure_);
+        line_, watch_, end_, is_unsaved() ? kSaveInterval : kPageWait, has_begun, failure_);
     if (!page) return false;
     // A new position is on disk before anybody relies on it.
     if (!has_begun && page->events.empty()) progress_.position = page->position;

@@ -2,22 +2,27 @@
 // one than to begin anew.
 #pragma once
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <optional>
 #include <thread>
 #include <utility>
 
 #include "base/final_error.h"
 #include "base/units.h"
 #include "tools/cli/line/command_line.h"
+#include "tools/cli/verbs/absent_members.h"
 
 namespace parley::cli {
 
 class Patience {
  public:
   explicit Patience(const CommandLine& line)
-      : whole_(line.timeout_given ? line.timeout : Duration::max()),
+      : line_(line),
+        whole_(line.timeout_given ? line.timeout : Duration::max()),
         first_(line.timeout),
         is_background_(line.verb.has(kBackground)) {}
 
@@ -25,6 +30,7 @@ class Patience {
   void moved() {
     last_ = Clock::now();
     has_moved_ = true;
+    told_.reset();
   }
   // Of one question. The first one is answered as fast as that of any other command.
   Duration question() const {
@@ -36,13 +42,18 @@ class Patience {
   bool try_again(const Error& error) {
     if (is_background_ && error.code == ErrorCode::Overloaded) return give_way(error);
     if (is_final(error.code) || !has_moved_ || since(last_) > kSilence || is_over()) return false;
+    if (since(last_) > kQuietWait && std::exchange(told_, error.code) != error.code) {
+      const char* clear_progress = isatty(STDERR_FILENO) == 1 ? "\r\x1b[K" : "";
+      std::fprintf(stderr, "%swaiting for the cluster: %s\n", clear_progress,
+                   cause_of_wait(line_, error).c_str());
+    }
     std::this_thread::sleep_for(kPause);
     return true;
   }
 
  private:
   using Clock = std::chrono::steady_clock;
-  static constexpr Duration kQuestion = 10s, kSilence = 30s, kPause = 200ms;
+  static constexpr Duration kQuestion = 10s, kSilence = 30s, kPause = 200ms, kQuietWait = 1s;
   static Duration since(Clock::time_point then) {
     return std::chrono::duration_cast<Duration>(Clock::now() - then);
   }
@@ -58,10 +69,12 @@ class Patience {
     return true;
   }
 
+  const CommandLine& line_;
   const Duration whole_, first_;
   const bool is_background_;
   const Clock::time_point begun_ = Clock::now();
   Clock::time_point last_ = begun_;
+  std::optional<ErrorCode> told_;  // since the last progress
   bool has_moved_ = false, has_given_way_ = false;
 };
 

@@ -54,8 +54,10 @@ std::optional<ExitCode> ChangeWait::pause(const Result<std::string>& state) {
   if (state || state.error().code != ErrorCode::Unreachable) heard_ = Clock::now();
   if (Clock::now() - heard_ > kSilenceMost)
     return fail(line_, {ErrorCode::Unreachable, text + goes_on_}, false);
-  if (line_.timeout_given && Clock::now() - began_ > line_.timeout)
-    return fail(line_, {ErrorCode::Unknown, "it is not over in time" + goes_on_});
+  if (line_.timeout_given && Clock::now() - began_ > line_.timeout) {
+    const std::string cause = text.empty() ? "" : " (" + text + ")";
+    return fail(line_, {ErrorCode::Unknown, "it is not over in time" + cause + goes_on_});
+  }
   std::this_thread::sleep_for(kChangeLook);
   return std::nullopt;
 }

@@ -19,4 +19,10 @@ Result<std::unique_ptr<client::Client>> client_of_one(const CommandLine& line,
   return client::Client::make(std::move(options));
 }
 
+Result<std::unique_ptr<client::Client>> quick_client(const CommandLine& line) {
+  client::ClientOptions options = client_options(line);
+  options.timeout = std::min<Duration>(line.timeout, 1s);
+  return client::Client::make(std::move(options));
+}
+
 }  // namespace parley::cli

@@ -15,5 +15,7 @@ client::ClientOptions client_options(const CommandLine& line);
 // answer, none gets the whole time.
 Result<std::unique_ptr<client::Client>> client_of_one(const CommandLine& line,
                                                       const std::string& endpoint);
+// The same for all endpoints of the line, for a question beside the work of a verb.
+Result<std::unique_ptr<client::Client>> quick_client(const CommandLine& line);
 
 }  // namespace parley::cli

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 #include <thread>
+#include <utility>
 
 #include "api/json/cluster_json.h"
 #include "tools/cli/line/verb.h"
@@ -28,12 +29,15 @@ Result<client::PurgeStatus> wait_for_purge(client::Client& client, const Command
                                            client::PurgeStatus status) {
   const auto now = [] { return std::chrono::steady_clock::now(); };
   auto end = now() + (line.timeout_given ? line.timeout : kPurgeStartTimeout);
+  const auto quiet_until = now() + 1s;
   std::string told;
   while (!is_purged(status) && now() < end) {
-    if (!status.held_up_by.empty() && told != holdup_text(status)) {
-      told = holdup_text(status);
-      std::fprintf(stderr, "%s\n", told.c_str());
-    }
+    const std::string text =
+        status.held_up_by.empty()
+            ? "waiting until all members have compared their keys, and erased their tombstones"
+            : holdup_text(status);
+    const bool is_due = now() > quiet_until || (!status.running && !status.held_up_by.empty());
+    if (is_due && std::exchange(told, text) != text) print_note(text);
     if (status.running && !line.timeout_given) end = now() + kPurgeStartTimeout;
     std::this_thread::sleep_for(kPurgePoll);
     auto next = client.purge(status.target_ms);
@@ -59,10 +63,11 @@ ExitCode purge(client::Client& client, const CommandLine& line, const PurgeArgs&
                 true, json);
   }
   if (!is_done && args.wait) {
-    return fail(
-        line,
-        {ErrorCode::Unknown, "the purge has not ended in time, and goes on in the background"},
-        true, json);
+    const std::string cause = status->held_up_by.empty() ? "" : "; " + holdup_text(*status);
+    return fail(line,
+                {ErrorCode::Unknown,
+                 "the purge has not ended in time, and goes on in the background" + cause},
+                true, json);
   }
   return print_answer_line(
       line, json,

@@ -2,11 +2,15 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <future>
 #include <set>
+#include <utility>
 
 #include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/absent_members.h"
+#include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
 namespace {
@@ -29,13 +33,50 @@ void add_down(const client::ClusterStatus& status, std::set<std::string>& out) {
   }
 }
 
+std::string awaited_comparisons(const CommandLine& line, Duration waited) {
+  constexpr std::size_t kMaxPairs = 4;
+  const auto client = quick_client(line);
+  const auto status = client ? (*client)->repair_status() : client.error();
+  if (!status) return "waiting for the round to end: " + status.error().message;
+  std::vector<std::string> pairs;
+  for (const client::RepairRow& row : status->rows) {
+    if (row.running || row.last_sync_ms < 0 || row.last_sync_ms > to_millis(waited))
+      pairs.push_back(row.holder + " with " + row.peer);
+  }
+  if (pairs.size() > kMaxPairs) {
+    pairs[kMaxPairs] = fmt::format("and {} more", pairs.size() - kMaxPairs);
+    pairs.resize(kMaxPairs + 1);
+  }
+  return (pairs.empty() ? "waiting for the round to end"
+                        : "waiting for the comparisons of " + comma_list(pairs)) +
+         absent_members_text(line);
+}
+
+Result<std::uint64_t> await_round(client::Client& client, const CommandLine& line) {
+  constexpr Duration kLookInterval = 2s;
+  const auto begun = std::chrono::steady_clock::now();
+  auto round = std::async(std::launch::async, [&client] { return client.repair(true); });
+  std::string told;
+  while (round.wait_for(kLookInterval) == std::future_status::timeout) {
+    const auto waited =
+        std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - begun);
+    const std::string text = awaited_comparisons(line, waited);
+    if (std::exchange(told, text) != text) print_note(text);
+  }
+  auto result = round.get();
+  if (result) return result;
+  Error error = result.error();
+  error.message = cause_of_wait(line, error);
+  return error;
+}
+
 ExitCode repair_and_wait(client::Client& client, const CommandLine& line) {
   // Before and after: who dies or returns meanwhile may have been passed over.
   std::set<std::string> not_compared;
   const auto before = client.status();
   if (!before.ok()) return failed_order(line, before.error(), "not begun: ");
   add_down(*before, not_compared);
-  const auto result = client.repair(true);
+  const auto result = await_round(client, line);
   if (!result.ok()) return failed_order(line, result.error());
   const auto after = client.status();
   if (!after.ok())

@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <ctime>
 #include <thread>
+#include <utility>
 
 #include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
@@ -57,16 +58,6 @@ std::string addresses_of(const RingChange& change) {
   std::string text;
   for (const auto& node : change.nodes) text += (text.empty() ? "" : ", ") + node.address;
   return text;
-}
-
-std::string headline(const RingChange& change) {
-  if (change.kind == RingChangeKind::Factor) {
-    return fmt::format("the keyspace '{}' changes its factor from {} to {}", change.keyspace,
-                       change.factor, change.factor_after);
-  }
-  if (change.nodes.size() < 2) return change.address + what_happens(change.kind);
-  return addresses_of(change) +
-         (change.kind == RingChangeKind::Join ? " join the cluster" : " are being removed");
 }
 
 Json factor_json(const RingChange& change) {
@@ -168,10 +159,12 @@ ExitCode topology_status(client::Client& client, const CommandLine& line) {
 Result<client::RingPlan> order(client::Client& client, const CommandLine& line,
                                const client::RingOrder& order) {
   const auto until = std::chrono::steady_clock::now() + line.timeout;
-  while (true) {
+  for (std::string told;;) {
     auto plan = client.change_ring(order);
     const bool waits = !plan && plan.error().code == ErrorCode::NotReady;
     if (!waits || std::chrono::steady_clock::now() >= until) return plan;
+    if (std::exchange(told, plan.error().message) != plan.error().message)
+      print_note("waiting: " + told);
     std::this_thread::sleep_for(
         std::chrono::milliseconds(std::clamp<std::int64_t>(plan.error().retry_after_ms, 100, 500)));
   }
@@ -256,8 +249,18 @@ ExitCode topology_history(client::Client& client, const CommandLine& line) {
 
 }  // namespace
 
+std::string change_headline(const RingChange& change) {
+  if (change.kind == RingChangeKind::Factor) {
+    return fmt::format("the keyspace '{}' changes its factor from {} to {}", change.keyspace,
+                       change.factor, change.factor_after);
+  }
+  if (change.nodes.size() < 2) return change.address + what_happens(change.kind);
+  return addresses_of(change) +
+         (change.kind == RingChangeKind::Join ? " join the cluster" : " are being removed");
+}
+
 std::string progress_text(const RingChange& change) {
-  std::string text = headline(change) +
+  std::string text = change_headline(change) +
                      (change.knows_progress() ? ": " + percent_of(change.copied) + " copied" : "");
   if (change.left_ms >= 0) text += ", about " + span_text(change.left_ms) + " left";
   return text;

@@ -7,6 +7,8 @@
 
 namespace parley::cli {
 
+// Who or what changes.
+std::string change_headline(const client::RingChange& change);
 // One line: which node changes, how much is copied, and how long the rest takes.
 std::string progress_text(const client::RingChange& change);
 
