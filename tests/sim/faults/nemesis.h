@@ -55,7 +55,7 @@ enum class Fault : std::uint8_t {
   Copies,       // copies of nodes' disks are started beside the nodes
   Join,         // some nodes join only while clients are at work, and all else goes on
   Leave,        // the same, and nodes leave for good; their machines join again, empty
-  Shift,        // nodes get other weights, or other racks, and serve on
+  Shift,        // nodes get other weights, or other racks, and serve on; racks are turned on
   Recover,      // half of the nodes or more are lost for ever, and the others go on without them
   BadPages,     // pages turn to zeros on several nodes at once
   AllFull,      // all disks fill up at once, for a while
@@ -261,6 +261,8 @@ class Nemesis {
   void let_leave(Stroke& stroke, SimProcess& victim);
   void take_back_after(Duration span, SimProcess& victim);
   void let_shift(Stroke& stroke, SimProcess& victim);
+  // False: this cluster has racks, or is to stay without them.
+  bool enable_racks(Stroke& stroke, SimProcess& at);
   void lose(Stroke& stroke, SimProcess& victim);
   void lose_most(Stroke& stroke);
   void go_on_without();

@@ -95,7 +95,30 @@ void Nemesis::abort_changes(Stroke& stroke) {
   tell(stroke, "aborts");
   for (const auto& node : nodes_) {
     if (node->takes_orders() && node->is_moving()) take_back_after(0ms, *node);
+    if (node->takes_orders() && node->layout() && node->layout()->is_enabling_racks())
+      node->abort_racks();
   }
+}
+
+// It can end only once in a run, so most attempts are aborted.
+bool Nemesis::enable_racks(Stroke& stroke, SimProcess& at) {
+  const auto layout = at.layout();
+  if (!layout || hash64("enables racks", options_.seed) % 3 == 0) return false;
+  const std::uint64_t count = 2 + stroke.random.below(3);
+  std::vector<std::string> nodes, racks;
+  for (const ring::RingRecord& member : layout->ring_records()) {
+    if (member.has_left()) continue;
+    if (member.binds_rack()) return false;
+    nodes.push_back(to_text(member.node));
+    racks.push_back("r" + std::to_string(stroke.random.below(count)));
+  }
+  tell(stroke, "racks are turned on at " + at.name());
+  at.enable_racks(std::move(nodes), std::move(racks));
+  if (stroke.random.below(3) == 0) return true;
+  after(stroke.up_to(stroke.random.below(2) == 0 ? 100ms : 1000ms), [&at] {
+    if (at.takes_orders()) at.abort_racks();
+  });
+  return true;
 }
 
 // One that is only cut off goes on serving clients by the layout that it has.

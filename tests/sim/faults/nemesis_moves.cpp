@@ -194,14 +194,15 @@ void Nemesis::let_leave(Stroke& stroke, SimProcess& victim) {
   take_back_after(until, victim);
 }
 
-// It changes its mind in a quarter of the cases. Racks count in half of the clusters; elsewhere the
-// node refuses another one.
+// It changes its mind in a quarter of the cases. Racks count in half of the clusters; elsewhere
+// they are turned on, or the node refuses another one.
 void Nemesis::let_shift(Stroke& stroke, SimProcess& victim) {
   const bool to_rack = stroke.random.below(3) == 0, stays = stroke.random.below(4) == 0;
   const std::string rack = to_rack ? "r" + std::to_string(stroke.random.below(4)) : "";
   const auto vnodes = static_cast<std::uint32_t>(1 + stroke.random.below(96));
   const Duration until = stroke.up_to(kLeaveMost);
   if (!victim.ready() || victim.stopping() || victim.host().paused()) return;
+  if (to_rack && enable_racks(stroke, victim)) return;
   tell(stroke, victim.name() + (to_rack ? " to " + rack : " to " + std::to_string(vnodes)));
   if (!victim.is_moving()) told_to_shift_.insert(&victim);
   victim.shift(rack, to_rack ? 0 : vnodes);

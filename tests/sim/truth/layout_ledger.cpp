@@ -135,6 +135,7 @@ std::string text_of(const membership::Layout& layout) {
     if (ring.comes()) out += "(joins)";
     if (ring.goes()) out += ring.is_removed() ? "(lost)" : "(leaves)";
     if (ring.shifts()) out += "(shifts)";
+    if (ring.other_rack) out += "(gets a rack)";
     if (!member.missed.empty()) out += "(missed)";
   }
   for (const auto& keyspace : layout.keyspaces) {

@@ -194,6 +194,12 @@ void SimProcess::shift(const std::string& rack, std::uint32_t vnodes) {
   heed({api::RingWord::Shift, {}, rack, vnodes});
 }
 
+void SimProcess::enable_racks(std::vector<std::string> nodes, std::vector<std::string> racks) {
+  heed({api::RingWord::EnableRacks, std::move(nodes), {}, 0, {}, std::move(racks)});
+}
+
+void SimProcess::abort_racks() { heed({api::RingWord::AbortRacks, {}, {}}); }
+
 void SimProcess::stay() { heed({api::RingWord::Undo, {}, {}}); }
 
 void SimProcess::remove(const std::string& lost, bool keep) {

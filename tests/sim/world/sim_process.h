@@ -53,6 +53,9 @@ class SimProcess {
   void leave(std::function<void()> left);
   // `parley rack` and `parley weight`; empty and 0: as it is.
   void shift(const std::string& rack, std::uint32_t vnodes);
+  // `parley enable-racks`, with a rack for each of `nodes`, and its abort.
+  void enable_racks(std::vector<std::string> nodes, std::vector<std::string> racks);
+  void abort_racks();
   // `parley topology abort`, of its own change.
   void stay();
   // `parley remove` of another one, by its address, asked here.
