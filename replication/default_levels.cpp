@@ -8,7 +8,7 @@ DefaultLevels default_levels(const membership::KeyspaceRecord& keyspace) {
 }
 
 std::string failing_defaults(const DefaultLevels& levels, std::size_t copies, std::size_t down) {
-  const auto lacks_replicas = [=](const Level& level) {
+  const auto lacks_replicas = [copies, down](const Level& level) {
     return required_replicas(level, copies) + down > copies;
   };
   const bool reads_fail = lacks_replicas(levels.read);
