@@ -25,6 +25,7 @@ namespace parley::api {
 struct NodeKeys {
   crypto::Secrets secrets;  // empty: the node is not secured
   crypto::OwnCertificate certificate = {};
+  std::string certificate_error = {};  // why clients cannot use it, or what the files hold now
   bool operator==(const NodeKeys&) const = default;
 };
 

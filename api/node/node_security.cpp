@@ -4,6 +4,7 @@
 
 #include "api/server/listener/connection_room.h"
 #include "base/address.h"
+#include "base/crypto/certificate_check.h"
 
 namespace parley::api {
 namespace {
@@ -39,6 +40,7 @@ NodeSecurity::NodeSecurity(const World& world, Random& random) : world_(world) {
   authenticator_ =
       std::make_unique<auth::Authenticator>(secrets, world_.loop, world_.log, world_.metrics);
   own_login_ = client::operator_login(secrets);
+  certificate_expiry_ = crypto::expiry_of(config.keys.certificate);
   log_keys();
   if (config.insecure) {
     world_.log.warn(
@@ -55,7 +57,13 @@ void NodeSecurity::keys_changed() {
   clients_->set_context(server_context());
   authenticator_->set_secrets(secrets);
   own_login_ = client::operator_login(secrets);
+  certificate_expiry_ = crypto::expiry_of(world_.config.keys.certificate);
   log_keys();
+}
+
+void NodeSecurity::describe_certificate(client::NodeInfo& info) const {
+  info.certificate_expires_ms = static_cast<std::uint64_t>(certificate_expiry_.millis);
+  info.certificate_error = world_.config.keys.certificate_error;
 }
 
 void NodeSecurity::log_keys() const {

@@ -7,6 +7,7 @@
 #include "api/auth/authenticator.h"
 #include "api/client/client_login.h"
 #include "api/node/node_config.h"
+#include "api/schema/admin_rows.h"
 #include "runtime/tls/client_port_network.h"
 #include "runtime/tls/peer_network.h"
 #include "storage/store.h"
@@ -34,6 +35,7 @@ class NodeSecurity {
   client::LoginSource own_login() const;
   // The descriptors that strangers may hold on the clients' ports.
   std::size_t max_strangers() const;
+  void describe_certificate(client::NodeInfo& info) const;
 
  private:
   crypto::TlsContextPtr server_context() const;
@@ -44,6 +46,15 @@ class NodeSecurity {
   std::unique_ptr<runtime::ClientPortNetwork> clients_;
   std::unique_ptr<auth::Authenticator> authenticator_;
   client::ClientLogin own_login_;
+  WallTime certificate_expiry_;
+  const Gauge expiry_gauge_{
+      world_.metrics, "tls_certificate_expiry_timestamp_seconds",
+      "When the --tls-cert in use or its chain expires, in seconds since 1970; 0 without one.",
+      [this] { return static_cast<double>(certificate_expiry_.millis) / 1000; }};
+  const Gauge error_gauge_{
+      world_.metrics, "tls_certificate_error",
+      "1 while the files of --tls-cert and --tls-key hold nothing that clients can use.",
+      [this] { return world_.config.keys.certificate_error.empty() ? 0.0 : 1.0; }};
 };
 
 // A data directory remembers that it is secured, so that a forgotten flag does not open it to

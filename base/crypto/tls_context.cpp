@@ -82,6 +82,23 @@ Status check_certificate(const OwnCertificate& own) {
   return context ? Status(Done{}) : context.error();
 }
 
+Status try_handshake(const OwnCertificate& own) {
+  const auto context = context_of(own);
+  if (!context) return context.error();
+  const Owned<SSL, SSL_free> server(SSL_new(context->get())), client(SSL_new(new_context().get()));
+  BIO *server_end = nullptr, *client_end = nullptr;
+  const std::size_t room = own.chain.size() + SSL3_RT_MAX_PLAIN_LENGTH;  // for a whole flight
+  PARLEY_CHECK(server && client && BIO_new_bio_pair(&server_end, room, &client_end, room) == 1);
+  SSL_set_bio(server.get(), server_end, server_end);
+  SSL_set_bio(client.get(), client_end, client_end);
+  SSL_connect(client.get());
+  const int answered = SSL_accept(server.get());
+  if (SSL_get_error(server.get(), answered) == SSL_ERROR_WANT_READ &&
+      SSL_connect(client.get()) == 1)
+    return Done{};
+  return invalid("TLS 1.3 does not work with this certificate: " + take_error());
+}
+
 TlsContextPtr peer_context(const Secrets& secrets) {
   auto out = std::make_shared<TlsContext>();
   for (const Secret& secret : secrets) {

@@ -30,6 +30,8 @@ struct OwnCertificate {
 };
 // InvalidArgument says why a server could not use it.
 Status check_certificate(const OwnCertificate& own);
+// The same for a handshake in memory, since OpenSSL also loads keys that TLS 1.3 cannot use.
+Status try_handshake(const OwnCertificate& own);
 
 // For both ends between nodes.
 TlsContextPtr peer_context(const Secrets& secrets);

@@ -14,7 +14,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} runs but serves nothing"
+          summary: "{{ $labels.instance }} runs but is not ready for clients"
       - alert: ParleyRequestsFail
         expr: >-
           sum(rate(parley_requests_total{outcome=~"not_written|unknown"}[5m]))
@@ -94,6 +94,22 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "the clock of {{ $labels.instance }} is more than 1 s off those of the other members"
+      - alert: ParleyCertificateExpiresSoon
+        expr: (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} has less than 14 days left"
+      - alert: ParleyCertificateExpires
+        expr: (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 86400
+        labels: {severity: page}
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} expires within a day, or has expired"
+      - alert: ParleyCertificateUnusable
+        expr: parley_tls_certificate_error == 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "clients cannot use the certificate in the files of {{ $labels.instance }}"
       - alert: ParleyClientsTurnedAway
         expr: increase(parley_client_connections_refused_total[5m]) > 0
         for: 5m

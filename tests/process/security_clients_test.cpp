@@ -341,8 +341,21 @@ TEST_CASE("security: one's own certificate is reread, and a bad one stops no nod
   cluster.check_fails(first, kCurlUntrusted, "first.test");
 
   cluster.ok("cp expired.pem tls.pem; cp expired.key tls.key");
+  const std::string expiry = "parley_tls_certificate_expiry_timestamp_seconds ";
+  cluster.check_logged(0, {"security.not_reloaded", "expired on 2001-01-01"});
+  CHECK(cluster.ok(second) == "v");
+  CHECK(cluster.metric_at(0, expiry) == 32'472'144'000);
+  CHECK(cluster.metric_at(0, "parley_tls_certificate_error ") == 1);
+  cluster.check_fails(
+      "./parleyd --check-config --secret-file secret --tls-cert tls.pem --tls-key tls.key", 0,
+      "expired on");
   cluster.restart(0);
   cluster.wait_all_up();
+  cluster.check_logged(0, {"security.certificate_unusable", "expired on 2001-01-01"});
+  const auto info = cluster.client(0, {.secret_file = cluster.path("secret")})->info();
+  REQUIRE(info.ok());
+  CHECK(info->certificate_expires_ms == 978'307'200'000);
+  CHECK(says(info->certificate_error, "expired on"));
   cluster.check_fails(parley + "get k", 3, "renew its --tls-cert");
   cluster.ok("operator put k w -c all");
   CHECK(named->get("k").found);  // its connection has outlived two certificates

@@ -4,10 +4,12 @@
 
 #include <array>
 #include <condition_variable>
+#include <cstdlib>
 #include <filesystem>
 #include <mutex>
 
 #include "base/address.h"
+#include "base/crypto/certificate_check.h"
 #include "runtime/asio/asio_loop.h"
 #include "storage/disk/data_directory.h"
 
@@ -15,6 +17,7 @@ namespace parley::daemon {
 namespace {
 
 constexpr Duration kKeyPollInterval = 500ms;
+constexpr std::int64_t kJudgeIntervalMs = 5000;
 
 std::filesystem::file_status status_of_file(const std::string& path) {
   std::error_code unknown;
@@ -38,10 +41,14 @@ Result<crypto::OwnCertificate> read_pair(const std::string& tls_cert, const std:
   return crypto::OwnCertificate{*chain, *key};
 }
 
-Status check_pair(const Result<crypto::OwnCertificate>& pair) {
-  if (!pair) return pair.error();
-  const Status sound = crypto::check_certificate(*pair);
-  return sound ? sound : invalid("--tls-cert and --tls-key: " + sound.error().message);
+// Empty: there is none.
+std::string pair_error(const Status& checked) {
+  return checked ? "" : "--tls-cert and --tls-key: " + checked.error().message;
+}
+
+void log_unusable(const std::string& error, const Logger& log) {
+  log.error("security.certificate_unusable",
+            {{"reason", error}, {"advice", "replace the files; no restart is needed"}});
 }
 
 Result<crypto::Secrets> read_or_make_secret(const DaemonConfig& config) {
@@ -69,13 +76,22 @@ void warn_if_open(const std::string& path, const Logger& log) {
 
 }  // namespace
 
+WallTime system_time() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
+}
+
 Status load_keys(DaemonConfig& config, const Logger& log) {
   api::NodeConfig& node = config.node;
   if (node.secret_file.empty()) return Done{};
   if (!node.tls_cert.empty()) {
     const auto pair = read_pair(node.tls_cert, node.tls_key);
-    if (Status sound = check_pair(pair); !sound) return sound;
+    if (!pair) return pair.error();
+    if (const Status loads = crypto::check_certificate(*pair); !loads)
+      return invalid(pair_error(loads));
     node.keys.certificate = *pair;
+    node.keys.certificate_error = pair_error(crypto::check_for_clients(*pair, system_time()));
+    if (!node.keys.certificate_error.empty()) log_unusable(node.keys.certificate_error, log);
     warn_if_open(node.tls_key, log);
   }
   const auto secrets = read_or_make_secret(config);
@@ -118,17 +134,28 @@ void KeyFiles::complain(const Error& error) const {
              {{"reason", error.message}, {"now", "the last good contents stay in use"}});
 }
 
-std::optional<api::NodeKeys> KeyFiles::poll() {
+void KeyFiles::judge_certificate(WallTime now) {
+  judged_at_ = now;
+  const auto& pair = certificate_.seen;
+  const std::string error =
+      pair ? pair_error(crypto::check_for_clients(*pair, now, keys_.certificate))
+           : pair.error().message;
+  if (error.empty()) keys_.certificate = *pair;
+  if (std::exchange(keys_.certificate_error, error) == error || error.empty()) return;
+  const bool is_in_use = pair && *pair == keys_.certificate;
+  is_in_use ? log_unusable(error, log_) : complain(invalid(error));
+}
+
+std::optional<api::NodeKeys> KeyFiles::poll(WallTime now) {
   const api::NodeKeys before = keys_;
   if (secrets_.is_rereadable && secrets_.settles_on(read_secret_file(secret_file_))) {
     if (secrets_.seen) keys_.secrets = *secrets_.seen;
     if (!secrets_.seen) complain(secrets_.seen.error());
   }
-  if (certificate_.is_rereadable && certificate_.settles_on(read_pair(tls_cert_, tls_key_))) {
-    const Status sound = check_pair(certificate_.seen);
-    if (sound) keys_.certificate = *certificate_.seen;
-    if (!sound) complain(sound.error());
-  }
+  const bool is_new =
+      certificate_.is_rereadable && certificate_.settles_on(read_pair(tls_cert_, tls_key_));
+  const bool is_due = std::abs(now.millis - judged_at_.millis) >= kJudgeIntervalMs;
+  if (!tls_cert_.empty() && certificate_.is_settled && (is_new || is_due)) judge_certificate(now);
   if (keys_ == before) return std::nullopt;
   return keys_;
 }

@@ -248,8 +248,10 @@ std::jthread follow_keys(api::NodeConfig& config, const std::unique_ptr<api::Nod
                          runtime::Loop& loop, const Logger& log) {
   return watch_keys(config, log, [&config, &node, &loop](api::NodeKeys keys) {
     loop.post([&config, &node, keys = std::move(keys)] {
+      const bool are_new =
+          keys.secrets != config.keys.secrets || keys.certificate != config.keys.certificate;
       config.keys = keys;
-      if (node) node->keys_changed();
+      if (node && are_new) node->keys_changed();
     });
   });
 }
@@ -359,6 +361,8 @@ int main(int argc, char** argv) {
     return kMisconfigured;
   }
   if (config.check_only) {
+    if (const std::string& error = config.node.keys.certificate_error; !error.empty())
+      std::fprintf(stderr, "parleyd: warning: %s\n", error.c_str());
     std::printf("configuration ok\n");
     return 0;
   }

@@ -19,6 +19,14 @@ inline crypto::Secrets secrets(std::string_view letters) {
   return out;
 }
 
+inline std::string key_pem(const crypto::Identity& made) {
+  const crypto::Bio key(BIO_new(BIO_s_mem()));
+  PEM_write_bio_PrivateKey(key.get(), made.key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  char* text = nullptr;
+  const auto size = static_cast<std::size_t>(BIO_get_mem_data(key.get(), &text));
+  return {text, size};
+}
+
 class ForeignAuthority {
  public:
   ForeignAuthority() {
@@ -34,11 +42,7 @@ class ForeignAuthority {
   crypto::OwnCertificate certify(const std::vector<std::string>& names) const {
     const crypto::Identity made = crypto::server_identity(secret('f'), names);
     sign(made.certificate.get());
-    const crypto::Bio key(BIO_new(BIO_s_mem()));
-    PEM_write_bio_PrivateKey(key.get(), made.key.get(), nullptr, nullptr, 0, nullptr, nullptr);
-    char* text = nullptr;
-    const auto size = static_cast<std::size_t>(BIO_get_mem_data(key.get(), &text));
-    return {crypto::to_pem(*made.certificate), std::string(text, size)};
+    return {crypto::to_pem(*made.certificate), key_pem(made)};
   }
 
  private:

@@ -142,7 +142,9 @@ TEST_CASE_METHOD(KeyFolder, "key files: half a renewed pair waits, and holds up 
   save("cert", renewed.chain);
   save("secret", secret('b').text());
   CHECK_FALSE(files.poll());
-  CHECK(files.poll() == api::NodeKeys{secrets("b"), old});
+  CHECK(files.poll() == api::NodeKeys{secrets("b"), old,
+                                      "--tls-cert and --tls-key: the key does not belong to the "
+                                      "first certificate of the file"});
   CHECK(log.count("does not belong") == 1);
   save("key", renewed.key);
   CHECK_FALSE(files.poll());
