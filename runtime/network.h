@@ -34,6 +34,8 @@ class Connection {
   virtual Endpoint remote() const = 0;
   // Null unless a node with a secret has accepted it (runtime/tls/login_state.h).
   virtual std::shared_ptr<LoginState> login_state() const { return nullptr; }
+  // It has closed because one end does not accept the other's secret, or the lack of one.
+  virtual bool was_refused() const { return false; }
 };
 
 // Destroying it stops listening.

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "api/console/console_routes.h"
+#include "api/http/query.h"
 #include "runtime/kj/kj_port.h"
 
 namespace parley::api {
@@ -44,7 +45,7 @@ class Routes final : public HttpSite {
     }
     const bool empty = body.tryGetLength().orDefault(1) == 0;
     if (!empty) return text(413, "no such request takes a body\n");
-    return page(visitor, path_of(url));
+    return page(visitor, path_of(url), query_of({url.begin(), url.size()}));
   }
 
   HttpReply refusal(HttpTrouble trouble) const override {
@@ -71,11 +72,17 @@ class Routes final : public HttpSite {
     return reply;
   }
 
-  HttpReply page(Visitor& visitor, std::string_view path) const {
+  static HttpReply denial(const Visitor& visitor, const Error& error) {
+    HttpReply reply = text(console_status(error.code), error.message + "\n");
+    add_challenge(reply, visitor.is_encrypted());
+    return reply;
+  }
+
+  HttpReply page(Visitor& visitor, std::string_view path, std::string_view query) const {
     struct Route {
       Right right;
       std::string_view path;
-      HttpReply (Routes::*answer)(Visitor&) const;
+      HttpReply (Routes::*answer)(Visitor&, std::string_view query) const;
     };
     static constexpr Route kRoutes[] = {{Right::Observe, "/metrics", &Routes::metrics},
                                         {Right::None, "/healthz", &Routes::health},
@@ -84,24 +91,36 @@ class Routes final : public HttpSite {
     for (const Route& route : kRoutes) {
       if (route.path != path) continue;
       const Status allowed = visitor.authorize(route.right);
-      if (allowed) return (this->*route.answer)(visitor);
-      HttpReply reply = text(console_status(allowed.error().code), allowed.error().message + "\n");
-      add_challenge(reply, visitor.is_encrypted());
-      return reply;
+      return allowed ? (this->*route.answer)(visitor, query) : denial(visitor, allowed.error());
     }
     return text(404, "no such page; try /console /metrics /healthz /readyz\n");
   }
 
-  HttpReply metrics(Visitor&) const { return {200, kPrometheusText, pages_.metrics()}; }
-  HttpReply health(Visitor&) const { return text(200, "ok\n"); }
+  HttpReply metrics(Visitor&, std::string_view) const {
+    return {200, kPrometheusText, pages_.metrics()};
+  }
+  HttpReply health(Visitor&, std::string_view) const { return text(200, "ok\n"); }
 
-  HttpReply readiness(Visitor& visitor) const {
-    const auto reason = pages_.not_ready();
+  // Other parameters are ignored, since some monitors add their own.
+  HttpReply readiness(Visitor& visitor, std::string_view query) const {
+    std::string rest(query);
+    const auto level = take_parameter(rest, "level"), keyspace = take_parameter(rest, "keyspace");
+    if (!level || !keyspace) return malformed(400, (level ? keyspace : level).error().message);
+    auto reason = pages_.not_ready();
+    if (!reason && !level->empty() && pages_.probe_level) {
+      // Strangers are not told which keyspaces exist.
+      const Status allowed = visitor.authorize(keyspace->empty() ? Right::None : Right::Observe);
+      if (!allowed) return denial(visitor, allowed.error());
+      const Status met = pages_.probe_level(keyspace->empty() ? "default" : *keyspace, *level);
+      if (!met && met.error().code == ErrorCode::InvalidArgument)
+        return malformed(400, met.error().message);
+      if (!met) reason = met.error().message;
+    }
     if (!reason) return text(200, "ready\n");
     return text(503, visitor.may_observe() ? *reason + "\n" : "not ready\n");
   }
 
-  HttpReply index(Visitor&) const {
+  HttpReply index(Visitor&, std::string_view) const {
     if (!console_) return text(200, "parley: /metrics /healthz /readyz\n");
     HttpReply reply = text(302, "parley: /console /metrics /healthz /readyz\n");
     reply.headers.emplace_back("Location", "/console");

@@ -1,7 +1,7 @@
 // The HTTP port: what monitors read. GET and HEAD of
 //   /metrics   Prometheus text exposition format 0.0.4
 //   /healthz   200 "ok": the process runs its loop
-//   /readyz    200 "ready", or 503 and one line with the reason
+//   /readyz    200 "ready", or 503 and one line with the reason; also with ?level= and &keyspace=
 //   /          to the console, where there is one; an index in one line
 // and what console_routes.h says. Anything else is 404, any other method 405, a request with a body
 // 413, what is no HTTP 400.
@@ -42,6 +42,8 @@ struct HttpPages {
   std::string console_token = {};      // empty: the console takes no orders
   AllowedHosts allowed_hosts = {};     // for the console
   const kv::Access* access = nullptr;  // checks rights; null: everybody has all
+  // Whether a node that is ready serves that level. InvalidArgument: the question is wrong.
+  std::function<Status(const std::string& keyspace, const std::string& level)> probe_level = {};
 };
 
 // Destroying it stops listening and ends every connection.

@@ -1,5 +1,6 @@
 #include "api/node/earlier_place.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/node/ring_entry.h"
@@ -43,6 +44,17 @@ std::string EarlierPlace::state() const {
   return "a process may run with a copy of this disk at " +
          to_text(*world_.gossiper.earlier_place()) + ": " +
          describe(world_.repair.comparisons(), world_.gossiper.view());
+}
+
+std::optional<std::string> awaits_majority(const membership::Gossiper& gossiper, Duration uptime,
+                                           Duration timeout) {
+  if (uptime >= timeout || !gossiper.earlier_place()) return std::nullopt;
+  const auto rows = gossiper.gossip();
+  const auto heard =
+      std::ranges::count_if(rows, [](const auto& row) { return row.last_heard_ms >= 0; });
+  if (2 * heard > std::ssize(rows)) return std::nullopt;
+  return "it has a new address, and looks for a majority of the members for up to " +
+         duration_text(timeout);
 }
 
 }  // namespace parley::api

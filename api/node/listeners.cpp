@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/kv/keyspace_metrics.h"
+#include "api/node/level_probe.h"
 
 namespace parley::api {
 
@@ -22,11 +23,14 @@ Status Listeners::open() {
                                               world_.security.own_login());
   HttpLimits limits;
   limits.connections_most = room().monitors;
-  auto http = make_http_service(
-      world_.kj, network, {config.listen, config.http_port},
-      {[this] { return metrics_text(); }, world_.not_ready, console_.get(),
-       config.allow_faults ? config.console_token : "", config.allowed_hosts, &console_->access()},
-      limits, world_.metrics, world_.log);
+  const auto probe = [this](const std::string& keyspace, const std::string& level) {
+    return probe_level(*world_.view(), keyspace, level);
+  };
+  auto http = make_http_service(world_.kj, network, {config.listen, config.http_port},
+                                {[this] { return metrics_text(); }, world_.not_ready,
+                                 console_.get(), config.allow_faults ? config.console_token : "",
+                                 config.allowed_hosts, &console_->access(), probe},
+                                limits, world_.metrics, world_.log);
   if (!http) return http.error();
   http_ = std::move(*http);
 

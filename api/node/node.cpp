@@ -11,6 +11,7 @@
 #include "api/node/node_identity.h"
 #include "api/node/readiness.h"
 #include "api/node/rebuild_mark.h"
+#include "api/node/refusal_watch.h"
 #include "api/node/ring_entry.h"
 #include "api/node/seed_book.h"
 #include "api/node/self_description.h"
@@ -79,6 +80,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void keys_changed() override {
     security_.keys_changed();
     if (rpc_) rpc_->reconnect();
+    if (refusal_watch_) refusal_watch_->set_secrets(config_.keys.secrets);
     if (users_) users_->set_secrets(config_.keys.secrets);
   }
   membership::ViewPtr view() const override { return gossiper_ ? gossiper_->view() : nullptr; }
@@ -152,6 +154,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
                        [this](const Error& error) { fail(error); }}};
   SeedBook seeds_;
   std::unique_ptr<runtime::Rpc> rpc_;
+  std::optional<RefusalWatch> refusal_watch_;
   std::unique_ptr<membership::Gossiper> gossiper_;
   std::unique_ptr<replication::Replication> replication_;
   std::unique_ptr<replication::Feed> feed_;
@@ -255,6 +258,7 @@ Status WiredNode::build_floors() {
                         config_.reached_at(), room_for_strangers(config_.files_most));
   if (!rpc.ok()) return rpc.error();
   rpc_ = std::move(*rpc);
+  refusal_watch_.emplace(loop_, *rpc_, config_.keys.secrets, [this] { return view(); });
   membership::GossiperStart start = own_start(config_, identity_);
   start.state = keeper_.stored();
   start.seeds_now = [this] { return seeds_.now(); };
@@ -353,10 +357,11 @@ Status WiredNode::build_face() {
                                                Random(random_.secret("keyspaces")));
   slot_sums_ = std::make_unique<SlotSumService>(
       SlotSumService::World{loop_, *rpc_, *store_, *repair_, [this] { return serving_view(); }});
-  admin_ = std::make_unique<ClusterAdminService>(
-      ClusterAdminWorld{loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, *keyspaces_,
-                        *slot_sums_, [this] { return info(); }, faults_.get(), change_->for_admin(),
-                        purge_.get(), user_admin_.get()});
+  admin_ = std::make_unique<ClusterAdminService>(ClusterAdminWorld{
+      loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, *keyspaces_, *slot_sums_,
+      [this] { return info(); }, faults_.get(), change_->for_admin(), purge_.get(),
+      user_admin_.get(),
+      [this](const Endpoint& at) { return refusal_watch_->refusals().reason_of(at); }});
   broker_ = std::make_unique<pubsub::Broker>(
       loop_, *rpc_, [this] { return view(); }, metrics_, config_.serve.max_client_bytes());
   background_ = std::make_unique<kv::BackgroundQueue>(
@@ -403,7 +408,11 @@ Readiness WiredNode::readiness(const membership::ViewPtr& view) const {
 
 std::optional<std::string> WiredNode::not_ready() const {
   constexpr const char* kStarting = "this node is starting";
-  switch (stopping_ ? Readiness::Failed : readiness(view())) {
+  const auto view = this->view();
+  if (auto refused =
+          view && !stopping_ ? refusal_watch_->refusals().not_ready(*view) : std::nullopt)
+    return refused;
+  switch (stopping_ ? Readiness::Failed : readiness(view)) {
     case Readiness::Failed: return "this node is stopping";
     case Readiness::NoView: {
       const std::string awaited = gossiper_ ? gossiper_->waiting_for() : "";
@@ -416,7 +425,7 @@ std::optional<std::string> WiredNode::not_ready() const {
     case Readiness::AwaitsUsers: return "it asks the other members for their users";
     case Readiness::Ready: break;
   }
-  return std::nullopt;
+  return awaits_majority(*gossiper_, loop_.now() - begun_, config_.membership.copy_patience());
 }
 
 client::NodeInfo WiredNode::info() const {
@@ -426,6 +435,7 @@ client::NodeInfo WiredNode::info() const {
   info.load_bytes = store_->bytes_on_disk();
   for (const auto& [target, totals] : replication_->hints().totals()) info.hints += totals.hints;
   info.ready = not_ready().value_or("ready");
+  security_.describe_certificate(info);
   info.work = work_rows(metrics_);
   return info;
 }

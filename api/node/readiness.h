@@ -2,7 +2,9 @@
 // applies to it. Each kind of work begins at its own step, for the reason that is given there.
 //
 // An orderly stop is no step. A node that stops is not ready, so that no new clients come, but its
-// copies count and its requests run until it has drained them.
+// copies count and its requests run until it has drained them. Nor is it a step that the
+// others refuse this node (peer_refusals.h), or that it looks for them after a move
+// (earlier_place.h): it is not ready, but serves as if it were cut off.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +19,7 @@ enum class Readiness : std::uint8_t {
   MayRunTwice,  // another process may still run with a copy of its disk
   Joins,        // it has its data, but its join may still be aborted
   AwaitsUsers,  // it may have missed that a user was revoked
-  Ready,        // /readyz says so, and the node announces itself
+  Ready,        // the node announces itself
 };
 
 // Coordinators, feeds and purges count on its copies. The hand-over of its own join needs them.

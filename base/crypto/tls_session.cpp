@@ -54,11 +54,16 @@ bool is_about_certificate(int reason) {
          reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE;
 }
 
-std::string why_failed(const SSL* ssl, bool is_between_nodes) {
+bool failed_on_certificate(const SSL* ssl) {
+  return SSL_get_verify_result(ssl) != X509_V_OK ||
+         is_about_certificate(ERR_GET_REASON(ERR_peek_error()));
+}
+
+std::string why_failed(const SSL* ssl, bool is_other_secret) {
   const int reason = ERR_GET_REASON(ERR_peek_error());
   const std::string text = take_error();
   const long verdict = SSL_get_verify_result(ssl);
-  if (is_between_nodes && (verdict != X509_V_OK || is_about_certificate(reason))) {
+  if (is_other_secret) {
     return "it has another secret, or is no node: give all nodes the same --secret-file";
   }
   if (verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID) {
@@ -107,13 +112,14 @@ TlsSession::TlsSession(TlsContextPtr context, std::optional<std::string> dialled
 
 TlsSession::~TlsSession() { SSL_free(ssl_); }
 
-Status TlsSession::outcome(int returned) const {
+Status TlsSession::outcome(int returned) {
   if (returned > 0) return Done{};
   const int error = SSL_get_error(ssl_, returned);
   if (error == SSL_ERROR_WANT_READ) return Done{};
   if (error == SSL_ERROR_ZERO_RETURN)
     return Error{ErrorCode::NoAnswer, "the peer closed the connection"};
-  return Error{ErrorCode::Refused, why_failed(ssl_, !context_->peer_keys.empty())};
+  met_other_secret_ = !context_->peer_keys.empty() && failed_on_certificate(ssl_);
+  return Error{ErrorCode::Refused, why_failed(ssl_, met_other_secret_)};
 }
 
 Status TlsSession::shake_hands() {

@@ -28,6 +28,8 @@ class TlsSession {
   Status read(ByteView arrived, Bytes& plain);
   // The other end has proved what the context demands.
   bool is_established() const { return is_established_; }
+  // It is between nodes, and has failed because one does not accept the secret of the other.
+  bool met_other_secret() const { return met_other_secret_; }
   // Only then.
   Status write(ByteView plain);
   void close();
@@ -44,13 +46,13 @@ class TlsSession {
  private:
   Status shake_hands();
   Status check_name(const std::string& dialled) const;
-  Status outcome(int returned) const;
+  Status outcome(int returned);
 
   const TlsContextPtr context_;
   const std::optional<std::string> dialled_;
   ssl_st* const ssl_;
   Buffers buffers_;
-  bool is_established_ = false;
+  bool is_established_ = false, met_other_secret_ = false;
   std::uint64_t records_ = 0;  // written with the present key
 };
 

@@ -75,6 +75,7 @@ class FramedRpc final : public Rpc {
   }
 
   void listen_to_clocks(const HeardClock& heard) override { context_->heard_clock = heard; }
+  void observe_dials(const DialObserver& observer) override { context_->on_dialled = observer; }
 
   void exchange_commits(std::function<std::uint64_t()> own, HeardCommits heard) override {
     PARLEY_CHECK(!context_->heard_commits);

@@ -176,6 +176,11 @@ class Rpc {
   // reason to probe it now. Set once.
   virtual void on_peer_broken(std::function<void(NodeId, const Endpoint&)> observer) = 0;
 
+  // `observer` is told the cluster of each other node that answers a dial, or why the two refuse
+  // each other's secret. Other failures are not told. It must make no call.
+  using DialObserver = std::function<void(const Endpoint&, const Result<ClusterId>&)>;
+  virtual void observe_dials(const DialObserver& /*observer*/) {}
+
   Fence& fence() { return *fence_; }
 
  protected:

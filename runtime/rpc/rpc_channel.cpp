@@ -174,6 +174,8 @@ void RpcChannel::on_hello(RpcLink& link) {
   if (&link != link_.get()) return;
   // Whom we dial we ask, and its answers may be large also before we are in its cluster.
   link.take_bodies(context_->options.frame_bytes_most());
+  if (context_->on_dialled && link.peer().node != context_->identity.node)
+    context_->on_dialled(to_, link.peer().cluster);
   if (!dialling_) return;
   dialling_ = false;
   redial_.on_connected();
@@ -229,6 +231,7 @@ void RpcChannel::on_down(RpcLink& link, const Error& why) {
   if (&link != link_.get()) return;
   const auto self = shared_from_this();
   if (dialling_) {
+    if (context_->on_dialled && link.was_refused()) context_->on_dialled(to_, why);
     link_.reset();
     return on_dial_failed("cannot connect to " + to_text(to_) + ": " + why.message);
   }

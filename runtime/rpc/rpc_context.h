@@ -95,6 +95,7 @@ struct RpcContext {
   std::uint64_t next_request_id = 1;
   std::size_t unnamed_most = kUnnamedMost;
   std::function<void(NodeId, const Endpoint&)> on_peer_broken;
+  Rpc::DialObserver on_dialled;
   std::shared_ptr<Fence> fence;
   Rpc::Admits admits;
   std::function<std::uint64_t()> own_commits = [] { return 0; };

@@ -39,6 +39,7 @@ void RpcLink::send(FrameHeader header, ByteView body, Instant now) {
 void RpcLink::break_off(const Error& why) {
   if (!connection_) return;
   const auto self = shared_from_this();
+  was_refused_ = was_refused_ || connection_->was_refused();
   connection_.reset();
   observer_.on_down(*this, why);
 }
@@ -75,6 +76,7 @@ void RpcLink::on_bytes(ByteView bytes) {
   const auto self = shared_from_this();
   last_received_ = loop_.now();
   if (!greeted_ && bytes == kSecretRequired) {
+    was_refused_ = true;
     return break_off(
         {ErrorCode::NoAnswer, "it is secured: start this node with the cluster's --secret-file"});
   }

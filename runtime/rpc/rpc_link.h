@@ -62,6 +62,7 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
 
   bool is_open() const { return connection_ != nullptr; }
   bool greeted() const { return greeted_; }
+  bool was_refused() const { return was_refused_; }  // as Connection says it
   const Hello& peer() const { return peer_; }
   // True if the peer's store has never said so many.
   bool is_news(std::uint64_t commits) {
@@ -85,7 +86,7 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
   TransitMeter transit_;
   Hello peer_;
   std::uint64_t commits_ = 0;  // of the peer's store
-  bool greeted_ = false;
+  bool greeted_ = false, was_refused_ = false;
   Instant opened_at_, last_received_, last_sent_;
   std::optional<Instant> unfinished_since_;  // the first bytes of a frame that is not whole yet
 };

@@ -88,6 +88,7 @@ void TlsStream::receive(ByteView bytes) {
 }
 
 void TlsStream::fail(const Error& error) {
+  was_refused_ = session_->met_other_secret();
   if (error.code == ErrorCode::NoAnswer) {
     session_->close();  // some clients wait for that
   } else if (terms_.on_refused) {
@@ -109,6 +110,7 @@ void TlsStream::found_no_tls(const std::string& why) {
     const std::string told =
         why + "; if it was started without --secret-file, give it the cluster's secret";
     if (terms_.on_refused) terms_.on_refused(remote_, told);
+    was_refused_ = has_heard_;  // a process that is ending closes connections too
     return close(told);
   }
   wire_.reset();

@@ -42,6 +42,7 @@ class TlsStream final : public Connection {
   void set_reading(bool on) override;
   Endpoint remote() const override { return remote_; }
   LoginStatePtr login_state() const override { return login_state_; }
+  bool was_refused() const override { return was_refused_; }
 
   // Of an established stream between nodes.
   Bytes peer_key() { return session().peer_key(); }
@@ -66,6 +67,7 @@ class TlsStream final : public Connection {
   StreamCallbacks callbacks_;
   Bytes unsent_;  // not encrypted yet
   bool has_heard_ = false, is_plain_ = false, is_reading_ = true, flush_posted_ = false;
+  bool was_refused_ = false;
   Lifetime lifetime_;
 };
 

@@ -191,6 +191,7 @@ client::ClusterStatus ClusterAdminService::status_of(
   client::ClusterStatus out = status_head(view);
   for (const membership::Member& member : view.members) {
     client::StatusRow row = status_row(view, member);
+    if (world_.refusal) row.refusal = world_.refusal(member.record.peer());
     const auto said = loads_.find(member.record.node);
     PeerLoad load = said == loads_.end() ? PeerLoad{} : said->second;
     if (member.record.node == view.self) load = own_load();

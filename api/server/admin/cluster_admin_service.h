@@ -42,6 +42,8 @@ struct ClusterAdminWorld {
   RingWorld ring = {};
   repair::Purge* purge = nullptr;  // null: the status leaves it out
   UserAdmin* users = nullptr;      // null: there is no secret
+  // Why this node and that peer refuse each other; empty: they do not.
+  std::function<std::string(const Endpoint&)> refusal = nullptr;
 };
 
 class ClusterAdminService final : public ClusterAdmin {
