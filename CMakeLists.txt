@@ -176,7 +176,8 @@ parley_floor(repair parley_replication capnp_words)
 parley_floor(api/auth parley_runtime)
 parley_floor(api/pubsub parley_replication)
 parley_floor(api/kv parley_api_auth parley_api_pubsub)
-parley_floor(api/server parley_api_kv parley_repair parley_api_schema)
+parley_floor(api/doctor parley_replication parley_api_schema)
+parley_floor(api/server parley_api_kv parley_repair parley_api_doctor)
 parley_floor(api/http parley_api_rows parley_api_server CapnProto::kj-http)
 parley_floor(api/console parley_api_http parley_api_client CapnProto::capnp-json)
 parley_floor(api/redis parley_api_http)
@@ -227,7 +228,7 @@ function(parley_compile_fastest)
     target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og ${parley_no_lines}>)
   endforeach()
 endfunction()
-parley_compile_fast(parley_api_console parley_api_node)
+parley_compile_fast(parley_api_doctor parley_api_console parley_api_node)
 
 # Test files are compiled in groups of five to ten (tests/group.awk). A hash of its name chooses a
 # file's group, so a new file leaves the other groups in ccache. Sets `out` to what is compiled, and

@@ -49,7 +49,7 @@ endif()
 # The command line but for its main, for its tests too.
 file(GLOB cli_sources CONFIGURE_DEPENDS tools/cli/*/*.cpp)
 add_library(parley_cli STATIC ${cli_sources})
-target_link_libraries(parley_cli PUBLIC parley_local parley_replication parley_api_rows
+target_link_libraries(parley_cli PUBLIC parley_local parley_api_doctor parley_api_rows
                       PRIVATE parley_help PkgConfig::LIBEDIT)
 add_executable(parley tools/cli/main.cpp)
 target_link_libraries(parley PRIVATE parley_cli)

@@ -125,7 +125,7 @@ class Client {
   // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if
   // none does.
   Result<ClusterStatus> status(std::string keyspace = "default");
-  // What needs attention, and what to do about it. It works with nodes of every version.
+  // What needs attention, and what to do about it. Unsupported: the node is older than 0.4.
   Result<Diagnosis> doctor();
   Result<RingInfo> ring();
   Result<NodeInfo> info();

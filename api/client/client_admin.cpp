@@ -80,6 +80,11 @@ Result<ClusterStatus> Client::status(std::string keyspace) {
   return thread_->admin(admin_ask(&AdminClient::statusRequest, fill, kReadStatus));
 }
 
+Result<Diagnosis> Client::doctor() {
+  const auto read = [](auto in) { return read_struct(in.getDiagnosis()); };
+  return thread_->admin(admin_ask(&AdminClient::doctorRequest, kNoParams, read));
+}
+
 Result<RingInfo> Client::ring() {
   const auto read = [](auto in) { return read_struct(in.getRing()); };
   return thread_->admin(admin_ask(&AdminClient::ringRequest, kNoParams, read));

@@ -207,6 +207,7 @@ std::string cluster_json(const ConsoleFacts& facts) {
     out.setNotAsked(count(facts.not_asked));
     write_change(facts.change, out);
     write_keyspaces(facts.keyspaces, out);
+    wire::write_list(facts.findings, out.initFindings(count(facts.findings.size())));
   });
 }
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "api/schema/admin_rows.h"
+#include "api/doctor/facts.h"
 #include "base/command.h"
 #include "base/result.h"
 #include "membership/view.h"
@@ -24,13 +24,8 @@ struct NodeWord {
   std::optional<std::vector<client::FaultRow>> faults;  // nullopt: it allows none
 };
 
-struct ConsoleFacts {
-  client::NodeInfo self;
-  client::ClusterStatus status;
-  std::vector<client::GossipRow> gossip;
-  client::Gathered<client::HintRow> hints;
-  client::Gathered<client::RepairRow> repair;
-  client::RingChange change;
+struct ConsoleFacts : doctor::Facts {
+  std::vector<client::Finding> findings;
   std::map<std::string, NodeWord> words;  // by address, of those that answered
   std::vector<client::WorkRow> work;      // of all nodes; never shrinks: see WorkTally
   std::size_t not_asked = 0;

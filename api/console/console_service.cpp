@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
+
+#include "api/doctor/diagnosis.h"
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/admin/gather_facts.h"
 
 namespace parley::api {
 namespace {
@@ -31,7 +34,6 @@ bool has_cut(const NodeWord& word, const std::string& peer) {
 struct ConsoleService::Gathering {
   std::uint64_t epoch = 0;
   ConsoleFacts facts;
-  std::optional<Error> error;
   std::size_t left = 0;
 };
 
@@ -68,33 +70,16 @@ void ConsoleService::gather() {
   gathering_ = true;
   const auto gathering = std::make_shared<Gathering>();
   gathering->epoch = epoch_;
-  gathering->left = 4;
-  const auto note = [this, gathering](auto&& answer, auto& place) {
-    if (answer)
-      place = std::move(*answer);
-    else
-      gathering->error = answer.error();
-    if (--gathering->left == 0) ask_others(gathering);
-  };
-  admin_.status(kQuestion, lifetime_.guard([note, gathering](auto answer) {
-    note(std::move(answer), gathering->facts.status);
-  }));
-  admin_.hints(kQuestion, lifetime_.guard([note, gathering](auto answer) {
-    note(std::move(answer), gathering->facts.hints);
-  }));
-  admin_.repair_status(kQuestion, lifetime_.guard([note, gathering](auto answer) {
-    note(std::move(answer), gathering->facts.repair);
-  }));
-  admin_.ring_change(kQuestion, lifetime_.guard([note, gathering](auto answer) {
-    note(std::move(answer), gathering->facts.change);
+  gather_facts(admin_, kQuestion, lifetime_.guard([this, gathering](Result<doctor::Facts> facts) {
+    if (!facts) return gathered(gathering->epoch, facts.error());
+    gathering->facts.findings = doctor::diagnose(*facts).findings;
+    static_cast<doctor::Facts&>(gathering->facts) = std::move(*facts);
+    ask_others(gathering);
   }));
 }
 
 void ConsoleService::ask_others(const std::shared_ptr<Gathering>& gathering) {
-  if (gathering->error) return gathered(gathering->epoch, *gathering->error);
   ConsoleFacts& facts = gathering->facts;
-  facts.self = admin_.info();
-  facts.gossip = admin_.gossip();
   if (const auto view = access_.view()) facts.keyspaces = (*view)->keyspaces;
   nodes_.clear();
   for (const client::StatusRow& row : facts.status.nodes) {

@@ -9,7 +9,8 @@ namespace parley::api {
 Json field_json(const client::PurgeStatus& status) { return purge_json(status); }
 
 Json field_json(const client::StatusRow& row) {
-  Json out = listed_json(row, {.omitted = {"dc", "tokens", "client_port"}});
+  Json out =
+      listed_json(row, {.omitted = {"dc", "tokens", "client_port", "clock_ahead_ms", "has_clock"}});
   if (row.capacity_bytes == 0) out["free_bytes"] = out["capacity_bytes"] = nullptr;
   return out;
 }

@@ -442,6 +442,7 @@ std::vector<SyncRow> AntiEntropy::status() const {
     row.keys_total = peer.keys_total;
     row.running = runs_.contains(node);
     row.equal = peer.equal;
+    row.known_ms = to_millis(now - peer.known_since);
     rows.push_back(std::move(row));
   }
   return rows;

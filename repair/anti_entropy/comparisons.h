@@ -18,7 +18,8 @@ struct SyncRow {
   std::uint64_t keys_last = 0;     // keys sent or received in it
   std::uint64_t keys_total = 0;
   bool running = false;
-  bool equal = false;  // the last comparison found no difference at all
+  bool equal = false;         // the last comparison found no difference at all
+  std::int64_t known_ms = 0;  // since this node began to compare itself with the peer
 };
 
 // With whom a comparison has ended, since this node's start and under the present ring, that left

@@ -3,6 +3,8 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "tests/process/deploy.h"
+#include "tests/process/doctor.h"
 #include "tests/process/load.h"
 #include "tests/process/operated_cluster.h"
 #include "tests/process/shrinking.h"
@@ -161,6 +163,20 @@ void check_features_work(LocalCluster& cluster) {
 }
 
 }  // namespace
+
+TEST_CASE("beside a release: the doctor works through nodes of either version", "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty()) return;
+  Upgrading cluster(released, 3, 3);
+  await_verdict(cluster, 0, "ok not_checked");
+  cluster.upgrade(2);
+  for (const std::size_t ask : {0U, 2U}) {
+    CHECK(await_verdict(cluster, ask, "warning versions_differ not_checked").at(0).at("nodes") ==
+          Json::array({cluster.address(0), cluster.address(1)}));
+  }
+  for (const std::size_t i : {1U, 2U}) cluster.kill9(i);
+  await_verdict(cluster, 0, "critical majority_down keys_unavailable member_down not_checked");
+}
 
 TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
           "[beside]") {

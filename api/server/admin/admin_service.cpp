@@ -5,8 +5,10 @@
 #include <type_traits>
 #include <utility>
 
+#include "api/doctor/diagnosis.h"
 #include "api/schema/client_codec.h"
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/admin/gather_facts.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/slot_sums.h"
 #include "api/server/later.h"
@@ -76,6 +78,23 @@ kj::Promise<void> AdminService::status(StatusContext context) {
         admin_.status(timeout(in.getTimeoutMs()), then);
       },
       [](const auto& value, auto out) { write_struct(value, out.initStatus()); });
+}
+
+kj::Promise<void> AdminService::doctor(DoctorContext context) {
+  return answer_later<client::Diagnosis>(
+      context,
+      [this](auto in, auto done) {
+        // A node that is no member yet still has the facts about itself.
+        const auto then = [own = admin_.info(), done](Result<api::doctor::Facts> facts) {
+          if (!facts) {
+            facts = api::doctor::Facts();
+            facts->self = own;
+          }
+          done(api::doctor::diagnose(*facts));
+        };
+        gather_facts(admin_, timeout(in.getTimeoutMs()), then);
+      },
+      [](const auto& value, auto out) { write_struct(value, out.initDiagnosis()); });
 }
 
 kj::Promise<void> AdminService::ring(RingContext context) {

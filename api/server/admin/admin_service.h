@@ -17,6 +17,7 @@ class AdminService final : public Guarded<schema::Admin> {
         caller_(std::move(caller)) {}
 
   kj::Promise<void> status(StatusContext context) override;
+  kj::Promise<void> doctor(DoctorContext context) override;
   kj::Promise<void> ring(RingContext context) override;
   kj::Promise<void> info(InfoContext context) override;
   kj::Promise<void> gossip(GossipContext context) override;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "api/doctor/facts.h"
 #include "api/schema/admin_rows.h"
 #include "api/schema/peer_admin.h"
 #include "base/result.h"
@@ -28,6 +29,8 @@ class ClusterAdmin {
   virtual void status(Duration timeout, Done<client::ClusterStatus> done) = 0;
   virtual Result<client::RingInfo> ring() = 0;
   virtual client::NodeInfo info() = 0;
+  // The facts for which no peer has to be asked. gather_facts.h adds the others.
+  virtual doctor::Facts own_facts() = 0;
   virtual std::vector<client::GossipRow> gossip() = 0;
   virtual Result<std::vector<client::ReplicaAddress>> endpoints(const std::string& keyspace,
                                                                 const Bytes& key) = 0;

@@ -194,6 +194,7 @@ client::RepairRow repair_row(const View& view, const NodeId& holder, const PeerS
   row.keys_total = in.keys_total;
   row.running = in.running;
   row.equal = in.equal;
+  row.known_ms = in.known_ms;
   return row;
 }
 

@@ -7,6 +7,7 @@
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/admin/conflict_scan.h"
 #include "api/server/admin/keyspace_admin.h"
+#include "api/server/admin/member_health.h"
 #include "api/server/admin/purge_status.h"
 #include "api/server/changes/change_report.h"
 #include "base/check.h"
@@ -117,69 +118,6 @@ void ClusterAdminService::serve_peers() {
   });
 }
 
-PeerLoad ClusterAdminService::own_load() const {
-  PeerLoad load{world_.store.bytes_on_disk(), world_.faults ? world_.faults->active() : 0};
-  if (const storage::Room room = world_.store.room(); room.disk_bytes > 0) {
-    load.free_bytes = room.free_bytes;
-    load.capacity_bytes = room.disk_bytes;
-  }
-  for (const auto& joiner : world_.gossiper.waiting_joiners()) {
-    load.waiting.push_back(waiting_row(joiner));
-  }
-  return load;
-}
-
-Result<FaultDesk*> ClusterAdminService::fault_desk() const {
-  if (world_.faults != nullptr) return world_.faults;
-  return Error{ErrorCode::Refused,
-               "node " + world_.self().address + " was not started with --allow-faults"};
-}
-
-Result<std::vector<client::FaultRow>> ClusterAdminService::faults() {
-  const auto desk = fault_desk();
-  if (!desk) return desk.error();
-  return (*desk)->faults();
-}
-
-Result<std::uint64_t> ClusterAdminService::inject_fault(const client::FaultSpec& spec) {
-  const auto desk = fault_desk();
-  if (!desk) return desk.error();
-  return (*desk)->inject(spec);
-}
-
-Result<std::uint64_t> ClusterAdminService::heal_faults(std::uint64_t id, const std::string& peer,
-                                                       const std::string& note) {
-  const auto desk = fault_desk();
-  if (!desk) return desk.error();
-  return (*desk)->heal(id, peer, note);
-}
-
-Result<client::NodeLatencies> ClusterAdminService::latencies() {
-  const auto view = ready_view();
-  if (!view) return view.error();
-  return node_latencies(**view, world_.replication.latencies());
-}
-
-std::vector<PeerHintTotal> ClusterAdminService::own_hints() const {
-  std::vector<PeerHintTotal> out;
-  const WallTime now = world_.loop.wall();
-  for (const auto& [target, totals] : world_.replication.hints().totals()) {
-    if (totals.hints == 0) continue;
-    out.push_back({target, totals.hints, totals.sole_hints, totals.bytes,
-                   std::max<std::int64_t>(0, now.millis - totals.oldest.millis)});
-  }
-  return out;
-}
-
-std::vector<PeerSyncRow> ClusterAdminService::own_sync() const {
-  std::vector<PeerSyncRow> out;
-  for (const repair::SyncRow& row : world_.repair.status()) {
-    out.push_back(
-        {row.peer, row.last_sync_ms, row.keys_last, row.keys_total, row.running, row.equal});
-  }
-  return out;
-}
-
 client::ClusterStatus ClusterAdminService::status_of(
     const View& view, const PeerAnswers<std::vector<PeerHintTotal>>& hints) const {
   std::map<NodeId, std::uint64_t> hints_for;
@@ -199,6 +137,8 @@ client::ClusterStatus ClusterAdminService::status_of(
     row.free_bytes = load.free_bytes;
     row.capacity_bytes = load.capacity_bytes;
     row.faults = load.faults;
+    doctor::copy_health(load, row);
+    row.version = member_version(member.record, load.version);
     const auto waiting = hints_for.find(member.record.node);
     if (waiting != hints_for.end()) row.hints_for = waiting->second;
     out.nodes.push_back(std::move(row));
@@ -215,6 +155,7 @@ void ClusterAdminService::status(Duration timeout, Done<client::ClusterStatus> d
   struct Both {
     bool loads = false;
     std::vector<std::string> silent;
+    std::map<std::string, std::int64_t> clocks;
     std::vector<client::WaitingRow> waiting;
     std::optional<PeerAnswers<std::vector<PeerHintTotal>>> hints;
     std::optional<client::PurgeStatus> purge;
@@ -227,11 +168,18 @@ void ClusterAdminService::status(Duration timeout, Done<client::ClusterStatus> d
     std::set_union(silent.begin(), silent.end(), both->silent.begin(), both->silent.end(),
                    std::back_inserter(out.no_answer));
     out.waiting = both->waiting;
+    for (client::StatusRow& row : out.nodes) {
+      row.has_clock = both->clocks.contains(row.node);
+      if (row.has_clock) row.clock_ahead_ms = both->clocks.at(row.node);
+    }
     if (both->purge) out.purge = *both->purge;
     done(std::move(out));
   };
   rounds_.ask<PeerLoad>(**view, Verb::PeerLoad, {}, patience, decode_load_reply,
-                        [this, view = *view, both, finish](const PeerAnswers<PeerLoad>& answers) {
+                        [this, view = *view, both, finish,
+                         asked = world_.loop.wall()](const PeerAnswers<PeerLoad>& answers) {
+                          both->clocks = clocks_ahead(answers, asked, world_.loop.wall());
+                          both->clocks[to_text(view->self)] = 0;
                           both->silent = silent_of(*view, answers);
                           both->waiting = all_waiting(own_load().waiting, answers);
                           for (const auto& [node, load] : answers) {

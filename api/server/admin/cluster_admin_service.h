@@ -54,6 +54,7 @@ class ClusterAdminService final : public ClusterAdmin {
   void status(Duration timeout, Done<client::ClusterStatus> done) override;
   Result<client::RingInfo> ring() override;
   client::NodeInfo info() override;
+  doctor::Facts own_facts() override;
   std::vector<client::GossipRow> gossip() override;
   Result<std::vector<client::ReplicaAddress>> endpoints(const std::string& keyspace,
                                                         const Bytes& key) override;

@@ -173,6 +173,7 @@ ConsoleFacts two_nodes() {
   facts.hints.rows = {{"127.0.0.1", "127.0.0.2", "127.0.0.2-id", 5, 1, 100, 7}};
   facts.repair.rows = {{"127.0.0.1", "127.0.0.2", 10, 1, 2, false, true},
                        {"127.0.0.2", "127.0.0.1", -1, 0, 0, true, false}};
+  facts.findings = {{"id", "notice", "what", "how", {"n"}}};
   facts.work = {{"get", "quorum", 3, 1, 2, 0.5, {1, 2}}};
   NodeWord own;
   own.info = facts.self;
@@ -186,30 +187,33 @@ TEST_CASE("console json: the cluster, in golden bytes", "[api][console][golden][
   const std::string node_tail =
       R"("rack":"","dc":"","loadBytes":0,"owns":0.5,"tokens":0,"hintsFor":0,)";
   const std::string json = cluster_json(two_nodes());
-  CHECK(json ==
-        R"({"name":"blue \"<\"","self":"127.0.0.1","version":"1.2","ready":"ready",)"
-        R"("uptimeMs":5000,"generation":4,"ringDigest":"00ff","viewsAgree":true,)"
-        R"("faultsAllowed":true,"nodes":[{"address":"127.0.0.1","status":"UN",)" +
-            node_tail +
-            R"("lastHeardMs":-1,"rttMs":-1,"answers":true,"ready":"ready","version":"1.2",)"
-            R"("uptimeMs":5000,"hintsKept":0,"requests":6,"faultsAllowed":true,"faults":[{"id":0,)"
-            R"("text":"text","note":"","leftMs":-1,"kind":"link"}],"oldestSyncMs":10,"coOwners":1,)"
-            R"("syncing":false,"node":"127.0.0.1-id","faultCount":0,)"
-            R"("freeBytes":0,"capacityBytes":0},{"address":"127.0.0.2",)"
-            R"("status":"UN","liveness":"suspect",)" +
-            node_tail +
-            R"("lastHeardMs":20,"rttMs":0.5,"answers":false,"uptimeMs":0,"hintsKept":0,)"
-            R"("requests":0,"faultsAllowed":false,"oldestSyncMs":-1,"coOwners":1,"syncing":true,)"
-            R"("node":"127.0.0.2-id","faultCount":0,)"
-            R"("freeBytes":0,"capacityBytes":0}],"links":[{"a":"127.0.0.1",)"
-            R"("b":"127.0.0.2","toB":"cut","toA":"cut","because":["127.0.0.1: text"]}],"hints":[)"
-            R"({"holder":"127.0.0.1","target":"127.0.0.2","hints":5,"soleHints":1,"bytes":100,)"
-            R"("oldestMs":7}],"hintRows":1,"repair":{"oldestMs":10,"oldestHolder":"127.0.0.1",)"
-            R"("oldestPeer":"127.0.0.2","pairs":2,"never":1,"running":1,"differed":0,"keys":2},)"
-            R"("work":[{"op":"get","level":"quorum","ok":3,"refused":1,"unknown":2,)"
-            R"("buckets":[1,2]}],"noAnswer":["127.0.0.2"],"notAsked":0,"bounds":[5e-05,)"
-            R"(0.0001,0.00025,0.0005,0.001,0.0025,0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,10],)"
-            R"("waiting":[{"address":"127.0.0.3","waitsFor":"its turn"}],"keyspaces":[]})");
+  CHECK(
+      json ==
+      R"({"name":"blue \"<\"","self":"127.0.0.1","version":"1.2","ready":"ready",)"
+      R"("uptimeMs":5000,"generation":4,"ringDigest":"00ff","viewsAgree":true,)"
+      R"("faultsAllowed":true,"nodes":[{"address":"127.0.0.1","status":"UN",)" +
+          node_tail +
+          R"("lastHeardMs":-1,"rttMs":-1,"answers":true,"ready":"ready","version":"1.2",)"
+          R"("uptimeMs":5000,"hintsKept":0,"requests":6,"faultsAllowed":true,"faults":[{"id":0,)"
+          R"("text":"text","note":"","leftMs":-1,"kind":"link"}],"oldestSyncMs":10,"coOwners":1,)"
+          R"("syncing":false,"node":"127.0.0.1-id","faultCount":0,)"
+          R"("freeBytes":0,"capacityBytes":0,"name":""},{"address":"127.0.0.2",)"
+          R"("status":"UN","liveness":"suspect",)" +
+          node_tail +
+          R"("lastHeardMs":20,"rttMs":0.5,"answers":false,"version":"","uptimeMs":0,"hintsKept":0,)"
+          R"("requests":0,"faultsAllowed":false,"oldestSyncMs":-1,"coOwners":1,"syncing":true,)"
+          R"("node":"127.0.0.2-id","faultCount":0,)"
+          R"("freeBytes":0,"capacityBytes":0,"name":""}],"links":[{"a":"127.0.0.1",)"
+          R"("b":"127.0.0.2","toB":"cut","toA":"cut","because":["127.0.0.1: text"]}],"hints":[)"
+          R"({"holder":"127.0.0.1","target":"127.0.0.2","hints":5,"soleHints":1,"bytes":100,)"
+          R"("oldestMs":7}],"hintRows":1,"repair":{"oldestMs":10,"oldestHolder":"127.0.0.1",)"
+          R"("oldestPeer":"127.0.0.2","pairs":2,"never":1,"running":1,"differed":0,"keys":2},)"
+          R"("work":[{"op":"get","level":"quorum","ok":3,"refused":1,"unknown":2,)"
+          R"("buckets":[1,2]}],"noAnswer":["127.0.0.2"],"notAsked":0,"bounds":[5e-05,)"
+          R"(0.0001,0.00025,0.0005,0.001,0.0025,0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,10],)"
+          R"("waiting":[{"address":"127.0.0.3","waitsFor":"its turn","name":""}],"keyspaces":[],)"
+          R"("findings":[{"id":"id","severity":"notice","summary":"what","cure":"how",)"
+          R"("nodes":["n"],"keyspaces":[]}]})");
 }
 
 TEST_CASE("console json: in a large cluster an answer stays small", "[api][console]") {

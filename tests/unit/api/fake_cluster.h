@@ -98,6 +98,12 @@ class ClusterAdmin : public api::ClusterAdmin {
   void status(Duration, Done<client::ClusterStatus> done) override;
   Result<client::RingInfo> ring() override;
   client::NodeInfo info() override;
+  api::doctor::Facts own_facts() override {
+    api::doctor::Facts facts;
+    facts.self = info();
+    facts.gossip = gossip();
+    return facts;
+  }
   std::vector<client::GossipRow> gossip() override;
   Result<std::vector<client::ReplicaAddress>> endpoints(const std::string& keyspace,
                                                         const Bytes&) override;

@@ -97,7 +97,7 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
            split_list("get getMany apply scan endpoints inspect conflicts slotSums")},
           {kUsers, {"topology", "keyspace"}, false},
           {kObservers, split_list("status ring info gossip hints repairStatus faults latencies "
-                                  "ringChange ringHistory security keyspaces")},
+                                  "ringChange ringHistory security keyspaces doctor")},
           {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
                                "purge users addUser removeUser createKeyspace alterKeyspace "
                                "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "

@@ -74,6 +74,7 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
   explicit CountedAdmin(runtime::Loop& loop) : parts(board, loop) {}
   void status(Duration, Done<client::ClusterStatus> done) override { done(count()); }
   Result<client::RingInfo> ring() override { return count(); }
+  api::doctor::Facts own_facts() override { return {}; }
   client::NodeInfo info() override { return count(client::NodeInfo()); }
   std::vector<client::GossipRow> gossip() override { return {count(client::GossipRow())}; }
   Result<std::vector<client::ReplicaAddress>> endpoints(Text, Text) override { return count(); }

@@ -81,6 +81,7 @@ constexpr VerbRow kVerbRows[] = {
 
     {"status", VERB(declare_status), kOperating, Needs::Cluster, 2s, 0,
      "ping, cluster-status, describecluster, members, nodes"},
+    {"doctor", VERB(declare_doctor), kOperating, Needs::Cluster, 5s, 0, "health, diagnose"},
     {"ring", VERB(declare_ring), kOperating, Needs::Cluster, 2s, 0, "describering"},
     {"info", VERB(declare_info), kOperating, Needs::Cluster, 2s, 0,
      "stats, tpstats, tablestats, cfstats"},

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 
 namespace parley::cli {
@@ -17,30 +16,11 @@ bool is_worth_telling(const client::WriteResult& result) {
          });
 }
 
-std::string bytes_text(std::uint64_t bytes) {
-  static constexpr std::array<const char*, 5> kUnits = {"B", "KiB", "MiB", "GiB", "TiB"};
-  auto size = static_cast<double>(bytes);
-  std::size_t unit = 0;
-  while (size >= 1024 && unit + 1 < kUnits.size()) {
-    size /= 1024;
-    ++unit;
-  }
-  return unit == 0 ? fmt::format("{} B", bytes) : fmt::format("{:.1f} {}", size, kUnits[unit]);
-}
-
 std::string age_text(std::int64_t millis) {
   if (millis < 0) return "never";
   if (millis < 1000) return fmt::format("{} ms ago", millis);
   if (millis < 120'000) return fmt::format("{} s ago", millis / 1000);
   return fmt::format("{} min ago", millis / 60'000);
-}
-
-std::string span_text(std::int64_t millis) {
-  const std::int64_t seconds = millis / 1000;
-  if (seconds < 2) return "a moment";
-  if (seconds < 120) return fmt::format("{} s", seconds);
-  if (seconds < 7200) return fmt::format("{} min", seconds / 60);
-  return fmt::format("{:.1f} h", static_cast<double>(seconds) / 3600);
 }
 
 std::string ttl_text(std::int64_t millis) {

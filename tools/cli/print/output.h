@@ -7,6 +7,7 @@
 #include "api/client.h"
 #include "api/json/cluster_json.h"
 #include "api/json/result_json.h"
+#include "base/amount_text.h"
 #include "tools/cli/line/command_line.h"
 #include "tools/cli/print/exit_code.h"
 #include "tools/cli/print/table.h"
@@ -23,9 +24,7 @@ using api::put_json;
 // for.
 bool is_worth_telling(const client::WriteResult& result);
 
-std::string bytes_text(std::uint64_t bytes);  // "61.2 MiB"
-std::string age_text(std::int64_t millis);    // "12 s ago", "never"
-std::string span_text(std::int64_t millis);   // "a moment", "12 s", "1.5 h"
+std::string age_text(std::int64_t millis);  // "12 s ago", "never"
 // "1d2h30s", which --ttl takes. From a second on it is rounded to seconds.
 std::string ttl_text(std::int64_t millis);
 std::string comma_list(const std::vector<std::string>& names);  // "a, b", or "-"

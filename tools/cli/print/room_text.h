@@ -10,8 +10,6 @@ namespace parley::cli {
 
 // For a table: a size, "full", or "?" if the node has not told.
 std::string free_text(const client::StatusRow& node);
-// A line for each disk that is full or nearly so.
-std::vector<std::string> room_warnings(const client::ClusterStatus& status);
 // A line for each node that is to copy more than it has room for.
 std::vector<std::string> room_warnings(const client::ClusterStatus& status,
                                        const client::RingPlan& plan);

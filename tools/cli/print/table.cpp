@@ -63,11 +63,14 @@ std::string folded_table_text(const Rows& rows, std::size_t fixed, std::size_t w
   return out;
 }
 
-std::size_t terminal_width() {
+static winsize terminal_size() {
   winsize size{};
   const bool known = isatty(STDOUT_FILENO) == 1 && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0;
-  return known ? size.ws_col : 0;
+  return known ? size : winsize{};
 }
+
+std::size_t terminal_width() { return terminal_size().ws_col; }
+std::size_t terminal_height() { return terminal_size().ws_row; }
 
 void print_table(const Rows& rows, std::size_t fixed) {
   const std::size_t width = terminal_width();

@@ -18,6 +18,7 @@ std::size_t widest_line(const std::string& text);
 
 // Of the terminal that standard output is; 0: it is none, and lines stay whole for who reads them.
 std::size_t terminal_width();
+std::size_t terminal_height();
 void print_table(const Rows& rows, std::size_t fixed = 1);
 
 }  // namespace parley::cli

@@ -1,6 +1,4 @@
 // `parley purge`.
-#include "tools/cli/verbs/purge.h"
-
 #include <chrono>
 #include <cstdio>
 #include <thread>
@@ -76,14 +74,6 @@ ExitCode purge(client::Client& client, const CommandLine& line, const PurgeArgs&
 }
 
 }  // namespace
-
-void warn_of_purge(const client::PurgeStatus& status) {
-  if (!status.held_up_by.empty()) std::fprintf(stderr, "%s\n", holdup_text(status).c_str());
-  for (const std::string& address : status.old_disks) {
-    std::fprintf(stderr, "%s has kept a disk from before a purge: deleted keys may return\n",
-                 address.c_str());
-  }
-}
 
 void declare_purge(Verb& verb) {
   auto& args = verb.define("Erase the tombstones that are older than purge.after now", purge);

@@ -6,24 +6,15 @@
 #include <cstdio>
 #include <map>
 
+#include "api/doctor/diagnosis.h"
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/room_text.h"
-#include "tools/cli/verbs/purge.h"
+#include "tools/cli/verbs/doctor_facts.h"
 #include "tools/cli/verbs/topology.h"
 
 namespace parley::cli {
 namespace {
-
-// Nobody shall take what was broken on purpose for the world's own doing.
-void name_faults(const CommandLine& line, const client::ClusterStatus& status) {
-  if (line.output == OutputForm::Json) return;
-  for (const auto& node : status.nodes) {
-    if (node.faults == 0) continue;
-    std::fprintf(stderr, "%s has %llu faults put on it: parley fault list\n", node.address.c_str(),
-                 static_cast<unsigned long long>(node.faults));
-  }
-}
 
 // The column comes last, so that scripts find the others where they are without names.
 void add_names(Rows& rows, const std::vector<client::StatusRow>& nodes) {
@@ -43,33 +34,30 @@ void shorten_ids(Rows& rows, std::size_t column) {
   }
 }
 
-// Racks that are shown, and do not count.
-void name_idle_racks(const CommandLine& line, const client::ClusterStatus& status) {
-  if (line.output == OutputForm::Json || status.spreads_over_racks) return;
-  const auto& nodes = status.nodes;
-  const bool several = std::any_of(nodes.begin(), nodes.end(), [&](const auto& node) {
-    return node.rack != nodes.front().rack;
-  });
-  if (!several) return;
-  std::fprintf(stderr,
-               "note: replicas are not spread over racks, as the first node of this cluster had no "
-               "--rack, or ran an earlier version\n");
+// The findings that the status has the facts for, apart from what it shows in other ways.
+void name_findings(client::Client& client, const client::ClusterStatus& status) {
+  api::doctor::Facts facts = facts_of_status(status);
+  // A node of the first release cannot tell of changes, which is no error.
+  if (auto change = client.ring_change()) facts.change = std::move(*change);
+  if (facts.change.kind != client::RingChangeKind::None)
+    print_note(progress_text(facts.change) + "; " + facts.change.state);
+  client::Diagnosis diagnosis = api::doctor::diagnose(facts);
+  const bool is_ok = diagnosis.is_ok();
+  api::doctor::ignore(diagnosis, {"member_down", "member_silent", "change_waits", "change_running",
+                                  "single_node", "not_checked"});
+  for (const client::Finding& finding : diagnosis.findings) print_note(finding.summary);
+  if (!is_ok || !diagnosis.findings.empty()) print_note("`parley doctor` tells what to do");
 }
 
-bool changes_factor(client::Client& client, const client::ClusterStatus& status) {
-  if (status.layout == 0) return false;
-  const auto list = client.keyspaces();
-  return list && std::ranges::any_of(list->keyspaces, &client::KeyspaceInfo::later_factor);
-}
-
-// The table stands without this, so a node that cannot tell (one of the first release) is no error.
-void name_progress(client::Client& client, const client::ClusterStatus& status) {
-  const bool changes = std::any_of(status.nodes.begin(), status.nodes.end(),
-                                   [](const auto& node) { return !node.status.ends_with('N'); });
-  if (!changes && !changes_factor(client, status)) return;
-  const auto change = client.ring_change();
-  if (!change || change->kind == client::RingChangeKind::None) return;
-  std::fprintf(stderr, "%s; %s\n", progress_text(*change).c_str(), change->state.c_str());
+// Members may have different certificates, of which the first to expire matters.
+void name_certificate(const client::ClusterStatus& status) {
+  std::uint64_t first = UINT64_MAX;
+  for (const auto& node : status.nodes) {
+    if (node.certificate_expires_ms != 0) first = std::min(first, node.certificate_expires_ms);
+  }
+  if (first != UINT64_MAX)
+    print_note("earliest expiry of a certificate: " +
+               rfc3339_text({static_cast<std::int64_t>(first)}));
 }
 
 Json security_json(const std::vector<client::NodeSecurity>& nodes) {
@@ -115,7 +103,6 @@ ExitCode show_status(client::Client& client, const CommandLine& line) {
     std::fprintf(stderr, "cluster %s  ring %s  views %s\n", result->cluster_name.c_str(),
                  result->ring_digest.c_str(), result->views_agree ? "agree" : "differ");
   }
-  name_faults(line, *result);
   if (line.output != OutputForm::Json && !result->nodes.empty()) {
     const std::string head = "Datacenter: " + result->nodes.front().dc;
     print_line(head + "\n" + std::string(head.size(), '=') +
@@ -125,15 +112,9 @@ ExitCode show_status(client::Client& client, const CommandLine& line) {
   const auto secrets = client.security();  // a node of an earlier version cannot tell
   if (secrets && !secrets->empty()) json["security"] = security_json(*secrets);
   print_answer(line, json, rows, 2);
-  name_idle_racks(line, *result);
   if (line.output != OutputForm::Json) {
-    for (const auto& text : room_warnings(*result)) std::fprintf(stderr, "%s\n", text.c_str());
-    name_progress(client, *result);
-    name_waiting(result->waiting);
-    for (const std::string& address : result->missed_change) {
-      print_note(address + " has missed a change, and has yet to catch up");
-    }
-    warn_of_purge(result->purge);
+    name_findings(client, *result);
+    name_certificate(*result);
     if (secrets) name_secrets(*secrets);
   }
   name_silent(line, result->no_answer);

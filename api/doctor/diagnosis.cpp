@@ -1,0 +1,94 @@
+#include "api/doctor/diagnosis.h"
+
+#include <algorithm>
+
+#include "api/doctor/rules.h"
+
+namespace parley::api::doctor {
+namespace {
+
+constexpr const char *kCritical = "critical", *kWarning = "warning", *kNotice = "notice";
+
+struct RuleRow {
+  const char* id;
+  const char* severity;
+  Rule* rule;
+};
+
+// Monitoring relies on these ids: never rename one. Findings are listed in this order.
+constexpr RuleRow kRules[] = {
+    {"no_cluster", kCritical, no_cluster},
+    {"majority_down", kCritical, majority_down},
+    {"keys_unavailable", kCritical, keys_unavailable},
+    {"level_too_high", kCritical, level_too_high},
+    {"disk_full", kCritical, disk_full},
+    {"certificate_expired", kCritical, certificate_expired},
+    {"member_refused", kWarning, member_refused},
+    {"member_down", kWarning, member_down},
+    {"member_silent", kWarning, member_silent},
+    {"member_not_ready", kWarning, member_not_ready},
+    {"faults_injected", kWarning, faults_injected},
+    {"disk_low", kWarning, disk_low},
+    {"clock_off", kWarning, clock_off},
+    {"certificate_expiring", kWarning, certificate_expiring},
+    {"certificate_error", kWarning, certificate_error},
+    {"versions_differ", kWarning, versions_differ},
+    {"name_taken", kWarning, name_taken},
+    {"change_waits", kWarning, change_waits},
+    {"change_missed", kWarning, change_missed},
+    {"join_waits", kWarning, join_waits},
+    {"purge_waits", kWarning, purge_waits},
+    {"old_disk_kept", kWarning, old_disk_kept},
+    {"hints_only_copy", kWarning, hints_only_copy},
+    {"hints_stuck", kWarning, hints_stuck},
+    {"repair_behind", kWarning, repair_behind},
+    {"node_loss", kWarning, node_loss},
+    {"rack_loss", kWarning, rack_loss},
+    {"change_running", kNotice, change_running},
+    {"hints_waiting", kNotice, hints_waiting},
+    {"racks_off", kNotice, racks_off},
+    {"single_node", kNotice, single_node},
+    {"not_checked", kNotice, not_checked},
+};
+
+bool is_alarm(const client::Finding& finding) { return finding.severity != kNotice; }
+
+std::string overall_severity(const std::vector<client::Finding>& findings) {
+  return !findings.empty() && is_alarm(findings.front()) ? findings.front().severity : "ok";
+}
+
+}  // namespace
+
+client::Diagnosis diagnose(const Facts& facts) {
+  const Cluster cluster(facts);
+  client::Diagnosis out;
+  out.cluster = facts.self.cluster_name;
+  out.seen_by = name_or_address(facts.self);
+  out.members = static_cast<std::uint32_t>(cluster.members().size());
+  out.members_up = static_cast<std::uint32_t>(std::ranges::count_if(cluster.members(), is_up));
+  for (const RuleRow& row : kRules) {
+    Found found = row.rule(cluster);
+    if (found.summary.empty()) continue;
+    out.findings.push_back({row.id, found.ends_by_itself ? kNotice : row.severity,
+                            std::move(found.summary), std::move(found.cure), std::move(found.nodes),
+                            std::move(found.keyspaces)});
+  }
+  std::stable_partition(out.findings.begin(), out.findings.end(), is_alarm);
+  out.severity = overall_severity(out.findings);
+  return out;
+}
+
+std::vector<std::string> finding_ids() {
+  std::vector<std::string> out;
+  out.reserve(std::size(kRules));
+  for (const RuleRow& row : kRules) out.emplace_back(row.id);
+  return out;
+}
+
+void ignore(client::Diagnosis& diagnosis, const std::vector<std::string>& ids) {
+  std::erase_if(diagnosis.findings,
+                [&ids](const client::Finding& one) { return std::ranges::count(ids, one.id) > 0; });
+  diagnosis.severity = overall_severity(diagnosis.findings);
+}
+
+}  // namespace parley::api::doctor

@@ -1,0 +1,106 @@
+// Findings about the members' disks, clocks and certificates.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "api/doctor/diagnosis.h"
+#include "api/doctor/rules.h"
+#include "base/amount_text.h"
+#include "base/expiry.h"
+
+namespace parley::api::doctor {
+namespace {
+
+// The alerts in docs/monitoring have the same limits.
+constexpr Duration kMaxClockOffset = 1s;
+constexpr Duration kMinCertificateLife = 14 * 24h;
+
+Found low_disks(const Cluster& cluster, bool full) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    if (!is_low_on_room(*member) || (member->free_bytes == 0) != full) continue;
+    cases.push_back({cluster.label(*member), disk_text(*member),
+                     "Enlarge the disk, add nodes, or delete keys and run `parley purge`."});
+  }
+  return of_nodes(std::move(cases));
+}
+
+bool has_expired(const Cluster& cluster, const Member& member) {
+  return member.certificate_expires_ms != 0 &&
+         static_cast<std::int64_t>(member.certificate_expires_ms) <= cluster.facts.now.millis;
+}
+
+Found ending_certificates(const Cluster& cluster, bool expired) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    const WallTime end{static_cast<std::int64_t>(member->certificate_expires_ms)};
+    if (end.millis <= 0 || has_expired(cluster, *member) != expired) continue;
+    if (end.millis - cluster.facts.now.millis >= to_millis(kMinCertificateLife)) continue;
+    const std::string name = cluster.label(*member);
+    cases.push_back(
+        {name,
+         "the certificate of " + name + (expired ? " expired at " : " expires at ") +
+             rfc3339_text(end),
+         "Renew the files of its --tls-cert and --tls-key. It reads them without a restart.",
+         -end.millis});
+  }
+  return of_nodes(std::move(cases));
+}
+
+}  // namespace
+
+// A small node on a large disk that others have filled may still grow many times over.
+bool is_low_on_room(const Member& node) {
+  return node.free_bytes < node.capacity_bytes / 10 && node.free_bytes / 10 <= node.load_bytes;
+}
+
+std::string disk_text(const Member& node) {
+  return "the disk of " + name_or_address(node) +
+         (node.free_bytes == 0 ? " is full" : " has room for only " + bytes_text(node.free_bytes));
+}
+
+Found disk_full(const Cluster& cluster) { return low_disks(cluster, true); }
+Found disk_low(const Cluster& cluster) { return low_disks(cluster, false); }
+
+// The median clock is taken for right, so the node asked can find its own to be wrong.
+Found clock_off(const Cluster& cluster) {
+  std::vector<const Member*> clocks = cluster.reporting();
+  std::erase_if(clocks, [](const Member* member) { return !member->has_clock; });
+  if (clocks.empty()) return {};
+  std::ranges::stable_sort(clocks, {}, &Member::clock_ahead_ms);
+  const Member *low = clocks[(clocks.size() - 1) / 2], *high = clocks[clocks.size() / 2];
+  const Member* median =
+      std::abs(low->clock_ahead_ms) <= std::abs(high->clock_ahead_ms) ? low : high;
+  Cases cases;
+  for (const Member* member : clocks) {
+    const std::int64_t ahead = member->clock_ahead_ms - median->clock_ahead_ms;
+    if (std::abs(ahead) <= to_millis(kMaxClockOffset)) continue;
+    const std::string name = cluster.label(*member);
+    cases.push_back({name,
+                     fmt::format("the clock of {} is {:.1f} s {} that of {}", name,
+                                 static_cast<double>(std::abs(ahead)) / 1000,
+                                 ahead > 0 ? "ahead of" : "behind", cluster.label(*median)),
+                     "Synchronize the clocks by NTP, as expiry, locks and last-writer-wins depend "
+                     "on them.",
+                     std::abs(ahead)});
+  }
+  return of_nodes(std::move(cases));
+}
+
+Found certificate_expired(const Cluster& cluster) { return ending_certificates(cluster, true); }
+Found certificate_expiring(const Cluster& cluster) { return ending_certificates(cluster, false); }
+
+Found certificate_error(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    if (member->certificate_error.empty()) continue;
+    const std::string name = cluster.label(*member);
+    cases.push_back(
+        {name, name + " has an unusable certificate: " + cluster.quote(member->certificate_error),
+         "Correct the files of its --tls-cert and --tls-key before its next start."});
+  }
+  return of_nodes(std::move(cases));
+}
+
+}  // namespace parley::api::doctor

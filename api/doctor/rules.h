@@ -1,0 +1,22 @@
+// The rules behind diagnosis.h. Each has the name of its finding.
+#pragma once
+
+#include "api/doctor/cluster.h"
+#include "api/doctor/found.h"
+
+namespace parley::api::doctor {
+
+using Rule = Found(const Cluster& cluster);
+
+// member_rules.cpp
+Rule no_cluster, majority_down, member_refused, member_down, member_silent, member_not_ready,
+    versions_differ, name_taken, faults_injected, not_checked;
+// machine_rules.cpp
+Rule disk_full, disk_low, clock_off, certificate_expired, certificate_expiring, certificate_error;
+// background_rules.cpp
+Rule change_waits, change_running, change_missed, join_waits, purge_waits, old_disk_kept,
+    hints_only_copy, hints_stuck, hints_waiting, repair_behind;
+// level_rules.cpp
+Rule keys_unavailable, level_too_high, node_loss, rack_loss, racks_off, single_node;
+
+}  // namespace parley::api::doctor

@@ -1,0 +1,32 @@
+// What the status tells of a member's version and clock. Pure.
+#pragma once
+
+#include <algorithm>
+#include <string>
+
+#include "api/schema/peer_admin.h"
+#include "api/server/peer_rounds.h"
+
+namespace parley::api {
+
+// Older releases report no version, and one that was reported may be from before a rollback.
+inline std::string member_version(const membership::NodeRecord& record,
+                                  const std::string& reported) {
+  // A record whose age was forgotten has the version 0, and tells nothing of its features.
+  if (record.version == 0 || record.has(membership::Feature::Release4)) return reported;
+  return record.has(membership::Feature::Layout) ? "0.3.0" : "0.1.0";
+}
+
+// By node id. A clock was read at some time between `asked` and `answered`, so only what lies
+// outside of these counts, and a slow answer is never taken for a wrong clock.
+inline std::map<std::string, std::int64_t> clocks_ahead(const PeerAnswers<PeerLoad>& answers,
+                                                        WallTime asked, WallTime answered) {
+  std::map<std::string, std::int64_t> out;
+  for (const auto& [node, load] : answers) {
+    if (!load || load->wall.millis <= 0) continue;
+    out[to_text(node)] = load->wall.millis - std::min(std::max(load->wall, asked), answered).millis;
+  }
+  return out;
+}
+
+}  // namespace parley::api

@@ -1,0 +1,111 @@
+// `parley doctor` before real faults. Its cures are typed as it prints them.
+#include "tests/process/doctor.h"
+
+#include "base/text.h"
+#include "tests/process/browser.h"
+#include "tests/skip.h"
+
+namespace parley::process_test {
+namespace {
+
+void type_line(LocalCluster& cluster, const std::string& line) {
+  const RunResult result = cluster.cli(0, split_list(line + " --timeout 30s"));
+  CAPTURE(line, result.out, result.err);
+  REQUIRE(result.exit_code == 0);
+}
+
+void type_cure(LocalCluster& cluster, const Json& finding) {
+  const std::string cure = finding.at("cure"), opening = "`parley ";
+  for (auto at = cure.find(opening); at != std::string::npos; at = cure.find(opening, at)) {
+    at += opening.size();
+    type_line(cluster, cure.substr(at, cure.find('`', at) - at));
+  }
+}
+
+TEST_CASE("doctor: a node that waits for its seed says so, and one node alone is all right") {
+  LocalCluster cluster({.nodes = 2});
+  CHECK(cluster.cli(1, {"doctor"}).exit_code == 3);
+  CHECK(cluster.cli(1, {"doctor", "--ignore", "disk_low,no_such_id"}).exit_code == 2);
+  cluster.launch(1);
+  await_verdict(cluster, 1, "critical no_cluster");
+  CHECK(eventually(20s, [&] {
+    return cluster.cli(1, {"doctor"}).out.find(cluster.address(0)) != std::string::npos;
+  }));
+  cluster.kill9(1);
+  cluster.launch(0);
+  await_verdict(cluster, 0, "ok single_node");
+}
+
+TEST_CASE("doctor: it finds weak levels and a wrong clock, and its cures work") {
+  LocalCluster cluster({.nodes = 3, .flags = {"--allow-faults"}});
+  REQUIRE(cluster.start());
+  await_verdict(cluster, 0, "ok");
+
+  type_line(cluster, "keyspace create carts --rf 2 --write all");
+  const Json weak = await_verdict(cluster, 0, "warning node_loss").at(0);
+  CHECK(weak.at("keyspaces") == Json::array({"carts"}));
+  CHECK(cluster.cli(0, {"doctor", "--ignore", "node_loss,member_silent"}).exit_code == 0);
+  type_cure(cluster, weak);
+  await_verdict(cluster, 0, "ok");
+
+  type_line(cluster, "fault skew " + cluster.address(1) + " 30s");
+  Json skewed;
+  for (const std::size_t ask : {0U, 1U}) {
+    skewed = await_verdict(cluster, ask, "warning faults_injected clock_off");
+    CHECK(skewed.at(1).at("nodes") == Json::array({cluster.address(1)}));
+  }
+  type_cure(cluster, skewed.at(0));
+  await_verdict(cluster, 0, "ok");
+}
+
+TEST_CASE("doctor: it follows members that hang, die and come back") {
+  LocalCluster cluster({.nodes = 3, .flags = {"--set", "purge.after=1s"}});
+  REQUIRE(cluster.start());
+  cluster.stop(2);
+  await_verdict(cluster, 0, "warning member_silent");
+  cluster.kill9(2);
+  await_verdict(cluster, 0, "warning member_down");
+  type_line(cluster, "put k v");
+  type_line(cluster, "del k");
+  CHECK(cluster.cli(0, {"purge"}).exit_code == 4);
+  for (const Json& one : await_verdict(cluster, 0, "warning member_down purge_waits hints_waiting"))
+    CHECK(one.at("nodes") == Json::array({cluster.address(2)}));
+
+  cluster.kill9(1);
+  await_verdict(cluster, 0,
+                "critical majority_down keys_unavailable member_down purge_waits hints_waiting");
+  CHECK(cluster.cli(0, {"get", "k"}).exit_code == 4);
+  for (const std::size_t i : {1U, 2U}) cluster.launch(i);
+  await_verdict(cluster, 0, "ok");
+}
+
+TEST_CASE("doctor: the console shows the same findings, as text") {
+  if (Browser::program().empty()) return report_skip("no chromium is installed (./dev packages)");
+  LocalCluster cluster({.nodes = 3});
+  REQUIRE(cluster.start());
+  type_line(cluster, "keyspace create cache --rf 1");
+  cluster.kill9(2);
+  const Json findings =
+      await_verdict(cluster, 0, "critical keys_unavailable member_down node_loss");
+  Browser browser;
+  browser.size(1280, 1700, false);
+  browser.open("http://" + cluster.http_endpoint(0) + "/console");
+  REQUIRE(eventually(
+      30s, [&] { return browser.says("document.querySelectorAll('#findings li').length === 3"); }));
+  CHECK(browser.value("document.querySelector('#findings p').textContent") ==
+        findings[0].at("summary"));
+  browser.screenshot("findings-1280-light");
+  CHECK(browser.says(R"js((() => {
+    const markup = '<u>x</u>';
+    state.nodes[0].name = markup;
+    Object.assign(state.findings[0], {summary: markup, cure: markup + '`' + markup + '`'});
+    render();
+    return !document.querySelector('u') &&
+           document.querySelector('#findings div').textContent === markup.repeat(3);
+  })())js"));
+  browser.size(360, 800, true);
+  CHECK(browser.says("document.documentElement.scrollWidth <= innerWidth"));
+}
+
+}  // namespace
+}  // namespace parley::process_test

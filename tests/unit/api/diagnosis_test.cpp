@@ -1,0 +1,311 @@
+// From facts to findings.
+#include "api/doctor/diagnosis.h"
+
+#include <fstream>
+
+#include "api/server/admin/member_health.h"
+#include "tests/catch.h"
+#include "tests/paths.h"
+
+namespace parley::api::doctor {
+namespace {
+
+using client::RingChangeKind;
+constexpr std::int64_t kHourMs = 3'600'000, kDayMs = 24 * kHourMs, kTodayMs = 20'000 * kDayMs;
+
+// A healthy cluster with a member for each letter of `racks`. Member i is "pod-i" at 10.0.0.i, and
+// the members have equal parts of the ring, in their order.
+struct Patient : Facts {
+  explicit Patient(const std::string& racks, bool spreads = true) {
+    now = {kTodayMs};
+    std::vector<ring::RingRecord> records;
+    for (std::size_t i = 0; i < racks.size(); ++i) {
+      NodeId id;
+      id.octets[15] = static_cast<std::uint8_t>(i + 1);
+      client::StatusRow& row = status.nodes.emplace_back();
+      row.address = "10.0.0." + std::to_string(i);
+      row.name = row.asked_name = "pod-" + std::to_string(i);
+      row.node = to_text(id);
+      row.status = "UN";
+      row.rack = racks.substr(i, 1);
+      row.tokens = 1;
+      row.version = "0.4.0";
+      row.has_clock = true;
+      row.load_bytes = row.free_bytes = 500_MiB;
+      row.capacity_bytes = 1000_MiB;
+      const auto slot = static_cast<Slot>(i * kSlotCount / racks.size());
+      records.push_back({id, 1, ring::RingStatus::Normal, row.rack, {slot}, spreads});
+    }
+    ring = ring::Ring::build(records);
+    status.spreads_over_racks = spreads;
+    self.name = "pod-0";
+    keyspace(3, "quorum", "quorum");
+  }
+
+  client::StatusRow& at(std::size_t i) { return status.nodes.at(i); }
+  void keyspace(std::uint32_t factor, const char* read, const char* write) {
+    live_keyspaces = {{"carts", "", "siblings", read, write, factor}};
+  }
+  void hint(std::size_t i, std::uint64_t sole, std::int64_t age_ms) {
+    hints.rows.push_back({"10.0.0.0", at(i).address, at(i).node, 5, sole, 100, age_ms});
+  }
+  void compared(std::int64_t last_ms, std::int64_t known_ms) {
+    repair.rows.push_back({"10.0.0.0", "10.0.0.1", last_ms, 0, 0, false, true, known_ms});
+  }
+  void moves(std::size_t i, RingChangeKind kind, const char* letters) {
+    at(i).status = letters;
+    change.kind = kind;
+    change.nodes = {{at(i).address, at(i).node}};
+  }
+};
+
+// `verdict` is the severity and the ids. `words` stand in some summary or cure.
+void check_diagnosis(const Facts& facts, const std::string& verdict, const std::string& words) {
+  const client::Diagnosis diagnosis = diagnose(facts);
+  std::string got = diagnosis.severity, text;
+  for (const client::Finding& finding : diagnosis.findings) {
+    got += " " + finding.id;
+    text += finding.summary + "\n" + finding.cure + "\n";
+    CHECK_FALSE(finding.cure.empty());
+  }
+  CAPTURE(text, words);
+  CHECK(got == verdict);
+  CHECK(text.find(words) != std::string::npos);
+}
+
+struct Symptom {
+  const char *verdict, *words;
+  void (*apply)(Patient&);
+};
+
+void check_symptoms(std::initializer_list<Symptom> rows) {
+  for (const Symptom& row : rows) {
+    INFO("row " << &row - rows.begin());
+    Patient patient("abc");
+    row.apply(patient);
+    check_diagnosis(patient, row.verdict, row.words);
+  }
+}
+
+TEST_CASE("diagnosis: members that are away", "[api][doctor]") {
+  check_symptoms({
+      {"ok", "", [](Patient&) {}},
+      {"warning member_down", "--name pod-1, or run `parley remove pod-1`",
+       [](Patient& p) { p.at(1).status = "DN"; }},
+      {"warning member_down", "--replace 10.0.0.1,",
+       [](Patient& p) {
+         p.at(1).status = "DN";
+         p.at(1).name = "";
+       }},
+      {"warning member_down", "parley remove 00000000-",
+       [](Patient& p) {
+         p.at(1).status = "DN";
+         p.at(1).name = "";
+         p.at(2).address = p.at(1).address;
+       }},
+      {"warning member_refused", "other: another secret",
+       [](Patient& p) {
+         p.at(1).status = "DN";
+         p.at(1).refusal = "another\n\x1bsecret";
+       }},
+      {"critical majority_down keys_unavailable member_down", "for 100% of the keys",
+       [](Patient& p) { p.at(1).status = p.at(2).status = "DN"; }},
+      {"warning member_silent", "pod-1",
+       [](Patient& p) {
+         p.status.no_answer = {"10.0.0.1"};
+         p.at(1).free_bytes = 0;
+       }},
+      {"warning member_not_ready", "it waits for pod-2, 10.0.0.22",
+       [](Patient& p) { p.at(1).not_ready = "it waits for 10.0.0.2, 10.0.0.22"; }},
+      {"critical keys_unavailable member_down member_not_ready", "back pod-1 and pod-2",
+       [](Patient& p) {
+         p.at(1).status = "UJ";
+         p.at(2).status = "DN";
+       }},
+      {"critical no_cluster", "yet: it waits for a seed",
+       [](Patient& p) {
+         p.status = {};
+         p.self.ready = "it waits for a seed";
+       }},
+  });
+}
+
+TEST_CASE("diagnosis: versions, names, disks, clocks and certificates", "[api][doctor]") {
+  check_symptoms({
+      {"warning versions_differ not_checked", "pod-1 runs version 0.3.0",
+       [](Patient& p) {
+         p.at(1).version = "0.3.0";
+         p.at(1).has_clock = false;
+       }},
+      {"warning versions_differ", "Install 0.10.0", [](Patient& p) { p.at(1).version = "0.10.0"; }},
+      {"ok", "", [](Patient& p) { p.at(1).version = ""; }},
+      {"warning name_taken", "member at 10.0.0.2",
+       [](Patient& p) { p.at(1).asked_name = "pod-2"; }},
+      {"ok", "", [](Patient& p) { p.at(1).name = ""; }},
+      {"warning faults_injected", "has 1 fault put", [](Patient& p) { p.at(1).faults = 1; }},
+      {"critical disk_full", "pod-1 is full", [](Patient& p) { p.at(1).free_bytes = 0; }},
+      {"warning disk_low", "only 99.0 MiB", [](Patient& p) { p.at(1).free_bytes = 99_MiB; }},
+      {"ok", "", [](Patient& p) { p.at(1).free_bytes = 100_MiB; }},
+      {"ok", "", [](Patient& p) { p.at(1).free_bytes = p.at(1).capacity_bytes = 0; }},
+      {"ok", "", [](Patient& p) { p.at(1).clock_ahead_ms = 1000; }},
+      {"warning clock_off", "pod-1 is 1.5 s ahead",
+       [](Patient& p) { p.at(1).clock_ahead_ms = 1500; }},
+      {"warning clock_off", "pod-0 is 9.0 s behind that of pod-1\n",
+       [](Patient& p) { p.at(1).clock_ahead_ms = p.at(2).clock_ahead_ms = 9000; }},
+      {"ok", "", [](Patient& p) { p.at(1).certificate_expires_ms = kTodayMs + 14 * kDayMs; }},
+      {"warning certificate_expiring", "pod-2 expires at 2024-10-05",
+       [](Patient& p) {
+         p.at(1).certificate_expires_ms = kTodayMs + 13 * kDayMs;
+         p.at(2).certificate_expires_ms = kTodayMs + kDayMs;
+       }},
+      {"critical certificate_expired", "pod-1 expired",
+       [](Patient& p) { p.at(1).certificate_expires_ms = kTodayMs; }},
+      {"warning certificate_error", "wrong key",
+       [](Patient& p) { p.at(1).certificate_error = "wrong key"; }},
+  });
+}
+
+TEST_CASE("diagnosis: changes and purges", "[api][doctor]") {
+  check_symptoms({
+      {"ok change_running", "the join of pod-2",
+       [](Patient& p) {
+         p.moves(2, RingChangeKind::Join, "UJ");
+         p.at(2).not_ready = "it joins";
+       }},
+      {"warning member_down change_running", "Keep it stopped",
+       [](Patient& p) { p.moves(2, RingChangeKind::Removal, "DL"); }},
+      {"warning member_down change_waits", "of pod-2 stands still: it waits for pod-1",
+       [](Patient& p) {
+         p.moves(2, RingChangeKind::Leave, "UL");
+         p.at(1).status = "DN";
+         p.change.state = "it waits for 10.0.0.1";
+         p.change.waits_for = {"10.0.0.1"};
+       }},
+      {"warning change_missed", "pod-1", [](Patient& p) { p.status.missed_change = {"10.0.0.1"}; }},
+      {"warning join_waits", "new is to join",
+       [](Patient& p) {
+         p.status.waiting = {{"10.0.0.9", "id", "its turn", "new"}};
+       }},
+      {"ok join_waits purge_waits change_running", "",
+       [](Patient& p) {
+         p.moves(2, RingChangeKind::Shift, "UM");
+         p.status.waiting = {{"10.0.0.9", "id", "its turn"}};
+         p.status.purge.held_up_by = "10.0.0.2";
+       }},
+      {"warning purge_waits", "waits for pod-1: why",
+       [](Patient& p) {
+         p.status.purge = {0, 0, false, "10.0.0.1", "why"};
+       }},
+      {"ok purge_waits", "",
+       [](Patient& p) {
+         p.status.purge = {0, 0, true, "10.0.0.1", "why"};
+       }},
+      {"warning old_disk_kept purge_waits", "pod-2 has kept",
+       [](Patient& p) { p.status.purge = {0, 0, true, "10.0.0.1", "why", {"10.0.0.2"}}; }},
+  });
+}
+
+TEST_CASE("diagnosis: hints and repair", "[api][doctor]") {
+  check_symptoms({
+      {"ok", "", [](Patient& p) { p.hint(1, 1, 5000); }},
+      {"warning hints_stuck", "5 hints for pod-1", [](Patient& p) { p.hint(1, 0, kHourMs); }},
+      {"warning member_down hints_only_copy hints_waiting", "10 hints for pod-1",
+       [](Patient& p) {
+         p.at(1).status = "DN";
+         p.hint(1, 0, kHourMs);
+         p.hint(1, 2, 0);
+       }},
+      {"ok", "", [](Patient& p) { p.compared(-1, 5000); }},
+      {"ok", "", [](Patient& p) { p.compared(kHourMs, kDayMs); }},
+      {"warning repair_behind", "pod-1 for 24.0 h", [](Patient& p) { p.compared(-1, kDayMs); }},
+      {"warning repair_behind", "pod-1 for 2.0 h", [](Patient& p) { p.compared(2 * kHourMs, 0); }},
+      {"warning member_down", "",
+       [](Patient& p) {
+         p.compared(kDayMs, kDayMs);
+         p.at(1).status = "DN";
+       }},
+  });
+}
+
+TEST_CASE("diagnosis: default levels after the loss of a node or a rack", "[api][doctor]") {
+  struct Row {
+    const char* racks;
+    bool spreads;
+    std::uint32_t factor;
+    const char *read, *write, *verdict, *words;
+  };
+  const char* const q = "quorum";
+  for (const Row& row : std::initializer_list<Row>{
+           {"a", false, 3, q, q, "ok single_node", ""},
+           {"aaaaa", false, 3, q, q, "ok", ""},
+           {"aabbcc", true, 5, "serial", q, "ok", ""},
+           {"ab", true, 3, q, q, "warning node_loss", "third node"},
+           {"ab", true, 3, "one", "any", "ok", ""},
+           {"ab", true, 3, "one", "3", "critical level_too_high", "-k carts --write quorum`"},
+           {"abc", true, 1, "one", "one", "warning node_loss", "Run `parley keyspace alter"},
+           {"abc", true, 2, "all", q, "warning node_loss", "--read quorum` and `parley keyspace"},
+           {"abc", true, 3, "one", "all", "warning node_loss", "-k carts --write quorum`."},
+           {"abb", true, 3, q, q, "warning rack_loss", "rack b, which has 2 of 3"},
+           {"aabb", true, 3, q, q, "warning rack_loss", "third --rack"},
+           {"aabb", true, 3, "one", "one", "ok", ""},
+           {"aabbcc", true, 4, q, q, "warning rack_loss", "--rf 3"},
+           {"aabbcc", true, 5, "4", q, "warning rack_loss", "-k carts --read quorum`."},
+           {"aabbcc", false, 3, q, q, "warning rack_loss racks_off", "keys\n`parley enable-racks`"},
+           {"abcabc", false, 3, q, q, "ok racks_off", ""}}) {
+    CAPTURE(row.racks, row.factor, row.read, row.write);
+    Patient patient(row.racks, row.spreads);
+    patient.keyspace(row.factor, row.read, row.write);
+    check_diagnosis(patient, row.verdict, row.words);
+  }
+}
+
+TEST_CASE("diagnosis: two lost nodes stop only the keys that they share", "[api][doctor]") {
+  Patient patient("aaaaaaaa");
+  patient.at(1).status = patient.at(5).status = "DN";
+  check_diagnosis(patient, "warning member_down", "");
+  std::swap(patient.at(5).status, patient.at(2).status);
+  check_diagnosis(patient, "critical keys_unavailable member_down", "for 25% of the keys");
+}
+
+TEST_CASE("diagnosis: a finding stays short, and lists all its nodes (100 members)",
+          "[api][doctor]") {
+  Patient patient(std::string(100, 'a'));
+  for (client::StatusRow& row : patient.status.nodes) {
+    row.free_bytes = 0;
+    row.not_ready = "it waits for " + std::string(5000, 'x');
+  }
+  client::Diagnosis diagnosis = diagnose(patient);
+  REQUIRE(diagnosis.findings.size() == 2);
+  for (const client::Finding& finding : diagnosis.findings) {
+    CHECK(finding.summary.ends_with("(likewise pod-1, pod-2, pod-3 and 96 more)"));
+    CHECK(finding.summary.size() < 100);
+    CHECK(finding.nodes.size() == 100);
+  }
+  ignore(diagnosis, {"disk_full"});
+  CHECK(diagnosis.severity == "warning");
+}
+
+TEST_CASE("diagnosis: a slow answer is not taken for a wrong clock", "[api][doctor]") {
+  const auto ahead = [](std::int64_t wall_ms) {
+    PeerAnswers<PeerLoad> answers;
+    answers.emplace(NodeId{}, PeerLoad{.wall = {wall_ms}});
+    return clocks_ahead(answers, {10'000}, {15'000});
+  };
+  const std::string id = to_text(NodeId{});
+  CHECK(ahead(14'000).at(id) == 0);
+  CHECK(ahead(17'000).at(id) == 2000);
+  CHECK(ahead(7000).at(id) == -3000);
+  CHECK(ahead(0).empty());
+}
+
+TEST_CASE("diagnosis: the manual lists exactly the ids that there are", "[api][doctor]") {
+  std::vector<std::string> listed;
+  std::ifstream page(source_dir() + "/docs/operate/doctor.md");
+  for (std::string line; std::getline(page, line);) {
+    if (line.starts_with("| `")) listed.push_back(line.substr(3, line.find('`', 3) - 3));
+  }
+  CHECK(listed == finding_ids());
+}
+
+}  // namespace
+}  // namespace parley::api::doctor

@@ -1,0 +1,77 @@
+// `parley doctor`.
+#include <algorithm>
+#include <cstdio>
+
+#include "api/doctor/diagnosis.h"
+#include "api/json/listed_json.h"
+#include "base/text.h"
+#include "tools/cli/line/verb.h"
+#include "tools/cli/print/diagnosis_text.h"
+#include "tools/cli/print/output.h"
+#include "tools/cli/verbs/doctor_facts.h"
+#include "tools/cli/verbs/one_node.h"
+
+namespace parley::cli {
+namespace {
+
+struct DoctorArgs {
+  bool all = false;
+  std::vector<std::string> ignored;
+
+  UsageError check(CommandLine&) {
+    if (!ignored.empty()) ignored = split_list(comma_list(ignored));
+    const auto ids = api::doctor::finding_ids();
+    for (const std::string& id : ignored) {
+      if (std::ranges::count(ids, id) == 0)
+        return "no finding has the id '" + id + "'; there are " + comma_list(ids);
+    }
+    return {};
+  }
+};
+
+Result<client::Diagnosis> diagnosis_by(client::Client& client, const CommandLine& line) {
+  auto diagnosis = client.doctor();
+  if (diagnosis || diagnosis.error().code != ErrorCode::Unsupported) return diagnosis;
+  const auto facts = facts_of_older_node(client, line);
+  if (!facts) return facts.error();
+  return api::doctor::diagnose(*facts);
+}
+
+// A node that is no member yet can only tell of itself, so the other endpoints are preferred.
+Result<client::Diagnosis> best_diagnosis(client::Client& client, const CommandLine& line) {
+  auto first = diagnosis_by(client, line);
+  if (!first || first->members > 0 || line.endpoints.size() < 2) return first;
+  for (const std::string& endpoint : line.endpoints) {
+    const auto one = client_of_one(line, endpoint);
+    auto other = one ? diagnosis_by(**one, line) : one.error();
+    if (!other || other->members == 0) continue;
+    for (const client::Finding& finding : first->findings) print_note(finding.summary);
+    return other;
+  }
+  return first;
+}
+
+ExitCode show_diagnosis(client::Client& client, const CommandLine& line, const DoctorArgs& args) {
+  auto diagnosis = best_diagnosis(client, line);
+  if (!diagnosis) return failed(line, diagnosis.error());
+  api::doctor::ignore(*diagnosis, args.ignored);
+  if (line.output == OutputForm::Json) {
+    print_json(api::listed_json(*diagnosis));
+  } else {
+    const DiagnosisForm form{terminal_width(), args.all ? 0 : terminal_height(), args.all};
+    std::fputs(diagnosis_text(*diagnosis, form).c_str(), stdout);
+  }
+  return diagnosis->is_ok() ? kOk : kNegative;
+}
+
+}  // namespace
+
+void declare_doctor(Verb& verb) {
+  auto& args = verb.define("Check the cluster, and say what to do about it", show_diagnosis);
+  verb.flag("--all", args.all, "Show every finding, with all its nodes and keyspaces");
+  verb.option("--ignore", "ID,...", args.ignored, "Leave out the findings with these ids").choices =
+      api::doctor::finding_ids();
+  verb.footer = "It exits with 1 if a finding is critical or a warning.";
+}
+
+}  // namespace parley::cli
