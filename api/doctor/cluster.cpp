@@ -12,7 +12,8 @@ Cluster::Cluster(const Facts& known) : facts(known) {
   for (const Member& member : members()) {
     by_id_[member.node] = &member;
     if (!by_address_.emplace(member.address, &member).second) by_address_[member.address] = nullptr;
-    if (is_up(member) && !is_silent(member)) reporting_.push_back(&member);
+    if (is_up(member) && !is_silent(member) && member.refusal.empty())
+      reporting_.push_back(&member);
     if (member.tokens > 0) racks_.insert(member.rack);
   }
   if (facts.ring != nullptr && !facts.ring->nodes().empty()) walk_ring(*facts.ring);
@@ -42,7 +43,8 @@ bool Cluster::joins(const Member& member) const {
 }
 
 bool Cluster::serves(const Member& member) const {
-  return is_up(member) && (!member.status.ends_with('J') || joins(member));
+  return is_up(member) && member.refusal.empty() &&
+         (!member.status.ends_with('J') || joins(member));
 }
 
 std::string Cluster::label(const Member& member) const {

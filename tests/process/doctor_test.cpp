@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "tests/process/browser.h"
+#include "tests/process/secured_cluster.h"
 #include "tests/skip.h"
 
 namespace parley::process_test {
@@ -31,9 +32,14 @@ TEST_CASE("doctor: a node that waits for its seed says so, and one node alone is
   CHECK(eventually(20s, [&] {
     return cluster.cli(1, {"doctor"}).out.find(cluster.address(0)) != std::string::npos;
   }));
-  cluster.kill9(1);
-  cluster.launch(0);
-  await_verdict(cluster, 0, "ok single_node");
+
+  LocalCluster alone({.nodes = 1});
+  REQUIRE(alone.start());
+  await_verdict(alone, 0, "ok single_node");
+  const RunResult both = local::run({local::program_folder() + "/parley", "doctor", "-e",
+                                     cluster.address(1) + "," + alone.address(0)});
+  CHECK(both.exit_code == 0);
+  CHECK(both.out.find("as " + alone.address(0) + " sees it") != std::string::npos);
 }
 
 TEST_CASE("doctor: it finds weak levels and a wrong clock, and its cures work") {
@@ -77,6 +83,52 @@ TEST_CASE("doctor: it follows members that hang, die and come back") {
   CHECK(cluster.cli(0, {"get", "k"}).exit_code == 4);
   for (const std::size_t i : {1U, 2U}) cluster.launch(i);
   await_verdict(cluster, 0, "ok");
+}
+
+TEST_CASE("doctor: it tells how to turn racks on, and for whom a change waits (named nodes)") {
+  LocalCluster cluster({.nodes = 4,
+                        .node_flags = {{"--name", "ann"},
+                                       {"--name", "bob", "--rack", "b"},
+                                       {"--name", "cat", "--rack", "c"},
+                                       {"--name", "dan", "--rack", "c"}}});
+  REQUIRE(cluster.start());
+  type_cure(cluster, await_verdict(cluster, 0, "warning rack_loss racks_off").at(0));
+  type_line(cluster, "enable-racks ann=a --yes");
+  await_verdict(cluster, 0, "ok");
+
+  type_line(cluster, "keyspace create cache --rf 1");
+  cluster.kill9(3);
+  type_line(cluster, "keyspace alter cache --rf 3 --no-wait");
+  const Json findings =
+      await_verdict(cluster, 0, "critical keys_unavailable member_down change_waits node_loss");
+  CHECK(findings.at(2).at("nodes") == Json::array({"dan"}));
+  CHECK(findings.dump().find(cluster.address(3)) == std::string::npos);
+}
+
+TEST_CASE("doctor: an observer learns of a peer's certificate, and of a wrong secret") {
+  if (!has_tool("openssl version")) return;
+  SecuredCluster cluster(3);
+  cluster.ok(
+      "parley secret new >other; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 "
+      "-nodes -subj /CN=own -days 3 -keyout own.key -out own.pem");
+  LocalCluster& nodes = cluster.nodes();
+  nodes.add_flags(1, {"--tls-cert", "own.pem", "--tls-key", "own.key"});
+  cluster.start();
+  cluster.add_user("monitor", "--observe");
+  cluster.add_user("app", "--write default");
+  nodes.log_in_with(cluster.path("secret"));
+  await_verdict(nodes, 0, "warning certificate_expiring");
+  cluster.check_fails("as monitor doctor", 1, "the certificate of " + nodes.address(1));
+  cluster.check_fails("as app doctor", 8, "observe");
+
+  nodes.kill9(2);
+  cluster.before_launch(2, "secret=other");
+  nodes.launch(2);
+  CHECK(await_verdict(nodes, 0, "warning member_refused certificate_expiring").at(0).at("nodes") ==
+        Json::array({nodes.address(2)}));
+  nodes.log_in_with(cluster.path("other"));
+  await_verdict(nodes, 2,
+                "critical majority_down keys_unavailable member_refused member_not_ready");
 }
 
 TEST_CASE("doctor: the console shows the same findings, as text") {
