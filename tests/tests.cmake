@@ -52,6 +52,8 @@ parley_test_program(test_bench ${bench_tests})
 target_link_libraries(test_bench PRIVATE parley_load)
 add_test(NAME unit.bench COMMAND test_bench)
 add_dependencies(unit_tests test_bench)
+add_test(NAME bench.large COMMAND env PYTHONPATH=${PROJECT_SOURCE_DIR}/tools/bench/large
+                                  python3 -B ${PROJECT_SOURCE_DIR}/tests/unit/bench/large_test.py)
 
 # What a program links against that uses the client library.
 set(PARLEY_CLIENT_LINK

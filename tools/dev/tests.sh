@@ -29,6 +29,7 @@ targets_of_tests() {
   while read -r name; do
     case $name in
       unit.cli) echo test_cli parley ;;
+      bench.large) echo test_runner ;;  # it needs none, but no target would mean all
       unit.daemon) echo test_daemon parleyd ;;
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
@@ -144,6 +145,8 @@ tests_of_path() {
   case $1/ in
     base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)
       echo "unit.${1%%/*}" ;;
+    tools/bench/large/* | tests/unit/bench/*.py/) echo bench.large ;;
+    tools/bench/ | tests/unit/bench/) echo '(unit.bench|bench.large)' ;;
     tools/cli/* | tools/daemon/* | tools/bench/*) echo "unit.$second" ;;
     tools/ | tools/help/*) echo 'unit.(cli|daemon|bench)' ;;
     tools/local/*) echo process.cluster_verb ;;

@@ -364,6 +364,7 @@ int run_load(int argc, char** argv) {
   CLI::App app(
       "Start three nodes on this machine, put load on them, and check the answers.\n"
       "The default loads cover values of 100 B to 1 MiB, YCSB, and one replica down.\n"
+      "See also ./dev bench --against cassandra and ./dev bench --beyond-memory.\n"
       "Flags for every parleyd follow after --.",
       "parley-bench load");
   app.formatter(help::help_format());

@@ -1,0 +1,218 @@
+"""The parts of tools/bench/large that need no node. PYTHONPATH names that folder."""
+
+import io
+import os
+import socketserver
+import tempfile
+import threading
+import unittest
+from collections import Counter
+from contextlib import redirect_stderr
+from dataclasses import replace
+from pathlib import Path
+
+import against_cassandra
+import beyond_memory
+import counts
+import redis_load
+from command import MIB, BenchError, figure
+from counts import Count, Counts
+from results import Answers, Results, Row, Setup, report
+from server import parse_cgroup
+from usage import Usage, parse_counters, parse_cpu, until_idle
+
+SETUP = Setup(5_000_000, 2048 * MIB, 120, 64, 900, 12, 2, "a machine", 8, "digest")
+OURS = Row(
+    setup=SETUP,
+    contender="parley",
+    work="put",
+    drawn="uniform",
+    version="v1",
+    date="today",
+    answers=Answers(done=1000, failed=0, wrong=0, seconds=2, p50_ms=1, p99_ms=8),
+    cpu=0.2,
+    compiler_cpu=0,
+    client_cpu=0.03,
+    read=4e6,
+    written=9e6,
+    device_written=None,
+    peak_memory=300 * MIB,
+    files=7000 * MIB,
+    was_warm=True,
+    became_idle=True,
+)
+THEIRS = replace(
+    OURS,
+    contender="cassandra-fsync",
+    answers=replace(OURS.answers, done=500, p99_ms=80),
+    cpu=0.5,
+    peak_memory=1200 * MIB,
+)
+PUT, GET = ("put", "uniform"), ("ycsb-c", "uniform")
+
+
+def lines_of(text: str) -> list[str]:
+    return text.replace(" ", "").splitlines()
+
+
+class OptionsTest(unittest.TestCase):
+    def test_default_data_follows_the_memory(self) -> None:
+        for words in ([], ["--memory", "3GiB"]):
+            for parse, multiple in (
+                (against_cassandra.parse, 2),
+                (beyond_memory.parse, 5),
+            ):
+                options = parse(words)
+                self.assertGreaterEqual(options.keys * 1000, multiple * options.memory)
+
+    def test_loads_run_in_a_fixed_order_and_flags_pass(self) -> None:
+        words = "ycsb-c --against cassandra put --drawn uniform -- --set a=b"
+        options = against_cassandra.parse(words.split())
+        self.assertEqual((options.loads, options.flags), ([PUT, GET], ["--set", "a=b"]))
+        self.assertEqual(len(against_cassandra.parse([]).loads), 8)
+
+    def test_bad_values_are_named(self) -> None:
+        for words in ("cas", "--keys 0", "--memory 2", "--contenders redis"):
+            with redirect_stderr(io.StringIO()) as said, self.assertRaises(SystemExit):
+                against_cassandra.parse(words.split())
+            self.assertIn(f"'{words.split()[-1]}' is no", said.getvalue())
+
+
+class UsageTest(unittest.TestCase):
+    def test_files_of_proc_are_parsed(self) -> None:
+        stat = "7 (a) b) S 1 7 7 0 -1 0 5 6 7 8 300 200 90 90 20 0"
+        self.assertEqual(parse_cpu(stat), 500 / os.sysconf("SC_CLK_TCK"))
+        status = "Name:\tjava\nGroups:\nVmHWM:\t 12 kB\nactive_file 3\n"
+        self.assertEqual(parse_counters(status), {"VmHWM": 12, "active_file": 3})
+
+    def test_both_versions_of_cgroups_are_found(self) -> None:
+        root = Path("/sys/fs/cgroup")
+        self.assertEqual(parse_cgroup("0::/a:b\n"), root / "a:b/memory.max")
+        self.assertEqual(
+            parse_cgroup("4:memory:/a\n0::/\n"), root / "memory/a/memory.limit_in_bytes"
+        )
+
+    def test_a_late_flush_counts_and_idle_cpu_does_not(self) -> None:
+        samples = [
+            Usage(cpu=i / 16, compiler_cpu=i / 32, written=MIB * (i >= 3))
+            for i in range(9)
+        ]
+        self.assertEqual(until_idle(samples, 3), (samples[3], True))
+
+    def test_endless_work_is_not_idle(self) -> None:
+        reading = [Usage(read=i * MIB) for i in range(9)]
+        self.assertEqual(until_idle(reading, 3, with_reads=True), (reading[8], False))
+        self.assertTrue(until_idle(reading, 3)[1])
+        self.assertFalse(until_idle([Usage(cpu=i) for i in range(9)], 3)[1])
+
+    def test_one_slow_round_does_not_end_the_warm_up(self) -> None:
+        for costs in ([5, 5], [9, 7, 5], [9, 5, 6]):
+            self.assertFalse(against_cassandra.has_stopped_falling(costs))
+        self.assertTrue(against_cassandra.has_stopped_falling([9, 5, 6, 4.9]))
+
+
+class ResultsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.path = Path(self.enterContext(tempfile.TemporaryDirectory()), "results")
+        for row in (replace(THEIRS, cpu=9), THEIRS, OURS):
+            Results(self.path, SETUP).add(row)
+
+    def test_the_last_rows_of_the_same_setup_apply(self) -> None:
+        self.assertEqual(Results(self.path, SETUP).select([PUT, GET]), [OURS, THEIRS])
+        self.assertEqual(Results(self.path, replace(SETUP, keys=9)).select([PUT]), [])
+
+    def test_only_cassandra_is_spared(self) -> None:
+        to_measure, loads = Results(self.path, SETUP).to_measure, [PUT, GET]
+        self.assertEqual(to_measure("cassandra-fsync", loads, False), [GET])
+        self.assertEqual(to_measure("cassandra-fsync", loads, True), loads)
+        self.assertEqual(to_measure("cassandra-default", loads, False), loads)
+        self.assertEqual(to_measure("parley", loads, False), loads)
+
+    def test_a_cut_line_is_named(self) -> None:
+        self.path.write_text(self.path.read_text()[:-9])
+        with self.assertRaisesRegex(BenchError, "results:3 is damaged"):
+            Results(self.path, SETUP)
+
+
+class ReportTest(unittest.TestCase):
+    def test_figures_have_three_digits(self) -> None:
+        figures = map(figure, [None, 0, 0.01234, 9.996, 12345])
+        self.assertEqual(list(figures), ["", "0", "0.0123", "10.0", "12,300"])
+
+    def test_figures_and_ratios_are_for_one_request(self) -> None:
+        text = report(SETUP, [OURS, THEIRS])
+        self.assertIn(
+            "|put|uniform|parley|200|500|1.00|8.00|9.00||4.00|300|7,000|30.0|",
+            lines_of(text),
+        )
+        self.assertIn(
+            "|put|uniform|cassandra-fsync|0.200|2.00|0.100|0.500||0.250|",
+            lines_of(text),
+        )
+        self.assertNotIn("**", text)
+        self.assertNotIn(
+            "divided", report(SETUP, [replace(OURS, drawn="zipf"), THEIRS])
+        )
+
+    def test_each_flaw_of_a_run_is_told(self) -> None:
+        answers = replace(OURS.answers, failed=2, wrong=3)
+        row = replace(
+            THEIRS, answers=answers, was_warm=False, became_idle=False, compiler_cpu=0.1
+        )
+        text = report(replace(SETUP, keys=4_294_967, seconds=119), [row])
+        for flaw in (
+            "less than 2 times the memory",
+            "miss compactions",
+            "2 requests failed",
+            "3 WRONG",
+            "not warm",
+            "not become idle",
+            "compiler took 20 %",
+        ):
+            self.assertIn(flaw, text)
+
+    def test_only_the_scaled_run_may_exceed_a_target_by_a_third(self) -> None:
+        for values, end in (
+            ([9], "|9.00|9|met|"),
+            ([9.1], "|9.10|9|MISSED|"),
+            ([8, 12], "|8.00|12.0|1.50|9|met|"),
+            ([0, 12.1], "|0|12.1||9|MISSED|"),
+        ):
+            runs = [Counts(1, dict.fromkeys(Count, value)) for value in values]
+            self.assertIn(
+                "|byteswrittenforanewkey/itsown" + end,
+                lines_of(counts.report(runs, MIB)),
+            )
+
+
+class RedisLoadTest(unittest.TestCase):
+    def test_a_get_must_find_its_own_value(self) -> None:
+        own, other = (b"$1000\r\n%b\r\n" % redis_load.put(n)[2] for n in (1, 2))
+        self.assertIsNone(redis_load.read_error(io.BytesIO(own), redis_load.get(1)))
+        for answer in (other, b"$-1\r\n", b""):
+            with self.assertRaises(BenchError):
+                redis_load.read_error(io.BytesIO(answer), redis_load.get(1))
+
+    def test_only_a_refused_request_is_sent_again(self) -> None:
+        seen: Counter[int] = Counter()
+
+        class Handler(socketserver.StreamRequestHandler):
+            def handle(self) -> None:
+                for number in (int(n) for n in self.rfile if n[:1].isdigit()):
+                    seen[number] += 1
+                    refuses = number == 599 and seen[number] == 1
+                    self.wfile.write(b"-OVERLOADED\r\n" if refuses else b":1\r\n")
+
+        class Listener(socketserver.ThreadingTCPServer):
+            request_queue_size = redis_load.CONNECTIONS
+
+        listener = self.enterContext(Listener(("127.0.0.1", 0), Handler))
+        threading.Thread(target=listener.serve_forever, args=[0.01]).start()
+        self.addCleanup(listener.shutdown)
+        requests = [(b"DEL", b"%d" % n) for n in range(600)]
+        self.assertEqual(redis_load.send(listener.socket.getsockname(), requests), 1)
+        self.assertEqual(seen, Counter([*range(600), 599]))
+
+
+if __name__ == "__main__":
+    unittest.main()
