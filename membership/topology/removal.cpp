@@ -1,7 +1,10 @@
 #include "membership/topology/removal.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
+
+#include "membership/layout/ring_edits.h"
 
 namespace parley::membership {
 
@@ -9,6 +12,21 @@ namespace {
 
 bool is_listed(const std::vector<NodeId>& nodes, const NodeId& node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+Error loses_together(const View& view, const KeyspaceRecord& keyspace, const char* copies,
+                     const std::vector<NodeId>& nodes) {
+  std::string command = "parley remove";
+  for (const NodeId& node : nodes) {
+    const Member* member = view.find(node);
+    command += " " + (member != nullptr ? member->record.address : to_text(node));
+  }
+  return {
+      ErrorCode::Refused,
+      "together with a removal that is under way, keys of '" + keyspace.name +
+          (keyspace.is_dropped() ? "' in the trash" : "'") + " would lose " + copies +
+          " copies. Start one of these nodes again, or accept that loss by naming all of them: " +
+          command};
 }
 
 }  // namespace
@@ -47,6 +65,45 @@ Status check_majority(const View& view, const std::vector<NodeId>& lost) {
           address + "), or use parley recover if you know that it is lost for ever" +
           (rebuilding.empty() ? ""
                               : ". Nodes that still fetch their data do not count:" + rebuilding)};
+}
+
+Status check_other_removals(const View& view, const Layout& layout,
+                            const std::vector<NodeId>& lost) {
+  std::vector<NodeId> all = lost, planned = lost;
+  bool is_repeated = true;
+  for (const LayoutMember& member : layout.members) {
+    const NodeRecord& record = member.record;
+    if (is_listed(lost, record.node)) {
+      is_repeated = is_repeated && (record.ring.is_removed() || record.ring.has_left());
+    } else if (record.ring.is_removed()) {
+      all.push_back(record.node);
+      const Member* seen = view.find(record.node);
+      if (seen != nullptr && seen->record.ring.status == ring::RingStatus::Removing)
+        planned.push_back(record.node);
+    }
+  }
+  if (is_repeated || all == lost) return Done{};
+  Layout before = layout;
+  step_back(before);
+  const auto ring_before = ring::Ring::build(before.ring_records());
+  std::set<std::uint32_t> factors;
+  for (const KeyspaceRecord& keyspace : before.keyspaces) {
+    if (!factors.insert(keyspace.factor_before()).second) continue;
+    for (const auto& vnode : ring_before->vnodes()) {
+      const auto owners = ring_before->preference_list(vnode.slot, keyspace.factor_before());
+      const auto among = [&owners](const std::vector<NodeId>& nodes) {
+        return std::ranges::count_if(owners,
+                                     [&](const NodeId& one) { return is_listed(nodes, one); });
+      };
+      const auto copies = std::ssize(owners);
+      if (among(lost) == 0) continue;
+      if (among(all) == copies && among(lost) < copies)
+        return loses_together(view, keyspace, "all their", all);
+      if (2 * among(all) > copies && 2 * among(planned) <= copies)
+        return loses_together(view, keyspace, "most of their", all);
+    }
+  }
+  return Done{};
 }
 
 }  // namespace parley::membership

@@ -5,6 +5,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "membership/layout/layout.h"
 #include "membership/view.h"
 #include "ring/ring.h"
 
@@ -20,5 +21,12 @@ Status may_remove(const Member& lost, bool leads);
 // A node that rebuilds itself does not count: it may replace one that runs on the other side.
 // Refused: those that remain are no majority.
 Status check_majority(const View& view, const std::vector<NodeId>& lost);
+
+// Two removals that are harmless by themselves may lose data together. An order must name all nodes
+// that have the last copies of a key. It may take a majority of the copies together with removals
+// that its plan has counted, which is the plan of `view`. `layout` is the one that it would change.
+// Refused: the message has the command that names all.
+Status check_other_removals(const View& view, const Layout& layout,
+                            const std::vector<NodeId>& lost);
 
 }  // namespace parley::membership

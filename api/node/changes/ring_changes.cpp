@@ -169,7 +169,11 @@ void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, H
     if (const Status is_down = may_remove(*view->find(node), true); !is_down)
       return done(is_down.error());
   }
-  membership::Proposal proposal{[nodes](Layout& layout) { return begin_removal(layout, nodes); }};
+  membership::Proposal proposal{[view, nodes, word](Layout& layout) {
+    const Status meant =
+        word == RingWord::Recover ? Status(Done{}) : check_other_removals(*view, layout, nodes);
+    return meant ? begin_removal(layout, nodes) : meant;
+  }};
   if (word == RingWord::Recover) {
     proposal.lost = nodes;
     for (const auto& member : view->members) {

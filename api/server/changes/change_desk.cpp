@@ -73,7 +73,11 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
                          std::find(nodes.begin(), nodes.end(), member->record.node) != nodes.end();
     if (!is_lost && !member->record.ring.is_removed()) return too_old(member->record);
   }
-  if (is_of_lost(order.word)) return membership::check_majority(view, nodes);
+  if (is_of_lost(order.word)) {
+    Status majority = membership::check_majority(view, nodes);
+    if (!majority || view.layout == nullptr) return majority;
+    return membership::check_other_removals(view, *view.layout, nodes);
+  }
   if (is_shift(order.word) && !order.rack.empty() && !view.ring->spreads() &&
       !is_enabling_racks(view)) {
     return Error{ErrorCode::Refused, membership::kRacksDoNotCount};

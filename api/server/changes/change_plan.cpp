@@ -137,6 +137,17 @@ void count_losses(client::RingPlan& plan, const View& view, const ring::Ring& ri
     plan.lost_most = std::max(plan.lost_most, lost.most);
     plan.lost_all = std::max(plan.lost_all, lost.all);
   }
+  // A keyspace in the trash matters only if it could no longer be brought back whole.
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (!are_lost || !keyspace.is_dropped()) continue;
+    const std::size_t factor = keyspace.factor_before();
+    if (!by_factor.contains(factor)) by_factor[factor] = ring::shares_without(ring, gone, factor);
+    const ring::LostShares& lost = by_factor[factor];
+    if (lost.all == 0) continue;
+    const auto copies = static_cast<std::uint32_t>(std::min(factor, ring.nodes().size()));
+    plan.keyspaces.push_back(
+        {keyspace.name + " (in the trash)", copies, copies, lost.most, lost.all});
+  }
 }
 
 // With nodes that own keys, where replicas are spread over racks.
