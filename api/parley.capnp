@@ -427,6 +427,8 @@ struct Scan {
   pattern @4 :Data;
   # The page ends before this token, if it is above `from`. Nodes without keyspaces ignore it.
   before @5 :UInt64;
+  # Rows tell their fences, and a key that has a fence but no value counts as a key too.
+  withFences @6 :Bool;
 
   enum Wants {
     keys @0;
@@ -442,10 +444,12 @@ struct ScanPage {
   # rows, because a node looks at only as many keys as it has time for.
   next @2 :UInt64;
   level @3 :Level;       # as carried out; `any` is `one` here, since hints are not looked through
+  hasFences @4 :Bool;    # Scan.withFences was set, and all members are new enough to tell of fences
 
   struct Row {
     key @0 :Data;
     values @1 :List(ReadResult.Value);  # as in ReadResult; of a scan for values
+    fence @2 :UInt64;    # the highest fencing token that the key has seen; 0: none, or not asked for
   }
 }
 

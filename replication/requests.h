@@ -131,6 +131,7 @@ struct ReadReply {
   bool is_serial = false;
   bool is_degraded = false;       // `level` is the fallback that the client allowed
   std::uint64_t fingerprint = 0;  // if it was asked for (version/fingerprint.h)
+  std::uint64_t fence = 0;        // of a serial key, for scans
 };
 
 // Commands on one key, as one step. If they only read, that is a read at the level. Otherwise the

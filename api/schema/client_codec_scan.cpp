@@ -5,6 +5,7 @@ namespace parley::client {
 void write_scan(const ScanOptions& options, schema::Scan::Builder out) {
   out.setFrom(options.from);
   out.setBefore(options.before);
+  out.setWithFences(options.with_fences);
   out.setLimit(options.limit);
   switch (options.wants) {
     case ScanWants::Keys: out.setWants(schema::Scan::Wants::KEYS); break;
@@ -30,11 +31,13 @@ ScanPage read_page(schema::ScanPage::Reader in) {
   for (const auto row : in.getRows()) {
     ScannedKey& key = out.rows.emplace_back();
     key.key = bytes_of(row.getKey());
+    key.fence = row.getFence();
     for (const auto value : row.getValues()) {
       key.values.push_back(read_value(value));
     }
   }
   out.count = in.getCount();
+  out.has_fences = in.getHasFences();
   out.next = in.getNext();
   out.level = read_level(in.getLevel());
   return out;

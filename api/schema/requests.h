@@ -155,10 +155,12 @@ struct ScanOptions {
   std::optional<Duration> timeout;
   std::uint64_t before = 0;  // the page ends before this token, as in parley.capnp
   bool is_background = false;
+  bool with_fences = false;  // also lists the keys that have a fence but no value
 };
 struct ScannedKey {
   Bytes key;
   std::vector<Value> values;  // ScanWants::Values only
+  std::uint64_t fence = 0;    // ScanOptions::with_fences only; 0: none
 };
 struct ScanPage {
   std::optional<Error> error;
@@ -167,6 +169,7 @@ struct ScanPage {
   std::uint64_t count = 0;
   std::uint64_t next = 0;  // where the next page begins; 0: this was the last one
   std::string level;
+  bool has_fences = false;  // they were asked for, and no member is too old to tell of them
 };
 
 struct WatchOptions {

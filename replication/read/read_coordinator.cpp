@@ -295,6 +295,7 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
   ReadReply& reply = *told;
   if (reply.values.size() > 1) parts_.metrics.sibling_reads.add();
   reply.from_hint = from_hint;
+  reply.fence = fence_of(set);
   std::vector<NodeId> stale;
   if (!from_hint) {
     for (const std::size_t owner : merge_->stale()) stale.push_back(plan_.owners[owner].node);
@@ -343,6 +344,7 @@ void ReadOperation::ask_leader() {
     time_ = reply.now;
     auto told = reply.error ? Result<ReadReply>(*reply.error)
                             : read_reply(*view_, request_, by_leader_->set, time_);
+    if (told) told->fence = fence_of(merge_->merged());  // the leader tells only of values
     trace_.answered(row, told);
     trace_.include(row, reply.trace);
     told ? finish(std::move(*told)) : refuse(told.error());

@@ -19,6 +19,7 @@ void describe_row(const storage::Found& found, CopyRow& row) {
   const auto is_gone = [](const Sibling& one) { return one.tombstone || is_swept(one); };
   row.state = std::ranges::all_of(set->siblings(), is_gone) ? RowState::Deleted : RowState::Live;
   row.expires = last_expiry(*set);
+  if (fence_of(*set) != 0) row.set = set->without_values().encode();
 }
 
 }  // namespace
@@ -68,7 +69,7 @@ void PartBuilder::add(const storage::ListedRecord& record) {
   constexpr std::size_t kRowBytes = 64;  // in a message, besides the bytes
   CopyRow row{record.key.key, record.found.digest, RowState::Unsure, {}};
   if (question_.detail != CopyDetail::Digest) describe_row(record.found, row);
-  if (question_.lone && row.state == RowState::Deleted) return;
+  if (question_.lone && row.state == RowState::Deleted && row.set.empty()) return;
   if (question_.detail == CopyDetail::Whole && row.state == RowState::Live) {
     row.set = record.found.value;
   }

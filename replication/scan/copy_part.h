@@ -45,7 +45,7 @@ struct CopyRow {
   Bytes key;
   std::uint64_t digest = 0;  // 0: damaged
   RowState state = RowState::Unsure;
-  Bytes set = {};         // CopyDetail::Whole, and Live only
+  Bytes set = {};         // CopyDetail::Whole, and Live; else without values, if it has a fence
   WallTime expires = {};  // Live only: when the last of its values does, perhaps in the past
   bool operator==(const CopyRow&) const = default;
 };

@@ -125,9 +125,9 @@ MergedPart merge_parts(std::vector<CopyPart> parts) {
     agree = agree && end - at == parts.size() && first.row->state != RowState::Unsure;
     if (!agree) {
       out.keys.push_back({first.token, first.row->key, {}, true});
-    } else if (first.row->state == RowState::Live) {
-      out.keys.push_back(
-          {first.token, first.row->key, std::move(first.row->set), false, first.row->expires});
+    } else if (first.row->state == RowState::Live || !first.row->set.empty()) {
+      out.keys.push_back({first.token, first.row->key, std::move(first.row->set), false,
+                          first.row->expires, first.row->state == RowState::Deleted});
     }
     at = end;
   }

@@ -53,9 +53,10 @@ class SpanAnswers {
 struct MergedKey {
   Token token = 0;
   Bytes key;
-  Bytes set;              // as one owner told it
-  bool unsure = false;    // the owners differ, or one cannot say: the key has to be read
-  WallTime expires = {};  // as in CopyRow
+  Bytes set;                // as one owner told it
+  bool unsure = false;      // the owners differ, or one cannot say: the key has to be read
+  WallTime expires = {};    // as in CopyRow
+  bool is_deleted = false;  // it is here only for its fence
   bool operator==(const MergedKey&) const = default;
 };
 struct MergedPart {

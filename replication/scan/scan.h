@@ -29,11 +29,13 @@ struct ScanRequest {
   Instant deadline;
   bool others_left = false;  // as in WriteRequest
   Token last = ~Token{0};    // the page ends there at the latest; not below `from`
+  bool with_fences = false;  // a key that has a fence but no value counts too
 };
 
 struct ScannedKey {
   Bytes key;
   std::vector<ReadValue> values;  // as in ReadReply; ScanWants::Values only
+  std::uint64_t fence = 0;        // ScanRequest::with_fences only
 };
 
 struct ScanReply {
@@ -44,6 +46,7 @@ struct ScanReply {
   Token next = 0;  // where the next page begins; 0: this was the last one
   std::optional<Level> level;
   std::size_t required = 0;
+  bool has_fences = false;  // they were asked for, and all members tell of them
 };
 
 }  // namespace parley::replication

@@ -8,6 +8,7 @@
 #include "replication/expiry/clock_rule.h"
 #include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
+#include "replication/version/serial_record.h"
 
 namespace parley::replication {
 namespace {
@@ -78,6 +79,9 @@ void ScanOperation::next_span() {
   auto span = plan_span(*view, request_.keyspace, slot_of(at_), request_.level);
   if (!span) return stop(span.error());
   span_ = std::move(*span);
+  if (round_ == 0)
+    result_.has_fences =
+        request_.with_fences && view->lacking(membership::Feature::Release4).empty();
   ++round_;
   wrong_ring_ = false;
   failures_.clear();
@@ -187,6 +191,7 @@ void ScanOperation::on_read(std::size_t i, ReadReply reply) {
   --reading_;
   Found& found = found_[i];
   found.is_there = reply.found;
+  if (request_.with_fences) found.fence = reply.fence;
   if (request_.wants == ScanWants::Values) found.values = std::move(reply.values);
   for (const ReadValue& value : found.values) read_bytes_ += value.value.size();
   const Token token = found.merged.token;
@@ -202,6 +207,11 @@ void ScanOperation::on_read(std::size_t i, ReadReply reply) {
 // Of a key on which the owners agree. Without a usable time it is left to a read, which waits.
 void ScanOperation::open(Found& found) const {
   MergedKey& key = found.merged;
+  if (request_.with_fences && !key.set.empty() && key.set.front() == SerialRecord::kFormat) {
+    if (const auto set = VersionSet::decode(key.set)) found.fence = fence_of(*set);
+  }
+  found.is_there = !key.is_deleted;
+  if (key.is_deleted) return;
   membership::ClusterTime time;
   if (request_.wants == ScanWants::Values) {
     const auto set = VersionSet::decode(std::exchange(key.set, {}));
@@ -219,10 +229,10 @@ void ScanOperation::open(Found& found) const {
 void ScanOperation::take_found() {
   for (Found& found : found_) {
     if (unread_ && found.merged.token >= *unread_) break;
-    if (!found.is_there) continue;
+    if (!found.is_there && found.fence == 0) continue;
     ++result_.count;
     if (request_.wants == ScanWants::Count) continue;
-    ScannedKey row{std::move(found.merged.key), {}};
+    ScannedKey row{std::move(found.merged.key), {}, found.fence};
     bytes_ += row.key.size();
     if (request_.wants == ScanWants::Values) row.values = std::move(found.values);
     for (const ReadValue& value : row.values) bytes_ += value.value.size();

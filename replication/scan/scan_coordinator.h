@@ -31,6 +31,7 @@ class ScanOperation {
     MergedKey merged;
     std::vector<ReadValue> values = {};
     bool is_there = true;
+    std::uint64_t fence = 0;
   };
 
   bool is_over() const;

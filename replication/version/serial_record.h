@@ -51,6 +51,11 @@ struct SerialRecord {
   bool operator==(const SerialRecord&) const = default;
 };
 
+// 0: the key has none.
+inline std::uint64_t fence_of(const VersionSet& set) {
+  return set.serial() == nullptr ? 0 : set.serial()->proposal.fence;
+}
+
 // Of the dots that leaders give. No other is greater, so it wins among equal stamps.
 const Actor& serial_actor();
 

@@ -246,6 +246,7 @@ Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
   using replication::ScanWants;
   replication::ScanRequest out;
   out.from = in.getFrom();
+  out.with_fences = in.getWithFences();
   if (in.getBefore() > out.from) out.last = in.getBefore() - 1;
   out.filter = {client::bytes_of(in.getPrefix()), client::bytes_of(in.getPattern())};
   switch (in.getWants()) {

@@ -97,7 +97,8 @@ inline Values scan_request(schema::Scan::Reader in) {
                       {{Wants::Keys, "keys"}, {Wants::Values, "values"}, {Wants::Count, "count"}})},
       {"prefix", out.filter.prefix},
       {"pattern", out.filter.pattern},
-      {"before", out.last + 1}};
+      {"before", out.last + 1},
+      {"withFences", out.with_fences}};
 }
 inline Values apply_request(schema::Apply::Reader in) {
   api::kv::Apply out;
@@ -199,13 +200,14 @@ inline Values batch_answer(const BatchResult& in) {
           {"nowMs", in.now.millis}};
 }
 inline Values scanned_key(const ScannedKey& in) {
-  return {{"key", in.key}, {"values", each(in.values, value)}};
+  return {{"key", in.key}, {"values", each(in.values, value)}, {"fence", in.fence}};
 }
 inline Values scan_page(const ScanPage& in) {
   return {{"rows", each(in.rows, scanned_key)},
           {"count", in.count},
           {"next", in.next},
-          {"level", level(in.level)}};
+          {"level", level(in.level)},
+          {"hasFences", in.has_fences}};
 }
 inline Values feed_event(const FeedEvent& in) {
   using Kind = FeedEvent::Kind;

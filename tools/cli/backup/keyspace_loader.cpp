@@ -1,6 +1,7 @@
 #include "tools/cli/backup/keyspace_loader.h"
 
 #include <algorithm>
+#include <future>
 
 #include "api/schema/commands.h"
 #include "ring/ring.h"
@@ -10,11 +11,17 @@ namespace parley::cli::backup {
 namespace {
 
 constexpr std::size_t kMaxBatchRows = 512, kMaxBatchBytes = 4_MiB;
-constexpr std::size_t kMinRowsForSums = 16;
+constexpr std::size_t kMinRowsForSums = 16, kMaxFencesAtOnce = 32;
 
 bool concerns_only_its_key(ErrorCode code) {
   return code == ErrorCode::TooLarge || code == ErrorCode::SiblingCap ||
          code == ErrorCode::InvalidArgument;
+}
+
+void note_for_retry(Error error, Status& status) {
+  // A node may not have heard of a new keyspace yet.
+  if (error.code == ErrorCode::NotFound) error.code = ErrorCode::NotReady;
+  if (status || status.error().code != ErrorCode::Overloaded) status = std::move(error);
 }
 
 }  // namespace
@@ -149,14 +156,48 @@ Status KeyspaceLoader::attempt() {
       ++world_.counts.refused;
       world_.refused(rows_[i].key, *error);
     } else {
-      // A node may not have heard of a new keyspace yet.
-      if (error->code == ErrorCode::NotFound) error->code = ErrorCode::NotReady;
-      if (status || status.error().code != ErrorCode::Overloaded) status = *error;
+      note_for_retry(*error, status);
       left.push_back(std::move(rows_[i]));
     }
   }
   if (left.size() < rows_.size()) world_.patience.moved();
   rows_ = std::move(left);
+  return status;
+}
+
+Status KeyspaceLoader::raise_fences(Fences fences) {
+  if (world_.is_dry_run) world_.counts.fences += std::exchange(fences, {}).size();
+  Status done = Done{};
+  while (done && !fences.empty())
+    done = patiently(world_.patience, [&] { return attempt_fences(fences); });
+  return done;
+}
+
+Status KeyspaceLoader::attempt_fences(Fences& fences) {
+  if (world_.patience.is_over()) return out_of_time();
+  std::vector<std::pair<Fences::iterator, std::future<client::ApplyResult>>> calls;
+  for (auto at = fences.begin(); at != fences.end() && calls.size() < kMaxFencesAtOnce; ++at) {
+    const auto answer = std::make_shared<std::promise<client::ApplyResult>>();
+    calls.emplace_back(at, answer->get_future());
+    world_.client.apply_async(
+        at->first.second, {Command{"FENCE", at->second}}, write_options(),
+        [answer](client::ApplyResult one) { answer->set_value(std::move(one)); });
+  }
+  Status status = Done{};
+  for (auto& [at, answer] : calls) {
+    const std::optional<Error> error = answer.get().error;
+    if (!error || error->code == ErrorCode::ConditionFailed) {  // the key has a higher one
+      ++world_.counts.fences;
+    } else if (concerns_only_its_key(error->code)) {
+      ++world_.counts.refused;
+      world_.refused(at->first.second, *error);
+    } else {
+      note_for_retry(*error, status);
+      continue;
+    }
+    fences.erase(at);
+    world_.patience.moved();
+  }
   return status;
 }
 

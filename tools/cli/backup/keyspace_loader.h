@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/cli/backup/cluster_calls.h"
+#include "tools/cli/backup/fences.h"
 #include "tools/cli/backup/restore_plan.h"
 
 namespace parley::cli::backup {
@@ -13,6 +14,7 @@ namespace parley::cli::backup {
 struct RestoredKeys {
   std::uint64_t written = 0, unchanged = 0, kept = 0, refused = 0;
   std::uint64_t replaced = 0;  // of the written ones, those that had a value
+  std::uint64_t fences = 0;    // that are at least as high as the saved ones now
 };
 
 class KeyspaceLoader {
@@ -36,11 +38,15 @@ class KeyspaceLoader {
   // After an error, the rows since the last flush may or may not be written.
   Status add(Row row);
   Status flush();
+  // Comes after the rows: a fence makes its key serial, where siblings would replace each other.
+  Status raise_fences(Fences fences);
 
  private:
   // The rows that have failed stay, and the error is that of one of them.
   Status attempt();
   Status write_again();
+  // The same for some of the fences.
+  Status attempt_fences(Fences& fences);
   std::vector<bool> find_absent();
   std::vector<client::ReadResult> read_keys();
   client::WriteOptions write_options() const;

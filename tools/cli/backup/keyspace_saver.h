@@ -6,6 +6,7 @@
 
 #include "tools/cli/backup/cluster_calls.h"
 #include "tools/cli/backup/directory.h"
+#include "tools/cli/backup/fences.h"
 #include "tools/cli/backup/part_file.h"
 #include "tools/cli/backup/reuse.h"
 
@@ -34,16 +35,21 @@ class KeyspaceSaver {
   Result<Part> save_part();
   Part earlier_part() const;
   std::vector<client::SlotSum> sums();
-  Status read_run(const SlotRun& run, PartWriter& out);
+  // Without `out` it reads only the fences.
+  Status read_run(const SlotRun& run, PartWriter* out);
+  Status load_fences(Part& earlier);
+  Status save_fences(Part& part) const;
+  std::filesystem::path fence_file_of(const Part& part) const;
   std::filesystem::path file_of(const Part& part) const;
   std::uint32_t first_slot() const;
 
   const World world_;
   SavedKeyspace saved_;
+  Fences fences_;  // of the next part
   std::uint64_t keys_ = 0, keys_read_ = 0;
   Waits waits_ = Waits::Always;
   bool has_scan_failed_ = false;
-  bool has_sums_ = true;  // false: the nodes are of an earlier version
+  bool has_sums_ = true, has_fences_ = true;  // false: the nodes are of an earlier version
 };
 
 }  // namespace parley::cli::backup

@@ -54,7 +54,7 @@ Result<T> read_sealed(std::string_view text, const Read& read) {
   }
 }
 
-Json part_json(const Part& part) {
+Json file_json(const Part& part) {
   Json json = {{"bytes", part.bytes},
                {"gzip_bytes", part.gzip_bytes},
                {"checksum", hex_number(part.checksum)}};
@@ -79,7 +79,7 @@ std::vector<SavedSlot> one_slot(std::uint64_t keys) {
   return {SavedSlot{0, static_cast<std::uint32_t>(keys), false}};
 }
 
-Part read_part(const Json& json) {
+Part read_file_json(const Json& json) {
   Part part;
   json.at("bytes").get_to(part.bytes);
   part.checksum = std::stoull(json.at("checksum").get<std::string>(), nullptr, 16);
@@ -92,6 +92,22 @@ Part read_part(const Json& json) {
     slot = {in.number<std::uint64_t>(), in.number<std::uint32_t>(), in.number<std::uint8_t>() != 0};
   }
   expect(decoded && in.ok() && (part.bytes == 0) == (part.keys() == 0));
+  return part;
+}
+
+Json part_json(const Part& part) {
+  Json json = file_json(part);
+  if (part.fences) json["fences"] = part.fences->count == 0 ? Json() : file_json(part.fence_file());
+  return json;
+}
+
+Part read_part(const Json& json) {
+  Part part = read_file_json(json);
+  if (!json.contains("fences")) {
+    part.fences.reset();
+  } else if (!json.at("fences").is_null()) {
+    part.set_fence_file(read_file_json(json.at("fences")));
+  }
   return part;
 }
 
@@ -139,6 +155,15 @@ std::uint64_t Part::keys() const {
   return total;
 }
 
+Part Part::fence_file() const {
+  const SavedFences file = fences.value_or(SavedFences{});
+  return {one_slot(file.count), file.bytes, file.checksum, file.gzip_bytes};
+}
+
+void Part::set_fence_file(const Part& file) {
+  fences = SavedFences{file.keys(), file.bytes, file.checksum, file.gzip_bytes};
+}
+
 const SavedKeyspace* Manifest::find(const std::string& name) const {
   const auto found = std::ranges::find(keyspaces, name, &SavedKeyspace::name);
   return found == keyspaces.end() ? nullptr : &*found;
@@ -168,6 +193,8 @@ std::map<std::string, std::uint64_t> Manifest::files() const {
     for (std::size_t i = 0; i < keyspace.parts.size(); ++i) {
       const Part& part = keyspace.parts[i];
       if (part.bytes > 0) out[part_name(keyspace.name, i, part)] = part.file_bytes();
+      if (part.fences && part.fences->count > 0)
+        out[fences_name(keyspace.name, i, part)] = part.fences->gzip_bytes;
     }
   }
   return out;
@@ -194,11 +221,16 @@ std::string part_name(const std::string& keyspace, std::size_t number, const Par
                      part.gzip_bytes != 0 ? ".gz" : "");
 }
 
+std::string fences_name(const std::string& keyspace, std::size_t number, const Part& part) {
+  return fmt::format("{}.{:02}.{}.fences.gz", keyspace, number,
+                     hex_number(part.fence_file().checksum));
+}
+
 bool is_part_name(std::string_view name) {
   if (name.ends_with(".gz")) name.remove_suffix(3);
   std::string pattern = "?*.[0-9][0-9].";
   for (int digit = 0; digit < 16; ++digit) pattern += "[0-9a-f]";
-  return Glob(pattern + ".jsonl").matches(name);
+  return Glob(pattern + ".jsonl").matches(name) || Glob(pattern + ".fences").matches(name);
 }
 
 std::string encode_manifest(const Manifest& manifest) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,12 @@ struct SavedSlot {
   bool operator==(const SavedSlot&) const = default;
 };
 
+// The file with the fences of a part (fences.h), if it has any. The fields are as those of Part.
+struct SavedFences {
+  std::uint64_t count = 0, bytes = 0, checksum = 0, gzip_bytes = 0;
+  bool operator==(const SavedFences&) const = default;
+};
+
 // One file, with a line for each key in the order of their tokens. An empty part has no file.
 struct Part {
   // Only the newest generation has the sums. In the others, one slot stands for all.
@@ -30,11 +37,15 @@ struct Part {
   std::uint64_t bytes = 0;       // of the lines
   std::uint64_t checksum = 0;    // hash64 of each line, seeded with the result of the line before
   std::uint64_t gzip_bytes = 0;  // 0: the file is of format 1, and not compressed
+  std::optional<SavedFences> fences = SavedFences{};  // nullopt: an earlier version left them out
   bool operator==(const Part&) const = default;
 
   std::uint64_t keys() const;
   std::uint64_t file_bytes() const { return gzip_bytes != 0 ? gzip_bytes : bytes; }
   bool has_sums() const { return slots.size() == kPartSlots; }
+  // The file of its fences is read and written like that of a part with one slot.
+  Part fence_file() const;
+  void set_fence_file(const Part& file);
 };
 
 struct SavedKeyspace {
@@ -81,6 +92,9 @@ client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace);
 // "carts.07.0123456789abcdef.jsonl.gz". Other contents get another name, so no backup overwrites
 // what the one before it needs.
 std::string part_name(const std::string& keyspace, std::size_t number, const Part& part);
+// "carts.07.0123456789abcdef.fences.gz"
+std::string fences_name(const std::string& keyspace, std::size_t number, const Part& part);
+// Of either kind.
 bool is_part_name(std::string_view name);
 
 // The errors are InvalidArgument, or Unsupported for a later format. Their messages go on from the

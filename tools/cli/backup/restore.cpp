@@ -27,11 +27,8 @@ bool has_expired(const Row& row, WallTime now) {
 }
 
 Json restored_json(const RestoredKeys& counts) {
-  return {{"written", counts.written},
-          {"unchanged", counts.unchanged},
-          {"kept", counts.kept},
-          {"refused", counts.refused},
-          {"replaced", counts.replaced}};
+  return {{"written", counts.written}, {"unchanged", counts.unchanged}, {"kept", counts.kept},
+          {"refused", counts.refused}, {"replaced", counts.replaced},   {"fences", counts.fences}};
 }
 
 // What is done to the cluster besides writing keys, as words for `parley`.
@@ -59,10 +56,10 @@ class Restore {
   ExitCode run() {
     if (const Status planned = plan(); !planned) return stop(planned.error());
     lost_keys_ = files_.check(manifest_);
-    if (lost_keys_ > 0 && !args_.skips_damaged) {
+    if (!files_.damaged().empty() && !args_.skips_damaged) {
       return files_.fail_with(
-          line_, fmt::format("nothing was written; --skip-damaged restores all but their {} keys",
-                             lost_keys_));
+          line_, fmt::format("nothing was written; --skip-damaged restores all but their {}",
+                             lost_text()));
     }
     patience_.moved();
     for (const Target& target : targets_.all()) save_mark(target);
@@ -85,6 +82,12 @@ class Restore {
 
  private:
   bool has_begun() const { return has_sent_keys_ || targets_.has_begun(); }
+
+  std::string lost_text() const {
+    const std::uint64_t fences = files_.lost_fences();
+    return fmt::format("{} keys{}", lost_keys_,
+                       fences > 0 ? fmt::format(" and {} fences", fences) : "");
+  }
 
   // Changes nothing.
   Status plan() {
@@ -187,7 +190,6 @@ class Restore {
   Status load_part(Target& target, std::uint32_t number, bool is_resumed) {
     const Part& part = target.saved->parts[number];
     const std::string file = part_name(target.saved->name, number, part);
-    if (files_.damaged().contains(file)) return Done{};
     const auto refused = [&](const Bytes& key, const Error& error) {
       if (++named_keys_ > kMaxNamedKeys) return;
       warnings_.add("the key " + key_text(key) + " of " + target.name +
@@ -217,10 +219,23 @@ class Restore {
       has_sent_keys_ = !args_.is_dry_run;
       return loader.add(std::move(row));
     };
-    Status done = PartReader(directory_.path() / file, part).read_rows(take);
+    Status done = Done{};
+    if (!files_.damaged().contains(file))
+      done = PartReader(directory_.path() / file, part).read_rows(take);
     if (done) done = loader.flush();
+    if (done) done = load_fences(fences_name(target.saved->name, number, part), part, loader);
     if (!done) return in_keyspace(target, done.error());
     return done;
+  }
+
+  Status load_fences(const std::string& file, const Part& part, KeyspaceLoader& loader) {
+    if (files_.damaged().contains(file)) return Done{};
+    auto fences = read_fences(directory_.path() / file, part);
+    if (!fences) return fences.error();
+    std::erase_if(*fences,
+                  [this](const auto& one) { return !one.first.second.starts_with(args_.prefix); });
+    if (!fences->empty()) has_sent_keys_ = !args_.is_dry_run;
+    return loader.raise_fences(std::move(*fences));
   }
 
   RestoredKeys totals() {
@@ -228,7 +243,7 @@ class Restore {
     for (const Target& target : targets_.all()) {
       for (const auto count :
            {&RestoredKeys::written, &RestoredKeys::unchanged, &RestoredKeys::kept,
-            &RestoredKeys::refused, &RestoredKeys::replaced})
+            &RestoredKeys::refused, &RestoredKeys::replaced, &RestoredKeys::fences})
         out.*count += target.counts.*count;
     }
     return out;
@@ -256,6 +271,7 @@ class Restore {
       text += fmt::format(", {} of the written had another value", counts.replaced);
     if (counts.kept > 0)
       text += fmt::format(", {} keep another value (--replace writes these too)", counts.kept);
+    if (counts.fences > 0) text += fmt::format(", with {} fences", counts.fences);
     return text;
   }
 
@@ -289,15 +305,15 @@ class Restore {
     for (const Target& target : targets_.all()) {
       if (!args_.is_dry_run) target.mark.remove();
     }
-    if (lost_keys_ > 0) {
-      warnings_.add(fmt::format("the {} keys of the damaged files are missing{}", lost_keys_,
+    if (!files_.damaged().empty()) {
+      warnings_.add(fmt::format("the {} of the damaged files are missing{}", lost_text(),
                                 directory_.generations().size() > 1
                                     ? ": another --generation with --missing may have them"
                                     : ""));
     }
     line_.output == OutputForm::Json ? print_json(answer_json()) : print_outcome();
-    const bool differs =
-        (counts.kept > 0 && !args_.merges()) || lost_keys_ > 0 || targets_.mixes_databases();
+    const bool differs = (counts.kept > 0 && !args_.merges()) || !files_.damaged().empty() ||
+                         targets_.mixes_databases();
     return differs ? kConflict : kOk;
   }
 

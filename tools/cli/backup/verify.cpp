@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "tools/cli/backup/fences.h"
 #include "tools/cli/backup/part_file.h"
 #include "tools/cli/print/progress_line.h"
 
@@ -30,6 +31,15 @@ std::uint64_t FileCheck::check(const Manifest& manifest) {
         damaged_.insert(name);
       }
       if (damaged_.contains(name)) lost += part.keys();
+      const std::string file = fences_name(keyspace.name, i, part);
+      if (!part.fences || !read_.insert(file).second) continue;
+      if (const auto fences = read_fences(directory_.path() / file, part); !fences) {
+        progress.clear();
+        print_note(fmt::format("parley: {} (keyspace {}, fences: {})", fences.error().message,
+                               keyspace.name, part.fences->count));
+        damaged_.insert(file);
+        lost_fences_ += part.fences->count;
+      }
     }
   }
   progress.clear();

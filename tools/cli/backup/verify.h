@@ -15,6 +15,8 @@ class FileCheck {
 
   // Returns how many of its keys are in damaged files.
   std::uint64_t check(const Manifest& manifest);
+  // In the damaged files that were found so far.
+  std::uint64_t lost_fences() const { return lost_fences_; }
   void check_manifests();
   const std::set<std::string>& damaged() const { return damaged_; }
   ExitCode fail_with(const CommandLine& line, const std::string& advice) const;
@@ -22,6 +24,7 @@ class FileCheck {
  private:
   const Directory& directory_;
   std::set<std::string> read_, damaged_;
+  std::uint64_t lost_fences_ = 0;
 };
 
 // Of the keyspaces that could not be read.
