@@ -177,6 +177,12 @@ const User* UserTable::find(const Bytes& password_hash) const {
   return found == users_.end() ? nullptr : &found->second;
 }
 
+bool UserTable::has_new_rights() const {
+  return std::ranges::any_of(users_, [](const auto& one) {
+    return !one.second.changes.empty() || one.second.read.contains(kEveryKeyspace);
+  });
+}
+
 Bytes UserTable::encode() const {
   ByteWriter out;
   const bool has_changes =

@@ -1,11 +1,10 @@
 #include "api/node/node.h"
 
-#include <algorithm>
-
 #include "api/kv/background_queue.h"
 #include "api/kv/keyspace_editor.h"
 #include "api/node/changes/ring_changes.h"
 #include "api/node/earlier_place.h"
+#include "api/node/erasing_node.h"
 #include "api/node/listeners.h"
 #include "api/node/next_life.h"
 #include "api/node/node_identity.h"
@@ -265,6 +264,7 @@ Status WiredNode::build_floors() {
   start.has_records = [this] {
     return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;
   };
+  start.has_new_rights = [this] { return users_ && users_->table().has_new_rights(); };
   start.in_doubt = lifetime_.guard([this](Generation later) { next_life_.doubt(later); });
   start.writes_under_way = [this] {
     return replication_ && replication_->coordinator().writes_in_flight() > 0;
@@ -369,6 +369,7 @@ Status WiredNode::build_face() {
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), *admin_, security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});
+  if (events_.opens_ports) events_.opens_ports();
   return listeners_->open();
 }
 
@@ -502,6 +503,8 @@ std::unique_ptr<Node> make_node(const NodeConfig& config, std::unique_ptr<storag
                                 runtime::Loop& loop, runtime::Network& network, runtime::KjPort& kj,
                                 Random random, Logger log, MetricRegistry& metrics,
                                 NodeEvents events, runtime::Resolver* resolver) {
+  if (ErasingNode::is_needed(*store))
+    return std::make_unique<ErasingNode>(std::move(store), loop, log, events);
   return std::make_unique<WiredNode>(config, std::move(store), loop, network, kj, std::move(random),
                                      log, metrics, std::move(events), resolver);
 }

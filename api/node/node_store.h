@@ -1,6 +1,6 @@
 // Opens the store of a node. If its file is damaged, what is readable is kept, and the node
 // rebuilds itself (docs/internals/storage.md). A file from before a purge is set aside, if the last
-// life decided so.
+// life decided so and the disk has room.
 #pragma once
 
 #include <functional>
@@ -16,8 +16,8 @@ struct StoreStart {
   storage::SqliteSettings settings;
   std::optional<Error> damage;  // that the last life met, and that a start may not meet
   std::function<void(const Error&)> fatal;
-  // Both may be empty. The first is called again and again during a salvage.
-  std::function<void()> progress;
+  // Both may be empty. The first is called again and again while the file is copied, and says why.
+  std::function<void(const char* work)> progress;
   std::function<void(const storage::FileReport&)> salvaged;
   bool checks_log = true;  // false spares the disk these reads
 };

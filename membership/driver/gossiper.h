@@ -65,6 +65,8 @@ struct GossiperStart {
   Features features = kFeatures;  // that this node tells the others of
   bool redis_compat = false;      // --redis-compat, if this node founds the cluster
   std::string name = {};          // --name (layout/names.h)
+  // Do users have rights that only nodes with Release4 can read?
+  std::function<bool()> has_new_rights = [] { return false; };
 };
 
 // One row of `parley gossip`.

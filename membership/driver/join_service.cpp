@@ -80,7 +80,8 @@ Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std
   }
   if (const ViewPtr& view = views_.latest();
       !has_feature(ask.features, Feature::Release4) && local.has_layout() && view &&
-      view->lacking(Feature::Release4).empty() && world_.holds_data()) {
+      view->lacking(Feature::Release4).empty() &&
+      (world_.holds_data() || world_.start.has_new_rights())) {
     return Error{ErrorCode::Refused,
                  "cluster '" + name + "' keeps its data in forms that the earlier version at " +
                      (ask.at.empty() ? from : ask.at) + " does not know: start a newer version"};

@@ -203,17 +203,13 @@ void Purge::note_holdup(const std::optional<PurgeHoldup>& holdup) {
 void Purge::on_old_disk(const Round& round) {
   for (const auto& [node, report] : round.reports) member_.hear(report.numbers);
   const std::uint64_t fence = member_.missed().value_or(runtime::PurgeNumbers{}).fence;
-  OldDiskVerdict verdict =
+  const OldDiskVerdict verdict =
       judge_old_disk(*round.view, round.reports, fence, world_.store.inventory());
   awaited_ = verdict.because_of;
   if (verdict.what == OldDiskVerdict::What::Wait) return look_later();
   if (round.view->layout != nullptr && !knows_disk_) return look_later();
-  // Without room for a second copy the node would never serve again.
-  const bool has_room = world_.store.room().free_bytes > world_.store.bytes_on_disk();
-  if (!has_room) verdict.what = OldDiskVerdict::What::Keep;
   if (verdict.keeps_some()) {
     world_.log.warn("purge.old_disk_kept", {{"not_whole", verdict.because_of},
-                                            {"has_room", has_room},
                                             {"only_copy_of", verdict.keyspace},
                                             {"keyspaces", kept_names(*round.view, verdict)}});
   }

@@ -34,6 +34,7 @@
 #include "tools/daemon/key_files.h"
 #include "tools/daemon/memory_defaults.h"
 #include "tools/daemon/notify_socket.h"
+#include "tools/daemon/probe_thread.h"
 #include "tools/daemon/reload.h"
 #include "tools/daemon/service_report.h"
 #include "tools/daemon/signal_watch.h"
@@ -91,13 +92,24 @@ ServiceReport& service() {
   return report;
 }
 
+// It serves all lives of the node, and the time between them.
+ProbeThread& probes() {
+  static ProbeThread thread;
+  return thread;
+}
+
+void report_alive(const std::optional<std::string>& not_ready) {
+  service().alive(not_ready);
+  if (not_ready) probes().set_reason(*not_ready);
+}
+
 // Reports on the node again and again, as one turn of its loop: a loop that hangs is not alive.
 class Pulse {
  public:
   Pulse(runtime::Loop& loop, const std::unique_ptr<api::Node>& node) : timer_(loop), node_(node) {}
   void beat() {
-    if (!is_heard_) return;
-    if (node_) service().alive(node_->not_ready());
+    if (!is_heard_ && !probes().is_running()) return;
+    if (node_) report_alive(node_->not_ready());
     timer_.after(interval_, [this] { beat(); });
   }
 
@@ -239,7 +251,10 @@ api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const
     damage.unsalvaged = error;
     events.begin_again(error);
   };
-  start.progress = [] { service().alive("it salvages its damaged file"); };
+  start.progress = [](const char* work) {
+    report_alive(work);
+    probes().hurry();
+  };
   start.salvaged = [&damage](const storage::FileReport&) { damage.unsalvaged.reset(); };
   return start;
 }
@@ -256,6 +271,16 @@ std::jthread follow_keys(api::NodeConfig& config, const std::unique_ptr<api::Nod
   });
 }
 
+// Closing the store takes its time; a signal that comes meanwhile is heard after it.
+void close_for_next_life(const api::NodeConfig& config, std::unique_ptr<api::Node>& node,
+                         runtime::AsioWorld& world) {
+  probes().start(config, "it closes its database to begin again");
+  probes().hurry();
+  node.reset();
+  SignalWatch::of_process().listen({});
+  world.loop().start_timer(world.loop().now() + 1ms, [&world] { world.stop(); });
+}
+
 // One life of the node, in a world of its own; nullopt: the next one is to begin.
 std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& damage) {
   SignalWatch& signals = SignalWatch::of_process();
@@ -268,7 +293,9 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
       runtime::make_asio_world(log.on_floor("runtime"), metrics, socket_calls(config.node, log));
   runtime::KjPort kj(world->loop());
   const auto resolver = runtime::make_resolver(world->loop());
+  probes().start(config.node, "it opens its database");
   api::NodeEvents events;
+  events.opens_ports = [] { probes().stop(); };
   auto store = api::open_node_store(config.node, store_start(damage, events, log), world->loop(),
                                     log.on_floor("storage"), metrics);
   if (!store.ok() && damage.unsalvaged) end_with_failed_store(log, store.error());
@@ -290,12 +317,7 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   events.begin_again = [&](const Error& error) {
     if (!ending.begin_again()) return;
     log.warn("daemon.begins_again", {{"reason", error.message}});
-    // Closing the store takes its time; a signal that comes meanwhile is heard after it.
-    world->loop().post([&] {
-      node.reset();
-      signals.listen({});
-      world->loop().start_timer(world->loop().now() + 1ms, [&] { world->stop(); });
-    });
+    world->loop().post([&] { close_for_next_life(config.node, node, *world); });
   };
   const auto stop = [&] {
     ending.told_to_stop();
@@ -379,6 +401,7 @@ int main(int argc, char** argv) {
   std::optional<int> exit_code;
   Damage damage;
   while (!exit_code) exit_code = live(config, anew, damage);
+  probes().stop();
   parley::finish_output();
   // Who still reads needs what a return takes apart.
   if (!SignalWatch::of_process().end_hangups()) _exit(*exit_code);

@@ -118,13 +118,16 @@ TEST_CASE("snapshot: the node's own disk is taken for none (its boot's record ne
 // C is down, and has a snapshot from before the purge of `deleted`. Its disk has that key as a
 // record and as a hint, and the only copy of `lone`.
 struct BeforePurge {
-  BeforePurge() {
+  // It also has so many records and hints of 4 KiB, which are not deleted.
+  explicit BeforePurge(int large = 0) : large_keys(large) {
     edit([](auto& layout) {
       return create_keyspace(layout, "ks2", Random(1).id<KeyspaceId>(), {1});
     });
     REQUIRE(cluster.write('C', lone, "all"));
     cluster.stop('B');
     REQUIRE(cluster.write('C', "deleted", "quorum"));
+    for (int i = 0; i < large_keys; ++i)
+      REQUIRE(cluster.write('C', std::to_string(i), "quorum", Bytes(4_KiB, 'v')));
     cluster.pass(1s);
     snapshot = cluster['C'].snapshot();
     cluster.start("B");
@@ -145,8 +148,18 @@ struct BeforePurge {
     CHECK(cluster.read('C', "late", "one") == "value");
     CHECK(cluster.read('A', lone, "all") == "value");
     CHECK(cluster['C'].metrics().total("purge_old_disk_kept") == 1);
+    for (int i = 0; i < large_keys; ++i)
+      CHECK(cluster.read('C', std::to_string(i), "one").size() == 4_KiB);
   }
+  void leave_free(std::uint64_t bytes) {
+    REQUIRE(cluster['C'].config().set_option("storage.min_free_bytes", "4MiB").ok());
+    cluster['C'].disk().capacity = cluster['C'].disk().bytes() + bytes;
+  }
+  // Such a life has only the metrics of its store.
+  bool is_erasing() { return cluster['C'].metrics().render().find("parley_ready") == Bytes::npos; }
+  bool is_set_aside() { return cluster['C'].disk().exists("before-purge-1/parley.db"); }
 
+  const int large_keys;
   DirectedCluster cluster{"ABC", 3, [](SimProcess& node) { turn_purges(node.config(), true); }};
   const std::string lone = full_key(2, cluster.key_of("C"));
   Snapshot snapshot;
@@ -185,6 +198,62 @@ TEST_CASE("old disk: the same is kept (power cuts while it is set aside)") {
   }
   CHECK(cuts > 3);
   node.start();
+  REQUIRE(test.cluster.settles("ABC"));
+  test.check_values();
+}
+
+TEST_CASE("old disk: the same is kept (no room for a second copy)") {
+  BeforePurge test(150);
+  test.leave_free(4_MiB + 64_KiB);
+  test.cluster.start("C");
+  REQUIRE(test.cluster.settles("ABC"));
+  CHECK_FALSE(test.is_set_aside());
+  test.check_values();
+}
+
+TEST_CASE("old disk: the same is kept (the disk fills up while it is set aside)") {
+  BeforePurge test;
+  test.cluster['C'].disk().add_fault([](DiskCall call, const std::string& file) {
+    const bool fails = call == DiskCall::Write && file == "parley.db.new";
+    return fails ? DiskVerdict::NoSpace : DiskVerdict::Proceed;
+  });
+  test.cluster.start("C");
+  REQUIRE(test.cluster.settles("ABC"));
+  CHECK_FALSE(test.cluster['C'].disk().exists("parley.db.new"));
+  test.check_values();
+}
+
+TEST_CASE("old disk: the same is kept (power cuts while it is erased in place)") {
+  BeforePurge test(70);
+  SimProcess& node = test.cluster['C'];
+  test.leave_free(4_MiB);
+  node.start();
+  REQUIRE(test.cluster.comes_true([&] { return test.is_erasing(); }, 10s));
+  int cuts = 0;
+  for (; test.is_erasing(); ++cuts) {
+    const std::uint64_t syncs = node.disk().syncs();
+    REQUIRE(test.cluster.comes_true([&] { return node.disk().syncs() > syncs; }));
+    node.die(Death::PowerCut);
+    node.disk().capacity = SimDisk::kRoomy;  // a half-erased file is not worth setting aside
+    node.start();
+  }
+  CHECK(cuts > 3);
+  REQUIRE(test.cluster.settles("ABC"));
+  CHECK_FALSE(test.is_set_aside());
+  test.check_values();
+}
+
+TEST_CASE("old disk: nothing of it is served or spread (no room even to erase)") {
+  BeforePurge test(70);
+  SimProcess& node = test.cluster['C'];
+  test.leave_free(4_MiB);
+  node.start();
+  REQUIRE(test.cluster.comes_true([&] { return test.is_erasing(); }, 10s));
+  test.leave_free(GENERATE(0U, 100'000U));
+  test.cluster.pass(30s);
+  CHECK(test.is_erasing());
+  CHECK(test.cluster.read('A', "deleted", "quorum") == "nothing");
+  test.leave_free(5_MiB);
   REQUIRE(test.cluster.settles("ABC"));
   test.check_values();
 }

@@ -203,6 +203,8 @@ class LedgerTap final : public storage::ForwardingStore {
 
 std::unique_ptr<storage::Store> keep_ledger(std::unique_ptr<storage::Store> store, TappedNode node,
                                             Ledger& ledger) {
+  // A life that erases an old disk in place does what a start otherwise does to the closed file.
+  if (const auto purge = repair::PurgeState::of(*store); purge && purge->sets_aside) return store;
   return std::make_unique<LedgerTap>(std::move(store), std::move(node), ledger);
 }
 

@@ -166,15 +166,15 @@ TEST_CASE("purge: a disk is set aside if its salvage has brought erased rows bac
   CHECK(cluster.stored(cluster.owner).sets_aside);
 }
 
-TEST_CASE("purge: an old disk is kept with a warning (no room for a second copy)", "[purge]") {
+TEST_CASE("purge: an old disk is not kept (no room for a second copy)", "[purge]") {
   PurgingCluster cluster(false);
   cluster.purge();
   cluster.hold(cluster.owner, "k", cluster.old_set);
   cluster.fill_disk(cluster.owner);
   cluster.restart(cluster.owner, {});
   cluster.world.run_for(10s);
-  CHECK_FALSE(cluster.stored(cluster.owner).sets_aside);
-  CHECK(cluster.stored(cluster.owner).kept_old_disk.millis > 0);
+  CHECK(cluster.stored(cluster.owner).sets_aside);
+  CHECK(cluster.stored(cluster.owner).kept_old_disk.millis == 0);
 }
 
 TEST_CASE("purge: a row whose key has rotted holds up no comparison", "[purge]") {
