@@ -36,7 +36,7 @@ void Access::publish(const Plan& plan, pubsub::Message&& message, Then<Result<st
   const auto* keyspace = (*serving)->keyspace(plan.keyspace);
   if (keyspace == nullptr) return done(channels_are_gone());
   message.scope = scope_of(**serving, *keyspace);
-  world_.broker.publish(std::move(message), std::move(done));
+  world_.broker.publish(std::move(message), plan.deadline, std::move(done));
 }
 
 Result<std::unique_ptr<pubsub::Subscriber>> Access::subscribe(const CallerPtr& caller,

@@ -32,19 +32,21 @@ Broker::Broker(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership:
 
 Broker::~Broker() { rpc_.serve(runtime::Verb::PeerPublish, runtime::Admission::Members, nullptr); }
 
-void Broker::publish(Message&& message, std::function<void(Result<std::size_t>)> done) {
+void Broker::publish(Message&& message, Instant deadline,
+                     std::function<void(Result<std::size_t>)> done) {
   if (const Status fits = check_size(message); !fits) return done(fits.error());
-  if (throttled_bytes_ > max_queue_bytes_ || !forwarder_.has_room(message)) {
-    return done(too_many_messages());
-  }
-  published_.add();
-  const auto tally = std::make_shared<Tally>();
-  tally->done = [this, done = std::move(done)](std::size_t matches) mutable {
-    loop_.post(alive_.guard([done = std::move(done), matches] { done(matches); }));
-  };
-  MessagePtr shared = std::make_shared<Message>(std::move(message));
-  forwarder_.forward(shared, tally);
-  deliver(std::move(shared), [tally](std::size_t matches) { tally->add(matches); });
+  if (throttled_bytes_ > max_queue_bytes_) return done(too_many_messages());
+  const MessagePtr shared = std::make_shared<Message>(std::move(message));
+  in_turn(shared->size(), deadline, [this, shared, done = std::move(done)](bool has_turn) mutable {
+    if (!has_turn || !forwarder_.has_room(*shared)) return done(too_many_messages());
+    published_.add();
+    const auto tally = std::make_shared<Tally>();
+    tally->done = [this, done = std::move(done)](std::size_t matches) mutable {
+      loop_.post(alive_.guard([done = std::move(done), matches] { done(matches); }));
+    };
+    forwarder_.forward(shared, tally);
+    tally->add(deliver(shared));
+  });
 }
 
 void Broker::receive(const runtime::RpcRequest& request, const runtime::Responder& respond) {
@@ -57,22 +59,43 @@ void Broker::receive(const runtime::RpcRequest& request, const runtime::Responde
     return respond(Error{ErrorCode::Refused, "later messages have arrived already"});
   }
   last = {parcel->generation, parcel->sequence};
-  const auto counts = std::make_shared<ByteWriter>();
+  if (parcel->messages.empty()) return respond(Bytes());
+  struct Answer {
+    runtime::Responder respond;
+    std::size_t left;  // 0 also after a refusal
+    ByteWriter counts;
+  };
+  const auto answer =
+      std::make_shared<Answer>(Answer{respond, parcel->messages.size(), ByteWriter()});
   for (const MessagePtr& message : parcel->messages) {
-    deliver(message,
-            [counts](std::size_t matches) { counts->number(static_cast<std::uint32_t>(matches)); });
+    in_turn(message->size(), request.deadline, [this, answer, message](bool has_turn) {
+      if (answer->left == 0) return;
+      answer->left = has_turn ? answer->left - 1 : 0;
+      if (!has_turn) return answer->respond(too_many_messages());
+      answer->counts.number(static_cast<std::uint32_t>(deliver(message)));
+      if (answer->left == 0) answer->respond(answer->counts.take());
+    });
   }
-  throttle_.run([counts, respond] { respond(counts->take()); });
 }
 
-void Broker::deliver(MessagePtr message, std::function<void(std::size_t)> done) {
-  throttled_bytes_ += message->size();
-  throttle_.run([this, message = std::move(message), done = std::move(done)] {
-    throttled_bytes_ -= message->size();
-    const Subscriptions::Delivered delivered = subscriptions_.deliver(message);
-    if (delivered.work > 0) throttle_.spend(delivered.work);
-    done(delivered.matches);
-  });
+void Broker::in_turn(std::size_t bytes, Instant deadline, std::function<void(bool)> then) {
+  throttled_bytes_ += bytes;
+  const auto place = waiting_.emplace(waiting_.end(), loop_);
+  place->then = std::move(then);
+  const auto end = [this, place, bytes](bool has_turn) {
+    throttled_bytes_ -= bytes;
+    const auto go_on = std::move(place->then);
+    waiting_.erase(place);
+    go_on(has_turn);
+  };
+  place->deadline.at(deadline, [end] { end(false); });
+  throttle_.run(place->turn, 0, [end] { end(true); });
+}
+
+std::size_t Broker::deliver(const MessagePtr& message) {
+  const Subscriptions::Delivered delivered = subscriptions_.deliver(message);
+  if (delivered.work > 0) throttle_.spend(delivered.work);
+  return delivered.matches;
 }
 
 }  // namespace parley::api::pubsub

@@ -1,7 +1,10 @@
 // Broker: publish and subscribe on one node. Every message goes to every member, so a subscription
 // holds at once and nobody has to be told of it. Nothing is stored or sent again. Protocols reach
-// it through kv::Access. A driver.
+// it through kv::Access. A message that gets no turn by its deadline is dropped. It is forwarded
+// only in its turn, so that its publisher can be told that nobody got it. A driver.
 #pragma once
+
+#include <list>
 
 #include "api/pubsub/forwarder.h"
 #include "api/pubsub/subscriptions.h"
@@ -18,12 +21,22 @@ class Broker {
   ~Broker();
 
   // As kv::Access::publish.
-  void publish(Message&& message, std::function<void(Result<std::size_t>)> done);
+  void publish(Message&& message, Instant deadline, std::function<void(Result<std::size_t>)> done);
   Subscriptions& subscriptions() { return subscriptions_; }
+  runtime::Throttle& throttle() { return throttle_; }
 
  private:
+  struct Waiting {
+    explicit Waiting(runtime::Loop& loop) : deadline(loop) {}
+    std::function<void(bool)> then;
+    runtime::Throttle::TicketPtr turn;
+    runtime::Timer deadline;
+  };
+
   void receive(const runtime::RpcRequest& request, const runtime::Responder& respond);
-  void deliver(MessagePtr message, std::function<void(std::size_t)> done);
+  // `then` may come inside the call; with false at the deadline.
+  void in_turn(std::size_t bytes, Instant deadline, std::function<void(bool)> then);
+  std::size_t deliver(const MessagePtr& message);
 
   runtime::Loop& loop_;
   runtime::Rpc& rpc_;
@@ -32,6 +45,7 @@ class Broker {
   Subscriptions subscriptions_;
   Forwarder forwarder_;
   runtime::Throttle throttle_;  // since a message may meet many patterns and subscribers
+  std::list<Waiting> waiting_;
   std::size_t throttled_bytes_ = 0;
   std::map<NodeId, std::pair<Generation, std::uint64_t>> last_parcels_;
   Lifetime alive_;

@@ -73,7 +73,7 @@ struct Brokers : SecuredWorld {
   int flood(const Bytes& channel, int mebibytes) {
     const auto refused = std::make_shared<int>();
     for (int i = 0; i < mebibytes; ++i) {
-      hosts[0].broker->publish({channel, Bytes(1_MiB - 1_KiB, 'x')},
+      hosts[0].broker->publish({channel, Bytes(1_MiB - 1_KiB, 'x')}, world.now() + 2s,
                                [refused](const auto& sent) { *refused += sent ? 0 : 1; });
     }
     return *refused;
@@ -96,6 +96,24 @@ TEST_CASE("pubsub: all nodes get a publisher's messages once and in order", "[ap
   }
   CHECK(cluster.say(*cluster.connect(0), commands) == counts);
   for (const auto& one : listeners) CHECK(cluster.say(*one) == messages);
+}
+
+TEST_CASE("pubsub: a message that gets no turn in time is dropped (at its node, or at a peer)",
+          "[api][pubsub]") {
+  Brokers cluster;
+  const std::size_t busy = GENERATE(0U, 1U);
+  const auto publisher = cluster.connect(0), near = cluster.connect(busy, "SUBSCRIBE a"),
+             far = cluster.connect(2, "SUBSCRIBE a");
+  cluster.hosts[busy].broker->throttle().spend(80'000_MiB);  // 20 s
+  publisher->received.clear();
+  publisher->connection->send("PUBLISH a 1\r\n");
+  cluster.world.run_for(10s);
+  CHECK(publisher->received.starts_with(busy == 0 ? "-OVERLOADED" : ":1"));
+  CHECK(cluster.hosts[busy].broker->throttle().waiting() == 0);
+  cluster.world.run_for(15s);
+  cluster.say(*publisher, "PUBLISH a 2");
+  CHECK(cluster.say(*near) == "*3 message a 2 ");
+  CHECK(has(cluster.say(*far), "message a 1") == (busy == 1));
 }
 
 TEST_CASE("pubsub: a silent peer is waited for once, and counts again later", "[api][pubsub]") {
