@@ -17,18 +17,21 @@ void HintSearch::start(const membership::View& view, const ReplicaPlan& plan, bo
                             deadline,
                             alive_.guard([this, row](const Result<FindHintsReply>& reply) {
                               if (trace_ != nullptr) trace_->answered(row, reply);
-                              if (reply) {
-                                for (const FoundHint& hint : reply->hints) {
-                                  ++counts_[hint.target];
-                                  if (hint.set.empty()) continue;
-                                  if (const auto set = VersionSet::decode(hint.set)) {
-                                    merged_.merge(*set);
-                                  }
-                                }
-                              }
-                              if (--waiting_ == 0) done_();
+                              on_reply(reply);
                             }));
   }
+}
+
+void HintSearch::on_reply(const Result<FindHintsReply>& reply) {
+  if (reply) {
+    for (const FoundHint& hint : reply->hints) {
+      ++counts_[hint.target];
+      if (hint.set.empty()) continue;
+      if (const auto set = VersionSet::decode(hint.set)) merged_.merge(*set);
+      if (!std::function(on_found)()) return;
+    }
+  }
+  if (--waiting_ == 0) done_();
 }
 
 std::uint64_t HintSearch::count_for(const NodeId& target) const {

@@ -17,12 +17,17 @@ class HintSearch {
   void start(const membership::View& view, const ReplicaPlan& plan, bool targets_only,
              Instant deadline);
 
+  // It is called when merged() has grown. False: it has destroyed this object.
+  std::function<bool()> on_found = [] { return true; };
+
   bool complete() const { return waiting_ == 0; }
   // So far.
   const VersionSet& merged() const { return merged_; }
   std::uint64_t count_for(const NodeId& target) const;
 
  private:
+  void on_reply(const Result<FindHintsReply>& reply);
+
   Coordination& parts_;
   std::function<void()> done_;
   RequestTrace* const trace_;

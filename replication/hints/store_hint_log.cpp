@@ -119,7 +119,19 @@ void StoreHintLog::wrote(const NodeId& target, std::size_t bytes) {
 
 void StoreHintLog::find(const storage::RecordKey& key,
                         std::function<void(Result<std::vector<storage::HintRow>>)> done) {
-  world_.store.find_hints(key, alive_.guard(std::move(done)));
+  if (finds_.waiting() >= kMaxWaitingFinds) {
+    return world_.loop.post(alive_.guard([done = std::move(done)] {
+      done(Error{ErrorCode::Overloaded, "too many reads wait for hints", 100});
+    }));
+  }
+  const auto turn = std::make_shared<runtime::Throttle::TicketPtr>();
+  finds_.run(*turn, 1, [this, key = key, turn, done = std::move(done)] {
+    world_.store.find_hints(key,
+                            alive_.guard([turn, done](Result<std::vector<storage::HintRow>> rows) {
+                              turn->reset();
+                              done(std::move(rows));
+                            }));
+  });
 }
 
 void StoreHintLog::list(const NodeId& target, std::optional<storage::HintKey> after,

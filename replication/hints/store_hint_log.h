@@ -6,6 +6,7 @@
 #include "replication/version/version.h"
 #include "replication/world.h"
 #include "runtime/loop.h"
+#include "runtime/throttle.h"
 
 namespace parley::replication {
 
@@ -51,6 +52,9 @@ class StoreHintLog final : public HintLog {
   std::map<NodeId, std::uint64_t> writing_;  // bytes whose commit is awaited; never 0
   NodeId expired_last_;                      // the target whose old hints went last
   runtime::Timer expiry_timer_;
+  // A find holds the key's hint for one target while it reads that for the next.
+  static constexpr std::size_t kMaxFinds = 8, kMaxWaitingFinds = 16384;
+  runtime::Throttle finds_{world_.loop, kMaxFinds};
   Lifetime alive_;
 };
 

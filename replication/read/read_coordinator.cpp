@@ -116,7 +116,11 @@ bool ReadOperation::find_room(const Result<ReadAnswer>& answer) {
   const std::size_t size = answer ? answer->size() : 0;
   if (size <= Throttles::kUncountedBytes || merge_->step() != ReadMerge::Step::Ask) return true;
   // The values are in the set and in the reply, and perhaps in a peer's bytes or a proposal.
-  const std::size_t bytes = size * (answer->set && answer->set->serial() == nullptr ? 2 : 3);
+  return find_room_for(size * (answer->set && answer->set->serial() == nullptr ? 2 : 3));
+}
+
+bool ReadOperation::find_room_for(std::size_t bytes) {
+  if (search_ != nullptr) bytes += 2 * search_->merged().value_bytes();
   if (room_) {
     room_->resize(std::max(room_->bytes(), bytes));
     return true;
@@ -129,15 +133,21 @@ bool ReadOperation::find_room(const Result<ReadAnswer>& answer) {
 
 void ReadOperation::wait_for_room(std::size_t bytes) {
   ++round_;  // who answers now is late
+  const bool has_searched = std::exchange(search_, nullptr) != nullptr;
+  patience_timer_.cancel();
   if (throttle_->waiting() > parts_.world.options.in_flight_most() / 2)
     return refuse(no_room_for_value());
   // With less time left it would load its value in vain, and then blame the replicas.
   const Duration left = request_.deadline - parts_.world.loop.now();
   ring_timer_.after(left * 7 / 8, [this] { refuse(no_room_for_value()); });
-  throttle_->run(room_, bytes, [this] {
+  throttle_->run(room_, bytes, [this, has_searched] {
     ring_timer_.cancel();
     if (request_.is_unwanted != nullptr && *request_.is_unwanted)
       return refuse(no_room_for_value());
+    if (plan_.level.kind == Level::Kind::Any) {
+      patience_timer_.after(has_searched ? Duration{0} : parts_.world.options.replica_patience(),
+                            [this] { search_hints(); });
+    }
     plan_and_ask();
   });
 }
@@ -258,6 +268,10 @@ void ReadOperation::search_hints() {
   if (finished_ || search_ != nullptr) return;
   search_ = std::make_unique<HintSearch>(
       parts_, [this] { answer_from_hints(); }, &trace_);
+  search_->on_found = [this] {
+    return finished_ || search_->merged().value_bytes() <= Throttles::kUncountedBytes ||
+           find_room_for(2 * merge_->merged().value_bytes());
+  };
   search_->start(*view_, plan_, false, request_.deadline);
   // A silent node must not hold up what others hold already.
   patience_timer_.after(parts_.world.options.replica_patience(), [this] {

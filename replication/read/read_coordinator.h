@@ -41,6 +41,7 @@ class ReadOperation {
   enum class OwnCopy : std::uint8_t { Counted, NotHere, BeginsAgain };
   OwnCopy read_at_once();
   bool find_room(const Result<ReadAnswer>& answer);
+  bool find_room_for(std::size_t bytes);  // and for the hints that were found
   void wait_for_room(std::size_t bytes);
   void ask_one(std::size_t owner, std::uint64_t held);
   void hedge();

@@ -7,6 +7,18 @@
 #include "ring/ring.h"
 
 namespace parley::replication {
+namespace {
+
+// The answer has to get through the window, and a refusal too.
+Instant end_of_window_wait(Instant received, Instant deadline) {
+  return deadline - (deadline - received) / 4;
+}
+
+Error window_is_full() {
+  return {ErrorCode::Overloaded, "too many large values wait to be sent", 100};
+}
+
+}  // namespace
 
 ReplicaService::ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
                                LatencyBook& latencies, SlowOwners& slow_owners,
@@ -162,11 +174,9 @@ void ReplicaService::load(const storage::RecordKey& key, CopyRead&& read) {
 void ReplicaService::load_later(CopyRead&& read, std::size_t bytes) {
   read.room = bytes;
   const NodeId peer = read.peer;
-  // The answer has to get through the window, and a refusal too.
-  const Instant until = read.deadline - (read.deadline - read.received) / 4;
+  const Instant until = end_of_window_wait(read.received, read.deadline);
   window_.wait(peer, bytes, until, [this, it = std::move(read)](bool has_room) mutable {
-    if (!has_room)
-      return it.respond(Error{ErrorCode::Overloaded, "too many large values wait to be sent", 100});
+    if (!has_room) return it.respond(window_is_full());
     // A record that has been handed over and erased meanwhile must not pass for a missing one.
     const auto key = admitted(it.copy, it.ring_digest, true);
     if (key) return load(*key, std::move(it));
@@ -184,13 +194,34 @@ void ReplicaService::store_hint(const runtime::RpcRequest&, StoreHintRequest&& r
              }));
 }
 
-void ReplicaService::find_hints(const runtime::RpcRequest&, FindHintsRequest&& request,
+struct ReplicaService::HintRead {
+  storage::RecordKey key;
+  bool targets_only;
+  NodeId peer;
+  Instant until;
+  runtime::Responder respond;
+  std::size_t room = 0;  // that it has waited for
+};
+
+void ReplicaService::find_hints(const runtime::RpcRequest& rpc, FindHintsRequest&& request,
                                 const storage::RecordKey& key, runtime::Responder respond) {
-  hints_.find(key, alive_.guard([respond = std::move(respond), targets_only = request.targets_only](
-                                    const Result<std::vector<storage::HintRow>>& rows) {
-    if (!rows) return respond(rows.error());
-    respond(encode_find_hints_reply(found_hints(*rows, targets_only)));
-  }));
+  load_hints({key, request.targets_only, rpc.from,
+              end_of_window_wait(world_.loop.now(), rpc.deadline), std::move(respond)});
+}
+
+void ReplicaService::load_hints(const HintRead& read) {
+  auto found = [this, it = read](const Result<std::vector<storage::HintRow>>& rows) mutable {
+    if (it.room > 0) window_.answered(it.peer, it.room);
+    if (!rows) return it.respond(rows.error());
+    Bytes answer = encode_find_hints_reply(found_hints(*rows, it.targets_only));
+    if (it.room > 0 || window_.has_room(it.peer, answer.size()))
+      return it.respond(std::move(answer));
+    it.room = answer.size();
+    window_.wait(it.peer, it.room, it.until, [this, it](bool has_room) {
+      has_room ? load_hints(it) : it.respond(window_is_full());
+    });
+  };
+  hints_.find(read.key, alive_.guard(std::move(found)));
 }
 
 void ReplicaService::inspect_copy(const runtime::RpcRequest&, InspectCopyRequest&&,

@@ -44,6 +44,8 @@ class ReplicaService {
                   const storage::RecordKey& key, runtime::Responder respond);
   void find_hints(const runtime::RpcRequest& rpc, FindHintsRequest&& request,
                   const storage::RecordKey& key, runtime::Responder respond);
+  struct HintRead;
+  void load_hints(const HintRead& read);
   void inspect_copy(const runtime::RpcRequest& rpc, InspectCopyRequest&& request,
                     const storage::RecordKey& key, runtime::Responder respond);
   void coordinate_put(const runtime::RpcRequest& rpc, CoordinatePutRequest&& request,

@@ -45,6 +45,22 @@ TEST_CASE_METHOD(SmallCluster, "loaded bytes: a burst of large reads waits, and 
   CHECK(loaded(at) == 0);
 }
 
+TEST_CASE_METHOD(SmallCluster, "loaded bytes: reads of large hints wait, and all are served",
+                 "[loaded]") {
+  const std::size_t second = others("k")[1];
+  for (const std::size_t owner : own) down(owner);
+  refuse(second, runtime::Verb::StoreHint, ErrorCode::Overloaded);
+  REQUIRE_FALSE(put(other, "k", large, "any").error);
+  delay(second, runtime::Verb::FindHints, 20ms);
+  const std::size_t at = GENERATE(true, false) ? other : second;
+  read_many(at, 40, "any", 2s);
+  world.run_for(3s);
+  CHECK(answers == std::map<std::string, int>{{"ok", 40}});
+  CHECK(peak >= 2_MiB);
+  CHECK(peak <= 12_MiB);
+  CHECK(loaded(at) == 0);
+}
+
 TEST_CASE_METHOD(SmallCluster,
                  "loaded bytes: small reads pass, and late ones are told why (no room)",
                  "[loaded]") {
