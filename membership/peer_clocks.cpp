@@ -72,6 +72,7 @@ void PeerClocks::heard(const runtime::ClockReading& reading, Instant now) {
     if (stood_still_ms > 0 && wall == WallTime{})
       wall = {last->monotonic->at_zero.millis + to_millis(now.time_since_epoch()) + gain};
   }
+  stood_still_ += std::chrono::milliseconds(stood_still_ms);
   heard(reading.node, wall, now, now - reading.asked);
   for (Sample& sample : samples_) {
     if (sample.state != Sample::State::Sound) sample.at_zero.millis += stood_still_ms;

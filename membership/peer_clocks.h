@@ -29,6 +29,7 @@ struct ClusterTime {
   WallTime now;
   Source source = Source::OwnClock;
   Duration age{0};  // of a fresh time: all of its majority were asked this long ago or later
+  Duration stood_still{0};  // this machine in this life, as far as the members have shown
 
   bool is_fresh() const { return source == Source::OwnClock || source == Source::OtherClocks; }
 };
@@ -38,6 +39,9 @@ struct ClockComparison {
   bool needs_peer = true;  // false: it goes on if nobody answers soon
   Instant deadline{};
   std::function<void(bool is_compared)> done;  // once, by the deadline
+  // Set if it would rather be quick: it waits this long at most, and not for members that have
+  // lately taken longer.
+  std::optional<Duration> timeout = {};
 };
 
 class PeerClocks {
@@ -73,6 +77,7 @@ class PeerClocks {
   bool has_heard(const NodeId& node, Instant now, Instant since) const;
   // A clock has just jumped, and the members have had no time to answer again.
   bool is_settling(Instant now) const { return jumped_at_ && now - *jumped_at_ < kRoundTripMost; }
+  Duration stood_still() const { return stood_still_; }
   std::size_t heard_count() const { return samples_.size(); }
 
  private:
@@ -103,6 +108,7 @@ class PeerClocks {
                     Duration max_skew) const;
 
   std::optional<Instant> jumped_at_;
+  Duration stood_still_{0};
   std::vector<Sample> samples_;  // the one heard last is the last
 };
 

@@ -36,6 +36,13 @@ struct ReplicationOptions : OptionGroup {
       "A hint is written for a replica that has not acknowledged a write within this time. "
       "Its acknowledgement still counts until the deadline. For a slow replica that is known "
       "to answer within twice this time, the hint may wait that long."};
+  DurationOption clock_check_timeout{
+      *this,
+      "clock_check_timeout",
+      250ms,
+      {0s, 1s},
+      "A write below a majority that needs the time waits this long at most for other members to "
+      "confirm the clock. With 0 it does not ask, and a machine that was paused may misdate it."};
   DurationOption read_hedge{
       *this,
       "read_hedge",

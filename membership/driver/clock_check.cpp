@@ -64,10 +64,11 @@ void ClockCheck::on_sample() {
 }
 
 ClusterTime ClockCheck::cluster_time() {
-  const ClusterTime time =
+  ClusterTime time =
       samples_.cluster_time(world_.loop.now(), world_.loop.wall(),
                             world_.local.records.member_count(), world_.options.clock_off_most());
   if (!time.is_fresh()) ask_members({}, time.source == ClusterTime::Source::Unconfirmed);
+  time.stood_still = samples_.stood_still();
   return time;
 }
 

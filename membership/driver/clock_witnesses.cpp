@@ -6,7 +6,12 @@
 namespace parley::membership {
 namespace {
 
-constexpr std::size_t kMaxWitnesses = 2, kAskedWitnesses = 4;
+constexpr std::size_t kSpareWitnesses = 2;
+// A node asks about one question in this time at most, unless it needs only a few answers.
+constexpr Duration kQuestionInterval = 250us;
+constexpr std::size_t kUnpacedWitnesses = 2;
+// A member that was slow or silent this long ago is waited for again.
+constexpr Duration kWitnessMemory = 2s;
 // After this pause a failed question is repeated, and a silent member is joined by another one.
 constexpr Duration kWitnessPause = 20ms;
 constexpr Duration kMaxWitnessWait = 250ms, kWitnessTimeout = 10s;
@@ -25,7 +30,8 @@ void visit_peers(const View& view, const std::function<bool(const NodeRecord&)>&
 bool ClockWitnesses::wait(ClockComparison request) {
   if (views_.latest() == nullptr || views_.latest()->members.size() < 2) return false;
   const Instant now = world_.loop.now();
-  const Instant impatient_at = now + std::min(kMaxWitnessWait, (request.deadline - now) / 2);
+  const Instant impatient_at =
+      now + std::min(request.timeout.value_or(kMaxWitnessWait), (request.deadline - now) / 2);
   waiters_.push_back({++last_number_, impatient_at, std::move(request)});
   step_soon();
   return true;
@@ -42,19 +48,24 @@ void ClockWitnesses::step_soon() {
 void ClockWitnesses::step() {
   if (waiters_.empty()) return;
   const Instant now = world_.loop.now();
-  const std::size_t peers = ask_enough();
+  Instant next = now + kWitnessPause;
   const std::size_t wanted =
-      std::min({kMaxWitnesses, world_.local.records.member_count() / 2, peers});
+      std::min(world_.local.records.member_count(), PeerClocks::kSamplesMost + 1) / 2;
+  const auto asked = ask_enough(wanted, next);
+  const std::uint64_t by_one = answered_by(1),
+                      by_enough = answered_by(std::min(wanted, asked.size()));
+  std::optional<std::uint64_t> by_quick;  // all timeouts come from one option
   const bool is_settling = is_settling_();
   std::vector<std::pair<std::function<void(bool)>, bool>> ended;
-  Instant next = now + kWitnessPause;
   for (Waiter& waiter : waiters_) {
-    const auto answers = static_cast<std::size_t>(std::ranges::count_if(
-        witnesses_, [&](const auto& one) { return one.second.answered >= waiter.number; }));
-    const bool has_min = answers > 0 || !waiter.request.needs_peer;
-    const bool has_failed = now >= waiter.request.deadline || (!has_min && peers == 0);
-    if (has_failed ||
-        (has_min && !is_settling && (answers >= wanted || now >= waiter.impatient_at))) {
+    bool has_waited = waiter.number <= by_enough || now >= waiter.impatient_at;
+    if (const auto& timeout = waiter.request.timeout; timeout && !has_waited) {
+      if (!by_quick) by_quick = answered_by_quick(asked, *timeout);
+      has_waited = waiter.number <= *by_quick;
+    }
+    const bool has_min = waiter.number <= by_one || !waiter.request.needs_peer;
+    const bool has_failed = now >= waiter.request.deadline || (!has_min && asked.empty());
+    if (has_failed || (has_min && !is_settling && has_waited)) {
       ended.emplace_back(std::exchange(waiter.request.done, nullptr), !has_failed);
     } else {
       next =
@@ -65,7 +76,7 @@ void ClockWitnesses::step() {
   if (waiters_.empty()) {
     timer_.cancel();
     std::erase_if(witnesses_, [now](const auto& one) {
-      return !one.second.is_asked && now - one.second.asked > kWitnessTimeout;
+      return !one.second.is_asked && now - one.second.ended > kWitnessMemory;
     });
   } else {
     timer_.at(next, [this] { step(); });
@@ -74,19 +85,51 @@ void ClockWitnesses::step() {
   for (const auto& [done, is_compared] : ended) done(is_compared);
 }
 
-// Returns how many members it counts on.
-std::size_t ClockWitnesses::ask_enough() {
+// This and the next one return the number of the last waiter that has these answers.
+std::uint64_t ClockWitnesses::answered_by(std::size_t count) const {
+  if (count == 0) return last_number_;
+  std::vector<std::uint64_t> numbers;
+  numbers.reserve(witnesses_.size());
+  for (const auto& [node, witness] : witnesses_) numbers.push_back(witness.answered);
+  std::ranges::sort(numbers, std::greater());
+  return count <= numbers.size() ? numbers[count - 1] : 0;
+}
+
+std::uint64_t ClockWitnesses::answered_by_quick(const std::vector<const Witness*>& asked,
+                                                Duration timeout) const {
   const Instant now = world_.loop.now();
-  std::size_t all = 0, prompt = 0;
-  if (views_.latest() == nullptr) return 0;
+  std::uint64_t number = last_number_;
+  for (const Witness* one : asked) {
+    if (std::ranges::min(one->round_trips) < timeout &&
+        now - one->silent_since.value_or(now) < timeout)
+      number = std::min(number, one->answered);
+  }
+  return number;
+}
+
+// Returns the members that it counts on, and lowers `next` to when another question is due.
+std::vector<const ClockWitnesses::Witness*> ClockWitnesses::ask_enough(std::size_t wanted,
+                                                                       Instant& next) {
+  const Instant now = world_.loop.now();
+  const Duration interval =
+      kQuestionInterval * static_cast<int>(wanted - std::min(wanted, kUnpacedWitnesses));
+  std::vector<const Witness*> all;
+  std::size_t prompt = 0;
+  if (views_.latest() == nullptr) return all;
   visit_peers(*views_.latest(), [&](const NodeRecord& peer) {
     Witness& witness = witnesses_[peer.node];
-    const bool is_overdue = now - witness.asked >= kWitnessPause;
-    ++all;
-    if (!witness.has_failed && !(witness.is_asked && is_overdue)) ++prompt;
-    if (!witness.is_asked && witness.answered < last_number_ && (!witness.has_failed || is_overdue))
-      ask(peer, witness);
-    return prompt < kAskedWitnesses;
+    all.push_back(&witness);
+    if (!witness.has_failed && !(witness.is_asked && now - witness.asked >= kWitnessPause))
+      ++prompt;
+    if (!witness.is_asked && witness.answered < last_number_) {
+      const Instant due = witness.asked + (witness.has_failed ? kWitnessPause : interval);
+      if (now >= due) {
+        ask(peer, witness);
+      } else {
+        next = std::min(next, due);
+      }
+    }
+    return prompt < wanted + kSpareWitnesses;
   });
   return all;
 }
@@ -94,11 +137,19 @@ std::size_t ClockWitnesses::ask_enough() {
 void ClockWitnesses::ask(const NodeRecord& peer, Witness& witness) {
   witness.is_asked = true;
   witness.asked = world_.loop.now();
+  const bool is_forgotten = witness.asked - witness.ended > kWitnessMemory;
+  if (is_forgotten) witness.round_trips = {};
+  if (is_forgotten || !witness.silent_since) witness.silent_since = witness.asked;
   auto done = [this, &witness, number = last_number_](const Result<Bytes>& answer) {
     witness.is_asked = false;
     // The refusal of a release without this verb has its monotonic clock too.
     witness.has_failed = !answer && answer.error().code != ErrorCode::Unsupported;
-    if (!witness.has_failed) witness.answered = number;
+    witness.ended = world_.loop.now();
+    if (!witness.has_failed) {
+      witness.answered = number;
+      witness.silent_since.reset();
+      witness.round_trips = {witness.round_trips[1], witness.ended - witness.asked};
+    }
     step();
   };
   world_.rpc.call(peer.peer(), runtime::Verb::Clock, {}, kWitnessTimeout, alive_.guard(done));

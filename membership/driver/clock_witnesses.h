@@ -2,14 +2,17 @@
 //
 // A machine that stood still with both clocks takes its samples for fresh, and nothing on it says
 // otherwise. Only the answer to a question that left after a request came shows that the time is no
-// earlier than that request. Two answers are awaited, or one where that makes a majority, since two
-// machines may have stood still together. If they are slow to come, those that the request needs
+// earlier than that request. A majority of the members is awaited, this node included, since any
+// minority may have stood still together. If it is slow to come, the answers that the request needs
 // anyway are enough. Each member has one question under way at most, which all requests share.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
+#include <vector>
 
 #include "membership/driver/view_publisher.h"
 #include "membership/driver/world.h"
@@ -38,12 +41,16 @@ class ClockWitnesses {
   };
   struct Witness {
     std::uint64_t answered = 0;  // for the waiters up to this number
-    Instant asked{};
+    Instant asked{}, ended{};    // its last question
+    std::optional<Instant> silent_since;
+    std::array<Duration, 2> round_trips{};  // the last ones; a single slow one means nothing
     bool is_asked = false, has_failed = false;
   };
   void step_soon();
   void step();
-  std::size_t ask_enough();
+  std::uint64_t answered_by(std::size_t count) const;
+  std::uint64_t answered_by_quick(const std::vector<const Witness*>& asked, Duration timeout) const;
+  std::vector<const Witness*> ask_enough(std::size_t wanted, Instant& next);
   void ask(const NodeRecord& peer, Witness& witness);
 
   const GossipWorld& world_;

@@ -99,7 +99,7 @@ void BatchOperation::begin() {
   if (error && !(lacks_clocks && error->code == ErrorCode::ClockSkew)) return refuse(*error);
   // Where other replicas are needed, the reads hear their clocks too.
   if (needs_clock_gate_ && clock_gate_.holds(
-                               parts_.world, 1, request_.deadline, alive_, [this] { begin(); },
+                               parts_.world, {1, request_.deadline}, alive_, [this] { begin(); },
                                [this](Error why) { refuse(std::move(why)); }))
     return;
   if (lacks_clocks) {

@@ -61,15 +61,20 @@ void CrdtOperation::plan_and_ask() {
   if (pass_on_ == PassOn::No && !plan_.self)
     return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
   if (plan_.self && needs_clock_gate(plan_, request_.write) &&
-      clock_gate_.holds(
-          parts_.world, plan_.required, request_.write.deadline, alive_, [this] { plan_and_ask(); },
-          [this](const Error& error) { finish(SerialReply::failure(error)); }))
+      waits_at_clock_gate(&CrdtOperation::plan_and_ask))
     return;
   if (!request_.write.expiry.is_never() && !is_usable(parts_.world.cluster_time(), plan_) &&
       clock_wait_.pauses_again(parts_.world.loop.now(), request_.write.deadline))
     return timer_.after(ClockWait::kPause, [this] { plan_and_ask(); });
   unasked_ = plan_.asking_order();
   ask_next();
+}
+
+bool CrdtOperation::waits_at_clock_gate(void (CrdtOperation::*then)()) {
+  return clock_gate_.holds(
+      parts_.world, ClockGate::terms_of(plan_, request_.write, pass_on_ == PassOn::No), alive_,
+      [this, then] { (this->*then)(); },
+      [this](const Error& error) { finish(SerialReply::failure(error)); });
 }
 
 void CrdtOperation::ask_next() {
@@ -136,6 +141,7 @@ void CrdtOperation::mint_here() {
                  is_unconfirmed && world.clock_trouble && world.clock_trouble(),
                  request_.write.expiry, world.options.value_bytes_most()});
   update_->is_time_confirmed = time.is_fresh();
+  update_->is_clock_checked = clock_gate_.was_entered();
   update_->settled = {time.now.millis - to_millis(world.options.expiry_grace())};
   update_->purged = world.rpc.fence().numbers().horizon;
   update_->reach = wider_reach_.value_or(reach_of(plan_, plan_.required));
@@ -160,6 +166,11 @@ void CrdtOperation::on_minted(WriteReply&& written) {
   // The record had to come from the disk.
   if (update_->work > 0) parts_.leader->throttle().spend(std::exchange(update_->work, 0));
   if (written.error && written.error->code == ErrorCode::SerialKey) return ask_leader();
+  if (update_->wants_clock_check && written.outcome == Outcome::NotWritten) {
+    return timer_.after(0ms, [this] {
+      if (!waits_at_clock_gate(&CrdtOperation::mint_in_turn)) mint_in_turn();
+    });
+  }
   if (const auto wanted = update_->wanted_read; wanted && written.outcome == Outcome::NotWritten)
     return timer_.after(0ms, [this, reach = *wanted] { read_wider(reach); });
   SerialReply reply{{std::move(written)}};

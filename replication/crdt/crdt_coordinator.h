@@ -24,6 +24,7 @@ class CrdtOperation {
  private:
   std::optional<Error> make_plan();
   void plan_and_ask();
+  bool waits_at_clock_gate(void (CrdtOperation::*then)());
   void ask_next();
   void read_here();
   void read_wider(ReadReach reach);

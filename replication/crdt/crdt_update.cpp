@@ -19,6 +19,11 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   before.merge(local.set);
   if (!std::ranges::all_of(before.siblings(), &Sibling::is_understood))
     return Error{ErrorCode::Unsupported, "the value was written by a later version of Parley"};
+  // By a late clock it would add to a value that has expired.
+  if (!update.is_clock_checked && first_expiry(before) != kNoExpiry) {
+    update.wants_clock_check = true;
+    return Error{ErrorCode::ConditionFailed, {}};
+  }
   // It might take a live value for expired.
   if (update.is_clock_wrong && first_expiry(before) != kNoExpiry) return unconfirmed_clock();
   // An owner with a slower clock must not join them with the generation that follows.

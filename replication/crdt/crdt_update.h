@@ -20,15 +20,17 @@ struct CrdtUpdate {
   WallTime settled = {}, purged = {};         // as in ExpiredSiblings
   ReadReach reach = ReadReach::Minority;      // of `read`
   ReadReach max_reach = ReadReach::Minority;  // of a further read that the decision may ask for
+  bool is_clock_checked = true;               // by a ClockGate
 
   // Set by the decision.
   std::vector<CommandReply> replies = {};
   std::size_t work = 0;
   std::optional<ReadReach> wanted_read = {};
+  bool wants_clock_check = false;
 };
 
 // For a request with an update. Errors: those of decide_mint(), ClockSkew, and ConditionFailed if
-// the commands have their replies and change nothing, or if it wants a read first.
+// the commands have their replies and change nothing, or if it wants a read or a check first.
 Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& request,
                                         const StorageId& own, EpochSource& epochs,
                                         const MintLimits& limits);

@@ -26,13 +26,16 @@ inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& pl
   return time.is_fresh() || (plan.required >= plan.majority && is_usable(time, plan));
 }
 
-// Whether the write has to pass a ClockGate. The level one waits for nobody, even with one copy.
+// Whether the write has to pass a ClockGate.
 inline bool needs_clock_gate(const ReplicaPlan& plan, const WriteRequest& request) {
-  if (request.touch != Touch::No && !request.expiry.is_never()) return true;
-  return (request.uses_expiry() ||
-          plan.conflict_rule == membership::ConflictRule::LastWriterWins) &&
-         plan.required >= plan.majority && plan.level.kind != Level::Kind::One &&
-         plan.level.kind != Level::Kind::Any;
+  return request.uses_expiry() || plan.conflict_rule == membership::ConflictRule::LastWriterWins;
+}
+
+// Whether it waits there only for replication.clock_check_timeout.
+inline bool has_quick_clock_check(const ReplicaPlan& plan, const WriteRequest& request) {
+  if (request.touch != Touch::No && !request.expiry.is_never()) return false;
+  return plan.required < plan.majority || plan.level.kind == Level::Kind::One ||
+         plan.level.kind == Level::Kind::Any;
 }
 
 inline Error unconfirmed_clock() {

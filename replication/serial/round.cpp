@@ -38,22 +38,47 @@ Round::Round(Coordination& parts, membership::ViewPtr view, ReplicaPlan plan, Le
 void Round::start(std::function<void(End&&)> ended, std::function<void()> is_over) {
   ended_ = std::move(ended);
   is_over_ = std::move(is_over);
+  reserved_bytes_ = room_->bytes();
   votes_.asked(self_);
   rewrite();
 }
 
-// The gate lets all its rounds go at once, so each takes another turn for its commands.
+// The room that scripts have reserved for their results would keep all other scripts waiting. So it
+// is given back, and what the round really holds counts among the other rounds meanwhile.
 void Round::pass_clock_gate() {
-  const auto rewrite_in_turn = [this] {
-    const bool has_script = std::ranges::any_of(requests_, [](const PendingPtr& one) {
-      return values::has_script(one->request->commands);
-    });
-    auto& turns = has_script ? parts_.throttles.scripts : parts_.throttles.commands;
-    turns.run(alive_.guard([this] { rewrite(); }));
-  };
-  if (!clock_gate_.holds(parts_.world, plan_.required, deadline_, alive_, rewrite_in_turn,
-                         [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
+  if (!clock_gate_.holds(
+          parts_.world, {plan_.required, deadline_}, alive_, [this] { after_clock_gate(); },
+          [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
+    return rewrite();
+  if (!has_scripts()) return;
+  gate_room_ = parts_.throttles.rounds.try_hold(memory_.learned.value_bytes());
+  if (gate_room_) room_->resize(0);
+}
+
+// The gate lets all its rounds go at once, so each waits again for its room and its turn.
+void Round::after_clock_gate() {
+  timeout_.after((deadline_ - parts_.world.loop.now()) * 7 / 8, [this] {
+    turn_.reset();
+    end(End::Kind::Failed, gate_room_ ? no_room_for_value() : no_time_for_commands());
+  });
+  if (!gate_room_) return rewrite_in_turn();
+  parts_.throttles.script_rounds.run(turn_, reserved_bytes_, [this] {
+    room_->resize(reserved_bytes_);
+    gate_room_.reset();
+    rewrite_in_turn();
+  });
+}
+
+void Round::rewrite_in_turn() {
+  (has_scripts() ? parts_.throttles.scripts : parts_.throttles.commands).run(turn_, 0, [this] {
+    timeout_.cancel();
     rewrite();
+  });
+}
+
+bool Round::has_scripts() const {
+  return std::ranges::any_of(
+      requests_, [](const PendingPtr& one) { return values::has_script(one->request->commands); });
 }
 
 void Round::rewrite() {
@@ -233,6 +258,7 @@ Error Round::shortfall() const {
 }
 
 void Round::end(End::Kind kind, Error error) {
+  gate_room_.reset();
   const bool is_chosen = kind == End::Kind::Won && phase_ == Phase::Propose;
   const auto unanswered =
       requests_.begin() + static_cast<std::ptrdiff_t>(is_chosen ? proposed_ : 0);

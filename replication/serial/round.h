@@ -54,6 +54,9 @@ class Round {
  private:
   void rewrite();
   void pass_clock_gate();
+  void after_clock_gate();
+  void rewrite_in_turn();
+  bool has_scripts() const;
   RoundSettings settings() const;
   Result<VersionSet> decide(const VersionSet& own);
   void count_cost(const RoundDecision& round);
@@ -100,6 +103,8 @@ class Round {
   std::vector<TracedCall> traced_;
   WriteHere here_;
   runtime::Throttle::TicketPtr room_;
+  std::size_t reserved_bytes_ = 0;                 // of `room_` at the start
+  runtime::Throttle::TicketPtr gate_room_, turn_;  // at the clock gate, and after it
   runtime::WorkToken work_;
   runtime::Timer timeout_;
   Lifetime alive_;

@@ -83,6 +83,8 @@ void WriteOperation::choose_way() {
   plan_ = std::move(*plan);
   parts_.replica.expect(plan_.key.token);
   if (plan_.refusal) return refuse(*plan_.refusal, true);
+  // At `any`, this node may have to date the write in a hint.
+  if (plan_.level.kind == Level::Kind::Any && waits_at_clock_gate()) return;
   const bool can_mint = plan_.self && !own_trouble_;
   // It tries that once: the next plan has it mint.
   is_lagging_ = can_mint && !has_lagged_ && lags_here();
@@ -122,12 +124,16 @@ void WriteOperation::mint_here() {
   owner_write_->start();
 }
 
+bool WriteOperation::waits_at_clock_gate() {
+  return needs_clock_gate(plan_, write_.request) &&
+         clock_gate_.holds(
+             parts_.world, ClockGate::terms_of(plan_, write_.request, pass_on_ == PassOn::No),
+             alive_, [this] { choose_way(); },
+             [this](Error error) { refuse(std::move(error), true); });
+}
+
 bool WriteOperation::waits_for_clocks() {
-  if (needs_clock_gate(plan_, write_.request) &&
-      clock_gate_.holds(
-          parts_.world, plan_.required, write_.request.deadline, alive_, [this] { choose_way(); },
-          [this](Error error) { refuse(std::move(error), true); }))
-    return true;
+  if (waits_at_clock_gate()) return true;
   if (!write_.request.uses_expiry()) return false;
   if (is_usable(parts_.world.cluster_time(), plan_, write_.request)) return false;
   if (!clock_wait_.pauses_again(parts_.world.loop.now(), write_.request.deadline)) return false;

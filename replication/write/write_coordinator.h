@@ -38,6 +38,7 @@ class WriteOperation {
   void on_declined(Error error);
   bool lags_here() const;
   void mint_here();
+  bool waits_at_clock_gate();
   bool waits_for_clocks();
   void read_for_touch();
   void on_touch_read(ReadReply&& read);

@@ -28,11 +28,18 @@ void Node::freeze() {
   loop_.frozen_at_ = world_.now();
 }
 
+Duration Node::frozen_for(Instant since) const {
+  Duration sum{0};
+  for (auto at = standstills_.lower_bound(since); at != standstills_.end(); ++at) sum += at->second;
+  return sum;
+}
+
 void Node::thaw() {
   if (!std::exchange(loop_.frozen_at_, std::nullopt)) return;
   thawed_at_ = world_.now();
   const Duration away = world_.now() - paused_at_;
   paused_at_ = world_.now();
+  standstills_[world_.now()] += away;
   loop_.drift_.delay(away);
   loop_.frozen_for_ += away;
   loop_.wall_skew_ -= away;

@@ -107,6 +107,8 @@ class Node {
   void freeze();
   bool frozen() const { return loop_.frozen_at_.has_value(); }
   bool frozen_since(Instant then) const { return frozen() || thawed_at_ >= then; }
+  // The whole length of the standstills that have ended since then.
+  Duration frozen_for(Instant since) const;
   // At any time from then on.
   bool paused_since(Instant then) const { return paused_ || (resumed_at_ && *resumed_at_ >= then); }
   std::optional<Instant> resumed_at() const { return resumed_at_; }  // the last time
@@ -123,6 +125,7 @@ class Node {
   bool off_ = false;
   Instant paused_at_{};
   std::optional<Instant> resumed_at_, thawed_at_;
+  std::map<Instant, Duration> standstills_;  // by their ends
   void thaw();
   void forget_events();
   std::map<std::pair<detail::EventKind, detail::EventKey>, detail::Event> held_;

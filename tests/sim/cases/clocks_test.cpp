@@ -1,4 +1,6 @@
 // Whole nodes whose samples of the other clocks have become untrue without their knowledge.
+#include <array>
+
 #include "tests/sim/cases/timed_keys.h"
 
 namespace parley::sim {
@@ -6,20 +8,40 @@ namespace {
 
 constexpr Expiry kShortTtl = Expiry::after(15s);
 
-// Their next request is the first thing that they hear of the world.
+// Their next request is the first thing that they hear of the world: no gossip reaches them, and
+// nothing that they ask by themselves is answered. They have noticed which connections are closed,
+// so no failed first attempt tells them the time either.
 void stand_still(
     TimedKeys& cluster, std::string_view names, const std::function<void()>& meanwhile = [] {}) {
   cluster.pass(5s);
-  for (const char name : names) cluster[name].host().freeze();
-  cluster.pass(20s);
-  meanwhile();
   for (const char name : names) {
-    cluster[name].host().resume();
-    for (const char other : {'A', 'B', 'C', 'D', 'E'}) {
+    cluster[name].host().freeze();
+    for (const char other : std::string_view("ABCDEFG")) {
       cluster.world().cut_one_way(TimedKeys::address(other), TimedKeys::address(name),
                                   fake::Traffic::Datagrams);
     }
   }
+  cluster.pass(20s);
+  meanwhile();
+  cluster.is_lost = [names, earlier = cluster.is_lost](const TimedKeys::Request& request) {
+    using enum runtime::Verb;
+    constexpr std::array kOfClients = {Clock,         StoreCopy,        ReadCopy, StoreHint,
+                                       CoordinatePut, CoordinateExpiry, Lead};
+    return (earlier && earlier(request)) || (names.find(request.from) != names.npos &&
+                                             std::ranges::count(kOfClients, request.verb) == 0);
+  };
+  for (const char name : names) cluster[name].host().resume();
+  cluster.pass(100ms);
+}
+
+void set_delay(TimedKeys& cluster, Duration one_way) {
+  cluster.world().set_latency(one_way, one_way);
+}
+
+Duration time_of_put(TimedKeys& cluster, const std::string& key, Expiry expiry) {
+  const Instant begun = cluster.world().now();
+  REQUIRE(cluster.put('A', key, "value", expiry));
+  return cluster.world().now() - begun;
 }
 
 TEST_CASE("frozen machine: a TTL counts from the true time (put, touch and batch)") {
@@ -44,6 +66,119 @@ TEST_CASE("frozen machine: it does not confirm another one (two of a key's three
   cluster.heal();
   cluster.pass(5s);
   CHECK(cluster.read('A', key, "quorum") == (is_written ? "value" : "nothing"));
+}
+
+TEST_CASE("frozen machine: a TTL counts from the true time (levels that need no other node)") {
+  TimedKeys cluster("ABC", 3, false);
+  cluster.write_level = GENERATE("one", "any");
+  stand_still(cluster, "C");
+  REQUIRE(cluster.put('C', "key", "value", kShortTtl));
+  cluster.heal();
+  cluster.pass(5s);
+  CHECK(cluster.read('A', "key", "all") == "value");
+}
+
+TEST_CASE("frozen machine: it dates no hint by its late clock (the only owner is down)") {
+  TimedKeys cluster("ABC", 1, false);
+  const std::string key = cluster.key_of("A");
+  cluster.write_level = "any";
+  cluster.stop('A');
+  stand_still(cluster, "C");
+  CHECK_FALSE(cluster.put('C', key, "value", kShortTtl));
+  cluster.set_clocks("C", 0s);
+  CHECK(cluster.put('C', key, "value", kShortTtl));
+}
+
+TEST_CASE("frozen machine: it adds nothing to a counter that has expired meanwhile") {
+  TimedKeys cluster("ABC", 3, false);
+  REQUIRE_FALSE(cluster.door('C').apply("key", {Command{"ADD", "1000"}}).error);
+  REQUIRE(cluster.touch('C', "key", kShortTtl));
+  stand_still(cluster, "C");
+  REQUIRE_FALSE(cluster.door('C').apply("key", {Command{"ADD", "1"}}, {}, "one").error);
+  cluster.heal();
+  cluster.pass(5s);
+  CHECK(cluster.read('A', "key", "all") == "1");
+}
+
+TEST_CASE("frozen machine: no minority confirms itself (all three owners, of seven members)") {
+  TimedKeys cluster("ABCDEFG", 3, false);
+  // The neighbours by id are asked first.
+  const auto layout = cluster['A'].layout();
+  std::map<NodeId, char> by_id;
+  for (const auto& one : layout->members)
+    by_id[one.record.node] = TimedKeys::name_at(one.record.address);
+  std::string frozen, others;
+  for (const auto& [node, name] : by_id) (frozen.size() < 3 ? frozen : others) += name;
+  const std::string key = cluster.key_of(frozen);
+  set_delay(cluster, 1ms);
+  REQUIRE(cluster.put(frozen[0], key, "value", kShortTtl));
+  stand_still(cluster, frozen);
+  CHECK_FALSE(cluster.put(frozen[0], key, "value", kShortTtl));
+  cluster.set_clocks(frozen, 0s);
+  cluster.heal();
+  cluster.pass(5s);
+  CHECK(cluster.put(others[0], key, "value", kShortTtl));
+}
+
+TEST_CASE("frozen machine: it stamps no forwarded write whose time ran out meanwhile") {
+  TimedKeys cluster("ABC", 1, true);
+  const std::string key = cluster.key_of("C");
+  cluster.write_level = GENERATE("one", "quorum");
+  REQUIRE(cluster.put('A', key, "first"));
+  cluster['C'].host().freeze();
+  REQUIRE_FALSE(cluster.put('A', key, "late"));
+  cluster.pass(GENERATE(2s, 20s));
+  cluster['C'].host().resume();
+  cluster.set_clocks("C", 0s);
+  cluster.pass(5s);
+  CHECK(cluster.read('A', key, "one") == "first");
+}
+
+TEST_CASE("clock check: it costs one round trip, and a question to each of a majority") {
+  const std::string members = GENERATE("ABC", "ABCDEFG");
+  TimedKeys cluster(members, 3, false);
+  const std::string key = cluster.key_of("A");
+  set_delay(cluster, 5ms);
+  time_of_put(cluster, key, kShortTtl);
+  std::size_t questions = 0;
+  cluster.is_lost = [&questions](const auto& request) {
+    if (request.verb == runtime::Verb::Clock) ++questions;
+    return false;
+  };
+  for (const char* level : {"one", "quorum"}) {
+    cluster.write_level = level;
+    cluster.pass(1s);
+    questions = 0;
+    const auto plain_ms = to_millis(time_of_put(cluster, key, {}));
+    CHECK(questions == 0);
+    cluster.pass(1s);
+    const auto timed_ms = to_millis(time_of_put(cluster, key, kShortTtl));
+    CAPTURE(members, level, plain_ms, timed_ms, questions);
+    CHECK((timed_ms - plain_ms < 15 && questions <= members.size() / 2 + 2));
+  }
+}
+
+TEST_CASE("clock check: writes at one wait only once for members that have fallen silent") {
+  TimedKeys cluster("ABC", 3, false);
+  cluster.write_level = "one";
+  time_of_put(cluster, "key", kShortTtl);
+  GENERATE(false, true) ? cluster.cut_off('A') : cluster.kill("BC");
+  CHECK(time_of_put(cluster, "key", kShortTtl) < 300ms);
+  for (int i = 0; i < 30; ++i) {
+    cluster.pass(500ms);
+    CHECK(time_of_put(cluster, std::to_string(i), kShortTtl) < 50ms);
+  }
+}
+
+TEST_CASE("clock check: writes at one do not wait for distant members (a short timeout)") {
+  TimedKeys cluster("ABC", 3, false, {{"replication.clock_check_timeout", GENERATE("0s", "50ms")}});
+  cluster.write_level = "one";
+  set_delay(cluster, 40ms);
+  for (int i = 0; i < 2; ++i) {
+    time_of_put(cluster, "key", kShortTtl);
+    cluster.pass(500ms);
+  }
+  CHECK(time_of_put(cluster, "key", kShortTtl) < 100ms);  // 80 ms are the client's
 }
 
 TEST_CASE("frozen machine: it refuses a TTL (it has the only copy)") {
@@ -75,9 +210,12 @@ TEST_CASE("frozen machine: the last writer wins (also with only one other node l
 TEST_CASE("frozen machine: a lease has its full length (it leads the key)") {
   TimedKeys cluster("ABC", 3, false);
   const std::string key = cluster.key_of("C", "AB");
-  REQUIRE_FALSE(cluster.door('C').apply(key, {{"LOCK", "first", "1"}}).error);
+  // A leader that has to prepare hears the clocks anyway. This one can propose at once.
+  REQUIRE_FALSE(cluster.door('C').apply(key, {{"LOCK", "first", "4900"}}).error);
   stand_still(cluster, "C");
-  REQUIRE_FALSE(cluster.door('C').apply(key, {{"LOCK", "second", "15000"}}).error);
+  // With an op-id of the library's, the client's time would give the late clock away.
+  const OpId op = cluster.door('C').mint_op();
+  REQUIRE_FALSE(cluster.door('C').apply(key, {{"LOCK", "second", "15000"}}, op).error);
   cluster.kill("C");
   CHECK(cluster.door('A').apply(key, {{"LOCK", "third", "15000"}}).error.value_or(Error{}).code ==
         ErrorCode::ConditionFailed);
@@ -94,6 +232,7 @@ TEST_CASE("frozen machine: what it truncates stays in the trash for the full tim
   TimedKeys cluster("ABC", 3, false, {{"membership.trash_time", "15s"}});
   REQUIRE(cluster.put('C', "key", "value"));
   stand_still(cluster, "C");
+  cluster.is_lost = nullptr;
   const auto fill = [](auto& request) { request.setName("default"); };
   cluster.door('C').core().run(client::admin_call(
       client::admin_ask(&client::AdminClient::truncateKeyspaceRequest, fill, client::kReadNothing),

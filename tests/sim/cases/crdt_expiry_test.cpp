@@ -86,19 +86,55 @@ struct ExpiringCrdt {
 
 TEST_CASE("CRDT expiry: a change survives concurrent updates (a healthy cluster)") {
   ExpiringCrdt crdt(GENERATE(ValueType::Counter, ValueType::CrdtSet));
+  // The update begins at each step of the change, and before it. So in some rounds each has read
+  // the value before the other one writes.
+  constexpr Duration kHop = 5ms;
+  crdt.cluster.world().set_latency(kHop, kHop);
   for (const Expiry later : {Expiry::never(), Expiry::after(1h), Expiry::after(1s)}) {
-    CAPTURE(later.millis);
     const bool shortens = later == Expiry::after(1s);
-    crdt.key += "x";
-    crdt.create(Expiry::after(shortens ? 3600s : 1s));
-    for (const char at : {'B', 'C'}) {
-      client::run_apply(crdt.cluster.door(at).core(), crdt.key, {crdt.addition(at - 'A')}, {},
-                        Door::kTimeout, [](const auto&) {});
+    std::vector<std::string> keys;
+    for (int hops = 0; hops <= 8; ++hops) {
+      keys.push_back(crdt.key += "x");
+      crdt.create(Expiry::after(shortens ? 3600s : 1s));
+      auto& loop = crdt.cluster.world().node(Door::kAddress).loop();
+      loop.start_timer(loop.now() + hops * kHop, [&crdt, key = crdt.key] {
+        client::run_apply(crdt.cluster.door('C').core(), key, {crdt.addition(1)}, {},
+                          Door::kTimeout, [](const auto&) {});
+      });
+      crdt.cluster.pass(4 * kHop);
+      crdt.expire('A', later, "quorum");
     }
-    crdt.expire('A', later, "quorum");
     crdt.cluster.pass(2s);
-    CHECK(crdt.sum() == (shortens ? 0 : 1003));
+    for (const std::string& key : keys) {
+      CAPTURE(later.millis, key);
+      crdt.key = key;
+      CHECK(crdt.sum() == (shortens ? 0 : 1001));
+    }
   }
+}
+
+TEST_CASE("CRDT expiry: a change at a minority outlasts more rewrites than that of a plain key") {
+  ExpiringCrdt crdt;
+  DirectedCluster& cluster = crdt.cluster;
+  const int lifetimes = GENERATE(1, 16, 17);
+  crdt.set_default_ttl(1s);
+  crdt.add('C', 1000, "all");
+  REQUIRE(cluster.write('C', "plain", "all"));
+  cluster.cut_off('C');
+  for (const char* key : {"plain", "key"}) {
+    crdt.key = key;
+    crdt.expire('C', Expiry::never(), "one");
+  }
+  Door& door = cluster.door('A');
+  for (int i = 0; i < lifetimes; ++i) {
+    cluster.pass(1100ms);
+    crdt.add('A', 1, "quorum");
+    const Bytes context = door.read("plain", "quorum").context;
+    REQUIRE_FALSE(door.write({"plain", "next", context}, "quorum", door.mint_op()).error);
+  }
+  crdt.heal();
+  CHECK(cluster.read('A', "plain", "all") == "nothing");
+  CHECK(crdt.sum() == (lifetimes <= 16 ? 1000 + lifetimes : 0));
 }
 
 TEST_CASE("CRDT expiry: an update keeps what it wrongly takes for expired") {

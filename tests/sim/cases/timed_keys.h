@@ -16,7 +16,9 @@ class TimedKeys : public DirectedCluster {
             REQUIRE(node.config().set_option(name, value).ok());
         }) {}
 
-  // These three go at quorum, and say whether they were acknowledged.
+  std::string write_level = "quorum";  // of puts and touches
+
+  // These three say whether they were acknowledged.
   bool put(char at, const std::string& key, const Bytes& value, Expiry expiry = {}) {
     return is_ok([&](auto done) {
       door(at).core().run(client::write_call({key, value, {}}, with(at, expiry), kTimeout, done));
@@ -63,7 +65,7 @@ class TimedKeys : public DirectedCluster {
   static constexpr Duration kTimeout = Door::kTimeout;
 
   client::WriteOptions with(char at, Expiry expiry) {
-    return {"quorum", {}, false, door(at).mint_op(), "default", {}, false, expiry};
+    return {write_level, {}, false, door(at).mint_op(), "default", {}, false, expiry};
   }
   template <typename Call>
   bool is_ok(const Call& call) {

@@ -411,8 +411,10 @@ bool Scene::was_passed_on(const WriteRecord& write, const std::string& minter) c
   const SimClient& client = *clients[write.client];
   if (client.host().paused_since(write.begun)) return false;
   return !client.may_ask(minter) && std::all_of(nodes.begin(), nodes.end(), [&](const auto& node) {
-    // A machine that stood still cannot tell how long a request has waited for it.
-    if (node->name() == minter && node->host().frozen_since(write.begun)) return false;
+    // A machine that stood still cannot tell how long a request has waited for it. That
+    // excuses the length of the standstill, and no more.
+    const Duration excused = node->host().frozen_for(write.begun);
+    if (node->name() == minter && world.now() <= write.deadline + excused + 1500ms) return false;
     return !client.may_ask(node->address()) || !node->host().paused_since(write.begun);
   });
 }
