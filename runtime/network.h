@@ -36,6 +36,13 @@ class Connection {
   virtual std::shared_ptr<LoginState> login_state() const { return nullptr; }
   // It has closed because one end does not accept the other's secret, or the lack of one.
   virtual bool was_refused() const { return false; }
+
+  // These two serve a MeteredNetwork (metered_network.h).
+  // Frees spare room in its buffers, and returns the memory that it takes beside unsent bytes.
+  virtual std::size_t trim() { return 0; }
+  // The function does the same for its user, and adds the unsent bytes. It leaves out what another
+  // limit counts. It is called only between turns, and as long as the connection lives.
+  virtual void count_buffers(const std::function<std::size_t()>&) {}
 };
 
 // Destroying it stops listening.

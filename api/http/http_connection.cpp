@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/http/body_stream.h"
+#include "api/http/request_body.h"
 
 namespace parley::api {
 namespace {
@@ -44,6 +45,16 @@ Guest HttpConnection::as_guest(std::uint64_t id, Instant now) const {
   return {id, host_, quiet_since_, busy, has_asked_ || !world_.limits.newcomers_stay};
 }
 
+std::size_t HttpConnection::buffer_bytes() const {
+  constexpr std::size_t kBodyPieceBytes = 16_KiB, kGzipBytes = 64_KiB;
+  std::size_t bytes = in_.capacity();
+  if (has_request_)
+    bytes += head_bytes_ + head_.target.size() + headers_.size() * 2 * sizeof(kj::StringPtr);
+  if (awaits_body_)
+    bytes += kBodyPieceBytes + (content_coding(headers_) == ContentCoding::Gzip ? kGzipBytes : 0);
+  return bytes;
+}
+
 // If this is cancelled, `in_` is of no further use. Its request has then not ended, and is the
 // last.
 kj::Promise<void> HttpConnection::receive(std::size_t max_bytes) {
@@ -68,6 +79,7 @@ kj::Promise<void> HttpConnection::within(Duration timeout, kj::Promise<void> ste
 kj::Promise<void> HttpConnection::await_request() {
   in_.erase(0, in_.find_first_not_of("\r\n"));
   if (!in_.empty()) return kj::READY_NOW;
+  if (in_.capacity() > 2 * kHeadReadBytes) in_.shrink_to_fit();
   return receive(kHeadReadBytes).then([this] { return await_request(); });
 }
 
@@ -77,6 +89,7 @@ kj::Promise<void> HttpConnection::read_head(std::size_t searched) {
     head_.error.emplace();  // TLS or another port's protocol, which would never end a head
   } else if (size > 0) {
     head_ = read_request_head(ByteView(in_).substr(0, size), headers_);
+    head_bytes_ = size;
     in_.erase(0, size);
   } else if (in_.size() >= kMaxHeadBytes) {
     head_.error = HeadError{in_.find('\n') == in_.npos ? 414U : 431U,

@@ -31,6 +31,8 @@ class HttpConnection final : private kj::AsyncInputStream {
   // Ends when the connection is to be closed. Destroy the promise before the connection.
   kj::Promise<void> serve();
   Guest as_guest(std::uint64_t id, Instant now) const;
+  // Of the request, apart from the body that the site keeps.
+  std::size_t buffer_bytes() const;
 
  private:
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t min, std::size_t max) override;
@@ -53,6 +55,7 @@ class HttpConnection final : private kj::AsyncInputStream {
   Bytes in_;  // received, and not yet taken
   kj::HttpHeaders headers_;
   RequestHead head_;
+  std::size_t head_bytes_ = 0;
   BodyFraming body_{0};
   Instant quiet_since_;    // or since when less than a piece of a body has come
   std::size_t piece_ = 0;  // what has come of that piece

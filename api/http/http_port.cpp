@@ -70,9 +70,11 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
     stream_limits.capnp_frames = false;
     stream_limits.buffered_bytes_most = 128_KiB;
     stream_limits.write_stall_most = limits_.request_timeout;
+    runtime::Connection& wire = *connection;
     auto http = std::make_unique<HttpConnection>(
         HttpConnection::World{site_, limits_, timer_, clock_, requests_},
         runtime::kj_stream(std::move(connection), stream_limits), host, login);
+    wire.count_buffers([&user = *http] { return user.buffer_bytes(); });
     auto served = http->serve()
                       .then([this, id] { forget(id); },
                             [this, id](kj::Exception&& exception) {

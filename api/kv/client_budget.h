@@ -18,6 +18,12 @@ struct ClientBudget {
         coding(loop) {}
 
   std::size_t held_bytes() const { return bytes->held + pages.held_bytes(); }
+  // Connections have a quarter of the limit to themselves, and what requests and answers leave of
+  // the limit and the ports' reserves.
+  std::size_t room_for_connections() const {
+    const std::size_t with_reserves = bytes->max + bytes->max / 2;
+    return bytes->max / 4 + with_reserves - std::min(with_reserves, bytes->held);
+  }
 
   const std::shared_ptr<SharedBytes> bytes;
   runtime::Throttle receiving;  // the rest of large messages, while memory is short

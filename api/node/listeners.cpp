@@ -9,7 +9,9 @@ namespace parley::api {
 
 Status Listeners::open() {
   const NodeConfig& config = world_.config;
-  runtime::Network& network = world_.security.clients();
+  runtime::Network& network = network_.emplace(
+      world_.kv.loop, world_.security.clients(),
+      [this] { return world_.kv.budget->room_for_connections(); }, world_.log, world_.metrics);
   held_.emplace(world_.metrics, "client_held_bytes",
                 "Bytes of requests, unsent answers and pages of watches, on all ports.",
                 [this] { return static_cast<double>(world_.kv.budget->held_bytes()); });

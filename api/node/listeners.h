@@ -9,6 +9,7 @@
 #include "api/node/app_doors.h"
 #include "api/node/node_security.h"
 #include "api/server/listener/client_listener.h"
+#include "runtime/metered_network.h"
 
 namespace parley::api {
 
@@ -39,6 +40,7 @@ class Listeners {
 
   const World world_;
   std::optional<Gauge> held_;
+  std::optional<runtime::MeteredNetwork> network_;
   std::unique_ptr<ClientListener> clients_;
   std::unique_ptr<ConsoleService> console_;
   std::unique_ptr<HttpService> http_;

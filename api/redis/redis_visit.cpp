@@ -46,6 +46,19 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
   session_.on_messages = [this] { go_on(); };
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },
                          [this](const Error&) { end(); });
+  connection_->count_buffers([this] { return uncounted_bytes(); });
+}
+
+// What is too small to have a ticket.
+std::size_t RedisVisit::uncounted_bytes() {
+  std::size_t bytes = reader_.trim();
+  if (next_) {
+    for (const Bytes& word : next_->words) bytes += sizeof word + word.size();
+  }
+  bytes -= std::min(bytes, partial_bytes_);
+  if (session_.transaction && !session_.transaction->room) bytes += session_.transaction->bytes;
+  return bytes + slots_.size() * sizeof(Slot) +
+         std::min(small_answer_bytes_ + connection_->unsent_bytes(), kSmallAnswer);
 }
 
 // A client in the middle of a large command is not idle, unless it sends only a trickle.

@@ -57,6 +57,7 @@ class RedisVisit {
   bool send_next_messages();
   void drop_subscriber(const Error& why);
   void watch_sending();
+  std::size_t uncounted_bytes();
   void watch_partial();
   void watch_transaction();
   void end();

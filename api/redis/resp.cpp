@@ -139,6 +139,11 @@ void RespReader::refuse(Error error) {
   let_go();
 }
 
+std::size_t RespReader::trim() {
+  if (in_.size() <= kTakenMost) in_.shrink_to_fit();
+  return at_ + kept_bytes() + command_.words.capacity() * sizeof(Bytes);
+}
+
 void RespReader::skip_bytes() {
   const std::size_t gone = std::min(in_.size() - at_, *word_);
   at_ += gone;

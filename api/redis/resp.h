@@ -31,6 +31,8 @@ class RespReader {
   void add(ByteView bytes) { in_.append(bytes); }
   // What is here of a command that is not whole.
   std::size_t kept_bytes() const { return in_.size() - at_ + (left_ > 0 ? bytes_ : 0); }
+  // Frees spare room, and returns the memory that it takes then.
+  std::size_t trim();
   // Of the command that is not whole nothing more is kept. Once all of it has come, next() gives it
   // with this refusal. Only while kept_bytes() is above kLineMost.
   void refuse(Error error);

@@ -86,6 +86,13 @@ class Stream final : public Flushable,
   }
 
   std::size_t unsent_bytes() const { return filling_.size() + writing_.size() - written_; }
+  // Large buffers are left to write(), since copying them again and again would take long.
+  std::size_t trim() {
+    if (writing_.size() - written_ <= kWriteBufferKept)
+      writing_.erase(0, std::exchange(written_, 0)).shrink_to_fit();
+    if (filling_.size() <= kWriteBufferKept) filling_.shrink_to_fit();
+    return kept_.size();
+  }
   const Endpoint& remote() const { return remote_; }
 
   void set_reading(bool on) {
@@ -240,6 +247,7 @@ class StreamConnection final : public Connection {
   }
   void send(Bytes bytes) override { stream_->send(std::move(bytes)); }
   std::size_t unsent_bytes() const override { return stream_->unsent_bytes(); }
+  std::size_t trim() override { return stream_->trim(); }
   void set_reading(bool on) override { stream_->set_reading(on); }
   Endpoint remote() const override { return stream_->remote(); }
 

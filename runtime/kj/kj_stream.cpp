@@ -60,6 +60,10 @@ class KjStream final : public kj::AsyncIoStream {
     }
     connection_->listen_to([this](ByteView bytes) { receive(bytes); },
                            [this](const Error& error) { peer_gone(error); });
+    connection_->count_buffers([this] {
+      const std::size_t unsent = std::min(connection_->unsent_bytes(), limits_.buffered_bytes_most);
+      return (is_input_metered_ ? 0 : received_.trim()) + (is_output_metered_ ? 0 : unsent);
+    });
     expect_message();
   }
   KJ_DISALLOW_COPY(KjStream);

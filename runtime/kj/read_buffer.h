@@ -17,6 +17,11 @@ class ReadBuffer {
 
   // The memory that it takes; 0 while that is no more than an idle one may keep.
   std::size_t extra_bytes() const { return bytes_.capacity() > kKeptBytes ? bytes_.capacity() : 0; }
+  // Frees spare room, and returns the memory that it takes then.
+  std::size_t trim() {
+    bytes_.shrink_to_fit();
+    return bytes_.size();
+  }
   // Where new bytes go.
   Bytes& tail() { return bytes_; }
   ByteView unseen() const { return ByteView(bytes_).substr(seen_); }

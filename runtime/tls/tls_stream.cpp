@@ -49,6 +49,11 @@ std::size_t TlsStream::unsent_bytes() const {
   return unsent_.size() + (wire_ ? wire_->unsent_bytes() : 0);
 }
 
+std::size_t TlsStream::trim() {
+  constexpr std::size_t kSessionBytes = 32_KiB;  // in OpenSSL, with half a record
+  return kSessionBytes + (wire_ ? wire_->trim() : 0);
+}
+
 void TlsStream::set_reading(bool on) {
   is_reading_ = on;
   if (wire_) wire_->set_reading(on);

@@ -39,6 +39,7 @@ class TlsStream final : public Connection {
                  std::function<void(const Error&)> on_closed) override;
   void send(Bytes bytes) override;
   std::size_t unsent_bytes() const override;
+  std::size_t trim() override;
   void set_reading(bool on) override;
   Endpoint remote() const override { return remote_; }
   LoginStatePtr login_state() const override { return login_state_; }

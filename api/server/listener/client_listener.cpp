@@ -268,6 +268,7 @@ bool ClientListener::take_place(std::uint64_t id, Activity& activity, const Endp
 void ClientListener::welcome(std::uint64_t id, std::unique_ptr<runtime::Connection> connection,
                              const std::shared_ptr<Activity>& activity) {
   accepted_.add();
+  connection->count_buffers([] { return 12_KiB; });  // the RPC library's state
   runtime::KjStreamLimits limits = limits_for(*connection, activity);
   limits.meter = std::make_shared<ConnectionMeter>(state_, [this, id, tell = limits.on_given_up] {
     tell({ErrorCode::NoAnswer, "it paused within a large message while memory was short"});
