@@ -109,6 +109,7 @@ set_tests_properties(process.purge_steady PROPERTIES RUN_SERIAL ON)
 set_tests_properties(process.memory PROPERTIES RUN_SERIAL ON)
 set_tests_properties(process.readme PROPERTIES TIMEOUT 900)  # it compiles a floor
 set_tests_properties(process.pages PROPERTIES TIMEOUT 900)  # it runs the whole manual
+set_tests_properties(process.kubernetes PROPERTIES TIMEOUT 900)
 # It compiles the client library.
 set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
 
@@ -304,4 +305,5 @@ set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_mai
 list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
+  process.kubernetes
   PROPERTIES LABELS slow)

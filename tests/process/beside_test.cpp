@@ -373,6 +373,11 @@ TEST_CASE("beside: a released cluster is secured in the restart that upgrades it
   CHECK(says(get.err, "needs TLS and a login"));
 }
 
+TEST_CASE("beside: the pods of a released manifest take the present one under load", "[beside]") {
+  const std::string released = released_programs();
+  if (!released.empty() && !is_before_layouts(released)) check_deployment("actions.py", "upgrade");
+}
+
 TEST_CASE("beside: a secured cluster is upgraded node by node, and keeps its users", "[beside]") {
   const std::string released = released_programs();
   if (released.empty() || is_before_layouts(released)) return;

@@ -1,4 +1,5 @@
 """As much of a container engine as the files need, made of namespaces and bind mounts."""
+
 import json
 import os
 import re
@@ -13,8 +14,14 @@ FILES = SOURCE / "tools/package/containers"
 
 
 def attempt(*command: object) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, text=True,
-                          capture_output=True, timeout=60, check=False)
+    return subprocess.run(
+        [str(word) for word in command],
+        stdin=subprocess.DEVNULL,
+        text=True,
+        capture_output=True,
+        timeout=60,
+        check=False,
+    )
 
 
 def run(*command: object) -> str:
@@ -36,14 +43,15 @@ def instruction(name: str) -> str:
     return arguments
 
 
-def prepare_host(programs: str) -> None:
+def prepare_host(programs: str, released: str = "") -> None:
     """Makes the network and the files that all containers share, in the working directory."""
-    assert os.getpid() == 1, "this needs namespaces of its own, as deploy_test.cpp makes them"
+    assert os.getpid() == 1, "this needs namespaces of its own, as deploy.h makes them"
     run("mount", "-t", "tmpfs", "none", "/run")
     run("ip", "link", "add", "switch", "up", "type", "bridge")
     run("ip", "address", "add", "10.74.0.254/24", "dev", "switch")
-    Path("bin").mkdir()
-    run("mount", "--bind", "-o", "ro", programs, "bin")
+    for folder, source in (("bin", programs), ("released", released or programs)):
+        Path(folder).mkdir()
+        run("mount", "--bind", "-o", "ro", source, folder)
     Path("etc").mkdir()
     Path("etc/nsswitch.conf").write_text("hosts: files\n")
     Path("etc/host.conf").write_text("multi on\n")
@@ -57,7 +65,9 @@ class Container:
         self.user, self.group = map(int, instruction("USER").split(":"))
         self.groups: list[int] = []
         self.entrypoint: list[str] = json.loads(instruction("ENTRYPOINT"))
-        self.variables = dict(word.split("=", 1) for word in shlex.split(instruction("ENV")))
+        self.variables = dict(
+            word.split("=", 1) for word in shlex.split(instruction("ENV"))
+        )
         self.log = Path(f"{name}.log").absolute()
         self.root = Path(f"{name}.root").absolute()
         self.root.mkdir()
@@ -66,18 +76,39 @@ class Container:
             if path.exists():
                 self.mount(path, str(path), "ro")
         self.mount(Path("bin"), "/programs", "ro")
+        self.mount(Path("released"), "/released", "ro")
         self.mount(Path("etc"), "/etc", "ro")
         run("ip", "netns", "add", name)
-        run("ip", "link", "add", name, "up", "master", "switch", "type", "veth",
-            "peer", "name", "eth0", "netns", name)
+        run(
+            "ip",
+            "link",
+            "add",
+            name,
+            "up",
+            "master",
+            "switch",
+            "type",
+            "veth",
+            "peer",
+            "name",
+            "eth0",
+            "netns",
+            name,
+        )
         for link in ("lo", "eth0"):
             run("ip", "-n", name, "link", "set", link, "up")
         self.move(host)
 
+    def unplug(self) -> None:
+        run("ip", "-n", self.name, "-4", "address", "flush", "dev", "eth0")
+
     def move(self, host: int) -> None:
         self.address = f"10.74.0.{host}"
-        run("ip", "-n", self.name, "-4", "address", "flush", "dev", "eth0")
-        run("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0")
+        self.unplug()
+        run("ip", "neighbour", "flush", "to", self.address)
+        run(
+            "ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0"
+        )
 
     def path(self, inside: str) -> Path:
         return self.root / inside.lstrip("/")
@@ -101,21 +132,47 @@ class Container:
     def enter(self) -> list[str]:
         """The words in front of a command that is to run inside."""
         assert self.user != 0
-        sanitizers = {name: text for name, text in os.environ.items() if "SAN_OPTIONS" in name}
+        sanitizers = {
+            name: text for name, text in os.environ.items() if "SAN_OPTIONS" in name
+        }
         variables = {"PATH": "/programs:/usr/bin", **sanitizers, **self.variables}
-        return ["nsenter", f"--net=/run/netns/{self.name}", "chroot", str(self.root),
-                "setpriv", f"--reuid={self.user}", f"--regid={self.group}",
-                "--groups=" + ",".join(map(str, [self.group, *self.groups])),
-                "--no-new-privs", "--bounding-set=-all",
-                "env", "-i", *(f"{name}={text}" for name, text in variables.items())]
+        return [
+            "nsenter",
+            f"--net=/run/netns/{self.name}",
+            "chroot",
+            str(self.root),
+            "setpriv",
+            f"--reuid={self.user}",
+            f"--regid={self.group}",
+            "--groups=" + ",".join(map(str, [self.group, *self.groups])),
+            "--no-new-privs",
+            "--bounding-set=-all",
+            "env",
+            "-i",
+            *(f"{name}={text}" for name, text in variables.items()),
+        ]
 
     def start(self, command: list[str]) -> None:
         run("mount", "-o", "remount,ro", self.root)
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                ["unshare", "--pid", "--fork", f"--mount-proc={self.root}/proc", "--uts",
-                 "sh", "-c", 'hostname "$0" && exec "$@"', self.name, *self.enter(), *command],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                [
+                    "unshare",
+                    "--pid",
+                    "--fork",
+                    f"--mount-proc={self.root}/proc",
+                    "--uts",
+                    "sh",
+                    "-c",
+                    'hostname "$0" && exec "$@"',
+                    self.name,
+                    *self.enter(),
+                    *command,
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
 
     def signal(self, number: int) -> None:
         parent = self.process.pid

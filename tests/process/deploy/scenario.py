@@ -1,12 +1,15 @@
 """scenario.py HEADING PROGRAMS SCRATCH: follows that section of docs/operate/containers.md."""
+
+import json
 import os
 import re
 import shlex
 import signal
 import sys
 from pathlib import Path
+from typing import Any
 
-from container import SOURCE, Container, attempt, prepare_host, run, wait_until
+from container import FILES, SOURCE, Container, attempt, prepare_host, run, wait_until
 from platforms import Compose, Kubernetes
 
 Platform = Compose | Kubernetes
@@ -14,13 +17,28 @@ OPERATOR = 1234  # the user of the host who types the commands
 
 
 def commands_under(heading: str) -> list[str]:
-    section = (SOURCE / "docs/operate/containers.md").read_text().split(f"\n## {heading}\n")[1]
+    section = (
+        (SOURCE / "docs/operate/containers.md")
+        .read_text()
+        .split(f"\n## {heading}\n")[1]
+    )
     return section.split("```sh\n")[1].split("```")[0].splitlines()
 
 
 def publish_names(platform: Platform) -> None:
-    Path("etc/hosts").write_text("".join(
-        f"{node.address} {name}\n" for node in platform.nodes for name in platform.names(node)))
+    Path("etc/hosts").write_text(
+        "".join(
+            f"{node.address} {name}\n"
+            for node in platform.nodes
+            for name in platform.names(node)
+        )
+    )
+
+
+def members(node: Container) -> list[dict[str, Any]]:
+    """The rows of its status; none if it does not answer."""
+    answer = attempt(*node.enter(), "parley", "status", "-o", "json").stdout
+    return json.loads(answer or "{}").get("nodes", [])
 
 
 def wait_for_cluster(platform: Platform) -> None:
@@ -28,13 +46,16 @@ def wait_for_cluster(platform: Platform) -> None:
         assert node.process.poll() is None, f"{node.name} has ended"
         if not platform.is_ready(node):
             return False
-        up = re.findall(r"^UN +(\S+)", attempt(*node.enter(), "parley", "status").stdout, re.M)
+        up = [row["address"] for row in members(node) if row["status"] == "UN"]
         return sorted(up) == [each.address for each in platform.nodes]
 
     for node in platform.nodes:
         wait_until(f"{node.name} is ready and sees all nodes", lambda: serves(node))
         assert platform.is_alive(node)
-        assert node.path(node.variables["PARLEYD_DATA_DIR"]).stat().st_mode & 0o777 == 0o700
+        assert (
+            node.path(node.variables["PARLEYD_DATA_DIR"]).stat().st_mode & 0o777
+            == 0o700
+        )
         assert "store.open_to_others" not in node.log.read_text()
 
 
@@ -44,12 +65,20 @@ def bring_up(platform: Platform) -> None:
     publish_names(platform)
     first, second, third = platform.nodes
     platform.start(first)
-    wait_until("a node is alive",
-               lambda: first.process.poll() is not None or platform.is_alive(first))
+    wait_until(
+        "a node is alive",
+        lambda: first.process.poll() is not None or platform.is_alive(first),
+    )
     assert not platform.is_ready(first)
     platform.start(second)
     platform.start(third)
     wait_for_cluster(platform)
+    names = {node.name for node in platform.nodes}
+    wait_until(
+        "all have their names",
+        lambda: {row.get("name") for row in members(first)} == names,
+    )
+    assert len({row["rack"] for row in members(first)}) == len(names)
 
 
 def follow(platform: Platform, operator: Container, line: str) -> None:
@@ -60,7 +89,9 @@ def follow(platform: Platform, operator: Container, line: str) -> None:
         output = run(*node.enter(), *shlex.split(match[2]))
         shell(operator, f"printf %s {shlex.quote(output)}{match[3]}")
     elif not platform.handles(line):
-        assert not line.startswith(("docker", "kubectl")), f"nothing stands in for: {line}"
+        assert not line.startswith(
+            ("docker", "kubectl")
+        ), f"nothing stands in for: {line}"
         shell(operator, line)
 
 
@@ -116,7 +147,10 @@ def main(heading: str, programs: str, scratch: str) -> None:
     operator, client = Container("operator", 100), Container("client", 101)
     operator.user = operator.group = OPERATOR
     folder = operator.add_volume("/home", 0o777)
-    platform = Kubernetes(folder) if heading == "Kubernetes" else Compose(folder)
+    manifest = (FILES / "kubernetes.yaml").read_text()
+    platform = (
+        Kubernetes(folder, manifest) if heading == "Kubernetes" else Compose(folder)
+    )
     try:
         for line in commands_under(heading):
             follow(platform, operator, line)

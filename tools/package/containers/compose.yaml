@@ -4,7 +4,7 @@ name: parley
 x-node: &node
   image: parley
   pull_policy: never  # it is built from the Containerfile
-  environment:
+  environment: &environment
     PARLEYD_SEED: n1,n2,n3
     PARLEYD_SECRET_FILE: /run/secrets/parley.secret
     PARLEYD_TLS_NAME: parley
@@ -30,12 +30,15 @@ x-node: &node
 services:
   n1:
     <<: *node
+    environment: {<<: *environment, PARLEYD_NAME: n1, PARLEYD_RACK: r1}
     volumes: ["n1:/var/lib/parley"]
   n2:
     <<: *node
+    environment: {<<: *environment, PARLEYD_NAME: n2, PARLEYD_RACK: r2}
     volumes: ["n2:/var/lib/parley"]
   n3:
     <<: *node
+    environment: {<<: *environment, PARLEYD_NAME: n3, PARLEYD_RACK: r3}
     volumes: ["n3:/var/lib/parley"]
 
 volumes:

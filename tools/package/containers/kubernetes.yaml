@@ -46,6 +46,8 @@ spec:
   # The first node of a new cluster is not ready before the other seeds have answered.
   podManagementPolicy: Parallel
   minReadySeconds: 10
+  # With Delete, scaling down would erase the data of nodes that are still members.
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels: {app.kubernetes.io/name: parley}
   template:
@@ -71,10 +73,25 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app.kubernetes.io/name: parley}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: parley}
       containers:
         - name: parleyd
           image: registry.example/parley:VERSION  # where you have pushed the image
+          # The rack is the zone. A pod that is told none is a rack by itself, like its machine.
+          command: [sh, -c, 'PARLEYD_RACK=${ZONE:-$PARLEYD_RACK} exec parleyd "$@"', parleyd]
           env:
+            # By its name, a pod that has lost its volume takes its former place.
+            - name: PARLEYD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: PARLEYD_RACK
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: PARLEYD_ADVERTISE
@@ -101,12 +118,15 @@ spec:
             - {name: console, containerPort: 7402}
             - {name: redis, containerPort: 7403}
             - {name: api, containerPort: 7404}
-          # An hour, since a node does not answer while it salvages a damaged file.
+          # The Service goes on sending clients for a moment after a pod is deleted.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           startupProbe:
             httpGet: {path: /healthz, port: console}
             periodSeconds: 5
             timeoutSeconds: 3
-            failureThreshold: 720
+            failureThreshold: 120
           livenessProbe:
             httpGet: {path: /healthz, port: console}
             periodSeconds: 10
