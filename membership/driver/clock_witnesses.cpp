@@ -65,7 +65,8 @@ void ClockWitnesses::step() {
     }
     const bool has_min = waiter.number <= by_one || !waiter.request.needs_peer;
     const bool has_failed = now >= waiter.request.deadline || (!has_min && asked.empty());
-    if (has_failed || (has_min && !is_settling && has_waited)) {
+    const bool is_overdue = waiter.request.timeout && now >= waiter.impatient_at;
+    if (has_failed || (has_min && has_waited && (!is_settling || is_overdue))) {
       ended.emplace_back(std::exchange(waiter.request.done, nullptr), !has_failed);
     } else {
       next =

@@ -170,6 +170,17 @@ TEST_CASE("clock check: writes at one wait only once for members that have falle
   }
 }
 
+TEST_CASE("clock check: its timeout holds for writes at one (a clock jumps in a minority)") {
+  TimedKeys cluster("ABCDE", 3, false, {{"replication.clock_check_timeout", "50ms"}});
+  const std::string key = cluster.key_of("A");
+  cluster.write_level = "one";
+  time_of_put(cluster, key, kShortTtl);
+  cluster.pass(1s);
+  cluster.kill("CDE");
+  cluster.set_clocks("B", 60s);
+  CHECK(time_of_put(cluster, key, kShortTtl) < 200ms);
+}
+
 TEST_CASE("clock check: writes at one do not wait for distant members (a short timeout)") {
   TimedKeys cluster("ABC", 3, false, {{"replication.clock_check_timeout", GENERATE("0s", "50ms")}});
   cluster.write_level = "one";
