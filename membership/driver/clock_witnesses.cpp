@@ -1,12 +1,16 @@
 #include "membership/driver/clock_witnesses.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace parley::membership {
 namespace {
 
 constexpr std::size_t kSpareWitnesses = 2;
+// The majority is sought among so many members. Further ones are asked a few at a time, for the one
+// answer that a request may need.
+constexpr std::size_t kNearWitnesses = 2 * PeerClocks::kSamplesMost;
 // A node asks about one question in this time at most, unless it needs only a few answers.
 constexpr Duration kQuestionInterval = 250us;
 constexpr std::size_t kUnpacedWitnesses = 2;
@@ -100,7 +104,7 @@ std::uint64_t ClockWitnesses::answered_by_quick(const std::vector<const Witness*
                                                 Duration timeout) const {
   const Instant now = world_.loop.now();
   std::uint64_t number = last_number_;
-  for (const Witness* one : asked) {
+  for (const Witness* one : std::span(asked).first(std::min(asked.size(), kNearWitnesses))) {
     if (std::ranges::min(one->round_trips) < timeout &&
         now - one->silent_since.value_or(now) < timeout)
       number = std::min(number, one->answered);
@@ -130,7 +134,7 @@ std::vector<const ClockWitnesses::Witness*> ClockWitnesses::ask_enough(std::size
         next = std::min(next, due);
       }
     }
-    return prompt < wanted + kSpareWitnesses;
+    return prompt < (all.size() < kNearWitnesses ? wanted : kUnpacedWitnesses) + kSpareWitnesses;
   });
   return all;
 }
@@ -151,7 +155,8 @@ void ClockWitnesses::ask(const NodeRecord& peer, Witness& witness) {
       witness.silent_since.reset();
       witness.round_trips = {witness.round_trips[1], witness.ended - witness.asked};
     }
-    step();
+    // Failures come in crowds, and a step looks at every witness.
+    witness.has_failed ? step_soon() : step();
   };
   world_.rpc.call(peer.peer(), runtime::Verb::Clock, {}, kWitnessTimeout, alive_.guard(done));
 }
