@@ -1,7 +1,7 @@
 #include "api/node/node.h"
 
 #include "api/kv/background_queue.h"
-#include "api/kv/keyspace_editor.h"
+#include "api/node/administration.h"
 #include "api/node/changes/ring_changes.h"
 #include "api/node/earlier_place.h"
 #include "api/node/erasing_node.h"
@@ -16,13 +16,7 @@
 #include "api/node/self_description.h"
 #include "api/node/store_state_keeper.h"
 #include "api/pubsub/broker.h"
-#include "api/server/admin/cluster_admin_rows.h"
-#include "api/server/admin/cluster_admin_service.h"
 #include "api/server/admin/fault_desk.h"
-#include "api/server/admin/keyspace_admin.h"
-#include "api/server/admin/slot_sums.h"
-#include "api/server/admin/trash_service.h"
-#include "api/server/users/user_admin.h"
 #include "base/hash.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
@@ -80,7 +74,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
     security_.keys_changed();
     if (rpc_) rpc_->reconnect();
     if (refusal_watch_) refusal_watch_->set_secrets(config_.keys.secrets);
-    if (users_) users_->set_secrets(config_.keys.secrets);
+    if (users() != nullptr) users()->set_secrets(config_.keys.secrets);
   }
   membership::ViewPtr view() const override { return gossiper_ ? gossiper_->view() : nullptr; }
   membership::LayoutProposer* layouts() override {
@@ -100,7 +94,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   Status build();
   Status build_floors();
   Status build_purge();
-  Status build_users();
   Status build_face();
   void announce();
   KvWorld kv_world();
@@ -118,7 +111,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   }
   membership::ViewPtr serving_view() const { return view_if(has_valid_copies); }
   std::optional<Error> clock_trouble() const;
-  client::NodeInfo info() const;
+  UserService* users() const { return admin_ ? admin_->users() : nullptr; }
   void drain(Instant until, std::function<void()> done);
 
   const NodeConfig& config_;
@@ -162,13 +155,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
   std::unique_ptr<EarlierPlace> earlier_;  // null: no other process can have this disk
   std::unique_ptr<RingChanges> change_;
-  std::unique_ptr<TrashService> trash_;
-  std::unique_ptr<kv::KeyspaceEditor> editor_;
-  std::unique_ptr<UserService> users_;  // null, as is the next: there is no secret
-  std::unique_ptr<UserAdmin> user_admin_;
-  std::unique_ptr<SlotSumService> slot_sums_;
-  std::unique_ptr<KeyspaceAdmin> keyspaces_;
-  std::unique_ptr<ClusterAdminService> admin_;
+  std::unique_ptr<Administration> admin_;
   std::unique_ptr<pubsub::Broker> broker_;
   std::unique_ptr<kv::BackgroundQueue> background_;
   std::unique_ptr<Listeners> listeners_;
@@ -212,9 +199,8 @@ void WiredNode::begin() {
 }
 
 Status WiredNode::build() {
-  for (auto step : {&WiredNode::build_floors, &WiredNode::build_users, &WiredNode::build_face}) {
-    if (Status built = (this->*step)(); !built) return built;
-  }
+  if (Status built = build_floors(); !built) return built;
+  if (Status built = build_face(); !built) return built;
   // A member that cannot mint yet would refuse its first writes: join the others only after.
   replication_->when_ready([this] {
     // To the others a process that was paused or cut off looks like one that crashed.
@@ -264,7 +250,7 @@ Status WiredNode::build_floors() {
   start.has_records = [this] {
     return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;
   };
-  start.has_new_rights = [this] { return users_ && users_->table().has_new_rights(); };
+  start.has_new_rights = [this] { return users() != nullptr && users()->table().has_new_rights(); };
   start.in_doubt = lifetime_.guard([this](Generation later) { next_life_.doubt(later); });
   start.writes_under_way = [this] {
     return replication_ && replication_->coordinator().writes_in_flight() > 0;
@@ -335,39 +321,21 @@ Status WiredNode::build_purge() {
   return Done{};
 }
 
-Status WiredNode::build_users() {
-  trash_ = std::make_unique<TrashService>(loop_, *rpc_, *store_, *repair_, *gossiper_, log_);
-  editor_ = std::make_unique<kv::KeyspaceEditor>(gossiper_->layouts(), *trash_, loop_,
-                                                 Random(random_.secret("databases")));
-  if (security_.authenticator() == nullptr) return Done{};
-  auto stored = UserService::stored_in(*store_);
-  if (!stored) return stored.error();
-  const auto current = [this] { return view(); };
-  users_ = std::make_unique<UserService>(
-      UserService::World{loop_, *rpc_, *store_, *security_.authenticator(), current,
-                         [this] { return identity_.rebuilding; }, [this] { announce(); },
-                         config_.insecure, log_},
-      config_.keys.secrets, std::move(*stored));
-  user_admin_ = std::make_unique<UserAdmin>(*users_, current, editor_.get());
-  return Done{};
-}
-
 Status WiredNode::build_face() {
-  keyspaces_ = std::make_unique<KeyspaceAdmin>(*gossiper_, *trash_, loop_,
-                                               Random(random_.secret("keyspaces")));
-  slot_sums_ = std::make_unique<SlotSumService>(
-      SlotSumService::World{loop_, *rpc_, *store_, *repair_, [this] { return serving_view(); }});
-  admin_ = std::make_unique<ClusterAdminService>(ClusterAdminWorld{
-      loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, *keyspaces_, *slot_sums_,
-      [this] { return info(); }, faults_.get(), change_->for_admin(), purge_.get(),
-      user_admin_.get(),
-      [this](const Endpoint& at) { return refusal_watch_->refusals().reason_of(at); }});
+  admin_ = std::make_unique<Administration>(
+      Administration::World{config_, identity_, begun_, loop_, *rpc_, *store_, *gossiper_,
+                            *replication_, *repair_, *purge_, change_->for_admin(), security_,
+                            refusal_watch_->refusals(), faults_.get(),
+                            [this] { return serving_view(); }, [this] { return not_ready(); },
+                            [this] { announce(); }, log_, metrics_},
+      random_);
+  if (Status started = admin_->start(); !started) return started;
   broker_ = std::make_unique<pubsub::Broker>(
       loop_, *rpc_, [this] { return view(); }, metrics_, config_.serve.max_client_bytes());
   background_ = std::make_unique<kv::BackgroundQueue>(
       loop_, replication_->coordinator(), config_.replication.in_flight_most(), metrics_);
   listeners_ = std::make_unique<Listeners>(
-      Listeners::World{config_, kv_world(), *admin_, security_, [this] { return view(); },
+      Listeners::World{config_, kv_world(), admin_->cluster(), security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});
   if (events_.opens_ports) events_.opens_ports();
   return listeners_->open();
@@ -380,7 +348,7 @@ KvWorld WiredNode::kv_world() {
           [this] { return view_if(takes_requests); },
           [this] { return not_ready().value_or("this node has failed"); },
           security_.authenticator(),
-          *editor_,
+          admin_->editor(),
           *broker_,
           *feed_,
           *background_,
@@ -404,7 +372,7 @@ Readiness WiredNode::readiness(const membership::ViewPtr& view) const {
   if (identity_.rebuilding) return Readiness::Rebuilds;
   if (gossiper_->may_run_twice()) return Readiness::MayRunTwice;
   if (change_->joins()) return Readiness::Joins;
-  return users_ && !users_->is_ready() ? Readiness::AwaitsUsers : Readiness::Ready;
+  return users() != nullptr && !users()->is_ready() ? Readiness::AwaitsUsers : Readiness::Ready;
 }
 
 std::optional<std::string> WiredNode::not_ready() const {
@@ -429,24 +397,12 @@ std::optional<std::string> WiredNode::not_ready() const {
   return awaits_majority(*gossiper_, loop_.now() - begun_, config_.membership.copy_patience());
 }
 
-client::NodeInfo WiredNode::info() const {
-  client::NodeInfo info = own_info(config_, identity_, view());
-  info.storage_id = to_text(replication_->replica().storage_id());
-  info.uptime_ms = static_cast<std::uint64_t>(to_millis(loop_.now() - begun_));
-  info.load_bytes = store_->bytes_on_disk();
-  for (const auto& [target, totals] : replication_->hints().totals()) info.hints += totals.hints;
-  info.ready = not_ready().value_or("ready");
-  security_.describe_certificate(info);
-  info.work = work_rows(metrics_);
-  return info;
-}
-
 void WiredNode::view_changed(const membership::ViewPtr& view) {
   if (view) feed_->view_changed(*view);
   if (view != nullptr) replication_->batches()->view_changed(*view);
   change_->view_changed();
   purge_->view_changed();
-  if (users_) users_->catch_up();
+  if (users() != nullptr) users()->catch_up();
   announce();
 }
 
@@ -492,7 +448,7 @@ void WiredNode::drain(Instant until, std::function<void()> done) {
   gossiper_->leave(kGoodbyePatience, [this, done = std::move(done)] {
     // The store writes all that it was given before it closes.
     keeper_.flush();
-    if (users_) users_->flush();
+    if (users() != nullptr) users()->flush();
     done();
   });
 }

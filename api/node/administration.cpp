@@ -1,0 +1,52 @@
+#include "api/node/administration.h"
+
+#include "api/node/self_description.h"
+#include "api/server/admin/cluster_admin_rows.h"
+
+namespace parley::api {
+
+Administration::Administration(World world, Random& random)
+    : world_(std::move(world)),
+      trash_(world_.loop, world_.rpc, world_.store, world_.repair, world_.gossiper, world_.log),
+      editor_(world_.gossiper.layouts(), trash_, world_.loop, Random(random.secret("databases"))),
+      slot_sums_({world_.loop, world_.rpc, world_.store, world_.repair, world_.serving_view}),
+      keyspaces_(world_.gossiper, trash_, world_.loop, Random(random.secret("keyspaces"))) {}
+
+Status Administration::start() {
+  if (Status started = start_users(); !started) return started;
+  cluster_ = std::make_unique<ClusterAdminService>(ClusterAdminWorld{
+      world_.loop, world_.rpc, world_.store, world_.gossiper, world_.replication, world_.repair,
+      keyspaces_, slot_sums_, [this] { return info(); }, world_.faults, world_.ring, &world_.purge,
+      user_admin_.get(), [this](const Endpoint& at) { return world_.refusals.reason_of(at); }});
+  return Done{};
+}
+
+Status Administration::start_users() {
+  auth::Authenticator* authenticator = world_.security.authenticator();
+  if (authenticator == nullptr) return Done{};
+  auto stored = UserService::stored_in(world_.store);
+  if (!stored) return stored.error();
+  const auto view = [this] { return world_.gossiper.view(); };
+  users_ = std::make_unique<UserService>(
+      UserService::World{world_.loop, world_.rpc, world_.store, *authenticator, view,
+                         [this] { return world_.identity.rebuilding; }, world_.users_ready,
+                         world_.config.insecure, world_.log},
+      world_.config.keys.secrets, std::move(*stored));
+  user_admin_ = std::make_unique<UserAdmin>(*users_, view, &editor_);
+  return Done{};
+}
+
+client::NodeInfo Administration::info() const {
+  client::NodeInfo info = own_info(world_.config, world_.identity, world_.gossiper.view());
+  info.storage_id = to_text(world_.replication.replica().storage_id());
+  info.uptime_ms = static_cast<std::uint64_t>(to_millis(world_.loop.now() - world_.begun));
+  info.load_bytes = world_.store.bytes_on_disk();
+  for (const auto& [target, totals] : world_.replication.hints().totals())
+    info.hints += totals.hints;
+  info.ready = world_.not_ready().value_or("ready");
+  world_.security.describe_certificate(info);
+  info.work = work_rows(world_.metrics);
+  return info;
+}
+
+}  // namespace parley::api

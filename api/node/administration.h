@@ -1,0 +1,70 @@
+// Administration: the services that administer keyspaces, users and the cluster, wired together,
+// and what they tell operators of this node. It stands on the floors, and outlives the listeners.
+// Loop thread only.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "api/kv/keyspace_editor.h"
+#include "api/node/node_identity.h"
+#include "api/node/node_security.h"
+#include "api/node/peer_refusals.h"
+#include "api/server/admin/cluster_admin_service.h"
+#include "api/server/admin/keyspace_admin.h"
+#include "api/server/admin/slot_sums.h"
+#include "api/server/admin/trash_service.h"
+#include "api/server/users/user_admin.h"
+
+namespace parley::api {
+
+class Administration {
+ public:
+  struct World {
+    const NodeConfig& config;
+    const NodeIdentity& identity;
+    Instant begun;
+    runtime::Loop& loop;
+    runtime::Rpc& rpc;
+    storage::Store& store;
+    membership::Gossiper& gossiper;
+    replication::Replication& replication;
+    repair::Repair& repair;
+    repair::Purge& purge;
+    RingWorld ring;
+    const NodeSecurity& security;
+    const PeerRefusals& refusals;
+    FaultDesk* faults;  // null: not allowed
+    std::function<membership::ViewPtr()> serving_view;
+    std::function<std::optional<std::string>()> not_ready;
+    std::function<void()> users_ready;
+    Logger log;
+    MetricRegistry& metrics;
+  };
+  Administration(World world, Random& random);
+
+  // Fails if the stored users cannot be read. cluster() needs its success.
+  Status start();
+
+  ClusterAdmin& cluster() { return *cluster_; }
+  kv::KeyspaceEditor& editor() { return editor_; }
+  // Null without a secret.
+  UserService* users() const { return users_.get(); }
+
+ private:
+  Status start_users();
+  client::NodeInfo info() const;
+
+  const World world_;
+  TrashService trash_;
+  kv::KeyspaceEditor editor_;
+  std::unique_ptr<UserService> users_;
+  std::unique_ptr<UserAdmin> user_admin_;
+  SlotSumService slot_sums_;
+  KeyspaceAdmin keyspaces_;
+  std::unique_ptr<ClusterAdminService> cluster_;
+};
+
+}  // namespace parley::api
