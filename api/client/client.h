@@ -181,12 +181,14 @@ class Client {
   // Another factor begins a change, which has ended when `later_factor` is 0 again. The earlier
   // factor aborts it. NotReady: another change is under way.
   Result<KeyspaceInfo> alter_keyspace(std::string name, KeyspaceSettings settings);
-  // The next four are never sent again once an attempt may have been carried out. `erased` gets the
-  // earlier truncations that may have held keys, and were erased from the trash to make room.
-  Result<KeyspaceInfo> truncate_keyspace(std::string name,
-                                         std::vector<KeyspaceInfo>* erased = nullptr);
+  // The next six are never sent again once an attempt may have been carried out.
+  Result<KeyspaceInfo> truncate_keyspace(std::string name);
   // Moves it to the trash, for a day.
-  Status drop_keyspace(std::string name, std::vector<KeyspaceInfo>* erased = nullptr);
+  Status drop_keyspace(std::string name);
+  // These two do the same, and `erased` gets the earlier truncations that may have held keys, and
+  // were erased from the trash to make room.
+  Result<KeyspaceInfo> truncate_and_report(std::string name, std::vector<KeyspaceInfo>& erased);
+  Status drop_and_report(std::string name, std::vector<KeyspaceInfo>& erased);
   // Takes the newest of that name out of the trash, but empty truncations last. An empty `new_name`
   // keeps the name.
   Result<KeyspaceInfo> undrop_keyspace(std::string name, std::string new_name = "");

@@ -198,23 +198,33 @@ Result<KeyspaceInfo> Client::alter_keyspace(std::string name, KeyspaceSettings s
                         Purpose::Change, kNoHedging);
 }
 
-Result<KeyspaceInfo> Client::truncate_keyspace(std::string name,
-                                               std::vector<KeyspaceInfo>* erased) {
+Result<KeyspaceInfo> Client::truncate_keyspace(std::string name) {
+  std::vector<KeyspaceInfo> erased;
+  return truncate_and_report(std::move(name), erased);
+}
+
+Result<KeyspaceInfo> Client::truncate_and_report(std::string name,
+                                                 std::vector<KeyspaceInfo>& erased) {
   const auto read = [](auto in) { return std::pair(kReadKeyspace(in), kReadErased(in)); };
   auto answer = thread_->admin(
       admin_ask(&AdminClient::truncateKeyspaceRequest, name_param(std::move(name)), read),
       Purpose::ChangeOnce, kNoHedging);
   if (!answer) return answer.error();
-  if (erased != nullptr) *erased = std::move(answer->second);
+  erased = std::move(answer->second);
   return std::move(answer->first);
 }
 
-Status Client::drop_keyspace(std::string name, std::vector<KeyspaceInfo>* erased) {
+Status Client::drop_keyspace(std::string name) {
+  std::vector<KeyspaceInfo> erased;
+  return drop_and_report(std::move(name), erased);
+}
+
+Status Client::drop_and_report(std::string name, std::vector<KeyspaceInfo>& erased) {
   auto answer = thread_->admin(
       admin_ask(&AdminClient::dropKeyspaceRequest, name_param(std::move(name)), kReadErased),
       Purpose::ChangeOnce, kNoHedging);
   if (!answer) return answer.error();
-  if (erased != nullptr) *erased = std::move(*answer);
+  erased = std::move(*answer);
   return Done{};
 }
 

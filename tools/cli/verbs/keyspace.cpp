@@ -256,7 +256,7 @@ ExitCode keyspace_alter(client::Client& client, const CommandLine& line, const A
 
 ExitCode keyspace_truncate(client::Client& client, const CommandLine& line) {
   std::vector<KeyspaceInfo> erased;
-  const auto emptied = client.truncate_keyspace(line.keyspace, &erased);
+  const auto emptied = client.truncate_and_report(line.keyspace, erased);
   if (!emptied) return fail_edit(line, emptied.error());
   if (const auto list = client.keyspaces()) {
     const bool is_kept = std::ranges::any_of(list->trash, [&line](const KeyspaceInfo& one) {
@@ -272,7 +272,7 @@ ExitCode keyspace_truncate(client::Client& client, const CommandLine& line) {
 
 ExitCode keyspace_drop(client::Client& client, const CommandLine& line) {
   std::vector<KeyspaceInfo> erased;
-  const Status dropped = client.drop_keyspace(line.keyspace, &erased);
+  const Status dropped = client.drop_and_report(line.keyspace, erased);
   if (!dropped) return fail_edit(line, dropped.error());
   print_note("to get it back from the trash: parley keyspace undrop " + line.keyspace);
   line.contexts->forget_keyspace(line.keyspace);
