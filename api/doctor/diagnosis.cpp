@@ -18,6 +18,7 @@ struct RuleRow {
 // Monitoring relies on these ids: never rename one. Findings are listed in this order.
 constexpr RuleRow kRules[] = {
     {"no_cluster", kCritical, no_cluster},
+    {"layout_forked", kCritical, layout_forked},
     {"majority_down", kCritical, majority_down},
     {"keys_unavailable", kCritical, keys_unavailable},
     {"level_too_high", kCritical, level_too_high},

@@ -21,6 +21,7 @@ struct Facts {
   client::RingChange change;
   std::vector<client::KeyspaceInfo> live_keyspaces;
   std::shared_ptr<const ring::Ring> ring;
+  std::string forked_with = {};  // the id of a member that has another layout of the same number
 };
 
 // Copies what a node says of itself into a StatusRow, or into the message that leads to one.

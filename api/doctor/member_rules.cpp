@@ -38,6 +38,20 @@ Found no_cluster(const Cluster& cluster) {
           {self}};
 }
 
+Found layout_forked(const Cluster& cluster) {
+  const std::string& id = cluster.facts.forked_with;
+  if (id.empty()) return {};
+  const Member* member = cluster.find(id);
+  const std::string self = name_or_address(cluster.facts.self);
+  const std::string other = member != nullptr ? cluster.label(*member) : id;
+  return {self + " and " + other +
+              " have different layouts of one number, so changes are refused and requests may miss "
+              "writes",
+          "Stop the nodes that ran on old copies of their disks, and replace them. Keep their "
+          "directories for an export.",
+          {self, other}};
+}
+
 Found majority_down(const Cluster& cluster) {
   std::size_t all = 0;
   std::vector<std::string> down;

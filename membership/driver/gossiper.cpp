@@ -76,6 +76,7 @@ class GossiperDriver final : public Gossiper {
   void refresh_clocks(Instant since) override { clocks_.refresh(since); }
   void suspect_evidence(const NodeId& node) override { swim_driver_.suspect_evidence(node); }
   LayoutProposer& layouts() override { return layouts_; }
+  std::optional<NodeId> forked_with() const override { return layouts_.forked_with(); }
   ConsentSteps& consent() override { return consent_; }
   void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                        std::function<void(Result<KeyspaceRecord>)> done) override {

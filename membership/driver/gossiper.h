@@ -112,6 +112,8 @@ class Gossiper {
   virtual bool accepts_writes() const = 0;
   // Its proposals fail, and say why, until the cluster has a layout.
   virtual LayoutProposer& layouts() = 0;
+  // The member that has lately shown another layout of the same version.
+  virtual std::optional<NodeId> forked_with() const = 0;
 
   virtual void observe(MembershipObserver* observer) = 0;  // any number; before start()
   virtual std::vector<GossipRow> gossip() const = 0;

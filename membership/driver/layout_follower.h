@@ -36,6 +36,7 @@ class LayoutFollower final : public LayoutProposer {
   void compare(const NodeId& member, const LayoutNews& theirs) {
     voter_.hear(member, theirs.brief());
   }
+  std::optional<NodeId> forked_with() const { return voter_.forked_with(); }
 
  private:
   void learn(const LayoutPtr& layout);

@@ -36,6 +36,10 @@ Status Voter::check_ready() const {
                    "of their disks, and replace them"};
 }
 
+std::optional<NodeId> Voter::forked_with() const {
+  return world_.loop.now() < forked_until_ ? std::optional(forked_with_) : std::nullopt;
+}
+
 bool Voter::has_forgotten() const {
   const auto view = world_.view();
   return view != nullptr && view->layout != nullptr && !view->layout_names_disk;

@@ -1,6 +1,8 @@
 // Voter: answers the two phases of Paxos (paxos.h), and stores the layouts that were chosen.
 #pragma once
 
+#include <optional>
+
 #include "base/lifetime.h"
 #include "membership/layout/layout_codec.h"
 #include "membership/layout/world.h"
@@ -20,6 +22,8 @@ class Voter {
 
   // Why this node neither votes nor proposes now.
   Status check_ready() const;
+  // The member that has lately shown another layout of the same version.
+  std::optional<NodeId> forked_with() const;
   // The layout names another disk for this member.
   bool has_forgotten() const;
   // It has voted, and has not heard what was chosen.

@@ -15,6 +15,7 @@ doctor::Facts ClusterAdminService::own_facts() {
   facts.gossip = gossip();
   if (const auto view = world_.gossiper.view()) facts.ring = view->ring;
   if (auto list = world_.keyspaces.list()) facts.live_keyspaces = std::move(list->keyspaces);
+  if (const auto other = world_.gossiper.forked_with()) facts.forked_with = to_text(*other);
   return facts;
 }
 

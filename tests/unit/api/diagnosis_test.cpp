@@ -122,6 +122,8 @@ TEST_CASE("diagnosis: members that are away", "[api][doctor]") {
          p.at(1).status = "UJ";
          p.at(2).status = "DN";
        }},
+      {"critical layout_forked", "pod-0 and pod-2 have different layouts",
+       [](Patient& p) { p.forked_with = p.at(2).node; }},
       {"critical no_cluster", "yet: it waits for a seed",
        [](Patient& p) {
          p.status = {};
