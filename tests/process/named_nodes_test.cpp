@@ -25,6 +25,8 @@ TEST_CASE("named nodes: commands take names, and an empty node the place of its 
   CHECK(ok({"info"}).at("name") == "n2");
   const Json& id = rows.at(2).at("node");
   CHECK(ok({"weight", "DB", "32"}).at("node") == id);
+  const auto plan = cluster.cli(0, {"weight", "db", "32"});
+  CHECK((plan.out + plan.err).find("parley weight --yes db 32") != std::string::npos);
   CHECK(cluster.cli(0, {"decommission", "db2"}).exit_code == 2);
   ok({"fault", "slow-disk", "n2", "1ms"});  // not the second row
   CHECK(ok({"status"}).at("nodes").at(0).at("faults") == 1);

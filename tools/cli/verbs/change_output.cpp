@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "api/json/listed_json.h"
+#include "membership/layout/names.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli {
@@ -177,7 +178,9 @@ std::string to_type(const ChangeArgs& args, const char* flag, const RingPlan& pl
   std::string out = std::string("parley ") + args.way.verb + " " + flag;
   for (const std::string& node : args.lost) out += " " + node;
   for (const std::string& rack : args.racks) out += " " + rack;
-  if (args.lost.empty() && !args.is_of_racks()) out += " " + plan.address;
+  // A name is kept, since its address may be another member's by the time that this is typed.
+  if (args.lost.empty() && !args.is_of_racks())
+    out += " " + (membership::check_node_name(args.node).ok() ? args.node : plan.address);
   if (args.vnodes > 0) out += " " + std::to_string(args.vnodes);
   if (!args.rack.empty()) out += " " + args.rack;
   return begins && !plan.ring.empty() ? out + " --ring " + plan.ring : out;
