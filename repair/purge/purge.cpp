@@ -209,7 +209,9 @@ void Purge::on_old_disk(const Round& round) {
   if (verdict.what == OldDiskVerdict::What::Wait) return look_later();
   if (round.view->layout != nullptr && !knows_disk_) return look_later();
   if (verdict.keeps_some()) {
+    const bool has_room = world_.store.room().free_bytes > world_.store.bytes_on_disk();
     world_.log.warn("purge.old_disk_kept", {{"not_whole", verdict.because_of},
+                                            {"has_room", has_room},
                                             {"only_copy_of", verdict.keyspace},
                                             {"keyspaces", kept_names(*round.view, verdict)}});
   }

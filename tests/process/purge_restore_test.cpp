@@ -74,6 +74,9 @@ void check_old_disk_warning(LocalCluster& cluster) {
   CHECK(says(cluster.cli(0, {"status"}).err,
              "has kept a disk from before a purge: deleted keys may return"));
   CHECK(metric_of_all(cluster, "parley_purge_old_disk_kept ") > 0);
+  std::string logs;
+  for (std::size_t node = 0; node < cluster.size(); ++node) logs += cluster.log(node);
+  for (const char* field : {"not_whole", "has_room", "only_copy_of"}) CHECK(says(logs, field));
 }
 
 TEST_CASE("purge: an older disk is set aside and can be exported, and deletes stay deleted") {
