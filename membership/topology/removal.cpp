@@ -78,8 +78,7 @@ Status check_other_removals(const View& view, const Layout& layout,
     } else if (record.ring.is_removed()) {
       all.push_back(record.node);
       const Member* seen = view.find(record.node);
-      if (seen != nullptr && seen->record.ring.status == ring::RingStatus::Removing)
-        planned.push_back(record.node);
+      if (seen != nullptr && seen->record.ring.is_removed()) planned.push_back(record.node);
     }
   }
   if (is_repeated || all == lost) return Done{};

@@ -191,7 +191,10 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
                                       std::uint64_t bytes_on_disk) {
   const std::size_t factor = factor_of(view);
   const std::vector<NodeId> removed = removed_beside(view, leavers);
+  const bool are_lost = !view.is_up(leavers.front());  // several can be removed
   auto records = records_with(view, leavers, true);
+  // Another removal takes a hand-over back, so the copies of those nodes count as lost again.
+  if (are_lost && view.layout != nullptr) set_status(records, removed, RingStatus::Removing);
   const Ring at_first = shelf_.get(records);
   set_status(records, removed, RingStatus::Left);
   const Ring before = shelf_.get(records);
@@ -209,7 +212,6 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   count_copies(plan, *before, *after, view);
   plan.racks = racks;
   plan.racks_after = racks_after;
-  const bool are_lost = !view.is_up(leavers.front());  // several can be removed
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     if (has(leavers, record.node)) continue;

@@ -7,11 +7,11 @@ namespace {
 
 using client::RingWord;
 
-// D and E are down, and are the first two owners of `key`.
+// D and E are the first two owners of `key`.
 struct TwoLost {
-  explicit TwoLost(std::uint32_t factor) : cluster("ABCDE", factor) {
+  explicit TwoLost(std::uint32_t factor, std::string_view down = "DE") : cluster("ABCDE", factor) {
     REQUIRE(cluster.door('A').apply(key, {{"INCR"}}).outcome == client::Outcome::Ok);
-    cluster.kill("DE");
+    cluster.kill(down);
     cluster.pass(5s);
   }
   Result<client::RingPlan> order(RingWord word, std::string_view names,
@@ -62,6 +62,21 @@ TEST_CASE("two removals: the second tells of the lost majority (a copy of each k
   CHECK(test.order(RingWord::Remove, "D")->lost_most == 0);
   CHECK(test.order(RingWord::Remove, "E")->lost_most > 0);
   CHECK(test.cluster.settles("ABC"));
+}
+
+TEST_CASE("two removals: the second tells of the lost majority (the first hands over)") {
+  TwoLost test(3, "D");
+  DirectedCluster& cluster = test.cluster;
+  cluster.hold_hand_over();
+  REQUIRE(test.order(RingWord::Remove, "D").ok());
+  REQUIRE(cluster.comes_true([&] { return cluster.hands_over("ABCE"); }));
+  cluster.is_lost = [](const auto& request) { return request.verb == runtime::Verb::LayoutVote; };
+  cluster.kill("E");
+  cluster.pass(5s);
+  REQUIRE(cluster.status('A', 'D') == ring::RingStatus::Dropped);
+  const auto plan = test.order(RingWord::TellRemoval, "E");
+  CHECK(plan->obstacle.empty());
+  CHECK(plan->lost_most > 0);
 }
 
 TEST_CASE("two removals: only one begins (at two nodes at once, so neither plan has the loss)") {
