@@ -59,6 +59,15 @@ TEST_CASE("backup of fences: a generation has those of its time, and lowers none
   CHECK(at.ok("zcat b/*.fences.gz | wc -l") == "3\n");
 }
 
+TEST_CASE("backup of fences: the next holder passes them (the old clock was ahead)", "[backup]") {
+  const BackupSite from({.nodes = 1, .flags = {"--allow-faults"}}), to;
+  const std::string write = "parley lock a -- sh -c '$PARLEY put k v --fence $PARLEY_LOCK_TOKEN'";
+  from.ok("parley fault skew 1 1h; " + write + "; parley backup b");
+  to.ok("parley restore " + from.path("b"));
+  to.ends("parley put k stale --fence $(parley id)", 6);  // a number by the new clock
+  to.ok(write);
+}
+
 TEST_CASE("backup of fences: a damaged file is named, and read again", "[backup]") {
   const FencedSite at;
   at.ok("parley backup b; truncate -s 9 b/*.fences.gz");

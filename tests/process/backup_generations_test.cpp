@@ -57,6 +57,7 @@ TEST_CASE("backup: holds back the generation before a loss, and a restore names 
   CHECK(at.generations() == "3:21 6:6 8:5 9:5");
   at.ok("parley backup list b | grep '^6 .*held back for carts'");
   at.ends("parley restore b --missing", 0, "--generation 3 takes the older one");
+  at.ends("parley restore b --missing", 0, "lacks the keyspace: --generation 6 takes");
   at.ends("parley restore b -k carts", 2, "say --generation 6");
   CHECK(at.ok("parley restore b -k carts --generation 6; parley get c -k carts") == "v");
   at.ends("parley backup b --keep 4", 0, "removed as you asked");

@@ -74,6 +74,23 @@ TEST_CASE("restore: notices a truncation, and outlasts the node that it was give
   CHECK(at.ok("parley count -e $N1") == "200\n");
 }
 
+TEST_CASE("restore: says for whom it waits (a majority is down)", "[backup]") {
+  BackupSite at({.nodes = 3, .flags = {"--allow-faults"}});
+  at.fill(1, 200);
+  at.ok("parley backup b; parley keyspace truncate default");
+  const std::string commands = amid_restore(R"sh(touch stopped
+    until [ $(parley status | grep -c DN) = 2 ]; do sleep 0.1; done
+    kill -CONT $!
+    until grep -q "^waiting for the cluster.*$N2" said; do kill -0 $!; sleep 0.1; done)sh");
+  local::Process restore(at.script("exec 2>>said; " + commands), "", "");
+  REQUIRE(eventually(60s, [&] { return at.has_file("stopped"); }));
+  for (const std::size_t node : {1U, 2U}) at.kill9(node);
+  const auto code = restore.wait(60s);
+  const std::string said = at.ok("cat said");
+  CAPTURE(said);
+  CHECK(code == 0);
+}
+
 TEST_CASE("restore: a dry run changes nothing, and other settings are named", "[backup]") {
   const BackupSite from, to;
   from.fill(1, 3);
