@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kUnmeasuredTraffic = 4_MiB;
 constexpr std::size_t kIdleConnectionBytes = 8_KiB;  // its objects, on any port
+constexpr std::size_t kMaxIdleBytes = 56_KiB;        // with TLS and the buffers that it keeps
 
 }  // namespace
 
@@ -117,9 +118,14 @@ void MeteredNetwork::measure() {
   is_due_ = false;
   traffic_ = held_ = 0;
   for (Metered* one : connections_) held_ += one->measure();
-  const std::size_t max = max_bytes_();
+  std::size_t max = max_bytes_();
+  const auto is_spared = [this](const Metered* one) {
+    return spares_idle_ && one->bytes() <= kMaxIdleBytes;
+  };
+  for (const Metered* one : connections_) max += is_spared(one) ? one->bytes() : 0;
   if (held_ <= max) return;
   std::vector<Metered*> largest(connections_.begin(), connections_.end());
+  std::erase_if(largest, is_spared);
   std::ranges::stable_sort(largest, std::greater(), [](const Metered* one) {
     return std::pair(is_stranger(one->login_state()), one->bytes());
   });

@@ -25,6 +25,9 @@ class MeteredNetwork final : public Network {
                  MetricRegistry& metrics);
   ~MeteredNetwork() override;
 
+  // Connections that hold no more than idle ones stay open, so only their number bounds them.
+  void spare_idle() { spares_idle_ = true; }
+
   Result<std::unique_ptr<Listener>> listen(
       const Endpoint& at, std::function<void(std::unique_ptr<Connection>)> on_accept) override;
   void connect(const std::string& local_address, const Endpoint& to, Duration timeout,
@@ -50,7 +53,7 @@ class MeteredNetwork final : public Network {
   std::list<Metered*> connections_;  // the newest one first
   std::size_t held_ = 0;             // as last measured
   std::size_t traffic_ = 0;          // since then
-  bool is_due_ = false;
+  bool is_due_ = false, spares_idle_ = false;
   LogPause closings_;
   Counter closed_;
   const Gauge held_gauge_;

@@ -12,6 +12,11 @@ Status Listeners::open() {
   runtime::Network& network = network_.emplace(
       world_.kv.loop, world_.security.clients(),
       [this] { return world_.kv.budget->room_for_connections(); }, world_.log, world_.metrics);
+  // A number of connections that the operator has raised keeps its meaning.
+  if (const ServeOptions defaults;
+      config.serve.connections_most() > defaults.connections_most() ||
+      config.serve.api_connections_most() > defaults.api_connections_most())
+    network_->spare_idle();
   held_.emplace(world_.metrics, "client_held_bytes",
                 "Bytes of requests, unsent answers and pages of watches, on all ports.",
                 [this] { return static_cast<double>(world_.kv.budget->held_bytes()); });

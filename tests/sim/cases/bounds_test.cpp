@@ -93,5 +93,24 @@ TEST_CASE("connection buffers: the largest ones are closed at the limit (any por
   CHECK(cluster['A'].metrics().total("connection_buffer_bytes").value_or(1e9) < double{1_MiB});
 }
 
+TEST_CASE("connection buffers: idle ones stay open (as many as the operator has allowed)") {
+  constexpr std::size_t kConnections = 8000;
+  DirectedCluster cluster("A", 3, [](SimProcess& node) {
+    node.config().redis_port = 7403;
+    REQUIRE(node.config().serve.max_client_bytes.set(32_MiB).ok());
+    REQUIRE(node.config().serve.api_connections_most.set(std::size_t{kConnections}).ok());
+  });
+  std::deque<std::unique_ptr<runtime::Connection>> connections;
+  runtime::Network& network = cluster.world().node("127.0.9.1").network();
+  for (std::size_t i = 0; i < kConnections; ++i) {
+    network.connect("", {DirectedCluster::address('A'), 7403}, 1s, [&](auto made) {
+      if (made) connections.push_back(std::move(*made));
+    });
+  }
+  cluster.pass(1s);
+  CHECK(cluster.total('A', "connection_buffer_bytes") > double{56_MiB});
+  CHECK(cluster.total('A', "connections_evicted_total") == 0);
+}
+
 }  // namespace
 }  // namespace parley::sim
