@@ -69,6 +69,13 @@ struct PurgeOptions : OptionGroup {
                        {1s, 87600 * 3600s},
                        "A tombstone is kept at least this long. Give all nodes the same value; the "
                        "longest one applies."};
+  Option<bool> erase_old_disk{
+      *this,
+      "erase_old_disk",
+      false,
+      {false, true},
+      "A node whose disk is from before a purge, and has no room to set that data aside, erases it "
+      "instead of waiting for room. Writes that no other node has are then lost."};
 };
 
 }  // namespace parley::repair

@@ -1,6 +1,10 @@
 // ErasingNode: a life of a node whose file is from before a purge, and could not be set aside. It
-// opens no port, so nothing of that file is served or spread. It only erases, and begins again.
+// opens no port, so nothing of that file is served or spread. It waits for room, or erases the old
+// data if the operator allows that, and then begins again.
 #pragma once
+
+#include <algorithm>
+#include <optional>
 
 #include "api/node/node.h"
 #include "repair/purge/old_data_eraser.h"
@@ -14,19 +18,26 @@ class ErasingNode final : public Node {
     return state && state->sets_aside;
   }
 
-  ErasingNode(std::unique_ptr<storage::Store> store, runtime::Loop& loop, const Logger& log,
-              const NodeEvents& events)
-      : loop_(loop),
-        store_(std::move(store)),
-        eraser_(loop, *store_, *repair::PurgeState::of(*store_), log.on_floor("repair"),
-                [begin_again = events.begin_again] {
-                  begin_again({ErrorCode::NotReady, "the data from before a purge is erased"});
-                }) {}
+  ErasingNode(std::unique_ptr<storage::Store> store, bool may_erase, runtime::Loop& loop,
+              const Logger& log, const NodeEvents& events)
+      : loop_(loop), store_(std::move(store)), begin_again_(events.begin_again), timer_(loop) {
+    const repair::PurgeState purge = *repair::PurgeState::of(*store_);
+    if (may_erase || purge.erases_in_place) {
+      eraser_.emplace(loop, *store_, purge, log.on_floor("repair"), [this] {
+        begin_again_({ErrorCode::NotReady, "the data from before a purge is erased"});
+      });
+      return;
+    }
+    // The room that there is now has not been enough, whatever the file system says.
+    needed_bytes_ = std::max(store_->bytes_on_disk(), store_->room().free_bytes);
+    log.on_floor("repair").error("purge.old_disk_waits", {{"reason", state()}});
+    wait_for_room();
+  }
 
   void stop(std::function<void()> done) override { loop_.post(std::move(done)); }
-  std::optional<std::string> not_ready() const override { return eraser_.state(); }
+  std::optional<std::string> not_ready() const override { return state(); }
   void heed(const RingOrder&, std::function<void(Result<std::string>)> done) override {
-    done(Error{ErrorCode::NotReady, eraser_.state(), 500});
+    done(Error{ErrorCode::NotReady, state(), 500});
   }
   membership::ViewPtr view() const override { return nullptr; }
   membership::LayoutProposer* layouts() override { return nullptr; }
@@ -34,9 +45,26 @@ class ErasingNode final : public Node {
   FaultDesk* fault_desk() override { return nullptr; }
 
  private:
+  std::string state() const {
+    if (eraser_) return eraser_->state();
+    return "rebuilding: the disk is from before a purge, and needs " +
+           std::to_string(needed_bytes_ / 1_MiB + 1) +
+           " MiB free beyond its reserve to set that data aside; make room, or start with --set "
+           "purge.erase_old_disk=true, which loses the writes that no other node has";
+  }
+  void wait_for_room() {
+    timer_.after(1s, [this] {
+      if (store_->room().free_bytes <= needed_bytes_) return wait_for_room();
+      begin_again_({ErrorCode::NotReady, "the disk has room to set its old data aside"});
+    });
+  }
+
   runtime::Loop& loop_;
   const std::unique_ptr<storage::Store> store_;
-  repair::OldDataEraser eraser_;
+  const std::function<void(const Error&)> begin_again_;
+  std::optional<repair::OldDataEraser> eraser_;
+  std::uint64_t needed_bytes_ = 0;
+  runtime::Timer timer_;
 };
 
 }  // namespace parley::api

@@ -459,8 +459,10 @@ std::unique_ptr<Node> make_node(const NodeConfig& config, std::unique_ptr<storag
                                 runtime::Loop& loop, runtime::Network& network, runtime::KjPort& kj,
                                 Random random, Logger log, MetricRegistry& metrics,
                                 NodeEvents events, runtime::Resolver* resolver) {
-  if (ErasingNode::is_needed(*store))
-    return std::make_unique<ErasingNode>(std::move(store), loop, log, events);
+  if (ErasingNode::is_needed(*store)) {
+    return std::make_unique<ErasingNode>(std::move(store), config.purge.erase_old_disk(), loop, log,
+                                         events);
+  }
   return std::make_unique<WiredNode>(config, std::move(store), loop, network, kj, std::move(random),
                                      log, metrics, std::move(events), resolver);
 }

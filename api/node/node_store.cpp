@@ -74,7 +74,7 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
   if (!store) return store;
   auto purge = repair::PurgeState::of(**store);
   if (!purge || !purge->sets_aside) return store;
-  // The node will fetch as much again. Without room for both, it erases in place (erasing_node.h).
+  // The node will fetch as much again. Without room for both, it waits or erases (erasing_node.h).
   if (purge->erases_in_place || (*store)->room().free_bytes <= (*store)->bytes_on_disk())
     return store;
   store->reset();

@@ -120,6 +120,7 @@ TEST_CASE("snapshot: the node's own disk is taken for none (its boot's record ne
 struct BeforePurge {
   // It also has so many records and hints of 4 KiB, which are not deleted.
   explicit BeforePurge(int large = 0) : large_keys(large) {
+    REQUIRE(cluster['C'].config().purge.erase_old_disk.set(true).ok());
     edit([](auto& layout) {
       return create_keyspace(layout, "ks2", Random(1).id<KeyspaceId>(), {1});
     });
@@ -208,6 +209,21 @@ TEST_CASE("old disk: the same is kept (no room for a second copy)") {
   test.cluster.start("C");
   REQUIRE(test.cluster.settles("ABC"));
   CHECK_FALSE(test.is_set_aside());
+  test.check_values();
+}
+
+TEST_CASE("old disk: nothing is erased unasked, and it is set aside once there is room") {
+  BeforePurge test(150);
+  SimProcess& node = test.cluster['C'];
+  REQUIRE(node.config().purge.erase_old_disk.set(repair::PurgeOptions().erase_old_disk()).ok());
+  test.leave_free(4_MiB + 64_KiB);
+  node.start();
+  test.cluster.pass(30s);
+  CHECK(node.not_ready().value_or("").find("make room") != std::string::npos);
+  CHECK(test.cluster.read('A', "deleted", "quorum") == "nothing");
+  node.disk().capacity = SimDisk::kRoomy;
+  REQUIRE(test.cluster.settles("ABC"));
+  CHECK(test.is_set_aside());
   test.check_values();
 }
 
