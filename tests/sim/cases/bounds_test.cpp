@@ -108,8 +108,8 @@ TEST_CASE("connection buffers: idle ones stay open (as many as the operator has 
     });
   }
   cluster.pass(1s);
-  CHECK(cluster.total('A', "connection_buffer_bytes") > double{56_MiB});
-  CHECK(cluster.total('A', "connections_evicted_total") == 0);
+  CHECK(cluster['A'].metrics().total("connection_buffer_bytes").value_or(-1) > double{56_MiB});
+  CHECK(cluster['A'].metrics().total("connections_evicted_total").value_or(-1) == 0);
 }
 
 }  // namespace
