@@ -97,7 +97,9 @@ enum Right {
 }
 
 interface Parley {
-  keyValue @0 () -> (service :KeyValue) $right(none);
+  # `clockMs` is the node's monotonic clock modulo 2^32, for WriteOptions.sentAtMs. It holds for this
+  # connection, and is 0 only before version 0.4.
+  keyValue @0 () -> (service :KeyValue, clockMs :UInt32) $right(none);
   admin @1 () -> (service :Admin) $right(none);
   # Makes this connection that of the user who has the password. After a failure it stays as it was.
   login @2 (password :Text) -> (failure :Failure) $right(none);
@@ -458,6 +460,7 @@ struct Write {
   value @1 :Data;
   # For putMany only. In delete(), this field together with an opId makes an absent context count as
   # an empty one: that is how `parley` before version 0.4 deletes after a read that found nothing.
+  # So it does in putMany, if the client was built with a schema from before 0.4.
   isDelete @2 :Bool;
   # What this write replaces: the context that a read or a write of this very key returned. If it is
   # empty, the write replaces nothing. If it is absent, a put replaces nothing, and a delete all.
@@ -495,6 +498,11 @@ struct WriteOptions {
   # one attempt then replaces all. If the first one is `ok` after all, send it to that node once
   # more with this field, so that its replicas learn of the others. Nodes before 0.4 ignore it.
   retryAgeMs @9 :UInt32;
+  # For any attempt of a put or delete that you may send twice: when you sent it, at the latest, by
+  # the node's clock. That is the `clockMs` of a recent keyValue(), plus the time since you made
+  # that call, plus 0.5 % of this time and 3 ms. An attempt that is held up then displaces no later
+  # write. 0: it counts from its arrival. If you set this, check WriteResult.ageMs.
+  sentAtMs @10 :UInt32;
 }
 
 # As in WriteOptions.
@@ -529,6 +537,9 @@ struct WriteResult {
   hintHolders @7 :List(Text);  # addresses of nodes that keep this write for an absent replica
   trace @8 :List(TraceRow);    # if asked for: in the order in which it was sent, 128 rows at most
   found @9 :Bool;              # of expire: the key had a value
+  # The time since WriteOptions.sentAtMs, or 0 if that made no difference. If it is longer than you
+  # have waited, your clock has stood still: take an `ok` for `unknown`, and ask keyValue() again.
+  ageMs @10 :UInt32;
 }
 
 struct ReplicaReceipt {

@@ -65,7 +65,7 @@ void PeerClocks::heard(const runtime::ClockReading& reading, Instant now) {
   std::int32_t stood_still_ms = 0;  // at least
   const Sample* const last = find(reading.node);
   if (last != nullptr && last->monotonic && last->monotonic->generation == reading.generation) {
-    const auto gain = static_cast<std::int32_t>(reading.monotonic_ms - runtime::travelling_ms(now) -
+    const auto gain = static_cast<std::int32_t>(reading.monotonic_ms - travelling_ms(now) -
                                                 last->monotonic->max_lead_ms);
     if (gain > to_millis(kMinJump)) stood_still_ms = gain;
     // Releases before 0.4.0 tell their wall clock only in datagrams.
@@ -78,8 +78,7 @@ void PeerClocks::heard(const runtime::ClockReading& reading, Instant now) {
     if (sample.state != Sample::State::Sound) sample.at_zero.millis += stood_still_ms;
     if (sample.node == reading.node && sample.state == Sample::State::Sound &&
         now - reading.asked <= kRoundTripMost) {
-      sample.monotonic = {reading.generation,
-                          reading.monotonic_ms - runtime::travelling_ms(reading.asked),
+      sample.monotonic = {reading.generation, reading.monotonic_ms - travelling_ms(reading.asked),
                           sample.at_zero};
     } else if (sample.monotonic) {
       sample.monotonic->max_lead_ms += static_cast<std::uint32_t>(stood_still_ms);

@@ -1,12 +1,40 @@
 #include "replication/coordination.h"
 
 #include "base/collection.h"
+#include "base/send_time.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
 #include "replication/version/replaces_all.h"
 
 namespace parley::replication {
+namespace {
+
+// Returns by how many milliseconds the attempt is dated back. An unmarked one is dated later by the
+// tolerance, so that the usual write is stamped on arrival, and a pipeline keeps its order.
+std::int64_t backdate(const ReplicationWorld& world, const ReplicaPlan& plan,
+                      const AdmittedWrite& write, MintRequest& mint) {
+  if (!write.first_sent) return 0;
+  mint.first_sent = write.first_sent;
+  const bool is_retry = write.request.retry_age.has_value();
+  const Instant date = *write.first_sent + (is_retry ? Duration{} : kSendTimeTolerance);
+  const std::int64_t age = std::max<std::int64_t>(to_millis(world.loop.now() - date), 0);
+  if (age == 0 && !is_retry) return 0;
+  mint.backdated_to = date;
+  const runtime::PurgeNumbers& purge = world.rpc.fence().numbers();
+  const WallTime now = world.cluster_time().now;
+  // Stamps are lifted above the mark, and so above later writes. A purge that an operator asks for
+  // has its mark at the present, and shall not refuse every write that has waited in a queue.
+  constexpr std::int64_t kMinRefusedAgeMs = 200;
+  const bool stamps = plan.conflict_rule == membership::ConflictRule::LastWriterWins;
+  const bool is_old = age >= kMinRefusedAgeMs && now > purge.mark;
+  mint.may_be_purged =
+      (is_retry || is_old) && after_mark(now, purge.mark).millis - age <=
+                                  (stamps && is_old ? purge.mark : purge.horizon).millis;
+  return age;
+}
+
+}  // namespace
 
 const char* to_text(Outcome outcome) {
   switch (outcome) {
@@ -73,13 +101,12 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   MintRequest mint{plan.key, request.value, write.seen.vector, request.op, durability};
   const WallTime mark = world.rpc.fence().numbers().mark;
   const WallTime wall = world.loop.wall();
-  const std::int64_t age = request.retry_age ? to_millis(world.loop.now() - write.first_sent) : 0;
+  const std::int64_t age = backdate(world, plan, write, mint);
   mint.horizon = world.rpc.fence().numbers().horizon;
   mint.now = wall;
   if (request.retry_age) {
     mint.now = after_mark(world.cluster_time().now, mark);
-    mint.retry = Retry{write.first_sent, !needs_confirmation(plan, request),
-                       mint.now.millis - age <= mint.horizon.millis};
+    mint.retry = Retry{!needs_confirmation(plan, request)};
   }
   if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
     mint.last_writer = LastWriter{after_mark({wall.millis - age}, mark), write.seen.stamp};

@@ -91,7 +91,7 @@ struct AdmittedWrite {
   membership::ViewPtr view;  // that it was admitted with
   RequestTrace trace;
   std::shared_ptr<CrdtUpdate> update;  // as in MintRequest
-  Instant first_sent;                  // of a retry
+  std::optional<Instant> first_sent;   // as in MintRequest
 };
 
 // Whoever gets a reply may destroy the node at once. So `told` is taken out of its operation first,

@@ -133,7 +133,7 @@ struct CoordinatePutRequest {
   type @12 :UInt8;        # 0 string, 1 hash, 2 set
   replacesAll @13 :Bool;  # if the key is serial, whatever the context says
   retryAgeMs @14 :UInt32; # as in WriteOptions of api/parley.capnp
-  timeoutMs @15 :UInt32;  # lww: of the call when it was sent, which tells its age; 0: not told
+  timeoutMs @15 :UInt32;  # from when the attempt was sent until the deadline; 0: not told
 }
 
 struct CoordinatePutReply {
@@ -149,6 +149,7 @@ struct CoordinatePutReply {
   hintHolders @9 :List(Data);
   trace @10 :List(TraceRow);
   touched @11 :Touched;
+  ageMs @12 :UInt32;      # as in WriteResult of api/parley.capnp
 
   struct Touched {
     values @0 :UInt32;

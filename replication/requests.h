@@ -76,6 +76,8 @@ struct WriteRequest {
   bool replaces_all = false;
   bool is_serial = false;  // as that read found
   RetryAge retry_age = {};
+  // When this attempt left a sender that may send others, at the latest (base/send_time.h).
+  std::optional<Instant> sent = {};
 
   bool is_delete() const { return !value && touch == Touch::No; }
   bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }
@@ -92,6 +94,7 @@ struct WriteReply {
   std::vector<std::string> hint_holders;  // addresses
   std::vector<TraceRow> trace;            // if asked for: what had happened when this left
   std::optional<Touched> touched = {};    // on a serial key also what a delete found
+  std::uint32_t age_ms = 0;               // since WriteRequest::sent, if that may have mattered
 };
 
 struct ReadRequest {

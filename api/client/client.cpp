@@ -131,10 +131,11 @@ void Client::Thread::batch(std::vector<BatchWrite> writes, WriteOptions options,
     return answer_later(std::move(done), std::move(result));
   }
   const Duration limit = timeout(options.timeout);
-  on_thread([writes = std::move(writes), options = std::move(options), limit,
-             done = leaving(1, std::move(done))](ClientCore& core) mutable {
-    run_batch(core, std::move(writes), std::move(options), limit, std::move(done));
-  });
+  auto task = [options = std::move(options), done = leaving(1, std::move(done))](
+                  ClientCore& core, std::vector<BatchWrite>& all, Duration left) mutable {
+    run_batch(core, std::move(all), std::move(options), left, std::move(done));
+  };
+  in_order(std::move(writes), &BatchWrite::key, limit, std::move(task));
 }
 
 void Client::Thread::publish(Bytes channel, Bytes payload, WriteOptions options,
@@ -185,19 +186,20 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
     return answer_later(std::move(done), std::move(results));
   }
   const Duration most = timeout(options.timeout);
-  on_thread([this, items = std::move(items), options = std::move(options), most,
-             done = leaving(1, std::move(done))](ClientCore& core) mutable {
+  auto task = [this, options = std::move(options), done = leaving(1, std::move(done))](
+                  ClientCore& core, std::vector<PutItem>& all, Duration left) mutable {
     std::vector<OpId> ops;
-    ops.reserve(items.size());
-    for (PutItem& item : items) {
+    ops.reserve(all.size());
+    for (PutItem& item : all) {
       if (item.op.is_nil()) item.op = core.mint_op();
       ops.push_back(item.op);
     }
-    if (std::ranges::any_of(items, deletes_all))
-      return deleter_->put_batch(std::move(items), std::move(options), most, std::move(done));
-    batches_->add(
-        put_batch_of(std::move(items), std::move(ops), std::move(options), std::move(done)), most);
-  });
+    if (std::ranges::any_of(all, deletes_all))
+      return deleter_->put_batch(std::move(all), std::move(options), left, std::move(done));
+    batches_->add(put_batch_of(std::move(all), std::move(ops), std::move(options), std::move(done)),
+                  left);
+  };
+  in_order(std::move(items), &PutItem::key, most, std::move(task));
 }
 
 void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
@@ -216,10 +218,11 @@ void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
     return answer_later(std::move(done), std::move(results));
   }
   const Duration most = timeout(options.timeout);
-  on_thread([this, keys = std::move(keys), options = std::move(options), most,
-             done = leaving(1, std::move(done))](ClientCore&) mutable {
-    batches_->add(get_batch_of(std::move(keys), std::move(options), std::move(done)), most);
-  });
+  auto task = [this, options = std::move(options), done = leaving(1, std::move(done))](
+                  ClientCore&, std::vector<Bytes>& all, Duration left) mutable {
+    batches_->add(get_batch_of(std::move(all), std::move(options), std::move(done)), left);
+  };
+  in_order(std::move(keys), std::identity(), most, std::move(task));
 }
 
 Result<std::unique_ptr<Client>> Client::make(ClientOptions options) {

@@ -30,10 +30,8 @@ CallPlan::CallPlan(Purpose purpose, Instant start, Duration timeout, bool hedgin
 
 CallPlan::Step CallPlan::step(Instant now) {
   if (first_ok_ && !winner_) {
-    const bool has_time = now < deadline_ && !abandoned_;
-    if (has_time && !repeat_) return {What::Ask, now};
-    if (has_time && repeat_ && is_live(*repeat_)) return {What::Wait, deadline_};
-    winner_ = first_ok_;
+    if (!first_open(*first_ok_)) winner_ = first_ok_;
+    if (!winner_ && !repeat_ && now < deadline_ && !abandoned_) return {What::Ask, now};
   }
   if (!ending_) {
     const bool overdue = now >= deadline_;
@@ -52,7 +50,7 @@ CallPlan::Step CallPlan::step(Instant now) {
 }
 
 std::optional<Endpoint> CallPlan::pick(const std::vector<Endpoint>& order) const {
-  if (first_ok_) return attempts_[*first_ok_].endpoint;
+  if (first_ok_ && !repeat_) return attempts_[*first_ok_].endpoint;
   std::optional<Endpoint> again;
   for (const Endpoint& endpoint : order) {
     std::size_t begun = 0, broken = 0;
@@ -68,11 +66,11 @@ std::optional<Endpoint> CallPlan::pick(const std::vector<Endpoint>& order) const
 }
 
 bool CallPlan::goes_on(const std::vector<Endpoint>& order) const {
-  return !first_ok_ && !settled_ && alike_ < kAfterAlikeMost && pick(order).has_value();
+  return !settled_ && alike_ < kAfterAlikeMost && pick(order).has_value();
 }
 
 bool CallPlan::adds_load() const {
-  if (first_ok_) return false;
+  if (is_repeat_due()) return false;
   // The next attempt only takes the place of one that never left.
   if (!attempts_.empty() && attempts_.back().phase == Phase::NotSent) return false;
   return std::any_of(attempts_.begin(), attempts_.end(), [this](const Attempt& attempt) {
@@ -84,7 +82,7 @@ bool CallPlan::adds_load() const {
 }
 
 std::size_t CallPlan::begin(const Endpoint& endpoint, Instant now) {
-  if (first_ok_) repeat_ = attempts_.size();
+  if (is_repeat_due()) repeat_ = attempts_.size();
   attempts_.push_back({endpoint, Phase::Dialling, std::nullopt});
   begun_last_ = now;
   ask_ = false;
@@ -210,7 +208,7 @@ void CallPlan::end(Instant) {
     ending_->outcome = verdict.outcome;
     if (verdict.outcome != Outcome::Ok) ending_->error = verdict.error;
     ending_->attempt = winner_;
-    ending_->maybe_elsewhere = may_be_written || first_ok_.has_value();
+    ending_->maybe_elsewhere = may_be_written || (first_ok_ && first_ok_ != winner_);
   } else if (!ending_->connected) {
     if (abandoned_) refusals = "the client was closed";
     if (refusals.empty()) refusals = silence_error(ErrorCode::Unreachable).message;

@@ -10,7 +10,7 @@
 //
 // Attempts of a put or delete that follow an open one are marked as retries (base/retry_age.h). If
 // the unmarked one succeeds after that, its replicas know nothing of the others. So its node is
-// sent a retry too, and the `ok` waits for that.
+// sent a retry too, and only the `ok` of a marked attempt counts, unless all of them are refused.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +31,7 @@ struct Verdict {
   Outcome outcome = Outcome::Unknown;
   std::optional<Error> error;  // unless Ok
   bool is_decided = false;     // it holds for all attempts
+  std::uint32_t age_ms = 0;    // as in WriteResult of api/parley.capnp
 };
 
 class CallPlan {
@@ -94,7 +95,8 @@ class CallPlan {
   std::optional<std::size_t> retry_of(std::size_t attempt) const {
     return attempts_[attempt].retry_of;
   }
-  bool has_succeeded() const { return first_ok_.has_value(); }
+  // The next attempt is the retry at the node of the unmarked one.
+  bool is_repeat_due() const { return first_ok_ && !repeat_; }
   // How long a silent node is waited for before another is asked too.
   Duration patience() const { return patience_; }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/client/held_finishes.h"
+#include "api/client/node_clock.h"
 #include "api/client/stranger.h"
 #include "api/schema/client_codec.h"
 #include "base/check.h"
@@ -17,7 +18,7 @@ namespace parley::client {
 
 namespace {
 
-constexpr Duration kDialTimeout = 3s, kLoginAnswerTimeout = 10s;
+constexpr Duration kDialTimeout = 3s, kAnswerTimeout = 10s;
 constexpr Duration kBackOffLeast = 50ms, kBackOffMost = 1s;
 // A stopped node accepts connections too; what is sent to it may still be done.
 constexpr Duration kFirstWordMost = 100ms;
@@ -51,7 +52,6 @@ struct ClientConnection::Session {
     auto server = message.getRoot<capnp::rpc::twoparty::VatId>();
     server.setSide(capnp::rpc::twoparty::Side::SERVER);
     parley = kj::heap(rpc.bootstrap(server).castAs<api::schema::Parley>());
-    key_value = kj::heap(parley->keyValueRequest().send().getService());
   }
 
   kj::Own<kj::AsyncIoStream> stream;
@@ -60,7 +60,8 @@ struct ClientConnection::Session {
   kj::Own<api::schema::Parley::Client> parley;
   kj::Own<api::schema::KeyValue::Client> key_value;
   kj::Own<api::schema::Admin::Client> admin;  // asked for when first used
-  kj::Promise<void> watch = nullptr, login = nullptr;
+  kj::Promise<void> watch = nullptr, login = nullptr, clock_answer = nullptr;
+  NodeClock clock;
 };
 
 ClientConnection::ClientConnection(Endpoint endpoint, runtime::Loop& loop,
@@ -69,11 +70,13 @@ ClientConnection::ClientConnection(Endpoint endpoint, runtime::Loop& loop,
       loop_(loop),
       network_(network),
       login_(std::move(login)),
-      first_word_(loop) {}
+      first_word_(loop),
+      clock_timer_(loop) {}
 
 ClientConnection::~ClientConnection() = default;
 
-void ClientConnection::when_ready(std::function<void(Status)> ready) {
+void ClientConnection::when_ready(std::function<void(Status)> ready, bool needs_clock) {
+  needs_clock_ = needs_clock_ || needs_clock;
   waiting_.push_back(std::move(ready));
   if (first_word_.pending()) return;
   if (session_ != nullptr) {
@@ -81,7 +84,7 @@ void ClientConnection::when_ready(std::function<void(Status)> ready) {
       if (first_word_.pending()) return;
       // It may have broken since: then dial once more.
       if (session_ != nullptr)
-        tell_waiting(Done{});
+        release_waiting();
       else
         dial();
     }));
@@ -121,9 +124,9 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
       runtime::with_first_bytes(with_held_finishes(std::move(*result), loop_), std::move(look)));
   if (is_node_) {
     back_off_ = {};
-    return tell_waiting(Done{});
+    return release_waiting();
   }
-  first_word_.after(kFirstWordMost, [this] { tell_waiting(Done{}); });
+  first_word_.after(kFirstWordMost, [this] { release_waiting(); });
 }
 
 void ClientConnection::begin_session(std::unique_ptr<runtime::Connection> connection) {
@@ -135,6 +138,42 @@ void ClientConnection::begin_session(std::unique_ptr<runtime::Connection> connec
                         .then([session_ended]() mutable { session_ended(); },
                               [session_ended](kj::Exception&&) mutable { session_ended(); })
                         .eagerlyEvaluate(nullptr);
+  ask_clock();
+}
+
+void ClientConnection::ask_clock() {
+  session_->clock.asked(loop_.now());
+  auto call = session_->parley->keyValueRequest().send();
+  if (session_->key_value.get() == nullptr) session_->key_value = kj::heap(call.getService());
+  auto answered = [this, session = session_.get()](auto&& answer) {
+    if (session != session_.get()) return;
+    session->clock.answered(answer.getClockMs(), loop_.now(), loop_.wall());
+    // Later, since this promise cannot replace itself.
+    if (clock_timer_.pending()) clock_timer_.after(0s, [this] { release_waiting(); });
+  };
+  const auto ignore = [](kj::Exception&&) {};  // see broken()
+  session_->clock_answer = call.then(kj::mv(answered)).eagerlyEvaluate(ignore);
+}
+
+void ClientConnection::release_waiting() {
+  if (first_word_.pending()) return;
+  if (!needs_clock_) return tell_waiting(Done{});
+  const Instant now = loop_.now();
+  const WallTime wall = loop_.wall();
+  if (session_->clock.should_ask(now, wall)) ask_clock();
+  if (session_->clock.is_current(now, wall)) return tell_waiting(Done{});
+  if (clock_timer_.pending()) return;
+  clock_timer_.after(kAnswerTimeout, [this] {
+    refuse({ErrorCode::Unreachable, "it accepts but does not answer"});
+  });
+}
+
+std::uint32_t ClientConnection::date_write() {
+  return session_->clock.date_write(loop_.now(), loop_.wall());
+}
+
+void ClientConnection::forget_clock() {
+  if (session_ != nullptr) session_->clock.forget();
 }
 
 // Calls wait for the answer, so that it is certain that none was sent if TLS or the login fails.
@@ -157,7 +196,7 @@ void ClientConnection::log_in_again() {
 }
 
 void ClientConnection::send_login(const std::string& password, const std::string& second) {
-  first_word_.after(kLoginAnswerTimeout, [this] {
+  first_word_.after(kAnswerTimeout, [this] {
     login_failed({ErrorCode::Unreachable, "it did not answer the login"});
   });
   auto request = session_->parley->loginRequest();
@@ -171,13 +210,14 @@ void ClientConnection::send_login(const std::string& password, const std::string
     first_word_.cancel();
     if (failure) return login_failed(*failure);
     back_off_ = {};
-    tell_waiting(Done{});
+    release_waiting();
   };
   session_->login = request.send().then(kj::mv(answered)).eagerlyEvaluate([](kj::Exception&&) {
   });  // see broken()
 }
 
 void ClientConnection::login_failed(const Error& error) {
+  clock_timer_.cancel();
   broken();
   back_off_ = std::clamp(back_off_ * 2, kBackOffLeast, kBackOffMost);
   refuse(error);
@@ -186,11 +226,11 @@ void ClientConnection::login_failed(const Error& error) {
 void ClientConnection::heard(const std::optional<std::string>& stranger) {
   is_node_ = !stranger;
   if (stranger) back_off_ = kBackOffMost;
-  if (!first_word_.pending()) return;
+  if (!first_word_.pending() && !(stranger && clock_timer_.pending())) return;
   first_word_.cancel();
   if (stranger) return refuse({ErrorCode::Unreachable, *stranger});
   back_off_ = {};
-  tell_waiting(Done{});
+  release_waiting();
 }
 
 void ClientConnection::refuse(const Error& error) {
@@ -203,6 +243,8 @@ void ClientConnection::refuse(const Error& error) {
 }
 
 void ClientConnection::tell_waiting(const Status& status) {
+  needs_clock_ = false;
+  clock_timer_.cancel();
   for (auto& ready : std::exchange(waiting_, {})) ready(status);
 }
 
@@ -211,7 +253,10 @@ void ClientConnection::broken() {
   // ours until a later turn, or until this connection goes.
   dying_.push_back(std::move(session_));
   loop_.post(lifetime_.guard([this] { dying_.clear(); }));
-  if (!first_word_.pending()) return;
+  if (!first_word_.pending() && !clock_timer_.pending()) return;
+  clock_timer_.cancel();
+  // It may just have been old.
+  if (!first_word_.pending() && dying_.back()->clock.has_answered()) return dial();
   first_word_.cancel();
   back_off_ = std::clamp(back_off_ * 2, kBackOffLeast, kBackOffMost);
   refuse({ErrorCode::Unreachable,

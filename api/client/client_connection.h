@@ -28,7 +28,9 @@ class ClientConnection {
   // Exactly once, never inside the call, unless this is destroyed first. After an error nothing can
   // have been sent: it is Unreachable, or why the login was refused. A node that refused a moment
   // ago is not dialled again at once: the same error.
-  void when_ready(std::function<void(Status)> ready);
+  //
+  // `needs_clock`: it also waits until date_write() can tell a time, and so do the calls behind it.
+  void when_ready(std::function<void(Status)> ready, bool needs_clock = false);
   // True if a node has answered on a connection that still stands.
   bool is_open() const {
     return session_ != nullptr && !first_word_.pending() && (is_node_ || login_);
@@ -38,6 +40,9 @@ class ClientConnection {
   // Only in the turn in which when_ready() said yes.
   api::schema::KeyValue::Client key_value();
   api::schema::Admin::Client admin();
+  std::uint32_t date_write();  // as in NodeClock
+
+  void forget_clock();
 
   // A call was refused as Unauthenticated, as happens when the secret of the login is removed.
   void log_in_again();
@@ -53,6 +58,8 @@ class ClientConnection {
   void log_in(std::unique_ptr<runtime::Connection> wire);
   void send_login(const std::string& password, const std::string& second);
   void login_failed(const Error& error);
+  void ask_clock();
+  void release_waiting();
   void heard(const std::optional<std::string>& stranger);
   void refuse(const Error& error);
   void tell_waiting(const Status& status);
@@ -69,8 +76,10 @@ class ClientConnection {
   Duration back_off_{};
   Instant dial_not_before_{};
   Error last_error_;
-  bool is_node_ = false;       // it has spoken Cap'n Proto
-  runtime::Timer first_word_;  // while it, or the answer to the login, is awaited
+  bool is_node_ = false;        // it has spoken Cap'n Proto
+  runtime::Timer first_word_;   // while it, or the answer to the login, is awaited
+  bool needs_clock_ = false;    // one of `waiting_` does
+  runtime::Timer clock_timer_;  // while they wait for it
   std::string tls_failure_;
   Lifetime lifetime_;
 };

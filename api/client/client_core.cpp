@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/schema/client_codec.h"
+#include "base/send_time.h"
 
 namespace parley::client {
 
@@ -105,7 +106,7 @@ void ClientCore::ask(Running& running, Instant now) {
   bool is_hedge = false;
   for (std::size_t i = 0; i < running.attempts.size(); ++i) {
     // Another is asked because this one keeps silent.
-    if (!running.plan.is_live(i) || running.plan.has_succeeded()) continue;
+    if (!running.plan.is_live(i) || running.plan.is_repeat_due()) continue;
     is_hedge = true;
     router_.failed(running.plan.endpoint(i), now);
     note_wait(running, i);
@@ -126,8 +127,11 @@ void ClientCore::ask(Running& running, Instant now) {
   running.attempts.emplace_back(nullptr);
   running.sent_at.emplace_back();
   running.others_left.push_back(running.plan.goes_on(order));
-  to->when_ready(running.lifetime.guard(
-      [this, &running, attempt](const Status& status) { ready(running, attempt, status); }));
+  const bool may_be_doubled = terms.marks_retries && (attempt > 0 || order.size() > 1);
+  to->when_ready(running.lifetime.guard([this, &running, attempt](const Status& status) {
+    ready(running, attempt, status);
+  }),
+                 may_be_doubled);
 }
 
 std::optional<Endpoint> ClientCore::pick_open(const Running& running, std::vector<Endpoint> order,
@@ -214,6 +218,11 @@ void ClientCore::verdict(Running& running, std::size_t attempt, Verdict said) {
   }
   if (said.error && said.error->code == ErrorCode::Unauthenticated)
     connection(endpoint).log_in_again();
+  const std::optional<Instant>& sent = running.sent_at[attempt];
+  if (said.age_ms != 0 && sent && is_misdated(said.age_ms, loop_.now() - *sent)) {
+    for (const auto& [place, one] : connections_) one->forget_clock();
+    if (said.outcome == Outcome::Ok) said = {Outcome::Unknown, misdated_write(), true};
+  }
   if (said.outcome == Outcome::Ok) {
     note_wait(running, attempt);
     if (running.paid_for_refusal) budget_.give_back();

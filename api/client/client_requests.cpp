@@ -64,11 +64,11 @@ class WriteCall final : public ClientCall {
       auto request = to.key_value().expireRequest(room);
       request.setKey(data_of(item_.key));
       write_expiry(options_.expiry, request.initExpiry());
-      return send_as(std::move(request), attempt, timeout_ms);
+      return send_as(to, std::move(request), attempt, timeout_ms);
     }
     const auto send_write = [&](auto request) {
       write_item(item_, options_, options_.op, request.initWrite());
-      return send_as(std::move(request), attempt, timeout_ms);
+      return send_as(to, std::move(request), attempt, timeout_ms);
     };
     if (!item_.value) return send_write(to.key_value().deleteRequest(room));
     if (expiry_of(item_, options_).is_never() && !is_typed()) {
@@ -83,15 +83,18 @@ class WriteCall final : public ClientCall {
  private:
   bool is_typed() const { return type_of(item_, options_) != ValueType::String; }
   template <typename Request>
-  kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
+  kj::Promise<Verdict> send_as(ClientConnection& to, Request request, std::size_t attempt,
+                               std::uint32_t timeout_ms) {
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
     options.setOthersLeft(others_left());
     options.setRetryAgeMs(retry_age_code(retry_age()));
+    options.setSentAtMs(to.date_write());
     if (is_typed()) options.setNeeds(kNeedsSerial);
     return request.send().then([this, attempt](auto&& response) {
       WriteResult result = read_result(response.getResult());
       Verdict verdict = verdict_of(result);
+      verdict.age_ms = response.getResult().getAgeMs();
       results_.insert_or_assign(attempt, std::move(result));
       return verdict;
     });
@@ -237,10 +240,6 @@ class ManyCall : public ClientCall {
       T result;
       if (answered) {
         result = std::move(results_.at(*ending.attempt)[i]);
-        for (auto& [attempt, others] : results_) {
-          if (result.outcome != Outcome::Ok && others[i].outcome == Outcome::Ok)
-            result = std::move(others[i]);
-        }
         // Another attempt may have been executed: a refusal by this one proves nothing.
         if (ending.maybe_elsewhere && result.outcome == Outcome::NotWritten &&
             terms().purpose == Purpose::Write) {
@@ -304,9 +303,9 @@ class WriteManyCall final : public ManyCall<WriteResult> {
     }
     const auto room = room_for(items_.size(), bytes);
     if (expires || is_typed()) {
-      return send_as(to.key_value().putManyExpiringRequest(room), attempt, timeout_ms);
+      return send_as(to, to.key_value().putManyExpiringRequest(room), attempt, timeout_ms);
     }
-    return send_as(to.key_value().putManyRequest(room), attempt, timeout_ms);
+    return send_as(to, to.key_value().putManyRequest(room), attempt, timeout_ms);
   }
 
  private:
@@ -316,16 +315,22 @@ class WriteManyCall final : public ManyCall<WriteResult> {
     });
   }
   template <typename Request>
-  kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
+  kj::Promise<Verdict> send_as(ClientConnection& to, Request request, std::size_t attempt,
+                               std::uint32_t timeout_ms) {
     auto writes = request.initWrites(static_cast<unsigned>(items_.size()));
     for (unsigned i = 0; i < items_.size(); ++i) {
       write_item(items_[i], options_, ops_[i], writes[i]);
     }
     write_options(options_, timeout_ms, request.initOptions());
     request.getOptions().setRetryAgeMs(retry_age_code(retry_age()));
+    request.getOptions().setSentAtMs(to.date_write());
     if (is_typed()) request.getOptions().setNeeds(kNeedsSerial);
-    return request.send().then(
-        [this, attempt](auto&& response) { return this->keep(attempt, response); });
+    return request.send().then([this, attempt](auto&& response) {
+      Verdict verdict = this->keep(attempt, response);
+      for (const auto one : response.getResults())
+        verdict.age_ms = std::max(verdict.age_ms, one.getAgeMs());
+      return verdict;
+    });
   }
 
   const std::vector<PutItem> items_;

@@ -126,6 +126,17 @@ class Client::Thread {
         });
   }
 
+  // The same for a call of several keys. `task` also gets its items back.
+  template <typename Item, typename KeyOf, typename Task>
+  void in_order(std::vector<Item> items, KeyOf key_of, Duration limit, Task task) {
+    on_thread([this, items = std::move(items), key_of, limit,
+               task = std::move(task)](ClientCore& core) mutable {
+      auto keys = deleter_->unsent_among(items, key_of);
+      auto start = std::bind_front(std::move(task), std::ref(core), std::move(items));
+      deleter_->after_deletes(std::move(keys), limit, std::move(start));
+    });
+  }
+
   // Errors come back on the client's thread like any answer.
   template <typename T>
   void answer_later(Then<T> done, T value) {

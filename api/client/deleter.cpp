@@ -31,13 +31,24 @@ Duration Deleter::left(Instant deadline) const {
 }
 
 void Deleter::after_deletes(const Bytes& key, Duration timeout, Start start) {
-  const auto found = unsent_.find(key);
-  if (found == unsent_.end()) return start(timeout);
-  Waiting& call = found->second.emplace_back(core_.loop());
-  call.start = std::move(start);
-  call.deadline = core_.now() + timeout;
-  call.timer.after(timeout / 2,
-                   [this, &call] { std::exchange(call.start, nullptr)(left(call.deadline)); });
+  if (!unsent_.contains(key)) return start(timeout);
+  after_deletes(std::vector{key}, timeout, std::move(start));
+}
+
+void Deleter::after_deletes(std::vector<Bytes> keys, Duration timeout, Start start) {
+  if (keys.empty()) return start(timeout);
+  wait(std::move(keys), core_.now() + timeout / 2, core_.now() + timeout, std::move(start));
+}
+
+void Deleter::wait(std::vector<Bytes> keys, Instant until, Instant deadline, Start start) {
+  while (!keys.empty() && !unsent_.contains(keys.back())) keys.pop_back();
+  if (keys.empty() || core_.now() >= until) return start(left(deadline));
+  Waiting& call = unsent_.at(keys.back()).emplace_back(core_.loop());
+  keys.pop_back();
+  call.go_on = [this, keys = std::move(keys), until, deadline, start = std::move(start)]() mutable {
+    wait(std::move(keys), until, deadline, std::move(start));
+  };
+  call.timer.at(until, [&call] { std::exchange(call.go_on, nullptr)(); });
 }
 
 void Deleter::release(const Bytes& key) {
@@ -47,7 +58,7 @@ void Deleter::release(const Bytes& key) {
   for (; !calls.empty(); calls.pop_front()) {
     if (const auto next = unsent_.find(key); next != unsent_.end())
       return next->second.splice(next->second.end(), calls);
-    if (calls.front().start) calls.front().start(left(calls.front().deadline));
+    if (calls.front().go_on) calls.front().go_on();
   }
 }
 

@@ -27,6 +27,16 @@ class Deleter {
   // `start` gets the time that is left.
   using Start = std::function<void(Duration)>;
   void after_deletes(const Bytes& key, Duration timeout, Start start);
+  // The same for a call of several keys. They are those that unsent_among() has found.
+  void after_deletes(std::vector<Bytes> keys, Duration timeout, Start start);
+  template <typename Items, typename KeyOf>
+  std::vector<Bytes> unsent_among(const Items& items, KeyOf key_of) const {
+    std::vector<Bytes> keys;
+    for (const auto& item : items) {
+      if (const Bytes& key = std::invoke(key_of, item); unsent_.contains(key)) keys.push_back(key);
+    }
+    return keys;
+  }
 
   void del(const Bytes& key, const WriteOptions& options, Duration timeout, Then<WriteResult> done);
   // For a batch with such deletes among its items. Each item has its op-id.
@@ -36,8 +46,7 @@ class Deleter {
  private:
   struct Waiting {
     explicit Waiting(runtime::Loop& loop) : timer(loop) {}
-    Start start;  // null: it has not waited any longer
-    Instant deadline{};
+    std::function<void()> go_on;  // null: it has not waited any longer
     runtime::Timer timer;
   };
   struct Bulk;
@@ -46,6 +55,7 @@ class Deleter {
 
   Duration left(Instant deadline) const;
   void plan_read(const WriteOptions& options, Duration timeout, Then<ReadPlan> done);
+  void wait(std::vector<Bytes> keys, Instant until, Instant deadline, Start start);
   void release(const Bytes& key);
   void read_part(const std::shared_ptr<Bulk>& bulk, std::size_t first);
   void write_part(const std::shared_ptr<Bulk>& bulk, std::size_t first, std::size_t end);

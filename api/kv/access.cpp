@@ -231,7 +231,8 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
         .type = write.type,
         .replaces_all = write.replaces_all,
         .is_serial = write.is_serial,
-        .retry_age = plan.options.retry_age};
+        .retry_age = plan.options.retry_age,
+        .sent = plan.options.sent};
   };
   if (!plan.options.is_background) return world_.coordinator.write(request(), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(write.value ? write.value->size() : 0);

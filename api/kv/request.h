@@ -33,6 +33,7 @@ struct Options {
   std::optional<replication::Level> or_level = {};  // for a get that cannot meet its level
   bool is_background = false;  // it gives way to others: see background_queue.h
   RetryAge retry_age = {};
+  std::optional<Instant> sent = {};  // as in replication::WriteRequest
 };
 
 // For protocols in which 0 means the default.

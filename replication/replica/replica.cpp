@@ -216,7 +216,8 @@ class StoreReplica final : public Replica {
     const std::uint64_t durable_digest = is_known ? durable->digest : 0;
     const std::size_t holds = mint->request.value ? mint->request.value->size() : 0;
     auto decide = [own = storage_id_, epochs = epochs_, limits = limits_, mint, writes = recent(),
-                   now = now_(), damage = on_damage(key)](const storage::Found& found) {
+                   now = mint->request.first_sent ? *mint->request.first_sent : now_(),
+                   damage = on_damage(key)](const storage::Found& found) {
       LocalState local = local_state(found, damage);
       const bool replaced = local.condition == storage::Condition::Missing &&
                             found.condition != storage::Condition::Missing;

@@ -47,9 +47,7 @@ struct LastWriter {
 
 // Of a write of which another attempt may be carried out too (version/retry_log.h).
 struct Retry {
-  Instant first_sent;
-  bool is_confirmed = true;    // false: its origin confirms it once it has reached its level
-  bool may_be_purged = false;  // it was first sent before the horizon
+  bool is_confirmed = true;  // false: its origin confirms it once it has reached its level
 };
 
 struct CrdtUpdate;
@@ -73,7 +71,10 @@ struct MintRequest {
   runtime::WorkToken work = {};
   ValueType type = ValueType::String;
   std::shared_ptr<CrdtUpdate> update = {};  // it makes the value of what the record holds
-  WallTime replaces_until = {};  // as in version/replaces_all.h; 0: only what it has seen
+  WallTime replaces_until = {};            // as in version/replaces_all.h; 0: only what it has seen
+  std::optional<Instant> first_sent = {};  // of any attempt, if there may be several
+  std::optional<Instant> backdated_to = {};  // what `last_writer` stands for, unless that is now
+  bool may_be_purged = false;                // a purge has passed that time
 };
 
 class Replica {

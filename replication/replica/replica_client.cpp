@@ -9,12 +9,6 @@ namespace {
 
 CopyOf copy_of(const ReplicaPlan& plan) { return {plan.keyspace, plan.key.key, plan.owner_ids()}; }
 
-Status as_status(const auto& result) {
-  if (!result) return result.error();
-  if (result->met_promise) return Error{ErrorCode::SerialKey, "the key has a leader"};
-  return Done{};
-}
-
 }  // namespace
 
 ReplicaClient::ReplicaClient(const ReplicationWorld& world, Replica& replica, HintLog& hints,
@@ -85,7 +79,7 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
       });
     }
     auto merged = [done = std::move(done)](const Result<storage::Updated>& result) {
-      done(as_status(result));
+      done(ack_of(result));
     };
     if (copy.is_urgent()) {
       return replica_.merge_urgent(plan.key, copy.set(), copy.durability(), std::move(merged),
@@ -94,7 +88,7 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
     return replica_.merge(plan.key, copy.set(), copy.durability(), std::move(merged), still_owned);
   }
   send_copy(to, copy, deadline,
-            [done = std::move(done)](const auto& reply) { done(as_status(reply)); });
+            [done = std::move(done)](const auto& reply) { done(ack_of(reply)); });
 }
 
 void ReplicaClient::send_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
@@ -208,9 +202,9 @@ void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& pl
                                    const WriteRequest& request, Instant deadline,
                                    std::function<void(Result<WriteReply>)> done) {
   auto message = CoordinatePutRequest::of(copy_of(plan), request);
-  if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
+  if (request.sent) {
     message.timeout_ms = static_cast<std::uint32_t>(
-        std::clamp<std::int64_t>(to_millis(deadline - world_.loop.now()), 0, UINT32_MAX));
+        std::clamp<std::int64_t>(to_millis(deadline - *request.sent), 0, UINT32_MAX));
   }
   const auto verb =
       request.uses_expiry() ? runtime::Verb::CoordinateExpiry : runtime::Verb::CoordinatePut;

@@ -21,6 +21,14 @@
 
 namespace parley::replication {
 
+// What a replica has said to a copy. SerialKey: it has stored the copy beside a promise.
+template <typename Stored>
+Status ack_of(const Result<Stored>& result) {
+  if (!result) return result.error();
+  if (result->met_promise) return Error{ErrorCode::SerialKey, "the key has a leader"};
+  return Done{};
+}
+
 // One version set on its way to a key's owners. What they are sent is the same for all and is
 // encoded once, when the first of them is not this node.
 class OutgoingCopy {

@@ -77,6 +77,7 @@ std::optional<WriteReply> take_reply(PutReply::Reader in) {
   reply.version = bytes_of(in.getVersion());
   reply.context = bytes_of(in.getContext());
   reply.required = in.getRequired();
+  reply.age_ms = in.getAgeMs();
   for (const auto replica : in.getReplicas()) {
     auto receipt = take_receipt(replica);
     if (!receipt) return std::nullopt;
@@ -197,6 +198,7 @@ Bytes encode_coordinate_put_reply(const WriteReply& message) {
     // A coordinator's own reply always names the level: here it is the request's.
     out.setLevel(level_code(message.level.value_or(Level{})));
     out.setRequired(static_cast<std::uint32_t>(message.required));
+    out.setAgeMs(message.age_ms);
     auto replicas = out.initReplicas(static_cast<unsigned>(message.replicas.size()));
     for (unsigned i = 0; i < replicas.size(); ++i) {
       const ReplicaReceipt& receipt = message.replicas[i];

@@ -256,13 +256,8 @@ void ReplicaService::coordinate_put(const runtime::RpcRequest& rpc, CoordinatePu
                                     const storage::RecordKey&, runtime::Responder respond) {
   WriteRequest write = request.take_write();
   write.deadline = own_deadline(rpc);
-  if (request.timeout_ms != 0) {
-    // The sender of an attempt that took so long may have had its hedge acknowledged.
-    const Duration age =
-        std::chrono::milliseconds(request.timeout_ms) - (rpc.deadline - world_.loop.now());
-    if (age >= (write.retry_age ? Duration{} : world_.options.pass_hedge()))
-      write.retry_age = write.retry_age.value_or(Duration{}) + age;
-  }
+  if (request.timeout_ms != 0)  // the frame's time is rounded down
+    write.sent = rpc.latest_deadline - std::chrono::milliseconds(request.timeout_ms - 1);
   coordinate_(
       std::move(write), alive_.guard([respond = std::move(respond)](const WriteReply& reply) {
         const bool untouched =

@@ -133,7 +133,7 @@ MintRequest with_new_op(MintRequest request) {
 }
 
 std::optional<Error> lateness(const MintRequest& request) {
-  if (request.retry && request.retry->may_be_purged) {
+  if (request.may_be_purged) {
     return Error{ErrorCode::Expired,
                  "the write was first sent before the last purge: read the key"};
   }
@@ -141,14 +141,15 @@ std::optional<Error> lateness(const MintRequest& request) {
   return Error{ErrorCode::Expired, "the request's time was over before it could be written"};
 }
 
-// A retry is stamped as if it had come when it was first sent, so it does not replace a later write
-// that has arrived since. That one may have replaced another attempt.
+// A late attempt is stamped as if it had come when its write was first sent, so it does not replace
+// a later write that has arrived since. If that one's arrival is forgotten, its stamp decides,
+// unless it is from the future.
 bool is_overtaken(const VersionSet& set, const MintRequest& request) {
-  if (!request.retry || !request.last_writer || request.recent == nullptr) return false;
+  if (!request.backdated_to || !request.last_writer || request.recent == nullptr) return false;
   const auto& [wall, seen] = *request.last_writer;
   if (wall_of(set.stamp()) <= wall_of(next_stamp(wall, seen))) return false;
   const auto arrived = request.recent->arrival_of(set.siblings().front());
-  return arrived && *arrived > request.retry->first_sent;
+  return arrived ? *arrived > *request.backdated_to : wall_of(set.stamp()) <= request.now;
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 //
 // A first attempt does not know that a retry will follow, so its record keeps nothing of it once it
 // is replaced. This list bridges the time until the retry comes, which then logs that dot in the
-// record (retry_log.h). Every write adds to it, and only retries search it.
+// record (retry_log.h). Every write adds to it, and only late attempts search it.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,7 @@ class RecentWrites {
   // The attempts of the write that `context` covers. No two keys share an owner's actor, so they
   // are of that context's key.
   std::vector<LoggedAttempt> find(const WriteId& id, const VersionVector& context) const;
+  // At its origin, a write counts from when it was sent.
   std::optional<Instant> arrival_of(const Sibling& sibling) const;
 
  private:

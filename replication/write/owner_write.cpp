@@ -153,9 +153,7 @@ void OwnerWrite::send(std::size_t owner, OutgoingCopy& copy) {
                                        row = write_.trace.sent(to.node, to.peer.address, "write")](
                                           const Result<StoreCopyReply>& reply) {
                            prefetch(this, sizeof *this);
-                           Status ack = reply ? Status(Done{}) : Status(reply.error());
-                           if (reply && reply->met_promise)
-                             ack = Error{ErrorCode::SerialKey, "the key has a leader"};
+                           const Status ack = ack_of(reply);
                            write_.trace.answered(row, ack);
                            if (ack && round == round_ && lacks_retries(*reply))
                              return fetch_retries(owner);

@@ -1,6 +1,7 @@
 #include "replication/write/write_coordinator.h"
 
 #include "base/final_error.h"
+#include "base/send_time.h"
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
 
@@ -26,14 +27,20 @@ void WriteOperation::start() {
   if (write_.request.touch != Touch::No && write_.request.level.kind == Level::Kind::Any) {
     write_.request.level.kind = Level::Kind::One;
   }
-  if (RetryAge& age = write_.request.retry_age; age) {
-    write_.first_sent = parts_.world.loop.now() - *age;
-    if (write_.request.touch != Touch::No || !logs_retries(*view)) age.reset();
-  }
+  take_send_time();
   if (write_.request.op.is_nil()) write_.request.op = parts_.random.id<OpId>();
   if (write_.request.level.kind == Level::Kind::Serial || write_.request.is_serial)
     return ask_leader();
   choose_way();
+}
+
+void WriteOperation::take_send_time() {
+  RetryAge& age = write_.request.retry_age;
+  if (write_.request.touch != Touch::No) return age.reset();
+  write_.first_sent = sent_ = write_.request.sent;
+  if (!age) return;
+  write_.first_sent = sent_.value_or(parts_.world.loop.now()) - *age;
+  if (!logs_retries(*write_.view)) age.reset();
 }
 
 std::optional<Error> WriteOperation::inadmissible(const membership::View& view) {
@@ -236,14 +243,15 @@ void WriteOperation::on_declined(Error error) {
 
 // Called before each attempt.
 void WriteOperation::mark_retry() {
+  if (!write_.first_sent) return;
+  const Instant first_sent = *write_.first_sent;
   const bool follows_another = ledger_.maybe_sent() || ledger_.outstanding() > 0;
   if (write_.request.retry_age || (follows_another && logs_retries(*write_.view)))
-    write_.request.retry_age = parts_.world.loop.now() - write_.first_sent;
+    write_.request.retry_age = parts_.world.loop.now() - first_sent;
 }
 
 void WriteOperation::pass_to_next() {
   mark_retry();
-  if (!write_.request.retry_age) write_.first_sent = parts_.world.loop.now();
   const auto owner = ledger_.next();
   PARLEY_CHECK(owner.has_value());
   pass_to(*owner);
@@ -259,12 +267,18 @@ void WriteOperation::pass_to_next() {
 void WriteOperation::pass_to(std::size_t owner) {
   const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = write_.trace.sent(to.node, to.peer.address, "pass on");
-  auto then = [this, row, owner, is_retry = write_.request.retry_age.has_value(),
-               is_last = first_ok_ != nullptr](Result<WriteReply>&& answer) {
+  if (!write_.first_sent) write_.first_sent = parts_.world.loop.now();
+  const Instant sent = *write_.first_sent + write_.request.retry_age.value_or(Duration{});
+  write_.request.sent = sent;
+  auto then = [this, row, owner, sent,
+               is_retry = write_.request.retry_age.has_value()](Result<WriteReply>&& answer) {
     if (finished_) return;
     write_.trace.answered(row, answer);
     if (answer) write_.trace.include(row, answer->trace);
-    if (is_last) return finish(answer ? std::move(*answer) : WriteReply{});
+    // A further attempt might find this one, and be acknowledged with its stamp.
+    if (answer && answer->outcome != Outcome::NotWritten &&
+        is_misdated(answer->age_ms, parts_.world.loop.now() - sent))
+      return refuse(misdated_write(), true);
     on_passed(owner, is_retry, std::move(answer));
   };
   parts_.peers.coordinate_put(to, plan_, write_.request, write_.request.deadline,
@@ -274,7 +288,6 @@ void WriteOperation::pass_to(std::size_t owner) {
 void WriteOperation::on_passed(std::size_t owner, bool is_retry, Result<WriteReply>&& answer) {
   if (answer && answer->outcome == Outcome::Ok && !is_retry && write_.request.retry_age) {
     first_ok_ = std::make_unique<WriteReply>(std::move(*answer));
-    hedge_timer_.cancel();
     mark_retry();
     return pass_to(owner);  // for the ledger, this owner has yet to answer
   }
@@ -352,12 +365,13 @@ void WriteOperation::on_deadline() {
 void WriteOperation::finish(WriteReply&& reply) {
   if (finished_) return;
   finished_ = true;
-  if (first_ok_ && reply.outcome != Outcome::Ok) reply = std::move(*first_ok_);
   deadline_timer_.cancel();
   hedge_timer_.cancel();
   ring_timer_.cancel();
   const bool maybe_sent = ledger_.maybe_sent() || ledger_.outstanding() > 0;
-  if (reply.outcome == Outcome::NotWritten && maybe_sent) {
+  if (reply.outcome == Outcome::NotWritten && first_ok_ && !maybe_sent) {
+    reply = std::move(*first_ok_);  // all other attempts were refused
+  } else if (reply.outcome == Outcome::NotWritten && maybe_sent) {
     reply.outcome = Outcome::Unknown;
     reply.error =
         Error{ErrorCode::Unknown, (reply.error ? reply.error->message : std::string("no answer")) +
@@ -370,6 +384,10 @@ void WriteOperation::finish(WriteReply&& reply) {
     reply.error->code = ErrorCode::Unavailable;
   }
   if (touch_ && !reply.touched) reply.touched = std::move(touch_->found);
+  const bool went_by_age = plan_.conflict_rule == membership::ConflictRule::LastWriterWins ||
+                           reply.outcome == Outcome::NotWritten;
+  const Duration age = sent_ && went_by_age ? parts_.world.loop.now() - *sent_ : Duration{};
+  reply.age_ms = age > kSendTimeTolerance ? static_cast<std::uint32_t>(to_millis(age)) : 0;
   reply.trace = write_.trace.rows();
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by

@@ -4,7 +4,8 @@
 //
 // Once an attempt may have reached an owner, all further ones are marked as retries
 // (version/retry_log.h). If the unmarked one succeeds after that, its replicas know nothing of the
-// others. So its owner is sent a retry too, and the reply waits for that.
+// others. So its owner is sent a retry too, and only the `ok` of a marked attempt counts, unless
+// all of them are refused.
 #pragma once
 
 #include <memory>
@@ -31,6 +32,7 @@ class WriteOperation {
   void start();
 
  private:
+  void take_send_time();
   std::optional<Error> inadmissible(const membership::View& view);
   std::optional<Error> inadmissible_expiry(const membership::View& view) const;
   void refuse(Error error, bool with_receipt = false);
@@ -61,6 +63,7 @@ class WriteOperation {
   std::function<void(WriteReply&&)> reply_;
   std::function<void()> ended_;
 
+  std::optional<Instant> sent_;  // of the request as it came
   ReplicaPlan plan_;
   PassLedger ledger_;
   std::unique_ptr<WriteReply> first_ok_;  // of the unmarked attempt, while it is sent again

@@ -111,6 +111,8 @@ struct RpcRequest {
   Instant deadline;
   std::uint64_t ring_digest = 0;
   PeerLife caller;  // for Admission::Cluster only: which life it is that asks
+  // `deadline` may be too early or far too late. This is a tight upper bound (base/send_time.h).
+  Instant latest_deadline = {};
 };
 
 // Copyable; call it at most once, in this turn or later, also after the connection is gone (then

@@ -151,7 +151,7 @@ void RpcChannel::on_dialled(std::uint64_t attempt, Result<std::unique_ptr<Connec
   if (!dialling_ || attempt != attempt_) return;
   if (!outcome) return on_dial_failed(outcome.error().message);
   link_ = std::make_shared<RpcLink>(context_->loop, std::move(*outcome), *this);
-  link_->start();
+  link_->start(dial_began_);
   link_->say_hello(context_->hello(kind_));
 }
 

@@ -4,14 +4,10 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/send_time.h"
 #include "base/units.h"
 
 namespace parley::runtime {
-
-// A clock reading as it travels: milliseconds, modulo 2^32.
-inline std::uint32_t travelling_ms(Instant now) {
-  return static_cast<std::uint32_t>(to_millis(now.time_since_epoch()));
-}
 
 // How long frames of one connection lay in buffers. The offset between the two clocks is unknown,
 // but the least (received - sent) of the last one to two minutes is the offset plus a quick trip;

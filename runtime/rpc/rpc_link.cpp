@@ -16,7 +16,8 @@ RpcLink::RpcLink(Loop& loop, std::unique_ptr<Connection> connection, RpcLinkObse
       last_received_(opened_at_),
       last_sent_(opened_at_) {}
 
-void RpcLink::start() {
+void RpcLink::start(std::optional<Instant> dial_began) {
+  dial_began_ = dial_began;
   // The connection dies with the link, so its callbacks never find the link gone.
   connection_->listen_to([this](ByteView bytes) { on_bytes(bytes); },
                          [this](const Error& why) { break_off(why); });
@@ -26,6 +27,7 @@ void RpcLink::say_hello(const Hello& own) {
   FrameHeader header;
   header.verb = Verb::Hello;
   header.cluster = own.cluster;
+  if (dial_began_) header.remaining_ms = travelling_ms(*dial_began_);
   send(header, encode_hello(own));
 }
 
@@ -96,7 +98,25 @@ void RpcLink::on_bytes(ByteView bytes) {
   }
 }
 
+// The dial counts as a trip, since the hello may be held up as long as the requests behind it. If
+// frames suddenly come earlier, this end's clock may have stood still, which only an echo can show
+// the other end.
+void RpcLink::compare_clocks(const FrameHeader& header) {
+  const Instant now = last_received_;
+  if (header.kind == FrameKind::OneWay && header.remaining_ms != 0) {
+    if (!greeted_) offset_.add_trip(header.remaining_ms, travelling_ms(opened_at_), opened_at_);
+    if (header.verb == Verb::Heartbeat)
+      offset_.add_return(header.remaining_ms, header.sent_ms, now);
+  }
+  const Duration fall = offset_.add_trip(header.sent_ms, travelling_ms(now), now);
+  if (fall < kSendTimeTolerance || !dial_began_) return;
+  FrameHeader echo;
+  echo.remaining_ms = header.sent_ms;
+  send(echo, {});
+}
+
 void RpcLink::on_frame(const Frame& frame) {
+  compare_clocks(frame.header);
   const Duration waited = transit_.waited(last_received_, frame.header.sent_ms);
   if (frame.header.verb == Verb::Hello) return on_hello(frame);
   if (!greeted_) {

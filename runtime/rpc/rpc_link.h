@@ -39,8 +39,9 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
  public:
   RpcLink(Loop& loop, std::unique_ptr<Connection> connection, RpcLinkObserver& observer);
 
-  // Begins reading and says `own`; again whenever it has changed.
-  void start();
+  // Begins reading. `dial_began` is set at the end that has dialled.
+  void start(std::optional<Instant> dial_began = {});
+  // At the start, and again whenever it has changed.
   void say_hello(const Hello& own);
   // From the next frame on. Before the hello it is kHelloBytesMost; on_hello() must raise it.
   void take_bodies(std::size_t bytes_most) { decoder_.set_body_bytes_most(bytes_most); }
@@ -68,6 +69,10 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
   bool is_news(std::uint64_t commits) {
     return commits > std::exchange(commits_, std::max(commits_, commits));
   }
+  // The latest time at which the frame that has just come can have been sent.
+  Instant sent_at(const FrameHeader& header) const {
+    return past_instant(offset_.latest(header.sent_ms, last_received_), last_received_);
+  }
   Endpoint remote() const { return remote_; }
   Duration silent_for() const { return loop_.now() - last_received_; }
   std::size_t unsent_bytes() const { return connection_ ? connection_->unsent_bytes() : 0; }
@@ -76,6 +81,7 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
   void on_bytes(ByteView bytes);
   Status check_patience(Instant now, Duration silence_max) const;
   void on_frame(const Frame& frame);
+  void compare_clocks(const FrameHeader& header);
   void on_hello(const Frame& frame);
 
   Loop& loop_;
@@ -84,6 +90,8 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
   const Endpoint remote_;
   FrameDecoder decoder_{kHelloBytesMost};
   TransitMeter transit_;
+  ClockOffset offset_;
+  std::optional<Instant> dial_began_;
   Hello peer_;
   std::uint64_t commits_ = 0;  // of the peer's store
   bool greeted_ = false, was_refused_ = false;

@@ -149,6 +149,8 @@ void RpcServer::on_frame(RpcLink& link, const Frame& frame, Duration waited) {
   request.remote = link.remote();
   request.body = frame.body;
   request.deadline = context_->loop.now() + remaining;
+  request.latest_deadline =
+      link.sent_at(frame.header) + std::chrono::milliseconds(frame.header.remaining_ms);
   request.ring_digest = frame.header.ring_digest;
   if (service->admission == Admission::Cluster) request.caller = link.peer().life();
   service->handler(request, std::move(respond));

@@ -143,6 +143,16 @@ class CapnpPort final : public Port {
                     (request.form == Form::Bulk || request.flag == "blind"));
   }
 
+  // With options of the size that they had in 0.3.0.
+  template <typename Params, typename Results>
+  capnp::Response<Results> ask_as_released(capnp::Request<Params, Results>& call,
+                                           const PortRequest& request) {
+    typename Params::Builder& params = call;
+    auto options = capnp::AnyStruct::Builder(params).getPointerSection()[1].initAsAnyStruct(1, 2);
+    options.getPointerSection()[0].template setAs<capnp::Text>(request.keyspace.c_str());
+    return call.send().wait(io_.waitScope);
+  }
+
   PortAnswer write(const PortRequest& request) {
     if (request.form == Form::Batch) {
       auto call = service_.batchRequest();
@@ -157,7 +167,8 @@ class CapnpPort final : public Port {
       for (unsigned i = 0; i < deletes; ++i)
         fill({.verb = Verb::Delete, .key = request.key, .form = Form::Bulk}, writes[i]);
       fill(request, writes[deletes]);
-      const auto response = ask(call, request);
+      const auto response =
+          request.flag == "0.3" ? ask_as_released(call, request) : ask(call, request);
       if (const auto failure = client::read_failure(response.getFailure()))
         return {to_text(failure->code)};
       return answer_of(client::read_result(response.getResults()[deletes]));

@@ -187,6 +187,9 @@ TEST_CASE("ports: what released programs send keeps its meaning") {
   CHECK(node.ports.at("cli")->send(del).outcome == "ok");
   del.op.octets[0] = 1;
   CHECK(raw.send(del).outcome == "ok");
+  PortRequest bulk{Verb::Delete, "k", "", {}, "0.3", Form::Bulk};
+  bulk.op.octets[0] = 3;
+  CHECK(raw.send(bulk).outcome == "ok");
   CHECK(node.values("k") == Values{"b", "c"});
   del.op.octets[0] = 2;
   del.flag.clear();
@@ -205,6 +208,12 @@ TEST_CASE("ports: a delete without a context spares the puts behind it") {
     CHECK_FALSE(node.db->put("k", "new", options).error);
     deleted.get_future().wait();
     CHECK(node.values("k", keyspace) == Values{"new 5h"});
+
+    std::promise<void> deleted_again;
+    node.db->del_async("k", options, [&deleted_again](const auto&) { deleted_again.set_value(); });
+    CHECK_FALSE(node.db->put_batch({{"k", "bulk", {}}}, options).at(0).error);
+    deleted_again.get_future().wait();
+    CHECK(node.values("k", keyspace) == Values{"bulk 5h"});
 
     PortRequest last{Verb::Put, "k", "last", {}, "", Form::Bulk, keyspace};
     last.deletes_before = 2;

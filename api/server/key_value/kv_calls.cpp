@@ -4,6 +4,7 @@
 
 #include "api/schema/client_codec.h"
 #include "api/server/key_value/kv_codec.h"
+#include "base/send_time.h"
 
 namespace parley::api {
 namespace {
@@ -65,7 +66,12 @@ KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation) const {
 
 KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options,
                                kv::Operation operation) const {
-  return plan_any(options, operation);
+  Planned out = plan_any(options, operation);
+  if (!out.plan) return out;
+  const Instant now = out.plan->deadline - out.plan->timeout;
+  const std::uint32_t sent_ms = options.getSentAtMs();
+  out.plan->options.sent = sent_ms == 0 ? now : past_instant(sent_ms, now);
+  return out;
 }
 
 KvCalls::Planned KvCalls::plan(schema::ReadOptions::Reader options, kv::Operation operation) const {

@@ -265,6 +265,7 @@ void write_result(const replication::WriteReply& reply, schema::WriteResult::Bui
   out.setOutcome(to_schema(reply.outcome));
   if (reply.error) client::write_failure(*reply.error, out.initFailure());
   out.setVersion(text_for(reply.version));
+  out.setAgeMs(reply.age_ms);
   out.setFound(reply.touched && reply.touched->values > 0);
   out.setContext(data_of(reply.context));
   if (reply.level) write_level(*reply.level, out.initLevel());

@@ -1,5 +1,6 @@
 #include "api/server/key_value/kv_service.h"
 
+#include <capnp/any.h>
 #include <kj/debug.h>
 
 #include <algorithm>
@@ -50,10 +51,10 @@ class BulkWrites {
  public:
   BulkWrites(const KvCalls& calls, const kv::Plan& plan) : calls_(calls), plan_(plan) {}
 
-  void start(kv::Write&& write, bool has_context, kv::Access::Then<WriteReply> done) {
+  void start(kv::Write&& write, bool deletes_all, kv::Access::Then<WriteReply> done) {
     const auto found = behind_.find(write.key);
     const auto queue = found == behind_.end() ? nullptr : found->second;
-    const bool reads = !write.value && !has_context && plan_.keeps_siblings;
+    const bool reads = deletes_all && plan_.keeps_siblings;
     if (!reads && !queue) return calls_.access().write(plan_, std::move(write), std::move(done));
     const auto own = reads ? behind_[write.key] = std::make_shared<Queue>() : nullptr;
     auto run = [calls = calls_, plan = plan_, write = std::move(write), own,
@@ -97,6 +98,13 @@ struct GatheredValues {
     }
   }
 };
+
+// Libraries before 0.4 hedge a delete without a context, and each attempt would delete what it
+// finds. They give every item an op-id, and their schema has one word of options.
+bool is_of_earlier_library(schema::Write::Reader write, schema::WriteOptions::Reader options) {
+  return write.hasOpId() &&
+         capnp::AnyStruct::Reader(options).getDataSection().size() == sizeof(capnp::word);
+}
 
 Status check_batch(std::size_t items, std::size_t bytes) {
   if (items > client::kBatchItemsMost) {
@@ -212,7 +220,9 @@ kj::Promise<void> KvService::write_many(Context context) {
     kv::Write one;
     const Status read = read_write(writes[i], writes[i].getIsDelete(), one);
     if (!read) return done(kv::refused_write(read.error(), plan->level));
-    bulk.start(std::move(one), writes[i].hasContext(), std::move(done));
+    const bool deletes_all = !one.value && !writes[i].hasContext() &&
+                             !is_of_earlier_library(writes[i], params.getOptions());
+    bulk.start(std::move(one), deletes_all, std::move(done));
   });
   context.releaseParams();
   return all.then([context](std::vector<WriteReply>&& replies) mutable {

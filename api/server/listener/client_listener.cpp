@@ -12,6 +12,7 @@
 #include "api/server/key_value/short_way.h"
 #include "api/server/listener/connection_meter.h"
 #include "api/server/message_limits.h"
+#include "base/send_time.h"
 #include "runtime/kj/kj_port.h"
 
 namespace parley::api {
@@ -41,7 +42,9 @@ class Bootstrap final : public Guarded<schema::Parley> {
     return kj::READY_NOW;
   }
   kj::Promise<void> keyValue(KeyValueContext context) override {
-    context.getResults().setService(key_value_);
+    auto results = context.getResults();
+    results.setService(key_value_);
+    if (state_->open) results.setClockMs(std::max(travelling_ms(state_->access.loop().now()), 1U));
     return kj::READY_NOW;
   }
   kj::Promise<void> admin(AdminContext context) override {

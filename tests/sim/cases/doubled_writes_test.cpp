@@ -10,6 +10,8 @@ using membership::ConflictRule;
 using runtime::Verb;
 
 constexpr const char* kLibraryHost = "127.0.9.1";
+constexpr const char* kFirstOwner = "127.0.0.1";
+constexpr const char* kForwarder = "127.0.0.4";
 
 ConflictRule either_rule() {
   return GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins);
@@ -49,6 +51,13 @@ struct DoubledPut {
     options.op = through.mint_op();
     through.run(client::write_call({key, value, std::nullopt}, options, 2s,
                                    [this](const client::WriteResult& told) { result = told; }));
+  }
+  void send_bulk(const std::string& level) {
+    client::WriteOptions options;
+    options.level = level;
+    library.run(client::write_many_call({{key, "doubled", std::nullopt}}, {library.mint_op()},
+                                        options, 2s,
+                                        [this](const auto& all) { result = all.front(); }));
   }
   void forward(const std::string& level = "quorum") { send(cluster.door('D').core(), level); }
   void await_ok() {
@@ -149,9 +158,7 @@ TEST_CASE("doubled write: a node that was paused undoes nothing (bulk put, delet
   DoubledPut put(either_rule());
   put.cluster['A'].host().pause();
   if (GENERATE(false, true)) {
-    put.library.run(client::write_many_call({{put.key, "doubled", std::nullopt}},
-                                            {put.library.mint_op()}, {}, 2s,
-                                            [&](const auto& all) { put.result = all.front(); }));
+    put.send_bulk("quorum");
   } else {
     put.send(put.library, "quorum", std::nullopt);
   }
@@ -188,6 +195,113 @@ TEST_CASE("doubled write: a lone copy of a later write stays (a forwarded attemp
   put.cluster.world().heal_all();
   put.cluster.pass(3s);
   put.expect("later");
+}
+
+TEST_CASE("late attempt: a lone copy of a later write stays (from the library)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  put.isolate('A');
+  put.cluster.world().cut_one_way(kLibraryHost, kFirstOwner);
+  SECTION("a put") { put.send(put.library, "one"); }
+  SECTION("a bulk put") { put.send_bulk("one"); }
+  put.await_ok();
+  REQUIRE(put.cluster.write('A', put.key, "one", "later"));
+  put.cluster.world().heal_all();
+  put.cluster.pass(3s);
+  put.expect("later");
+}
+
+TEST_CASE("late attempt: a lone copy of a later write stays (the first node was stopped)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  client::ClientCore fresh{{put.cluster['A'].client_endpoint(), put.cluster['B'].client_endpoint()},
+                           false,
+                           put.host.loop(),
+                           put.host.network(),
+                           Random(8)};
+  put.isolate('B');
+  put.cluster['A'].host().pause();
+  put.send(GENERATE(false, true) ? fresh : put.library, "one");
+  put.await_ok();
+  REQUIRE(put.cluster.write('C', put.key, "one", "later"));
+  put.cluster.pass(100ms);
+  put.cluster['A'].host().resume();
+  put.cluster.pass(1s);
+  put.expect("later");
+}
+
+TEST_CASE("late attempt: a purged key stays deleted") {
+  DoubledPut put(either_rule(), true);
+  put.cluster.world().cut_one_way(kLibraryHost, kFirstOwner);
+  put.send(put.library);
+  put.await_ok();
+  put.replace('B', std::nullopt);
+  for (int i = 0; !put.cluster.door('A').read(put.key, "all").context.empty(); ++i) {
+    REQUIRE(i < 60);
+    put.cluster.pass(1s);
+  }
+  put.cluster.heal();
+  put.cluster.pass(30s);
+  put.expect("");
+}
+
+TEST_CASE("late attempt: writes of one connection keep their order (a stamp is ahead)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  client::ClientCore& sender = GENERATE(false, true) ? put.library : put.cluster.door('D').core();
+  put.cluster['B'].host().loop().set_wall_skew(3s);
+  REQUIRE(put.cluster.write('B', put.key, "all", "ahead"));
+  put.cluster['A'].host().pause();
+  for (const char* value : {"1", "2", "3"}) put.send(sender, "quorum", value);
+  put.cluster.pass(200ms);
+  put.cluster['A'].host().resume();
+  put.await_ok();
+  put.cluster.pass(1s);
+  put.expect("3");
+}
+
+TEST_CASE("late attempt: no acknowledged write loses to an earlier one (its sender stood still)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  const bool by_library = GENERATE(false, true);
+  fake::Node& machine = by_library ? put.host : put.cluster['D'].host();
+  client::ClientCore& sender = by_library ? put.library : put.cluster.door('D').core();
+  machine.freeze();
+  put.cluster.pass(600ms);
+  REQUIRE(put.cluster.write('A', put.key, "all", "earlier"));
+  machine.resume();
+  put.send(sender);
+  put.cluster.pass(50ms);
+  CHECK((put.result.outcome == client::Outcome::Unknown || put.values('A', "all") == "doubled"));
+  put.result = {};
+  put.send(sender, "quorum", "next");
+  put.await_ok();
+  put.expect("next");
+}
+
+TEST_CASE("doubled write: it is not ok while no marked attempt is (the repeat is lost)") {
+  DoubledPut put(either_rule());
+  const bool by_library = GENERATE(false, true);
+  const std::string sender = by_library ? kLibraryHost : kForwarder;
+  fake::World& world = put.cluster.world();
+  put.isolate('B');
+  fake::LinkRules& back = world.rules(kFirstOwner, sender);
+  back.latency_least = back.latency_most = by_library ? 600ms : 400ms;  // just after the hedge
+  by_library ? put.send(put.library) : put.forward();
+  put.cluster.pass(100ms);
+  world.cut_one_way(sender, kFirstOwner);
+  SECTION("another node takes it") {
+    put.await_ok();
+    world.forget_own_rules(kFirstOwner, sender);
+    put.replace('C', "later");
+    put.cluster.kill("ABC");
+    put.cluster.heal();
+    put.cluster.start("ABC");
+    put.expect("later");
+  }
+  SECTION("none does") {
+    world.cut_one_way(sender, DirectedCluster::address('C'));
+    world.cut_one_way(kLibraryHost, kForwarder);
+    put.cluster.pass(3s);
+    CHECK(put.result.outcome == client::Outcome::Unknown);
+    CHECK(put.result.error.has_value());
+  }
 }
 
 TEST_CASE("doubled write: a context replaces all attempts (minted in a hint)") {

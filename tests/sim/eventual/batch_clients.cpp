@@ -156,10 +156,9 @@ void BatchClients::write(const std::string& key, BatchOp::Kind kind, Instant beg
   op.is_batch = false;
   const bool is_put = kind == BatchOp::Kind::Put;
   host_.tell(key, op.name() + (is_put ? " puts" : " deletes") + (context ? "" : " by a command"));
-  // A plain write that is slow may have an attempt that is still on its way when its key is purged.
-  const bool may_repeat = context &&
-                          (host_.scene.has(Feature::Purges) || !host_.scene.history.logs_retries) &&
-                          (is_put || host_.scene.history.is_lww(key));
+  // Under an earlier release, a plain write that is slow may have an attempt that comes later.
+  const bool may_repeat =
+      context && !host_.scene.history.logs_retries && (is_put || host_.scene.history.is_lww(key));
   const auto done = [this, key, &op, may_repeat, sent = host_.now()](const auto& result) {
     host_.tell(key, op.name() + " is " + text_of(result));
     op.has_effect = result.outcome != client::Outcome::NotWritten;

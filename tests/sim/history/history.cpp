@@ -198,9 +198,8 @@ bool History::had_value(const std::string& key, Instant then,
                         const KeyModel::Snapshot& known) const {
   if (is_void(key, then)) return false;
   if (!is_lww(key)) return models_.at(key).had_value(then);
-  const Stamps::Write* latest = stamps.latest(key, known.floor);
-  if (stamps.is_outranked(key, known.floor)) return false;
-  return latest != nullptr && !latest->tombstone && !stamps.has_delete_after(key, *latest);
+  const Stamps::Write lowest = stamps.lowest(key, known.floor);
+  return lowest.stamp != 0 && !lowest.tombstone && !stamps.has_delete_after(key, lowest);
 }
 
 // What the values of a read are: writes of this key, whole, each once.
@@ -234,11 +233,12 @@ std::vector<KeyModel::SeenValue> History::take_values(ReadRecord& read) {
 void History::judge_latest(const ReadRecord& read) {
   const Stamps::Write* latest = stamps.latest(read.key, read.context);
   const auto& values = read.result.values;
-  const bool nothing = latest == nullptr ? read.context.empty() : latest->tombstone;
-  const bool right = nothing ? values.empty()
-                             : latest != nullptr && values.size() == 1 &&
-                                   values.front().version == to_text(latest->dot);
-  if (right || stamps.is_outranked(read.key, read.context)) return;
+  if (read.context.empty() && values.empty()) return;
+  for (const Stamps::Write& one : stamps.winners(read.key, read.context)) {
+    if (one.tombstone ? values.empty()
+                      : values.size() == 1 && values.front().version == to_text(one.dot))
+      return;
+  }
   fail("latest", read.key,
        "a read at " + read.level + " shows " + text_of(read.saw) +
            "; the last write that it had seen is " +
@@ -380,10 +380,12 @@ void History::judge_survivors(const std::string& key, const FinalState& state) {
 void History::judge_latest(const std::string& key, const FinalState& state) {
   const Stamps::Write* latest = stamps.latest(key, state.context);
   const auto& live = state.siblings;
-  const bool right = latest == nullptr ? live.empty() && state.context.empty()
-                                       : live.size() == 1 && live.front().dot == latest->dot &&
-                                             live.front().tombstone == latest->tombstone;
-  if (!right && !stamps.is_outranked(key, state.context)) {
+  const auto is_live = [&live](const Stamps::Write& one) {
+    return live.size() == 1 && live.front().dot == one.dot &&
+           live.front().tombstone == one.tombstone;
+  };
+  const bool is_empty = live.empty() && state.context.empty();
+  if (!is_empty && std::ranges::none_of(stamps.winners(key, state.context), is_live)) {
     fail("latest", key,
          "the end has " + std::to_string(live.size()) +
              " siblings, and not the last write alone: " +

@@ -88,7 +88,12 @@ class History {
              const replication::VersionVector& context, Instant now);
 
   // A process ended: what was sent to it may have been sent to another one too.
-  void process_ended(Instant now) { ends_.push_back(now); }
+  void process_ended(const std::string& node, Instant now) { ends_.emplace(node, now); }
+  // A node stores this record. Judges the stamps of the attempts in it.
+  void note_attempts(const std::string& node, const replication::VersionSet& set, Instant now);
+  // How long after a write was first stored its attempts may be dated; nullopt: clocks may be
+  // wrong.
+  std::optional<Duration> max_dating_error;
   // No copy that a node alone has is ever given up: nobody removes a node or takes its place.
   bool lone_copies_last = false;
   // In preference order, where known: receipts are held against them.
@@ -140,6 +145,14 @@ class History {
     ReadRecord record;
     KeyModel::Snapshot then;
   };
+  // A node that has stored an attempt.
+  struct Witness {
+    std::string node;
+    replication::Dot dot;
+    Instant since{};
+    std::optional<Instant> met_retry = {};
+  };
+  bool remembered(const Witness& witness) const;
   bool lasts(const WriteRecord& write) const;
   // Do a read and a write meet that together ask more replicas than there are? Not where a disk has
   // lost something, nor at `any`, which hints may answer.
@@ -167,7 +180,8 @@ class History {
   std::map<std::string, KeyModel> models_;
   std::map<replication::Dot, WriteNumber> names_;
   std::map<std::string, std::vector<std::string>> owners_;
-  std::vector<Instant> ends_;
+  std::multimap<std::string, Instant> ends_;        // by node
+  std::map<OpId, std::vector<Witness>> witnesses_;  // in the order of time
   Losses losses_;
   std::map<std::string, std::map<std::string, Instant>> void_until_;  // by key and disk
   std::optional<Instant> lost_most_;                                  // the last time

@@ -1,4 +1,5 @@
 // Histories of a keyspace whose last writer wins: true ones, and the same made false.
+#include "replication/version/retry_log.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/history/story.h"
@@ -271,6 +272,37 @@ TEST_CASE("last writer: a mint is later than what was there and what its client 
     desk.change({}, set_of(kA1, 12));
     CHECK(desk.found().empty());
   }
+}
+
+TEST_CASE("last writer: a late attempt has the time of the first one", "[last_writer]") {
+  Story story;
+  story.history.max_dating_error = 150ms;
+  const OpId op = story.history.write(story.begin({}, {})).op;
+  const auto store = [&](const replication::Dot& dot, Duration dated, Duration at) {
+    Sibling sibling = stamped(dot, replication::next_stamp(fake::wall_at(story.now + dated), 0));
+    sibling.op = op;
+    VersionSet set;
+    set.write({}, std::move(sibling));
+    story.history.note_attempts("node", set, story.now + at);
+  };
+  store(kA1, 0ms, 0ms);
+  store(kB1, 50ms, 1s);
+  CHECK(story.found().empty());
+  store(dot_of(3, 1), 1s, 1s);
+  CHECK(story.found() == "time");
+}
+
+TEST_CASE("last writer: nothing below a confirmed attempt takes its place", "[last_writer]") {
+  Stamps stamps;
+  Sibling late = stamped(kA1, 9);
+  late.op.octets[0] = 1;
+  for (const Sibling& one : {late, stamped(kB1, 7), stamped(dot_of(3, 1), 3)})
+    stamps.add("key", one, true);
+  auto context = vector_with({kA1, kB1, dot_of(3, 2)});
+  CHECK(stamps.winners("key", context).size() == 1);
+  context.set_retries({{{{late.op}, dot_of(3, 2), 5, true, {1}}}});
+  stamps.add_confirmed("key", context);
+  CHECK(stamps.winners("key", context).front().dot == kB1);
 }
 
 TEST_CASE("last writer: with right clocks a stamp is of its call's time", "[last_writer]") {

@@ -115,9 +115,13 @@ std::set<std::string> Listings::possible(const Asked& asked, const client::ScanP
     if (out.contains(write.key) || !is_in(write.key, asked.options, page.next)) continue;
     const auto then = asked.then.find(write.key);
     const auto dot = parse_dot(write.result.version);
+    const bool was_settled =
+        history_.was_sent_once(write) ||
+        (write.acked && *write.acked <= asked.begun && level_counts(write.level, write.replicas));
     const bool gone =
-        counts && then != asked.then.end() && write.ok() && dot && history_.was_sent_once(write) &&
+        counts && then != asked.then.end() && write.ok() && dot && was_settled &&
         then->second.replaced.covers(*dot) &&
+        history_.is_replaced_whole(write, then->second.replaced) &&
         !history_.models().at(write.key).may_go_back(page.level, asked.replicas, asked.begun);
     if (!gone) out.insert(write.key);
   }

@@ -1,6 +1,7 @@
 #include "tests/sim/history/stamps.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "replication/version/retry_log.h"
 
@@ -42,13 +43,30 @@ void Stamps::add_confirmed(const std::string& key, const replication::VersionVec
   }
 }
 
-bool Stamps::is_outranked(const std::string& key, const replication::VersionVector& context) const {
-  const Write* write = latest(key, context);
-  if (write == nullptr) return false;
+Stamps::Write Stamps::lowest(const std::string& key,
+                             const replication::VersionVector& context) const {
+  const Write* top = latest(key, context);
+  if (top == nullptr) return {};
   const Key& known = keys_.at(key);
-  const auto confirmed = known.confirmed.find(known.ops.at(write->dot));
-  return confirmed != known.confirmed.end() &&
-         *confirmed->second.begin() < std::pair(write->stamp, write->dot);
+  Write floor = *top;
+  for (auto at = known.by_stamp.rbegin(); at != known.by_stamp.rend() && *at >= floor; ++at) {
+    const auto confirmed = known.confirmed.find(known.ops.at(at->dot));
+    if (confirmed == known.confirmed.end() || !context.covers(at->dot)) continue;
+    const auto& [stamp, dot] = *confirmed->second.begin();
+    floor = std::min(floor, Write{stamp, dot, at->tombstone});
+  }
+  return floor;
+}
+
+std::vector<Stamps::Write> Stamps::winners(const std::string& key,
+                                           const replication::VersionVector& context) const {
+  std::vector<Write> out;
+  const Write floor = lowest(key, context);
+  if (floor.stamp == 0) return out;
+  const auto& all = keys_.at(key).by_stamp;
+  std::copy_if(all.lower_bound(floor), all.end(), std::back_inserter(out),
+               [&context](const Write& one) { return context.covers(one.dot); });
+  return out;
 }
 
 bool Stamps::has_delete_after(const std::string& key, const Write& write) const {
@@ -60,11 +78,11 @@ bool Stamps::has_delete_after(const std::string& key, const Write& write) const 
 }
 
 bool Stamps::shows_latest(const std::string& key, const replication::VersionSet& set) const {
-  if (set.empty() || is_outranked(key, set.context())) return true;
-  const Write* write = latest(key, set.context());
+  if (set.empty()) return true;
   const auto& live = set.siblings();
-  return write != nullptr && live.size() == 1 &&
-         *write == Write{live[0].stamp, live[0].dot, live[0].tombstone};
+  return live.size() == 1 &&
+         std::ranges::count(winners(key, set.context()),
+                            Write{live[0].stamp, live[0].dot, live[0].tombstone}) > 0;
 }
 
 std::string to_text(const Stamps::Write& write) {

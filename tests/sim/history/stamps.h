@@ -5,14 +5,15 @@
 // the greatest by stamp, then dot, is live, and no other. A context covers only what was minted,
 // and a mint is later than all that its minter and its client had seen.
 //
-// An attempt above a confirmed one of the same write is *outranked*. It wins only until the
-// confirmation arrives, so a context alone does not tell what is shown in its place.
+// An attempt ranks no higher than a confirmed one of the same write, once that is known. So what is
+// live may be as low as that rank, and no lower.
 #pragma once
 
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "replication/version/version.h"
 
@@ -34,10 +35,13 @@ class Stamps {
   // Of those that are covered; null: none is known.
   const Write* latest(const std::string& key, const replication::VersionVector& context) const;
   void add_confirmed(const std::string& key, const replication::VersionVector& context);
-  // Whether latest() is.
-  bool is_outranked(const std::string& key, const replication::VersionVector& context) const;
+  // The lowest rank that latest(), and what takes its place, can fall to; stamp 0: none is known.
+  Write lowest(const std::string& key, const replication::VersionVector& context) const;
+  // The covered writes from latest() down to lowest(). Without retries that is one.
+  std::vector<Write> winners(const std::string& key,
+                             const replication::VersionVector& context) const;
   bool has_delete_after(const std::string& key, const Write& write) const;
-  // Is that one all that is live?
+  // Is one of the winners all that is live?
   bool shows_latest(const std::string& key, const replication::VersionSet& set) const;
 
  private:

@@ -61,6 +61,16 @@ membership::ConflictRule draw_rule(Random random) {
                               : membership::ConflictRule::Siblings;
 }
 
+// docs/internals/versions.md: the tolerance, a purge's mark, and the quickest trips of two links.
+std::optional<Duration> max_dating_error(const Scene& scene) {
+  for (const Fault fault :
+       {Fault::Skew, Fault::Drift, Fault::Freeze, Fault::ClockFix, Fault::Operator}) {
+    if (scene.has(fault)) return std::nullopt;
+  }
+  return (scene.has(Feature::Purges) ? 350ms : 150ms) + (scene.has(Fault::Slow) ? 300ms : 0ms) +
+         (scene.has(Fault::ClientLink) ? 400ms : 0ms);
+}
+
 // Amid faults nobody could tell who should have joined.
 bool may_be_early(const std::vector<Fault>& faults) {
   return std::none_of(std::begin(kOfTheWholeRun), std::end(kOfTheWholeRun), [&](Fault fault) {
@@ -90,6 +100,7 @@ Scene::Scene(const RunOptions& run)
     report.nodes = std::max(report.nodes, 2 * kReplicas);  // half of them are lost
   history.owners_changed = early_ || changes_ring();
   history.last_writer_wins = rule_ == membership::ConflictRule::LastWriterWins;
+  history.max_dating_error = max_dating_error(*this);
   world.shuffle_ties(draw("ties").next());
   if (has(Feature::Secured)) security = std::make_unique<Security>(*this);
   if (run.layout) layouts = std::make_unique<Layouts>(*this);
@@ -175,7 +186,9 @@ void Scene::make_nodes() {
     if (has(Feature::Names) && draw("name of " + seed.address).below(4) != 0)
       config.node_name = "node-" + std::to_string(nodes.size());
     truth.hints_age = config.replication.hint_age_most() < kHintsLast;
-    nodes.back()->on_end = [this] { history.process_ended(world.now()); };
+    nodes.back()->on_end = [this, node = nodes.back().get()] {
+      history.process_ended(node->name(), world.now());
+    };
     nodes.back()->on_other_life = [this, node = nodes.back().get()](const Error& why) {
       standing.gives_way(*node, why);
     };

@@ -26,6 +26,7 @@ void Ledger::judge(const Change& change, Instant now) {
     history_.fail("forgets", change.key, change.node + " stores a version set that has seen less");
   }
   judge_stamps({change.node, change.key, change.before, change.after, &change.own});
+  history_.note_attempts(change.node, change.after, now);
   for (const auto& sibling : change.after.siblings()) {
     const bool own = sibling.dot.actor.storage == change.own;
     if (!own || change.before.context().covers(sibling.dot)) continue;
@@ -66,7 +67,7 @@ void Ledger::judge_stamps(const Held& held) {
   if (!history_.is_lww(held.key)) return;
   history_.stamps.add_confirmed(held.key, held.after.context());
   if (held.after.stamp() < held.before.stamp() &&
-      !history_.stamps.is_outranked(held.key, held.before.context()))
+      held.after.stamp() < history_.stamps.lowest(held.key, held.before.context()).stamp)
     wrong("stamp", "stores an earlier write");
   if (history_.stamps.shows_latest(held.key, held.after)) return;
   const auto* latest = history_.stamps.latest(held.key, held.after.context());
@@ -78,12 +79,9 @@ void Ledger::judge_stamps(const Held& held) {
 // hint may be minted by one node and kept by another one.)
 void Ledger::judge_first_stamp(const Held& held, const replication::Sibling& minted) {
   const auto number = history_.write_with(minted.op);
-  const bool is_certain =
-      number && !history_.stamps.is_outranked(held.key, history_.write(*number).seen);
-  const auto* seen =
-      is_certain ? history_.stamps.latest(held.key, history_.write(*number).seen) : nullptr;
   const replication::Stamp least = std::max<replication::Stamp>(
-      held.mints(minted.dot) ? held.before.stamp() : 0, seen != nullptr ? seen->stamp : 0);
+      held.mints(minted.dot) ? held.before.stamp() : 0,
+      number ? history_.stamps.lowest(held.key, history_.write(*number).seen).stamp : 0);
   if (minted.stamp > least) return;
   history_.fail("stamp", held.key,
                 held.node + " has " + to_text(minted.dot) + " minted at " +

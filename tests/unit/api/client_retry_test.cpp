@@ -1,4 +1,5 @@
 #include "api/client/client_call.h"
+#include "api/client/node_clock.h"
 #include "tests/catch.h"
 
 namespace parley::client {
@@ -20,22 +21,30 @@ TEST_CASE("call plan: a first attempt that succeeds after its hedge is repeated 
   send_to(first);
   now += plan.patience();
   send_to(second);
+  Outcome wanted = Outcome::Ok;
   SECTION("but not if the hedge was refused") {
     plan.answered(1, busy);
     plan.answered(0, ok);
   }
-  SECTION("and stays ok") {
+  SECTION("and the call waits") {
     plan.answered(0, ok);
     CHECK_FALSE(plan.adds_load());
     send_to(first);
     CHECK(plan.step(now).what == CallPlan::What::Wait);
     SECTION("that succeeds") { plan.answered(2, ok); }
     SECTION("the hedge succeeds") { plan.answered(1, ok); }
-    SECTION("that is refused") { plan.answered(2, busy); }
-    SECTION("nobody answers") { now += 2s; }
+    SECTION("both are refused") {
+      plan.answered(2, busy);
+      plan.answered(1, busy);
+    }
+    SECTION("the hedge stays open") {
+      if (GENERATE(false, true)) plan.answered(2, busy);
+      now += 2s;
+      wanted = Outcome::Unknown;
+    }
   }
   REQUIRE(plan.step(now).what == CallPlan::What::End);
-  CHECK(plan.ending().outcome == Outcome::Ok);
+  CHECK(plan.ending().outcome == wanted);
 }
 
 TEST_CASE("call plan: a retry's age counts from the attempt that was sent first (a slow dial)") {
@@ -51,6 +60,33 @@ TEST_CASE("call plan: a retry's age counts from the attempt that was sent first 
   const std::size_t repeat = plan.begin(open, now);
   plan.sent(repeat);
   CHECK(plan.retry_of(repeat) == early);
+}
+
+TEST_CASE("node clock: a write is dated by a recent and quick answer, and never too early") {
+  constexpr std::uint32_t kAhead = UINT32_MAX - 3000;  // so that it wraps
+  NodeClock clock;
+  Instant now{};
+  const auto wall = [&now] { return WallTime{to_millis(now.time_since_epoch())}; };
+  const auto ask = [&](Duration trip) {
+    REQUIRE(clock.should_ask(now, wall()));
+    clock.asked(now);
+    now += trip;
+    clock.answered(travelling_ms(now) + kAhead, now, wall());
+  };
+  const auto error = [&] {
+    return time_between(travelling_ms(now) + kAhead, clock.date_write(now, wall()));
+  };
+  ask(2s);
+  CHECK_FALSE(clock.is_current(now, wall()));
+  ask(10ms);
+  CHECK(error() == 13ms);
+  CHECK_FALSE(clock.should_ask(now, wall()));
+  CHECK_FALSE(clock.is_current(now, {wall().millis + 1000}));
+  now += 6s;
+  ask(100ms);
+  CHECK(error() == 43ms);
+  now += 10s;
+  CHECK(clock.date_write(now, wall()) == 0);
 }
 
 }  // namespace

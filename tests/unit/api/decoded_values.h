@@ -84,6 +84,7 @@ Values options(Reader in) {
     all["durability"] = out.durability == storage::Durability::Memory ? "memory" : "fsync";
     all["ignoresDefaultTtl"] = out.ignores_default_ttl;
     all["retryAgeMs"] = retry_age_code(out.retry_age);
+    all["sentAtMs"] = in.getSentAtMs();
   }
   return all;
 }
@@ -146,7 +147,7 @@ inline Values value(const Value& in) {
           {"ttlMs", in.ttl_ms},
           {"type", camel(to_text(in.type))}};
 }
-inline Values write_answer(const WriteResult& in) {
+inline Values write_answer(const WriteResult& in, std::uint32_t age_ms = 0) {
   return {{"outcome", outcome(in.outcome)},
           {"failure", failure(in.error)},
           {"version", in.version},
@@ -156,7 +157,8 @@ inline Values write_answer(const WriteResult& in) {
           {"replicas", each(in.replicas, receipt)},
           {"hintHolders", in.hint_holders},
           {"trace", each(in.trace, trace_row)},
-          {"found", in.found}};
+          {"found", in.found},
+          {"ageMs", age_ms}};
 }
 inline Values read_answer(const ReadResult& in) {
   return {{"outcome", outcome(in.outcome)},

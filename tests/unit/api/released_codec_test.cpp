@@ -61,7 +61,8 @@ CodecChecks key_value_codecs() {
           decoder<schema::Scan>(scan_request),
           decoder<schema::Apply>(apply_request),
           decoder<schema::Batch>(batch_request),
-          decoder<schema::WriteResult>([](auto in) { return write_answer(read_result(in)); }),
+          decoder<schema::WriteResult>(
+              [](auto in) { return write_answer(read_result(in), in.getAgeMs()); }),
           decoder<schema::ReadResult>([](auto in) { return read_answer(read_result(in)); }),
           decoder<schema::ApplyResult>([](auto in) { return apply_answer(read_result(in)); }),
           decoder<schema::BatchResult>([](auto in) { return batch_answer(read_result(in)); }),

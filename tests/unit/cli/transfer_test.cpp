@@ -72,6 +72,16 @@ TEST_CASE("import: the same write has the same id in every run", "[cli]") {
   CHECK(op("k", "v") != before);
 }
 
+TEST_CASE("import: each run has ids of its own (only a minority was read)", "[cli]") {
+  client::ReadResult there;
+  const auto op = [&](const Bytes& run) {
+    return plan_import({1, "k", {"v"}, ""}, there, {.run_id = run}).writes.at(0).op;
+  };
+  CHECK(op("first") == op("second"));
+  there.is_degraded = true;
+  CHECK(op("first") != op("second"));
+}
+
 TEST_CASE("progress: tells numbers as people read them", "[cli]") {
   CHECK(progress_text(1'234'567, 0.431, std::chrono::seconds(100)) ==
         "1,234,567 keys, 43 %, 12,345 a second");

@@ -18,7 +18,7 @@ struct Sampler {
     NodeId node;
     node.octets[0] = n;
     clocks.heard({node, generation, tells_wall ? wall(gained + set) : WallTime{},
-                  runtime::travelling_ms(now + gained), now - round_trip},
+                  travelling_ms(now + gained), now - round_trip},
                  now);
   }
   void hear_all(std::uint8_t count) {

@@ -34,11 +34,14 @@ bool is_stored_as(const client::PutItem& item, const client::Value& stored,
 ImportStep plan_import(const Row& row, const client::ReadResult& there, const ImportTerms& terms) {
   using What = ImportStep::What;
   if (terms.one_value && row.values.size() > 1) return {What::Refuse};
+  // A minority may have missed both an earlier run's write and its delete. Under the same op-id,
+  // the other replicas could take this write for a retry of that one.
+  const Bytes state = there.is_degraded ? there.context + terms.run_id : there.context;
   std::vector<client::PutItem> items;
   for (std::size_t i = 0; i < row.values.size(); ++i) {
     const Expiry expiry = row.expiry_of(i).value_or(terms.expiry);
     items.push_back(
-        {row.key, row.values[i], {}, op_of(row, i, expiry, there.context), expiry, row.type_of(i)});
+        {row.key, row.values[i], {}, op_of(row, i, expiry, state), expiry, row.type_of(i)});
   }
   const bool has_others = std::ranges::any_of(there.values, [&](const client::Value& one) {
     return std::ranges::none_of(items,

@@ -16,6 +16,7 @@ struct ImportTerms {
   bool replaces = false;   // what is there gives way
   bool one_value = false;  // the last writer wins: a key has no siblings
   Expiry expiry = {};      // of values for which the row has none
+  Bytes run_id = {};       // random
 };
 
 struct ImportStep {

@@ -7,6 +7,7 @@
 #include "api/client/read_before_write.h"
 #include "api/rows/repeated_keys.h"
 #include "base/final_error.h"
+#include "runtime/asio/asio_loop.h"
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
@@ -56,6 +57,7 @@ class Import {
  public:
   Import(client::Client& client, const CommandLine& line, const ImportTerms& terms)
       : client_(client), line_(line), terms_(terms), patience_(line), progress_(true) {
+    terms_.run_id = runtime::os_entropy32();
     patience_.moved();  // the cluster has answered
   }
 
@@ -190,6 +192,9 @@ class Import {
     for (const Row& row : rows_) keys.push_back(row.key);
     client::ReadOptions options;
     options.level = line_.level;
+    // The op-ids follow from what is read (import_plan.cpp).
+    if (line_.level == "one" || line_.level == "any" || line_.level == "1")
+      options.or_level = std::exchange(options.level, "quorum");
     options.keyspace = line_.keyspace;
     options.timeout = patience_.question();
     options.is_background = true;
@@ -274,7 +279,7 @@ class Import {
 
   client::Client& client_;
   const CommandLine& line_;
-  const ImportTerms terms_;
+  ImportTerms terms_;
   Patience patience_;
   ProgressLine progress_;
   std::vector<Row> rows_;

@@ -1,0 +1,68 @@
+// NodeClock: what one connection knows of its node's monotonic clock, by which writes tell when
+// they were sent (base/send_time.h). One question about it is under way at a time. Pure.
+#pragma once
+
+#include <utility>
+
+#include "base/send_time.h"
+
+namespace parley::client {
+
+class NodeClock {
+ public:
+  // The monotonic clock of a suspended machine stands still, which its wall clock shows.
+  bool is_current(Instant now, WallTime wall) const {
+    if (!valid_from_) return is_untold_;
+    const Duration elapsed = now - *valid_from_;
+    const Duration missed = std::chrono::milliseconds(wall.millis - wall_.millis) - elapsed;
+    return elapsed < kMaxAge && missed < kSendTimeTolerance;
+  }
+  // A busy connection asks ahead, so that its writes never wait.
+  bool should_ask(Instant now, WallTime wall) const {
+    return !asked_ && (!is_current(now, wall) || now - valid_from_.value_or(now) > kMaxAge / 2);
+  }
+  bool has_answered() const { return round_trip_.has_value(); }
+
+  void asked(Instant now) {
+    asked_ = now;
+    has_undated_ = false;
+  }
+  // `node_ms` is 0 from a node before version 0.4. An answer that took much longer than the one
+  // before says little, and does not make the clock current.
+  void answered(std::uint32_t node_ms, Instant now, WallTime wall) {
+    const Instant sent = std::exchange(asked_, {}).value_or(now);
+    const Duration before = std::exchange(round_trip_, now - sent).value_or(Duration{});
+    is_untold_ = node_ms == 0;
+    offset_.add_return(node_ms, travelling_ms(now), now);
+    offset_.add_trip(travelling_ms(sent), node_ms, now);
+    if (is_untold_ || has_undated_ || now - sent > 2 * (before + kSendTimeTolerance)) return;
+    valid_from_ = now;
+    wall_ = wall;
+  }
+  void forget() {
+    valid_from_.reset();
+    offset_ = {};
+  }
+
+  // WriteOptions.sentAtMs for a write that leaves now.
+  std::uint32_t date_write(Instant now, WallTime wall) {
+    if (valid_from_ && is_current(now, wall))
+      return std::max(offset_.latest(travelling_ms(now), now), 1U);
+    has_undated_ = true;
+    return 0;
+  }
+
+ private:
+  static constexpr Duration kMaxAge = kSendTimeTolerance * kDriftDivisor;
+
+  ClockOffset offset_;
+  std::optional<Instant> asked_, valid_from_;
+  WallTime wall_;  // at `valid_from_`
+  std::optional<Duration> round_trip_;
+  bool is_untold_ = false;
+  // A write behind the last question counts from its arrival. Until it has arrived, a dated one
+  // would be ordered before it.
+  bool has_undated_ = false;
+};
+
+}  // namespace parley::client
