@@ -18,6 +18,8 @@ constexpr Duration kCostOfStep = 30us, kCostOfByte = 150ns;
 constexpr Duration kMaxStepCost = 20ms;
 // So much pause may be owed before it is taken.
 constexpr Duration kLobbyBurst = 2ms;
+// A burst grows by the time that other work has delayed it, or long turns would starve all logins.
+constexpr Duration kMaxBurstGrowth = 40ms;
 // At the limit of bytes, the listener has this long to find a login in what it was given.
 constexpr Duration kLimitGrace = 250ms;
 // A refused connection is closed after so much silence.
@@ -229,13 +231,15 @@ void Lobby::stop() {
 
 void Lobby::schedule() {
   if (timer_.pending() || !queue_.has_waiting()) return;
-  timer_.at(std::max(loop_.now(), paused_until_ - kLobbyBurst / 2), [this] { work(); });
+  const Instant due = std::max(loop_.now(), paused_until_ - kLobbyBurst / 2);
+  timer_.at(due, [this, due] { work(due); });
 }
 
-void Lobby::work() {
+void Lobby::work(Instant due) {
   const auto self = shared_from_this();
   const Instant begun = loop_.now();
-  while (queue_.has_waiting() && paused_until_ <= begun + kLobbyBurst) {
+  const Duration burst = kLobbyBurst + std::clamp<Duration>(begun - due, {}, kMaxBurstGrowth);
+  while (queue_.has_waiting() && paused_until_ <= begun + burst) {
     const Instant before = loop_.now();
     const auto bytes = static_cast<std::int64_t>(strangers_.at(queue_.take_next())->step());
     const Duration cost =

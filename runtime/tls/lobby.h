@@ -44,7 +44,7 @@ class Lobby : public std::enable_shared_from_this<Lobby> {
   class Stranger;
 
   void schedule();
-  void work();
+  void work(Instant due);
 
   Loop& loop_;
   const LobbyLimits limits_;

@@ -177,6 +177,22 @@ TEST_CASE("lobby: strangers get their share of the loop, and another host gets i
   CHECK(std::ranges::count(hall.inside, "other", &End::received) == 1);
 }
 
+TEST_CASE("lobby: strangers keep a share of the loop (other work takes 40 ms at a time)") {
+  Hall hall;
+  hall.on_claim = [&](End& end) { end.on_event = [&] { hall.loop.worked += 2ms; }; };
+  for (int i = 0; i < 100; ++i) hall.visit(Bytes(60_KiB, 'x'), "127.0.0.2", 0s);
+  hall.world.run_for(50ms);
+  auto& node = hall.world.node(hall.at.address);
+  for (int turn = 0; turn < 100; ++turn) {
+    node.pause();
+    hall.world.run_for(40ms);
+    node.resume();
+    hall.world.run_for(10us);
+  }
+  CHECK(hall.loop.worked >= 800ms);
+  CHECK(hall.loop.worked <= 4s);
+}
+
 TEST_CASE("lobby: it and its connections may be destroyed inside any callback") {
   // Each connection is claimed, gets two steps of bytes, and is closed.
   int left = GENERATE(range(1, 9));
