@@ -42,21 +42,30 @@ class NodeClock {
   void forget() {
     valid_from_.reset();
     offset_ = {};
+    last_dated_.reset();
   }
 
   // WriteOptions.sentAtMs for a write that leaves now.
   std::uint32_t date_write(Instant now, WallTime wall) {
-    if (valid_from_ && is_current(now, wall))
-      return std::max(offset_.latest(travelling_ms(now), now), 1U);
-    has_undated_ = true;
-    return 0;
+    if (!valid_from_ || !is_current(now, wall)) {
+      has_undated_ = true;
+      return 0;
+    }
+    const std::uint32_t date = std::max(offset_.latest(travelling_ms(now), now), 1U);
+    // A quicker answer lowers the estimate, which must not put a write before one still under way.
+    if (last_dated_ && now - *last_dated_ < kMaxAge && time_between(date, last_date_) > Duration{})
+      return last_date_;
+    last_dated_ = now;
+    last_date_ = date;
+    return date;
   }
 
  private:
   static constexpr Duration kMaxAge = kSendTimeTolerance * kDriftDivisor;
 
   ClockOffset offset_;
-  std::optional<Instant> asked_, valid_from_;
+  std::optional<Instant> asked_, valid_from_, last_dated_;
+  std::uint32_t last_date_ = 0;
   WallTime wall_;  // at `valid_from_`
   std::optional<Duration> round_trip_;
   bool is_untold_ = false;

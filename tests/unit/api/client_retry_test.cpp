@@ -89,5 +89,24 @@ TEST_CASE("node clock: a write is dated by a recent and quick answer, and never 
   CHECK(clock.date_write(now, wall()) == 0);
 }
 
+TEST_CASE("node clock: the dates of a pipeline keep their order (an answer is quicker)") {
+  NodeClock clock;
+  Instant now{};
+  const auto wall = [&now] { return WallTime{to_millis(now.time_since_epoch())}; };
+  const auto ask = [&](Duration trip) {
+    clock.asked(now);
+    now += trip;
+    clock.answered(travelling_ms(now), now, wall());
+  };
+  ask(400ms);
+  ask(400ms);
+  const std::uint32_t first = clock.date_write(now, wall());
+  REQUIRE(first == travelling_ms(now) + 403);
+  ask(10ms);
+  CHECK(clock.date_write(now, wall()) == first);
+  now += 1s;
+  CHECK(clock.date_write(now, wall()) == travelling_ms(now) + 18);
+}
+
 }  // namespace
 }  // namespace parley::client
