@@ -70,6 +70,7 @@ TEST_CASE("released messages: today's schemas read the values that each release 
     // The id of a call's message follows from those of its interface and its method.
     if (sample.release != "unreleased") CHECK(sample.schema.getProto().getId() == sample.id);
     const Values read = values_of(Opened(sample.schema, sample.bytes).root).flatten();
+    if (sample.values.empty()) continue;  // the message may have gained its first field since
     const Values written = sample.values.flatten();
     for (const auto& [path, value] : written.items()) {
       INFO(path);
