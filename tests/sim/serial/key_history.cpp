@@ -138,8 +138,25 @@ void KeyHistory::note(const replication::Sibling& sibling, Instant now) {
         !known.id.is_nil())
       call.id = known.id;
   }
-  known.is_outstamped = last_writer_wins_ && !is_serial_ && sibling.stamp <= max_stamp_;
-  if (!is_leaders(sibling.dot)) max_stamp_ = std::max(max_stamp_, sibling.stamp);
+  const auto outstamps = [&](const auto& other) {
+    return other.second.stamp >= sibling.stamp &&
+           (other.second.id != known.id || known.id.is_nil());
+  };
+  known.is_outstamped =
+      last_writer_wins_ && !is_serial_ && std::ranges::any_of(versions_, outstamps);
+  if (!is_leaders(sibling.dot)) known.stamp = sibling.stamp;
+}
+
+void KeyHistory::note_replaced(const replication::VersionSet& set) {
+  const replication::RetryLog* log = set.context().retries();
+  for (auto& one : versions_) {
+    if (is_leaders(one.first) || !set.context().covers(one.first) ||
+        std::ranges::count(set.siblings(), one.first, &replication::Sibling::dot) > 0)
+      continue;
+    const auto is_its = [&](const auto& attempt) { return attempt.id.op == one.second.id; };
+    if (log == nullptr || std::ranges::none_of(log->attempts, is_its))
+      one.second.was_replaced_unlogged = true;
+  }
 }
 
 void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
@@ -161,7 +178,9 @@ void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
                          item.touched <= max_touch_stamp_);
     max_touch_stamp_ = std::max(max_touch_stamp_, item.touched);
   }
+  note_replaced(record != nullptr ? record->plain : set);
   if (record == nullptr) return;
+  note_replaced(record->proposal.set);
   for (const auto& sibling : record->proposal.set.siblings()) note(sibling, now);
   for (KeyCall& call : calls_) {
     if (call.was_led || call.id.is_nil()) continue;
@@ -194,7 +213,8 @@ bool KeyHistory::may_be_forgotten(const KeyCall& call, Instant when, Duration sl
     return other.op.kind != KeyOp::Kind::Read && other.op.begun <= when &&
            (other.is_answered() ? other.op.ended >= call.op.begun : other.open_attempts > 0);
   };
-  return purged_ > call.op.begun || std::ranges::count_if(calls_, is_between) > kept;
+  return purged_ > call.op.begun ||
+         (call.open_attempts > 1 && std::ranges::count_if(calls_, is_between) > kept);
 }
 
 void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
@@ -221,21 +241,22 @@ void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyO
     KeyOp& mint = unled.emplace_back(is_acked && is_at_majority ? op : unanswered(op));
     mint.version = known.number;
     mint.may_lose = known.is_outstamped;
-    if (op.kind == KeyOp::Kind::Replace) let_spare(mint, call, slack);
+    if (op.kind == KeyOp::Kind::Replace) let_spare(mint, slack);
   }
   // Its op-id stays unknown if its own round has overwritten it.
   const bool may_be_led = call.was_led || (op.kind == KeyOp::Kind::Replace && !call.is_answered());
-  if (is_acked_by_leader || may_be_led) led.push_back(is_acked_by_leader ? op : unanswered(op));
+  // Under lww, a leader writes anew what has lost by its stamp.
+  const bool is_counted =
+      call.is_answered() && counts_once(call) && !last_writer_wins_ && purged_ <= op.begun;
+  if (is_acked_by_leader || (may_be_led && !is_counted))
+    led.push_back(is_acked_by_leader ? op : unanswered(op));
 }
 
-void KeyHistory::let_spare(KeyOp& mint, const KeyCall& call, Duration slack) const {
-  std::size_t attempts = 0;
+void KeyHistory::let_spare(KeyOp& mint, Duration slack) const {
   for (const auto& [dot, known] : versions_) {
     if (!is_leaders(dot)) mint.versions.insert(known.number);
-    if (known.id == call.id) ++attempts;
   }
-  mint.may_spare_all = mint.answer == KeyOp::Answer::None || attempts > 1 || call.was_led ||
-                       mint.ended - mint.begun + slack > 15s;
+  mint.may_spare_all = mint.answer == KeyOp::Answer::None || mint.ended - mint.begun + slack > 15s;
 }
 
 // Each touch has an expiry of its own. One whose time has passed is minted as a delete.
@@ -274,18 +295,31 @@ void KeyHistory::loosen(KeyOp& op, const std::vector<KeyOp>& unled) const {
   if (op.kind == KeyOp::Kind::Read && !last_writer_wins_) op.unsettled = std::move(values);
 }
 
-// The versions of a write that its caller has sent once count as the acknowledged one. Those that
-// were shown before the answer stay apart, since a condition can tell them from it.
+// Without the acks of a majority, stamps decide under lww, and replicas may forget an attempt that
+// was replaced before they heard of the retry.
+bool KeyHistory::counts_once(const KeyCall& call) const {
+  if (!call.is_plain_write() || call.open_attempts != 1) return false;
+  if (call.op.version != 0 && call.level != "one" && call.level != "any") return true;
+  return !last_writer_wins_ && std::ranges::none_of(versions_, [&](const auto& one) {
+    return one.second.id == call.id && one.second.was_replaced_unlogged;
+  });
+}
+
+// The versions of a write that counts once count as the acknowledged one, if there is one. Those
+// that were shown before the answer stay apart, since a condition can tell them from it.
 VersionNumber KeyHistory::counts_as(VersionNumber number) const {
   const auto known =
       std::ranges::find(versions_, number, [](auto& one) { return one.second.number; });
   if (known == versions_.end() || known->second.id.is_nil()) return number;
   const auto call = std::ranges::find(calls_, known->second.id, &KeyCall::id);
-  if (call == calls_.end() || !call->is_plain_write() || call->open_attempts != 1 ||
-      call->op.version == 0 || call->level == "one" || call->level == "any")
-    return number;
-  const bool may_follow_purge =
-      purged_ > call->op.begun && known->second.first_seen > call->op.ended;
+  if (call == calls_.end() || !counts_once(*call)) return number;
+  if (call->op.version == 0) {
+    if (is_leaders(known->first)) return number;
+    return std::ranges::find(versions_, call->id, [](auto& one) { return one.second.id; })
+        ->second.number;
+  }
+  const bool may_follow_purge = is_leaders(known->first) && purged_ > call->op.begun &&
+                                known->second.first_seen > call->op.ended;
   const bool was_shown = std::ranges::any_of(calls_, [&](const KeyCall& other) {
     return other.op.begun <= call->op.ended && other.op.shown &&
            std::ranges::count(*other.op.shown, number, &SpecValue::version) > 0;
@@ -302,7 +336,8 @@ void KeyHistory::unite_attempts(std::vector<KeyOp>& ops) const {
     });
     for (KeyOp& op : ops) {
       if (op.version == other) op.version = acked;
-      if (op.version == acked && !is_leaders(dot)) op.may_lose = op.may_lose || known.is_outstamped;
+      if (op.version == acked && !is_leaders(dot) && known.first_seen <= op.ended)
+        op.may_lose = op.may_lose || known.is_outstamped;
       // A condition may fail because it names another version than the one that is left.
       if (op.answer != KeyOp::Answer::ConditionFailed && op.versions.erase(other) > 0)
         op.versions.insert(acked);

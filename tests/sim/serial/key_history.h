@@ -2,14 +2,15 @@
 //
 // A plain write is *unled* if an owner that knew of no promise minted it. Stores tell which those
 // are. They keep the guarantees of plain keys, which are weaker in just these ways:
-//  - Each version that was minted for a put or delete is a write of its own. Only the one that a
-//    majority acknowledged has to take effect, and before its answer.
+//  - Beyond the bounds of the retry log, each version of a put or delete is a write of its own.
+//    Only the one that a majority acknowledged has to take effect, and before its answer.
 //  - A touch reads, and later changes the versions that it has read.
 //  - A put that replaces all may spare other unled values, and any value if it comes late.
 // Until a command has been answered, and again after a purge, the key may be plain. Only then:
 //  - Where the last writer wins, it may lose to an earlier unled write with no lower stamp.
 //  - Where siblings are kept, a read amid two or more of them may see any of them.
-// A leader may repeat a plain put or delete once it can have forgotten the op-id. Pure.
+// A leader may repeat a plain put or delete after a purge, and a caller's repetition once it can
+// have forgotten the op-id. Pure.
 #pragma once
 
 #include <deque>
@@ -69,6 +70,8 @@ class KeyHistory {
     OpId id = {};
     std::int64_t value = 0;
     bool is_stored = false, is_outstamped = false;
+    bool was_replaced_unlogged = false;  // in a record that knew of no retry
+    replication::Stamp stamp = 0;
   };
   struct UnledTouch {
     VersionNumber version;
@@ -78,14 +81,16 @@ class KeyHistory {
   Version& version(const replication::Dot& dot, Instant now);
   VersionNumber number_of(const std::string& text, Instant now);
   void note(const replication::Sibling& sibling, Instant now);
+  void note_replaced(const replication::VersionSet& set);
 
+  bool counts_once(const KeyCall& call) const;
   VersionNumber counts_as(VersionNumber number) const;
   void unite_attempts(std::vector<KeyOp>& ops) const;
   std::set<VersionNumber> covered_by(const KeyCall* read) const;
   bool may_be_forgotten(const KeyCall& call, Instant when, Duration slack) const;
   void add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
                  std::vector<KeyOp>& unled) const;
-  void let_spare(KeyOp& mint, const KeyCall& call, Duration slack) const;
+  void let_spare(KeyOp& mint, Duration slack) const;
   void add_touch(const KeyCall& call, std::vector<KeyOp>& unled) const;
   void loosen(KeyOp& op, const std::vector<KeyOp>& unled) const;
 
@@ -94,7 +99,7 @@ class KeyHistory {
   std::map<replication::Dot, Version> versions_;
   std::map<replication::Dot, OpId> logged_;  // in a retry log
   std::map<UnledTouch, bool> touches_;       // true: an earlier one has no lower stamp
-  replication::Stamp max_stamp_ = 0, max_touch_stamp_ = 0;
+  replication::Stamp max_touch_stamp_ = 0;
   replication::VersionVector committed_;
   Instant purged_{};
   bool is_serial_ = false;  // for certain

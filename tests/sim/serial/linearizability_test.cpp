@@ -243,7 +243,14 @@ TEST_CASE_METHOD(Calls,
   if (is_purged) history.stored({}, at(now));
   const auto again = is_led ? led(3) : plain(3);
   store(1, again, 30);
-  CHECK(may_show(1, again) == ((is_repeated && !is_led) || is_purged));
+  CHECK(may_show(1, again) == (is_led ? is_purged : is_repeated));
+}
+
+TEST_CASE_METHOD(Calls, "key history: the stamp of its other attempt excuses no lost put") {
+  put(1, plain(1), 10);
+  store(2, plain(2), 30);
+  put(2, plain(3), 20);
+  CHECK_FALSE(may_show(1, plain(1)));
 }
 
 TEST_CASE_METHOD(Calls, "key history: a call that was not written has no effect") {
