@@ -77,6 +77,10 @@ class WriteCall final : public ClientCall {
     return send_write(to.key_value().putExpiringRequest(room));
   }
   void finish(const CallPlan::Ending& ending) override {
+    // The receipt of an `ok` that does not count would say that the level was reached.
+    for (auto& [attempt, result] : results_) {
+      if (result.outcome == Outcome::Ok && ending.outcome != Outcome::Ok) result.replicas.clear();
+    }
     done_(settled(results_, ending, options_.level));
   }
 

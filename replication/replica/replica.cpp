@@ -296,7 +296,7 @@ class StoreReplica final : public Replica {
   // although nothing has replaced it, so the list begins anew.
   const std::shared_ptr<RecentWrites>& recent() {
     const std::uint64_t undone = store_.undone();
-    if (std::exchange(undone_of_recent_, undone) != undone) *recent_ = {};
+    if (std::exchange(undone_of_recent_, undone) != undone) *recent_ = RecentWrites(now_());
     return recent_;
   }
 
@@ -346,7 +346,7 @@ class StoreReplica final : public Replica {
     return written_off_.contains(key) ? OnDamage::Replace : OnDamage::Refuse;
   }
   void tell_damage(const storage::RecordKey& key) {
-    *recent_ = {};
+    *recent_ = RecentWrites(now_());
     if (met_damage_ && !written_off_.contains(key)) met_damage_(key);
   }
 
@@ -462,7 +462,7 @@ class StoreReplica final : public Replica {
   OpenBatches* const batches_;
   const std::function<bool()> has_layout_;
   const std::function<Instant()> now_;
-  const std::shared_ptr<RecentWrites> recent_ = std::make_shared<RecentWrites>();
+  const std::shared_ptr<RecentWrites> recent_ = std::make_shared<RecentWrites>(now_());
   std::uint64_t undone_of_recent_ = 0;
   std::set<storage::RecordKey> written_off_;
   std::shared_ptr<MergeBatch> merges_ = std::make_shared<MergeBatch>();  // that begin now

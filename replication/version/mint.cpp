@@ -142,14 +142,14 @@ std::optional<Error> lateness(const MintRequest& request) {
 }
 
 // A late attempt is stamped as if it had come when its write was first sent, so it does not replace
-// a later write that has arrived since. If that one's arrival is forgotten, its stamp decides,
-// unless it is from the future.
+// a later write that has arrived since. If the replica has forgotten arrivals since then, the stamp
+// decides, unless it is from the future.
 bool is_overtaken(const VersionSet& set, const MintRequest& request) {
   if (!request.backdated_to || !request.last_writer || request.recent == nullptr) return false;
   const auto& [wall, seen] = *request.last_writer;
   if (wall_of(set.stamp()) <= wall_of(next_stamp(wall, seen))) return false;
-  const auto arrived = request.recent->arrival_of(set.siblings().front());
-  return arrived ? *arrived > *request.backdated_to : wall_of(set.stamp()) <= request.now;
+  return request.recent->has_arrived_after(set.siblings().front(), *request.backdated_to)
+      .value_or(wall_of(set.stamp()) <= request.now);
 }
 
 }  // namespace

@@ -27,6 +27,7 @@ void RecentWrites::add(const Sibling& sibling, Instant now) {
     writes_.push_back(write);
     return tags_.push_back(search_tag(write.id));
   }
+  complete_since_ = std::max(complete_since_, writes_[oldest_].arrived);
   writes_[oldest_] = write;
   tags_[oldest_] = search_tag(write.id);
   oldest_ = (oldest_ + 1) % kMaxWrites;
@@ -51,12 +52,16 @@ std::vector<LoggedAttempt> RecentWrites::find(const WriteId& id,
   return out;
 }
 
-std::optional<Instant> RecentWrites::arrival_of(const Sibling& sibling) const {
-  std::optional<Instant> first;
-  for (const Write* one : all_of(write_id(sibling))) {
-    if (!first || one->arrived < *first) first = one->arrived;
+std::optional<bool> RecentWrites::has_arrived_after(const Sibling& sibling, Instant time) const {
+  if (sibling.op.is_nil()) return std::nullopt;
+  std::vector<const Write*> attempts = all_of(write_id(sibling));
+  if (attempts.empty() && sibling.tombstone) {  // a value that has expired had another id
+    for (const Write& one : writes_) {
+      if (one.id.op == sibling.op) attempts.push_back(&one);
+    }
   }
-  return first;
+  if (attempts.empty()) return time >= complete_since_ ? std::optional(false) : std::nullopt;
+  return std::ranges::all_of(attempts, [time](const Write* one) { return one->arrived > time; });
 }
 
 void log_known_attempts(VersionSet& merged, const VersionSet& local, const VersionSet& incoming,

@@ -18,14 +18,17 @@ class RecentWrites {
  public:
   static constexpr std::size_t kMaxWrites = 65'536;
 
+  explicit RecentWrites(Instant now = {}) : complete_since_(now) {}
+
   void add(const Sibling& sibling, Instant now);
   // Adds the siblings of `set` that `known` does not cover.
   void add(const VersionSet& set, const VersionVector& known, Instant now);
   // The attempts of the write that `context` covers. No two keys share an owner's actor, so they
   // are of that context's key.
   std::vector<LoggedAttempt> find(const WriteId& id, const VersionVector& context) const;
-  // At its origin, a write counts from when it was sent.
-  std::optional<Instant> arrival_of(const Sibling& sibling) const;
+  // Of a stored sibling; nullopt: that is forgotten. At its origin, a write counts from when it was
+  // sent.
+  std::optional<bool> has_arrived_after(const Sibling& sibling, Instant time) const;
 
  private:
   struct Write {
@@ -39,6 +42,7 @@ class RecentWrites {
   std::deque<Write> writes_;  // a ring
   Bytes tags_;                // a byte of each id, to search quickly
   std::size_t oldest_ = 0;    // once the ring is full
+  Instant complete_since_;    // what has arrived later is listed
 };
 
 // For a replica that has merged two plain sets. It logs all attempts that it knows of the retried

@@ -4,6 +4,7 @@
 
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
+#include "replication/write/stamp_age.h"
 
 namespace parley::replication {
 
@@ -141,6 +142,8 @@ void HintWrite::answer() {
   reply.context =
       seal_context(write_.view->cluster_key, write_.request.keyspace, write_.request.key,
                    context_after_write(write_.seen, minted_->dot, minted_->versions));
+  if (const RetryAge& age = write_.request.retry_age)
+    reply.age_ms = stamp_age_ms(minted_->versions, minted_->dot, *age, parts_.world.loop.wall());
   reply.replicas = receipt_;
   if (!not_here_) reply.hint_holders.push_back(plan_.self_address);
   if (second_copies_ > 0) reply.hint_holders.push_back(plan_.stand_in->peer.address);

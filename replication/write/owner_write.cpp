@@ -8,6 +8,7 @@
 #include "replication/version/context_token.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/write_context.h"
+#include "replication/write/stamp_age.h"
 
 namespace parley::replication {
 
@@ -383,6 +384,10 @@ void OwnerWrite::answer(Outcome outcome) {
     reply.version = to_text(minted_->dot);
     reply.context = seal_context(write_.view->cluster_key, write_.request.keyspace,
                                  write_.request.key, *context_);
+  }
+  if (outcome == Outcome::Ok && minted_ && write_.request.retry_age) {
+    reply.age_ms = stamp_age_ms(*VersionSet::decode(minted_->set), minted_->dot,
+                                *write_.request.retry_age, parts_.world.loop.wall());
   }
   reply.replicas.reserve(quorum_.size());
   for (std::size_t i = 0; i < quorum_.size(); ++i) {

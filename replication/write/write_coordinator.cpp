@@ -1,5 +1,7 @@
 #include "replication/write/write_coordinator.h"
 
+#include <algorithm>
+
 #include "base/final_error.h"
 #include "base/send_time.h"
 #include "replication/version/context_token.h"
@@ -279,6 +281,7 @@ void WriteOperation::pass_to(std::size_t owner) {
     if (answer && answer->outcome != Outcome::NotWritten &&
         is_misdated(answer->age_ms, parts_.world.loop.now() - sent))
       return refuse(misdated_write(), true);
+    if (answer) answer->age_ms = 0;
     on_passed(owner, is_retry, std::move(answer));
   };
   parts_.peers.coordinate_put(to, plan_, write_.request, write_.request.deadline,
@@ -383,11 +386,20 @@ void WriteOperation::finish(WriteReply&& reply) {
              reply.error->code == ErrorCode::Unreachable) {
     reply.error->code = ErrorCode::Unavailable;
   }
+  // A retry that this node has both made and minted has no other sender to judge its stamp.
+  if (reply.age_ms != 0 && maybe_sent && !leader_call_ && write_.first_sent &&
+      is_misdated(reply.age_ms, parts_.world.loop.now() - *write_.first_sent -
+                                    write_.request.retry_age.value_or(Duration{}))) {
+    reply.outcome = Outcome::Unknown;
+    reply.error = misdated_write();
+    reply.replicas.clear();
+  }
   if (touch_ && !reply.touched) reply.touched = std::move(touch_->found);
   const bool went_by_age = plan_.conflict_rule == membership::ConflictRule::LastWriterWins ||
                            reply.outcome == Outcome::NotWritten;
   const Duration age = sent_ && went_by_age ? parts_.world.loop.now() - *sent_ : Duration{};
-  reply.age_ms = age > kSendTimeTolerance ? static_cast<std::uint32_t>(to_millis(age)) : 0;
+  reply.age_ms = std::max(reply.age_ms, static_cast<std::uint32_t>(to_millis(age)));
+  if (reply.age_ms <= to_millis(kSendTimeTolerance)) reply.age_ms = 0;
   reply.trace = write_.trace.rows();
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by

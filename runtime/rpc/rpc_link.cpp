@@ -99,8 +99,8 @@ void RpcLink::on_bytes(ByteView bytes) {
 }
 
 // The dial counts as a trip, since the hello may be held up as long as the requests behind it. If
-// frames suddenly come earlier, this end's clock may have stood still, which only an echo can show
-// the other end.
+// frames come earlier, at once or in steps, this end's clock may have stood still, which only an
+// echo can show the other end.
 void RpcLink::compare_clocks(const FrameHeader& header) {
   const Instant now = last_received_;
   if (header.kind == FrameKind::OneWay && header.remaining_ms != 0) {
@@ -109,7 +109,9 @@ void RpcLink::compare_clocks(const FrameHeader& header) {
       offset_.add_return(header.remaining_ms, header.sent_ms, now);
   }
   const Duration fall = offset_.add_trip(header.sent_ms, travelling_ms(now), now);
-  if (fall < kSendTimeTolerance || !dial_began_) return;
+  fall_ = std::max(fall_ + fall, Duration{});
+  if (fall_ < kSendTimeTolerance || !dial_began_) return;
+  fall_ = {};
   FrameHeader echo;
   echo.remaining_ms = header.sent_ms;
   send(echo, {});

@@ -91,6 +91,7 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
   FrameDecoder decoder_{kHelloBytesMost};
   TransitMeter transit_;
   ClockOffset offset_;
+  Duration fall_{};  // of the offset, from its peak since the last echo
   std::optional<Instant> dial_began_;
   Hello peer_;
   std::uint64_t commits_ = 0;  // of the peer's store

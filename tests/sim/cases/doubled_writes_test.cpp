@@ -275,6 +275,59 @@ TEST_CASE("late attempt: no acknowledged write loses to an earlier one (its send
   put.expect("next");
 }
 
+TEST_CASE("late attempt: a retry is not ok with the stamp of a misdated one (its reply is lost)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  const bool by_library = GENERATE(false, true);
+  const std::string level = GENERATE("one", "quorum");
+  CAPTURE(by_library, level);
+  fake::Node& machine = by_library ? put.host : put.cluster['D'].host();
+  machine.freeze();
+  put.cluster.pass(600ms);
+  put.cluster.is_lost = [](const auto& request) {
+    return request.to == 'A' && request.verb != Verb::CoordinatePut;
+  };
+  REQUIRE(put.cluster.write('B', put.key, "quorum", "earlier"));
+  put.cluster.world().cut_one_way(kFirstOwner, machine.address());
+  machine.resume();
+  by_library ? put.send(put.library, level) : put.forward(level);
+  // The replies to this read make the forwarder compare clocks with the other owners.
+  put.cluster.door('D').core().run(client::read_call(put.key, {}, 2s, [](const auto&) {}));
+  put.cluster.pass(3s);
+  put.cluster.heal();
+  CHECK((put.result.outcome == client::Outcome::Unknown || put.values('C', "all") == "doubled"));
+}
+
+TEST_CASE("late attempt: it replaces what its origin had before a restart (a stamp is ahead)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  put.cluster['B'].host().loop().set_wall_skew(4s);
+  const Instant stamped = put.cluster.world().now() + 4s;
+  REQUIRE(put.cluster.write('B', put.key, "all", "ahead"));
+  put.cluster.kill("A");
+  put.cluster.start("A");
+  put.cluster.pass(3s);
+  REQUIRE(put.values('A', "all") == "ahead");
+  REQUIRE(put.cluster.world().now() < stamped - 200ms);
+  put.cluster.pass(stamped - 200ms - put.cluster.world().now());
+  put.cluster['A'].host().pause();
+  put.send(put.cluster.door('A').core());
+  put.cluster.pass(300ms);
+  put.cluster['A'].host().resume();
+  put.await_ok();
+  put.expect("doubled");
+}
+
+TEST_CASE("late attempt: short standstills of a forwarder add up to a new comparison") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  for (int i = 0; i < 10; ++i) {
+    put.cluster['D'].host().freeze();
+    put.cluster.pass(30ms);
+    put.cluster['D'].host().resume();
+    put.cluster.write('D', put.key, "quorum", "may be unknown");
+    REQUIRE(put.cluster.write('D', put.key, "quorum", std::to_string(i)));
+  }
+  put.expect("9");
+}
+
 TEST_CASE("doubled write: it is not ok while no marked attempt is (the repeat is lost)") {
   DoubledPut put(either_rule());
   const bool by_library = GENERATE(false, true);

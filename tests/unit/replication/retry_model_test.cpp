@@ -184,6 +184,24 @@ TEST_CASE("retry log: damaged bytes are refused, or are canonical") {
   }
 }
 
+TEST_CASE("recent writes: what is not listed has arrived before the list began") {
+  Origin origin(1);
+  Sibling first = origin.mint(put_of(0)).set.siblings().back();
+  const Sibling other = origin.mint(put_of(1)).set.siblings().back();
+  RecentWrites recent(Instant{} + 2s);
+  const auto is_after = [&](Duration time) {
+    return recent.has_arrived_after(first, Instant{} + time);
+  };
+  CHECK_FALSE(is_after(1s).has_value());
+  CHECK_FALSE(is_after(3s).value_or(true));
+  recent.add(first, Instant{} + 4s);
+  first.tombstone = GENERATE(false, true);  // it has expired
+  CHECK(is_after(3s).value_or(false));
+  for (std::size_t i = 0; i < RecentWrites::kMaxWrites; ++i) recent.add(other, Instant{} + 6s);
+  CHECK_FALSE(is_after(3s).has_value());
+  CHECK_FALSE(is_after(5s).value_or(true));
+}
+
 TEST_CASE("recent writes: the oldest one makes room") {
   Origin origin(1);
   const Sibling oldest = origin.mint(put_of(0)).set.siblings().back();
