@@ -81,6 +81,7 @@ void turn(OptionBase& option, const std::string& name, double chance) {
   const Range* own = range == kRanges.end() ? nullptr : &range->second;
   if (auto* count = dynamic_cast<CountOption*>(&option)) return turn(*count, own, chance);
   if (auto* duration = dynamic_cast<DurationOption*>(&option)) return turn(*duration, own, chance);
+  if (auto* flag = dynamic_cast<Option<bool>*>(&option)) PARLEY_CHECK(flag->set(chance < 0.5).ok());
 }
 
 // In a range from 0 to 1. Its ends are where things break.
