@@ -88,7 +88,7 @@ MeteredNetwork::MeteredNetwork(Loop& loop, Network& wire, std::function<std::siz
     : loop_(loop),
       wire_(wire),
       max_bytes_(std::move(max_bytes)),
-      log_(std::move(log)),
+      log_(log),
       closed_(metrics, "connections_evicted_total",
               "Client connections closed because all together took too much memory."),
       held_gauge_(

@@ -53,7 +53,7 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
 std::size_t RedisVisit::uncounted_bytes() {
   std::size_t bytes = reader_.trim();
   if (next_) {
-    for (const Bytes& word : next_->words) bytes += sizeof word + word.size();
+    for (const Bytes& word : next_->words) bytes += sizeof(Bytes) + word.size();
   }
   bytes -= std::min(bytes, partial_bytes_);
   if (session_.transaction && !session_.transaction->room) bytes += session_.transaction->bytes;

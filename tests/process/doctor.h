@@ -7,7 +7,7 @@ namespace parley::process_test {
 
 // `verdict` is the severity and the ids. Returns the findings.
 inline Json await_verdict(LocalCluster& cluster, std::size_t ask, const std::string& verdict) {
-  JsonResult last;
+  JsonResult last{-1, Json::object(), {}};
   std::string got;
   eventually(std::chrono::seconds(30), [&] {
     last = cli_json(cluster, ask, {"doctor"});

@@ -147,9 +147,9 @@ class CapnpPort final : public Port {
   template <typename Params, typename Results>
   capnp::Response<Results> ask_as_released(capnp::Request<Params, Results>& call,
                                            const PortRequest& request) {
-    typename Params::Builder params = call;
+    typename Params::Builder& params = call;
     auto options =
-        capnp::AnyStruct::Builder(kj::mv(params)).getPointerSection()[1].initAsAnyStruct(1, 2);
+        capnp::AnyStruct::Builder(kj::cp(params)).getPointerSection()[1].initAsAnyStruct(1, 2);
     options.getPointerSection()[0].template setAs<capnp::Text>(
         request.keyspace.value_or("").c_str());
     return call.send().wait(io_.waitScope);

@@ -39,7 +39,7 @@ TrashService::TrashService(runtime::Loop& loop, runtime::Rpc& rpc, storage::Stor
       store_(store),
       repair_(repair),
       gossiper_(gossiper),
-      log_(std::move(log)),
+      log_(log),
       rounds_(loop, rpc) {
   rpc_.serve(runtime::Verb::PeerKeyspaceSizes, runtime::Admission::Members,
              [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
