@@ -257,6 +257,8 @@ function(parley_sim_tests)
   # A restored disk brings a layout that copies chose in a closed network, and gives it up.
   add_test(NAME sim.seeds.layout_of_copies COMMAND parley-sim --seed 7001017 --shrink 0
                                                    --features scans,changes,eventual)
+  # A slow clock dated a put that replaces all. It spared a leader's value, and was acknowledged.
+  add_test(NAME sim.seeds.replace_by_slow_clock COMMAND parley-sim --seed 932000495 --shrink 0)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --layout no --features racks,changes

@@ -42,6 +42,21 @@ void log_ordered(VersionSet& set, const WriteId& id, const Dot& dot, WallTime no
   log_attempt(set, {id, dot, set.stamp() - (is_replaced ? 1 : 0), true}, now);
 }
 
+// A write that is to replace all may have been absorbed after its item had run out, as when a slow
+// clock has dated it. It then gets no `ok`, unless it is all that the key holds. To replace the
+// others now would be a second step, which could destroy later writes.
+bool may_have_spared(const Sibling& write, const VersionSet& set, const LeaderTime& time) {
+  const WallTime until = replaces_until(write);
+  if (until == WallTime{} || (time.is_confirmed && time.now < until)) return false;
+  return std::ranges::any_of(set.siblings(), [&](const auto& one) { return one.op != write.op; });
+}
+
+Error spared_values() {
+  return {ErrorCode::Unknown,
+          "the write is stored, but may not have replaced all values, since it came late or a "
+          "replica's clock is wrong: read the key, or write it anew"};
+}
+
 }  // namespace
 
 // The result of one operation, as the log keeps it.
@@ -211,6 +226,9 @@ Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
 Result<Execution::Applied> Execution::absorbed(const SerialRequest& request,
                                                const CausalContext& seen) {
   const WriteRequest& write = request.write;
+  for (const Sibling& one : request.plain.siblings()) {
+    if (one.op == write.op && may_have_spared(one, set_, time_)) return Applied{spared_values()};
+  }
   const auto& siblings = settings_.last_writer_wins ? request.plain.siblings() : set_.siblings();
   const auto own = std::ranges::find(siblings, write.op, &Sibling::op);
   if (own == siblings.end()) return Applied{.has_changed = true};
@@ -279,6 +297,10 @@ Result<Execution::Applied> Execution::put(const WriteRequest& write, const Causa
   // An owner that knew of no promise may have minted an attempt.
   const auto earlier = earlier_attempt(set_, mint);
   if (!earlier) return Applied{earlier.error()};
+  // After a longer time, the item has run out for a write that was absorbed in time too.
+  const bool is_prompt_retry = write.retry_age && to_millis(*write.retry_age) < kReplacesAllMs / 2;
+  if (*earlier != nullptr && is_prompt_retry && may_have_spared(**earlier, set_, time_))
+    return spared_values();
   if (*earlier != nullptr) return Applied{.has_changed = true, .dot = (*earlier)->dot};
   if (write.retry_age) mint.retry.emplace();
   mint.recent = settings_.recent;

@@ -197,6 +197,32 @@ TEST_CASE("serial: a write that replaces all leaves no sibling (its minter knew 
   CHECK(c.incr(c.other) == 101);
 }
 
+TEST_CASE("serial: a write that replaces all is ok only if it did (its minter's clock is slow)",
+          "[serial]") {
+  const bool knows_time = GENERATE(false, true), is_delete = GENERATE(false, true);
+  CAPTURE(knows_time, is_delete);
+  Serial c;
+  c.down(c.own[2]);
+  CHECK(c.incr(c.other) == 1);
+  c.up(c.own[2]);
+  c.nodes[c.own[2]].host->loop().set_wall_skew(-1800s);
+  c.nodes[c.own[2]].has_heard_clocks = knows_time;
+  WriteRequest set = c.request("k", "100", "quorum");
+  if (is_delete) set.value.reset();
+  set.replaces_all = true;
+  set.op.octets[0] = 1;
+  const Outcome expected = knows_time ? Outcome::Ok : Outcome::Unknown;
+  CHECK(c.write(c.own[2], set).outcome == expected);
+  set.retry_age = 100ms;
+  CHECK(c.write(c.own[0], set).outcome == expected);
+  CHECK(c.get(c.other, "k", "quorum").values.size() ==
+        (is_delete ? 0U : 1U) + (knows_time ? 0U : 1U));
+  set.retry_age.reset();
+  set.op = {};
+  CHECK(c.write(c.own[0], set).outcome == Outcome::Ok);
+  CHECK(c.incr(c.other) == (is_delete ? 1 : 101));
+}
+
 TEST_CASE("serial: costly scripts leave the loop to others in between", "[serial]") {
   Serial c;
   const Bytes verb = GENERATE("EVAL", "EVAL_RO");
