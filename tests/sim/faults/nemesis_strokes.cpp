@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "membership/layout/names.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/world/sim_rot.h"
 
@@ -22,6 +23,23 @@ constexpr double kDriftMost = 0.002;
 constexpr Duration kSwizzleStep = 1s;
 constexpr std::uint16_t kHeirsPort = 7500;
 constexpr std::uint64_t kCallsBeforeCut = 24;  // a few batches, or amid a checkpoint
+
+// A name counts once a node shows it. Until then, a member that loses its disk needs --replace,
+// even at its own address (docs/operate/names.md).
+bool awaits_name(const SimProcess& victim, bool is_member, const auto& nodes) {
+  const std::string& name = victim.config().node_name;
+  if (name.empty()) return false;
+  for (const auto& node : nodes) {
+    const membership::ViewPtr view = node->view();
+    if (view == nullptr) continue;
+    if (membership::find_named(*view, name)) return false;
+    is_member =
+        is_member || std::ranges::any_of(view->members, [&](const auto& member) {
+          return member.record.address == victim.address() && member.record.ring.has_place();
+        });
+  }
+  return is_member;
+}
 
 }  // namespace
 
@@ -186,6 +204,9 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
   tell(stroke, victim.address());
   wiped_ = &victim;
   const bool was_member = !lets_join() || victim.ready();
+  // A cluster that was founded with a layout has to know each name from the admission on.
+  const bool is_older = has(Fault::Upgrade) || victim.config().features != membership::kFeatures;
+  const bool needs_replace = is_older && awaits_name(victim, was_member, nodes_);
   if (victim.running()) victim.die(Death::PowerCut);
   victim.disk().wipe();
   if (on_loss) on_loss(victim.name());
@@ -197,6 +218,8 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
     config.cluster = "heirs";
     config.seeds.clear();
     config.client_port = kHeirsPort;
+  } else if (needs_replace) {
+    victim.config().replace = victim.address();
   }
   undo_later(stroke, kDownMost, [this, &victim] { start_again(victim); });
   if (lost_ == nullptr && was_member && stroke.random.below(2) == 0)
