@@ -218,6 +218,8 @@ function(parley_sim_tests)
     --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
   parley_sim_seeds(.names 4014001 8 --features names --clients 1 --seconds 30
     --faults wipe,join,${crashes})
+  parley_sim_seeds(.names_in_upgrade 1 14 --features names --faults upgrade,wipe,keyspaces --nodes 4
+    --seconds 25 --pause 9000 --clients 1 --mode safety)
   parley_sim_seeds(.absent 4006001 20 ${plain} --seconds 10 --faults absent,factor)
   # TLS, sealed gossip, users and rotations, with an outsider on the network.
   parley_sim_seeds(.secured 4007001 3 ${plain} --secured yes --seconds 40 --twice)
