@@ -31,7 +31,11 @@ void Reclaimer::walk_memory() {
 
 void Reclaimer::read_table(RecordKey after) {
   timer_.after(kReclaimPause, [this, after = std::move(after)] {
-    read_(ListTokens{after, [this](const Result<TokenPage>& page) { take(page); }});
+    const auto done = [this, from = after](const Result<TokenPage>& page) {
+      const bool is_refused = !page && page.error().code == ErrorCode::Overloaded;
+      is_refused && !is_stopped_ ? read_table(from) : take(page);
+    };
+    read_(ListTokens{after, done});
   });
 }
 

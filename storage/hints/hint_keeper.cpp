@@ -161,7 +161,8 @@ void HintKeeper::drop_next(const std::shared_ptr<Dropping>& it) {
     if (!drops_.empty()) post_([this, next = drops_.front()] { drop_next(next); });
     return it->done(it->dropped);
   }
-  const std::size_t limit = std::min(kMaxDroppedAtOnce, records_.limits().updates_most / 2);
+  const RecordKeeper::Limits& max = records_.limits();  // an erasure may need a read
+  const std::size_t limit = std::min({kMaxDroppedAtOnce, max.updates_most / 2, max.reads_most / 2});
   list(it->targets.back(), it->after, limit, 4_MiB, [this, it](const Result<Rows>& rows) {
     if (rows) return drop_listed(it, *rows);
     it->dropped = rows.error();

@@ -34,13 +34,19 @@ class SqliteStore final : public Store {
   ~SqliteStore() override;
 
   void finish() override;
-  void get(RecordKey key, Completion<Found> done) override;
+  void get(RecordKey key, Completion<Found> done) override {
+    if (!shared_->stopped) records_.get(key, std::move(done));
+  }
   void update(RecordKey key, Decide decide, Durability durability,
               Completion<Updated> done) override;
-  const Found* known(const RecordKey& key) override;
+  const Found* known(const RecordKey& key) override {
+    return shared_->stopped ? nullptr : records_.known(key);
+  }
   void expect(Token token) override { records_.expect(token); }
   void after_commits(const std::function<void()>& done) override { records_.after_commits(done); }
-  std::uint64_t known_digest(const RecordKey& key) override;
+  std::uint64_t known_digest(const RecordKey& key) override {
+    return shared_->stopped ? 0 : records_.known_digest(key);
+  }
   void replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
                Completion<Updated> done) override;
   void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
@@ -55,18 +61,28 @@ class SqliteStore final : public Store {
   Room room() override { return {loaded_number(records_.budget().room()), disk_bytes_of(path_)}; }
   std::uint64_t commits() const override { return writer_.commits(); }
   void observe(RecordObserver* observer) override { records_.observe(observer); }
-  void when_surveyed(const std::function<void()>& done) override;
-  std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override;
+  void when_surveyed(const std::function<void()>& done) override {
+    records_.survey().is_over() ? done() : surveyor_->when_over(done);
+  }
+  std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override {
+    return records_.survey().take_sums(keyspace);
+  }
   Inventory& inventory() override { return records_.memory().inventory(); }
   ChangeLogs* change_logs() override { return &changes_; }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override;
-  void erase_hint(HintKey key, std::uint64_t digest, Completion<bool> done) override;
+  void erase_hint(HintKey key, std::uint64_t digest, Completion<bool> done) override {
+    if (!shared_->stopped) hints_.erase(key, digest, std::move(done));
+  }
   void list_hints(NodeId target, std::optional<HintKey> after, std::size_t limit,
                   std::size_t bytes_limit, Completion<std::vector<HintRow>> done) override;
-  void find_hints(RecordKey key, Completion<std::vector<HintRow>> done) override;
-  void drop_hints(std::optional<NodeId> target, Completion<std::uint64_t> done) override;
+  void find_hints(RecordKey key, Completion<std::vector<HintRow>> done) override {
+    if (!shared_->stopped) hints_.find(key, std::move(done));
+  }
+  void drop_hints(std::optional<NodeId> target, Completion<std::uint64_t> done) override {
+    if (!shared_->stopped) hints_.drop(target, std::move(done));
+  }
   const std::map<NodeId, HintTotals>& hint_totals() const override { return hints_.totals(); }
 
   std::optional<Bytes> named(ByteView name) const override;
@@ -92,6 +108,7 @@ class SqliteStore final : public Store {
   void stop_for_good(const Error& error);
   void deliver(const std::shared_ptr<Shared>& shared, Delivery& delivery);
   void tell(const Change& change);
+  void queue_read(ReadRequest&& request);
 
   // Constant after construction.
   runtime::Loop& loop_;
@@ -105,6 +122,7 @@ class SqliteStore final : public Store {
   // Loop only.
   StoredState state_;
   bool holds_data_;
+  std::size_t unanswered_reads_ = 0;
   std::atomic<std::uint64_t> undone_{0};  // read by any thread
 
   WriterMetrics writer_metrics_;
@@ -284,9 +302,7 @@ RecordKeeper::World SqliteStore::records_world() {
     writes_->push_always(std::move(request), bytes);
   };
   world.writes = [this] { return writes_->size(); };
-  world.read = [this](ReadRequest request) {
-    reads_->push_always(std::move(request), sizeof(ReadRequest));
-  };
+  world.read = [this](ReadRequest request) { queue_read(std::move(request)); };
   world.glance = [this](const RecordKey& key) {
     return glance_ == nullptr ? std::nullopt : glance_->record(key);
   };
@@ -295,15 +311,31 @@ RecordKeeper::World SqliteStore::records_world() {
   return world;
 }
 
+// Every read counts, also that for an update, until just before its answer. So one that goes on
+// from its answer finds room.
+void SqliteStore::queue_read(ReadRequest&& request) {
+  if (unanswered_reads_ >= records_.limits().reads_most) {
+    const auto refuse = [this](auto& one) { post([done = one.done] { done(queue_full()); }); };
+    return std::visit(refuse, request);
+  }
+  ++unanswered_reads_;
+  reads_->push_always(std::move(request), sizeof(ReadRequest));
+}
+
 SqliteReader::World SqliteStore::reader_world(const SqliteSettings& settings) {
   SqliteReader::World world;
   world.now = clock_of(settings, loop_);
   world.deliver = [this](std::vector<Answer> answers) {
-    Delivery delivery;
-    delivery.answers = std::move(answers);
-    post([this, delivery = std::move(delivery)]() mutable { deliver(shared_, delivery); });
+    post([this, shared = shared_, answers = std::move(answers)] {
+      for (const Answer& answer : answers) {
+        --unanswered_reads_;
+        answer.task();
+        if (!shared->alive) return;
+      }
+      if (!maintenance_.is_migrating()) reclaimer_.begin_if_due();
+    });
   };
-  world.ask_again = [this](GetRecord get) { reads_->push_always(std::move(get), sizeof(get)); };
+  world.ask_again = [this](GetRecord get) { queue_read(std::move(get)); };
   world.mark = [this](WriteRequest request) {
     (void)writes_->push(std::move(request), sizeof(WriteRequest));
   };
@@ -378,22 +410,10 @@ void SqliteStore::tell(const Change& change) {
 
 // --- the interface ---
 
-void SqliteStore::get(RecordKey key, Completion<Found> done) {
-  if (!shared_->stopped) records_.get(key, std::move(done));
-}
-
-const Found* SqliteStore::known(const RecordKey& key) {
-  return shared_->stopped ? nullptr : records_.known(key);
-}
-
 void SqliteStore::update(RecordKey key, Decide decide, Durability durability,
                          Completion<Updated> done) {
   if (shared_->stopped) return;
   records_.update(std::move(key), std::move(decide), durability, std::move(done));
-}
-
-std::uint64_t SqliteStore::known_digest(const RecordKey& key) {
-  return shared_->stopped ? 0 : records_.known_digest(key);
 }
 
 void SqliteStore::replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
@@ -421,34 +441,14 @@ void SqliteStore::scan_records(const RecordKey& after, std::size_t limit, std::s
   records_.list_records(after.keyspace, after, limit, bytes_limit, detail, std::move(done));
 }
 
-void SqliteStore::when_surveyed(const std::function<void()>& done) {
-  records_.survey().is_over() ? done() : surveyor_->when_over(done);
-}
-
-std::vector<SlotDigest> SqliteStore::take_slot_digests(KeyspaceNumber keyspace) {
-  return records_.survey().take_sums(keyspace);
-}
-
 void SqliteStore::update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                               Completion<Updated> done) {
   if (!shared_->stopped) hints_.update(key, sole, now, std::move(decide), std::move(done));
 }
 
-void SqliteStore::erase_hint(HintKey key, std::uint64_t digest, Completion<bool> done) {
-  if (!shared_->stopped) hints_.erase(key, digest, std::move(done));
-}
-
 void SqliteStore::list_hints(NodeId target, std::optional<HintKey> after, std::size_t limit,
                              std::size_t bytes_limit, Completion<std::vector<HintRow>> done) {
   if (!shared_->stopped) hints_.list(target, after, limit, bytes_limit, std::move(done));
-}
-
-void SqliteStore::find_hints(RecordKey key, Completion<std::vector<HintRow>> done) {
-  if (!shared_->stopped) hints_.find(key, std::move(done));
-}
-
-void SqliteStore::drop_hints(std::optional<NodeId> target, Completion<std::uint64_t> done) {
-  if (!shared_->stopped) hints_.drop(target, std::move(done));
 }
 
 std::optional<Bytes> SqliteStore::named(ByteView name) const {

@@ -157,5 +157,48 @@ TEST_CASE("change log: it is rolled back with its commit (full disk)", "[feed]")
   CHECK(test.keys({}) == "a b ");
 }
 
+TEST_CASE("bounds: gets, updates and log listings share the read queue (whichever comes first)") {
+  LoggingStore test;
+  test.store.settings().glances = false;
+  test.use_the_table();
+  REQUIRE(test.keep_log(1_MiB));
+  for (int i = 0; i < 24; ++i) REQUIRE(test.update(nth(i), put("old")));
+  test.write("last");  // which the journal brings back into memory
+  REQUIRE(test.store.options().read_queue_most.set(16).ok());
+  test.store.reopen();
+  const int first = GENERATE(0, 1, 2);
+  const auto kind_of = [first](int i) { return (first + i / 8) % 3; };
+  int ok = 0, overloaded = 0;
+  const auto count = [&](const auto& result) {
+    if (result.ok()) ++ok;
+    if (!result.ok() && result.error().code == ErrorCode::Overloaded) ++overloaded;
+  };
+  for (int i = 0; i < 24; ++i) {
+    if (kind_of(i) == 0) test.store->update(nth(i), put("new"), Durability::Fsync, count);
+    if (kind_of(i) == 1) test.store->get(nth(i), count);
+    if (kind_of(i) == 2) test.logs().list(kDefaultKeyspace, {}, {}, count);
+  }
+  REQUIRE(test.metric("parley_store_read_queue") == 16);
+  CHECK(ok + overloaded == 0);
+  test.world.run_for(0ms);
+  CHECK(ok == 16);
+  CHECK(overloaded == 8);
+  for (int i = 0; i < 24; ++i)
+    CHECK(test.get(nth(i))->value == (i < 16 && kind_of(i) == 0 ? "new" : "old"));
+}
+
+TEST_CASE("bounds: more hints are dropped than the read queue holds") {
+  StoreCase test;
+  test.store.settings().glances = false;
+  test.use_the_table();
+  for (int i = 0; i < 40; ++i)
+    REQUIRE(test.update_hint(hint_key(1, std::to_string(i)), false, test.loop.wall(), put("v")));
+  REQUIRE(test.store.options().read_queue_most.set(16).ok());
+  test.store.reopen();
+  const auto dropped = test.drop_hints({});
+  REQUIRE(dropped);
+  CHECK(*dropped == 40);
+}
+
 }  // namespace
 }  // namespace parley::storage_test
