@@ -37,7 +37,7 @@ class RecordKeeper {
     // Never refused, in order; with the bytes that it keeps in memory.
     std::function<void(WriteRequest, std::size_t)> write;
     std::function<std::size_t()> writes;    // that wait for the writer
-    std::function<void(ReadRequest)> read;  // never refused
+    std::function<void(ReadRequest)> read;  // a full queue answers Overloaded
     // The table's record, if that can be had at once.
     std::function<std::optional<Found>(const RecordKey&)> glance;
     std::function<void()> undone;       // Store::undone goes up
