@@ -191,7 +191,10 @@ void Layouts::judge(const WriteRecord& write, const client::WriteResult& result)
     if (node->layout() && !scene_.is_lost(*node)) note(node->name(), node->layout());
   }
   if (ledger_.bears_out(write, result)) return;
-  scene_.fail("receipt", write.key, name_of(write.number) + ": its owners and acks fit no layout");
+  std::string told = result.error ? result.error->message : "ok";
+  for (const auto& one : result.replicas) told += " " + one.address + "=" + one.state;
+  scene_.fail("receipt", write.key,
+              name_of(write.number) + ": its owners and acks fit no layout: " + told);
 }
 
 // Empty: all is settled.
