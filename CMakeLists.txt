@@ -154,11 +154,14 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/parley/client.h
 find_package(SQLite3)
 find_package(nlohmann_json)
 find_package(ZLIB)
+pkg_check_modules(PARLEY_LZ4 IMPORTED_TARGET GLOBAL liblz4)
 # Built as C++, so that its errors run destructors.
 pkg_check_modules(PARLEY_LUA IMPORTED_TARGET GLOBAL lua5.1-c++)
-if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND OR NOT PARLEY_LUA_FOUND)
+if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND OR NOT PARLEY_LUA_FOUND
+   OR NOT PARLEY_LZ4_FOUND)
   if(PROJECT_IS_TOP_LEVEL)
     message(FATAL_ERROR "Missing: SQLite, in which each node keeps its data (libsqlite3-dev), "
+                        "LZ4, which compresses that data (liblz4-dev), "
                         "Lua 5.1, which runs scripts (liblua5.1-0-dev), "
                         "zlib, which reads and writes gzip (zlib1g-dev), or "
                         "nlohmann/json, which writes its answers over HTTP (nlohmann-json3-dev)")
@@ -167,7 +170,8 @@ if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND OR NOT PARLEY_
 endif()
 parley_floor(api/json parley_api_schema nlohmann_json::nlohmann_json)
 parley_floor(api/rows parley_api_json ZLIB::ZLIB)
-parley_floor(storage parley_base parley_runtime SQLite::SQLite3 Threads::Threads)
+parley_floor(storage parley_base parley_runtime SQLite::SQLite3 PkgConfig::PARLEY_LZ4
+             Threads::Threads)
 parley_floor(membership parley_base parley_runtime parley_ring capnp_words)
 parley_floor(values parley_base)
 target_link_libraries(parley_values PRIVATE PkgConfig::PARLEY_LUA)

@@ -40,6 +40,18 @@ class ForwardingStore : public Store {
                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
     store_->scan_records(after, limit, bytes_limit, detail, std::move(done));
   }
+  void scan_interval(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
+    store_->scan_interval(interval, limit, bytes_limit, detail, std::move(done));
+  }
+  void sum_intervals(std::vector<KeyInterval> intervals,
+                     Completion<std::vector<IntervalSum>> done) override {
+    store_->sum_intervals(std::move(intervals), std::move(done));
+  }
+  void split_interval(const KeyInterval& interval, std::size_t parts,
+                      Completion<std::vector<RecordKey>> done) override {
+    store_->split_interval(interval, parts, std::move(done));
+  }
   Room room() override { return store_->room(); }
   std::uint64_t undone() const override { return store_->undone(); }
   bool holds_data() const override { return store_->holds_data(); }
@@ -52,6 +64,7 @@ class ForwardingStore : public Store {
   }
   Inventory& inventory() override { return store_->inventory(); }
   ChangeLogs* change_logs() override { return store_->change_logs(); }
+  DueIndex* due_index() override { return store_->due_index(); }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override {

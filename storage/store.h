@@ -104,6 +104,23 @@ enum class Detail : std::uint8_t { Digest, Summary, Value };
 // Pure; any thread. Empty: every value is needed.
 using DetailOf = std::function<Detail(const RecordKey&)>;
 
+// The keys of one keyspace behind `after`, up to and with `last`. No record has an empty key, so a
+// bound with one lies before all keys of its token.
+struct KeyInterval {
+  RecordKey after;
+  std::optional<RecordKey> last;  // nullopt: to the end of the ring
+
+  static KeyInterval of_tokens(KeyspaceNumber keyspace, Token first, Token last);
+  static KeyInterval of_slot(KeyspaceNumber keyspace, Slot slot);
+  bool operator==(const KeyInterval&) const = default;
+};
+
+struct IntervalSum {
+  std::uint64_t sum = 0;      // as in SlotDigest
+  std::uint64_t records = 0;  // that count in it
+  bool operator==(const IntervalSum&) const = default;
+};
+
 // Of the disk that a store is on.
 struct Room {
   std::uint64_t free_bytes = UINT64_MAX;  // that can be written before writes are refused
@@ -151,6 +168,7 @@ template <typename T>
 using Completion = std::function<void(Result<T>)>;
 
 class ChangeLogs;
+class DueIndex;
 
 class Store {
  public:
@@ -197,6 +215,18 @@ class Store {
                             Completion<std::vector<ListedRecord>> done) {
     list_records(after.keyspace, after, limit, bytes_limit, std::move(done));
   }
+  // The same, but nothing behind the interval is read.
+  virtual void scan_interval(const KeyInterval& interval, std::size_t limit,
+                             std::size_t bytes_limit, const DetailOf& detail,
+                             Completion<std::vector<ListedRecord>> done);
+  // The sums of intervals that are in order and lie in one slot, all as of one moment between the
+  // call and its answer. The cost follows the number of intervals, not that of their records.
+  virtual void sum_intervals(std::vector<KeyInterval> intervals,
+                             Completion<std::vector<IntervalSum>> done);
+  // Fewer than `parts` keys, in order, that cut an interval of one slot into parts with roughly as
+  // many records. They need not be keys of records. None: the interval is small enough to list.
+  virtual void split_interval(const KeyInterval& interval, std::size_t parts,
+                              Completion<std::vector<RecordKey>> done);
   // How often updates were decided and then undone, because the commit found the disk full. Any
   // thread; the Decide of a record sees the count of all that was undone before it.
   virtual std::uint64_t undone() const = 0;
@@ -211,8 +241,8 @@ class Store {
   // At most one; set before the first update. It is told nothing of what was there at open: use
   // take_slot_digests().
   virtual void observe(RecordObserver* observer) = 0;
-  // A large table is still being surveyed when the store has opened. `done` comes once that is
-  // over; inside the call if it is over already.
+  // The table of an earlier format has no stored sums, and may still be surveyed when the store has
+  // opened. `done` comes once that is over; inside the call if there is nothing to wait for.
   virtual void when_surveyed(const std::function<void()>& done) { done(); }
   // Of each slot that had sound records at open, in order: the sum as it was then. After the
   // survey, and once: then the store has none any more.
@@ -221,6 +251,7 @@ class Store {
   // a keyspace comes back with each new record or hint that is committed afterwards.
   virtual Inventory& inventory() = 0;
   virtual ChangeLogs* change_logs() { return nullptr; }
+  virtual DueIndex* due_index() { return nullptr; }
 
   // --- hints: at most one per (target, key) ---
   // `decide` sees the hint that is there. `sole` is sticky once true until the hint is erased.

@@ -1,17 +1,18 @@
-// What a simulator or a test may change about the engine; the daemon sets only `summarize` and
-// `copies_named`. Not part of the floor's contract.
+// What a simulator or a test may change about the engine; the daemon sets only `summarize`,
+// `due_times` and `copies_named`. Not part of the floor's contract.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "storage/sqlite/sqlite_store.h"
 
 namespace parley::storage {
 
 enum class StoreThreads : std::uint8_t {
-  Real,    // writer, reader, copier and surveyor have a thread each
+  Real,    // the work is done by threads
   Inline,  // batches run as turns of the loop, in its thread: deterministic
 };
 
@@ -21,8 +22,27 @@ enum class Synchronous : std::uint8_t { Normal = 1, Full = 2 };
 // What listings need to know of a value (Detail::Summary); empty: all of it. Pure; any thread.
 using Summarize = Bytes (*)(ByteView value);
 
+// When a record needs the sweeper, in milliseconds since 1970.
+struct DueTimes {
+  static constexpr std::int64_t kNever = INT64_MAX;
+  std::int64_t expiry = kNever, purge = kNever, retry = kNever;
+  bool operator==(const DueTimes&) const = default;
+};
+// Pure; any thread. It is not asked about hints.
+using DueTimesOf = DueTimes (*)(KeyspaceNumber keyspace, ByteView value);
+
+// Small numbers let a few records take the ways that otherwise only many take. 0: the usual one.
+struct RunSizes {
+  std::size_t block_entries = 0, segment_blocks = 0;  // at most
+  std::size_t merged_runs = 0;                        // of similar size, by one compaction
+  std::size_t step_entries = 0;                       // in one step of a flush or compaction
+  std::size_t open_files = 0;
+};
+
 struct SqliteSettings {
   Summarize summarize = nullptr;
+  DueTimesOf due_times = nullptr;
+  RunSizes run_sizes;
   std::string vfs;  // name of a registered SQLite VFS; empty: SQLite's default
   // Normal does not fsync the log at commit: it breaks the contract of Durability::Fsync, and a
   // power cut may damage the file. It exists for tests, and to show that they notice.
@@ -44,6 +64,10 @@ struct SqliteSettings {
   // Only without a real directory: renames a file in it durably, which no VFS can. False: it
   // failed.
   std::function<bool(const std::string& from, const std::string& to)> rename;
+  // Only without a real directory: the names of the files in a folder, and the fsync of a folder,
+  // which makes its new files durable. False: it failed.
+  std::function<std::vector<std::string>(const std::string& folder)> list_folder;
+  std::function<bool(const std::string& folder)> sync_folder;
   // Keeps a second copy of the named values (salvage/named_backup.h).
   bool copies_named = false;
 };

@@ -1,6 +1,5 @@
-// The SQLite engine behind Store: one database in WAL mode with synchronous=FULL, one thread that
-// writes (natural group commit), one that reads, and one for checkpoints. What changes is appended
-// to a journal first, and sorted into the table later (docs/internals/storage.md).
+// The SQLite engine behind Store. What changes is appended to a journal first, in one database in
+// WAL mode with synchronous=FULL, and flushed into sorted runs later (docs/internals/storage.md).
 #pragma once
 
 #include <functional>
@@ -62,14 +61,39 @@ struct StoreOptions : OptionGroup {
       {0, 1024ULL * 1024_MiB},
       "This much memory holds recently used records, and up to two fifths of it hold digests "
       "of the others. When writes that are only in the journal fill most of it, some are "
-      "flushed to the table."};
+      "flushed to runs."};
+  CountOption index_memory_bytes{
+      *this,
+      "index_memory_bytes",
+      0,
+      {0, 1024ULL * 1024_MiB},
+      "The filters and indexes of runs may take this much memory, and are read again when they do "
+      "not fit. 0 means a third of the machine's or the cgroup's memory."};
+  CountOption read_threads{
+      *this,
+      "read_threads",
+      32,
+      {1, 256},
+      "This many reads of single records may wait for the disk at the same time."};
+  CountOption compaction_threads{
+      *this,
+      "compaction_threads",
+      2,
+      {2, 64},
+      "This many compactions may run at the same time. One thread is kept for small ones."};
+  DurationOption scrub_interval{
+      *this,
+      "scrub_interval",
+      604800s,
+      {0s, 31536000s},
+      "The scrub reads all runs once in this time, to find rot. 0 switches it off."};
   DurationOption survey_wait{
       *this,
       "startup_scan_wait",
       2s,
       {0s, 86400s},
-      "A starting node reads its keys for at most this long before it serves. The remaining "
-      "keys are read in the background, and anti-entropy waits for them."};
+      "A node that has yet to migrate the table of an earlier release reads its keys for at most "
+      "this long before it serves. It reads the rest in the background, and anti-entropy waits."};
   CountOption free_bytes_least{
       *this,
       "min_free_bytes",
