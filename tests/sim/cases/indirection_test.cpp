@@ -109,11 +109,7 @@ class CountedCluster {
     server.config.data_dir = "/" + address;
     server.config.seeds = seeds;
     vfs_.mount(server.config.data_dir, server.disk);
-    storage::SqliteSettings settings;
-    settings.vfs = SimVfs::kName;
-    settings.threads = storage::StoreThreads::Inline;
-    settings.free_bytes = [](const std::string&) { return std::uint64_t{1} << 40; };
-    settings.real_directory = false;
+    const storage::SqliteSettings settings = vfs_.settings(server.config.data_dir);
     auto store =
         storage::open_sqlite_store_with(settings, server.config.data_dir, server.config.storage,
                                         server.loop, Logger{}, server.metrics, [](const Error&) {});

@@ -17,7 +17,6 @@ namespace {
 using replication::Dot;
 using replication::VersionSet;
 
-constexpr std::uint64_t kRoomy = std::uint64_t{1} << 40;
 constexpr const char* kAddress = "127.0.0.1";
 
 // One node's disk with an open store, beside a history of one key.
@@ -34,11 +33,7 @@ struct Stage {
     return number;
   }
   void open() {
-    storage::SqliteSettings settings;
-    settings.vfs = SimVfs::kName;
-    settings.threads = storage::StoreThreads::Inline;
-    settings.free_bytes = [](const std::string&) { return kRoomy; };
-    settings.real_directory = false;
+    const storage::SqliteSettings settings = vfs.settings("/127.0.0.1");
     auto opened =
         storage::open_sqlite_store_with(settings, "/127.0.0.1", options, world.node("one").loop(),
                                         Logger{}, metrics, [](const Error&) {});

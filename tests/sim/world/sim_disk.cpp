@@ -62,23 +62,82 @@ Bytes durable_of(const DiskFile& file) {
   return out;
 }
 
+// The entries of a map whose names begin with `prefix`.
+template <typename Files>
+auto with_prefix(Files& files, const std::string& prefix) {
+  struct Entries {
+    decltype(files.begin()) first, last;
+    auto begin() const { return first; }
+    auto end() const { return last; }
+  };
+  return Entries{files.lower_bound(prefix), files.lower_bound(prefix + '\xff')};
+}
+
+bool is_in_folder(const std::string& name) { return name.find('/') != std::string::npos; }
+
+FilePtr new_file(const std::string& name) {
+  auto file = std::make_shared<DiskFile>();
+  file->in_folder = is_in_folder(name);
+  return file;
+}
+
 }  // namespace
 
 FilePtr SimDisk::open(const std::string& name, bool create) {
   const auto found = files_.find(name);
   if (found != files_.end()) return found->second;
   if (!create) return nullptr;
-  return files_.emplace(name, std::make_shared<DiskFile>()).first->second;
+  return files_.emplace(name, new_file(name)).first->second;
 }
 
-void SimDisk::remove(const std::string& name) { files_.erase(name); }
+bool SimDisk::exists(const std::string& name) const {
+  const auto inside = with_prefix(files_, name + "/");
+  return files_.contains(name) || inside.begin() != inside.end();
+}
+
+std::vector<std::string> SimDisk::list_folder(const std::string& folder) const {
+  const std::string prefix = folder.empty() ? "" : folder + "/";
+  std::vector<std::string> names;
+  for (const auto& [path, file] : with_prefix(files_, prefix)) {
+    std::string name = path.substr(prefix.size());
+    if (!is_in_folder(name)) names.push_back(std::move(name));
+  }
+  return names;
+}
+
+bool SimDisk::proceeds(DiskCall call, const std::string& name) {
+  const std::uint64_t life = life_;
+  return before(call, name) == DiskVerdict::Proceed && life == life_;
+}
+
+bool SimDisk::sync_folder(const std::string& folder) {
+  if (!proceeds(DiskCall::Sync, folder)) return false;
+  ++syncs_;
+  for (const auto& [name, file] : with_prefix(files_, folder + "/")) file->durable_entry = true;
+  const auto gone = with_prefix(deleted_, folder + "/");
+  deleted_.erase(gone.begin(), gone.end());
+  return true;
+}
+
+void SimDisk::remove(const std::string& name) {
+  auto entry = files_.extract(name);
+  if (entry && is_in_folder(name)) deleted_.insert(std::move(entry));
+}
 
 bool SimDisk::rename(const std::string& from, const std::string& to) {
-  const std::uint64_t life = life_;
-  if (before(DiskCall::Delete, from) != DiskVerdict::Proceed || life != life_) return false;
-  files_[to] = files_.at(from);
-  files_[to]->durable_entry = true;
-  files_.erase(from);
+  if (!proceeds(DiskCall::Delete, from) || !exists(from)) return false;
+  if (const auto entry = files_.extract(from)) {
+    entry.mapped()->durable_entry = true;
+    files_[to] = entry.mapped();
+    return true;
+  }
+  if (exists(to)) return false;  // ENOTEMPTY
+  for (auto* files : {&files_, &deleted_}) {
+    const auto inside = with_prefix(*files, from + "/");
+    const std::map<std::string, FilePtr> moved(inside.begin(), inside.end());
+    files->erase(inside.begin(), inside.end());
+    for (const auto& [name, file] : moved) (*files)[to + name.substr(from.size())] = file;
+  }
   return true;
 }
 
@@ -110,7 +169,7 @@ void SimDisk::sync(DiskFile& file) {
     if (*file.apart == file.written) file.apart.reset();
   }
   forget_unsynced(file);
-  file.durable_entry = true;
+  if (!file.in_folder) file.durable_entry = true;
 }
 
 void SimDisk::fail_sync(DiskFile& file) {
@@ -134,6 +193,8 @@ void SimDisk::kill() {
 }
 
 void SimDisk::survive(DiskFile& file, unsigned kept_of_8) {
+  file.durable_entry = true;
+  if (durable_as_read(file)) return;
   Bytes left = durable_of(file);
   for (const auto& change : file.unsynced) {
     if (change.size == 0) {
@@ -158,28 +219,20 @@ void SimDisk::survive(DiskFile& file, unsigned kept_of_8) {
 void SimDisk::power_cut() {
   // Nothing of it, all of it, or a part: each is a different trouble.
   const auto kept_of_8 = static_cast<unsigned>(random_.below(9));
-  std::map<std::string, FilePtr> left;
-  for (auto& [name, file] : files_) {
-    if (!file->durable_entry && random_.below(8) >= kept_of_8) continue;
-    // A new object: handles of the dead process keep the old one.
-    auto survivor = std::make_shared<DiskFile>(*file);
-    survivor->durable_entry = true;
-    survive(*survivor, kept_of_8);
-    left.emplace(name, std::move(survivor));
+  const auto is_kept = [&] { return random_.below(8) < kept_of_8; };
+  std::erase_if(files_, [&](const auto& one) { return !one.second->durable_entry && !is_kept(); });
+  for (const auto& one : std::exchange(deleted_, {})) {
+    if (!is_kept()) files_.insert(one);
   }
-  files_ = std::move(left);
+  for (const auto& [name, file] : files_) survive(*file, kept_of_8);
   kill();
 }
 
-void SimDisk::wipe() {
-  ++images_;
-  files_.clear();
-  kill();
-}
+void SimDisk::wipe() { restore({}); }
 
-DiskImage SimDisk::durable_image() const {
+DiskImage SimDisk::durable_image(const std::string& prefix) const {
   DiskImage image;
-  for (const auto& [name, file] : files_) {
+  for (const auto& [name, file] : with_prefix(files_, prefix)) {
     if (file->durable_entry) image[name] = durable_of(*file);
   }
   return image;
@@ -188,7 +241,8 @@ DiskImage SimDisk::durable_image() const {
 bool SimDisk::is_durable_as_read(const std::string& name) const {
   const auto found = files_.find(name);
   if (found == files_.end() || found->second->share->shared == 0) return false;
-  return std::all_of(files_.begin(), files_.end(), [](const auto& entry) {
+  const auto with_log = with_prefix(files_, name);
+  return std::all_of(with_log.begin(), with_log.end(), [](const auto& entry) {
     const DiskFile& file = *entry.second;
     return file.durable_entry && durable_as_read(file);
   });
@@ -197,8 +251,9 @@ bool SimDisk::is_durable_as_read(const std::string& name) const {
 void SimDisk::restore(const DiskImage& image) {
   ++images_;
   files_.clear();
+  deleted_.clear();
   for (const auto& [name, bytes] : image) {
-    auto file = std::make_shared<DiskFile>();
+    auto file = new_file(name);
     file->written = bytes;
     file->durable_entry = true;
     files_.emplace(name, std::move(file));
@@ -225,6 +280,11 @@ bool SimDisk::damage(const std::string& name, ByteView text) {
   if (file.apart) flip(*file.apart, 0);
   for (auto& change : file.unsynced) flip(change.before, change.offset);
   return true;
+}
+
+std::uint64_t SimDisk::free_bytes() const {
+  if (capacity == kRoomy) return kRoomy;  // each write asks, and files are many
+  return capacity - std::min(capacity, bytes());
 }
 
 std::uint64_t SimDisk::bytes() const {

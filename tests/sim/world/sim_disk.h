@@ -1,6 +1,9 @@
 // One node's disk in memory. Every file has two images: what was written, and what a power cut
 // leaves for certain: the first without what was not synced, or one apart after a failed fsync.
 // SQLite reaches it through the VFS of sim_vfs.h; no sqlite3 type shows here.
+//
+// A name with a slash lies in a folder, which exists while it has files. There a creation or a
+// deletion is durable only after the folder's fsync. SQLite syncs the top directory by itself.
 #pragma once
 
 #include <array>
@@ -40,6 +43,7 @@ struct FileShare {
 struct DiskFile {
   Bytes written;
   bool durable_entry = false;  // the directory names it after a power cut
+  bool in_folder = false;
   struct Change {
     std::size_t offset = 0;
     std::size_t size = 0;  // 0: a truncation, to `offset`
@@ -68,9 +72,14 @@ class SimDisk {
 
   // --- the file system; names within this disk ---
   FilePtr open(const std::string& name, bool create);
-  bool exists(const std::string& name) const { return files_.contains(name); }
+  // A file or a folder.
+  bool exists(const std::string& name) const;
+  // Without the folder's own name, in order. Empty `folder`: the top directory.
+  std::vector<std::string> list_folder(const std::string& folder) const;
+  // To faults it is a sync of the folder's name. False: one of them was in the way.
+  bool sync_folder(const std::string& folder);
   void remove(const std::string& name);
-  // Durably. To faults it is a deletion. False: one of them was in the way.
+  // A file or a folder, durably. To faults it is a deletion. False: it failed.
   bool rename(const std::string& from, const std::string& to);
   void write(DiskFile& file, std::int64_t offset, ByteView data);
   void truncate(DiskFile& file, std::int64_t size);
@@ -84,6 +93,8 @@ class SimDisk {
   std::uint64_t images() const { return images_; }
   // Asked before every call. May cut the power: then the life it came from is over.
   DiskVerdict before(DiskCall call, const std::string& name);
+  // The same, and false also if the power was cut.
+  bool proceeds(DiskCall call, const std::string& name);
 
   // --- what happens to it ---
   // The process is gone; all that it wrote stays.
@@ -91,8 +102,9 @@ class SimDisk {
   // And of what was not synced each 512-byte sector stays, or not, by chance: a torn write.
   void power_cut();
   void wipe();
-  DiskImage durable_image() const;
-  // Somebody has the file open in this life, and all that was ever written is durable.
+  // Of the files whose names begin so.
+  DiskImage durable_image(const std::string& prefix = {}) const;
+  // Somebody has the file open in this life, and all that was written to it or its log is durable.
   bool is_durable_as_read(const std::string& name) const;
   const std::map<std::string, FilePtr>& files() const { return files_; }
   void restore(const DiskImage& image);
@@ -115,13 +127,14 @@ class SimDisk {
   // A write that would take the files beyond the capacity finds no space.
   static constexpr std::uint64_t kRoomy = std::uint64_t{1} << 40;
   std::uint64_t capacity = kRoomy;
-  std::uint64_t free_bytes() const { return capacity > bytes() ? capacity - bytes() : 0; }
+  std::uint64_t free_bytes() const;
 
  private:
   void survive(DiskFile& file, unsigned kept_of_8);
 
   Random random_;
   std::map<std::string, FilePtr> files_;
+  std::map<std::string, FilePtr> deleted_;  // from folders that were not synced since
   std::uint64_t life_ = 1, images_ = 0;
   std::uint64_t calls_ = 0, syncs_ = 0;
   std::uint64_t faults_added_ = 0;

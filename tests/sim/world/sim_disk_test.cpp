@@ -3,6 +3,7 @@
 #include "tests/sim/world/sim_disk.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "tests/catch.h"
@@ -148,6 +149,26 @@ TEST_CASE("sim disk: a file is durable as it is read (only when all of it is syn
   disk.write(*file, 3, "two");
   disk.sync(*file);
   CHECK(disk.is_durable_as_read("file"));
+}
+
+TEST_CASE("sim disk: a folder's new and deleted files are certain only after its fsync",
+          "[sim_disk]") {
+  using Names = std::vector<std::string>;
+  const bool is_synced = GENERATE(false, true);
+  std::set<Names> outcomes;
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    SimDisk disk{Random(seed)};
+    disk.restore({{"runs/old", "bytes"}, {"runs.other/file", ""}});
+    disk.sync(*disk.open("runs/new", true));
+    disk.remove("runs/old");
+    REQUIRE(disk.sync_folder(is_synced ? "runs" : "runs.other"));
+    REQUIRE(disk.rename("runs", "aside"));
+    disk.power_cut();
+    REQUIRE_FALSE(disk.exists("runs"));
+    outcomes.insert(disk.list_folder("aside"));
+  }
+  CHECK(outcomes.contains(Names{"new"}));
+  CHECK(outcomes.size() == (is_synced ? 1U : 4U));
 }
 
 TEST_CASE("sim disk: rot hits one place of both images", "[sim_disk]") {

@@ -34,6 +34,7 @@ SimProcess::SimProcess(fake::World& world, runtime::KjPort& kj, SimVfs& vfs, std
                        std::vector<Endpoint> seeds, Random random, LogSink* log)
     : world_(world),
       kj_(kj),
+      vfs_(vfs),
       name_(std::move(address)),
       address_(name_),
       directory_("/" + name_),
@@ -70,15 +71,9 @@ void SimProcess::start() {
   failed_.reset();
   metrics_ = std::make_unique<MetricRegistry>();
   const Logger log = log_ == nullptr ? Logger{} : Logger(*log_, "storage");
-  storage::SqliteSettings settings;
+  storage::SqliteSettings settings = vfs_.settings(directory_);
   settings.copies_named = expects_bad_pages;
-  settings.rename = [this, life = disk_.life()](const std::string& from, const std::string& to) {
-    return life == disk_.life() && disk_.rename(from, to);
-  };
-  settings.vfs = SimVfs::kName;
-  settings.threads = storage::StoreThreads::Inline;
-  settings.free_bytes = [this](const std::string&) { return disk_.free_bytes(); };
-  settings.real_directory = false;
+  settings.run_sizes = run_sizes;
   settings.batch_time = disk_delay;
   if (survey_time) {
     PARLEY_CHECK(config_.storage.survey_wait.set(0s).ok());

@@ -119,6 +119,7 @@ class SimProcess {
   std::function<std::unique_ptr<runtime::Network>()> make_network;
   // How long the disk takes for one batch.
   std::function<Duration()> disk_delay;
+  storage::RunSizes run_sizes;
   // If set, the node serves while it surveys its table, and takes so long for two rows.
   std::optional<Duration> survey_time;
 
@@ -129,6 +130,7 @@ class SimProcess {
 
   fake::World& world_;
   runtime::KjPort& kj_;
+  SimVfs& vfs_;
   const std::string name_;
   std::string address_;
   const std::string directory_;

@@ -2,6 +2,7 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <cstring>
 #include <new>
 
@@ -11,6 +12,11 @@ namespace parley::sim {
 
 struct VfsTable {
   sqlite3_vfs vfs{};
+  SimVfs* sim = nullptr;
+  std::string name;
+  const SimDisk* disk = nullptr;  // null: it serves all lives
+  std::uint64_t life = 0;
+  bool is_dead() const { return disk != nullptr && disk->life() != life; }
 };
 
 namespace {
@@ -229,11 +235,13 @@ const sqlite3_io_methods kMethods = {
     nullptr,
 };
 
-SimVfs& sim_of(sqlite3_vfs* vfs) { return *static_cast<SimVfs*>(vfs->pAppData); }
+const VfsTable& table_of(sqlite3_vfs* vfs) { return *static_cast<VfsTable*>(vfs->pAppData); }
+SimVfs& sim_of(sqlite3_vfs* vfs) { return *table_of(vfs).sim; }
 
 int vfs_open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, int* out_flags) {
   file->pMethods = nullptr;
   if (path == nullptr) return SQLITE_CANTOPEN;  // temporary files stay in memory
+  if (table_of(vfs).is_dead()) return SQLITE_IOERR;
   const auto [disk, name] = sim_of(vfs).find(path);
   if (disk == nullptr) return SQLITE_CANTOPEN;
   auto opened = disk->open(name, (flags & SQLITE_OPEN_CREATE) != 0);
@@ -253,12 +261,15 @@ int vfs_open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, 
   return SQLITE_OK;
 }
 
-int vfs_delete(sqlite3_vfs* vfs, const char* path, int) {
+int vfs_delete(sqlite3_vfs* vfs, const char* path, int syncs_folder) {
+  if (table_of(vfs).is_dead()) return SQLITE_IOERR_DELETE;
   const auto [disk, name] = sim_of(vfs).find(path);
   if (disk == nullptr || !disk->exists(name)) return SQLITE_IOERR_DELETE_NOENT;
-  if (disk->before(DiskCall::Delete, name) != DiskVerdict::Proceed) return SQLITE_IOERR_DELETE;
+  if (!disk->proceeds(DiskCall::Delete, name)) return SQLITE_IOERR_DELETE;
   disk->remove(name);
-  return SQLITE_OK;
+  const auto slash = name.rfind('/');
+  if (syncs_folder == 0 || slash == std::string::npos) return SQLITE_OK;
+  return disk->sync_folder(name.substr(0, slash)) ? SQLITE_OK : SQLITE_IOERR_DIR_FSYNC;
 }
 
 int vfs_access(sqlite3_vfs* vfs, const char* path, int, int* out) {
@@ -304,14 +315,16 @@ void use_sqlite_in_one_thread() {
 }
 
 SimVfs::SimVfs(std::uint64_t seed, std::function<WallTime()> wall)
-    : random_(seed), wall_(std::move(wall)), table_(std::make_unique<VfsTable>()) {
+    : random_(seed), wall_(std::move(wall)) {
   sqlite3_initialize();
-  sqlite3_vfs& vfs = table_->vfs;
+  VfsTable& table = *tables_.emplace_back(std::make_unique<VfsTable>());
+  table.sim = this;
+  sqlite3_vfs& vfs = table.vfs;
   vfs.iVersion = 2;
   vfs.szOsFile = sizeof(Handle);
   vfs.mxPathname = 512;
   vfs.zName = kName;
-  vfs.pAppData = this;
+  vfs.pAppData = &table;
   vfs.xOpen = vfs_open;
   vfs.xDelete = vfs_delete;
   vfs.xAccess = vfs_access;
@@ -325,7 +338,40 @@ SimVfs::SimVfs(std::uint64_t seed, std::function<WallTime()> wall)
   sqlite3_randomness(0, nullptr);  // start SQLite's own generator again, from this seed
 }
 
-SimVfs::~SimVfs() { sqlite3_vfs_unregister(&table_->vfs); }
+SimVfs::~SimVfs() {
+  for (; !tables_.empty(); tables_.pop_back()) sqlite3_vfs_unregister(&tables_.back()->vfs);
+}
+
+storage::SqliteSettings SimVfs::settings(const std::string& directory) {
+  SimDisk* const disk = disks_.at(directory);
+  const std::string name = "life-" + std::to_string(tables_.size());
+  tables_.push_back(
+      std::make_unique<VfsTable>(VfsTable{tables_.front()->vfs, this, name, disk, disk->life()}));
+  VfsTable* const table = tables_.back().get();
+  table->vfs.zName = table->name.c_str();
+  table->vfs.pAppData = table;
+  PARLEY_CHECK(sqlite3_vfs_register(&table->vfs, 0) == SQLITE_OK);
+
+  const auto on_disk = [directory](const std::string& path) {
+    if (!path.starts_with(directory)) return path;
+    return path.substr(std::min(directory.size() + 1, path.size()));
+  };
+  storage::SqliteSettings settings;
+  settings.vfs = name;
+  settings.threads = storage::StoreThreads::Inline;
+  settings.real_directory = false;
+  settings.free_bytes = [disk](const std::string&) { return disk->free_bytes(); };
+  settings.rename = [=](const std::string& from, const std::string& to) {
+    return !table->is_dead() && disk->rename(on_disk(from), on_disk(to));
+  };
+  settings.list_folder = [=](const std::string& folder) {
+    return disk->list_folder(on_disk(folder));
+  };
+  settings.sync_folder = [=](const std::string& folder) {
+    return !table->is_dead() && disk->sync_folder(on_disk(folder));
+  };
+  return settings;
+}
 
 std::pair<SimDisk*, std::string> SimVfs::find(const std::string& path) const {
   const auto slash = path.find('/', 1);

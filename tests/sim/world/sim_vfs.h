@@ -6,8 +6,10 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/units.h"
+#include "storage/sqlite/sqlite_settings.h"
 #include "tests/sim/world/sim_disk.h"
 
 namespace parley::sim {
@@ -30,6 +32,9 @@ class SimVfs {
   static constexpr const char* kName = "parley-sim";
   // Paths "/DIRECTORY/..." are on this disk. It must outlive every connection to it.
   void mount(const std::string& directory, SimDisk& disk) { disks_[directory] = &disk; }
+  // For a store in a mounted directory, during the present life of its disk. Once that is over, all
+  // calls through them fail: a dead process opens and deletes nothing while it is being destroyed.
+  storage::SqliteSettings settings(const std::string& directory);
 
   // The disk and the file's name on it; null when nothing is mounted there.
   std::pair<SimDisk*, std::string> find(const std::string& path) const;
@@ -40,7 +45,7 @@ class SimVfs {
   Random random_;
   const std::function<WallTime()> wall_;
   std::map<std::string, SimDisk*> disks_;
-  std::unique_ptr<VfsTable> table_;
+  std::vector<std::unique_ptr<VfsTable>> tables_;  // the default, then one for each life
 };
 
 }  // namespace parley::sim
