@@ -49,6 +49,16 @@ void DiskRoom::set_reusable(std::int64_t bytes) {
   if (!budget_.is_exhausted) known_ = false;
 }
 
+void DiskRoom::set_compaction(const CompactionRoom& room) {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(budget_.compaction, room) != room && !budget_.is_exhausted) known_ = false;
+}
+
+void DiskRoom::files_changed() {
+  const std::lock_guard lock(mutex_);
+  if (!budget_.is_exhausted) known_ = false;
+}
+
 void DiskRoom::found_none(const char* during) {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(full_, true)) log_.error("store.disk_full", {{"during", during}});

@@ -1,5 +1,5 @@
 // Whether the disk has room for more, as far as one can know without trying. It asks the system
-// every 100 ms, and when the store's files have changed. Both of the store's threads ask it.
+// every 100 ms, and when the store's files have changed. Any thread may ask it.
 #pragma once
 
 #include <functional>
@@ -32,6 +32,9 @@ class DiskRoom {
   // A commit proved that there is some: free bytes alone prove nothing, a quota may be less.
   void found_some();
   void set_reusable(std::int64_t bytes);
+  void set_compaction(const CompactionRoom& room);
+  // A run was written or deleted.
+  void files_changed();
 
  private:
   DiskBudget look_locked();
