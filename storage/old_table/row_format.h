@@ -1,4 +1,4 @@
-// How a record lies in the table `records`. Pure.
+// How a record lies in the table `records` of format 3. Pure.
 //
 // SQLite gives a row of over 1,000 bytes a page of its own, and a search reads all of each such row
 // that it passes. So no row is that large. A large value, and the rest of a long key, are in the
@@ -21,6 +21,9 @@
 
 namespace parley::storage {
 
+// The named value of a file that was on its way from format 1 or 2 to 3. Nothing needs it.
+inline constexpr const char* kMigrationName = "migration";
+
 inline constexpr std::size_t kKeyPrefixBytes = 256;
 inline constexpr std::size_t kMaxRowKeyBytes = 320;
 inline constexpr std::size_t kMaxRowValueBytes = 640;
@@ -39,12 +42,8 @@ struct Reference {
   BlobRef key_rest, value;
   ByteView in_row;
 
-  Bytes encode(ByteView row_key) const;
   // nullopt: the column holds a value, or has rotted. An `in_row` that has rotted is left empty.
   static std::optional<Reference> decode(ByteView row_key, ByteView column);
 };
-
-// It needs no reference, and cannot be taken for one.
-bool is_plain_value(ByteView value);
 
 }  // namespace parley::storage

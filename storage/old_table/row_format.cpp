@@ -1,4 +1,4 @@
-#include "storage/table/row_format.h"
+#include "storage/old_table/row_format.h"
 
 #include "base/codec.h"
 #include "storage/store.h"
@@ -14,23 +14,6 @@ std::uint32_t row_check(ByteView row_key, ByteView bytes) {
 }
 
 }  // namespace
-
-bool is_plain_value(ByteView value) {
-  return value.size() <= kMaxRowValueBytes && !value.starts_with(kReferenceMark);
-}
-
-Bytes Reference::encode(ByteView row_key) const {
-  ByteWriter out(kReferenceBytes + 8 + in_row.size());
-  out.raw(kReferenceMark);
-  for (const BlobRef& blob : {key_rest, value}) {
-    out.number(static_cast<std::uint64_t>(blob.id));
-    out.number(blob.bytes);
-  }
-  out.number(row_check(row_key, out.bytes()));
-  out.number(row_check(row_key, in_row));
-  out.raw(in_row);
-  return out.take();
-}
 
 std::optional<Reference> Reference::decode(ByteView row_key, ByteView column) {
   ByteReader in(column);
