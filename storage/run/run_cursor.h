@@ -1,0 +1,24 @@
+// Cursors: the entries of a run, or of several, in the order of their keys. They show erasures and
+// damage marks, read nothing before the first next(), and own their runs.
+#pragma once
+
+#include "storage/run/run.h"
+
+namespace parley::storage {
+
+using SourcePtr = std::unique_ptr<EntrySource>;
+
+// It reads no block outside the interval but those in which it begins and ends, and reads ahead in
+// proportion to what it has given.
+SourcePtr run_cursor(RunPtr run, const KeyInterval& interval);
+SourcePtr run_cursor(RunPtr run);  // all keyspaces
+
+// For each key the entry of the newest source that has it, with the `replaced` of the oldest. The
+// sources are in order from new to old.
+SourcePtr merge_sources(std::vector<SourcePtr> sources);
+// The same of runs, and of a source under them if there is one, which keeps to the interval itself.
+SourcePtr merge_runs(std::span<const RunPtr> runs, const KeyInterval& interval,
+                     SourcePtr oldest = nullptr);
+SourcePtr merge_runs(std::span<const RunPtr> runs, SourcePtr oldest = nullptr);
+
+}  // namespace parley::storage

@@ -1,0 +1,92 @@
+// RunFiles: the folder `runs/` of a data directory, and what its runs share: the caches of open
+// files and of indexes. Any thread. It must outlive its runs, cursors and writers.
+//
+// All of storage/run/ throws SqliteError, with the run's name in its text. It is corrupt() for a
+// run that is missing, cut, rotten or another one, and disk_full() when a writer finds no room.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <span>
+
+#include "storage/run/clock_cache.h"
+#include "storage/run/range.h"
+#include "storage/sqlite/sqlite_settings.h"
+
+namespace parley::storage {
+
+inline constexpr const char* kRunFolder = "runs";
+
+struct RunName {
+  RangeNumber range = 0;
+  std::uint64_t id = 0;
+
+  std::string path() const;  // "runs/07-123.db"
+  // Of a name without its folder; nullopt: it is no run's.
+  static std::optional<RunName> parse(std::string_view file_name);
+  [[noreturn]] void fail(int sqlite_code, const std::string& what) const;
+  [[noreturn]] void damaged(const std::string& what) const;
+  auto operator<=>(const RunName&) const = default;
+};
+
+// No: only what the kernel has in memory is read. A VFS cannot tell, and reads all.
+enum class Wait : bool { No, Yes };
+
+// An open file, of the system or of a VFS. Any number of threads may read it.
+class RunFile {
+ public:
+  virtual ~RunFile() = default;
+  virtual std::uint64_t size() const = 0;
+  // False: it would have to wait. A bad sector reads as zeros, which no checksum accepts.
+  virtual bool read(std::uint64_t at, std::span<char> into, Wait wait) const = 0;
+  virtual void write(std::uint64_t at, ByteView bytes) = 0;
+  virtual void sync() = 0;
+};
+
+class SegmentIndex;
+
+class RunFiles {
+ public:
+  // Files go through `settings.vfs` if it names one. `index_bytes` is as the option, 0 included.
+  RunFiles(SqliteSettings settings, std::string directory, std::size_t index_bytes);
+
+  const SqliteSettings& settings() const { return settings_; }
+  std::vector<RunName> list() const;  // in order
+  // No effect if there is no such file. A failure is left to the next start.
+  void remove(const RunName& name) const;
+  void sync_folder() const;
+
+  // `unused` is told when the last owner of a discarded run has let go, on that owner's thread. It
+  // should have remove() called where waiting does no harm. Without one, that is done at once.
+  void on_unused(std::function<void(const RunName&, std::uint64_t file_bytes)> unused);
+
+  std::size_t index_bytes() const { return indexes_.weight(); }
+  std::size_t open_files() const { return open_files_.weight(); }
+  // False once the file system has shown that it cannot tell whether a read would wait.
+  bool can_read_without_waiting() const { return can_tell_waits_; }
+  std::atomic<std::uint64_t> bytes_read{0}, bytes_written{0}, syncs{0};
+
+  // --- for storage/run/ ---
+  std::unique_ptr<RunFile> open(const RunName& name);
+  // Makes the folder if need be, and replaces a file of that name.
+  std::unique_ptr<RunFile> create(const RunName& name);
+  void release(const RunName& name, std::uint64_t file_bytes);
+  ClockCache<RunFile>& file_cache() { return open_files_; }
+  ClockCache<SegmentIndex>& index_cache() { return indexes_; }
+
+ private:
+  class SystemFile;
+  std::string folder() const { return directory_ + "/" + kRunFolder; }
+  std::string path_of(const RunName& name) const { return directory_ + "/" + name.path(); }
+  void make_folder(const RunName& name);
+
+  const SqliteSettings settings_;
+  const std::string directory_;
+  ClockCache<RunFile> open_files_;
+  ClockCache<SegmentIndex> indexes_;
+  std::atomic<bool> can_tell_waits_{true}, has_folder_{false};
+  std::mutex mutex_;
+  std::function<void(const RunName&, std::uint64_t)> unused_;
+};
+
+}  // namespace parley::storage

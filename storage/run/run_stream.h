@@ -1,0 +1,86 @@
+// A run's file as one stream of bytes (docs/internals/formats.md#runs).
+//
+// The file is an SQLite database with one table, each of whose rows fills a page. The rows in their
+// order are the stream. They are read by page and without a connection, since each of many threads
+// cannot have one to each of many runs. The stream consists of *chunks*, large values and padding.
+// A chunk's checksum depends on the run's name and on the chunk's position.
+#pragma once
+
+#include "storage/run/run_head.h"
+
+namespace parley::storage {
+
+inline constexpr std::size_t kRunPageBytes = 4096, kRowBytes = 4056;
+inline constexpr std::size_t kChunkHeaderBytes = 16;
+inline constexpr RowExtent kFirstExtent{0, 3};  // of a run with several rows
+
+enum class ChunkKind : char {
+  Label = 'L',
+  Block = 'B',
+  Index = 'I',
+  Sums = 'S',
+  Due = 'D',
+  Head = 'H'
+};
+
+struct ChunkHeader {
+  std::uint32_t tag = 0;  // the kind, and a check of all but the contents
+  std::uint32_t bytes = 0;
+  std::uint64_t checksum = 0;
+
+  static ChunkHeader of(const RunName& name, ChunkKind kind, std::uint64_t at, ByteView contents);
+};
+
+constexpr std::size_t rest_of_row(std::uint64_t at) { return kRowBytes - at % kRowBytes; }
+// The number of the row in a page; nullopt: it is another kind of page.
+std::optional<std::uint64_t> row_in_page(ByteView page);
+
+// Any thread.
+class RunStream {
+ public:
+  RunStream(RunFiles& files, const RunName& name, std::vector<RowExtent> extents,
+            std::uint64_t rows, std::shared_ptr<const RunFile> file);
+
+  RunFiles& files() const { return files_; }
+  const RunName& name() const { return name_; }
+  std::uint64_t size() const { return rows_ * kRowBytes; }
+  // Appends bytes that the stream has. False: it would have to wait.
+  bool read(std::uint64_t at, std::size_t bytes, Bytes& to, Wait wait) const;
+
+ private:
+  std::uint64_t offset_of(std::uint64_t at) const;
+
+  RunFiles& files_;
+  const RunName name_;
+  const std::vector<RowExtent> extents_;
+  const std::uint64_t rows_;
+  mutable ClockCache<RunFile>::Group file_;
+};
+
+// Reads a stream through a buffer. What it gives is valid until its next call.
+class StreamReader {
+ public:
+  // While reads follow each other in the stream, it reads ever further ahead, up to `max_ahead`.
+  explicit StreamReader(const RunStream& stream, Wait wait = Wait::Yes, std::size_t max_ahead = 0)
+      : stream_(stream), wait_(wait), max_ahead_(max_ahead) {}
+
+  const RunStream& stream() const { return stream_; }
+  bool would_wait() const { return would_wait_; }
+  // nullopt: they lie beyond the end, or it would have to wait.
+  std::optional<ByteView> bytes(std::uint64_t at, std::size_t count);
+  // A chunk's contents. nullopt: no sound one of this kind is there, or it would have to wait.
+  std::optional<ByteView> try_chunk(ChunkKind kind, std::uint64_t at);
+  // The same, but damage is thrown.
+  std::optional<ByteView> chunk(ChunkKind kind, std::uint64_t at);
+
+ private:
+  const RunStream& stream_;
+  const Wait wait_;
+  const std::size_t max_ahead_;
+  std::size_t streak_ = 0;  // bytes read since the last jump
+  bool would_wait_ = false;
+  std::uint64_t buffer_at_ = 0;
+  Bytes buffer_;
+};
+
+}  // namespace parley::storage
