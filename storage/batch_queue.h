@@ -20,6 +20,10 @@
 
 namespace parley::storage {
 
+// The calling thread still gets a tenth of a processor that another thread keeps busy. On Linux no
+// other thread is concerned. If it is refused, nothing is lost.
+inline void lower_thread_priority() { std::ignore = ::nice(10); }
+
 struct QueueLimits {
   std::size_t count_most = 0;
   std::size_t bytes_most = 0;
@@ -66,18 +70,10 @@ class BatchQueue {
     const std::lock_guard lock(mutex_);
     return queue_.size();
   }
-  // The answers of a batch waited this long for the loop. `heavy_fold`: see gathering.h.
-  void answered_after(Duration lag, bool heavy_fold) {
+  // The answers of a batch waited this long for the loop.
+  void answered_after(Duration lag) {
     const std::lock_guard lock(mutex_);
     gathering_.answered_after(lag);
-    gathering_.set_heavy_fold(heavy_fold);
-  }
-
-  // For `run`, on its way: adds to its batch what waits at the front by now, as long as it is
-  // `wanted` and the batch has room.
-  void take_more(std::deque<Request>& batch, bool (*wanted)(const Request&)) {
-    const std::lock_guard lock(mutex_);
-    while (!queue_.empty() && taken_ < limits_.batch_most && wanted(queue_.front())) take(batch);
   }
 
   // Inline mode: one batch.
@@ -104,8 +100,6 @@ class BatchQueue {
   }
 
  private:
-  // Such a thread still gets a tenth of a processor that another thread keeps busy.
-  static constexpr int kBackgroundNice = 10;
   static constexpr std::size_t kNever = std::numeric_limits<std::size_t>::max();
 
   void add(Request&& request, std::size_t bytes, std::unique_lock<std::mutex>& lock) {
@@ -122,8 +116,7 @@ class BatchQueue {
   }
 
   void work() {
-    // On Linux this concerns only the calling thread. If it is refused, nothing is lost.
-    if (limits_.in_background) std::ignore = ::nice(kBackgroundNice);
+    if (limits_.in_background) lower_thread_priority();
     std::unique_lock lock(mutex_);
     for (;;) {
       if (gathering_.wait_most() > Duration{0}) {

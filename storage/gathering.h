@@ -9,10 +9,6 @@
 // show in the lag of the answers: the time until the loop takes them up. So the wait grows with
 // that lag, but only after a batch of many. A few requesters would wait in vain for the peak that
 // some bulk work has left.
-//
-// A batch of nearly all requesters leaves the loop idle while it is written. That costs most under
-// a *heavy fold*, whose pages make commits long. Then a batch waits for fewer, so that the loop has
-// the others to work on.
 #pragma once
 
 #include <algorithm>
@@ -37,14 +33,10 @@ class Gathering {
     const Duration counted = std::min(lag, most_ / 4);  // one stall must not decide the mean
     lag_ += (counted - lag_) / 8;
   }
-  void set_heavy_fold(bool is_heavy) { heavy_fold_ = is_heavy; }
 
   // Seven eighths of a large peak. Half of a small one, so that two or three requesters do not wait
-  // for each other. Under a heavy fold three eighths, if those are enough to share a sync.
-  std::size_t company() const {
-    const std::size_t usual = active_ < kMany ? active_ / 2 : active_ - active_ / 8;
-    return heavy_fold_ ? std::min(usual, std::max(kEnough, active_ * 3 / 8)) : usual;
-  }
+  // for each other.
+  std::size_t company() const { return active_ < kMany ? active_ / 2 : active_ - active_ / 8; }
   Duration wait_most() const {
     if (in_flight_ <= 1) return Duration{0};
     const Duration for_lag = in_flight_ < kMany ? Duration{0} : kLags * lag_;
@@ -53,7 +45,6 @@ class Gathering {
 
  private:
   static constexpr std::size_t kMany = 8;
-  static constexpr std::size_t kEnough = 24;
   static constexpr Duration kShortWait = 2ms;
   // A requester meets such a lag at each of several loops and threads before it is back.
   static constexpr int kLags = 16;
@@ -62,7 +53,6 @@ class Gathering {
   Duration lag_{0};            // a moving mean
   std::size_t in_flight_ = 0;  // requests seen around the last batch
   std::size_t active_ = 0;     // the most of these lately: falls by a sixteenth a batch
-  bool heavy_fold_ = false;
 };
 
 }  // namespace parley::storage

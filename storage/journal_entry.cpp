@@ -5,57 +5,82 @@
 namespace parley::storage {
 namespace {
 
-constexpr std::size_t kHeadBytes = 32;
-constexpr std::size_t kCheckedBytes = 28;
+constexpr std::size_t kJournalHeadBytes = 48;
+constexpr std::uint32_t kJournalFormat4Bit = 1U << 31, kJournalMarkBit = 1U << 30;
 
-std::uint32_t check_of(ByteView head) { return static_cast<std::uint32_t>(hash64(head)); }
+std::uint32_t journal_check(ByteView bytes) { return static_cast<std::uint32_t>(hash64(bytes)); }
+
+struct JournalLengths {
+  std::size_t head, key, value;
+};
+
+std::optional<JournalLengths> read_journal_head(ByteView bytes, JournalEntry& out) {
+  ByteReader in(bytes);
+  out.key.keyspace = in.number<std::uint32_t>();
+  out.key.token = in.number<std::uint64_t>();
+  out.digest = in.number<std::uint64_t>();
+  const auto key_bytes = in.number<std::uint32_t>();
+  const auto value_bytes = in.number<std::uint32_t>();
+  out.is_damage_mark = (key_bytes & kJournalMarkBit) != 0;
+  if ((key_bytes & kJournalFormat4Bit) != 0) {
+    out.replaced = Stored{in.number<std::uint64_t>(), in.number<std::uint32_t>()};
+    out.key_check = in.number<std::uint32_t>();
+  }
+  const ByteView checked = bytes.substr(0, bytes.size() - in.left());
+  if (in.number<std::uint32_t>() != journal_check(checked) || !in.ok()) return std::nullopt;
+  return JournalLengths{bytes.size() - in.left(), key_bytes % kJournalMarkBit, value_bytes};
+}
 
 }  // namespace
 
+bool JournalEntry::may_have_key(ByteView candidate) const {
+  return candidate.size() == key.key.size() &&
+         (!key_check || *key_check == journal_check(candidate));
+}
+
 void JournalEntry::verify() {
-  const bool is_sound = record_digest(key.key, value) == digest;
-  found =
-      is_sound ? Found{Condition::Sound, Bytes(value), digest} : Found{Condition::Damaged, {}, 0};
+  if (digest != 0 && record_digest(key.key, value) == digest) {
+    found = {Condition::Sound, Bytes(value), digest};
+    return;
+  }
+  const bool is_erasure = digest == 0 && !is_damage_mark && may_have_key(key.key);
+  found = {is_erasure ? Condition::Missing : Condition::Damaged, {}, 0};
 }
 
 std::size_t entry_bytes(const Version& version) {
-  return kHeadBytes + version.key().key.size() + version.value().size();
+  return kJournalHeadBytes + version.key().key.size() + version.value().size();
 }
 
-void append_entry(ByteWriter& out, const Version& version) {
+void append_entry(ByteWriter& out, const Version& version, Stored replaced) {
   const KeyView key = version.key();
   const std::size_t begin = out.bytes().size();
+  const std::uint32_t mark = version.condition() == Condition::Damaged ? kJournalMarkBit : 0;
   out.number(key.keyspace);
   out.number(key.token);
   out.number(version.digest());
-  out.number(static_cast<std::uint32_t>(key.key.size()));
+  out.number(static_cast<std::uint32_t>(key.key.size()) | kJournalFormat4Bit | mark);
   out.number(static_cast<std::uint32_t>(version.value().size()));
-  out.number(check_of(out.bytes().substr(begin)));
+  out.number(replaced.digest);
+  out.number(replaced.bytes);
+  out.number(journal_check(key.key));
+  out.number(journal_check(out.bytes().substr(begin)));
   out.raw(key.key);
   out.raw(version.value());
 }
 
 bool starts_with_entry(ByteView bytes) {
-  ByteReader in(bytes);
-  const ByteView head = in.raw(kCheckedBytes);
-  return in.number<std::uint32_t>() == check_of(head) && in.ok();
+  JournalEntry ignored;
+  return read_journal_head(bytes, ignored).has_value();
 }
 
 std::optional<JournalEntry> take_entry(ByteView& in) {
-  ByteReader reader(in);
   JournalEntry out;
-  out.key.keyspace = reader.number<std::uint32_t>();
-  out.key.token = reader.number<std::uint64_t>();
-  out.digest = reader.number<std::uint64_t>();
-  const auto key_bytes = reader.number<std::uint32_t>();
-  const auto value_bytes = reader.number<std::uint32_t>();
-  const auto check = reader.number<std::uint32_t>();
-  if (!reader.ok() || check != check_of(in.substr(0, kCheckedBytes))) return std::nullopt;
-  out.key.key = Bytes(reader.raw(key_bytes));
-  out.value = reader.raw(value_bytes);
-  if (!reader.ok()) return std::nullopt;
-  in.remove_prefix(kHeadBytes + key_bytes + value_bytes);
-  if (out.digest != 0) out.verify();
+  const auto bytes = read_journal_head(in, out);
+  if (!bytes || in.size() < bytes->head + bytes->key + bytes->value) return std::nullopt;
+  out.key.key = in.substr(bytes->head, bytes->key);
+  out.value = in.substr(bytes->head + bytes->key, bytes->value);
+  in.remove_prefix(bytes->head + bytes->key + bytes->value);
+  out.verify();
   return out;
 }
 

@@ -1,11 +1,14 @@
-// One record in the journal: where every change is made durable before the table has it.
+// One record in the journal: where every change is made durable before a run has it.
 //
-//   keyspace u32, token u64, digest u64, bytes of the key u32, bytes of the value u32,
-//   check u32 (the lower half of XXH3-64 of the 28 bytes before it), the key, the value
+//   keyspace u32, token u64, digest u64, bytes of the key u32 (with the top bit set), bytes of the
+//   value u32, replaced digest u64, replaced bytes u32, check of the key u32, check of these 44
+//   bytes u32, the key, the value
 //
-// Numbers are little-endian. A record that is not there any more has the digest 0 and no value. The
-// check is there so that one rotten length does not hide what stands behind it; key and value are
-// checked by the digest, as in the table.
+// Numbers are little-endian, and a check is the lower half of XXH3-64. An erasure has the digest 0
+// and no value. So has a damage mark, which also sets the second bit from the top in the bytes of
+// the key. The head has a check so that one rotten length does not hide what stands behind it.
+//
+// Formats 2 and 3 do not set the top bit, and lack the three fields before the check of the head.
 #pragma once
 
 #include <optional>
@@ -17,15 +20,22 @@ namespace parley::storage {
 
 struct JournalEntry {
   RecordKey key;
-  Found found;               // Damaged: the key or the value is not what was written
+  Found found;               // Damaged: a damage mark, or key or value is not what was written
   std::uint64_t digest = 0;  // as written, also when damaged
   ByteView value;            // as it is now, in the bytes that the entry was taken from
+  bool is_damage_mark = false;
+  // Entries of earlier formats have neither.
+  std::optional<Stored> replaced;
+  std::optional<std::uint32_t> key_check;
 
-  // Sets `found` by whether the digest is that of key and value.
+  // Whether the entry may have been written with this key.
+  bool may_have_key(ByteView candidate) const;
+  // Sets `found` by whether key and value fit their checks.
   void verify();
 };
 
-void append_entry(ByteWriter& out, const Version& version);
+// `replaced`: the version before this one.
+void append_entry(ByteWriter& out, const Version& version, Stored replaced);
 std::size_t entry_bytes(const Version& version);
 
 // Only the head is looked at.

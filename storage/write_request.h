@@ -7,9 +7,10 @@
 #include <variant>
 #include <vector>
 
+#include "base/log.h"
 #include "runtime/loop.h"
 #include "storage/changes/change_rows.h"
-#include "storage/memtable/record_memory.h"
+#include "storage/memtable/record_version.h"
 #include "storage/sqlite/sqlite_statement.h"
 #include "storage/store.h"
 
@@ -19,37 +20,38 @@ namespace parley::storage {
 inline constexpr std::size_t kValueBytesMost = 256_MiB;
 
 Error disk_full_error();
+Error queue_full();
+// Logs a failure that ends the store, and gives the error to end it with.
+Error log_failure(const Logger& log, const std::string& doing, const SqliteError& error);
 
 // A record was decided upon, on the loop, and is to be made durable.
 struct AppendRecord {
   Version version;  // none: nothing changed, and the answer waits its turn
   // Goes up when the disk was full: whatever was decided before that is not written any more.
   std::uint64_t era = 0;
+  Stored replaced = {};
 };
-// Records for the table, in the order of their keys, and how far the journal is not needed then.
-struct Fold {
-  std::shared_ptr<const std::vector<Version>> records;
-  std::size_t written = 0;       // of these, by the commits before
-  bool hurried = false;          // all in one commit, for writers are to wait
-  std::uint64_t journal_to = 0;  // 0: all of it is needed
-  Bytes marks;                   // encoded, of earlier slices; empty: they have not moved
-  Completion<bool> done;         // true: more of the journal could go
-  // With more free pages than this, the file shrinks first.
-  std::uint64_t max_free_bytes = UINT64_MAX;
+// One step of deleting the rows of the journal up to and with `to`.
+struct TrimJournal {
+  std::uint64_t to = 0;
+  std::uint64_t max_free_bytes = 0;  // with more free pages than this, the file shrinks first
+  Completion<bool> done;             // true: there is more to do
 };
-// One step of maintenance.h.
-enum class Maintained : std::uint8_t { Some, All, NoRoom };
-struct Maintain {
-  bool is_idle = false;  // so the files need no free pages
-  Completion<Maintained> done;
+// One step of giving the free pages of an idle store back to the file system.
+struct ShrinkFile {
+  Completion<bool> done;  // true: there is more to do
+};
+// True once clients have waited long enough for a commit.
+using IsLate = std::function<bool()>;
+// Any other work on the database. It runs on the writer's thread, and may throw SqliteError.
+struct WriterTask {
+  std::function<void(const Connection&, const IsLate&)> work;
+  Completion<Done> done;       // after the commit; with DiskFull the work is undone, or not begun
+  bool in_transaction = true;  // otherwise it runs between two, and the log is truncated after it
 };
 struct PutNamed {
   Bytes name, value;
   Completion<Done> done;
-};
-// A reader met a row that fails its checksum: look again, and mark it (digest 0) or write it anew.
-struct MarkRecord {
-  RecordKey key;
 };
 struct ConfigureLogs {
   std::shared_ptr<const WantedLogs> wanted;
@@ -59,20 +61,12 @@ struct ConfigureLogs {
 struct LogCopied {
   std::optional<SqliteError> error;
 };
-using WriteRequest =
-    std::variant<AppendRecord, Fold, Maintain, PutNamed, MarkRecord, ConfigureLogs, LogCopied>;
+using WriteRequest = std::variant<AppendRecord, TrimJournal, ShrinkFile, WriterTask, PutNamed,
+                                  ConfigureLogs, LogCopied>;
 
-// A row of the table failed its checksum.
-struct RecordMarked {
-  RecordKey key;
-  std::uint64_t before = 0;  // its digest
-  bool mended = false;       // the writer still had the page as it was written
-};
 struct NamedChange {
-  Bytes name;
-  std::optional<Bytes> before, after;
+  Bytes name, value;
 };
-using Change = std::variant<RecordMarked, NamedChange>;
 
 // One thing that a group did, in the order of the requests.
 struct Answer {
@@ -82,7 +76,7 @@ struct Answer {
 
 // What one group did: the loop applies and tells all changes, then gives the answers.
 struct Delivery {
-  std::vector<Change> changes;
+  std::vector<NamedChange> named;
   std::vector<Answer> answers;
   std::uint64_t commits = 0;                // after it (Store::commits)
   std::size_t journal_bytes = 0;            // that it wrote there

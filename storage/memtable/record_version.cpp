@@ -17,6 +17,7 @@ Version::Version(const KeyView& key, Found found) {
                             found.digest,
                             static_cast<std::uint32_t>(key_bytes),
                             static_cast<std::uint32_t>(value_bytes),
+                            static_cast<std::uint32_t>(value_bytes),
                             found.condition};
   if (is_large()) {
     new (behind()) Found(std::move(found));
@@ -25,6 +26,11 @@ Version::Version(const KeyView& key, Found found) {
     key.key.copy(behind(), key_bytes);
     found.value.copy(behind() + key_bytes, value_bytes);
   }
+}
+
+Version::Version(const KeyView& key, Condition condition, Stored stored)
+    : Version(key, {condition, {}, stored.digest}) {
+  head_->stored_bytes = stored.bytes;
 }
 
 const Found& Version::found(Found& buffer) const {

@@ -30,12 +30,22 @@ struct KeyView {
   ByteView key;
 };
 
+// What sums and sizes count of a record, even if its value has rotted since. Both are 0 for a
+// record that is missing or has a damage mark.
+struct Stored {
+  std::uint64_t digest = 0;
+  std::uint32_t bytes = 0;  // of the value
+  bool operator==(const Stored&) const = default;
+};
+
 class Version {
  public:
   static constexpr std::size_t kSmallBytesMost = 2_KiB;  // of a value
 
   Version() = default;  // none
   Version(const KeyView& key, Found found);
+  // A record in a run without its value, which has rotted or was not read.
+  Version(const KeyView& key, Condition condition, Stored stored);
   Version(const Version& other) noexcept : head_(other.head_) {
     if (head_ != nullptr) head_->owners.fetch_add(1, std::memory_order_relaxed);
   }
@@ -57,7 +67,8 @@ class Version {
     return {head_->keyspace, head_->token, {begin, head_->key_bytes}};
   }
   Condition condition() const { return head_->condition; }
-  std::uint64_t digest() const { return head_->digest; }
+  std::uint64_t digest() const { return condition() == Condition::Sound ? head_->digest : 0; }
+  Stored stored() const { return {head_->digest, head_->stored_bytes}; }
   ByteView value() const {
     return {is_large() ? large()->value.data() : behind() + head_->key_bytes, head_->value_bytes};
   }
@@ -75,7 +86,7 @@ class Version {
     KeyspaceNumber keyspace;
     Token token;
     std::uint64_t digest;
-    std::uint32_t key_bytes, value_bytes;
+    std::uint32_t key_bytes, value_bytes, stored_bytes;
     Condition condition;
   };
   static_assert(sizeof(Head) % alignof(Found) == 0);

@@ -1,0 +1,106 @@
+#include "storage/manifest/manifest.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace parley::storage {
+namespace {
+
+void tidy_up(RangeState& state) {
+  if (state.old_rows != OldRows::Needed) state.old_table = nullptr;
+  std::erase_if(state.due_from, [&state](const auto& one) {
+    return std::ranges::none_of(
+        state.runs, [&one](const RunPtr& run) { return run->info().name.id == one.first; });
+  });
+}
+
+ManifestRow manifest_row_of(const RangeState& state, std::uint64_t next_run_id) {
+  ManifestRow row{state.range, state.flush_mark, next_run_id, state.old_rows};
+  for (const RunPtr& run : state.runs) {
+    row.runs.push_back({run->info()});
+    const auto due = state.due_from.find(run->info().name.id);
+    if (due != state.due_from.end()) row.runs.back().due_from = due->second;
+  }
+  return row;
+}
+
+}  // namespace
+
+Manifest::Manifest(const StoreContext& context, RunFiles& files, std::vector<RangeSnapshot> ranges,
+                   std::uint64_t next_run_id)
+    : context_(context),
+      files_(files),
+      ranges_(std::move(ranges)),
+      next_run_id_(next_run_id),
+      deletions_(context, 1, JobQueue::Priority::Normal) {
+  for (const RangeSnapshot& range : ranges_) {
+    run_count_ += range->runs.size();
+    entered_bytes_ += range->file_bytes();
+  }
+  files_.on_unused([this](const RunName& name, std::uint64_t bytes) {
+    context_.post([this, name, bytes] { delete_file(name, bytes); });
+  });
+}
+
+void Manifest::stop() {
+  is_stopped_ = true;
+  files_.on_unused(nullptr);
+  deletions_.stop();
+}
+
+void Manifest::commit(RangeNumber range, Edit edit, Completion<Done> done) {
+  waiting_[range].push_back({std::move(edit), std::move(done)});
+  write_next(range);
+}
+
+void Manifest::write_next(RangeNumber range) {
+  if (is_stopped_ || waiting_[range].empty() || waiting_[range].front().edited) return;
+  Waiting& next = waiting_[range].front();
+  const auto state = std::make_shared<RangeState>(*ranges_[range]);
+  std::exchange(next.edit, nullptr)(*state);
+  tidy_up(*state);
+  next.edited = state;
+  context_.write(WriterTask{
+      [row = manifest_row_of(*state, next_run_id_)](const Connection& connection, const IsLate&) {
+        put_manifest_row(connection, row);
+      },
+      [this, range](const Status& status) { written(range, status); }});
+}
+
+void Manifest::written(RangeNumber range, const Status& status) {
+  if (is_stopped_) return;
+  RangeSnapshot dropped = std::move(waiting_[range].front().edited);
+  Completion<Done> done = std::move(waiting_[range].front().done);
+  waiting_[range].pop_front();
+  if (status) {
+    ranges_[range].swap(dropped);
+    run_count_ += ranges_[range]->runs.size() - dropped->runs.size();
+    entered_bytes_ += ranges_[range]->file_bytes() - dropped->file_bytes();
+  }
+  discard_runs(*std::exchange(dropped, nullptr), *ranges_[range]);
+  write_next(range);
+  const auto alive = context_.alive;
+  if (done) std::exchange(done, nullptr)(status);
+  for (std::size_t i = 0; status && *alive && i < changed_.size(); ++i) changed_[i](range);
+}
+
+void Manifest::discard_runs(const RangeState& dropped, const RangeState& kept) {
+  for (const RunPtr& run : dropped.runs) {
+    if (std::ranges::find(kept.runs, run) != kept.runs.end()) continue;
+    discarded_bytes_ += run->info().file_bytes;
+    run->discard();
+  }
+}
+
+void Manifest::delete_file(const RunName& name, std::uint64_t bytes) {
+  const auto remove = [&files = files_, name] {
+    files.remove(name);
+    return true;
+  };
+  deletions_.add({"delete", remove, [this, bytes](const Status&) {
+                    discarded_bytes_ -= std::min(discarded_bytes_, bytes);
+                    for (const auto& listener : deleted_) listener();
+                  }});
+}
+
+}  // namespace parley::storage

@@ -1,0 +1,34 @@
+// What the disk holds of one range, apart from the journal. A *snapshot* of it never changes, and
+// keeps its files from being deleted, so a read or a job can take it along to any thread.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "storage/manifest/manifest_row.h"
+#include "storage/run/run.h"
+
+namespace parley::storage {
+
+class OldRange;
+
+struct RangeState {
+  RangeNumber range = 0;
+  std::uint64_t flush_mark = 0;  // it has all commits up to and with this one, and no later one
+  std::vector<RunPtr> runs;      // from new to old
+  std::map<std::uint64_t, DueTimes> due_from;  // by run id, as in ManifestRow; none: all are 0
+  OldRows old_rows = OldRows::Gone;
+  std::shared_ptr<const OldRange> old_table;  // exactly while its rows are Needed
+
+  bool is_empty() const { return runs.empty() && old_table == nullptr; }
+  std::uint64_t file_bytes() const {
+    std::uint64_t sum = 0;
+    for (const RunPtr& run : runs) sum += run->info().file_bytes;
+    return sum;
+  }
+};
+
+using RangeSnapshot = std::shared_ptr<const RangeState>;
+
+}  // namespace parley::storage
