@@ -1,60 +1,74 @@
 #include "storage/maintenance.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace parley::storage {
 namespace {
 
-constexpr Duration kCheckInterval = 5s;
-constexpr Duration kStepPause = 4ms;
-constexpr Duration kRoomRetry = 1s;
+constexpr Duration kIdleCheckInterval = 5s;
+constexpr Duration kShrinkPause = 4ms;
+constexpr Duration kShrinkRetry = 1s;
 constexpr std::uint64_t kMaxIdleBytes = 64_KiB;  // written between two checks
-constexpr std::uint64_t kMinShrunkFile = 4_MiB;
+constexpr std::uint64_t kMinMaintainedBytes = 4_MiB;
+constexpr std::uint64_t kMinIdleFlushBytes = 512_KiB;  // that it frees
 
 }  // namespace
 
-Maintenance::Maintenance(World world, bool is_migrating, MetricRegistry& metrics)
-    : world_(std::move(world)),
-      check_timer_(world_.loop),
-      step_timer_(world_.loop),
-      is_migrating_(is_migrating),
-      migrating_(metrics, "store_migrating", "1 while the file of an earlier release is migrated.",
-                 [this] { return is_migrating_ ? 1.0 : 0.0; }) {
+Maintenance::Maintenance(const StoreContext& context, const Memtable& memtable, Flusher& flusher,
+                         Compactor& compactor, std::function<std::uint64_t()> bytes_on_disk)
+    : context_(context),
+      memtable_(memtable),
+      flusher_(flusher),
+      compactor_(compactor),
+      bytes_on_disk_(std::move(bytes_on_disk)),
+      check_timer_(context.loop),
+      shrink_timer_(context.loop) {
   wrote(0);
-  if (!is_migrating) return;
-  world_.log.info("store.migrating");
-  step();
+}
+
+void Maintenance::stop() {
+  is_stopped_ = true;
+  is_idle_ = false;
+  check_timer_.cancel();
 }
 
 void Maintenance::wrote(std::uint64_t journal_bytes) {
   written_ += journal_bytes;
-  if (written_ > kMaxIdleBytes && std::exchange(is_idle_, false)) world_.records.set_idle(false);
-  if (check_timer_.pending() || world_.bytes_on_disk() < kMinShrunkFile) return;
-  check_timer_.after(kCheckInterval, [this] { check(); });
+  if (written_ > kMaxIdleBytes && std::exchange(is_idle_, false)) {
+    flusher_.set_idle(false);
+    compactor_.set_idle(false);
+  }
+  if (is_stopped_ || check_timer_.pending() || bytes_on_disk_() < kMinMaintainedBytes) return;
+  check_timer_.after(kIdleCheckInterval, [this] { check(); });
 }
 
 void Maintenance::check() {
   is_idle_ = std::exchange(written_, 0) <= kMaxIdleBytes;
-  world_.records.set_idle(is_idle_);
-  if (!is_idle_ || !world_.records.is_flushed()) wrote(0);
-  if (is_idle_ && !is_stepping_) step();
+  const bool flushes = is_idle_ && is_worth_flushing();
+  if (flushes) flusher_.set_idle(true);
+  compactor_.set_idle(is_idle_);
+  if (!is_idle_ || flushes) check_timer_.after(kIdleCheckInterval, [this] { check(); });
+  if (!is_shrinking_) shrink();
 }
 
-void Maintenance::step() {
-  is_stepping_ = true;
-  world_.write({is_idle_, [this](const Result<Maintained>& result) { stepped(result); }});
-}
-
-void Maintenance::stepped(const Result<Maintained>& result) {
-  const bool lacks_room = !result || *result == Maintained::NoRoom;
-  if (lacks_room && !is_paused_ && is_migrating_) world_.log.warn("store.migration_waits_for_room");
-  is_paused_ = lacks_room;
-  if (!lacks_room && *result == Maintained::All) {
-    if (std::exchange(is_migrating_, false)) world_.log.info("store.migrated");
-    is_stepping_ = false;
-    return;
+bool Maintenance::is_worth_flushing() const {
+  std::uint64_t freed = flusher_.journal_bytes();
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    freed +=
+        static_cast<std::uint64_t>(std::max<std::int64_t>(-memtable_.range(range).growth(), 0));
   }
-  step_timer_.after(lacks_room ? kRoomRetry : kStepPause, [this] { step(); });
+  return freed >= kMinIdleFlushBytes && !flusher_.is_flushed();
+}
+
+void Maintenance::shrink() {
+  is_shrinking_ = is_idle_;
+  if (!is_shrinking_) return;
+  context_.write(ShrinkFile{[this](const Result<bool>& more) {
+    is_shrinking_ = !more || *more;
+    if (!is_shrinking_) return;
+    shrink_timer_.after(more ? kShrinkPause : kShrinkRetry, [this] { shrink(); });
+  }});
 }
 
 }  // namespace parley::storage

@@ -1,44 +1,39 @@
-// The work of a store that no request waits for: it migrates an older file, and gives free pages
-// back to the file system. The writer does both in short steps, with pauses for the clients. While
-// little is written, everything is flushed first, since that frees the journal and what was
-// deleted. With nothing left to do there is no timer. A driver; loop only.
+// What a store does once little is written: it flushes the memtable, which frees the journal,
+// compacts ranges with less garbage than usual, and gives the free pages of parley.db back to the
+// file system. A small store and a short journal are left alone, since each flush makes a file.
+// With nothing left to do there is no timer. A driver; loop only.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 
-#include "base/log.h"
-#include "base/metric.h"
-#include "runtime/loop.h"
-#include "storage/memtable/record_keeper.h"
+#include "storage/compaction/compactor.h"
+#include "storage/flush/flusher.h"
 
 namespace parley::storage {
 
 class Maintenance {
  public:
-  struct World {
-    runtime::Loop& loop;
-    RecordKeeper& records;
-    std::function<void(Maintain)> write;
-    std::function<std::uint64_t()> bytes_on_disk;
-    Logger log;
-  };
-  Maintenance(World world, bool is_migrating, MetricRegistry& metrics);
+  Maintenance(const StoreContext& context, const Memtable& memtable, Flusher& flusher,
+              Compactor& compactor, std::function<std::uint64_t()> bytes_on_disk);
 
+  // After each commit that has added to the journal. With 0: pages may have become free.
   void wrote(std::uint64_t journal_bytes);
-  bool is_migrating() const { return is_migrating_; }
+  void stop();
 
  private:
   void check();
-  void step();
-  void stepped(const Result<Maintained>& result);
+  bool is_worth_flushing() const;
+  void shrink();
 
-  const World world_;
-  runtime::Timer check_timer_, step_timer_;
+  const StoreContext& context_;
+  const Memtable& memtable_;
+  Flusher& flusher_;
+  Compactor& compactor_;
+  const std::function<std::uint64_t()> bytes_on_disk_;
+  runtime::Timer check_timer_, shrink_timer_;
   std::uint64_t written_ = 0;  // since the last check
-  bool is_migrating_, is_paused_ = false;
-  bool is_idle_ = false, is_stepping_ = false;
-  Gauge migrating_;
+  bool is_idle_ = false, is_shrinking_ = false, is_stopped_ = false;
 };
 
 }  // namespace parley::storage

@@ -1,0 +1,174 @@
+#include "storage/compaction/compaction_policy.h"
+
+#include <tuple>
+
+#include "storage/compaction/write_rate.h"
+
+namespace parley::storage {
+namespace {
+
+constexpr std::uint64_t kSmallCompaction = 16_MiB;  // it holds nothing up for long
+// Runs that get smaller and smaller form no tier. From so many on, they are merged anyway.
+constexpr std::size_t kCrowdedRuns = 30;
+static_assert(kCrowdedRuns < kSlowdownRuns);
+
+double share_of(std::uint64_t part, std::uint64_t whole) {
+  return static_cast<double>(part) / static_cast<double>(std::max<std::uint64_t>(whole, 1));
+}
+
+std::uint64_t unwritten_bytes(std::span<const Compaction> running) {
+  std::uint64_t sum = 0;
+  for (const auto& one : running) {
+    sum += one.needed_bytes - std::min(one.needed_bytes, one.written_bytes);
+  }
+  return sum;
+}
+
+class CompactionChooser {
+ public:
+  explicit CompactionChooser(const CompactionPolicy& policy)
+      : policy_(policy), claimed_(unwritten_bytes(policy.running)) {
+    std::uint64_t files = 0;
+    for (const RangeShape& shape : policy.ranges) files += shape.sum(&RunShape::file_bytes);
+    const auto room = static_cast<std::uint64_t>(policy.disk.room());
+    // Even on a full disk a range is not rewritten for a trifle, as long as deletes are taken.
+    const double trifle = policy.disk.may_grow(Purpose::Delete) ? 1. / 256 : 0;
+    max_garbage_share_ = std::clamp(share_of(room, files), trifle, policy.is_idle ? 0.25 : 2);
+    min_garbage_ = std::clamp<std::uint64_t>(
+        room / kRanges / 4, 1, CompactionPolicy::kMinGarbage / (policy.is_idle ? 8 : 1));
+  }
+
+  CompactionChoice choose() {
+    for (RangeNumber range = 0; range < policy_.ranges.size(); ++range) {
+      const RangeShape& shape = policy_.ranges[range];
+      if (shape.runs.empty() && !shape.drain_bytes) continue;
+      can_progress_ = std::ranges::count(policy_.running, range, &Compaction::range) > 0;
+      offer_all_runs(range, shape);
+      offer_tiers(range, shape);
+      if (can_progress_) choice_.debt = std::max(choice_.debt, compaction_debt(shape.runs.size()));
+    }
+    return choice_;
+  }
+
+ private:
+  using Reason = Compaction::Reason;
+
+  void offer_all_runs(RangeNumber range, const RangeShape& shape) {
+    Compaction all{range, Reason::Garbage, shape.runs.size(), shape.sum(&RunShape::file_bytes),
+                   shape.merged_file_bytes()};
+    const std::uint64_t garbage = shape.garbage_bytes();
+    const double share = share_of(garbage, shape.live_bytes());
+    const double max_share = std::min(max_garbage_share_, 0.7 + 0.6 * share_of(range, kRanges));
+    if (garbage >= min_garbage_ && share >= max_share) {
+      offer(all, share);
+    } else if (std::ranges::any_of(shape.runs, &RunShape::has_rot)) {
+      all.reason = Reason::Rot;
+      offer(all, 0);
+    }
+    if (!shape.drain_bytes) return;
+    all.reason = Reason::Drain;
+    all.read_bytes += *shape.drain_bytes;
+    all.needed_bytes += *shape.drain_bytes;
+    offer(all, 0);
+  }
+
+  // Of the tiers that can begin, the one with the most runs wins.
+  void offer_tiers(RangeNumber range, const RangeShape& shape) {
+    const std::size_t width =
+        policy_.merged_runs == 0 ? 7 + range % 4 : std::max<std::size_t>(policy_.merged_runs, 2);
+    const double factor =
+        shape.runs.size() >= kCrowdedRuns ? 0.5 : static_cast<double>(width) - 1.5;
+    Compaction tier{range, Reason::Tier};
+    std::uint64_t newer = 0;
+    for (const RunShape& run : shape.runs) {
+      tier.needed_bytes = tier.read_bytes += run.file_bytes;
+      if (++tier.runs >= width && share_of(newer, run.bytes) >= factor) {
+        offer(tier, static_cast<double>(shape.runs.size() + tier.runs));
+      }
+      newer += run.bytes;
+    }
+  }
+
+  void offer(const Compaction& one, double urgency) {
+    if (one.reason != Reason::Tier && is_merging_all(one.range)) return;
+    if (!fits(one, 0)) {
+      auto& smallest = choice_.lacks_room;
+      if (!smallest || one.needed_bytes < smallest->needed_bytes) smallest = one;
+      return;
+    }
+    can_progress_ = true;
+    if (!fits(one, claimed_) || !has_thread(one) || !has_its_runs(one)) {
+      if (one.reason != Reason::Garbage) return;
+      choice_.waiting_bytes = std::max(choice_.waiting_bytes, one.needed_bytes);
+      return;
+    }
+    const Rank rank{policy_.ranges[one.range].runs.size() >= kCrowdedRuns, one.reason, urgency};
+    if (choice_.next && rank <= rank_) return;
+    choice_.next = one;
+    rank_ = rank;
+  }
+
+  bool is_merging_all(RangeNumber range) const {
+    return std::ranges::any_of(policy_.running, [this, range](const Compaction& one) {
+      return one.range == range && one.newer_runs + one.runs == policy_.ranges[range].runs.size();
+    });
+  }
+
+  bool fits(const Compaction& one, std::uint64_t claimed) const {
+    return one.needed_bytes <= policy_.max_file_bytes &&
+           static_cast<std::int64_t>(one.needed_bytes + claimed) <= policy_.disk.room_to_compact();
+  }
+
+  bool has_thread(const Compaction& one) const {
+    const std::size_t threads = policy_.running.size() + 1;
+    if (threads != policy_.threads) return threads < policy_.threads;
+    std::uint64_t smallest = one.read_bytes, largest = one.read_bytes;
+    for (const Compaction& other : policy_.running) {
+      smallest = std::min(smallest, other.read_bytes);
+      largest = std::max(largest, other.read_bytes);
+    }
+    return smallest <= std::max(kSmallCompaction, largest / 8);
+  }
+
+  // In one range a compaction has to be smaller than those that it runs beside. Otherwise they
+  // could overlap in time for ever, and the runs under them would never have their turn.
+  bool has_its_runs(const Compaction& one) const {
+    return std::ranges::all_of(policy_.running, [&one](const Compaction& other) {
+      return other.range != one.range ||
+             (one.runs <= other.newer_runs && one.read_bytes < other.read_bytes);
+    });
+  }
+
+  using Rank = std::tuple<bool, Reason, double>;
+  const CompactionPolicy& policy_;
+  const std::uint64_t claimed_;
+  double max_garbage_share_ = 0;
+  std::uint64_t min_garbage_ = 0;
+  bool can_progress_ = false;  // of the range at hand: waiting would help its writers
+  CompactionChoice choice_;
+  Rank rank_;  // of `choice_.next`
+};
+
+}  // namespace
+
+CompactionChoice CompactionPolicy::choose() const { return CompactionChooser(*this).choose(); }
+
+CompactionRoom CompactionPolicy::room_to_keep(std::uint64_t waiting_bytes,
+                                              std::uint64_t discarded_bytes) const {
+  std::uint64_t largest = 0, total = 0, returning = discarded_bytes;
+  for (const RangeShape& shape : ranges) {
+    const std::uint64_t bytes = shape.merged_file_bytes();
+    largest = std::max(largest, bytes);
+    total += bytes;
+  }
+  for (const Compaction& one : running) {
+    if (one.reason != Compaction::Reason::Drain) returning += one.written_bytes;
+  }
+  const auto kept = [&](std::uint64_t bytes) {
+    return static_cast<std::int64_t>(
+        std::max(unwritten_bytes(running), bytes - std::min(bytes, returning)));
+  };
+  return {kept(waiting_bytes), kept(largest), kept(largest + total / kRanges) - kept(largest)};
+}
+
+}  // namespace parley::storage

@@ -1,0 +1,60 @@
+// Which runs are merged next. Pure.
+//
+// A compaction takes the newest runs of one range, down to some run. Its reason is one of these:
+//
+// - *Garbage.* All runs are merged once about half of what they hold is replaced or erased. An idle
+//   store accepts garbage of a quarter of the live data, and no store more than its disk has room.
+// - *Rot* in a run, or the *drain* of an old table. These take all runs too.
+// - *Tier.* A run is merged with all newer ones once these are about seven times as large. So a
+//   record is written once more for each factor of eight between a flush and its range.
+//
+// The thresholds differ from range to range, since ranges grow alike and would all be due at once.
+// One thread is kept for compactions that are much smaller than the largest one under way.
+#pragma once
+
+#include <span>
+
+#include "storage/compaction/range_shape.h"
+#include "storage/disk/disk_budget.h"
+#include "storage/run/range.h"
+
+namespace parley::storage {
+
+struct Compaction {
+  enum class Reason : std::uint8_t { Tier, Drain, Rot, Garbage };  // the later ones come first
+
+  RangeNumber range = 0;
+  Reason reason = Reason::Tier;
+  std::size_t runs = 0;
+  std::uint64_t read_bytes = 0, needed_bytes = 0;  // of files; the latter for the new one
+  // While it runs:
+  std::size_t newer_runs = 0;
+  std::uint64_t written_bytes = 0;
+};
+
+struct CompactionChoice {
+  std::optional<Compaction> next;
+  // The smallest one that is due and does not fit on the disk.
+  std::optional<Compaction> lacks_room;
+  // The room for a merge of garbage that waits only for other compactions.
+  std::uint64_t waiting_bytes = 0;
+  double debt = 0;  // as in write_rate.h
+};
+
+struct CompactionPolicy {
+  static constexpr std::uint64_t kMinGarbage = 256_KiB;  // that a busy store with room cares about
+
+  std::span<const RangeShape> ranges;
+  std::span<const Compaction> running;
+  DiskBudget disk;
+  std::size_t threads = 2;
+  std::size_t merged_runs = 0;  // as in RunSizes
+  bool is_idle = false;
+  std::uint64_t max_file_bytes = UINT64_MAX;
+
+  CompactionChoice choose() const;
+  // `discarded_bytes`: of replaced files that are about to be deleted.
+  CompactionRoom room_to_keep(std::uint64_t waiting_bytes, std::uint64_t discarded_bytes) const;
+};
+
+}  // namespace parley::storage

@@ -1,0 +1,268 @@
+#include "storage/compaction/compactor.h"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+namespace parley::storage {
+namespace {
+
+constexpr Duration kRoomCheckInterval = 1s;
+
+RunShape shape_of(const Run& run, bool has_rot) {
+  constexpr int kEntryOverhead = 24;  // token, digest, lengths and filter
+  const RunHead& head = run.head();
+  std::int64_t records = 0;
+  for (const auto& keyspace : head.keyspaces) records += keyspace.second.records;
+  return {run.info().file_bytes, head.entry_bytes + kEntryOverhead * head.entries,
+          head.live_bytes + kEntryOverhead * records, head.erasures > 0, has_rot};
+}
+
+// The number of runs if there is no such run.
+std::size_t position_of(const RangeState& state, std::uint64_t id) {
+  const auto has_id = [id](const RunPtr& run) { return run->info().name.id == id; };
+  return static_cast<std::size_t>(std::ranges::find_if(state.runs, has_id) - state.runs.begin());
+}
+
+MergePlan merge_plan_of(const RangeState& state, const Compaction& compaction, RunName name) {
+  const bool drains = compaction.reason == Compaction::Reason::Drain;
+  const bool is_over_table = state.old_rows == OldRows::Needed && !drains;
+  const auto older = std::span(state.runs).subspan(compaction.runs);
+  const auto is_sound = [](const RunPtr& run) { return run->head().damaged_slots.empty(); };
+  RunLabel label;
+  label.first_commit = drains ? 0 : state.runs[compaction.runs - 1]->head().label.first_commit;
+  label.last_commit = state.flush_mark;
+  label.is_oldest = older.empty() && !is_over_table;
+  return {name, label, !is_over_table && std::ranges::all_of(older, is_sound)};
+}
+
+}  // namespace
+
+struct Compactor::Running {
+  Compaction compaction;
+  std::uint64_t newest_id = 0;  // of its inputs; 0: it has only the old table
+  Instant begun{};
+  // The job's thread sets these.
+  std::atomic<std::uint64_t> written_bytes{0};
+  RunPtr result;
+};
+
+// The part of a compaction that runs on its thread. Unless it has finished, it deletes its file.
+class Compactor::Merge {
+ public:
+  Merge(Compactor& owner, Running& running, RangeSnapshot state)
+      : owner_(owner),
+        running_(running),
+        state_(std::move(state)),
+        plan_(merge_plan_of(*state_, running.compaction,
+                            owner.manifest_.new_run_name(state_->range))) {
+    if (running.compaction.reason == Compaction::Reason::Drain) open_ = owner.open_old_rows_;
+  }
+
+  bool step() {
+    // Somebody else may fill the disk meanwhile, and the journal must not lose the rest of it.
+    if (owner_.room_.look().room_to_compact() <= 0) plan_.name.fail(SQLITE_FULL, "no room");
+    if (!merge_) {
+      const auto inputs = std::span(state_->runs).first(running_.compaction.runs);
+      merge_.emplace(owner_.manifest_.files(), plan_,
+                     merge_runs(inputs, open_ ? open_(*state_) : nullptr));
+      if (!open_) state_ = nullptr;  // it would keep the files of other runs too
+    }
+    const bool is_finished = merge_->step();
+    if (is_finished) running_.result = merge_->run();
+    const std::uint64_t written = merge_->bytes_written();
+    const bool has_grown = running_.written_bytes.exchange(written) != written && !is_finished;
+    if (auto rotten = merge_->take_rotten(); has_grown || !rotten.empty()) {
+      owner_.context_.post([&owner = owner_, rotten = std::move(rotten)] {
+        if (owner.is_stopped_) return;
+        for (const RottenValue& one : rotten) owner.report_rot_(one.key, one.digest);
+        owner.check_soon();
+      });
+    }
+    return is_finished;
+  }
+
+ private:
+  Compactor& owner_;
+  Running& running_;
+  RangeSnapshot state_;
+  const MergePlan plan_;
+  OpenOldRows open_;
+  std::optional<RunMerge> merge_;
+};
+
+Compactor::Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room,
+                     std::function<DiskBudget()> budget, ReportRot report_rot)
+    : context_(context),
+      manifest_(manifest),
+      room_(room),
+      budget_(std::move(budget)),
+      report_rot_(std::move(report_rot)),
+      threads_(context.options.compaction_threads()),
+      timer_(context.loop),
+      compactions_(context.metrics, "store_compactions_total", "Compactions that were completed."),
+      compacted_bytes_(context.metrics, "store_compacted_bytes_total",
+                       "Bytes of the runs that compactions have written."),
+      running_gauge_(context.metrics, "store_compactions_running", "Compactions under way.",
+                     [this] { return static_cast<double>(running_.size()); }),
+      garbage_gauge_(context.metrics, "store_garbage_bytes",
+                     "Estimated bytes of replaced and erased records in runs, before compression.",
+                     [this] { return static_cast<double>(garbage_bytes()); }),
+      jobs_(context, threads_, JobQueue::Priority::Low) {
+  for (RangeNumber range = 0; range < kRanges; ++range) measure(range);
+  room_.set_compaction(CompactionPolicy{shapes_, {}, {}}.room_to_keep(0, 0));
+  manifest_.on_changed([this](RangeNumber range) {
+    measure(range);
+    check();
+  });
+  manifest_.on_file_deleted([this] {
+    room_.files_changed();
+    check_soon();
+  });
+  if (manifest_.run_count() > 0) check_soon();
+}
+
+Compactor::~Compactor() { stop(); }
+
+void Compactor::stop() {
+  is_stopped_ = true;
+  debt_ = 0;
+  timer_.cancel();
+  jobs_.stop();
+}
+
+void Compactor::set_idle(bool is_idle) {
+  if (std::exchange(is_idle_, is_idle) != is_idle) check_soon();
+}
+
+void Compactor::drain(RangeNumber range, std::uint64_t bytes, OpenOldRows open) {
+  if (!shapes_[range].has_old_table) return;
+  shapes_[range].drain_bytes = bytes;
+  open_old_rows_ = std::move(open);
+  check_soon();
+}
+
+void Compactor::rewrite(const RunName& name) {
+  rotten_.insert(name);
+  measure(name.range);
+  check_soon();
+}
+
+void Compactor::measure(RangeNumber range) {
+  const RangeState& state = *manifest_.snapshot(range);
+  std::erase_if(rotten_, [&state](const RunName& name) {
+    return name.range == state.range && position_of(state, name.id) == state.runs.size();
+  });
+  RangeShape& shape = shapes_[range];
+  shape.runs.clear();
+  for (const RunPtr& run : state.runs) {
+    shape.runs.push_back(shape_of(*run, rotten_.contains(run->info().name)));
+  }
+  shape.has_old_table = state.old_rows == OldRows::Needed;
+  if (!shape.has_old_table) shape.drain_bytes.reset();
+}
+
+std::uint64_t Compactor::garbage_bytes() const {
+  std::uint64_t sum = 0;
+  for (const RangeShape& shape : shapes_) sum += shape.garbage_bytes();
+  return sum;
+}
+
+std::vector<Compaction> Compactor::progress() const {
+  std::vector<Compaction> out;
+  for (const auto& running : running_) {
+    Compaction& one = out.emplace_back(running->compaction);
+    one.newer_runs = position_of(*manifest_.snapshot(one.range), running->newest_id);
+    one.written_bytes = running->written_bytes;
+  }
+  return out;
+}
+
+void Compactor::check_soon() {
+  if (std::exchange(is_check_posted_, true)) return;
+  context_.post([this] {
+    is_check_posted_ = false;
+    check();
+  });
+}
+
+void Compactor::check() {
+  while (!is_stopped_) {
+    const std::vector<Compaction> running = progress();
+    CompactionPolicy policy{shapes_, running, {}, threads_, context_.settings.run_sizes.merged_runs,
+                            is_idle_};
+    if (context_.loop.now() < limited_until_) policy.max_file_bytes = max_file_bytes_;
+    const std::uint64_t discarded = manifest_.discarded_bytes();
+    room_.set_compaction(policy.room_to_keep(waiting_bytes_, discarded));
+    policy.disk = budget_();
+    const CompactionChoice choice = policy.choose();
+    if (choice.next) {
+      begin(*choice.next);
+      continue;
+    }
+    if (std::exchange(waiting_bytes_, choice.waiting_bytes) != choice.waiting_bytes) {
+      room_.set_compaction(policy.room_to_keep(waiting_bytes_, discarded));
+    }
+    debt_ = choice.debt;
+    return watch_room(choice.lacks_room);
+  }
+}
+
+// Nobody says when other programs take room or give it back.
+void Compactor::watch_room(const std::optional<Compaction>& lacks_room) {
+  const bool is_stuck = lacks_room && running_.empty() && manifest_.discarded_bytes() == 0;
+  if (is_stuck && !has_warned_) {
+    context_.log.warn("store.compaction_waits_for_room",
+                      {{"range", lacks_room->range}, {"needed_bytes", lacks_room->needed_bytes}});
+  }
+  has_warned_ = is_stuck || (has_warned_ && (lacks_room || !running_.empty()));
+  if (!timer_.pending() && (lacks_room || garbage_bytes() >= CompactionPolicy::kMinGarbage)) {
+    timer_.after(kRoomCheckInterval, [this] { check(); });
+  }
+}
+
+void Compactor::begin(const Compaction& compaction) {
+  const RangeSnapshot& state = manifest_.snapshot(compaction.range);
+  Running& running = *running_.emplace_back(std::make_unique<Running>());
+  running.compaction = compaction;
+  running.begun = context_.loop.now();
+  if (compaction.runs > 0) running.newest_id = state->runs.front()->info().name.id;
+  jobs_.add({"compact",
+             [merge = std::make_shared<Merge>(*this, running, state)] { return merge->step(); },
+             [this, &running](const Status& status) {
+               status ? install(running) : end(running, status);
+             }});
+}
+
+// Flushes and smaller compactions may have put other runs in front of the inputs.
+void Compactor::install(Running& running) {
+  const auto edit = [&running](RangeState& state) {
+    const std::size_t first = position_of(state, running.newest_id);
+    const std::size_t behind = first + running.compaction.runs;
+    PARLEY_CHECK(behind <= state.runs.size());
+    const auto at = state.runs.erase(state.runs.begin() + static_cast<std::ptrdiff_t>(first),
+                                     state.runs.begin() + static_cast<std::ptrdiff_t>(behind));
+    if (running.result != nullptr) state.runs.insert(at, std::move(running.result));
+    if (running.compaction.reason == Compaction::Reason::Drain) state.old_rows = OldRows::Drained;
+  };
+  running.written_bytes = running.result == nullptr ? 0 : running.result->info().file_bytes;
+  manifest_.commit(running.compaction.range, edit,
+                   [this, &running](const Status& status) { end(running, status); });
+}
+
+void Compactor::end(Running& running, const Status& status) {
+  if (status) {
+    compactions_.add();
+    compacted_bytes_.add(running.written_bytes);
+  } else {
+    // Smaller ones go on, and attempts that fail take at most a fifth of the time.
+    const Instant now = context_.loop.now();
+    limited_until_ = now + std::max(kRoomCheckInterval, 4 * (now - running.begun));
+    max_file_bytes_ = std::min(running.compaction.needed_bytes, running.written_bytes.load()) / 2;
+    check_soon();
+  }
+  room_.files_changed();
+  std::erase_if(running_, [&running](const auto& one) { return one.get() == &running; });
+}
+
+}  // namespace parley::storage

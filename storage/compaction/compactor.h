@@ -1,0 +1,79 @@
+// Runs the compactions that compaction_policy.h chooses. Each writes one run on a background
+// thread, and then has the manifest put it in the place of its inputs. Until then nothing has
+// changed, so a crash, a stop or a full disk costs only the work. The compactor also tells the disk
+// budget how much room to keep. A driver; loop only.
+#pragma once
+
+#include <array>
+#include <functional>
+#include <set>
+
+#include "storage/compaction/compaction_policy.h"
+#include "storage/disk/disk_room.h"
+#include "storage/manifest/manifest.h"
+#include "storage/run/run_merge.h"
+
+namespace parley::storage {
+
+// Told on the loop of a value that has rotted, with the digest of its entry.
+using ReportRot = std::function<void(const RecordKey&, std::uint64_t digest)>;
+
+class Compactor {
+ public:
+  // All rows of the old table in that range. It is called on the compaction's thread.
+  using OpenOldRows = std::function<SourcePtr(const RangeState&)>;
+
+  Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room,
+            std::function<DiskBudget()> budget, ReportRot report_rot);
+  ~Compactor();
+
+  void set_idle(bool is_idle);
+  // Merges the range's runs with its old table, which adds about `bytes`, as soon as there is room.
+  // Manifest::on_changed then shows OldRows::Drained.
+  void drain(RangeNumber range, std::uint64_t bytes, OpenOldRows open);
+  // No effect on a drain that has begun, unless that fails.
+  void cancel_drain(RangeNumber range) { shapes_[range].drain_bytes.reset(); }
+  // Replaces a run that has rot, unless it is gone already.
+  void rewrite(const RunName& name);
+  void stop();
+
+  double debt() const { return debt_; }  // as in write_rate.h
+
+ private:
+  struct Running;
+  class Merge;
+
+  void measure(RangeNumber range);
+  std::uint64_t garbage_bytes() const;
+  void check_soon();
+  void check();
+  std::vector<Compaction> progress() const;
+  void watch_room(const std::optional<Compaction>& lacks_room);
+  void begin(const Compaction& compaction);
+  void install(Running& running);
+  void end(Running& running, const Status& status);
+
+  const StoreContext& context_;
+  Manifest& manifest_;
+  DiskRoom& room_;
+  const std::function<DiskBudget()> budget_;
+  const ReportRot report_rot_;
+  const std::size_t threads_;
+  OpenOldRows open_old_rows_;
+
+  std::array<RangeShape, kRanges> shapes_;
+  std::set<RunName> rotten_;
+  std::vector<std::unique_ptr<Running>> running_;
+  // After a full disk that the budget did not foresee, such as a quota.
+  std::uint64_t max_file_bytes_ = 0;
+  Instant limited_until_ = Instant::min();
+  std::uint64_t waiting_bytes_ = 0;  // both as last chosen
+  double debt_ = 0;
+  bool is_idle_ = false, is_check_posted_ = false, has_warned_ = false, is_stopped_ = false;
+  runtime::Timer timer_;
+  Counter compactions_, compacted_bytes_;
+  Gauge running_gauge_, garbage_gauge_;
+  JobQueue jobs_;
+};
+
+}  // namespace parley::storage
