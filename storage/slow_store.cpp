@@ -96,6 +96,26 @@ void SlowStore::scan_records(const RecordKey& after, std::size_t limit, std::siz
   ForwardingStore::scan_records(after, limit, bytes_limit, detail, later(reads_, std::move(done)));
 }
 
+void SlowStore::scan_interval(const KeyInterval& interval, std::size_t limit,
+                              std::size_t bytes_limit, const DetailOf& detail,
+                              Completion<std::vector<ListedRecord>> done) {
+  if (refuse(done)) return;
+  ForwardingStore::scan_interval(interval, limit, bytes_limit, detail,
+                                 later(reads_, std::move(done)));
+}
+
+void SlowStore::sum_intervals(std::vector<KeyInterval> intervals,
+                              Completion<std::vector<IntervalSum>> done) {
+  if (refuse(done)) return;
+  ForwardingStore::sum_intervals(std::move(intervals), later(reads_, std::move(done)));
+}
+
+void SlowStore::split_interval(const KeyInterval& interval, std::size_t parts,
+                               Completion<std::vector<RecordKey>> done) {
+  if (refuse(done)) return;
+  ForwardingStore::split_interval(interval, parts, later(reads_, std::move(done)));
+}
+
 void SlowStore::update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                             Completion<Updated> done) {
   if (refuse(done)) return;

@@ -44,6 +44,12 @@ class SlowStore final : public ForwardingStore {
                     std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done) override;
   void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
+  void scan_interval(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
+  void sum_intervals(std::vector<KeyInterval> intervals,
+                     Completion<std::vector<IntervalSum>> done) override;
+  void split_interval(const KeyInterval& interval, std::size_t parts,
+                      Completion<std::vector<RecordKey>> done) override;
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override;
   void erase_hint(HintKey key, std::uint64_t digest, Completion<bool> done) override;

@@ -5,12 +5,10 @@
 
 namespace parley::storage {
 
-Error read_failure(const StoreContext& context, const SqliteError& error) {
+Error read_error(const SqliteError& error) {
   const std::string text = "the store cannot read: " + error.text;
   if (error.busy()) return {ErrorCode::Overloaded, text, 100};
-  Error failure{error.corrupt() ? ErrorCode::Damaged : ErrorCode::Internal, text};
-  context.fatal(failure);
-  return failure;
+  return {error.corrupt() ? ErrorCode::Damaged : ErrorCode::Internal, text};
 }
 
 // --- on the loop ---
@@ -96,7 +94,8 @@ void ReadPool::run(Step& step, const PooledRead::Reserve& reserve) const {
   try {
     if (step.read->step(reserve)) step.status = Done{};
   } catch (const SqliteError& error) {
-    step.status = read_failure(context_, error);
+    step.status = read_error(error);
+    if (!error.busy()) context_.fatal(step.status->error());
   }
   step.bytes = step.read->result_bytes();
 }
@@ -118,7 +117,8 @@ void ReadPool::call_worker_and_unlock(Lock& lock) {
     } catch (const std::system_error& error) {
       workers_.pop_back();  // under a limit on threads, those that there are do the work
       if (workers_.empty())
-        read_failure(context_, {SQLITE_NOMEM, std::string("no thread starts: ") + error.what()});
+        context_.fatal(
+            {ErrorCode::Internal, std::string("the store cannot start a thread: ") + error.what()});
     }
   }
   lock.unlock();

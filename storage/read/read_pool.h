@@ -29,15 +29,15 @@ class PooledRead {
   virtual ~PooledRead() = default;
   // On the loop: takes what the step needs of memtable and manifest. False: it needs no disk.
   virtual bool prepare() = 0;
-  // On any thread. True: the read is complete. It may throw SqliteError.
+  // On any thread. True: the read is complete. A SqliteError ends the store, unless it is busy().
   virtual bool step(const Reserve& reserve) = 0;
   virtual std::size_t result_bytes() const { return 0; }
   // On the loop, once. It may destroy the store, so the read must let go of its snapshots first.
   virtual void answer(const Status& status) = 0;
 };
 
-// What a failed read answers. Anything but a busy database also ends the store.
-Error read_failure(const StoreContext& context, const SqliteError& error);
+// What a failed read answers.
+Error read_error(const SqliteError& error);
 
 // Loop only. Callers bound how many reads they add.
 class ReadPool {

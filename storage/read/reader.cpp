@@ -1,0 +1,178 @@
+#include "storage/read/reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/old_table/old_table.h"
+#include "storage/read/interval_sums.h"
+
+namespace parley::storage {
+namespace {
+
+RunLookup look_up_in(const RangeState& range, const KeyView& key, Detail detail) {
+  RunLookup lookup = get_newest(range.runs, key, Wait::Yes, detail);
+  if (lookup.outcome != RunLookup::Outcome::Absent || range.old_table == nullptr) return lookup;
+  return range.old_table->get(key, detail);
+}
+
+class PooledGet final : public PooledRead {
+ public:
+  PooledGet(const Manifest& manifest, RecordKey key, Completion<RunLookup> done)
+      : manifest_(manifest), key_(std::move(key)), done_(std::move(done)) {}
+
+  bool prepare() override {
+    snapshot_ = manifest_.snapshot(range_of(key_.token));
+    return !snapshot_->is_empty();
+  }
+  // A small value comes with its entry. Large ones must not be read by all threads at once.
+  bool step(const Reserve& reserve) override {
+    const RangeSnapshot snapshot = std::exchange(snapshot_, nullptr);
+    lookup_ = look_up_in(*snapshot, key_, Detail::Digest);
+    if (lookup_.found.condition == Condition::Sound && result_bytes() != lookup_.value_bytes) {
+      reserve(lookup_.value_bytes);
+      lookup_ = look_up_in(*snapshot, key_, Detail::Value);
+    }
+    return true;
+  }
+  std::size_t result_bytes() const override { return lookup_.found.value.size(); }
+  void answer(const Status& status) override {
+    snapshot_.reset();
+    status ? done_(std::move(lookup_)) : done_(status.error());
+  }
+
+ private:
+  const Manifest& manifest_;
+  const RecordKey key_;
+  const Completion<RunLookup> done_;
+  RangeSnapshot snapshot_;
+  RunLookup lookup_;
+};
+
+class PooledLogPage final : public PooledRead {
+ public:
+  PooledLogPage(const Connection& connection, LogRange range, Completion<LogPage> done)
+      : connection_(connection), range_(std::move(range)), done_(std::move(done)) {}
+
+  bool prepare() override { return true; }
+  bool step(const Reserve& /*reserve*/) override {
+    page_ = read_log_page(connection_, range_);
+    return true;
+  }
+  void answer(const Status& status) override {
+    status ? done_(std::move(page_)) : done_(status.error());
+  }
+
+ private:
+  const Connection& connection_;
+  const LogRange range_;
+  const Completion<LogPage> done_;
+  LogPage page_;
+};
+
+}  // namespace
+
+Reader::Reader(const StoreContext& context, const Manifest& manifest, const Memtable& memtable,
+               Connection change_logs, ReadSources::DamageMet damage_met)
+    : context_(context),
+      sources_{manifest, memtable, std::move(damage_met)},
+      change_logs_(std::move(change_logs)),
+      max_unanswered_(context.options.read_queue_most()),
+      // A VFS cannot tell whether a read would wait.
+      may_read_inline_(context.settings.glances && context.settings.vfs.empty()),
+      gets_(context, context.options.read_threads()),
+      listings_(context, kListingThreads),
+      log_pages_(context, 1),
+      inline_reads_(context.metrics, "store_glances_total",
+                    "Records that were read from runs at once, since the kernel had their pages."),
+      queue_(context.metrics, "store_read_queue", "Reads that wait for the disk.",
+             [this] { return static_cast<double>(unanswered()); }) {}
+
+void Reader::stop() {
+  may_read_inline_ = false;
+  for (ReadPool* pool : {&gets_, &listings_, &log_pages_}) pool->stop();
+}
+
+std::size_t Reader::unanswered() const {
+  return gets_.unanswered() + listings_.unanswered() + log_pages_.unanswered();
+}
+
+void Reader::add(ReadPool& pool, std::unique_ptr<PooledRead> read) {
+  if (unanswered() < max_unanswered_) return pool.add(std::move(read));
+  context_.post([refused = std::shared_ptr(std::move(read))] { refused->answer(queue_full()); });
+}
+
+// --- one record ---
+
+bool Reader::is_surely_absent(const KeyView& key) const {
+  const RangeState& range = *sources_.manifest.snapshot(range_of(key.token));
+  if (range.is_empty()) return true;
+  if (range.old_table != nullptr) return false;
+  const SoughtKey sought(key);
+  // The oldest run is the largest, and so the likeliest to end the search.
+  return std::none_of(range.runs.rbegin(), range.runs.rend(),
+                      [&sought](const RunPtr& run) { return run->may_contain(sought); });
+}
+
+std::optional<RunLookup> Reader::try_inline(const KeyView& key) {
+  if (!may_read_inline_ || inline_in_turn_ >= kInlineReadsPerTurn) return std::nullopt;
+  if (!sources_.manifest.files().can_read_without_waiting()) return std::nullopt;
+  if (inline_in_turn_++ == 0) context_.post([this] { inline_in_turn_ = 0; });
+  const RangeState& range = *sources_.manifest.snapshot(range_of(key.token));
+  RunLookup lookup;
+  try {
+    lookup = get_newest(range.runs, key, Wait::No);
+  } catch (const SqliteError&) {
+    lookup.outcome = RunLookup::Outcome::WouldWait;
+  }
+  if (lookup.outcome == RunLookup::Outcome::WouldWait ||
+      lookup.found.condition == Condition::Damaged) {
+    inline_in_turn_ = kInlineReadsPerTurn;  // the next is likely to be for the same record
+    return std::nullopt;
+  }
+  if (lookup.outcome == RunLookup::Outcome::Absent && range.old_table) return std::nullopt;
+  inline_reads_.add();
+  return lookup;
+}
+
+void Reader::read(RecordKey key, Completion<RunLookup> done) {
+  add(gets_, std::make_unique<PooledGet>(sources_.manifest, std::move(key), std::move(done)));
+}
+
+Result<RunLookup> Reader::read_now(const KeyView& key) const {
+  try {
+    return look_up_in(*sources_.manifest.snapshot(range_of(key.token)), key, Detail::Value);
+  } catch (const SqliteError& error) {
+    return read_error(error);
+  }
+}
+
+// --- many records ---
+
+void Reader::list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
+                       std::size_t limit, Completion<std::vector<ListedKey>> done) {
+  KeyInterval interval = KeyInterval::of_slot(keyspace, slot);
+  if (after && *after > interval.after) interval.after = std::move(*after);
+  add(listings_, make_key_listing(sources_, std::move(interval), limit, std::move(done)));
+}
+
+void Reader::scan_interval(KeyInterval interval, std::size_t limit, std::size_t bytes_limit,
+                           DetailOf detail, Completion<std::vector<ListedRecord>> done) {
+  add(listings_, make_record_listing(sources_, std::move(interval), limit, bytes_limit,
+                                     std::move(detail), std::move(done)));
+}
+
+void Reader::sum_intervals(std::vector<KeyInterval> intervals,
+                           Completion<std::vector<IntervalSum>> done) {
+  add(listings_, make_sums(sources_, std::move(intervals), std::move(done)));
+}
+
+void Reader::split_interval(KeyInterval interval, std::size_t parts,
+                            Completion<std::vector<RecordKey>> done) {
+  add(listings_, make_split(sources_, std::move(interval), parts, std::move(done)));
+}
+
+void Reader::list_log(LogRange range, Completion<LogPage> done) {
+  add(log_pages_, std::make_unique<PooledLogPage>(change_logs_, std::move(range), std::move(done)));
+}
+
+}  // namespace parley::storage
