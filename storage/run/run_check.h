@@ -1,4 +1,4 @@
-// The scrub's check of a run, in parts of about half a megabyte plus one value. It opens the file
+// The scrub's check of a run, in parts of about a megabyte plus one large value. It opens the file
 // anew and uses no cached index, so it also notices a file that was deleted, cut or replaced.
 #pragma once
 

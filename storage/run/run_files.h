@@ -5,6 +5,7 @@
 // run that is missing, cut, rotten or another one, and disk_full() when a writer finds no room.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <span>
@@ -16,6 +17,11 @@
 namespace parley::storage {
 
 inline constexpr const char* kRunFolder = "runs";
+
+// So many runs are kept open in a process that may have these many descriptors.
+constexpr std::size_t max_open_runs(std::size_t descriptors) {
+  return std::min<std::size_t>(descriptors / 8, 4096);
+}
 
 struct RunName {
   RangeNumber range = 0;
@@ -78,7 +84,7 @@ class RunFiles {
   class SystemFile;
   std::string folder() const { return directory_ + "/" + kRunFolder; }
   std::string path_of(const RunName& name) const { return directory_ + "/" + name.path(); }
-  void make_folder(const RunName& name);
+  void make_folder();
 
   const SqliteSettings settings_;
   const std::string directory_;

@@ -61,8 +61,8 @@ struct RunHead {
   // With damage marks, or with values that had rotted when they were merged.
   std::set<std::pair<KeyspaceNumber, Slot>> damaged_slots;
 
-  std::uint64_t contents = 0;  // the sum of the checksums of all other chunks
-  std::vector<RowExtent> extents;
+  std::uint64_t contents = 0;      // the sum of the checksums of all other chunks
+  std::vector<RowExtent> extents;  // an open run has them in its stream
   std::vector<RunSegment> segments;
   std::vector<DueChunk> due;
 };

@@ -29,6 +29,11 @@ struct ChunkHeader {
   std::uint64_t checksum = 0;
 
   static ChunkHeader of(const RunName& name, ChunkKind kind, std::uint64_t at, ByteView contents);
+  static ChunkHeader from(ByteView stored);
+  ByteView view() const { return {reinterpret_cast<const char*>(this), sizeof *this}; }
+  // Its size can be trusted so far as to read that much.
+  bool fits(const RunName& name, ChunkKind kind, std::uint64_t at) const;
+  bool operator==(const ChunkHeader&) const = default;
 };
 
 constexpr std::size_t rest_of_row(std::uint64_t at) { return kRowBytes - at % kRowBytes; }
@@ -60,11 +65,11 @@ class RunStream {
 // Reads a stream through a buffer. What it gives is valid until its next call.
 class StreamReader {
  public:
-  // While reads follow each other in the stream, it reads ever further ahead, up to `max_ahead`.
-  explicit StreamReader(const RunStream& stream, Wait wait = Wait::Yes, std::size_t max_ahead = 0)
-      : stream_(stream), wait_(wait), max_ahead_(max_ahead) {}
+  explicit StreamReader(const RunStream& stream, Wait wait = Wait::Yes)
+      : stream_(stream), wait_(wait) {}
 
-  const RunStream& stream() const { return stream_; }
+  // While reads follow each other in the stream, it reads ever further ahead, up to this position.
+  void read_ahead_to(std::uint64_t at) { ahead_to_ = at; }
   bool would_wait() const { return would_wait_; }
   // nullopt: they lie beyond the end, or it would have to wait.
   std::optional<ByteView> bytes(std::uint64_t at, std::size_t count);
@@ -76,8 +81,8 @@ class StreamReader {
  private:
   const RunStream& stream_;
   const Wait wait_;
-  const std::size_t max_ahead_;
-  std::size_t streak_ = 0;  // bytes read since the last jump
+  std::uint64_t ahead_to_ = 0;
+  std::uint64_t streak_ = 0;  // bytes read since the last jump
   bool would_wait_ = false;
   std::uint64_t buffer_at_ = 0;
   Bytes buffer_;

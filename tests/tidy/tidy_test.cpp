@@ -207,6 +207,7 @@ TEST_CASE("tree: third-party names stay in their room") {
       {std::regex(R"(#include <catch2)"), std::regex(R"(^$)")},
       {std::regex(R"(#include <openssl)"), std::regex(R"(^base/)")},
       {std::regex(R"(#include <xxhash)"), std::regex(R"(^base/)")},
+      {std::regex(R"(#include <lz4)"), std::regex(R"(^storage/run/compression\.cpp$)")},
       {std::regex(R"(#include <zlib)"), std::regex(R"(^api/rows/gzip\.cpp$)")},
       {std::regex(R"(#include <(lua|lauxlib))"), std::regex(R"(^values/script/)")},
       {std::regex(R"(#include <nghttp2)"), std::regex(R"(^tools/bench/load/etcd_wire\.cpp$)")},

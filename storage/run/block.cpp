@@ -1,0 +1,92 @@
+#include "storage/run/block.h"
+
+#include "storage/run/compression.h"
+
+namespace parley::storage {
+
+void BlockReader::open(const BlockPlace& place) {
+  entries_ = VarintReader(ByteView());
+  if (place.crosses_row) blocks_.bytes(place.at, rest_of_row(place.at) + 1);  // in one read
+  auto keys = blocks_.chunk(ChunkKind::Block, place.at);
+  if (!keys) return;
+  ByteReader in(*keys);
+  header_ = {in.number<std::uint32_t>(), in.number<std::uint8_t>() != 0, in.number<std::uint16_t>(),
+             in.number<std::uint16_t>()};
+  const std::size_t chunk_bytes = kChunkHeaderBytes + keys->size();
+  end_ = place.at + chunk_bytes + header_.stored_bytes;
+  stored_ = blocks_.bytes(place.at, end_ - place.at);
+  if (would_wait()) return;
+  if (stored_) {
+    keys = stored_->substr(kChunkHeaderBytes, keys->size());
+    stored_->remove_prefix(chunk_bytes);
+  }
+  entries_ = VarintReader(keys->substr(BlockHeader::kBytes));
+  plain_ = {};
+  value_end_ = 0;
+  large_.read_ahead_to(place.at);
+}
+
+const RunEntry* BlockReader::next() {
+  if (!entries_.has_more()) return nullptr;
+  VarintReader in = entries_;  // a copy stays in registers
+  const unsigned flags = in.number<std::uint8_t>();
+  const auto has = [flags](unsigned flag) { return (flags & flag) != 0; };
+  if (has(EntryFlags::kKeyspace)) entry_.key.keyspace = in.number<KeyspaceNumber>();
+  if (has(EntryFlags::kToken)) entry_.key.token = in.number<Token>();
+  entry_.key.key = in.text();
+  entry_.condition = has(EntryFlags::kDamageMark) ? Condition::Damaged : Condition::Missing;
+  entry_.digest = entry_.replaced = entry_.value_bytes = entry_.replaced_bytes = 0;
+  if (has(EntryFlags::kValue)) {
+    entry_.condition = Condition::Sound;
+    entry_.digest = in.number<std::uint64_t>();
+    entry_.value_bytes = in.varint32();
+  }
+  if (entry_.value_bytes > kMaxBlockValueBytes) {
+    large_at_ = in.varint();
+    large_bytes_ = in.varint();
+    summary_ = in.text();
+  } else {
+    value_end_ += entry_.value_bytes;
+  }
+  if (has(EntryFlags::kReplaced)) {
+    entry_.replaced = in.number<std::uint64_t>();
+    entry_.replaced_bytes = in.varint32();
+  }
+  DueTimes& due = entry_.due.emplace();
+  for (std::size_t i = 0; flags >= EntryFlags::kFirstDue << i; ++i) {
+    if (has(EntryFlags::kFirstDue << i)) due.*kDueKinds[i] = in.time();
+  }
+  PARLEY_CHECK(in.ok() && value_end_ <= header_.plain_bytes);
+  entries_ = in;
+  return &entry_;
+}
+
+std::optional<ByteView> BlockReader::value(Detail detail) {
+  const bool is_large = entry_.value_bytes > kMaxBlockValueBytes;
+  if (is_large && (detail == Detail::Digest || (detail == Detail::Summary && !summary_.empty())))
+    return summary_;
+  const auto bytes = is_large ? large_value() : small_value();
+  return bytes && record_digest(entry_.key.key, *bytes) == entry_.digest ? bytes : std::nullopt;
+}
+
+// A get wants one value, and so only the bytes up to it. After rot these may still be sound, and a
+// cursor has to find the same as a get.
+std::optional<ByteView> BlockReader::small_value() {
+  const auto expand = [this](std::size_t wanted) {
+    if (plain_.size() >= value_end_ || !stored_) return;
+    plain_ = decompress_values(*stored_, header_.plain_bytes, wanted, plain_buffer_)
+                 .value_or(ByteView());
+  };
+  if (!std::exchange(is_first_value_, false)) expand(header_.plain_bytes);
+  expand(value_end_);
+  if (plain_.size() < value_end_) return std::nullopt;
+  return plain_.substr(value_end_ - entry_.value_bytes, entry_.value_bytes);
+}
+
+std::optional<ByteView> BlockReader::large_value() {
+  const auto stored = large_.bytes(large_at_, large_bytes_);
+  if (!stored) return std::nullopt;
+  return decompress_values(*stored, entry_.value_bytes, entry_.value_bytes, large_buffer_);
+}
+
+}  // namespace parley::storage

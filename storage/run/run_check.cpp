@@ -1,0 +1,38 @@
+#include "storage/run/run_check.h"
+
+#include "storage/run/block.h"
+
+namespace parley::storage {
+
+CheckedPart check_part(const Run& run, std::size_t part) {
+  const RunStream& stream = run.stream();
+  const RunHead& head = run.head();
+  StreamReader reader(stream);
+  if (part == 0) {
+    Run::open(stream.files(), run.info());
+    reader.chunk(ChunkKind::Label, 0);
+  }
+  const RunSegment& segment = head.segments[part];
+  const SegmentIndex index(*reader.chunk(ChunkKind::Index, segment.index_at));
+  reader.chunk(ChunkKind::Sums, segment.sums_at);
+
+  const std::uint64_t from = part == 0 ? 0 : head.segments[part - 1].sums_at;
+  const std::uint64_t to = part + 1 == head.segments.size() ? stream.size() : segment.sums_at;
+  for (auto due = std::ranges::lower_bound(head.due, from, {}, &DueChunk::at);
+       due != head.due.end() && due->at < to; ++due)
+    reader.chunk(ChunkKind::Due, due->at);
+
+  CheckedPart checked{to - from, {}};
+  BlockReader block(stream);
+  block.read_ahead_to(segment.index_at);
+  for (const BlockPlace& place : index.blocks()) {
+    block.open(place);
+    while (const RunEntry* entry = block.next()) {
+      if (entry->condition == Condition::Sound && !block.value(Detail::Value))
+        checked.rotten.push_back({entry->key.copy(), entry->digest, entry->value_bytes});
+    }
+  }
+  return checked;
+}
+
+}  // namespace parley::storage

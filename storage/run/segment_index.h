@@ -1,0 +1,55 @@
+// The index of a segment: a Bloom filter of its keys, and where each of its blocks begins. It is
+// searched in the form in which it is stored, which takes about 5 bytes a block and 13 bits a key.
+//
+// A *sort key* is keyspace and token, big-endian, and the key. A block's *separator* is the
+// shortest beginning of its first sort key that is above all sort keys before it. Pure.
+#pragma once
+
+#include "storage/run/run.h"
+
+namespace parley::storage {
+
+void assign_sort_key(Bytes& to, const KeyView& key);
+bool is_below(const SoughtKey& key, ByteView separator);
+// The least key that is not below it.
+RecordKey key_of_separator(ByteView separator);
+std::uint64_t filter_hash(const KeyView& key);
+
+struct BlockPlace {
+  std::uint64_t at = 0;
+  bool crosses_row = false;
+};
+
+class SegmentIndex {
+ public:
+  explicit SegmentIndex(ByteView stored);
+
+  // What it takes in the cache.
+  std::size_t weight() const { return bytes_.size() + 128; }
+  bool may_contain(std::uint64_t hash) const;
+  // The only block that may have a key of this segment, and its number there.
+  std::pair<BlockPlace, std::size_t> find(const SoughtKey& key) const;
+  std::vector<BlockPlace> blocks() const;
+  std::vector<Bytes> separators() const;
+
+ private:
+  ByteView block_list() const { return ByteView(bytes_).substr(filter_bytes_); }
+
+  std::size_t filter_bytes_ = 0;
+  Bytes bytes_;
+};
+
+class SegmentIndexBuilder {
+ public:
+  void add_key(const KeyView& key) { hashes_.push_back(filter_hash(key)); }
+  void add_block(ByteView separator, const BlockPlace& place);
+  // Then it begins anew.
+  Bytes take();
+
+ private:
+  std::vector<std::uint64_t> hashes_;
+  Bytes blocks_, separator_;
+  std::uint64_t at_ = 0;
+};
+
+}  // namespace parley::storage
