@@ -4,6 +4,8 @@
 #include <atomic>
 #include <utility>
 
+#include "storage/old_table/old_table.h"
+
 namespace parley::storage {
 namespace {
 
@@ -31,7 +33,8 @@ MergePlan merge_plan_of(const RangeState& state, const Compaction& compaction, R
   const auto is_sound = [](const RunPtr& run) { return run->head().damaged_slots.empty(); };
   RunLabel label;
   label.first_commit = drains ? 0 : state.runs[compaction.runs - 1]->head().label.first_commit;
-  label.last_commit = state.flush_mark;
+  label.last_commit =
+      state.runs.empty() ? state.flush_mark : state.runs.front()->head().label.last_commit;
   label.is_oldest = older.empty() && !is_over_table;
   return {name, label, !is_over_table && std::ranges::all_of(older, is_sound)};
 }
@@ -55,18 +58,17 @@ class Compactor::Merge {
         running_(running),
         state_(std::move(state)),
         plan_(merge_plan_of(*state_, running.compaction,
-                            owner.manifest_.new_run_name(state_->range))) {
-    if (running.compaction.reason == Compaction::Reason::Drain) open_ = owner.open_old_rows_;
-  }
+                            owner.manifest_.new_run_name(state_->range))) {}
 
   bool step() {
     // Somebody else may fill the disk meanwhile, and the journal must not lose the rest of it.
     if (owner_.room_.look().room_to_compact() <= 0) plan_.name.fail(SQLITE_FULL, "no room");
     if (!merge_) {
+      const bool drains = running_.compaction.reason == Compaction::Reason::Drain;
       const auto inputs = std::span(state_->runs).first(running_.compaction.runs);
       merge_.emplace(owner_.manifest_.files(), plan_,
-                     merge_runs(inputs, open_ ? open_(*state_) : nullptr));
-      if (!open_) state_ = nullptr;  // it would keep the files of other runs too
+                     merge_runs(inputs, drains ? state_->old_table->cursor() : nullptr));
+      if (!drains) state_ = nullptr;  // it would keep the files of other runs too
     }
     const bool is_finished = merge_->step();
     if (is_finished) running_.result = merge_->run();
@@ -87,17 +89,18 @@ class Compactor::Merge {
   Running& running_;
   RangeSnapshot state_;
   const MergePlan plan_;
-  OpenOldRows open_;
   std::optional<RunMerge> merge_;
 };
 
 Compactor::Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room,
-                     std::function<DiskBudget()> budget, ReportRot report_rot)
+                     std::function<DiskBudget()> budget, ReportRot report_rot,
+                     DrainBytes drain_bytes)
     : context_(context),
       manifest_(manifest),
       room_(room),
       budget_(std::move(budget)),
       report_rot_(std::move(report_rot)),
+      drain_bytes_(std::move(drain_bytes)),
       threads_(context.options.compaction_threads()),
       timer_(context.loop),
       compactions_(context.metrics, "store_compactions_total", "Compactions that were completed."),
@@ -119,7 +122,7 @@ Compactor::Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& 
     room_.files_changed();
     check_soon();
   });
-  if (manifest_.run_count() > 0) check_soon();
+  check_soon();
 }
 
 Compactor::~Compactor() { stop(); }
@@ -133,13 +136,6 @@ void Compactor::stop() {
 
 void Compactor::set_idle(bool is_idle) {
   if (std::exchange(is_idle_, is_idle) != is_idle) check_soon();
-}
-
-void Compactor::drain(RangeNumber range, std::uint64_t bytes, OpenOldRows open) {
-  if (!shapes_[range].has_old_table) return;
-  shapes_[range].drain_bytes = bytes;
-  open_old_rows_ = std::move(open);
-  check_soon();
 }
 
 void Compactor::rewrite(const RunName& name) {
@@ -159,7 +155,6 @@ void Compactor::measure(RangeNumber range) {
     shape.runs.push_back(shape_of(*run, rotten_.contains(run->info().name)));
   }
   shape.has_old_table = state.old_rows == OldRows::Needed;
-  if (!shape.has_old_table) shape.drain_bytes.reset();
 }
 
 std::uint64_t Compactor::garbage_bytes() const {
@@ -187,7 +182,11 @@ void Compactor::check_soon() {
 }
 
 void Compactor::check() {
-  while (!is_stopped_) {
+  if (is_stopped_) return;
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    shapes_[range].drain_bytes = shapes_[range].has_old_table ? drain_bytes_(range) : std::nullopt;
+  }
+  for (;;) {
     const std::vector<Compaction> running = progress();
     CompactionPolicy policy{shapes_, running, {}, threads_, context_.settings.run_sizes.merged_runs,
                             is_idle_};

@@ -20,19 +20,17 @@ using ReportRot = std::function<void(const RecordKey&, std::uint64_t digest)>;
 
 class Compactor {
  public:
-  // All rows of the old table in that range. It is called on the compaction's thread.
-  using OpenOldRows = std::function<SourcePtr(const RangeState&)>;
+  // The estimated size of the range's old table as a run; nullopt: it may not be drained now.
+  using DrainBytes = std::function<std::optional<std::uint64_t>(RangeNumber)>;
 
+  // The constructor calls none of the functions.
   Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room,
-            std::function<DiskBudget()> budget, ReportRot report_rot);
+            std::function<DiskBudget()> budget, ReportRot report_rot, DrainBytes drain_bytes);
   ~Compactor();
 
+  // Begins what is due, in a later turn.
+  void check_soon();
   void set_idle(bool is_idle);
-  // Merges the range's runs with its old table, which adds about `bytes`, as soon as there is room.
-  // Manifest::on_changed then shows OldRows::Drained.
-  void drain(RangeNumber range, std::uint64_t bytes, OpenOldRows open);
-  // No effect on a drain that has begun, unless that fails.
-  void cancel_drain(RangeNumber range) { shapes_[range].drain_bytes.reset(); }
   // Replaces a run that has rot, unless it is gone already.
   void rewrite(const RunName& name);
   void stop();
@@ -45,7 +43,6 @@ class Compactor {
 
   void measure(RangeNumber range);
   std::uint64_t garbage_bytes() const;
-  void check_soon();
   void check();
   std::vector<Compaction> progress() const;
   void watch_room(const std::optional<Compaction>& lacks_room);
@@ -58,8 +55,8 @@ class Compactor {
   DiskRoom& room_;
   const std::function<DiskBudget()> budget_;
   const ReportRot report_rot_;
+  const DrainBytes drain_bytes_;
   const std::size_t threads_;
-  OpenOldRows open_old_rows_;
 
   std::array<RangeShape, kRanges> shapes_;
   std::set<RunName> rotten_;
