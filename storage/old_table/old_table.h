@@ -17,6 +17,10 @@ namespace parley::storage {
 
 class OldTable;
 
+inline KeyInterval interval_of_range(KeyspaceNumber keyspace, RangeNumber range) {
+  return KeyInterval::of_tokens(keyspace, first_token_of(range), last_token_of(range));
+}
+
 // The old table in one range. Its rows are not deleted while it has an owner, as each cursor is.
 class OldRange : public std::enable_shared_from_this<OldRange> {
  public:
@@ -28,7 +32,7 @@ class OldRange : public std::enable_shared_from_this<OldRange> {
   SourcePtr cursor(const KeyInterval& interval) const;
   // Of all keyspaces from this one on. Without `needs_values`, large ones are not read ahead.
   SourcePtr cursor(KeyspaceNumber first = 0, bool needs_values = true) const;
-  const std::shared_ptr<OldTable>& table() const { return table_; }
+  OldTable& table() const { return *table_; }
 
  private:
   const std::shared_ptr<OldTable> table_;
@@ -48,6 +52,9 @@ class OldTable : public std::enable_shared_from_this<OldTable> {
   }
   // In the order of their keyspaces.
   const std::vector<Section>& sections() const { return sections_; }
+  std::span<const Section> sections_of(KeyspaceNumber keyspace) const;
+  // The pages of parley.db that were in use when it was opened.
+  std::uint64_t file_bytes() const { return file_bytes_; }
   // Lends one of a few connections, inside a transaction.
   void read(const std::function<void(RowReader&)>& use);
 
@@ -55,6 +62,7 @@ class OldTable : public std::enable_shared_from_this<OldTable> {
   class Pool;
   const std::unique_ptr<Pool> pool_;
   std::vector<Section> sections_;
+  std::uint64_t file_bytes_ = 0;
 };
 
 }  // namespace parley::storage

@@ -3,10 +3,11 @@
 //
 // No checksum covers a row's keyspace and token. If they have rotted, the row is out of order, and
 // can lead SQLite's search past any number of sound rows, which a migration would then lose. So a
-// scan trusts a search only if it lands on several rows before the wanted ones, and ends only after
-// several rows behind them. It sorts what it finds in between. The rotten row itself may be missed.
+// scan begins with several rows that are in order and before the wanted ones, and ends with as many
+// behind them. It sorts what it finds in between. Only the rotten row itself may be missed.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -57,17 +58,36 @@ class RowReader {
   void append_blob(const BlobRef& blob, Bytes& out);
 
  private:
-  class Scan;
   struct Statements {
     Statements(const Connection& connection, bool of_hints);
     Statement forward, backward;
   };
+  // Where a row lies, seen from the wanted ones.
+  enum class Side : std::uint8_t { Before, Among, Behind };
+  // It may be shown a row several times.
+  using Visit = std::function<Side(const Statement& row)>;
+  struct RowKey;
+
+  Statements& statements_of(const Section& section) {
+    return section.target.empty() ? records_ : hints_;
+  }
+  static void seek(Statements& table, const RowKey& from, std::size_t value_bytes,
+                   const Visit& visit);
+  static void scan(Statements& table, const RowKey& from, std::size_t value_bytes,
+                   const Visit& visit);
+  // `visit` is shown only the rows of the section.
+  void scan(const Section& section, const KeyView& from, std::size_t value_bytes,
+            const std::function<Side(const KeyView&, const Statement&)>& visit);
+  KeyView key_of(const Section& section, const Statement& row);  // valid until either moves on
 
   const Connection& connection_;
   Statements records_, hints_;
   std::optional<Statement> blob_;  // a file of format 1 or 2 has no blobs
+  Bytes key_;
 };
 
 bool has_table(const Connection& connection, const std::string& name);
+// Of the pages that are not free.
+std::uint64_t used_bytes_of(const Connection& connection);
 
 }  // namespace parley::storage
