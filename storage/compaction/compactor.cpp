@@ -138,6 +138,12 @@ void Compactor::set_idle(bool is_idle) {
   if (std::exchange(is_idle_, is_idle) != is_idle) check_soon();
 }
 
+bool Compactor::is_draining() const {
+  return std::ranges::any_of(running_, [](const auto& one) {
+    return one->compaction.reason == Compaction::Reason::Drain;
+  });
+}
+
 void Compactor::rewrite(const RunName& name) {
   rotten_.insert(name);
   measure(name.range);

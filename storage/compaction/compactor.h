@@ -31,6 +31,7 @@ class Compactor {
   // Begins what is due, in a later turn.
   void check_soon();
   void set_idle(bool is_idle);
+  bool is_draining() const;
   // Replaces a run that has rot, unless it is gone already.
   void rewrite(const RunName& name);
   void stop();

@@ -29,15 +29,16 @@ struct RecordTotals {
 struct MigrationRoom {
   bool can_shrink = true;
   std::int64_t next = 0, others = 0;  // max_run_bytes() of the ranges that are left
-  std::int64_t table = 0;             // what the others take in parley.db
+  std::int64_t freed = 0;             // by draining the others, of their runs and of parley.db
   // Of the ranges that were drained since the start: max_run_bytes(), and what their runs took.
   std::int64_t estimated = 0, written = 0;
 
   std::int64_t growth() const {
-    if (estimated == 0) return can_shrink ? 0 : others;
-    const double share = static_cast<double>(written) / static_cast<double>(estimated);
+    if (estimated == 0 && can_shrink) return 0;
+    const double share =
+        estimated == 0 ? 1 : static_cast<double>(written) / static_cast<double>(estimated);
     const auto runs = static_cast<std::int64_t>(static_cast<double>(others) * share);
-    return std::max<std::int64_t>(0, runs - (can_shrink ? table : 0));
+    return std::max<std::int64_t>(0, runs - freed);
   }
 
   // What the disk has beyond the need; negative: so much is lacking. Half of the reserve may be

@@ -115,8 +115,9 @@ bool has_table(const Connection& connection, const std::string& name) {
 }
 
 std::uint64_t used_bytes_of(const Connection& connection) {
-  return loaded_number(connection.number("SELECT (page_count - freelist_count) * page_size "
- "FROM pragma_page_count, pragma_freelist_count, pragma_page_size"));
+  return loaded_number(
+      connection.number("SELECT (page_count - freelist_count) * page_size "
+                        "FROM pragma_page_count, pragma_freelist_count, pragma_page_size"));
 }
 
 RowReader::Statements::Statements(const Connection& connection, bool of_hints)

@@ -116,10 +116,8 @@ void drop_old_tables(const Connection& connection) {
   });
 }
 
-std::uint64_t make_shrinkable(const Connection& connection, std::uint64_t max_bytes) {
-  const std::uint64_t used = used_bytes_of(connection);
-  if (used <= max_bytes) connection.exec("PRAGMA auto_vacuum=INCREMENTAL; VACUUM");
-  return used;
+void make_shrinkable(const Connection& connection) {
+  connection.exec("PRAGMA auto_vacuum=INCREMENTAL; VACUUM");
 }
 
 }  // namespace parley::storage

@@ -48,8 +48,7 @@ class BlobPacking {
 // When the rows of all ranges are deleted.
 void drop_old_tables(const Connection& connection);
 
-// Outside a transaction: writes the file anew as one that can shrink, if no more than `max_bytes`
-// of it are in use. Gives how many were.
-std::uint64_t make_shrinkable(const Connection& connection, std::uint64_t max_bytes);
+// Outside a transaction: writes the file anew as one that can shrink.
+void make_shrinkable(const Connection& connection);
 
 }  // namespace parley::storage

@@ -33,6 +33,7 @@ class StartupScan {
   void step(std::size_t entries);
   std::size_t ranges_left() const { return ranges_.size(); }
   Findings& findings() { return findings_; }
+  const Findings& findings() const { return findings_; }
 
  private:
   struct Range {
