@@ -5,16 +5,19 @@
 #include <utility>
 
 #include "storage/changes/change_writer.h"
-#include "storage/memtable/record_keeper.h"
+#include "storage/read/reader.h"
+#include "storage/records/commit_queue.h"
 
 namespace parley::storage {
 
 class ChangeKeeper final : public ChangeLogs {
  public:
-  // Before the writer's thread starts. `is_empty`: no record is stored or on its way to the disk.
-  ChangeKeeper(ChangeWriter& writer, RecordKeeper::World world, std::function<bool()> is_empty)
+  // Before the writer's first batch. `is_empty`: no record is stored or on its way to the disk.
+  ChangeKeeper(ChangeWriter& writer, Reader& reader, CommitQueue::Write write,
+               std::function<bool()> is_empty)
       : writer_(writer),
-        world_(std::move(world)),
+        reader_(reader),
+        write_(std::move(write)),
         is_empty_(std::move(is_empty)),
         heads_(writer.heads()),
         was_used_(writer.has_table()) {}
@@ -32,8 +35,8 @@ class ChangeKeeper final : public ChangeLogs {
   void configure(WantedLogs wanted, Completion<bool> done) override {
     was_used_ = true;
     wanted.is_new_member = wanted.is_new_member && is_empty_();
-    world_.write(ConfigureLogs{std::make_shared<WantedLogs>(std::move(wanted)), std::move(done)},
-                 sizeof(WriteRequest));
+    write_(ConfigureLogs{std::make_shared<WantedLogs>(std::move(wanted)), std::move(done)},
+           sizeof(WriteRequest));
   }
   bool was_ever_used() const override { return was_used_; }
   std::uint64_t bytes() const override {
@@ -49,12 +52,13 @@ class ChangeKeeper final : public ChangeLogs {
             Completion<LogPage> done) override {
     const LogHead& head = heads_.at(keyspace);
     if (from == LogCursor{} && head.end.offset == 0) from = head.end;
-    world_.read(ListLog{{head.log, from, head.end, std::move(prefix)}, std::move(done)});
+    reader_.list_log({head.log, from, head.end, std::move(prefix)}, std::move(done));
   }
 
  private:
   ChangeWriter& writer_;
-  const RecordKeeper::World world_;
+  Reader& reader_;
+  const CommitQueue::Write write_;
   const std::function<bool()> is_empty_;
   LogHeads heads_;
   bool was_used_;

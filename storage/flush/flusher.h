@@ -3,7 +3,9 @@
 // the range's new mark. If the disk is full, the records simply stay unflushed. Loop only.
 #pragma once
 
-#include <memory>
+#include <array>
+#include <functional>
+#include <vector>
 
 #include "storage/disk/disk_room.h"
 #include "storage/flush/flush_plan.h"
@@ -26,21 +28,26 @@ class Flusher {
   void flush_all();
   // The same, but only for as long as the store is idle.
   void set_idle(bool is_idle);
+  // A write was refused for want of room, so no commit will come to begin a flush.
+  void make_room_soon();
   void stop();
 
   // The runs have everything, and the journal is trimmed.
   bool is_flushed() const;
-  double debt() const;  // as in write_rate.h
+  double debt() const { return flushing_ > 0 ? debt_ : 0; }  // as in write_rate.h
+  // Flushes fail although the disk seems to have room, and the memtable is at its bound.
+  bool is_stuck() const { return debt_ >= 1 && pause_timer_.pending(); }
 
  private:
-  class RunBuilder;
-
-  void begin_flushes();
+  bool is_short(const DiskBudget& disk) const;
+  void go_on();
+  bool begin_next(const DiskBudget& disk);
   void begin(RangeNumber range);
+  void enter(RangeNumber range, std::uint64_t commit, const Status& written);
   void end(RangeNumber range, const Status& status);
+  void pause();
   void release();
-  void trim();
-  void retry_later();
+  void trim(std::uint64_t to, const DiskBudget& disk);
 
   const StoreContext& context_;
   Memtable& memtable_;
@@ -48,11 +55,14 @@ class Flusher {
   DiskRoom& room_;
   const std::function<DiskBudget()> budget_;
   FlushPlan plan_;
-  std::array<std::shared_ptr<RunBuilder>, kRanges> builders_;
+  std::vector<FlushPlan::Candidate> candidates_;
+  std::array<RunPtr, kRanges> written_;  // by the job of that range, for its completion
+  double debt_ = 0;
+  std::uint64_t asked_for_room_at_ = 0;  // in bytes of the journal
   std::size_t flushing_ = 0;
   std::uint64_t trimmed_to_ = 0;
   bool is_check_posted_ = false, is_releasing_ = false, is_trimming_ = false, is_stopped_ = false;
-  runtime::Timer retry_timer_;
+  runtime::Timer room_timer_, pause_timer_;
   Counter flushes_, flushed_bytes_;
   Gauge journal_bytes_;
   JobQueue jobs_;

@@ -49,16 +49,17 @@ void HintKeeper::update(const HintKey& key, bool sole, WallTime now, Decide deci
     decided->digest = record_digest(key.record.key, *set);
     return hint_record_value(*decided->after, *set);
   };
-  records_.update(hint_record_key(key),
-                  HoldingDecide(std::move(decide_record), bytes).with_purpose(purpose),
-                  Durability::Fsync,
-                  [this, target = key.target, keyspace = key.record.keyspace, decided,
-                   done = std::move(done)](const Result<Updated>& updated) {
-                    if (!updated) return done(updated.error());
-                    if (updated->changed) ledger_.change(target, decided->before, decided->after);
-                    records_.memory().inventory().with_hints.insert(keyspace);
-                    done(Updated{updated->before, updated->changed, decided->digest});
-                  });
+  world_.updater.update(hint_record_key(key),
+                        HoldingDecide(std::move(decide_record), bytes).with_purpose(purpose),
+                        Durability::Fsync,
+                        [this, target = key.target, keyspace = key.record.keyspace, decided,
+                         done = std::move(done)](const Result<Updated>& updated) {
+                          if (!updated) return done(updated.error());
+                          if (updated->changed)
+                            ledger_.change(target, decided->before, decided->after);
+                          world_.inventory.with_hints.insert(keyspace);
+                          done(Updated{updated->before, updated->changed, decided->digest});
+                        });
 }
 
 // A damaged hint is listed with the digest 0, and can be erased by it.
@@ -75,7 +76,7 @@ void HintKeeper::erase_if(const HintKey& key, std::function<bool(const HintRow&)
     *before = share_of(current);
     return goes(current) ? std::optional(Bytes()) : std::nullopt;
   };
-  records_.update(
+  world_.updater.update(
       hint_record_key(key), HoldingDecide(std::move(decide), 0).with_reserve(), Durability::Fsync,
       [this, target = key.target, before, done = std::move(done)](const Result<Updated>& updated) {
         if (!updated) return done(updated.error());
@@ -94,8 +95,8 @@ void HintKeeper::list(const NodeId& target, const std::optional<HintKey>& after,
 
 void HintKeeper::list_from(const NodeId& target, const RecordKey& after, std::size_t limit,
                            std::size_t bytes_limit, Completion<Rows> done) {
-  records_.list_records(
-      after.keyspace, after, limit, bytes_limit, {},
+  world_.reader.scan_interval(
+      {after, std::nullopt}, limit, bytes_limit, {},
       [=, this, done = std::move(done)](const Result<std::vector<ListedRecord>>& records) {
         if (!records) return done(records.error());
         Rows rows;
@@ -118,7 +119,7 @@ void HintKeeper::find(const RecordKey& key, Completion<Rows> done) {
   const auto it = std::make_shared<Finding>(Finding{totals().size(), std::move(done)});
   for (const auto& [target, sums] : totals()) {
     const HintKey hint{target, key};
-    records_.get(hint_record_key(hint), [this, it, hint](const Result<Found>& record) {
+    world_.loader.get(hint_record_key(hint), [this, it, hint](const Result<Found>& record) {
       if (!record) it->rows = record.error();
       if (it->rows && record->condition != Condition::Missing) {
         it->rows->push_back(row_of(hint, *record));
@@ -140,7 +141,7 @@ struct HintKeeper::Dropping {
 };
 
 void HintKeeper::drop(const std::optional<NodeId>& target, Completion<std::uint64_t> done) {
-  if (drops_.size() >= records_.limits().updates_most) {
+  if (drops_.size() >= max_writes_) {
     return post_([done = std::move(done)] { done(queue_full()); });
   }
   const auto it = std::make_shared<Dropping>();
@@ -161,8 +162,8 @@ void HintKeeper::drop_next(const std::shared_ptr<Dropping>& it) {
     if (!drops_.empty()) post_([this, next = drops_.front()] { drop_next(next); });
     return it->done(it->dropped);
   }
-  const RecordKeeper::Limits& max = records_.limits();  // an erasure may need a read
-  const std::size_t limit = std::min({kMaxDroppedAtOnce, max.updates_most / 2, max.reads_most / 2});
+  // An erasure may need a read.
+  const std::size_t limit = std::min({kMaxDroppedAtOnce, max_writes_ / 2, max_reads_ / 2});
   list(it->targets.back(), it->after, limit, 4_MiB, [this, it](const Result<Rows>& rows) {
     if (rows) return drop_listed(it, *rows);
     it->dropped = rows.error();

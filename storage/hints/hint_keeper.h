@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "storage/hints/hint_record.h"
-#include "storage/memtable/record_keeper.h"
+#include "storage/records/record_updater.h"
 
 namespace parley::storage {
 
@@ -19,10 +19,19 @@ class HintKeeper {
  public:
   using Rows = std::vector<HintRow>;
 
-  // `post`: a later turn of the loop, unless the store is gone by then.
-  HintKeeper(RecordKeeper& records, HintLedger ledger, WallTime opened,
-             std::function<void(runtime::Task)> post)
-      : records_(records), ledger_(std::move(ledger)), opened_(opened), post_(std::move(post)) {}
+  struct World {
+    RecordLoader& loader;
+    RecordUpdater& updater;
+    Reader& reader;
+    Inventory& inventory;
+  };
+  HintKeeper(const StoreContext& context, World world, HintLedger ledger, WallTime opened)
+      : world_(world),
+        max_writes_(context.options.write_queue_most()),
+        max_reads_(context.options.read_queue_most()),
+        ledger_(std::move(ledger)),
+        opened_(opened),
+        post_(context.post) {}
 
   void update(const HintKey& key, bool sole, WallTime now, Decide decide, Completion<Updated> done);
   void erase(const HintKey& key, std::uint64_t digest, Completion<bool> done);
@@ -43,7 +52,8 @@ class HintKeeper {
   void drop_next(const std::shared_ptr<Dropping>& it);
   void drop_listed(const std::shared_ptr<Dropping>& it, const Rows& rows);
 
-  RecordKeeper& records_;
+  const World world_;
+  const std::size_t max_writes_, max_reads_;
   HintLedger ledger_;
   std::deque<std::shared_ptr<Dropping>> drops_;  // one at a time, or each would read every hint
   const WallTime opened_;

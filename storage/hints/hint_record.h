@@ -1,4 +1,4 @@
-// A hint is stored as a record, so it takes the same way through journal, memory and table. Pure.
+// A hint is stored as a record, so it takes the same way through journal, memtable and runs. Pure.
 //
 //   keyspace  2^31 plus the lower 30 bits of XXH3-64 of the target
 //   token     that of its key

@@ -1,12 +1,15 @@
 #include "storage/memtable/digest_cache.h"
 
 #include <algorithm>
+#include <bit>
+
+#include "base/hash.h"
 
 namespace parley::storage {
 namespace {
 
 constexpr std::uint64_t kListBytes = 8_KiB;  // a full cache has lists of up to this size
-constexpr int kBitsMost = 24;
+constexpr int kMaxDigestListBits = 24;
 
 // The first entry whose tag is not less. Tags are hashes, so a guess is about ten entries off.
 auto place_of(auto& list, std::uint16_t tag) {
@@ -16,47 +19,65 @@ auto place_of(auto& list, std::uint16_t tag) {
   return at;
 }
 
+std::uint64_t digest_cache_hash(const KeyView& key) {
+  return hash64(key.key, key.token + key.keyspace);
+}
+
+// A floating-point number with three bits behind the point.
+std::uint8_t size_class_of(std::uint32_t bytes) {
+  const auto shift = static_cast<std::uint32_t>(std::bit_width(bytes >> 4U));
+  return static_cast<std::uint8_t>(8 * shift + (bytes >> shift));
+}
+
+std::uint32_t middle_of_class(std::uint32_t size_class) {
+  const std::uint32_t shift = std::max(size_class / 8, 1U) - 1;
+  return ((size_class - 8 * shift) << shift) + (1U << shift) / 2;
+}
+
 }  // namespace
 
-DigestCache::DigestCache(std::uint64_t bytes_most) : bytes_most_(bytes_most) {
-  while (kListBytes << bits_ < bytes_most && bits_ < kBitsMost) ++bits_;
+std::uint32_t DigestCache::rounded(std::uint32_t bytes) {
+  return middle_of_class(size_class_of(bytes));
+}
+
+DigestCache::DigestCache(std::uint64_t max_bytes) : max_bytes_(max_bytes) {
+  while (kListBytes << bits_ < max_bytes && bits_ < kMaxDigestListBits) ++bits_;
   lists_.resize(std::size_t{1} << bits_);
 }
 
-std::uint64_t DigestCache::find(const KeyView& key) const {
-  const std::optional<List>& list = lists_[list_of(key.token)];
-  if (!list) return 0;
-  const std::uint16_t tag = tag_of(key.token);
+Stored DigestCache::find(const KeyView& key) const {
+  const std::uint64_t hash = digest_cache_hash(key);
+  const std::optional<List>& list = lists_[list_of(hash)];
+  if (!list) return {};
+  const std::uint16_t tag = tag_of(hash);
   const auto at = place_of(*list, tag);
-  return at != list->end() && at->tag == tag ? at->digest - key.keyspace : 0;
+  if (at == list->end() || at->tag != tag) return {};
+  return {at->digest - key.keyspace, middle_of_class(at->size_class)};
 }
 
-void DigestCache::add(const KeyView& key, std::uint64_t digest) {
-  if (bytes_most_ < kEntryBytes) return;
-  std::optional<List>& list = lists_[list_of(key.token)];
+void DigestCache::add(const KeyView& key, Stored stored) {
+  if (max_bytes_ < kEntryBytes) return;
+  const std::uint64_t hash = digest_cache_hash(key);
+  std::optional<List>& list = lists_[list_of(hash)];
   if (!list) list.emplace();
-  const Entry entry{tag_of(key.token), digest + key.keyspace};
-  // During a start, nearly each one comes at one of the ends.
-  if (list->empty() || list->back().tag < entry.tag) {
-    list->push_back(entry);
-  } else if (list->front().tag > entry.tag) {
-    list->push_front(entry);
-  } else if (const auto at = place_of(*list, entry.tag); at->tag != entry.tag) {
-    list->insert(at, entry);
-  } else {
-    at->digest = entry.digest;
+  const Entry entry{tag_of(hash), stored.digest + key.keyspace, size_class_of(stored.bytes)};
+  const auto at = place_of(*list, entry.tag);
+  if (at != list->end() && at->tag == entry.tag) {
+    *at = entry;
     return;
   }
+  list->insert(at, entry);
   ++size_;
-  while (bytes() > bytes_most_) thin_out(lists_[next_thinned_++ % lists_.size()]);
+  while (bytes() > max_bytes_) thin_out(lists_[next_thinned_++ % lists_.size()]);
 }
 
-void DigestCache::erase(Token token) {
+void DigestCache::erase(const KeyView& key) {
   if (is_empty()) return;
-  std::optional<List>& list = lists_[list_of(token)];
+  const std::uint64_t hash = digest_cache_hash(key);
+  std::optional<List>& list = lists_[list_of(hash)];
   if (!list) return;
-  const auto at = place_of(*list, tag_of(token));
-  if (at == list->end() || at->tag != tag_of(token)) return;
+  const auto at = place_of(*list, tag_of(hash));
+  if (at == list->end() || at->tag != tag_of(hash)) return;
   list->erase(at);
   --size_;
   if (list->empty()) list.reset();

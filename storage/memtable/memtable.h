@@ -35,11 +35,12 @@ class Memtable {
     Token token = 0;
     Version committed;
     Version staged;                       // none: nothing is on its way
-    std::uint64_t position : 53 = 0;      // in its UnflushedRange; 0: it came from the runs
+    std::uint64_t position : 52 = 0;      // in its UnflushedRange; 0: it came from the runs
     std::uint64_t keyspace_byte : 8 = 0;  // the lowest one; it serves walks as `is_hint` does
     bool used : 1 = true;      // asked for since its last commit and its last second chance
     bool unread : 1 = false;   // the committed one is only a digest: see stand_in()
     bool is_hint : 1 = false;  // so that a walk passes the other kind without a look at its key
+    bool is_only_copy : 1 = false;  // that in the runs has rotted, so it is not evicted
     const Version& latest() const { return staged ? staged : committed; }
   };
   // Valid until the next call that may add or evict a record.

@@ -44,10 +44,7 @@ Checkpoints::Checkpoints(const Connection& writing, std::uint64_t pages,
         auto& own = *static_cast<Checkpoints*>(self);
         const auto count = static_cast<std::uint64_t>(log_pages);
         // Fewer than before: the log began anew.
-        if (count < own.log_pages_) {
-          own.due_at_ = own.pages_;
-          own.called_at_ = 0;
-        }
+        if (count < own.log_pages_) own.due_at_ = own.pages_;
         own.log_pages_ = count;
         if (count > own.longest_) own.sizes_changed_ = true;
         own.longest_ = std::max(own.longest_, count);
@@ -62,7 +59,7 @@ std::optional<SqliteError> Checkpoints::go_on() {
   if (is_copied) sizes_changed_ = true;
   if (std::exchange(truncates_, false)) {
     sizes_changed_ = true;
-    log_pages_ = called_at_ = 0;  // so the copier is not called before the next commit
+    log_pages_ = 0;  // so the copier is not called before the next commit
     due_at_ = pages_;
     return make(SQLITE_CHECKPOINT_TRUNCATE);
   }
@@ -72,7 +69,6 @@ std::optional<SqliteError> Checkpoints::go_on() {
   }
   if (!is_copied) {
     step_ = Step::Copier;
-    called_at_ = log_pages_;
     call_copier_();
     return std::nullopt;
   }

@@ -34,9 +34,6 @@ class Checkpoints {
   Checkpoints& operator=(const Checkpoints&) = delete;
 
   bool is_under_way() const { return step_ != Step::None; }
-  // What is committed meanwhile is left to the writer's step, so it should be little. But memory
-  // must not fill up behind a copier that hangs.
-  bool holds_folds_back() const { return is_under_way() && log_pages_ < called_at_ + kHeldFor; }
   void copier_is_back() { step_ = Step::Writer; }
   // Since the last call. A log that has begun anew is written over, and grows only at its old end.
   bool sizes_may_have_changed() { return std::exchange(sizes_changed_, false); }
@@ -48,7 +45,6 @@ class Checkpoints {
   std::optional<SqliteError> close() { return make(SQLITE_CHECKPOINT_TRUNCATE); }
 
  private:
-  static constexpr std::uint64_t kHeldFor = 1024;  // pages
   enum class Step : std::uint8_t { None, Copier, Writer };
   std::optional<SqliteError> make(int mode);
 
@@ -59,8 +55,7 @@ class Checkpoints {
   Step step_ = Step::None;
   std::uint64_t log_pages_ = 0;
   std::uint64_t due_at_;
-  std::uint64_t called_at_ = 0;  // the copier
-  std::uint64_t longest_ = 0;    // the log, since it was truncated
+  std::uint64_t longest_ = 0;  // the log, since it was truncated
   bool sizes_changed_ = true, truncates_ = false;
 };
 

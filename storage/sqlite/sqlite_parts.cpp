@@ -2,19 +2,27 @@
 
 #include "storage/disk/data_directory.h"
 #include "storage/disk/write_behind.h"
-#include "storage/sqlite/sqlite_no_wait.h"
+#include "storage/sqlite/sqlite_raw_file.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
+namespace {
+
+// A new database would take all runs for orphans.
+void refuse_runs_without_database(const std::string& path, const RunFiles& files) {
+  if (files.list().empty()) return;
+  auto file = RawFile::open(path, files.settings().vfs, SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
+  if (file && file->size() > 0) return;
+  throw SqliteError{SQLITE_CORRUPT, "it is missing or empty, and there are runs beside it"};
+}
+
+}  // namespace
 
 Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
                                                 const std::string& directory,
-                                                const StoreOptions& options,
-                                                const std::function<Instant()>& now, WallTime wall,
+                                                const StoreOptions& options, WallTime wall,
                                                 const Logger& log, MetricRegistry& metrics) {
-  const Instant deadline = now() + options.survey_wait();
   auto parts = std::make_unique<SqliteParts>(options.memory_bytes());
-  const bool glances = settings.glances && settings.real_directory && NoWait::prepare();
   const std::string path = database_in(directory);
   if (settings.real_directory) {
     auto lock = DirectoryLock::take(directory);
@@ -24,6 +32,8 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
   const DataFiles files(settings, directory);
   try {
     files.finish_replacement();
+    parts->files = std::make_unique<RunFiles>(settings, directory, options.index_memory_bytes());
+    refuse_runs_without_database(path, *parts->files);
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }
@@ -31,7 +41,6 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
     close_to_others(directory, log);
     const Status made = make_private_file(path);
     if (!made) return made.error();
-    parts->ahead = std::make_unique<ReadAhead>(path);
   }
   parts->vfs = std::make_unique<SyncCountVfs>(
       settings.vfs, settings.real_directory ? send_pages_of(path) : [] { return 0; }, metrics);
@@ -39,24 +48,24 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
     return Error{ErrorCode::InvalidArgument, "there is no SQLite VFS named " + settings.vfs};
   }
   const std::string vfs = parts->vfs->name();
-  auto writing = open_writing(path, vfs, settings.synchronous);
+  auto writing = open_writing(path, vfs, settings.synchronous, log);
   if (!writing) return writing.error();
   parts->writing = std::move(*writing);
   try {
     parts->reading = open_reading(path, vfs);
-    parts->state = scan(parts->writing, parts->memory, {settings.survey_rows, now}, deadline, wall);
-    if (parts->state.marks_damaged) log.warn("store.fold_marks_damaged", {{"path", path}});
     parts->copying = open_reading(path, vfs);
-    if (glances) parts->glancing = open_reading(path, vfs);
-    if (parts->state.surveyed_to) parts->surveying = open_reading(path, vfs);
+    parts->can_shrink = parts->writing.number("PRAGMA auto_vacuum") != 0;
+    parts->old_table = OldTable::open(path, vfs);
+    if (parts->old_table && settings.real_directory)
+      parts->ahead = std::make_unique<ReadAhead>(path);
+    StoredState& state = parts->state;
+    state = read_stored_state(parts->writing, *parts->files, parts->old_table.get(),
+                              parts->memtable, wall);
+    delete_orphans(state.ranges, *parts->files, state.journal.last_commit(), log);
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }
-  if (!parts->state.damaged.empty()) {
-    return Error{ErrorCode::Damaged,
-                 path + ": damaged: " + parts->state.damaged + " fails its checksum"};
-  }
-  if (settings.copies_named) parts->state.backup = std::make_unique<NamedBackup>(files, log);
+  if (settings.copies_named) parts->backup = std::make_unique<NamedBackup>(files, log);
   return parts;
 }
 

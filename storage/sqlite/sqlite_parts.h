@@ -7,22 +7,25 @@
 
 #include "storage/disk/directory_lock.h"
 #include "storage/disk/read_ahead.h"
-#include "storage/sqlite/sqlite_scan.h"
 #include "storage/sqlite/sqlite_settings.h"
 #include "storage/sqlite/sqlite_sync_count.h"
+#include "storage/sqlite/stored_state.h"
 
 namespace parley::storage {
 
 struct SqliteParts {
-  explicit SqliteParts(std::uint64_t memory_bytes) : memory(memory_bytes) {}
+  explicit SqliteParts(std::uint64_t memory_bytes) : memtable(memory_bytes) {}
 
   std::unique_ptr<DirectoryLock> lock;
   std::unique_ptr<ReadAhead> ahead;   // may be none; outlives the connections
   std::unique_ptr<SyncCountVfs> vfs;  // outlives them, too
   Connection writing, copying, reading;
-  Connection glancing, surveying;  // each may be none
-  RecordMemory memory;
+  std::unique_ptr<RunFiles> files;      // outlives the runs
+  std::shared_ptr<OldTable> old_table;  // may be none
+  bool can_shrink = false;              // parley.db
+  Memtable memtable;
   StoredState state;
+  std::unique_ptr<NamedBackup> backup;  // may be none
 };
 
 inline std::string database_in(const std::string& directory) { return directory + "/parley.db"; }
@@ -30,8 +33,7 @@ inline std::string database_in(const std::string& directory) { return directory 
 // Errors as of open_sqlite_store().
 Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
                                                 const std::string& directory,
-                                                const StoreOptions& options,
-                                                const std::function<Instant()>& now, WallTime wall,
+                                                const StoreOptions& options, WallTime wall,
                                                 const Logger& log, MetricRegistry& metrics);
 
 }  // namespace parley::storage

@@ -3,65 +3,39 @@
 #include <algorithm>
 #include <optional>
 
+#include "storage/manifest/manifest_row.h"
+#include "storage/old_table/fold_marks.h"
+#include "storage/old_table/row_format.h"
 #include "storage/sqlite/sqlite_raw_file.h"
-#include "storage/table/migration.h"
+#include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
+namespace {
 
-// Frozen since version 1 (tests/unit/storage/open_test.cpp). WITHOUT ROWID: the rows lie in key
-// order, so a slot is one range. `digest` stands before `value`, so that a scan of digests never
-// reads overflow pages. `keyspaces` is kept for later, and `hints` only has rows of earlier
-// formats.
-const char* const kSchemaSql = R"sql(
+// The tables are frozen (tests/unit/storage/open_test.cpp).
+constexpr const char* kNamedSql = R"sql(
 CREATE TABLE named(
   name BLOB NOT NULL PRIMARY KEY,
   digest INTEGER NOT NULL,
   value BLOB NOT NULL
 ) STRICT, WITHOUT ROWID;
-CREATE TABLE keyspaces(
-  number INTEGER NOT NULL PRIMARY KEY,
-  id BLOB NOT NULL UNIQUE,
-  name TEXT NOT NULL
-) STRICT;
-CREATE TABLE records(
-  keyspace INTEGER NOT NULL,
-  token INTEGER NOT NULL,
-  key BLOB NOT NULL,
-  digest INTEGER NOT NULL,
-  value BLOB NOT NULL,
-  PRIMARY KEY(keyspace, token, key)
-) STRICT, WITHOUT ROWID;
-CREATE TABLE hints(
-  target BLOB NOT NULL,
-  keyspace INTEGER NOT NULL,
-  token INTEGER NOT NULL,
-  key BLOB NOT NULL,
-  digest INTEGER NOT NULL,
-  created INTEGER NOT NULL,
-  sole INTEGER NOT NULL,
-  value BLOB NOT NULL,
-  PRIMARY KEY(target, keyspace, token, key)
-) STRICT, WITHOUT ROWID;
-CREATE INDEX hints_by_record ON hints(keyspace, token, key);
 )sql";
 
 // Every commit that changes records adds a row; `number` is Store::commits(). A new row lies behind
-// all others, so that a commit writes one page where a record's own place in `records` would take
-// one for each record.
-const char* const kJournalSql = R"sql(
+// all others, so that a commit of small records writes one page.
+constexpr const char* kJournalSql = R"sql(
 CREATE TABLE journal(
   number INTEGER NOT NULL PRIMARY KEY,
   entries BLOB NOT NULL
 ) STRICT;
 )sql";
 
-namespace {
-
-// What version 3 added (table/row_format.h).
-constexpr const char* kBlobsSql = R"sql(
-CREATE TABLE blobs(
-  id INTEGER NOT NULL PRIMARY KEY,
-  bytes BLOB NOT NULL
+// See manifest/manifest_row.h.
+constexpr const char* kManifestSql = R"sql(
+CREATE TABLE manifest(
+  range INTEGER NOT NULL PRIMARY KEY,
+  digest INTEGER NOT NULL,
+  value BLOB NOT NULL
 ) STRICT;
 )sql";
 
@@ -105,6 +79,13 @@ std::optional<Error> judge_identity(const std::string& path, std::int64_t applic
   return std::nullopt;
 }
 
+void create_manifest(const Connection& connection, const FoldMarks& marks, OldRows old_rows) {
+  connection.exec(kManifestSql);
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    put_manifest_row(connection, {range, marks.commits[range], 1, old_rows});
+  }
+}
+
 void create_schema(const Connection& connection) {
   // In rollback mode and in one transaction: the file's own header is complete from the start,
   // and a crash in between leaves an empty file.
@@ -114,21 +95,25 @@ void create_schema(const Connection& connection) {
   connection.exec("PRAGMA auto_vacuum=INCREMENTAL");
   connection.exec("PRAGMA application_id=" + std::to_string(kApplicationId));
   connection.exec("PRAGMA user_version=" + std::to_string(kSchemaVersion));
-  connection.exec(kSchemaSql);
+  connection.exec(kNamedSql);
   connection.exec(kJournalSql);
-  connection.exec(kBlobsSql);
+  create_manifest(connection, {}, OldRows::Gone);
   connection.exec("COMMIT");
 }
 
 // Adds the tables that the file lacks; its rows are migrated later. The bits of later versions
 // stay.
-void upgrade(const Connection& connection) {
+void upgrade(const Connection& connection, const std::string& path, const Logger& log) {
   const std::int64_t version = connection.number("PRAGMA user_version");
   if ((version & kFormatMask) == kSchemaVersion) return;
   connection.exec("BEGIN EXCLUSIVE");
   if ((version & kFormatMask) == 1) connection.exec(kJournalSql);
-  connection.exec(kBlobsSql);
-  WriterRows(connection).put_named(kMigrationName, {});
+  WriterRows rows(connection);
+  const std::optional<Bytes> marks = rows.named(FoldMarks::kName);
+  if (marks && marks->empty()) log.warn("store.fold_marks_damaged", {{"path", path}});
+  create_manifest(connection, FoldMarks::decode(marks.value_or(Bytes())), OldRows::Needed);
+  rows.erase_named(FoldMarks::kName);
+  rows.erase_named(kMigrationName);
   connection.exec("PRAGMA user_version=" +
                   std::to_string((version & ~kFormatMask) | kSchemaVersion));
   connection.exec("COMMIT");
@@ -150,7 +135,7 @@ void set_up(const Connection& connection) {
 }
 
 Result<Connection> open_checked(const std::string& path, const std::string& vfs,
-                                Synchronous synchronous, bool fresh) {
+                                Synchronous synchronous, bool fresh, const Logger& log) {
   Connection connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs);
   if (sqlite3_db_readonly(connection.get(), "main") == 1) {
     return Error{ErrorCode::InvalidArgument, path + ": not writable"};
@@ -166,7 +151,7 @@ Result<Connection> open_checked(const std::string& path, const std::string& vfs,
     return Error{ErrorCode::InvalidArgument, path + ": no write-ahead log on this file system"};
   }
   connection.exec("PRAGMA synchronous=FULL");
-  upgrade(connection);
+  upgrade(connection, path, log);
   connection.exec("PRAGMA synchronous=" + std::to_string(static_cast<int>(synchronous)));
   return connection;
 }
@@ -191,7 +176,7 @@ Connection create_without_log(const std::string& path, const std::string& vfs) {
 }
 
 Result<Connection> open_writing(const std::string& path, const std::string& vfs,
-                                Synchronous synchronous) {
+                                Synchronous synchronous, const Logger& log) {
   try {
     const auto header = read_header(path, vfs);
     const bool fresh = !header || header->empty();
@@ -201,9 +186,9 @@ Result<Connection> open_writing(const std::string& path, const std::string& vfs,
       const auto wrong = judge_header(path, *header);
       if (wrong && !interrupted) return *wrong;
       rewrite_log(path, vfs);
-      return open_checked(path, vfs, synchronous, interrupted);
+      return open_checked(path, vfs, synchronous, interrupted, log);
     }
-    return open_checked(path, vfs, synchronous, true);
+    return open_checked(path, vfs, synchronous, true, log);
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }

@@ -13,7 +13,7 @@
 namespace parley::storage {
 
 inline constexpr std::int64_t kApplicationId = 0x5041524c;  // "PARL"
-inline constexpr std::int64_t kSchemaVersion = 3;
+inline constexpr std::int64_t kSchemaVersion = 4;
 // The part of `user_version` that a program must know. The rest counts what later versions only
 // added, and a program that does not know it may use the file.
 inline constexpr std::int64_t kFormatMask = 0xffff;
@@ -33,13 +33,10 @@ inline std::int64_t stored_keyspace(KeyspaceNumber keyspace) {
 inline std::int64_t stored_number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 inline std::uint64_t loaded_number(std::int64_t value) { return static_cast<std::uint64_t>(value); }
 
-extern const char* const kSchemaSql;
-extern const char* const kJournalSql;  // what version 2 added
-
 // The writing connection: creates the file when there is none. What is there is looked at before
 // SQLite opens it, so that a file that is not ours stays as it is.
 Result<Connection> open_writing(const std::string& path, const std::string& vfs,
-                                Synchronous synchronous);
+                                Synchronous synchronous, const Logger& log = {});
 // Throws SqliteError.
 Connection open_reading(const std::string& path, const std::string& vfs);
 // A new database, of which a crash before the last commit leaves nothing useful. Throws

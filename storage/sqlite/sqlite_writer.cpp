@@ -3,32 +3,34 @@
 #include <algorithm>
 
 #include "storage/journal_entry.h"
-#include "storage/memtable/fold_marks.h"
 #include "storage/sqlite/sqlite_vacuum.h"
-#include "storage/table/migration.h"
 
 namespace parley::storage {
 namespace {
 
 // A transaction that has written so much is committed: whoever waits behind a huge value waits
 // for one of them, not for a whole group.
-constexpr std::size_t kGroupBytesMost = 16_MiB;
-// What one commit does for a fold, while clients wait for it.
-constexpr Duration kFoldMost = 2ms;
+constexpr std::size_t kMaxGroupBytes = 16_MiB;
+// What one commit does for other work, while clients wait for it.
+constexpr Duration kMaxTaskTime = 2ms;
 // Rows of the journal that it takes away: each may free a chain of pages.
-constexpr std::size_t kTrimmedMost = 64;
-constexpr std::size_t kTrimmedBytesMost = 1_MiB;
+constexpr std::size_t kTrimmedRows = 256;
+constexpr std::size_t kTrimmedBytes = 1_MiB;
 constexpr Duration kMeasurePause = 100ms;
 constexpr std::int64_t kAmpleRoom = 1024_MiB;  // more than is written in that time
 // Free pages that a file keeps, since it would soon need them again.
 constexpr std::uint64_t kIdleFreeBytes = 256_KiB;
 
-// The answer to a part of a request: the last one says that all is done.
 template <typename T>
-std::function<void(const Error*)> only_an_error_of(const Completion<T>& done) {
-  return [done](const Error* error) {
-    if (error != nullptr) done(*error);
+std::function<void(const Error*)> answer_with(Completion<T>& done, T value) {
+  return [done = std::move(done), value](const Error* error) {
+    error == nullptr ? done(value) : done(*error);
   };
+}
+
+bool is_outside_transaction(const WriteRequest& request) {
+  const auto* task = std::get_if<WriterTask>(&request);
+  return task != nullptr && !task->in_transaction;
 }
 
 template <typename Request>
@@ -44,22 +46,31 @@ Error disk_full_error() {
           "(delete keys, add nodes or enlarge the disk)"};
 }
 
+Error queue_full() {
+  constexpr std::int64_t kRetryAfterMs = 50;
+  return {ErrorCode::Overloaded, "the store's queue is full", kRetryAfterMs};
+}
+
+Error log_failure(const Logger& log, const std::string& doing, const SqliteError& error) {
+  log.error("store.failed", {{"doing", doing}, {"code", error.code}, {"error", error.text}});
+  return {error.corrupt() ? ErrorCode::Damaged : ErrorCode::Internal,
+          "the store cannot " + doing + " any more: " + error.text};
+}
+
 WriterMetrics::WriterMetrics(MetricRegistry& metrics)
     : commits(metrics, "store_commits_total", "Transactions committed by the store."),
       updates(metrics, "store_updates_total", "Requests in the committed transactions."),
-      damaged(metrics, "store_damaged_total", "Records and hints found with a wrong checksum."),
       checkpoints(metrics, "store_checkpoints_total", "Checkpoints of the write-ahead log."),
       refused(metrics, "store_refused_full_total", "Writes refused because the disk is full."),
       commit_seconds(metrics, "store_commit_seconds", "How long one COMMIT took.") {}
 
 SqliteWriter::SqliteWriter(Connection connection, std::uint64_t commits,
                            std::uint64_t checkpoint_pages, DiskRoom& room, World world, Logger log,
-                           WriterMetrics& metrics, Summarize summarize)
+                           WriterMetrics& metrics)
     : connection_(std::move(connection)),
       begin_(connection_, "BEGIN IMMEDIATE"),
       commit_(connection_, "COMMIT"),
       rows_(std::make_unique<WriterRows>(connection_)),
-      table_(connection_, summarize),
       room_(room),
       world_(std::move(world)),
       log_(log),
@@ -72,16 +83,12 @@ SqliteWriter::SqliteWriter(Connection connection, std::uint64_t commits,
 SqliteWriter::~SqliteWriter() = default;
 
 void SqliteWriter::run_batch(std::deque<WriteRequest>& queue) {
-  const std::size_t taken = queue.size();
   if (!failed_) hear_copier(queue);
   if (failed_) return world_.bury(std::exchange(queue, {}));
   write(queue);
   if (log_wastes_room()) checkpoints_.truncate_soon();
   if (!failed_) checkpointed(checkpoints_.go_on());
   if (failed_) return;
-  if (held_ && !checkpoints_.holds_folds_back() && queue.size() < taken) {
-    queue.emplace_back(*std::exchange(held_, {}));
-  }
   try {
     measure();
   } catch (const SqliteError& error) {
@@ -100,14 +107,16 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
       deliver(std::move(delivery));
     }
     if (queue.empty()) return;
-    begin_.with().run();
-    work(queue, group);
-    if (group.takes_late_records && queue.empty()) {
-      world_.take_late_records(queue);
+    if (is_outside_transaction(queue.front())) {
+      checkpoints_.truncate_soon();
+      apply(std::get<WriterTask>(queue.front()), group);
+      queue.pop_front();
+    } else {
+      begin_.with().run();
       work(queue, group);
+      doing = "commit";
+      commit(group);
     }
-    doing = "commit";
-    commit(group);
   } catch (const SqliteError& error) {
     if (error.disk_full()) {
       roll_back_full(group, queue);
@@ -120,11 +129,10 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
   room_.found_some();
   metrics_.commits.add();
   deliver_committed(group);
-  for (auto& request : group.again) queue.push_back(std::move(request));
 }
 
 void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
-  while (!queue.empty() && group.bytes < kGroupBytesMost) {
+  while (!queue.empty() && group.bytes < kMaxGroupBytes && !is_outside_transaction(queue.front())) {
     prefetch_ahead(queue);
     std::visit([&](auto& request) { apply(request, group); }, queue.front());
     queue.pop_front();
@@ -214,21 +222,18 @@ void SqliteWriter::bury(Group& group, std::deque<WriteRequest>& queue) {
     if (!finished.answer) continue;
     queue.emplace_back(PutNamed{{}, {}, [answer = std::move(finished.answer)](const Status&) {}});
   }
-  for (auto& request : group.again) queue.push_back(std::move(request));
   if (!queue.empty()) world_.bury(std::exchange(queue, {}));
 }
 
 void SqliteWriter::fail_stop(const std::string& doing, const SqliteError& error) {
   failed_ = true;
-  log_.error("store.failed", {{"doing", doing}, {"code", error.code}, {"error", error.text}});
-  world_.fatal({error.corrupt() ? ErrorCode::Damaged : ErrorCode::Internal,
-                "the store cannot " + doing + " any more: " + error.text});
+  world_.fatal(log_failure(log_, doing, error));
 }
 
 // --- deliveries ---
 
 void SqliteWriter::deliver(Delivery delivery) {
-  if (delivery.changes.empty() && delivery.answers.empty() && !delivery.undone_era) return;
+  if (delivery.answers.empty() && !delivery.undone_era) return;
   delivery.commits = commits();
   world_.deliver(std::move(delivery));
 }
@@ -237,11 +242,10 @@ void SqliteWriter::deliver_committed(Group& group) {
   Delivery delivery;
   delivery.journal_bytes = group.journal.bytes().size();
   if (changes_.after_commit()) delivery.logs = changes_.heads();
+  delivery.named = std::move(group.named);
   std::size_t updates = 0;
   for (Finished& finished : group.finished) {
     updates += std::max<std::size_t>(finished.records, 1);
-    std::move(finished.changes.begin(), finished.changes.end(),
-              std::back_inserter(delivery.changes));
     if (finished.records > 0) delivery.answers.push_back({finished.records, {}});
     if (finished.answer) {
       delivery.answers.push_back({0, [answer = std::move(finished.answer)] { answer(nullptr); }});
@@ -257,7 +261,7 @@ void SqliteWriter::apply(AppendRecord& request, Group& group) {
   era_ = std::max(era_, request.era);
   if (request.era <= undone_era_) return;  // the loop knows, or hears of it soon
   if (request.version) {
-    append_entry(group.journal, request.version);
+    append_entry(group.journal, request.version, request.replaced);
     group.bytes += entry_bytes(request.version);
     changes_.add(request.version);
   }
@@ -265,15 +269,15 @@ void SqliteWriter::apply(AppendRecord& request, Group& group) {
   ++group.finished.back().records;
 }
 
-void SqliteWriter::put_in_table(const Version& version) {
-  if (version.condition() == Condition::Missing) return table_.erase(version.key());
-  table_.put(version.key(), version.digest(), version.value());
+IsLate SqliteWriter::time_limit() const {
+  return [this, begin = world_.now()] { return world_.now() - begin >= kMaxTaskTime; };
 }
 
 // Twice as much as was written meanwhile: otherwise the journal would grow as long as a load lasts.
 bool SqliteWriter::trim_journal(std::uint64_t to) {
-  const std::size_t rows = std::max(kTrimmedMost, 2 * std::exchange(new_rows_, 0));
-  const std::size_t bytes = std::max(kTrimmedBytesMost, 2 * std::exchange(new_bytes_, 0));
+  if (!is_trimming_) new_rows_ = new_bytes_ = 0;
+  const std::size_t rows = std::max(kTrimmedRows, 2 * std::exchange(new_rows_, 0));
+  const std::size_t bytes = std::max(kTrimmedBytes, 2 * std::exchange(new_bytes_, 0));
   // The last row stays: its number counts the commits.
   const std::uint64_t last = std::max<std::uint64_t>(commits(), 1);
   if (to == 0) return false;
@@ -284,107 +288,40 @@ bool SqliteWriter::trim_journal(std::uint64_t to) {
   return true;
 }
 
-void SqliteWriter::apply(Fold& request, Group& group) {
-  if (checkpoints_.holds_folds_back()) {
-    held_ = std::move(request);
-    return;
+void SqliteWriter::apply(TrimJournal& request, Group& group) {
+  is_trimming_ =
+      vacuum_some(connection_, request.max_free_bytes, time_limit()) || trim_journal(request.to);
+  // The file becomes smaller only at a checkpoint.
+  const bool wastes_room = budget_.reusable > stored_number(budget_.max_reusable());
+  if (!is_trimming_ && wastes_room && connection_.number("PRAGMA auto_vacuum") != 0) {
+    checkpoints_.truncate_soon();
   }
-  const auto is_late = [this, begin = world_.now()] { return world_.now() - begin >= kFoldMost; };
-  if (!request.hurried && vacuum_some(connection_, request.max_free_bytes, is_late)) {
-    group.finished.emplace_back().answer = only_an_error_of(request.done);
-    group.again.emplace_back(std::move(request));
-    return;
-  }
-  while (request.written < request.records->size()) {
-    put_in_table((*request.records)[request.written++]);
-    if (!request.hurried && is_late()) break;
-  }
-  // That took a while, and whoever came meanwhile need not wait for another commit.
-  group.takes_late_records = !request.hurried;
-  if (!request.marks.empty()) rows_->put_named(FoldMarks::kName, std::exchange(request.marks, {}));
-  const bool more = trim_journal(request.journal_to);
-  Finished finished;
-  if (request.written == request.records->size()) {
-    finished.answer = [done = std::move(request.done), more](const Error* error) {
-      if (error != nullptr) return done(*error);
-      done(more);
-    };
-  } else {
-    finished.answer = only_an_error_of(request.done);
-    group.again.emplace_back(std::move(request));
-  }
-  group.finished.push_back(std::move(finished));
+  group.finished.push_back({0, answer_with(request.done, is_trimming_)});
 }
 
-void SqliteWriter::apply(Maintain& request, Group& group) {
-  const auto result = checkpoints_.is_under_way() ? Maintained::Some : maintain(request.is_idle);
-  group.takes_late_records = true;
-  group.finished.emplace_back().answer = [done = std::move(request.done),
-                                          result](const Error* error) {
-    error == nullptr ? done(result) : done(*error);
-  };
-}
-
-Maintained SqliteWriter::maintain(bool is_idle) {
-  const auto is_late = [this, begin = world_.now()] { return world_.now() - begin >= kFoldMost; };
-  if (rows_->named(kMigrationName)) {
-    if (!budget_.may_migrate()) return Maintained::NoRoom;
-    if (migrate_some(connection_, table_, *rows_, is_late)) return Maintained::Some;
-  }
+void SqliteWriter::apply(ShrinkFile& request, Group& group) {
+  const bool has_more =
+      checkpoints_.is_under_way() || vacuum_some(connection_, kIdleFreeBytes, time_limit());
+  if (!has_more) checkpoints_.truncate_soon();
   measured_ = {};
-  if (!is_idle) return Maintained::All;
-  if (vacuum_some(connection_, kIdleFreeBytes, is_late)) return Maintained::Some;
-  checkpoints_.truncate_soon();
-  return Maintained::All;
+  group.finished.push_back({0, answer_with(request.done, has_more)});
+}
+
+void SqliteWriter::apply(WriterTask& request, Group& group) {
+  request.work(connection_, time_limit());
+  group.finished.push_back({0, answer_with(request.done, Done{})});
 }
 
 void SqliteWriter::apply(PutNamed& request, Group& group) {
-  Finished finished;
-  finished.changes.emplace_back(
-      NamedChange{request.name, rows_->named(request.name), request.value});
   rows_->put_named(request.name, request.value);
   group.bytes += request.name.size() + request.value.size();
-  finished.answer = [done = std::move(request.done)](const Error* error) {
-    if (error != nullptr) return done(*error);
-    done(Done{});
-  };
-  group.finished.push_back(std::move(finished));
+  group.named.push_back({std::move(request.name), std::move(request.value)});
+  group.finished.push_back({0, answer_with(request.done, Done{})});
 }
 
 void SqliteWriter::apply(ConfigureLogs& request, Group& group) {
   const bool has_more = changes_.configure(*request.wanted);
-  group.finished.emplace_back().answer = [done = std::move(request.done),
-                                          has_more](const Error* error) {
-    error == nullptr ? done(has_more) : done(*error);
-  };
-}
-
-void SqliteWriter::apply(MarkRecord& request, Group& group) {
-  const StoredRow row = table_.get(request.key);
-  const bool sound = row.found.condition == Condition::Sound;
-  if (row.found.condition == Condition::Missing || row.digest == 0) return;
-  if (sound && !group.records_anew.insert(request.key).second) return;
-  found_damaged(request.key);
-  // Also before it is written anew: SQLite leaves a page alone that an update would not change.
-  table_.put(request.key, 0, {});
-  if (sound) table_.put(request.key, row.digest, row.found.value);
-  group.bytes += row.found.value.size();
-  Finished finished;
-  finished.changes.emplace_back(RecordMarked{request.key, row.digest, sound});
-  group.finished.push_back(std::move(finished));
-}
-
-// Counted and logged where the row is marked or written anew. A mark that comes after its row was
-// mended counts once more: the digest cannot tell, for it may be what rotted.
-void SqliteWriter::found_damaged(const RecordKey& stored) {
-  const auto hint = hint_key_of(stored);
-  const RecordKey& key = hint ? hint->record : stored;
-  const char* what = hint ? "hint" : "record";
-  metrics_.damaged.add();
-  log_.error("store.damaged", {{"what", what},
-                               {"keyspace", key.keyspace},
-                               {"token", key.token},
-                               {"key_hex", to_hex(ByteView(key.key).substr(0, 64))}});
+  group.finished.push_back({0, answer_with(request.done, has_more)});
 }
 
 // --- checkpoints ---

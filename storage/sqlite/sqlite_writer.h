@@ -6,7 +6,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <set>
 
 #include "base/codec.h"
 #include "base/log.h"
@@ -15,14 +14,13 @@
 #include "storage/disk/disk_room.h"
 #include "storage/sqlite/sqlite_checkpoints.h"
 #include "storage/sqlite/sqlite_rows.h"
-#include "storage/table/table_writer.h"
 #include "storage/write_request.h"
 
 namespace parley::storage {
 
 struct WriterMetrics {
   explicit WriterMetrics(MetricRegistry& metrics);
-  Counter commits, updates, damaged, checkpoints, refused;
+  Counter commits, updates, checkpoints, refused;
   Histogram commit_seconds;
 };
 
@@ -35,17 +33,14 @@ class SqliteWriter {
     std::function<void(const Error&)> fatal;  // at most once; nothing is delivered after it
     std::function<void(std::deque<WriteRequest>)> bury;  // destroyed on the loop, never answered
     std::function<void()> call_copier;                   // answered by LogCopied
-    // Adds the records that have come since the batch began, up to the first other request.
-    std::function<void(std::deque<WriteRequest>&)> take_late_records;
   };
   // `commits`: how many the database has had.
   SqliteWriter(Connection connection, std::uint64_t commits, std::uint64_t checkpoint_pages,
-               DiskRoom& room, World world, Logger log, WriterMetrics& metrics,
-               Summarize summarize = nullptr);
+               DiskRoom& room, World world, Logger log, WriterMetrics& metrics);
   ~SqliteWriter();
 
   // One group: takes requests from the front until all are done or the group is large in bytes;
-  // what it leaves is to be run next, and never more than it got, late records included.
+  // what it leaves is to be run next.
   void run_batch(std::deque<WriteRequest>& queue);
   // A last checkpoint, so that the log is empty. After the last batch.
   void close();
@@ -59,7 +54,6 @@ class SqliteWriter {
  private:
   // One request's work, written but not yet committed; or that of several appended records.
   struct Finished {
-    std::vector<Change> changes;
     std::size_t records = 0;
     std::function<void(const Error*)> answer;  // nullptr: success
   };
@@ -67,10 +61,7 @@ class SqliteWriter {
     std::vector<Finished> finished;
     ByteWriter journal;  // entries
     std::size_t bytes = 0;
-    bool takes_late_records = false;
-    std::vector<WriteRequest> again;  // the rest of sliced requests
-    // Sound to this connection, rotten in the file: written anew once, however many readers met it.
-    std::set<RecordKey> records_anew;
+    std::vector<NamedChange> named;
   };
 
   // All of the queue, which is empty then.
@@ -86,19 +77,17 @@ class SqliteWriter {
   void fail_stop(const std::string& doing, const SqliteError& error);
   void bury(Group& group, std::deque<WriteRequest>& queue);
 
-  void put_in_table(const Version& version);
-  // Deletes what a fold made needless; false: there is no more of it.
+  IsLate time_limit() const;
+  // False: there was nothing to delete.
   bool trim_journal(std::uint64_t to);
 
   void apply(AppendRecord& request, Group& group);
-  void apply(Fold& request, Group& group);
-  void apply(Maintain& request, Group& group);
+  void apply(TrimJournal& request, Group& group);
+  void apply(ShrinkFile& request, Group& group);
   void apply(PutNamed& request, Group& group);
-  void apply(MarkRecord& request, Group& group);
+  void apply(WriterTask& request, Group& group);
   void apply(ConfigureLogs& request, Group& group);
   void apply(LogCopied&, Group&) {}  // heard before
-  void found_damaged(const RecordKey& key);
-  Maintained maintain(bool is_idle);
 
   void hear_copier(std::deque<WriteRequest>& queue);
   void checkpointed(const std::optional<SqliteError>& error);
@@ -109,7 +98,6 @@ class SqliteWriter {
   Connection connection_;
   Statement begin_, commit_;
   std::unique_ptr<WriterRows> rows_;
-  TableWriter table_;
   ChangeWriter changes_{connection_};
   DiskRoom& room_;
   const World world_;
@@ -119,12 +107,12 @@ class SqliteWriter {
   bool failed_ = false;
   std::uint64_t era_ = 0;                     // of the records that came last
   std::uint64_t undone_era_ = 0;              // records up to this era are not written any more
-  std::size_t new_rows_ = 0, new_bytes_ = 0;  // of the journal, since a fold came by
+  std::size_t new_rows_ = 0, new_bytes_ = 0;  // of the journal, since the last step of a trim
+  bool is_trimming_ = false;
   Instant measured_{};
   std::int64_t log_bytes_ = 0;  // of its file, then
   DiskBudget budget_;           // when the batch began
   Checkpoints checkpoints_;
-  std::optional<Fold> held_;  // until the checkpoint is over
   std::atomic<std::uint64_t> bytes_on_disk_{0};
   std::atomic<std::uint64_t> commits_;
 };

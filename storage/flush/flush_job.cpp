@@ -1,0 +1,64 @@
+#include "storage/flush/flush_job.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace parley::storage {
+namespace {
+
+constexpr std::size_t kFlushStepBytes = 1_MiB;
+constexpr std::size_t kFlushPrefetch = 4;  // records
+
+bool has_only_sound_runs(const RangeState& range) {
+  const auto is_sound = [](const RunPtr& run) { return run->head().damaged_slots.empty(); };
+  return range.old_table == nullptr && std::ranges::all_of(range.runs, is_sound);
+}
+
+}  // namespace
+
+FlushJob::FlushJob(RunFiles& files, const RunName& name, const RangeState& under,
+                   std::uint64_t commit, std::shared_ptr<const UnflushedRecords> records)
+    : files_(files),
+      name_(name),
+      label_{under.runs.empty() ? 1 : under.runs.front()->head().label.last_commit + 1, commit,
+             under.is_empty()},
+      is_over_sound_runs_(has_only_sound_runs(under)),
+      records_(std::move(records)) {}
+
+void FlushJob::sort() {
+  sorted_.reserve(records_->size());
+  for (const UnflushedRecord& record : *records_) {
+    if (!record.version) continue;
+    const bool is_erased = record.version.condition() == Condition::Missing;
+    if (is_erased && record.replaced.digest == 0 && is_over_sound_runs_) continue;
+    sorted_.push_back({record.version.key().keyspace, record.version.key().token, &record});
+  }
+  std::ranges::sort(sorted_, [](const Sorted& a, const Sorted& b) {
+    if (a.keyspace != b.keyspace) return a.keyspace < b.keyspace;
+    if (a.token != b.token) return a.token < b.token;
+    return a.record->version.key().key < b.record->version.key().key;
+  });
+}
+
+bool FlushJob::step(RunPtr& run) {
+  if (!writer_) {
+    sort();
+    if (sorted_.empty()) return true;
+    writer_.emplace(files_, name_, label_);
+  }
+  const std::size_t max_entries = files_.settings().run_sizes.step_entries;
+  for (std::size_t entries = 0, bytes = 0; written_ < sorted_.size(); ++entries, ++written_) {
+    if (bytes >= kFlushStepBytes || (max_entries > 0 && entries == max_entries)) return false;
+    sorted_[std::min(written_ + kFlushPrefetch, sorted_.size() - 1)].record->version.prefetch();
+    const Version& version = sorted_[written_].record->version;
+    const Stored replaced = sorted_[written_].record->replaced;
+    writer_->add({version.key(), version.condition(), version.digest(), version.stored().bytes,
+                  replaced.digest, replaced.bytes},
+                 version.value());
+    bytes += memory_bytes_of(version);
+  }
+  run = writer_->finish();
+  return true;
+}
+
+}  // namespace parley::storage

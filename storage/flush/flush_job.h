@@ -1,0 +1,44 @@
+// The part of a flush that runs in the background: it sorts the frozen records of a range, and
+// writes them into a run, in steps. It fails as a RunWriter does.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "storage/manifest/range_state.h"
+#include "storage/memtable/unflushed_range.h"
+#include "storage/run/run_writer.h"
+
+namespace parley::storage {
+
+class FlushJob {
+ public:
+  // `records` are all that has changed since `under`, up to and with `commit`.
+  FlushJob(RunFiles& files, const RunName& name, const RangeState& under, std::uint64_t commit,
+           std::shared_ptr<const UnflushedRecords> records);
+
+  // True: `run` is durable, or is nullptr because the records have changed nothing.
+  bool step(RunPtr& run);
+
+ private:
+  // Most comparisons need no look at the record.
+  struct Sorted {
+    KeyspaceNumber keyspace;
+    Token token;
+    const UnflushedRecord* record;
+  };
+  void sort();
+
+  RunFiles& files_;
+  const RunName name_;
+  const RunLabel label_;
+  // Only then does an erasure that replaces no digest replace nothing.
+  const bool is_over_sound_runs_;
+  const std::shared_ptr<const UnflushedRecords> records_;
+  std::vector<Sorted> sorted_;
+  std::size_t written_ = 0;
+  std::optional<RunWriter> writer_;
+};
+
+}  // namespace parley::storage

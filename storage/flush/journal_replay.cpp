@@ -1,0 +1,98 @@
+#include "storage/flush/journal_replay.h"
+
+#include <set>
+#include <utility>
+
+#include "storage/journal_entry.h"
+#include "storage/old_table/old_table.h"
+#include "storage/sqlite/sqlite_schema.h"
+
+namespace parley::storage {
+namespace {
+
+class JournalReplay {
+ public:
+  explicit JournalReplay(Memtable& memtable) : memtable_(memtable) {}
+
+  void take(JournalEntry entry, const RangeState& range, std::uint64_t commit) {
+    if (entry.found.condition == Condition::Damaged) mend(entry, range);
+    if (with_lost_keys_.contains(entry.key.token)) {
+      const RunLookup stored = look_up(range, entry.key);
+      entry.replaced = {stored.digest, stored.value_bytes};
+    }
+    memtable_.replay(Version(entry.key, std::move(entry.found)), entry.replaced.value_or(Stored{}),
+                     commit);
+  }
+
+ private:
+  static RunLookup look_up(const RangeState& range, const KeyView& key) {
+    RunLookup lookup = get_newest(range.runs, key);
+    if (lookup.outcome == RunLookup::Outcome::Present || !range.old_table) return lookup;
+    return range.old_table->get(key);
+  }
+
+  void mend(JournalEntry& entry, const RangeState& range) {
+    if (!entry.key_check || !entry.may_have_key(entry.key.key)) restore_key(entry, range);
+    if (entry.found.condition != Condition::Damaged || entry.digest == 0) return;
+    RunLookup stored = look_up(range, entry.key);
+    if (stored.found.digest == entry.digest) entry.found = std::move(stored.found);
+  }
+
+  // If the key has rotted, the record's older value would pass for its newest. But the head of the
+  // entry tells which of the keys with its token it is.
+  void restore_key(JournalEntry& entry, const RangeState& range) {
+    const Token token = entry.key.token;
+    const auto interval = KeyInterval::of_tokens(entry.key.keyspace, token, token);
+    std::set<Bytes> fitting;
+    const auto see = [&](ByteView key) {
+      if (entry.may_have_key(key)) fitting.emplace(key);
+      return fitting.size() < 2;
+    };
+    memtable_.walk(interval.after, token,
+                   [&](const Version& version, const auto&) { return see(version.key().key); });
+    const SourcePtr stored = merge_runs(
+        range.runs, interval, range.old_table ? range.old_table->cursor(interval) : nullptr);
+    for (const RunEntry* one = stored->next(); one && see(one->key.key);) one = stored->next();
+    if (fitting.size() != 1) {
+      with_lost_keys_.insert(token);
+      return;
+    }
+    entry.key.key = *fitting.begin();
+    entry.verify();
+  }
+
+  Memtable& memtable_;
+  std::set<Token> with_lost_keys_;  // there an entry may name a replaced version that is lost
+};
+
+}  // namespace
+
+JournalLength replay_journal(const Connection& connection, std::span<const RangeSnapshot> ranges,
+                             Memtable& memtable) {
+  JournalLength length;
+  JournalReplay replay(memtable);
+  Statement rows(connection, "SELECT number, entries FROM journal ORDER BY number");
+  while (rows.step()) {
+    const std::uint64_t commit = loaded_number(rows.number(0));
+    const auto fail = [commit](const char* what) {
+      return SqliteError{SQLITE_CORRUPT,
+                         "row " + std::to_string(commit) + " of the journal " + what};
+    };
+    if (commit <= length.last_commit()) throw fail("is out of order");
+    ByteView entries = rows.blob(1);
+    length.add(commit, entries.size());
+    while (!entries.empty()) {
+      auto entry = take_entry(entries);
+      if (!entry) throw fail("fails its checksum");
+      const RangeState& range = *ranges[range_of(entry->key.token)];
+      if (commit > range.flush_mark) replay.take(std::move(*entry), range, commit);
+    }
+  }
+  // If rows were taken away by hand, new ones must not count as flushed.
+  for (const RangeSnapshot& range : ranges) {
+    if (range->flush_mark > length.last_commit()) length.add(range->flush_mark, 0);
+  }
+  return length;
+}
+
+}  // namespace parley::storage

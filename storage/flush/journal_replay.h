@@ -1,0 +1,17 @@
+// The start's part in the journal: each entry behind the flush mark of its range goes into the
+// memtable. An entry that has rotted counts as a damage mark, unless the runs have the same value.
+#pragma once
+
+#include <span>
+
+#include "storage/flush/journal_length.h"
+#include "storage/manifest/range_state.h"
+#include "storage/memtable/memtable.h"
+
+namespace parley::storage {
+
+// Throws SqliteError, which is corrupt() if the end of an entry cannot be found.
+JournalLength replay_journal(const Connection& connection, std::span<const RangeSnapshot> ranges,
+                             Memtable& memtable);
+
+}  // namespace parley::storage

@@ -1,0 +1,118 @@
+#include "storage/sqlite/stored_state.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "storage/flush/journal_replay.h"
+#include "storage/sqlite/sqlite_rows.h"
+
+namespace parley::storage {
+namespace {
+
+NamedValues read_named_values(const Connection& connection) {
+  NamedValues out;
+  Statement rows(connection, "SELECT name, digest, value FROM named");
+  while (rows.step()) {
+    const Bytes name(rows.blob(0));
+    StoredRow row = load_row(rows, 1, 2, name);
+    if (row.found.condition != Condition::Sound) {
+      throw SqliteError{SQLITE_CORRUPT, "the named value \"" + name + "\" fails its checksum"};
+    }
+    out[name] = std::move(row.found.value);
+  }
+  return out;
+}
+
+void count_records(const RangeState& range, const Memtable& memtable, StoredState& state) {
+  SlotChanges sums = std::move(state.ranges.slot_sums[range.range]);
+  std::set<std::pair<KeyspaceNumber, Slot>> damaged;
+  for (const RunPtr& run : range.runs) {
+    damaged.insert(run->head().damaged_slots.begin(), run->head().damaged_slots.end());
+  }
+  memtable.range(range.range).for_each([&](const UnflushedRecord& record) {
+    const KeyView key = record.version.key();
+    const IntervalSum change = sum_change(key, record.replaced.digest, record.version.digest());
+    sums[key.keyspace].push_back({slot_of(key.token), change.sum});
+    if (record.version.condition() != Condition::Damaged) return;
+    damaged.emplace(key.keyspace, slot_of(key.token));
+  });
+  const auto has_records = [&state](KeyspaceNumber keyspace) {
+    state.inventory.with_records.insert(keyspace);
+    state.holds_data = true;
+  };
+  for (auto& [keyspace, terms] : sums) {
+    add_up(terms);
+    if (terms.empty() || is_hint_keyspace(keyspace)) continue;
+    has_records(keyspace);
+    std::ranges::copy(terms, std::back_inserter(state.slot_sums[keyspace]));
+  }
+  for (const auto& slot : damaged) {
+    if (is_hint_keyspace(slot.first)) continue;
+    has_records(slot.first);
+    state.inventory.damaged_slots.insert(slot);
+  }
+}
+
+// Delivered hints stay in their runs until a compaction, and need not be read.
+bool may_have_hints(const RangeState& range) {
+  std::int64_t hints = 0;
+  for (const RunPtr& run : range.runs) {
+    const RunHead& head = run->head();
+    if (!head.damaged_slots.empty()) return true;
+    for (const auto& [keyspace, counts] : head.keyspaces) {
+      if (is_hint_keyspace(keyspace)) hints += counts.records;
+    }
+  }
+  return hints != 0 || range.old_table != nullptr;
+}
+
+SourcePtr stored_hints(const RangeState& range) {
+  std::vector<SourcePtr> sources;
+  for (const RunPtr& run : range.runs) {
+    for (const auto& [keyspace, counts] : run->head().keyspaces) {
+      if (!is_hint_keyspace(keyspace)) continue;
+      sources.push_back(run_cursor(run, KeyInterval::of_tokens(keyspace, 0, UINT64_MAX)));
+    }
+  }
+  if (range.old_table) sources.push_back(range.old_table->cursor(kFirstHintKeyspace, false));
+  return merge_sources(std::move(sources));
+}
+
+void count_hints(const RangeState& range, Memtable& memtable, StoredState& state) {
+  const auto count = [&state](const KeyView& key, ByteView head, std::size_t value_bytes) {
+    const auto hint = hint_key_of(key);
+    if (!hint) return;
+    state.hints.change(hint->target, std::nullopt, hint_share_of(head, value_bytes, state.opened));
+    state.inventory.with_hints.insert(hint->record.keyspace);
+    state.holds_data = true;
+  };
+  memtable.range(range.range).for_each([&count](const UnflushedRecord& record) {
+    const Version& one = record.version;
+    if (one.condition() != Condition::Missing) count(one.key(), one.value(), one.value().size());
+  });
+  if (!may_have_hints(range)) return;
+  const SourcePtr hints = stored_hints(range);
+  while (const RunEntry* entry = hints->next()) {
+    if (entry->condition == Condition::Missing || memtable.peek(entry->key) != nullptr) continue;
+    count(entry->key, hints->found(*entry, Detail::Summary).value, entry->value_bytes);
+  }
+}
+
+}  // namespace
+
+StoredState read_stored_state(const Connection& connection, RunFiles& files, OldTable* old_table,
+                              Memtable& memtable, WallTime opened) {
+  StoredState state;
+  state.opened = opened;
+  state.named = read_named_values(connection);
+  state.ranges = open_ranges(connection, files, old_table);
+  state.journal = replay_journal(connection, state.ranges.snapshots, memtable);
+  for (const RangeSnapshot& range : state.ranges.snapshots) {
+    if (range->old_table == nullptr) count_records(*range, memtable, state);
+    count_hints(*range, memtable, state);
+  }
+  return state;
+}
+
+}  // namespace parley::storage

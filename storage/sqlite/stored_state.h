@@ -1,0 +1,29 @@
+// What a store reads once, at open: the named values, the manifest, the heads of the runs, the
+// journal and the hints. Sums and inventory follow from heads and journal, without a look at any
+// other record. They leave out the ranges that need the old table (old_table/migration.h).
+#pragma once
+
+#include "storage/flush/journal_length.h"
+#include "storage/hints/hint_ledger.h"
+#include "storage/manifest/open_ranges.h"
+#include "storage/memtable/memtable.h"
+#include "storage/salvage/named_backup.h"
+
+namespace parley::storage {
+
+struct StoredState {
+  WallTime opened;
+  NamedValues named;
+  OpenedRanges ranges;
+  JournalLength journal;
+  SlotChanges slot_sums;
+  Inventory inventory;
+  HintLedger hints;
+  bool holds_data = false;
+};
+
+// Puts into `memtable` what the runs lack. Throws SqliteError.
+StoredState read_stored_state(const Connection& connection, RunFiles& files, OldTable* old_table,
+                              Memtable& memtable, WallTime opened);
+
+}  // namespace parley::storage
