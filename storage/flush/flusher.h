@@ -34,6 +34,7 @@ class Flusher {
 
   // The runs have everything, and the journal is trimmed.
   bool is_flushed() const;
+  std::uint64_t journal_bytes() const { return plan_.journal().bytes(); }
   double debt() const { return flushing_ > 0 ? debt_ : 0; }  // as in write_rate.h
   // Flushes fail although the disk seems to have room, and the memtable is at its bound.
   bool is_stuck() const { return debt_ >= 1 && pause_timer_.pending(); }

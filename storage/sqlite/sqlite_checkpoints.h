@@ -34,6 +34,7 @@ class Checkpoints {
   Checkpoints& operator=(const Checkpoints&) = delete;
 
   bool is_under_way() const { return step_ != Step::None; }
+  bool is_with_copier() const { return step_ == Step::Copier; }
   void copier_is_back() { step_ = Step::Writer; }
   // Since the last call. A log that has begun anew is written over, and grows only at its old end.
   bool sizes_may_have_changed() { return std::exchange(sizes_changed_, false); }

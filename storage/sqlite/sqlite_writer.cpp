@@ -108,9 +108,9 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
     }
     if (queue.empty()) return;
     if (is_outside_transaction(queue.front())) {
-      checkpoints_.truncate_soon();
-      apply(std::get<WriterTask>(queue.front()), group);
+      work_alone(std::get<WriterTask>(queue.front()), group);
       queue.pop_front();
+      if (failed_) return bury(group, queue);
     } else {
       begin_.with().run();
       work(queue, group);
@@ -137,6 +137,20 @@ void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
     std::visit([&](auto& request) { apply(request, group); }, queue.front());
     queue.pop_front();
   }
+}
+
+// Its answer comes when the files have their new sizes, and the budget knows them.
+void SqliteWriter::work_alone(WriterTask& task, Group& group) {
+  if (checkpoints_.is_with_copier() && !held_) {
+    held_ = std::move(task);
+    return;
+  }
+  checkpoints_.truncate_soon();
+  task.work(connection_, time_limit());
+  checkpointed(checkpoints_.go_on());
+  measured_ = {};
+  measure();
+  group.finished.push_back({0, answer_with(task.done, Done{})});
 }
 
 // A copy of the directory that lacks what was committed after it was taken is told from the others'
@@ -335,6 +349,7 @@ void SqliteWriter::hear_copier(std::deque<WriteRequest>& queue) {
   checkpoints_.copier_is_back();
   checkpointed(std::get<LogCopied>(*copied).error);
   queue.erase(copied);
+  if (held_) queue.emplace_front(*std::exchange(held_, {}));
 }
 
 void SqliteWriter::checkpointed(const std::optional<SqliteError>& error) {

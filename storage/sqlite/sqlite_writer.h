@@ -70,6 +70,7 @@ class SqliteWriter {
   void undo_records(Delivery& delivery);
   void write(std::deque<WriteRequest>& queue);
   void work(std::deque<WriteRequest>& queue, Group& group);
+  void work_alone(WriterTask& task, Group& group);
   void commit(const Group& group);
   void deliver(Delivery delivery);
   void deliver_committed(Group& group);
@@ -113,6 +114,7 @@ class SqliteWriter {
   std::int64_t log_bytes_ = 0;  // of its file, then
   DiskBudget budget_;           // when the batch began
   Checkpoints checkpoints_;
+  std::optional<WriterTask> held_;  // one outside a transaction, until the copier is back
   std::atomic<std::uint64_t> bytes_on_disk_{0};
   std::atomic<std::uint64_t> commits_;
 };
