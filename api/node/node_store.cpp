@@ -1,7 +1,12 @@
 #include "api/node/node_store.h"
 
+#include <set>
+#include <utility>
+
 #include "api/node/node_identity.h"
+#include "api/node/uncovered_mark.h"
 #include "repair/purge/purge_state.h"
+#include "replication/expiry/due_times.h"
 #include "replication/version/summary.h"
 #include "ring/ring.h"
 
@@ -15,52 +20,79 @@ storage::ClosedDirectory closed_directory(const NodeConfig& config, const StoreS
           }};
 }
 
-Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config, StoreStart start,
-                                                        runtime::Loop& loop, const Logger& log,
-                                                        MetricRegistry& metrics) {
-  const auto open = [&] {
-    return storage::open_sqlite_store_with(start.settings, config.data_dir, config.storage, loop,
-                                           log, metrics, start.fatal);
-  };
-  const storage::ClosedDirectory directory =
-      closed_directory(config, start, "it salvages its damaged file");
-  if (start.checks_log && storage::has_damaged_log(directory)) {
-    start.damage = {ErrorCode::Damaged, config.data_dir + ": the write-ahead log is damaged"};
-  }
-  if (!start.damage) {
-    const MetricRegistry before = metrics;
-    auto store = open();
-    if (store || store.error().code != ErrorCode::Damaged) return store;
-    metrics = before;  // those of that store are gone
-    start.damage = store.error();
-  }
+Status salvage_store(const NodeConfig& config, const StoreStart& start, const Error& damage,
+                     const Logger& log) {
+  const auto directory = closed_directory(config, start, "it salvages its damaged file");
   directory.progress();
-  const std::string& reason = start.damage->message;
-  const auto mark = [&](storage::NamedValues& named, bool may_have_old_rows) {
-    log.warn("store.salvaging", {{"reason", reason}});
+  bool has_begun = false;
+  const auto mark = [&](storage::NamedValues& named, const storage::Uncovered& uncovered) {
+    if (!std::exchange(has_begun, true)) log.warn("store.salvaging", {{"reason", damage.message}});
     mark_forgetful(named);
-    const auto stored = named.find(repair::PurgeState::kName);
-    if (!may_have_old_rows || stored == named.end()) return;
-    if (auto purge = repair::PurgeState::decode(stored->second)) {
-      purge->note_old_rows();
-      stored->second = purge->encode();
-    }
+    UncoveredMark::add(named, uncovered);
   };
   const auto report =
-      storage::salvage_directory(directory, config.storage.free_bytes_least(), mark);
+      storage::salvage_directory(directory, damage, config.storage.free_bytes_least(), mark);
   if (!report) {
     const Error& error = report.error();
     if (error.code == ErrorCode::Damaged) return error;
-    return Error{error.code, reason + "; " + error.message};
+    return Error{error.code, damage.message + "; " + error.message};
   }
   log.error("store.salvaged", {{"records", report->records},
                                {"hints", report->hints},
                                {"damaged", report->damaged},
                                {"bad_pages", report->bad_pages},
                                {"bad_rows", report->bad_rows},
+                               {"uncovered", report->uncovered},
                                {"old_file", report->set_aside}});
   if (start.salvaged) start.salvaged(*report);
-  return open();
+  return Done{};
+}
+
+// A salvage leaves the other ranges unread, so a start may need one for each, and for parley.db.
+Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config, StoreStart start,
+                                                        runtime::Loop& loop, const Logger& log,
+                                                        MetricRegistry& metrics) {
+  if (start.checks_log && storage::has_damaged_log({config.data_dir, start.settings})) {
+    start.damage = {ErrorCode::Damaged, config.data_dir + ": the write-ahead log is damaged"};
+  }
+  for (std::multiset<std::optional<storage::RangeNumber>> salvaged;;) {
+    if (start.damage) {
+      const auto range = storage::damaged_range(*start.damage);
+      if (salvaged.count(range) == kMaxSalvages) return *start.damage;
+      salvaged.insert(range);
+      if (const Status done = salvage_store(config, start, *start.damage, log); !done)
+        return done.error();
+    }
+    const MetricRegistry before = metrics;
+    auto store = storage::open_sqlite_store_with(start.settings, config.data_dir, config.storage,
+                                                 loop, log, metrics, start.fatal);
+    if (store || store.error().code != ErrorCode::Damaged) return store;
+    metrics = before;  // those of that store are gone
+    start.damage = store.error();
+  }
+}
+
+// `part`: nullopt for all of the disk.
+Status set_old_data_aside(const NodeConfig& config, const StoreStart& start,
+                          const repair::PurgeState& purge,
+                          const std::optional<storage::Uncovered>& part, const Logger& log) {
+  const auto directory =
+      closed_directory(config, start, "it sets aside its database from before a purge");
+  directory.progress();
+  const auto change = [&purge](storage::NamedValues& named) {
+    named[repair::PurgeState::kName] = purge.without_old_data().encode();
+    UncoveredMark::clear(named);
+    mark_forgetful(named);
+  };
+  const auto report = part ? storage::set_uncovered_aside(directory, *part, purge.kept, change)
+                           : storage::empty_directory(directory, purge.kept, change);
+  if (!report) return report.error();
+  log.warn("purge.old_disk_set_aside", {{"folder", report->set_aside},
+                                        {"what", part ? "uncovered" : "all"},
+                                        {"damaged", report->damaged},
+                                        {"bad_pages", report->bad_pages},
+                                        {"bad_rows", report->bad_rows}});
+  return Done{};
 }
 
 }  // namespace
@@ -69,33 +101,28 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
                                                         runtime::Loop& loop, const Logger& log,
                                                         MetricRegistry& metrics) {
   start.settings.summarize = replication::summary_of;
+  start.settings.due_times = replication::due_times_of;
   const MetricRegistry before = metrics;
-  auto store = open_or_salvage(config, start, loop, log, metrics);
-  if (!store) return store;
-  auto purge = repair::PurgeState::of(**store);
-  if (!purge || !purge->sets_aside) return store;
-  // The node will fetch as much again. Without room for both, it waits or erases (erasing_node.h).
-  if (purge->erases_in_place || (*store)->room().free_bytes <= (*store)->bytes_on_disk())
-    return store;
-  store->reset();
-  metrics = before;
-  start.damage.reset();
-  const auto directory =
-      closed_directory(config, start, "it sets aside its database from before a purge");
-  directory.progress();
-  const auto report =
-      storage::empty_directory(directory, purge->kept, [&](storage::NamedValues& named) {
-        named[repair::PurgeState::kName] = purge->without_old_data().encode();
-        mark_forgetful(named);
-      });
-  if (!report && report.error().code == ErrorCode::DiskFull)
-    return open_or_salvage(config, start, loop, log, metrics);
-  if (!report) return report.error();
-  log.warn("purge.old_disk_set_aside", {{"folder", report->set_aside},
-                                        {"damaged", report->damaged},
-                                        {"bad_pages", report->bad_pages},
-                                        {"bad_rows", report->bad_rows}});
-  return open_or_salvage(config, start, loop, log, metrics);
+  for (std::size_t salvages = 0;; ++salvages) {
+    auto store = open_or_salvage(config, start, loop, log, metrics);
+    if (!store) return store;
+    const auto purge = repair::PurgeState::of(**store);
+    if (!purge || !purge->sets_aside || purge->erases_in_place) return store;
+    const auto part =
+        UncoveredMark::old_part((*store)->named(UncoveredMark::kName).value_or(""), *purge);
+    // It will fetch as much again. Without room for both, it waits or erases (erasing_node.h).
+    if (!part && (*store)->room().free_bytes <= (*store)->bytes_on_disk()) return store;
+    store->reset();
+    metrics = before;
+    start.damage.reset();
+    const Status done = set_old_data_aside(config, start, *purge, part, log);
+    const bool has_other_way = !part || config.purge.erase_old_disk();
+    if (done || (done.error().code == ErrorCode::DiskFull && has_other_way)) {
+      return open_or_salvage(config, start, loop, log, metrics);
+    }
+    if (done.error().code != ErrorCode::Damaged || salvages == kMaxSalvages) return done.error();
+    start.damage = done.error();
+  }
 }
 
 }  // namespace parley::api

@@ -1,6 +1,6 @@
-// Opens the store of a node. If its file is damaged, what is readable is kept, and the node
-// rebuilds itself (docs/internals/storage.md). A file from before a purge is set aside, if the last
-// life decided so and the disk has room.
+// Opens the store of a node. If a file is damaged, what is readable is kept, and the node rebuilds
+// itself (docs/internals/repair.md#damaged-files). Data from before a purge is set aside, if the
+// last life decided so and the disk has room.
 #pragma once
 
 #include <functional>
@@ -11,6 +11,9 @@
 #include "storage/salvage/salvage.h"
 
 namespace parley::api {
+
+// Of one range, or of parley.db. After that the disk is not worth another copy.
+inline constexpr std::size_t kMaxSalvages = 3;
 
 struct StoreStart {
   storage::SqliteSettings settings;

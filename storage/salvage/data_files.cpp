@@ -7,8 +7,11 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 
 #include "storage/disk/data_directory.h"
+#include "storage/run/run_files.h"
+#include "storage/sqlite/sqlite_raw_file.h"
 #include "storage/sqlite/sqlite_statement.h"
 
 namespace parley::storage {
@@ -33,6 +36,10 @@ void sync_names(const std::string& directory) {
   if (number != 0 && number != EINVAL) throw_errno(number, directory);
 }
 
+std::string folder_above(const std::string& name) {
+  return std::filesystem::path(name).parent_path();
+}
+
 }  // namespace
 
 std::uint64_t DataFiles::free_bytes() const {
@@ -54,12 +61,15 @@ void DataFiles::prepare(const std::string& name) const {
   const std::string file = path(name);
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0) throw_errno(errno, name);
-  struct stat old {};
-  const bool is_foreign =
-      ::geteuid() == 0 && ::stat(path(kDatabase).c_str(), &old) == 0 && old.st_uid != 0;
-  const int number = is_foreign && ::fchown(descriptor, old.st_uid, old.st_gid) != 0 ? errno : 0;
   ::close(descriptor);
-  if (number != 0) throw_errno(number, name);
+  give_to_owner(name);
+}
+
+void DataFiles::give_to_owner(const std::string& name) const {
+  if (!settings_.real_directory || ::geteuid() != 0) return;
+  struct stat old {};
+  if (::stat(path(current()).c_str(), &old) != 0 || old.st_uid == 0) return;
+  if (::lchown(path(name).c_str(), old.st_uid, old.st_gid) != 0) throw_errno(errno, name);
 }
 
 void DataFiles::remove(const std::string& name) const {
@@ -75,7 +85,76 @@ void DataFiles::rename(const std::string& from, const std::string& to) const {
     return;
   }
   if (std::rename(path(from).c_str(), path(to).c_str()) != 0) throw_errno(errno, from);
-  sync_names(directory_);
+  sync_folder(folder_above(to));
+  if (folder_above(from) != folder_above(to)) sync_folder(folder_above(from));
+}
+
+void DataFiles::make_folder(const std::string& name) const {
+  if (!settings_.real_directory || name.empty()) return;
+  make_folder(folder_above(name));
+  if (::mkdir(path(name).c_str(), 0700) != 0 && errno != EEXIST) throw_errno(errno, name);
+  give_to_owner(name);
+  sync_folder(folder_above(name));
+}
+
+void DataFiles::sync_folder(const std::string& name) const {
+  if (settings_.real_directory) return sync_names(path(name));
+  if (!settings_.sync_folder(path(name))) throw_errno(EIO, name);
+}
+
+std::vector<std::string> DataFiles::list(const std::string& folder) const {
+  if (!exists(folder)) return {};
+  if (!settings_.real_directory) return settings_.list_folder(path(folder));
+  std::vector<std::string> out;
+  std::error_code code;
+  for (std::filesystem::directory_iterator at(path(folder), code), end; at != end;
+       at.increment(code)) {
+    out.push_back(at->path().filename());
+  }
+  if (code) throw_errno(code.value(), folder);
+  return out;
+}
+
+std::vector<std::string> DataFiles::runs(const std::string& prefix) const {
+  std::vector<std::string> out;
+  for (const std::string& file : list(prefix + kRunFolder)) {
+    if (const auto name = RunName::parse(file)) out.push_back(name->path());
+  }
+  return out;
+}
+
+void DataFiles::move_runs(const std::string& from_prefix, const std::string& to_prefix) const {
+  const std::vector<std::string> all = runs(from_prefix);
+  if (!all.empty()) make_folder(to_prefix + kRunFolder);
+  for (const std::string& run : all) rename(from_prefix + run, to_prefix + run);
+}
+
+void DataFiles::move_staged_runs() const { move_runs(staged(""), ""); }
+
+std::string DataFiles::set_run_aside(const std::string& run) const {
+  std::string name = kDamaged + ("/" + run);
+  if (!exists(run)) return name;
+  make_folder(folder_above(name));
+  rename(run, name);
+  return name;
+}
+
+// An empty file with the run's name says so.
+void DataFiles::stage_setting_aside(const std::string& run) const {
+  const std::string name = staged(std::filesystem::path(run).filename());
+  prepare(name);
+  auto file = RawFile::open(path(name), settings_.vfs,
+                            SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_MAIN_DB);
+  file->sync();
+  sync_folder(kStaged);
+}
+
+void DataFiles::remove_staged() const {
+  if (!exists(kStaged)) return;
+  for (const std::string& folder : {staged(kRunFolder), std::string(kStaged)}) {
+    for (const std::string& file : list(folder)) remove(folder + "/" + file);
+    if (settings_.real_directory) ::rmdir(path(folder).c_str());
+  }
 }
 
 std::string DataFiles::current() const {
@@ -85,40 +164,44 @@ std::string DataFiles::current() const {
   return kDatabase;
 }
 
-std::string DataFiles::aside() const {
+// The stem with the first number for which there is no file with that name and this ending.
+std::string DataFiles::numbered(const std::string& stem, const std::string& ending) const {
   for (int number = 1;; ++number) {
-    std::string name = "parley.db.damaged-" + std::to_string(number);
-    if (!exists(name)) return name;
+    std::string name = stem + std::to_string(number);
+    if (!exists(name + ending)) return name;
   }
 }
 
-std::string DataFiles::purged_folder() const {
-  for (int number = 1;; ++number) {
-    std::string name = "before-purge-" + std::to_string(number);
-    if (!exists(name + "/" + kDatabase)) return name;
-  }
-}
+std::string DataFiles::aside() const { return numbered("parley.db.damaged-", ""); }
+
+std::string DataFiles::purged_folder() const { return numbered("before-purge-", "/parley.db"); }
+
+std::string DataFiles::new_purged_folder() const { return numbered("before-purge-", ""); }
 
 void DataFiles::keep_old_as(const std::string& name) const {
   const std::string old = kDatabase;
-  if (!exists(old)) return;
-  const auto slash = name.find('/');
-  const bool makes_folder = slash != name.npos && settings_.real_directory;
-  const std::string folder = path(name.substr(0, slash));
-  if (makes_folder && ::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST)
-    throw_errno(errno, name);
+  make_folder(folder_above(name));
   if (exists(old + "-wal")) rename(old + "-wal", name + "-wal");
-  rename(old, name);
-  if (makes_folder) sync_names(folder);
+  if (exists(old)) rename(old, name);
 }
 
-// The old log goes first, since SQLite would apply it to the new file.
+// The old log goes first, since SQLite would apply it to the new file. While the old database is in
+// its place, no new run is among the old ones.
 void DataFiles::finish_replacement() const {
   remove(kNew);
   const std::string ready = current(), old = kDatabase;
-  if (ready == old) return;
+  if (ready == old) return remove_staged();
   if (ready == kSalvaged) keep_old_as(aside());
-  if (ready == kEmptied) keep_old_as(purged_folder() + "/" + old);
+  if (ready == kEmptied && exists(old)) {
+    const std::string prefix = purged_folder() + "/";
+    move_runs("", prefix);
+    keep_old_as(prefix + old);
+  }
+  for (const std::string& file : list(kStaged)) {
+    if (const auto bad = RunName::parse(file)) set_run_aside(bad->path());
+  }
+  move_staged_runs();
+  remove_staged();
   for (const char* ending : {"-wal", "-shm", "-journal"}) remove(old + ending);
   rename(ready, old);
 }

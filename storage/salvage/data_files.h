@@ -1,12 +1,14 @@
 // The files of a data directory, and how a new database takes the place of the old one. The caller
 // holds the directory's lock. Throws SqliteError.
 //
-// A new database is written as kNew, synced, and renamed to kSalvaged, kCompacted or kEmptied. From
-// then on it is the node's data: if the power fails, the next start makes the remaining steps.
+// A new database is written as kNew, and its new runs into the folder kStaged. All are synced, and
+// kNew is renamed to kSalvaged, kCompacted or kEmptied. From then on it is the node's data: if the
+// power fails, the next start makes the remaining steps.
 #pragma once
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "storage/sqlite/sqlite_settings.h"
 
@@ -19,11 +21,16 @@ class DataFiles {
   static constexpr const char* kSalvaged = "parley.db.salvaged";
   static constexpr const char* kCompacted = "parley.db.compacted";
   static constexpr const char* kEmptied = "parley.db.emptied";
+  // Both folders have their runs in a folder `runs`, as a data directory has.
+  static constexpr const char* kStaged = "parley.db.staged";
+  static constexpr const char* kDamaged = "damaged";
+  static std::string staged(const std::string& name) { return kStaged + ("/" + name); }
 
   DataFiles(SqliteSettings settings, std::string directory)
       : settings_(std::move(settings)), directory_(std::move(directory)) {}
 
   const SqliteSettings& settings() const { return settings_; }
+  const std::string& directory() const { return directory_; }
   std::string path(const std::string& name) const { return directory_ + "/" + name; }
   std::uint64_t free_bytes() const;
   bool exists(const std::string& name) const;
@@ -31,6 +38,18 @@ class DataFiles {
   void prepare(const std::string& name) const;
   void remove(const std::string& name) const;
   void rename(const std::string& from, const std::string& to) const;  // durably
+  void make_folder(const std::string& name) const;                    // with those above it
+  void sync_folder(const std::string& name) const;
+  // What root has written gets the owner of the database.
+  void give_to_owner(const std::string& name) const;
+
+  // Runs are named as by RunName::path(). `prefix` is empty, or a folder and a slash.
+  std::vector<std::string> runs(const std::string& prefix = "") const;
+  void move_staged_runs() const;
+  // Its new name, which no file has if the run is lost.
+  std::string set_run_aside(const std::string& run) const;
+  // The run is set aside if the new database takes the place of the old one.
+  void stage_setting_aside(const std::string& run) const;
 
   // The name of the file that has the node's data.
   std::string current() const;
@@ -38,10 +57,15 @@ class DataFiles {
   std::string aside() const;
   // The folder that the next file from before a purge goes to.
   std::string purged_folder() const;
+  std::string new_purged_folder() const;  // one that is not even begun
   // Removes a new database that is not complete, and puts one that is in its place.
   void finish_replacement() const;
 
  private:
+  std::string numbered(const std::string& stem, const std::string& ending) const;
+  std::vector<std::string> list(const std::string& folder) const;
+  void move_runs(const std::string& from_prefix, const std::string& to_prefix) const;
+  void remove_staged() const;
   void keep_old_as(const std::string& name) const;
 
   const SqliteSettings settings_;

@@ -1,75 +1,73 @@
-// All that can be read of a database of any format, however damaged it is. It does without SQLite,
-// which gives up at the first bad page, and writes beside a file that it reads. Every value is
-// checked against its digest. Memory holds the map of pages, the keys that are not flushed, and one
-// row. Throws SqliteError.
+// All that can be read of a parley.db of any format, however damaged it is. It does without SQLite,
+// which gives up at the first bad page, and writes beside a file that it reads. Memory holds the
+// map of pages and, as in a node, the records that are not flushed. Throws SqliteError.
 #pragma once
 
 #include <map>
-#include <set>
 
-#include "storage/memtable/fold_marks.h"
-#include "storage/salvage/page_map.h"
+#include "storage/manifest/manifest_row.h"
+#include "storage/old_table/fold_marks.h"
+#include "storage/salvage/old_pages.h"
 #include "storage/salvage/salvage.h"
-#include "storage/table/row_format.h"
 
 namespace parley::storage {
 
-struct JournalEntry;
-
 class FileReader {
  public:
-  // A damaged record is given if its key is known. A damaged hint is not.
-  using See = std::function<void(const RecordKey&, const Found&)>;
+  // The commit of an entry whose row has lost its beginning.
+  static constexpr std::uint64_t kUnknownCommit = 0;
+  struct Unflushed {
+    std::uint64_t commit = kUnknownCommit;
+    std::uint64_t digest = 0;  // as written, also if the value has rotted
+    Found found;
+  };
+  using Journal = std::map<RecordKey, Unflushed>;
 
   // `format`: 0 if the header is lost.
-  FileReader(PageFile& file, std::int64_t format, TokenOf token_of);
+  FileReader(PageFile& file, std::int64_t format, PageMap::Tables tables);
 
+  std::int64_t format() const { return format_; }
   // Without those that only describe this file.
   const NamedValues& named() const { return named_; }
   bool lacks_named() const { return lacks_named_; }
-  // Rows that were overwritten or erased may be given.
-  bool may_have_old_rows() const {
-    return bad_rows_ > 0 || map_.has_hole(Table::Journal) ||
-           (map_.has_lost_free_list() && map_.has_hole(Table::Records));
-  }
+
+  // For an earlier format, the row that an upgrade would make. nullopt: it is lost.
+  const std::optional<ManifestRow>& row(RangeNumber range) const { return rows_[range]; }
+  bool may_have_old_manifest() const { return map_->has_hole(Table::Manifest); }
+
+  // The newest entry of each key, behind the flush mark.
+  const Journal& journal(RangeNumber range) const { return journal_[range]; }
   std::uint64_t commits() const { return commits_; }
-  // Gives each key once, in its newest version: all hints (hint_record.h), then all records.
-  FileReport read(const See& see);
+  // The journal has all entries from this commit to its last one.
+  std::uint64_t whole_from() const { return whole_from_; }
+
+  OldPages& old_pages() { return *old_pages_; }
+  // Any record may be uncovered.
+  bool may_have_old_rows() const {
+    return journal_gaps_ > 0 || map_->has_hole(Table::Journal) ||
+           (map_->has_lost_free_list() && map_->has_hole(Table::Records));
+  }
+  std::uint64_t bad_pages() const { return map_->bad_pages(); }
+  std::uint64_t bad_rows() const { return bad_rows_ + journal_gaps_; }
+  bool is_sound() const { return bad_pages() + bad_rows() == 0; }
 
  private:
-  using Position = std::pair<std::uint64_t, std::size_t>;  // commit, offset
-  // Of an entry whose row has lost its beginning. It counts only if its key has no other version.
-  static constexpr std::uint64_t kUnknownCommit = 0;
-  struct Unflushed {
-    Position position;
-    std::uint64_t digest = 0;
-    bool is_damaged = false;
-    bool is_given = false;
-  };
-
-  Bytes whole_row(const Cell& cell, bool seeks_tail = false);
-  void append_blob(const BlobRef& blob, Bytes& out);
+  void read_manifest_rows();
   void read_named();
-  // How many stretches of the journal could not be read.
-  std::uint64_t walk_journal(const std::function<void(JournalEntry&, Position)>& see);
-  void read_table(bool hints, const See& see);
-  ListedRecord record_of(const Cell& cell);
-  void read_old_hints(const See& see);
-  void read_journal(bool hints, const See& see);
-  bool has_own_token(const RecordKey& key) const;
-  void give_flushed(const ListedRecord& record, const See& see);
-  void give(const RecordKey& key, const Found& found, const See& see);
+  void read_journal();
+  // How many parts could not be read.
+  std::uint64_t read_entries(ByteView entries, std::uint64_t commit);
 
   PageFile& file_;
-  PageMap map_;
-  const TokenOf token_of_;
-  std::array<std::vector<TablePage>, 2> blobs_;  // in the tree, and orphans
+  const std::int64_t format_;
+  std::optional<PageMap> map_;
+  std::optional<OldPages> old_pages_;
   NamedValues named_;
-  bool lacks_named_;
+  bool lacks_named_ = false;
+  std::array<std::optional<ManifestRow>, kRanges> rows_;
   FoldMarks marks_;
-  std::uint64_t commits_ = 0, bad_rows_ = 0;  // the latter of journal and named values
-  std::map<RecordKey, Unflushed> unflushed_;
-  FileReport report_;  // of the read under way
+  std::array<Journal, kRanges> journal_;
+  std::uint64_t commits_ = 0, whole_from_ = 0, bad_rows_ = 0, journal_gaps_ = 0;
 };
 
 }  // namespace parley::storage

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "storage/hints/hint_record.h"
 #include "storage/journal_entry.h"
+#include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
 namespace {
@@ -12,12 +14,14 @@ struct TableShape {
   Table table;
   ByteView name, types;
   std::int64_t since;  // format
+  bool is_old;         // a file with runs has it only until it is migrated
 };
-constexpr std::array<TableShape, 5> kShapes = {{{Table::Named, "named", "bib", 1},
-                                                {Table::Records, "records", "iibib", 1},
-                                                {Table::Hints, "hints", "biibiiib", 1},
-                                                {Table::Journal, "journal", "nb", 2},
-                                                {Table::Blobs, "blobs", "nb", 3}}};
+constexpr std::array<TableShape, 6> kShapes = {{{Table::Named, "named", "bib", 1, false},
+                                                {Table::Records, "records", "iibib", 1, true},
+                                                {Table::Hints, "hints", "biibiiib", 1, true},
+                                                {Table::Journal, "journal", "nb", 2, false},
+                                                {Table::Blobs, "blobs", "nb", 3, true},
+                                                {Table::Manifest, "manifest", "nib", 4, false}}};
 constexpr std::size_t kMaxTrunkLeaves = 1022;
 
 PageNumber root_of(const BtreePage& schema, ByteView name) {
@@ -29,11 +33,19 @@ PageNumber root_of(const BtreePage& schema, ByteView name) {
   return 0;
 }
 
+// The row of a table has its name twice.
+bool is_schema_row(const Cell& cell) {
+  const RawRow row(cell.local);
+  return row.types.starts_with("ttti") &&
+         (row.columns[0].bytes == "index" ||
+          (row.types == "tttit" && row.columns[1].bytes == row.columns[2].bytes));
+}
+
 std::optional<Table> guess_table(const BtreePage& page) {
   std::optional<Table> guess;
   for (const Cell& cell : page.cells) {
     const RawRow row(cell.local);
-    for (const Table table : {Table::Named, Table::Records, Table::Hints}) {
+    for (const Table table : {Table::Named, Table::Records, Table::Hints, Table::Manifest}) {
       if (is_row_of(table, row)) return table;
     }
     if (!is_row_of(Table::Blobs, row)) continue;
@@ -51,19 +63,27 @@ bool is_row_of(Table table, const RawRow& row) {
 }
 
 RowOrder order_of(Table table, const Cell& cell) {
-  if (table != Table::Records) return {0, cell.rowid};
-  const RawRow row(cell.local);
-  return {row.columns[0].number, row.columns[1].number};
+  if (table != Table::Records && table != Table::Hints) return {0, cell.rowid};
+  const auto columns = RawRow(cell.local).columns;
+  if (table == Table::Records) {
+    return {stored_keyspace(static_cast<KeyspaceNumber>(columns[0].number)), columns[1].number};
+  }
+  const NodeId target = NodeId::from_bytes(columns[0].bytes).value_or(NodeId{});
+  return {stored_keyspace(hint_record_key({target, {}}).keyspace), columns[2].number};
 }
 
-PageMap::PageMap(PageFile& file, std::int64_t format)
+PageMap::PageMap(PageFile& file, std::int64_t format, Tables tables)
     : file_(file), claimed_(std::size_t{file.count()} + 1), has_pointer_(claimed_.size()) {
   const BtreePage schema = BtreePage::parse(file_.read(1), 1).value_or(BtreePage{});
+  const bool is_readable = format > 0 && !schema.cells.empty() && schema.is_whole &&
+                           std::ranges::all_of(schema.cells, is_schema_row);
   bool is_schema_whole = format > 0;
   for (const TableShape& shape : kShapes) {
+    const bool may_be_dropped = shape.is_old && format >= kFormatOfRuns && is_readable;
     if (const PageNumber root = root_of(schema, shape.name)) {
-      walk(shape.table, root);
-    } else if (format == 0 || format >= shape.since) {
+      trees_[index(shape.table)].has_root = true;
+      if (!shape.is_old || tables == Tables::All) walk(shape.table, root);
+    } else if (format == 0 || (format >= shape.since && !may_be_dropped)) {
       trees_[index(shape.table)].has_hole = true;
       is_schema_whole = false;
     }
@@ -110,7 +130,9 @@ void PageMap::add(Table table, const BtreePage& page, PageNumber number, bool is
     if (cell.overflow < has_pointer_.size()) has_pointer_[cell.overflow] = true;
   }
   if (orders.empty()) return;
-  trees_[index(table)].pages.push_back({std::ranges::min(orders), number, is_orphan});
+  std::bitset<kRanges> ranges;
+  for (const RowOrder& order : orders) ranges.set(range_of(loaded_token(order.second)));
+  trees_[index(table)].pages.push_back({std::ranges::min(orders), number, is_orphan, ranges});
 }
 
 // False: it is no trunk of the list of free pages.
@@ -167,6 +189,17 @@ std::vector<Cell> PageMap::cells(Table table, PageNumber number) {
   std::erase_if(page->cells,
                 [table](const Cell& cell) { return !is_row_of(table, RawRow(cell.local)); });
   return std::move(page->cells);
+}
+
+Bytes PageMap::whole_row(const Cell& cell, bool seeks_tail) {
+  const std::size_t size = std::min<std::size_t>(cell.size, file_.bytes());
+  Bytes row = cell.local + file_.read_chain(cell.overflow, size - cell.local.size());
+  if (const std::size_t missing = size - row.size(); missing > 0 && seeks_tail) {
+    const std::size_t length = (missing - 1) / kOverflowBytes + 1;
+    if (tails().count(length) == 1) row += file_.read_chain(tails().find(length)->second, missing);
+  }
+  row.resize(size);
+  return row;
 }
 
 void PageMap::find_tails() {

@@ -1,99 +1,96 @@
 #include "storage/salvage/salvage.h"
 
-#include <algorithm>
 #include <filesystem>
 #include <utility>
 
 #include "storage/disk/directory_lock.h"
-#include "storage/salvage/file_reader.h"
+#include "storage/hints/hint_record.h"
+#include "storage/salvage/directory_writer.h"
 #include "storage/salvage/named_backup.h"
-#include "storage/table/table_writer.h"
+#include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
 namespace {
 
 using LockResult = Result<std::unique_ptr<DirectoryLock>>;
-using UseReader = std::function<Result<FileReport>(FileReader&, NamedValues)>;
+using UseParts = std::function<Status(DirectoryParts&, FileReport&)>;
 
-// For the empty tables, the named values, and the log of the next start.
+// For the manifest, the named values, and the log of the next start.
 constexpr std::uint64_t kNewFileBytes = 1_MiB;
 
-// With what may stay empty in its pages.
-std::uint64_t room_for(const RecordKey& key, const Found& found) {
-  const std::uint64_t bytes = key.key.size() + found.value.size() + 48;
-  return bytes + std::min<std::uint64_t>(bytes / 2, kPageBytes) + bytes / 256;
-}
-
-KeyspaceNumber keyspace_of_row(const RecordKey& key) {
+KeyspaceNumber keyspace_of_row(const KeyView& key) {
   const auto hint = hint_key_of(key);
   return hint ? hint->record.keyspace : key.keyspace;
 }
 
-LockResult lock_closed(const ClosedDirectory& directory, const DataFiles& files, bool writes) {
-  if (!directory.settings.real_directory) return std::unique_ptr<DirectoryLock>();
+LockResult lock_closed(const DataFiles& files, bool writes) {
+  if (!files.settings().real_directory) return std::unique_ptr<DirectoryLock>();
   const std::string path = files.path(files.current());
   std::error_code code;
   const auto status = std::filesystem::symlink_status(path, code);
-  if (code) return invalid(path + ": " + code.message() + ": name the --data-dir of a node");
+  if (code && (code != std::errc::no_such_file_or_directory || files.runs().empty())) {
+    return invalid(path + ": " + code.message() + ": name the --data-dir of a node");
+  }
   // The log of a link lies beside its target.
-  if (!std::filesystem::is_regular_file(status)) {
+  if (!code && !std::filesystem::is_regular_file(status)) {
     return invalid(path + " is no ordinary file: name the directory that holds the file itself");
   }
-  return writes ? DirectoryLock::take(directory.path) : DirectoryLock::share(directory.path);
+  return writes ? DirectoryLock::take(files.directory()) : DirectoryLock::share(files.directory());
 }
 
-Result<FileReport> with_reader(const ClosedDirectory& directory, const DataFiles& files,
-                               const UseReader& use) {
+bool has_no_record(DirectoryParts& all) {
+  if (!all.files.runs().empty()) return false;
+  FileReport report;
+  Uncovered uncovered;
+  for (RangeNumber range = 0; range < kRanges && report.records == 0; ++range) {
+    RangeReader(all, range, report, uncovered).read({}, [](const SalvagedEntry&) {});
+  }
+  return report.records == 0;
+}
+
+// Without the old table's pages, `use` is called only if the rest of parley.db can stay in place.
+Result<FileReport> with_parts(const ClosedDirectory& directory, const DataFiles& files,
+                              PageMap::Tables tables, const UseParts& use) {
   const std::string path = files.path(files.current());
-  PageFile file(path, directory.settings.vfs, directory.progress);
+  PageFile pages(path, directory.settings.vfs, directory.progress);
   NamedBackup::Content backup = NamedBackup::load(files);
-  const Bytes header = file.read(1);
+  const Bytes header = pages.read(1);
   const auto wrong = judge_header(path, header);
   if (wrong && wrong->code != ErrorCode::Damaged) return *wrong;
   if (wrong && backup.format > kSchemaVersion) {
     return Error{ErrorCode::Unsupported, path + ": written by a newer version: start that version"};
   }
-  FileReader reader(file, wrong ? 0 : number_at(header, 60) & kFormatMask, directory.token_of);
-  NamedValues named = reader.named();
-  if (reader.lacks_named()) named.merge(backup.named);
-  if (wrong && named.empty() && reader.read([](const auto&, const auto&) {}).records == 0) {
-    return *wrong;
+  FileReader file(pages, wrong ? 0 : number_at(header, 60) & kFormatMask, tables);
+  RunFinder runs(files, file, directory.progress);
+  DirectoryParts all{directory, files, file, runs, file.named()};
+  // An old copy of parley.db may not know the keyspaces of the runs.
+  const bool is_old_copy = file.is_sound() && runs.is_database_older();
+  if (is_old_copy) all.named.swap(backup.named);
+  if (is_old_copy || file.lacks_named()) all.named.merge(backup.named);
+  if (wrong && all.named.empty() && has_no_record(all)) return *wrong;
+  if (tables == PageMap::Tables::WithoutOld) {
+    if (!file.is_sound() || is_old_copy || file.format() < kFormatOfRuns) {
+      return Error{ErrorCode::Damaged, path + ": damaged, or older than its runs"};
+    }
+    all.reads_old_pages = false;
   }
-  return use(reader, std::move(named));
-}
-
-// `only`: the keyspaces to copy; null: all.
-FileReport write_copy(const DataFiles& files, FileReader& reader, const NamedValues& named,
-                      const std::set<KeyspaceNumber>* only = nullptr) {
-  files.prepare(DataFiles::kNew);
-  const Connection copy = create_without_log(files.path(DataFiles::kNew), files.settings().vfs);
-  TableWriter table(copy, files.settings().summarize);
-  WriterRows rows(copy);
-  copy.exec("BEGIN");
   FileReport report;
-  if (only == nullptr || !only->empty())
-    report = reader.read([&table, only](const RecordKey& key, const Found& found) {
-      if (only != nullptr && !only->contains(keyspace_of_row(key))) return;
-      table.put(key, found.digest, found.value);
-    });
-  for (const auto& [name, value] : named) rows.put_named(name, value);
-  if (reader.commits() > 0) rows.append_journal(reader.commits(), {});
-  copy.exec("COMMIT");
-  report.bytes_after = loaded_number(copy.number("PRAGMA page_count")) * kPageBytes;
-  // So that a start has nothing to write to the file itself.
-  copy.exec("PRAGMA journal_mode=WAL");
+  report.bytes_before = pages.bytes() + runs.file_bytes();
+  if (const Status used = use(all, report); !used) return used.error();
+  report.bad_pages += file.bad_pages();
+  report.bad_rows += file.bad_rows() + (is_old_copy ? 1 : 0);
   return report;
 }
 
-Result<FileReport> copy_if_room(const DataFiles& files, FileReader& reader,
-                                const NamedValues& named, std::uint64_t reserve) {
-  std::uint64_t needed = kNewFileBytes + reserve;
-  reader.read([&](const RecordKey& key, const Found& found) { needed += room_for(key, found); });
-  const std::uint64_t free = files.free_bytes();
+Status write_if_room(const DataFiles& files, std::uint64_t bytes,
+                     const std::function<void()>& write) {
+  const std::uint64_t needed = kNewFileBytes + bytes, free = files.free_bytes();
   try {
-    if (free >= needed) return write_copy(files, reader, named);
+    if (free >= needed) {
+      write();
+      return Done{};
+    }
   } catch (const SqliteError& error) {
-    files.remove(DataFiles::kNew);
     if (!error.disk_full()) throw;
   }
   return Error{ErrorCode::DiskFull,
@@ -103,22 +100,70 @@ Result<FileReport> copy_if_room(const DataFiles& files, FileReader& reader,
                    "; nothing was changed: make room, or move the directory to a larger disk"};
 }
 
-// `write` makes DataFiles::kNew, which gets the name `ready`.
-Result<FileReport> replace_database(const ClosedDirectory& directory, const DataFiles& files,
-                                    const char* ready, const UseReader& write) {
+Error copy_error(const DataFiles& files, const SqliteError& error) {
+  return {error.disk_full() ? ErrorCode::DiskFull
+          : error.corrupt() ? ErrorCode::Damaged
+                            : ErrorCode::Internal,
+          "cannot copy " + files.path(DataFiles::kDatabase) + ": " + error.text +
+              "; nothing was lost by this: check the disk, and try again"};
+}
+
+Result<FileReport> change_directory(const ClosedDirectory& directory, PageMap::Tables tables,
+                                    const UseParts& change) {
+  const DataFiles files(directory.settings, directory.path);
   try {
-    const LockResult lock = lock_closed(directory, files, true);
+    const LockResult lock = lock_closed(files, true);
     if (!lock) return lock.error();
     files.finish_replacement();
-    auto report = with_reader(directory, files, write);
-    if (report) files.rename(DataFiles::kNew, ready);
+    auto report = with_parts(directory, files, tables, [&](auto& all, auto& out) -> Status {
+      try {
+        return change(all, out);
+      } catch (const SqliteError& error) {
+        return copy_error(files, error);
+      }
+    });
     files.finish_replacement();
     return report;
   } catch (const SqliteError& error) {
-    return Error{error.disk_full() ? ErrorCode::DiskFull : ErrorCode::Internal,
-                 "cannot copy " + files.path(DataFiles::kDatabase) + ": " + error.text +
-                     "; nothing was lost by this: check the disk, and try again"};
+    return copy_error(files, error);
   }
+}
+
+// The run counts as damaged even if all its entries can be read, as when an index has rotted.
+void note_bad_run(DirectoryParts& all, const std::optional<RunName>& name) {
+  if (!name) return;
+  for (FoundRun& run : all.runs.parts(name->range).runs) {
+    if (run.name == *name) run.search();
+  }
+}
+
+std::optional<RunName> run_named_in(std::string_view text) {
+  const std::string folder = kRunFolder + std::string("/");
+  for (auto at = text.find(folder); at != text.npos; at = text.find(folder)) {
+    text.remove_prefix(at + folder.size());
+    if (const auto name = RunName::parse(text.substr(0, text.find(".db") + 3))) return name;
+  }
+  return std::nullopt;
+}
+
+// One range after the other, so that room is needed only for one.
+Status salvage_ranges(DirectoryParts& all, FileReport& report, std::uint64_t reserve,
+                      const MarkLoss& mark) {
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    for (const RunName& name : all.runs.parts(range).orphans) all.files.remove(name.path());
+  }
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    RangeParts& parts = all.runs.parts(range);
+    if (parts.is_as_entered && !parts.is_damaged()) continue;
+    DirectoryWriter writer(all, report, {});
+    writer.plan_flush(range);
+    mark(all.named, writer.uncovered());
+    Status written = write_if_room(all.files, writer.needed_bytes() + reserve,
+                                   [&writer] { writer.commit_in_place(); });
+    if (!written) return written;
+    parts = {};  // deleted files keep their room while they are open
+  }
+  return Done{};
 }
 
 }  // namespace
@@ -126,7 +171,7 @@ Result<FileReport> replace_database(const ClosedDirectory& directory, const Data
 bool has_damaged_log(const ClosedDirectory& directory) {
   const DataFiles files(directory.settings, directory.path);
   try {
-    const LockResult lock = lock_closed(directory, files, false);
+    const LockResult lock = lock_closed(files, false);
     return lock &&
            PageFile(files.path(files.current()), directory.settings.vfs, {}).is_log_damaged();
   } catch (const SqliteError&) {
@@ -134,66 +179,129 @@ bool has_damaged_log(const ClosedDirectory& directory) {
   }
 }
 
+std::optional<RangeNumber> damaged_range(const Error& damage) {
+  const auto name = run_named_in(damage.message);
+  return name ? std::optional(name->range) : std::nullopt;
+}
+
 Result<FileReport> read_directory(const ClosedDirectory& directory, const DirectoryVisitor& see) {
   const DataFiles files(directory.settings, directory.path);
-  const auto give = [&see](const RecordKey& key, const Found& found) {
-    const auto hint = hint_key_of(key);
-    if (!hint) return see.record(key, found);
-    const HintShare share = hint_share_of(found.value, found.value.size(), {});
-    const Bytes set = found.value.substr(found.value.size() - share.bytes);
-    see.hint({*hint, set, record_digest(hint->record.key, set), share.created, share.sole});
+  const auto give = [&see](const SalvagedEntry& one) {
+    const RunEntry& entry = one.entry;
+    if (!is_hint_keyspace(entry.key.keyspace)) {
+      see.record(entry.key.copy(), {entry.condition, Bytes(one.value), entry.digest});
+    } else if (const auto hint = hint_key_of(entry.key)) {
+      const HintShare share = hint_share_of(one.value, one.value.size(), {});
+      const Bytes set(one.value.substr(one.value.size() - share.bytes));
+      see.hint({*hint, set, record_digest(hint->record.key, set), share.created, share.sole});
+    }
   };
-  const auto read = [&](FileReader& reader, const NamedValues& named) -> Result<FileReport> {
-    const Status seen = see.named ? see.named(named) : Status(Done{});
-    if (!seen) return seen.error();
-    return reader.read(give);
+  const auto read = [&](DirectoryParts& all, FileReport& report) {
+    Status seen = see.named ? see.named(all.named) : Status(Done{});
+    Uncovered uncovered;
+    for (const bool hints : {true, false}) {
+      for (RangeNumber range = 0; seen && range < kRanges; ++range) {
+        RangeReader(all, range, report, uncovered).read({hints, !hints}, give);
+      }
+    }
+    return seen;
   };
   try {
-    const LockResult lock = lock_closed(directory, files, false);
+    const LockResult lock = lock_closed(files, false);
     if (!lock) return lock.error();
-    return with_reader(directory, files, read);
+    return with_parts(directory, files, PageMap::Tables::All, read);
   } catch (const SqliteError& error) {
     return open_error(files.path(DataFiles::kDatabase), error);
   }
 }
 
 Result<FileReport> compact_directory(const ClosedDirectory& directory) {
-  const DataFiles files(directory.settings, directory.path);
-  const auto write = [&](FileReader& reader, const NamedValues& named) -> Result<FileReport> {
-    auto report = copy_if_room(files, reader, named, 0);
-    if (!report || (!report->has_forgotten() && report->damaged == 0)) return report;
-    return Error{ErrorCode::Damaged,
-                 files.path(DataFiles::kDatabase) +
-                     " is damaged; nothing was changed: start the node, which keeps what is "
-                     "readable when it meets the damage; if it never does, replace its disk by an "
-                     "empty one"};
+  const auto compact = [](DirectoryParts& all, FileReport& report) -> Status {
+    DirectoryWriter writer(all, report, {});
+    for (RangeNumber range = 0; range < kRanges; ++range) writer.plan_rewrite(range);
+    if (!all.file.is_sound() || report.has_forgotten() || report.damaged > 0 ||
+        !writer.uncovered().is_empty()) {
+      return Error{
+          ErrorCode::Damaged,
+          all.files.directory() +
+              " is damaged; nothing was changed: start the node, which keeps what is "
+              "readable when it meets the damage; if it never does, replace its disk by an "
+              "empty one"};
+    }
+    return write_if_room(all.files, writer.needed_bytes(),
+                         [&writer] { writer.replace_database(DataFiles::kCompacted); });
   };
-  return replace_database(directory, files, DataFiles::kCompacted, write);
+  return change_directory(directory, PageMap::Tables::All, compact);
 }
 
-Result<FileReport> salvage_directory(const ClosedDirectory& directory, std::uint64_t reserve,
-                                     const std::function<void(NamedValues&, bool)>& mark) {
-  const DataFiles files(directory.settings, directory.path);
-  const auto write = [&](FileReader& reader, NamedValues named) {
-    mark(named, reader.may_have_old_rows());
-    auto report = copy_if_room(files, reader, named, reserve);
-    if (report) report->set_aside = files.path(files.aside());
-    return report;
+Result<FileReport> salvage_directory(const ClosedDirectory& directory, const Error& damage,
+                                     std::uint64_t reserve, const MarkLoss& mark) {
+  const auto bad_run = run_named_in(damage.message);
+  const auto in_place = [&](DirectoryParts& all, FileReport& report) {
+    note_bad_run(all, bad_run);
+    return salvage_ranges(all, report, reserve, mark);
   };
-  return replace_database(directory, files, DataFiles::kSalvaged, write);
+  if (bad_run) {
+    auto report = change_directory(directory, PageMap::Tables::WithoutOld, in_place);
+    if (report || report.error().code != ErrorCode::Damaged) return report;
+  }
+  const auto replace = [&](DirectoryParts& all, FileReport& report) {
+    note_bad_run(all, bad_run);
+    DirectoryWriter writer(all, report, {});
+    for (RangeNumber range = 0; range < kRanges; ++range) writer.plan_flush(range);
+    mark(all.named, writer.uncovered());
+    if (all.files.exists(DataFiles::kDatabase))
+      report.set_aside = all.files.path(all.files.aside());
+    return write_if_room(all.files, writer.needed_bytes() + reserve,
+                         [&writer] { writer.replace_database(DataFiles::kSalvaged); });
+  };
+  return change_directory(directory, PageMap::Tables::All, replace);
 }
 
 Result<FileReport> empty_directory(const ClosedDirectory& directory,
                                    const std::set<KeyspaceNumber>& kept,
                                    const std::function<void(NamedValues&)>& change) {
-  const DataFiles files(directory.settings, directory.path);
-  const auto write = [&](FileReader& reader, NamedValues named) {
-    change(named);
-    FileReport report = write_copy(files, reader, named, &kept);
-    report.set_aside = files.path(files.purged_folder());
-    return report;
+  const auto is_kept = [&kept](const SalvagedEntry& one) {
+    return kept.contains(keyspace_of_row(one.entry.key));
   };
-  return replace_database(directory, files, DataFiles::kEmptied, write);
+  const auto empty = [&](DirectoryParts& all, FileReport& report) -> Status {
+    DirectoryWriter writer(all, report, {{.only = &kept}, is_kept});
+    for (RangeNumber range = 0; !kept.empty() && range < kRanges; ++range)
+      writer.plan_rewrite(range);
+    change(all.named);
+    report.set_aside = all.files.path(all.files.purged_folder());
+    writer.replace_database(DataFiles::kEmptied);
+    return Done{};
+  };
+  return change_directory(directory, PageMap::Tables::All, empty);
+}
+
+Result<FileReport> set_uncovered_aside(const ClosedDirectory& directory, const Uncovered& uncovered,
+                                       const std::set<KeyspaceNumber>& kept,
+                                       const std::function<void(NamedValues&)>& change) {
+  const auto leaves = [&](const SalvagedEntry& one) {
+    const KeyView& key = one.entry.key;
+    return (one.is_uncovered || uncovered.contains(key.token)) &&
+           !kept.contains(keyspace_of_row(key));
+  };
+  const auto divide = [&](DirectoryParts& all, FileReport& report) {
+    FileReport counted_twice;
+    DirectoryWriter aside(all, counted_twice, {{}, leaves});
+    DirectoryWriter rest(all, report, {{}, std::not_fn(leaves)});
+    for (RangeNumber range = 0; range < kRanges; ++range) {
+      if (!uncovered.touches(range)) continue;
+      aside.plan_rewrite(range);
+      rest.plan_rewrite(range);
+    }
+    return write_if_room(all.files, aside.needed_bytes() + rest.needed_bytes(), [&] {
+      const std::string folder = all.files.new_purged_folder();
+      aside.write_folder(folder);
+      change(all.named);
+      rest.commit_in_place();
+      report.set_aside = all.files.path(folder);
+    });
+  };
+  return change_directory(directory, PageMap::Tables::WithoutOld, divide);
 }
 
 }  // namespace parley::storage

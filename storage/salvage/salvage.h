@@ -1,8 +1,9 @@
-// What can be done with a data directory that no store has open: read it, copy it into a smaller
-// file, or keep what is readable of a damaged one (docs/internals/storage.md). All calls block.
+// What can be done with a data directory that no store has open: read it, copy it into smaller
+// files, or keep what is readable of damaged ones (docs/internals/repair.md#damaged-files). They
+// read every format and write the present one. All calls block.
 //
 // Errors of each: InvalidArgument (no data directory, not permitted, in use), Unsupported (a newer
-// format), Damaged (nothing of the file can be read). Of those that write: DiskFull, which names
+// format), Damaged (nothing of it can be read). Of those that write: DiskFull, which names
 // the bytes that are needed. Nothing is changed then.
 #pragma once
 
@@ -11,6 +12,7 @@
 #include <set>
 #include <string>
 
+#include "storage/salvage/uncovered.h"
 #include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::storage {
@@ -29,6 +31,7 @@ struct FileReport {
   std::uint64_t records = 0, hints = 0;       // that are sound
   std::uint64_t damaged = 0;                  // records and hints of which only the key is left
   std::uint64_t bad_pages = 0, bad_rows = 0;  // nobody knows which keys these held
+  std::uint64_t uncovered = 0;                // records and hints under lost parts of runs
   std::uint64_t bytes_before = 0, bytes_after = 0;
   std::string set_aside;  // the path of the old file or its folder, if that is kept
 
@@ -45,23 +48,33 @@ struct DirectoryVisitor {
 // word. Any other trouble is left to the store.
 bool has_damaged_log(const ClosedDirectory& directory);
 
+// The range of the run that a store's error names; nullopt: it is about parley.db.
+std::optional<RangeNumber> damaged_range(const Error& damage);
+
 // Changes nothing in the directory.
 Result<FileReport> read_directory(const ClosedDirectory& directory, const DirectoryVisitor& see);
 
-// Replaces the database by a copy in the present format, without free pages. Damaged, if the copy
-// would have forgotten something.
+// Replaces all files by a copy with one run for each range. Damaged, if the copy would have
+// forgotten something.
 Result<FileReport> compact_directory(const ClosedDirectory& directory);
 
-// Replaces the database by a copy of what is readable, and keeps the old one under another name.
-// `reserve` bytes have to stay free. `mark` notes in the copy's named values that it has forgotten.
-Result<FileReport> salvage_directory(
-    const ClosedDirectory& directory, std::uint64_t reserve,
-    const std::function<void(NamedValues&, bool may_have_old_rows)>& mark);
+// It notes in the named values that the directory has forgotten something. Called once or more.
+using MarkLoss = std::function<void(NamedValues&, const Uncovered&)>;
 
-// Replaces the database by one with only its named values, as `change` leaves them, and the records
-// and hints of the keyspaces `kept`. The old one goes into a folder, which read_directory() takes.
+// Mends what a store has reported as `damage`, and whatever else keeps it from opening. For a run,
+// it rewrites that run's range. For parley.db, it writes a new one that has the same runs. The bad
+// files are kept under other names. `reserve` bytes have to stay free.
+Result<FileReport> salvage_directory(const ClosedDirectory& directory, const Error& damage,
+                                     std::uint64_t reserve, const MarkLoss& mark);
+
+// Leaves only the named values, as `change` leaves them, and the records and hints of the keyspaces
+// `kept`. The old files go into a folder, which read_directory() takes.
 Result<FileReport> empty_directory(const ClosedDirectory& directory,
                                    const std::set<KeyspaceNumber>& kept,
                                    const std::function<void(NamedValues&)>& change);
+// The same for these tokens alone, of which it reads only the ranges. Damaged: parley.db is.
+Result<FileReport> set_uncovered_aside(const ClosedDirectory& directory, const Uncovered& uncovered,
+                                       const std::set<KeyspaceNumber>& kept,
+                                       const std::function<void(NamedValues&)>& change);
 
 }  // namespace parley::storage

@@ -118,8 +118,9 @@ void choose_own_secret(DaemonConfig& config) {
   if (!node.secret_file.empty() || node.insecure || is_loopback_address(node.listen)) return;
   std::error_code unknown;
   const std::string file = node.data_dir + "/secret";
-  const bool founds =
-      node.seeds.empty() && !std::filesystem::exists(node.data_dir + "/parley.db", unknown);
+  const bool founds = node.seeds.empty() &&
+                      !std::filesystem::exists(node.data_dir + "/parley.db", unknown) &&
+                      !std::filesystem::exists(node.data_dir + "/runs", unknown);
   config.has_own_secret = founds || std::filesystem::exists(file, unknown);
   if (config.has_own_secret) node.secret_file = file;
 }

@@ -235,9 +235,8 @@ std::unique_ptr<runtime::SocketCalls> socket_calls(const api::NodeConfig& node, 
 
 // Bad pages that the node met while it ran.
 struct Damage {
-  static constexpr int kMaxTimes = 3;  // then the disk is not worth another copy
   std::optional<Error> unsalvaged;
-  int times = 0;
+  std::map<std::optional<storage::RangeNumber>, std::size_t> times;
 };
 
 api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const Logger& log) {
@@ -245,7 +244,8 @@ api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const
   start.settings.copies_named = true;
   start.damage = damage.unsalvaged;
   start.fatal = [&damage, &events, log](const Error& error) {
-    if (error.code != ErrorCode::Damaged || ++damage.times > Damage::kMaxTimes) {
+    if (error.code != ErrorCode::Damaged ||
+        ++damage.times[storage::damaged_range(error)] > api::kMaxSalvages) {
       end_with_failed_store(log, error);
     }
     damage.unsalvaged = error;

@@ -71,7 +71,7 @@ TEST_CASE("keyspaces: equal keys stay apart (flushes, restarts and a salvage)", 
     if (step % 300 != 0) continue;
     test.store.close();
     const ClosedDirectory closed{test.store.directory(), test.store.settings(), hashed};
-    if (step == 600) REQUIRE(salvage_directory(closed, 0, [](NamedValues&, bool) {}).ok());
+    if (step == 600) REQUIRE(salvage_directory(closed, {}, 0, [](auto&, const auto&) {}).ok());
     test.store.open();
     check_reopened(test, records);
   }

@@ -10,6 +10,7 @@
 #include "base/glob.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/records/record_codec.h"
+#include "replication/expiry/due_times.h"
 #include "replication/version/expiry.h"
 #include "replication/version/summary.h"
 #include "ring/ring.h"
@@ -67,6 +68,7 @@ void tell_of_nameless(const std::set<storage::KeyspaceNumber>& numbers) {
 storage::ClosedDirectory closed_directory(const std::string& path) {
   storage::ClosedDirectory directory{path, {}, ring::token_of};
   directory.settings.summarize = replication::summary_of;
+  directory.settings.due_times = replication::due_times_of;
   return directory;
 }
 

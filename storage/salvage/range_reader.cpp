@@ -1,0 +1,262 @@
+#include "storage/salvage/range_reader.h"
+
+#include <utility>
+
+#include "storage/hints/hint_record.h"
+#include "storage/old_table/old_table.h"
+
+namespace parley::storage {
+namespace {
+
+constexpr std::size_t kWorkBetweenReports = 2_MiB;
+
+// The entries of the commits from `first` to `last`.
+class ClosedJournalCursor final : public EntrySource {
+ public:
+  ClosedJournalCursor(const FileReader::Journal& journal, std::uint64_t first, std::uint64_t last)
+      : next_(journal.begin()), end_(journal.end()), first_(first), last_(last) {}
+
+  const RunEntry* next() override {
+    while (next_ != end_) {
+      const auto& [key, one] = *next_++;
+      if (one.commit < first_ || one.commit > last_) continue;
+      found_ = &one.found;
+      entry_ = {key, one.digest != 0 ? Condition::Sound : one.found.condition, one.digest};
+      return &entry_;
+    }
+    return nullptr;
+  }
+  std::optional<ByteView> value(Detail) override {
+    if (found_->condition != Condition::Sound) return std::nullopt;
+    return found_->value;
+  }
+
+ private:
+  FileReader::Journal::const_iterator next_;
+  const FileReader::Journal::const_iterator end_;
+  const std::uint64_t first_, last_;
+  const Found* found_ = nullptr;
+  RunEntry entry_;
+};
+
+// It reads a run as a store does until it meets damage, and then goes on with the remains.
+class FoundRunCursor final : public EntrySource {
+ public:
+  FoundRunCursor(FoundRun& found, const WantedKeyspaces& wanted) : found_(found) {
+    if (found_.is_bad()) return;
+    for (const auto& [keyspace, counts] : found_.run->head().keyspaces) {
+      if (wanted.contains(keyspace)) keyspaces_.insert(keyspace);
+    }
+  }
+
+  const RunEntry* next() override {
+    const RunEntry* entry = nullptr;
+    if (!found_.is_bad() && reads_without_damage([&] { entry = next_sound(); })) return entry;
+    if (found_.folder == nullptr) return nullptr;
+    if (!std::exchange(is_in_remains_, true)) {
+      found_.search();
+      source_ = found_.remains->cursor();
+    }
+    do entry = source_->next();
+    while (entry != nullptr && entry->key <= KeyView(last_));
+    return entry;
+  }
+  std::optional<ByteView> value(Detail detail) override {
+    std::optional<ByteView> out;
+    reads_without_damage([&] { out = source_->value(detail); });
+    return out;
+  }
+
+ private:
+  const RunEntry* next_sound() {
+    for (;; keyspaces_.erase(keyspaces_.begin())) {
+      if (const RunEntry* entry = source_ ? source_->next() : nullptr) {
+        last_.keyspace = entry->key.keyspace;
+        last_.token = entry->key.token;
+        last_.key = entry->key.key;
+        return entry;
+      }
+      if (keyspaces_.empty()) return nullptr;
+      const RangeNumber range = found_.name.range;
+      source_ = run_cursor(
+          found_.run,
+          KeyInterval::of_tokens(*keyspaces_.begin(), first_token_of(range), last_token_of(range)));
+    }
+  }
+
+  FoundRun& found_;
+  std::set<KeyspaceNumber> keyspaces_;  // that are yet to be begun
+  SourcePtr source_;
+  RecordKey last_{0, 0, {}};  // before the damage
+  bool is_in_remains_ = false;
+};
+
+}  // namespace
+
+bool WantedKeyspaces::contains(KeyspaceNumber keyspace) const {
+  if (is_hint_keyspace(keyspace)) return hints;
+  return records && (only == nullptr || only->contains(keyspace));
+}
+
+RangeReader::RangeReader(DirectoryParts& all, RangeNumber range, FileReport& report,
+                         Uncovered& uncovered)
+    : all_(all),
+      range_(range),
+      parts_(all.runs.parts(range)),
+      report_(report),
+      uncovered_(uncovered) {
+  if (parts_.is_uncovered) uncovered_.add_range(range);
+}
+
+// A run that was not entered may be torn, so the journal counts over it too, as far as nothing is
+// missing between the two.
+SourcePtr RangeReader::journal(bool of_unknown_commits) const {
+  constexpr std::uint64_t kUnknown = FileReader::kUnknownCommit;
+  const FileReader& file = all_.file;
+  const FileReader::Journal& entries = file.journal(range_);
+  if (of_unknown_commits) return std::make_unique<ClosedJournalCursor>(entries, kUnknown, kUnknown);
+  std::uint64_t first = parts_.last_commit + 1;
+  if (parts_.last_commit <= file.commits()) first = std::min(first, file.whole_from());
+  return std::make_unique<ClosedJournalCursor>(entries, std::max(first, kUnknown + 1), UINT64_MAX);
+}
+
+// From new to old. An entry of unknown age counts only if its key has no other version.
+std::vector<RangeReader::Layer> RangeReader::layers(const WantedKeyspaces& wanted) {
+  std::vector<Layer> out;
+  out.push_back({journal(false)});
+  for (FoundRun& run : parts_.runs) {
+    out.push_back({std::make_unique<FoundRunCursor>(run, wanted), &run});
+  }
+  if (parts_.old_rows == OldRows::Needed && !all_.reads_old_pages) {
+    const DataFiles& files = all_.files;
+    const auto table = OldTable::open(files.path(DataFiles::kDatabase), files.settings().vfs);
+    if (!table) throw SqliteError{SQLITE_CORRUPT, "the old table is missing"};
+    out.push_back({table->range(range_)->cursor()});
+  } else if (parts_.old_rows == OldRows::Needed) {
+    if (wanted.records) out.push_back({all_.file.old_pages().cursor(range_, false)});
+    if (wanted.hints) out.push_back({all_.file.old_pages().cursor(range_, true)});
+  }
+  out.push_back({journal(true)});
+  for (Layer& layer : out) layer.entry = layer.source->next();
+  return out;
+}
+
+void RangeReader::read(const WantedKeyspaces& wanted,
+                       const std::function<void(const SalvagedEntry&)>& see) {
+  std::vector<Layer> all = layers(wanted);
+  const auto is_before = [](const Layer& a, const Layer& b) {
+    return a.entry != nullptr && (b.entry == nullptr || a.entry->key < b.entry->key);
+  };
+  for (;;) {
+    const auto first = std::ranges::min_element(all, is_before);
+    if (first->entry == nullptr) break;
+    const KeyView key = first->entry->key;
+    count_work(key.key.size() + first->entry->value_bytes);
+    if (wanted.contains(key.keyspace)) {
+      if (const auto one = newest(all, static_cast<std::size_t>(first - all.begin()))) see(*one);
+    }
+    for (Layer& older : std::span(first + 1, all.end())) {
+      if (older.entry != nullptr && older.entry->key == key) older.entry = older.source->next();
+    }
+    first->entry = first->source->next();
+  }
+  if (!wanted.records) return;
+  if (parts_.has_gap) ++report_.bad_pages;
+  for (const FoundRun& run : parts_.runs) {
+    if (run.is_bad()) report_.bad_pages += run.remains ? run.remains->lost().size() : 1;
+  }
+}
+
+std::optional<SalvagedEntry> RangeReader::newest(std::span<Layer> layers, std::size_t first) {
+  const RunEntry& entry = *layers[first].entry;
+  const KeyView& key = entry.key;
+  SalvagedEntry out{{key, Condition::Damaged}};
+  out.is_from_run = layers[first].run != nullptr;
+  if (!out.is_from_run && !check_key(key, first == 0)) return std::nullopt;
+  if (entry.condition == Condition::Missing) return std::nullopt;
+  // A value that has rotted may be sound in an older layer.
+  for (Layer& layer : layers.subspan(first)) {
+    if (entry.condition != Condition::Sound) break;
+    if (!layer.entry || layer.entry->digest != entry.digest || layer.entry->key != key) continue;
+    const auto value = layer.source->value(Detail::Value);
+    if (!value) continue;
+    out.entry = {key, Condition::Sound, entry.digest};
+    out.value = *value;
+    break;
+  }
+  const bool is_hint = is_hint_keyspace(key.keyspace), is_sound = out.entry.digest != 0;
+  ++(!is_sound ? report_.damaged : is_hint ? report_.hints : report_.records);
+  if (is_hint && !is_sound) return std::nullopt;
+  out.is_uncovered = std::ranges::any_of(layers.first(first), [&key](const Layer& newer) {
+    return newer.run != nullptr && newer.run->may_have_lost(key);
+  });
+  if (out.is_uncovered) {
+    ++report_.uncovered;
+    uncovered_.add(key.token);
+  }
+  return out;
+}
+
+std::optional<std::vector<SalvagedEntry>> RangeReader::read_journal() {
+  if (parts_.is_damaged() || parts_.old_rows == OldRows::Needed) return std::nullopt;
+  std::vector<RunPtr> runs;
+  for (const FoundRun& found : parts_.runs) runs.push_back(found.run);
+  std::vector<SalvagedEntry> out;
+  const FileReport before = report_;
+  const bool is_read = reads_without_damage([&] {
+    for (const bool is_age_known : {true, false}) {
+      const SourcePtr source = journal(!is_age_known);
+      while (const RunEntry* entry = source->next()) {
+        const auto one = over_runs(runs, *entry, source->value(Detail::Value), is_age_known);
+        if (one) out.push_back(*one);
+      }
+    }
+  });
+  if (!is_read) {
+    report_ = before;
+    return std::nullopt;
+  }
+  std::ranges::sort(out, {}, [](const SalvagedEntry& one) { return one.entry.key; });
+  return out;
+}
+
+// nullopt: the entry changes nothing.
+std::optional<SalvagedEntry> RangeReader::over_runs(std::span<const RunPtr> runs,
+                                                    const RunEntry& entry,
+                                                    std::optional<ByteView> value,
+                                                    bool is_age_known) {
+  const KeyView& key = entry.key;
+  if (!check_key(key, true)) return std::nullopt;
+  const RunLookup older = get_newest(runs, key);
+  count_work(kRunPageBytes + older.value_bytes);
+  if (!is_age_known && older.outcome != RunLookup::Outcome::Absent) return std::nullopt;
+  if (older.found.condition == entry.condition && older.digest == entry.digest) return std::nullopt;
+  SalvagedEntry out{entry, value.value_or(ByteView())};
+  if (entry.condition != Condition::Missing && !value) {
+    ++report_.damaged;
+    out.entry = {key, is_hint_keyspace(key.keyspace) ? Condition::Missing : Condition::Damaged};
+  }
+  out.entry.replaced = older.digest;
+  out.entry.replaced_bytes = older.value_bytes;
+  return out;
+}
+
+// Outside of runs, a key that has rotted shows by not fitting its token.
+bool RangeReader::check_key(const KeyView& key, bool may_hide_others) {
+  const auto hint = hint_key_of(key);
+  const bool is_key = hint || (!is_hint_keyspace(key.keyspace) && !key.key.empty());
+  if (is_key && all_.directory.token_of(hint ? hint->record.key : key.key) == key.token)
+    return true;
+  ++report_.bad_rows;
+  if (may_hide_others) uncovered_.add(key.token);
+  return false;
+}
+
+void RangeReader::count_work(std::size_t bytes) {
+  work_ += bytes;
+  if (work_ < kWorkBetweenReports) return;
+  work_ = 0;
+  if (all_.directory.progress) all_.directory.progress();
+}
+
+}  // namespace parley::storage

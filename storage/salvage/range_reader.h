@@ -1,0 +1,68 @@
+// The records of one range of a closed directory, from what is left of its journal, its runs and
+// the old table. Unlike a store, it goes on where keys cannot be read, and says which records that
+// has uncovered. Throws SqliteError.
+#pragma once
+
+#include "storage/salvage/run_finder.h"
+
+namespace parley::storage {
+
+struct SalvagedEntry {
+  RunEntry entry;
+  ByteView value = {};
+  bool is_uncovered = false, is_from_run = false;
+};
+
+struct WantedKeyspaces {
+  bool hints = true, records = true;
+  const std::set<KeyspaceNumber>* only = nullptr;  // of records
+
+  bool contains(KeyspaceNumber keyspace) const;
+};
+
+// What the ranges of a directory share.
+struct DirectoryParts {
+  const ClosedDirectory& directory;
+  const DataFiles& files;
+  FileReader& file;
+  RunFinder& runs;
+  NamedValues named;
+  bool reads_old_pages = true;  // false: SQLite reads the old table, only where it is needed
+};
+
+class RangeReader {
+ public:
+  // What it meets is added to `report` and `uncovered`.
+  RangeReader(DirectoryParts& all, RangeNumber range, FileReport& report, Uncovered& uncovered);
+
+  // Each key once, in order, in its newest version. A damaged record is given as a damage mark if
+  // its key is known, and a damaged hint is not given.
+  void read(const WantedKeyspaces& wanted, const std::function<void(const SalvagedEntry&)>& see);
+  // The journal as a run to lay over the others. What its entries replace is looked up, since the
+  // entries before them may be lost. nullopt: the runs are damaged, or need the old table.
+  std::optional<std::vector<SalvagedEntry>> read_journal();
+
+ private:
+  struct Layer {
+    SourcePtr source;
+    const FoundRun* run = nullptr;
+    const RunEntry* entry = nullptr;
+  };
+
+  std::vector<Layer> layers(const WantedKeyspaces& wanted);
+  SourcePtr journal(bool of_unknown_commits) const;
+  std::optional<SalvagedEntry> newest(std::span<Layer> layers, std::size_t first);
+  std::optional<SalvagedEntry> over_runs(std::span<const RunPtr> runs, const RunEntry& entry,
+                                         std::optional<ByteView> value, bool is_age_known);
+  bool check_key(const KeyView& key, bool may_hide_others);
+  void count_work(std::size_t bytes);
+
+  DirectoryParts& all_;
+  const RangeNumber range_;
+  RangeParts& parts_;
+  FileReport& report_;
+  Uncovered& uncovered_;
+  std::size_t work_ = 0;
+};
+
+}  // namespace parley::storage

@@ -1,0 +1,82 @@
+// Which files make up each range of a closed directory. Throws SqliteError.
+//
+// As a rule the manifest says so, and only heads are read. Where its row is lost or may be out of
+// date, the labels of the files do: each run begins at the commit behind the last one of the run
+// under it, and the output of a compaction stands for its inputs once it has proved to be whole.
+#pragma once
+
+#include "storage/run/run_remains.h"
+#include "storage/salvage/data_files.h"
+#include "storage/salvage/file_reader.h"
+
+namespace parley::storage {
+
+struct FoundRun {
+  RunName name;
+  RunFiles* folder = nullptr;  // nullptr: the file is missing, or is not the one that was entered
+  bool is_entered = false;
+  RunPtr run = nullptr;                           // nullptr: its head cannot be read
+  std::shared_ptr<RunRemains> remains = nullptr;  // once damage was met
+
+  bool is_bad() const { return run == nullptr || remains != nullptr; }
+  // It reads the whole file, once.
+  void search();
+  std::optional<RunLabel> label() const;
+  // Whether an entry of this key may be among those that are known to be lost.
+  bool may_have_lost(const KeyView& key) const;
+};
+
+struct RangeParts {
+  std::vector<FoundRun> runs;    // from new to old
+  std::vector<RunName> orphans;  // what a start would delete
+  OldRows old_rows = OldRows::Gone;
+  std::uint64_t last_commit = 0;  // of the runs
+  bool is_as_entered = true;
+  bool has_gap = false;       // the runs do not fit together
+  bool is_uncovered = false;  // any of its records may be
+
+  bool is_damaged() const { return has_gap || std::ranges::any_of(runs, &FoundRun::is_bad); }
+};
+
+class RunFinder {
+ public:
+  RunFinder(const DataFiles& files, FileReader& file, std::function<void()> progress);
+
+  RangeParts& parts(RangeNumber range) { return ranges_[range]; }
+  // The runs have commits of which parley.db knows nothing.
+  bool is_database_older() const { return commits_ > file_.commits(); }
+  std::uint64_t commits() const { return commits_; }
+  std::uint64_t file_bytes() const { return file_bytes_; }
+
+  RunFiles& staged() { return staged_; }
+  RunName new_name(RangeNumber range) { return {range, next_id_++}; }
+  std::uint64_t next_id() const { return next_id_; }
+
+ private:
+  FoundRun open(const RunName& name, const RunInfo* entered);
+  void choose(RangeNumber range, std::vector<FoundRun> others);
+  void order_by_labels(RangeNumber range);
+  bool is_whole(const FoundRun& found) const;
+
+  FileReader& file_;
+  const std::function<void()> progress_;
+  // A power cut may have left an entered run in any of them.
+  RunFiles live_, staged_, damaged_;
+  std::map<RunName, RunFiles*> folder_of_;
+  std::array<RangeParts, kRanges> ranges_;
+  std::uint64_t commits_, next_id_ = 1, file_bytes_ = 0;
+};
+
+// False: `read` met damage. Other errors say nothing about the data, and are thrown.
+template <typename Read>
+bool reads_without_damage(const Read& read) {
+  try {
+    read();
+    return true;
+  } catch (const SqliteError& error) {
+    if (!error.corrupt()) throw;
+    return false;
+  }
+}
+
+}  // namespace parley::storage
