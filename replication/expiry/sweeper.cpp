@@ -10,27 +10,38 @@
 namespace parley::replication {
 namespace {
 
-constexpr const char* kSweepMark = "has_expiry";
+// Releases before the runs wrote it once they had held a value that expires.
+constexpr const char* kOldExpiryMark = "has_expiry";
 constexpr Duration kSweepIdlePause = 1s, kSweepBusyPause = 2ms, kMaxSweepBurst = 5ms;
-constexpr std::size_t kMinSweepPage = 4, kMaxSweepPage = 128, kMaxSweepPageBytes = 256_KiB;
+constexpr std::size_t kMinSweepPage = 4, kMaxSweepPage = 128;
 constexpr std::size_t kMaxSweepUpdates = 256, kLargeRecordWeight = 16;
 
-// Listing about 8 KiB of records that are not due costs less than beginning another range.
-std::size_t max_slot_gap(const storage::Store& store) {
-  return std::min<std::uint64_t>(256, kSlotCount * 8_KiB / (store.bytes_on_disk() + 1));
+using storage::DueTimes;
+
+storage::DueIndex& due_index_of(storage::Store& store) {
+  PARLEY_CHECK(store.due_index() != nullptr);
+  return *store.due_index();
 }
 
 }  // namespace
 
 Sweeper::Sweeper(const ReplicationWorld& world)
     : world_(world),
-      unseen_since_(world.store.holds_data() ? world.loop.wall() : kNeverPurged),
-      is_marked_(world.store.named(kSweepMark).has_value()),
+      index_(due_index_of(world.store)),
+      started_(world.loop.wall()),
+      retried_{index_.latest_retry()},
+      has_expiry_(index_.has_unknown_times() && world.store.named(kOldExpiryMark)),
       expired_(world.metrics, "expired_values_total",
                "Expired values whose bytes this node has dropped."),
       purged_(world.metrics, "purged_records_total", "Tombstones that this node has erased."),
       timer_(world.loop) {
-  if (is_marked_) begin_expiring();
+  if (has_expiry() || index_.has_unknown_times()) start();
+}
+
+// A crash may have lost the old mark. Such values show when their range is migrated.
+bool Sweeper::has_expiry() {
+  has_expiry_ = has_expiry_ || index_.earliest(&DueTimes::expiry) != DueTimes::kNever;
+  return has_expiry_;
 }
 
 void Sweeper::start() {
@@ -52,7 +63,7 @@ bool Sweeper::has_feed(std::optional<storage::KeyspaceNumber> keyspace) const {
 }
 
 bool Sweeper::drop_for_feeds(WallTime mark) {
-  if (!has_expiry_ || !has_feed(std::nullopt)) return true;
+  if (!has_expiry() || !has_feed(std::nullopt)) return true;
   if (drop_to_ < mark) {
     drop_to_ = mark;
     if (timer_.pending()) step_after(kSweepBusyPause);
@@ -61,60 +72,27 @@ bool Sweeper::drop_for_feeds(WallTime mark) {
 }
 
 WallTime Sweeper::oldest_tombstone() const {
-  const WallTime oldest = tombstones_.earliest(unseen_since_);
+  WallTime oldest{index_.earliest(&DueTimes::purge)};
+  if (index_.has_unknown_times()) oldest = std::min(oldest, started_);
   return retried_ > purge_numbers().horizon ? std::min(oldest, retried_) : oldest;
 }
 
-void Sweeper::mark_store() {
-  if (!has_expiry_ || std::exchange(is_marked_, true)) return;
-  world_.store.put_named(kSweepMark, "1",
-                         alive_.guard([this](const Status& kept) { is_marked_ = kept.ok(); }));
-}
-
-void Sweeper::stored(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
+void Sweeper::stored(const DueTimes& times) {
   // The earliest time there is has passed by every clock.
-  if (times.expires > WallTime{1} &&
-      times.expires.millis <= world_.loop.wall().millis - to_millis(world_.options.expiry_grace()))
+  if (times.expiry > 1 && times.expiry != DueTimes::kNever &&
+      times.expiry <= world_.loop.wall().millis - to_millis(world_.options.expiry_grace()))
     overdue_at_ = world_.loop.now();
-  schedule(keyspace, token, times);
+  note(times);
 }
 
-void Sweeper::schedule(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
-  const DueKeyspaces::Range slot{keyspace, {slot_of(token), slot_of(token)}};
-  if (times.purge != kNeverPurged) {
-    lower(tombstones_, slot, {times.purge.millis / 1000 * 1000});
-    has_missed_ = has_missed_ || times.purge <= purge_numbers().horizon;
-  }
-  if (const WallTime horizon = purge_numbers().horizon; times.retried > horizon)
-    retried_ = retried_ > horizon ? std::min(retried_, times.retried) : times.retried;
-  if (times.expires == kNoExpiry) return;
-  lower(expiring_, slot, times.expires);
-  if (!has_expiry_) begin_expiring();
-}
-
-// Also the first value has everything swept, since a crash may have lost an earlier mark.
-void Sweeper::begin_expiring() {
-  has_expiry_ = has_unseen_expiry_ = true;
-  mark_store();
+void Sweeper::note(const DueTimes& times) {
+  const WallTime horizon = purge_numbers().horizon, retried{times.retry};
+  has_missed_ = has_missed_ || times.purge <= horizon.millis;
+  if (times.retry != DueTimes::kNever && retried > horizon)
+    retried_ = retried_ > horizon ? std::min(retried_, retried) : retried;
+  if (times.expiry == DueTimes::kNever) return;
+  has_expiry_ = true;
   start();
-}
-
-void Sweeper::lower(DueKeyspaces& due, const DueKeyspaces::Range& range, WallTime time) {
-  if (!due.contains(range.keyspace)) forget_erased();  // no step runs before the first purge
-  due.lower(range, time);
-}
-
-void Sweeper::lower_all(DueKeyspaces& due) {
-  for (const auto keyspace : world_.store.inventory().with_records) due.lower_all(keyspace);
-}
-
-// Their records are erased as a whole (repair/cleanup/keyspace_eraser.h).
-void Sweeper::forget_erased() {
-  const auto view = world_.view();
-  if (view == nullptr) return;
-  const auto is_gone = [&view](storage::KeyspaceNumber one) { return is_erased(*view, one); };
-  expiring_.forget_if(is_gone);
-  tombstones_.forget_if(is_gone);
 }
 
 // What had expired by then may be dropped. It was due when the members confirmed the time, so
@@ -132,128 +110,129 @@ void Sweeper::step_after(Duration pause) {
 }
 
 void Sweeper::step() {
-  mark_store();
+  if (!search_) return begin_search();
   if (updates_in_flight_ > kMaxSweepUpdates / 2) return step_after(kSweepBusyPause);
-  const auto view = world_.view();
-  if (view != nullptr && is_erased(*view, after_.keyspace)) last_slot_.reset();
-  if (last_slot_) return list();
-  if (std::exchange(has_unseen_expiry_, false)) lower_all(expiring_);
+  if (search_->visited < search_->page.records.size()) return visit_page();
+  if (search_->page.is_last)
+    return updates_in_flight_ > 0 ? step_after(kSweepBusyPause) : end_search();
+  index_.next_page(page_records(), alive_.guard([this](storage::DuePage page) {
+    search_->page = std::move(page);
+    search_->visited = 0;
+    search_->overdue_at = overdue_at_;
+    visit_page();
+  }));
+}
+
+void Sweeper::begin_search() {
   const WallTime horizon = purge_numbers().horizon;
-  if (!round_ && dropped_to_ == drop_to_ &&
-      (std::exchange(has_missed_, false) || erased_to_ < horizon))
-    round_ = horizon;
-  round_ ? step_of_purge(*round_) : step_of_expiry();
-}
-
-void Sweeper::step_of_expiry() {
-  if (dropped_to_ < listed_to_ && updates_in_flight_ > 0) return step_after(kSweepBusyPause);
-  dropped_to_ = listed_to_;
   const bool is_awaited = dropped_to_ < drop_to_;
-  auto time = has_expiry_ ? cutoff() : std::nullopt;
-  // Slots are due at whole seconds.
-  if (is_awaited) time = std::max(time.value_or(WallTime{}), WallTime{drop_to_.millis + 999});
-  if (time) {
-    const WallTime pass = pass_.emplace(pass_.value_or(drop_to_));
-    if (const auto slots = expiring_.take(*time, max_slot_gap(world_.store)))
-      return begin_range(*slots);
-    listed_to_ = pass;
-    pass_.reset();
+  std::optional<WallTime> time = horizon;
+  if (!is_awaited && (std::exchange(has_missed_, false) || erased_to_ < horizon)) {
+    search_ = Search{&DueTimes::purge, horizon};
+  } else {
+    time = has_expiry() ? cutoff() : std::nullopt;
+    if (is_awaited) time = std::max(time.value_or(WallTime{}), drop_to_);
+    if (!time) return rest();
+    search_ = Search{&DueTimes::expiry, drop_to_};
   }
-  forget_erased();
-  step_after(is_awaited ? kSweepBusyPause : kSweepIdlePause);
+  // A write of Durability::Memory is told to stored() before searches show it.
+  world_.store.after_commits(alive_.guard([this, time] {
+    search_->page.is_last = !index_.begin_search(search_->kind, time->millis);
+    step();
+  }));
 }
 
-void Sweeper::step_of_purge(WallTime horizon) {
-  if (std::exchange(unseen_since_, kNeverPurged) != kNeverPurged) lower_all(tombstones_);
-  if (!is_round_listed_) {
-    if (const auto slots = tombstones_.take(horizon, max_slot_gap(world_.store)))
-      return begin_range(*slots);
+void Sweeper::end_search() {
+  const Search search = *std::exchange(search_, std::nullopt);
+  index_.end_search(search.left);
+  if (search.kind == &DueTimes::expiry) {
+    dropped_to_ = search.goal;
+    return rest();
   }
-  is_round_listed_ = updates_in_flight_ > 0;
-  if (is_round_listed_) return step_after(kSweepBusyPause);
-  round_.reset();
-  if (!has_missed_) erased_to_ = horizon;
+  if (!has_missed_) erased_to_ = search.goal;
   step_after(has_missed_ ? kSweepIdlePause : kSweepBusyPause);
 }
 
-void Sweeper::begin_range(const DueKeyspaces::Range& range) {
-  last_slot_ = range.slots.last;
-  after_ = {range.keyspace, Token{range.slots.first} << 48, {}};
-  page_records_ = kMinSweepPage;
-  // A write of Durability::Memory is told to stored() before listings show it.
-  world_.store.after_commits(alive_.guard([this] { list(); }));
+// A new run may have copies of tombstones that are erased. Until a round has found that out, they
+// count as the oldest ones.
+void Sweeper::rest() {
+  const WallTime horizon = purge_numbers().horizon;
+  has_missed_ = has_missed_ || index_.earliest(&DueTimes::purge) <= horizon.millis;
+  step_after(dropped_to_ < drop_to_ || erased_to_ < horizon ? kSweepBusyPause : kSweepIdlePause);
 }
 
-void Sweeper::list() {
-  world_.store.scan_records(
-      after_, page_records_, kMaxSweepPageBytes,
-      [](const storage::RecordKey&) { return storage::Detail::Summary; },
-      alive_.guard([this](const Result<std::vector<storage::ListedRecord>>& records) {
-        on_listed(records, overdue_at_);
-      }));
+// About as many as the rate allows in 10 ms.
+std::size_t Sweeper::page_records() const {
+  return std::clamp<std::size_t>(world_.options.max_sweep_rate() / 100, kMinSweepPage,
+                                 kMaxSweepPage);
 }
 
-void Sweeper::on_listed(const Result<std::vector<storage::ListedRecord>>& records,
-                        Instant overdue_at) {
+void Sweeper::visit_page() {
+  Search& search = *search_;
   const WallTime time = cutoff().value_or(WallTime{});
-  if (!records) return step_after(kSweepIdlePause);
   // A value that came overdue may be from clocks that were corrected after their last samples.
   const Instant now = world_.loop.now();
-  if (time != WallTime{} && now - world_.cluster_time().age < overdue_at) {
-    world_.refresh_clocks(overdue_at);
-    return timer_.after(kMaxSweepBurst,
-                        [this, records, overdue_at] { on_listed(records, overdue_at); });
+  if (time != WallTime{} && now - world_.cluster_time().age < search.overdue_at) {
+    world_.refresh_clocks(search.overdue_at);
+    return step_after(kMaxSweepBurst);
   }
-  if (records->empty()) last_slot_.reset();
-  std::size_t visited = 0;
-  while (visited < records->size() && visit((*records)[visited], time)) ++visited;
-  page_records_ = std::clamp(2 * visited, kMinSweepPage, kMaxSweepPage);
+  const auto view = world_.view();
+  const std::size_t first = search.visited,
+                    end = std::min(search.page.records.size(), first + page_records());
+  while (search.visited < end && updates_in_flight_ < kMaxSweepUpdates) {
+    const storage::ListedRecord& record = search.page.records[search.visited++];
+    // Such a keyspace is erased as a whole (repair/cleanup/keyspace_eraser.h).
+    if (view == nullptr || !is_erased(*view, record.key.keyspace)) visit(record, time);
+  }
+  const auto seen =
+      static_cast<std::int64_t>(search.visited - first + std::exchange(search.page.skipped, 0));
   const auto rate = static_cast<std::int64_t>(world_.options.max_sweep_rate());
-  next_listing_ = std::max(next_listing_, world_.loop.now() - kMaxSweepBurst) +
-                  Duration(1s) * (std::ssize(*records) + 1) / rate;
+  next_listing_ = std::max(next_listing_, now - kMaxSweepBurst) +
+                  Duration(1s) * std::max<std::int64_t>(seen, 1) / rate;
   timer_.at(next_listing_, [this] { step(); });
 }
 
-// False: the record is beyond the range, or has to wait for the next page.
-bool Sweeper::visit(const storage::ListedRecord& record, WallTime time) {
-  if (slot_of(record.key.token) > *last_slot_) last_slot_.reset();
-  if (!last_slot_ || updates_in_flight_ >= kMaxSweepUpdates) return false;
-  after_ = record.key;
+void Sweeper::visit(const storage::ListedRecord& record, WallTime time) {
   auto set = VersionSet::decode(record.found.value);
-  if (!set) return true;  // it is damaged, and whatever mends it is told to stored()
+  if (!set) return;
   // The summary of a large record has no values.
   const bool is_large =
       !is_deleted(*set) && (set->value_bytes() == 0 || record.found.value.size() > 4_KiB);
   const std::size_t weight = is_large ? kLargeRecordWeight : 1;
-  const WallTime purge = purge_time(*set);
-  const bool is_unlogged = purge <= purge_numbers().mark && first_expiry(*set) != kNoExpiry &&
+  const DueTimes due = due_times(*set);
+  const WallTime purge{due.purge};
+  const bool is_unlogged = purge <= purge_numbers().mark && due.expiry != DueTimes::kNever &&
                            has_feed(record.key.keyspace);
   if (is_unlogged) {
     time = std::max(time, purge);
   } else if (purge <= purge_numbers().horizon) {
-    erase(record, purge, weight);
-    return true;
+    return erase(record, due, weight);
   }
-  if (drop_expired_values(*set, time) > 0) drop_values(record, time, weight);
-  schedule(record.key.keyspace, record.key.token, sweep_times(*set));
-  return true;
+  if (drop_expired_values(*set, time) == 0) return leave(due);
+  drop_values(record, time, due, weight);
+  note(due_times(*set));
 }
 
-void Sweeper::erase(const storage::ListedRecord& record, WallTime purge, std::size_t weight) {
+// The record may still be there, so a later search has to give it again.
+void Sweeper::leave(const DueTimes& due) {
+  search_->left = std::min(search_->left, due.*search_->kind);
+  note(due);
+}
+
+void Sweeper::erase(const storage::ListedRecord& record, const DueTimes& due, std::size_t weight) {
   updates_in_flight_ += weight;
   world_.store.update(record.key, storage::EraseIf{record.found.digest}, storage::Durability::Fsync,
-                      alive_.guard([this, keyspace = record.key.keyspace, token = record.key.token,
-                                    purge, weight](const Result<storage::Updated>& erased) {
+                      alive_.guard([this, due, weight](const Result<storage::Updated>& erased) {
                         updates_in_flight_ -= weight;
                         if (erased && erased->changed) return purged_.add();
-                        schedule(keyspace, token, {.purge = purge});
+                        if (!erased || erased->before != storage::Condition::Missing) leave(due);
                       }));
 }
 
-void Sweeper::drop_values(const storage::ListedRecord& record, WallTime time, std::size_t weight) {
-  const storage::RecordKey& key = record.key;
+void Sweeper::drop_values(const storage::ListedRecord& record, WallTime time, const DueTimes& due,
+                          std::size_t weight) {
   const auto dropped = std::make_shared<std::size_t>(0);
-  // A record that has changed since it was listed is told to stored(), and so comes again.
+  // A record that has changed since it was listed comes again by its new times.
   auto decide = [time, dropped, listed = record.found.digest](
                     const storage::Found& found) -> std::optional<Bytes> {
     if (found.digest != listed) return std::nullopt;
@@ -262,15 +241,14 @@ void Sweeper::drop_values(const storage::ListedRecord& record, WallTime time, st
     return *dropped > 0 ? std::optional(set->encode()) : std::nullopt;
   };
   updates_in_flight_ += weight;
-  world_.store.update(key, storage::HoldingDecide(std::move(decide), 0).with_reserve(),
-                      storage::Durability::Fsync,
-                      alive_.guard([this, keyspace = key.keyspace, token = key.token, time, weight,
-                                    dropped](const Result<storage::Updated>& updated) {
-                        updates_in_flight_ -= weight;
-                        if (!updated)
-                          return schedule(keyspace, token, {.expires = time});  // next round
-                        expired_.add(*dropped);
-                      }));
+  world_.store.update(
+      record.key, storage::HoldingDecide(std::move(decide), 0).with_reserve(),
+      storage::Durability::Fsync,
+      alive_.guard([this, due, weight, dropped](const Result<storage::Updated>& updated) {
+        updates_in_flight_ -= weight;
+        if (!updated) return leave(due);
+        expired_.add(*dropped);
+      }));
 }
 
 }  // namespace parley::replication

@@ -6,37 +6,28 @@
 // round for each horizon. The change log shows no erasures, so in a keyspace with a feed an expired
 // value becomes a tombstone first, however long the grace is.
 //
-// After a start, all slots are due once. A store that has had neither an expiring value nor a purge
-// is not swept. It goes by the keyspaces on the disk, whether the view has them yet or not. A
-// driver around DueKeyspaces.
+// Each pass of expiry and each round is a search of the store's DueIndex, so it covers the
+// keyspaces on the disk, whether the view has them yet or not. A store that has neither an expiring
+// value nor a purge is not swept.
 #pragma once
 
 #include <optional>
 #include <vector>
 
 #include "base/lifetime.h"
-#include "replication/expiry/due_keyspaces.h"
+#include "replication/expiry/due_times.h"
 #include "replication/version/purgeable.h"
 #include "replication/version/retry_log.h"
 #include "replication/world.h"
+#include "storage/due/due_index.h"
 
 namespace parley::replication {
-
-// When a record needs the sweeper.
-struct SweepTimes {
-  WallTime expires = kNoExpiry, purge = kNeverPurged;
-  WallTime retried = {};  // as oldest_attempt()
-  bool operator==(const SweepTimes&) const = default;
-};
-inline SweepTimes sweep_times(const VersionSet& set) {
-  return {first_expiry(set), purge_time(set), oldest_attempt(set)};
-}
 
 class Sweeper {
  public:
   explicit Sweeper(const ReplicationWorld& world);
   // After a record has changed.
-  void stored(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times);
+  void stored(const storage::DueTimes& times);
 
   const runtime::PurgeNumbers& purge_numbers() const { return world_.rpc.fence().numbers(); }
   void horizon_changed();
@@ -45,53 +36,53 @@ class Sweeper {
   bool drop_for_feeds(WallTime mark);
   // The horizon up to which all records are erased.
   WallTime erased_to() const { return erased_to_; }
-  // About when the oldest record here became a tombstone. Records that were not looked at since the
-  // start count as tombstones of that time, and so does a retry log, which waits for a purge too.
+  // About when the oldest record here became a tombstone. A retry log counts as one, since it waits
+  // for a purge too. Records whose times are not known yet count as tombstones of the start.
   WallTime oldest_tombstone() const;
   // Counts what shows that old tombstones, or what they replaced, may still be travelling.
   void note_unsettled() { ++unsettled_; }
   std::uint64_t unsettled() const { return unsettled_; }
 
  private:
+  struct Search {
+    storage::DueKind kind = nullptr;
+    WallTime goal;  // the horizon of a round, or `drop_to_` when a pass of expiry began
+    storage::DuePage page = {};
+    std::size_t visited = 0;  // of the page
+    Instant overdue_at = {};  // as it was when the page came
+    std::int64_t left = storage::DueTimes::kNever;
+  };
+
   void start();
-  void mark_store();
-  void schedule(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times);
+  void note(const storage::DueTimes& times);
+  bool has_expiry();
   bool has_feed(std::optional<storage::KeyspaceNumber> keyspace) const;
-  void begin_expiring();
-  void lower(DueKeyspaces& due, const DueKeyspaces::Range& range, WallTime time);
-  void lower_all(DueKeyspaces& due);
-  void forget_erased();
   std::optional<WallTime> cutoff() const;
   void step();
-  void step_of_expiry();
-  void step_of_purge(WallTime horizon);
-  void begin_range(const DueKeyspaces::Range& range);
-  void list();
-  void on_listed(const Result<std::vector<storage::ListedRecord>>& records, Instant overdue_at);
-  bool visit(const storage::ListedRecord& record, WallTime time);
-  void drop_values(const storage::ListedRecord& record, WallTime time, std::size_t weight);
-  void erase(const storage::ListedRecord& record, WallTime purge, std::size_t weight);
+  void begin_search();
+  void end_search();
+  void rest();
+  std::size_t page_records() const;
+  void visit_page();
+  void visit(const storage::ListedRecord& record, WallTime time);
+  void drop_values(const storage::ListedRecord& record, WallTime time, const storage::DueTimes& due,
+                   std::size_t weight);
+  void erase(const storage::ListedRecord& record, const storage::DueTimes& due, std::size_t weight);
+  void leave(const storage::DueTimes& due);
   void step_after(Duration pause);
 
   const ReplicationWorld& world_;
-  DueKeyspaces expiring_, tombstones_;
-  bool has_expiry_ = false;
-  bool has_unseen_expiry_ = false;  // `expiring_` has yet to get the keyspaces on the disk
-  WallTime unseen_since_;           // kNeverPurged: all records were looked at
-  std::optional<WallTime> round_;   // the horizon of the round of erasing
-  bool is_round_listed_ = false;    // it waits only for the disk
+  storage::DueIndex& index_;
+  const WallTime started_;
+  std::optional<Search> search_;
   WallTime erased_to_{};
   Instant overdue_at_{};  // when a value last came that was due already
-  // The marks for which drop_for_feeds() was called, has listed all records, and is done.
-  WallTime drop_to_{}, listed_to_{}, dropped_to_{};
-  std::optional<WallTime> pass_;   // `drop_to_` when this pass through `expiring_` began
-  WallTime retried_{};             // of a logged attempt; it counts until the horizon has passed it
-  bool has_missed_ = false;        // a record up to the horizon needs another round
-  std::optional<Slot> last_slot_;  // of the range that is being listed
-  storage::RecordKey after_;       // where that listing goes on
-  std::size_t page_records_ = 0;
+  // The marks for which drop_for_feeds() was called, and is done.
+  WallTime drop_to_{}, dropped_to_{};
+  WallTime retried_;         // of a logged attempt; it counts until the horizon has passed it
+  bool has_missed_ = false;  // a record up to the horizon needs another round
+  bool has_expiry_ = false, is_started_ = false;
   std::size_t updates_in_flight_ = 0;  // a large record counts as several
-  bool is_marked_ = false, is_started_ = false;
   std::uint64_t unsettled_ = 0;
   Instant next_listing_{};
   Counter expired_, purged_;

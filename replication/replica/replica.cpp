@@ -32,7 +32,7 @@ struct Mint {
   bool replaced = false;     // a damaged record
   Result<MintDecision> decision{undecided()};
   Bytes set = {};
-  SweepTimes times = {};
+  storage::DueTimes times = {};
 
   void tell() {
     if (!minted) return;
@@ -48,7 +48,7 @@ struct Rewrite {
   Result<Bytes> record{undecided()};
   std::uint64_t before = 0;
   bool replaced = false;
-  SweepTimes times = {};
+  storage::DueTimes times = {};
 
   void tell() {
     if (edited) std::exchange(edited, nullptr)(std::move(*record));
@@ -82,7 +82,7 @@ struct Merge {
   int raises_left = kFloorRaisesMost;
   Result<MergeDecision> decision{undecided()};
   bool replaced = false;  // a damaged record
-  SweepTimes times = {};
+  storage::DueTimes times = {};
   bool met_promise = false;
   bool brings_tombstone = false;  // that a purge under way is about
 
@@ -228,7 +228,7 @@ class StoreReplica final : public Replica {
       std::optional<Bytes> out;
       if (!mint->decision) return out;
       mint->replaced = replaced;
-      mint->times = sweep_times(mint->decision->set);
+      mint->times = due_times(mint->decision->set);
       mint->set = mint->decision->set.encode();
       if (!mint->decision->again || mint->request.retry) out = mint->set;
       for (const Sibling& one : mint->decision->set.siblings()) {
@@ -269,7 +269,7 @@ class StoreReplica final : public Replica {
       it->record = set->encode();
       it->before = found.digest;
       it->replaced = local.replaced;
-      it->times = sweep_times(*set);
+      it->times = due_times(*set);
       return *it->record;
     };
     auto then = [this, it, key, batch = mints_,
@@ -350,9 +350,9 @@ class StoreReplica final : public Replica {
     if (met_damage_ && !written_off_.contains(key)) met_damage_(key);
   }
 
-  void note_times(storage::KeyspaceNumber keyspace, Token token, const SweepTimes& times) {
-    if (sweeper_ != nullptr && times != SweepTimes{}) sweeper_->stored(keyspace, token, times);
-    if (batches_ != nullptr) batches_->stored(keyspace, token, times.purge == kNeverPurged);
+  void note_times(storage::KeyspaceNumber keyspace, Token token, const storage::DueTimes& times) {
+    if (sweeper_ != nullptr && times != storage::DueTimes{}) sweeper_->stored(times);
+    if (batches_ != nullptr) batches_->stored(keyspace, token, times.purge == kNeverPurged.millis);
   }
 
   void note_replaced(const storage::RecordKey& key) {
@@ -378,7 +378,7 @@ class StoreReplica final : public Replica {
       return store_.replace(
           key, onto, std::move(encoded_set), durability,
           alive_.guard([this, batch = merges_, keyspace = key.keyspace, token = key.token,
-                        times = sweep_times(*set),
+                        times = due_times(*set),
                         done = std::move(done)](const Result<storage::Updated>& updated) {
             note_times(keyspace, token, times);
             done(updated);
@@ -404,7 +404,7 @@ class StoreReplica final : public Replica {
       merge->replaced = local.condition != storage::Condition::Sound &&
                         found.condition != storage::Condition::Missing;
       const VersionSet& result = merge->decision->as_it_came ? merge->set : merge->decision->set;
-      merge->times = sweep_times(result);
+      merge->times = due_times(result);
       merge->brings_tombstone = has_new_tombstone(result, local.set, horizon, mark);
       // The bytes that came are canonical, so this equals encoding them.
       out = merge->decision->as_it_came ? std::move(merge->bytes) : merge->decision->set.encode();

@@ -11,4 +11,8 @@ inline Bytes summary_of(ByteView record) {
   return set ? set->without_values().encode() : Bytes();
 }
 
+// Whether the record is a set of values without items and without a retry log, as most are. It is
+// not decoded for that.
+bool has_only_plain_values(ByteView record);
+
 }  // namespace parley::replication

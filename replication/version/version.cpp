@@ -18,6 +18,7 @@
 #include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
 #include "replication/version/serial_record.h"
+#include "replication/version/summary.h"
 
 namespace parley::replication {
 namespace {
@@ -410,6 +411,21 @@ Result<VersionSet> VersionSet::decode(ByteView bytes) {
 bool VersionSet::may_be_set(ByteView bytes) {
   return !bytes.empty() && (bytes.front() == kSetFormat || bytes.front() == SerialRecord::kFormat ||
                             bytes.front() == kRetriesFormat);
+}
+
+bool has_only_plain_values(ByteView record) {
+  ByteReader in(record);
+  if (in.number<std::uint8_t>() != kSetFormat) return false;
+  in.raw(in.number<std::uint32_t>() * kEntryBytes);
+  const auto count = in.number<std::uint32_t>();
+  for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
+    in.raw(4 + 8);  // the dot
+    const auto flags = in.number<std::uint8_t>();
+    in.raw(((flags & kFlagOp) != 0 ? 16U : 0U) + ((flags & kFlagStamp) != 0 ? 8U : 0U));
+    if ((flags & kFlagTombstone) != 0 || in.number<std::uint16_t>() != 0) return false;
+    in.sized();
+  }
+  return count > 0 && in.complete();
 }
 
 Bytes encode_context(const CausalContext& context) {

@@ -69,7 +69,9 @@ void Memtable::change(Place place, const Version& version, Stored replaced, std:
   UnflushedRange& range = ranges_[range_of(place->token)];
   if (!range.holds(place->position)) cached_bytes_ -= memory_bytes_of(place->committed);
   unflushed_bytes_ -= range.bytes();
-  place->position = range.change(place->position, version, replaced, commit) & kPositionMask;
+  const std::uint64_t before = place->position;
+  place->position = range.change(before, version, replaced, commit) & kPositionMask;
+  if (listener_) listener_(version, before, std::uint64_t{place->position});
   unflushed_bytes_ += range.bytes();
   place->used = place->unread = place->is_only_copy = false;
   place->committed = version;

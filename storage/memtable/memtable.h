@@ -75,6 +75,9 @@ class Memtable {
   void commit(const Version& version, std::uint64_t commit);
   // It is undone, with every other one of its record that is on the way.
   void undo(const Version& version);
+  // One listener is told of each commit, with the record's position before and after it.
+  using Listener = std::function<void(const Version&, std::uint64_t before, std::uint64_t after)>;
+  void on_change(Listener listener) { listener_ = std::move(listener); }
 
   // --- flushes, as in UnflushedRange ---
   const UnflushedRange& range(RangeNumber range) const { return ranges_[range]; }
@@ -141,6 +144,7 @@ class Memtable {
   const std::uint64_t max_bytes_;
   Records records_;
   DigestCache digests_;
+  Listener listener_;
   std::array<UnflushedRange, kRanges> ranges_;
   std::vector<std::shared_ptr<UnflushedRecords>> flushed_;  // that are yet to be released
   std::uint64_t cached_bytes_ = 0, unflushed_bytes_ = 0;

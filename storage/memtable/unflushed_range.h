@@ -30,6 +30,13 @@ inline std::uint64_t memory_bytes_of(const Version& version) {
 class UnflushedRange {
  public:
   bool holds(std::uint64_t position) const { return position >= frozen_.first_position; }
+  std::uint64_t first_position() const { return frozen_.first_position; }
+  std::uint64_t end_position() const {
+    return active_.first_position + (active_.records == nullptr ? 0 : active_.records->size());
+  }
+  const Version& at(std::uint64_t position) const {
+    return (position < active_.first_position ? frozen_ : active_).at(position).version;
+  }
   // What the runs hold now in place of that record; nullopt: it is flushed.
   std::optional<Stored> in_runs(std::uint64_t position) const;
   // The record at `position` changes from `replaced` to `version`. Gives its position from now on.

@@ -8,8 +8,8 @@
 #include <array>
 #include <optional>
 
+#include "storage/due/due_index.h"
 #include "storage/memtable/record_version.h"
-#include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::storage {
 
@@ -44,7 +44,6 @@ inline KeyView end_of(const KeyInterval& interval) {
   return interval.last ? KeyView(*interval.last) : KeyView(interval.after.keyspace + 1, 0, {});
 }
 
-using DueKind = std::int64_t DueTimes::*;
 inline constexpr std::array<DueKind, 3> kDueKinds{&DueTimes::expiry, &DueTimes::purge,
                                                   &DueTimes::retry};
 

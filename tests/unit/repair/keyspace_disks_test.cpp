@@ -191,10 +191,13 @@ TEST_CASE("sweeper: forgets a keyspace that is gone", "[keyspace]") {
   DiskCluster c;
   const KeyspaceNumber gone = c.create(1);
   replication::Sweeper& sweeper = c.nodes[0].replication->sweeper();
-  sweeper.stored(gone, 0, {.purge = {1000}});
+  const WallTime early{c.wall().millis + 1'000'000}, late{early.millis + 5000};
+  c.fill(0, c.keys_of(0, gone, 1), set_until(early));
+  c.fill(0, c.keys_of(0, 1, 1), set_until(late));
+  REQUIRE(sweeper.oldest_tombstone() == early);
   c.drop(gone, true);
-  sweeper.stored(1, 0, {.purge = {5000}});
-  CHECK(sweeper.oldest_tombstone().millis == 5000);
+  c.world.run_for(3s);
+  CHECK(sweeper.oldest_tombstone() == late);
 }
 
 TEST_CASE("purge: it waits for a layout that all have, and in which all is settled", "[keyspace]") {

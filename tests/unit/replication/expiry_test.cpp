@@ -2,7 +2,7 @@
 #include "replication/version/expiry.h"
 
 #include "base/random.h"
-#include "replication/expiry/due_slots.h"
+#include "replication/expiry/due_times.h"
 #include "tests/catch.h"
 
 namespace parley::replication {
@@ -88,24 +88,9 @@ TEST_CASE("expiry: merges agree in any order (random writes, touches and sweeps)
     REQUIRE(both(set, b) == both(b, set));
     REQUIRE(both(both(set, b), c) == both(set, both(b, c)));
     REQUIRE(*VersionSet::decode(set.encode()) == set);
+    REQUIRE(due_times_of(1, set.encode()) == due_times(set));
+    REQUIRE(due_times_of(1, set.without_values().encode()) == due_times(set));
   }
-}
-
-TEST_CASE("due slots: each is taken once, with its neighbours, and not early", "[expiry]") {
-  using Range = DueSlots::Range;
-  DueSlots due;
-  due.lower({3, 4}, kExpires);
-  due.lower({4, 5}, {2001});
-  due.lower({6, 6}, kMaxExpiryTime);
-  due.lower({65535, 65535}, kBefore);
-  CHECK(due.take(kExpires) == Range{3, 4});
-  CHECK(due.take(kExpires) == Range{65535, 65535});
-  CHECK_FALSE(due.take(kAfter));
-  CHECK(due.take(kAfter) == Range{5, 5});
-  CHECK_FALSE(due.take(kAfter));
-  for (const Slot slot : {Slot{5}, Slot{8}, Slot{12}}) due.lower({slot, slot}, kBefore);
-  CHECK(due.take(kAfter, 2) == Range{5, 8});
-  CHECK(due.take(kAfter, 2) == Range{12, 12});
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "tests/unit/replication/test_cluster.h"
 
 #include "membership/placement.h"
+#include "replication/expiry/due_times.h"
 #include "tests/unit/membership/test_layouts.h"
 
 namespace parley::replication::test {
@@ -119,6 +120,7 @@ void Cluster::start(std::size_t i) {
   node.host = &world.node(address(i));
   if (!node.store) {
     auto settings = fake::inline_settings();
+    settings.due_times = due_times_of;
     settings.free_bytes = [&node](const std::string&) { return node.free_bytes; };
     node.store = std::make_unique<fake::TempStore>(node.host->loop(), settings);
   }

@@ -1,0 +1,162 @@
+#include "storage/due/due_keeper.h"
+
+namespace parley::storage {
+
+DueKeeper::DueKeeper(const StoreContext& context, Manifest& manifest, Memtable& memtable,
+                     ReportRot report_rot)
+    : context_(context),
+      manifest_(manifest),
+      memtable_(memtable),
+      report_rot_(std::move(report_rot)),
+      jobs_(context, 1, JobQueue::Priority::Normal) {
+  if (context.settings.due_times == nullptr) return;
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    const UnflushedRange& records = memtable.range(range);
+    for (auto position = records.first_position(); position < records.end_position(); ++position) {
+      const DueTimes times = times_of(records.at(position));
+      ranges_[range].unflushed.set(position, times);
+      if (times.retry != DueTimes::kNever) latest_retry_ = std::max(latest_retry_, times.retry);
+    }
+    for (const RunPtr& run : manifest.snapshot(range)->runs) {
+      for (const DueChunk& chunk : run->head().due) {
+        if (kDueKinds[chunk.kind] == &DueTimes::retry)
+          latest_retry_ = std::max(latest_retry_, chunk.last);
+      }
+    }
+    follow_manifest(range);
+  }
+  manifest.on_changed([this](RangeNumber range) { follow_manifest(range); });
+  memtable.on_change([this](const Version& version, std::uint64_t before, std::uint64_t position) {
+    UnflushedDue& due = ranges_[range_of(version.key().token)].unflushed;
+    if (before != position) due.set(before, {});
+    due.set(position, times_of(version));
+  });
+}
+
+DueTimes DueKeeper::times_of(const Version& version) const {
+  const KeyspaceNumber keyspace = version.key().keyspace;
+  if (version.condition() != Condition::Sound || is_hint_keyspace(keyspace)) return {};
+  return context_.settings.due_times(keyspace, version.value());
+}
+
+void DueKeeper::follow_manifest(RangeNumber range) {
+  const RangeState& state = *manifest_.snapshot(range);
+  ranges_[range].unflushed.forget_before(memtable_.range(range).first_position());
+  auto& stored = ranges_[range].stored;
+  auto before = std::exchange(stored, {});
+  const auto keep = [&](std::uint64_t id) { return stored.insert(before.extract(id)).inserted; };
+  if (state.old_table && !keep(kOldTable))
+    stored[kOldTable] = due_in_old_table(context_.settings.due_times);
+  for (const RunPtr& run : state.runs) {
+    const std::uint64_t id = run->info().name.id;
+    if (run->head().due.empty() || keep(id)) continue;
+    stored[id] =
+        due_in_run(*run, state.due_from.contains(id) ? state.due_from.at(id) : DueTimes{0, 0, 0});
+  }
+}
+
+bool DueKeeper::has_unknown_times() const {
+  return !has_searched_ && std::ranges::any_of(ranges_, [](const Range& range) {
+    return range.stored.contains(kOldTable);
+  });
+}
+
+std::int64_t DueKeeper::earliest(DueKind kind) const {
+  std::int64_t time = DueTimes::kNever;
+  for (const Range& range : ranges_) {
+    time = std::min(time, range.unflushed.earliest(kind));
+    for (const auto& [id, stored] : range.stored) {
+      if (id != kOldTable || has_searched_) time = std::min(time, stored->earliest().*kind);
+    }
+  }
+  return time;
+}
+
+bool DueKeeper::begin_search(DueKind kind, std::int64_t time) {
+  PARLEY_CHECK(range_ == kRanges);
+  query_ = {kind, std::clamp<std::int64_t>(time, 0, DueTimes::kNever - 1)};
+  if (earliest(kind) > query_.time && !has_unknown_times()) return false;
+  range_ = 0;
+  position_ = 0;
+  return true;
+}
+
+void DueKeeper::next_page(std::size_t limit, std::function<void(DuePage)> done) {
+  query_.limit = limit;
+  auto stored = next_stored();
+  auto give = [this, done = std::move(done)](const auto&...) { done(take_page()); };
+  if (!stored) return context_.post(std::move(give));
+  auto read = [this, stored = std::move(stored), snapshot = manifest_.snapshot(range_)] {
+    stored->read(*snapshot, query_, finds_);
+    return true;
+  };
+  jobs_.add({"read", std::move(read), std::move(give)});
+}
+
+// Goes on as far as that takes no read. nullptr: the page is full, or the search is at its end.
+std::shared_ptr<StoredDue> DueKeeper::next_stored() {
+  for (; range_ < kRanges; ++range_, position_ = 0) {
+    search_memtable();
+    if (finds_.is_full(query_)) break;
+    for (const auto& [id, stored] : ranges_[range_].stored) {
+      if (stored->has_more(query_)) return stored;
+    }
+  }
+  return nullptr;
+}
+
+void DueKeeper::search_memtable() {
+  while (position_ && !finds_.is_full(query_)) {
+    position_ = ranges_[range_].unflushed.find(query_.kind, query_.time, *position_);
+    if (!position_) return;
+    const Version& version = memtable_.range(range_).at((*position_)++);
+    finds_.add(version.key(), version.found());
+  }
+}
+
+// The memtable may have a newer record, or a sound copy of a rotten one.
+DuePage DueKeeper::take_page() {
+  DuePage page = std::exchange(finds_, {}).page;
+  page.is_last = range_ == kRanges;
+  for (auto& [key, found] : page.records) {
+    const Memtable::Record* const known = memtable_.peek(key);
+    if (known != nullptr && known->committed.digest() != found.digest) {
+      found = {};
+    } else if (found.condition == Condition::Damaged) {
+      if (known != nullptr && !known->unread) found = known->committed.found();
+      report_rot_(key, found.digest);
+    }
+  }
+  page.skipped += std::erase_if(page.records, [](const ListedRecord& record) {
+    return record.found.condition != Condition::Sound;
+  });
+  return page;
+}
+
+// Values may expire all the time. What is not saved is only read once more after a start.
+void DueKeeper::end_search(std::int64_t left) {
+  constexpr Duration kSaveInterval = 10s;
+  PARLEY_CHECK(range_ == kRanges);
+  has_searched_ = true;
+  const bool may_save = query_.kind == &DueTimes::purge || context_.loop.now() >= next_save_;
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    for (const auto& [id, stored] : ranges_[range].stored) {
+      if (stored->end_search(left) && id != kOldTable) ranges_[range].is_saved = false;
+    }
+    if (ranges_[range].is_saved || !may_save) continue;
+    next_save_ = context_.loop.now() + kSaveInterval;
+    save(range);
+  }
+}
+
+void DueKeeper::save(RangeNumber range) {
+  Range& its = ranges_[range];
+  its.is_saved = true;
+  const auto edit = [&its](RangeState& state) {
+    for (const auto& [id, stored] : its.stored) state.due_from[id] = stored->earliest();
+  };
+  manifest_.commit(range, edit,
+                   [&its](const Status& saved) { its.is_saved = its.is_saved && saved; });
+}
+
+}  // namespace parley::storage

@@ -1,0 +1,66 @@
+// DueKeeper: the DueIndex of the engine.
+//
+// A search takes one range after the other: first its unflushed records, and then each of its
+// present runs until none is left that was not searched. Records move only from the memtable, the
+// old table or a run into a new run, so none is missed. And no snapshot is held from one page to
+// the next, so a slow search keeps no replaced file from being deleted.
+#pragma once
+
+#include <array>
+
+#include "storage/due/stored_due.h"
+#include "storage/due/unflushed_due.h"
+#include "storage/manifest/manifest.h"
+#include "storage/memtable/memtable.h"
+
+namespace parley::storage {
+
+class DueKeeper final : public DueIndex {
+ public:
+  using ReportRot = std::function<void(const RecordKey&, std::uint64_t digest)>;
+
+  // Once the journal is replayed.
+  DueKeeper(const StoreContext& context, Manifest& manifest, Memtable& memtable,
+            ReportRot report_rot);
+  ~DueKeeper() override { memtable_.on_change(nullptr); }
+  void stop() { jobs_.stop(); }
+
+  bool has_unknown_times() const override;
+  std::int64_t earliest(DueKind kind) const override;
+  std::int64_t latest_retry() const override { return latest_retry_; }
+  bool begin_search(DueKind kind, std::int64_t time) override;
+  void next_page(std::size_t limit, std::function<void(DuePage)> done) override;
+  void end_search(std::int64_t left) override;
+
+ private:
+  static constexpr std::uint64_t kOldTable = UINT64_MAX;
+  struct Range {
+    UnflushedDue unflushed;
+    std::map<std::uint64_t, std::shared_ptr<StoredDue>> stored;  // by the run's id, or kOldTable
+    bool is_saved = true;
+  };
+
+  DueTimes times_of(const Version& version) const;
+  void follow_manifest(RangeNumber range);
+  void search_memtable();
+  std::shared_ptr<StoredDue> next_stored();
+  DuePage take_page();
+  void save(RangeNumber range);
+
+  const StoreContext& context_;
+  Manifest& manifest_;
+  Memtable& memtable_;
+  const ReportRot report_rot_;
+  std::array<Range, kRanges> ranges_;
+  std::int64_t latest_retry_ = 0;
+  bool has_searched_ = false;
+  Instant next_save_{};
+  // Of the search. While a job reads, `finds_` is its own.
+  DueQuery query_;
+  RangeNumber range_ = kRanges;
+  std::optional<std::uint64_t> position_;  // in the memtable; nullopt: it has come to the runs
+  DueFinds finds_;
+  JobQueue jobs_;
+};
+
+}  // namespace parley::storage

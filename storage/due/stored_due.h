@@ -1,0 +1,77 @@
+// What is due in something that never changes: a run, or the old table in one range.
+//
+// It consists of *parts*, each with the earliest time that is not done with. A search reads the
+// parts that are due, and its end raises their times. So an entry that has been replaced is read
+// once, although it stays until a compaction.
+//
+// read() may run on another thread. Meanwhile the loop may ask only earliest().
+#pragma once
+
+#include "storage/due/due_index.h"
+#include "storage/manifest/range_state.h"
+
+namespace parley::storage {
+
+struct DueQuery {
+  DueKind kind = nullptr;
+  std::int64_t time = 0;
+  std::size_t limit = 0;
+};
+
+// A page in the making. A rotten record is Damaged, with the digest that it should have.
+struct DueFinds {
+  DuePage page;
+  std::size_t bytes = 0;
+
+  void add(const KeyView& key, Found found) {
+    bytes += key.key.size() + found.value.size();
+    page.records.push_back({key.copy(), std::move(found)});
+  }
+  bool is_full(const DueQuery& query) const {
+    return page.records.size() + page.skipped >= query.limit || bytes >= 256_KiB;
+  }
+};
+
+class StoredDue {
+ public:
+  virtual ~StoredDue() = default;
+
+  // 0 before the first search of an old table.
+  const DueTimes& earliest() const { return earliest_; }
+  bool has_more(const DueQuery& query) const {
+    return !is_searched_ && earliest_.*query.kind <= query.time;
+  }
+  // Goes on with the search, leaving out what newer runs of `range` replace. Throws SqliteError.
+  void read(const RangeState& range, const DueQuery& query, DueFinds& finds);
+  // As DueIndex::end_search. True: earliest() has changed.
+  bool end_search(std::int64_t left);
+
+ protected:
+  struct Part {
+    DueKind kind;
+    std::int64_t from;
+  };
+
+  // False: the search is at its end.
+  virtual bool step(const RangeState& range, const DueQuery& query, DueFinds& finds) = 0;
+  // The next part that is due, which stays so until it is passed.
+  std::optional<std::size_t> due_part(const DueQuery& query);
+  // `next` is its earliest time after that of the query.
+  void pass_part(std::int64_t next) { passed_.emplace_back(position_++, next); }
+  void renew_earliest();
+
+  std::vector<Part> parts_;
+
+ private:
+  DueTimes earliest_{0, 0, 0};
+  // Of the search:
+  std::size_t position_ = 0;
+  std::vector<std::pair<std::size_t, std::int64_t>> passed_;
+  bool is_searched_ = false;
+};
+
+// Times before `from` are done with. Neither of them owns what it reads.
+std::unique_ptr<StoredDue> due_in_run(const Run& run, const DueTimes& from);
+std::unique_ptr<StoredDue> due_in_old_table(DueTimesOf due_times);
+
+}  // namespace parley::storage
