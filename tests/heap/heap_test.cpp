@@ -1,11 +1,11 @@
-// What RecordMemory counts is one thing, and what the allocator takes from the kernel for it is
+// What the memtable counts is one thing, and what the allocator takes from the kernel for it is
 // another. Only the second is what an operator sees.
 #include <gperftools/malloc_extension.h>
 
 #include <string>
 
 #include "base/random.h"
-#include "storage/memtable/record_memory.h"
+#include "storage/memtable/memtable.h"
 #include "tests/catch.h"
 
 namespace parley::storage {
@@ -21,25 +21,27 @@ std::uint64_t allocator_bytes(const char* name) {
 std::uint64_t heap_bytes() { return allocator_bytes("generic.heap_size"); }
 std::uint64_t used_bytes() { return allocator_bytes("generic.current_allocated_bytes"); }
 
-// Writes new keys, and folds as a store does.
+// Writes new keys, and flushes as a store does.
 struct Writer {
   void write(std::uint64_t keys, std::size_t value_bytes) {
     for (const std::uint64_t end = written + keys; written < end; ++written) {
       const RecordKey key{kDefaultKeyspace, random.next(), std::to_string(written)};
       const Version version(key, {Condition::Sound, Bytes(value_bytes, 'v'), written + 1});
-      memory.stage(memory.learn(key, {}), version);
-      memory.commit(version);
-      while (memory.unfolded_bytes() + memory.digest_bytes() / 5 * 3 > kMemoryBytes / 4 * 3) {
-        const RecordMemory::Slice slice = memory.to_fold(after, 128, 1_MiB);
-        memory.folded(slice.records);
-        after = slice.last;
+      memory.stage(memory.learn({key, {}}), version);
+      memory.commit(version, 1);
+      while (memory.unflushed_bytes() + memory.digest_bytes() / 5 * 3 > kMemoryBytes / 4 * 3) {
+        const RangeNumber range = flushes++ % kRanges;
+        memory.begin_flush(range);
+        memory.end_flush(range);
+        while (memory.release_flushed()) {
+        }
       }
     }
   }
 
-  RecordMemory memory{kMemoryBytes};
+  Memtable memory{kMemoryBytes};
   Random random{1};
-  std::optional<RecordKey> after;
+  std::size_t flushes = 0;
   std::uint64_t written = 0;
 };
 
@@ -52,16 +54,16 @@ TEST_CASE("heap: it stays flat while digests take the place of records (keys are
   CHECK(full > kMemoryBytes);
   writer.write(4'400'000, 200);
   CHECK(writer.memory.digest_bytes() > kMemoryBytes / 3);
-  CHECK(heap_bytes() < full + full / 7);  // the Bloom filter alone has grown by 6 MB
+  CHECK(heap_bytes() < full + full / 7);
 }
 
-TEST_CASE("heap: a digest takes under 12 bytes (the cache is full)") {
+TEST_CASE("heap: a digest with its size takes under 13 bytes (the cache is full)") {
   const std::uint64_t before = used_bytes();
   DigestCache cache(12_MiB);
   Random random(1);
-  for (int i = 0; i < 2'000'000; ++i) cache.add({kDefaultKeyspace, random.next(), "k"}, 7);
+  for (int i = 0; i < 2'000'000; ++i) cache.add({kDefaultKeyspace, random.next(), "k"}, {7});
   CHECK(cache.bytes() > 11_MiB);
-  CHECK(used_bytes() - before < cache.bytes() / 11 * 12);
+  CHECK(used_bytes() - before < cache.bytes() / 12 * 13);
 }
 
 }  // namespace parley::storage

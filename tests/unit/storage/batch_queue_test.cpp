@@ -7,40 +7,20 @@
 #include "tests/catch.h"
 
 namespace parley::storage {
-namespace {
 
-// Batches of at most four, run by hand. While the first one runs, `late` arrive, and it asks for
-// the even ones among them.
-struct Arrivals {
-  explicit Arrivals(std::vector<int> its_late) : late(std::move(its_late)) {
-    REQUIRE(queue.push(0, 10));
-    queue.run_inline();
-  }
-  void run(std::deque<int>& batch) {
-    for (const int number : std::exchange(late, {})) REQUIRE(queue.push(int{number}, 10));
-    queue.take_more(batch, [](const int& number) { return number % 2 == 0; });
-    batches.emplace_back(batch.begin(), batch.end());
-    batch.clear();
-  }
-
-  std::vector<int> late;
+TEST_CASE("batch queue: what a batch leaves comes first, and keeps its room") {
   std::vector<std::vector<int>> batches;
-  BatchQueue<int> queue{{100, 100, 4, Duration{0}}, [this](auto& batch) { run(batch); }, [] {}};
-};
-
-}  // namespace
-
-TEST_CASE("batch queue: a batch that takes more lets no request pass another") {
-  Arrivals test({2, 3, 4});
-  test.queue.run_inline();
-  CHECK(test.batches == std::vector<std::vector<int>>{{0, 2}, {3, 4}});
-}
-
-TEST_CASE("batch queue: a batch that takes more keeps its limit, and gives all room back") {
-  Arrivals test({2, 4, 6, 8});
-  CHECK(test.batches == std::vector<std::vector<int>>{{0, 2, 4, 6}});
-  CHECK_FALSE(test.queue.push(1, 91));
-  CHECK(test.queue.push(1, 90));
+  const auto run_one = [&batches](std::deque<int>& batch) {
+    batches.emplace_back(batch.begin(), batch.end());
+    batch.pop_front();
+  };
+  BatchQueue<int> queue({100, 100, 2, Duration{0}}, run_one, [] {});
+  for (const int number : {1, 2, 3}) REQUIRE(queue.push(int{number}, 10));
+  queue.run_inline();
+  CHECK_FALSE(queue.push(4, 81));
+  CHECK(queue.push(4, 80));
+  queue.stop();
+  CHECK(batches == std::vector<std::vector<int>>{{1, 2}, {2, 3}, {3, 4}, {4}});
 }
 
 TEST_CASE("batch queue: a worker in the background lowers its own priority, and nobody else's") {

@@ -71,21 +71,19 @@ struct HeldCheckpoint {
 
 }  // namespace
 
-TEST_CASE_METHOD(HeldCheckpoint, "checkpoints: commits do not wait for the copier, folds do") {
+TEST_CASE_METHOD(HeldCheckpoint, "checkpoints: commits do not wait for the copier") {
   write_until_held();
   write(40);
-  CHECK(disk.metric("parley_store_unfolded_bytes") > 80'000);
+  CHECK(disk.metric("parley_store_checkpoints_total") == 0);
   vfs.let_go(VfsVerdict::Proceed);
-  // No further write is needed for the checkpoint to end, and for the fold to go on.
-  CHECK(disk.world.run_real_until(
-      [&] { return disk.metric("parley_store_unfolded_bytes") <= 75'000; }, 10s));
-  CHECK(disk.metric("parley_store_checkpoints_total") > 0);
+  // No further write is needed for the checkpoint to end.
+  CHECK(disk.run_until([&] { return disk.metric("parley_store_checkpoints_total") > 0; }));
 }
 
 TEST_CASE_METHOD(HeldCheckpoint, "checkpoints: memory stays bounded behind a copier that hangs") {
   write_until_held();
   write(1200);
-  CHECK(disk.metric("parley_store_unfolded_bytes") < 150'000);
+  CHECK(disk.run_until([&] { return disk.metric("parley_store_unfolded_bytes") <= 75'000; }));
 }
 
 TEST_CASE_METHOD(HeldCheckpoint,

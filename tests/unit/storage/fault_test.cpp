@@ -1,11 +1,9 @@
 // Full disks, failing writes and syncs, damaged records.
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 
 #include "storage/sqlite/log_frames.h"
 #include "tests/fake/fault_vfs.h"
-#include "tests/unit/storage/raw_database.h"
+#include "tests/fake/run_rot.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -36,20 +34,6 @@ SqliteSettings on(const fake::FaultVfs& vfs, StoreThreads threads) {
   settings.vfs = vfs.name();
   settings.threads = threads;
   return settings;
-}
-
-// Changes the last byte of `text` wherever it is in the file; how often it was.
-int rot(const std::string& path, const std::string& text) {
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  const std::string bytes((std::istreambuf_iterator<char>(file)), {});
-  file.clear();
-  int places = 0;
-  for (std::size_t at = bytes.find(text); at != Bytes::npos; at = bytes.find(text, at + 1)) {
-    file.seekp(static_cast<std::streamoff>(at + text.size() - 1));
-    file.put('!');
-    ++places;
-  }
-  return places;
 }
 
 }  // namespace
@@ -173,16 +157,22 @@ TEST_CASE("full disk: with too little free space the named values are still writ
 }
 
 TEST_CASE("full disk: erasing goes on, and what was erased is room again") {
-  std::uint64_t free_bytes = 100_MiB;
+  std::uint64_t disk_bytes = 100_MiB;
   SqliteSettings settings = fake::inline_settings();
-  settings.free_bytes = [&](const std::string&) { return free_bytes; };
+  settings.free_bytes = [&](const std::string& directory) {
+    std::uint64_t free = disk_bytes;
+    for (const auto& file : std::filesystem::recursive_directory_iterator(directory)) {
+      if (file.is_regular_file()) free -= std::min<std::uint64_t>(free, file.file_size());
+    }
+    return free;
+  };
   StoreCase test(settings);
   REQUIRE(test.store.options().free_bytes_least.set(8_MiB).ok());
   test.store.reopen();
-  const auto large = test.update(record_key("large"), put(Bytes(6_MiB, 'x')));
+  const auto large = test.update(record_key("large"), put(Bytes(9_MiB, 'x')));  // not compressed
   REQUIRE(large.ok());
   test.world.run_for(30s);  // the file gives back what the journal took
-  free_bytes = 5_MiB;
+  disk_bytes = 14_MiB;
   test.world.run_for(100ms);
   CHECK(test.update(record_key("a"), put("1")).error().code == ErrorCode::DiskFull);
   CHECK_FALSE(test.update(record_key("large"), EraseIf{1})->changed);
@@ -273,7 +263,7 @@ TEST_CASE("fail-stop: a page that cannot be read") {
     REQUIRE(test.update(record_key("k" + std::to_string(i)), put(Bytes(4000, 'v'))).ok());
   }
   test.store.reopen();
-  vfs.inject({VfsFile::Database, VfsCall::Read, VfsVerdict::Fail});
+  vfs.inject({VfsFile::Other, VfsCall::Read, VfsVerdict::Fail});
   const auto found = test.get(record_key("k7"));
   REQUIRE_FALSE(found.ok());
   CHECK(found.error().code == ErrorCode::Internal);
@@ -288,9 +278,9 @@ TEST_CASE("damage: a wrong checksum is no answer, is marked once, and can be rep
   const RecordKey key = record_key("a", 7);
   REQUIRE(test.update(key, put("value")).ok());
   const std::uint64_t digest = record_digest("a", "value");
+  test.await_flush();
   test.store.close();
-  raw_sql(test.store.directory() + "/parley.db",
-          "UPDATE records SET value=x'76616c7566'; DELETE FROM journal");
+  REQUIRE(fake::rot_values(test.store.directory()) > 0);
   test.store.open();
   Sums sums;
   sums.sum = test.store->take_slot_digests(kDefaultKeyspace).at(0).sum;
@@ -318,81 +308,38 @@ TEST_CASE("damage: a wrong checksum is no answer, is marked once, and can be rep
   CHECK(test.get(key)->value == "value");
 }
 
-// The reader goes to the file, the writer keeps the page that it wrote: without more they would
-// never agree, and whoever mends the record would find it sound.
-TEST_CASE("damage: what rots below the writer's own sound page is written anew") {
-  const auto settings = GENERATE(fake::inline_settings(), threaded_settings());
-  const std::size_t size = GENERATE(std::size_t{20}, std::size_t{20000});
-  StoreCase test(settings);
-  test.use_the_table();
-  const RecordKey key = record_key("a", 7);
-  const Bytes value = Bytes(size, 'v') + "the end";
-  for (int i = 0; i < 40; ++i) {  // so that record and hint lie on different pages
-    REQUIRE(test.update(record_key(std::to_string(i), 3), put(Bytes(600, 'x'))).ok());
-  }
-  REQUIRE(test.update(key, put(value)).ok());
-  REQUIRE(test.update_hint(hint_key(1, "h"), true, {1}, put(value)).ok());
-  REQUIRE(test.world.run_real_until([&] { return test.metric("parley_store_memory_bytes") == 0; },
-                                    10s));
-  CHECK(rot(test.store.directory() + "/parley.db-wal", "the end") > 0);
-  CHECK(test.get(key)->condition == Condition::Damaged);
-  CHECK(test.list_hints(node_id(1))->front().damaged);
-  // What the reader asked for is done before what is asked for now.
-  REQUIRE(test.update(record_key("b"), put("other")).ok());
-  CHECK(test.get(key)->condition == Condition::Sound);
-  CHECK(test.get(key)->value == value);
-  const auto hints = test.list_hints(node_id(1));
-  CHECK_FALSE(hints->front().damaged);
-  CHECK(hints->front().value == value);
-  CHECK(hints->front().sole);
-  CHECK(test.store.metrics().render().find("parley_store_damaged_total 2\n") != Bytes::npos);
-  test.store.reopen();
-  CHECK(test.get(key)->value == value);
-  CHECK(test.list_slot(0)->back().digest == record_digest("a", value));
-}
-
-TEST_CASE("damage: a sound copy in memory stays until the table has it again (a full disk)") {
+TEST_CASE("damage: a sound copy in memory stays until it is written again (a full disk)") {
   fake::FaultVfs vfs;
-  SqliteSettings settings = on(vfs, StoreThreads::Inline);
-  settings.batch_time = [] { return 1ms; };
-  StoreCase test(settings);
-  REQUIRE(test.store.options().memory_bytes.set(100'000).ok());
+  StoreCase test(on(vfs, StoreThreads::Inline));
+  test.use_the_table();
+  for (int i = 0; i < 30; ++i) REQUIRE(test.update(nth(i), put("value")).ok());
+  REQUIRE(test.store.options().memory_bytes.set(1000).ok());
+  REQUIRE(test.store.options().scrub_interval.set(10s).ok());
   test.store.reopen();
-  int ok = 0;
-  const auto write = [&](const Bytes& key) {
-    test.store->update(record_key(key), put("value" + Bytes(100, '.')), Durability::Fsync,
-                       [&](const Result<Updated>& result) { ok += result.ok() ? 1 : 0; });
-  };
-  for (int i = 0; i < 150; ++i) write("k" + std::to_string(i));
-  test.world.run_for(50ms);
-  REQUIRE(ok == 150);
-  REQUIRE(test.metric("parley_store_unfolded_bytes") == 0);
-  raw_sql(test.store.directory() + "/parley.db",
-          "UPDATE records SET value=x'00' WHERE key=x'6B37'");
-  test.store->list_records(kDefaultKeyspace, {}, 1000, 1_MiB, [](const auto&) {});
-  test.world.run_for(2ms);
-  REQUIRE(test.metric("parley_store_damaged_total") == 1);
+  Sums sums;
+  test.store->observe(&sums);
+  REQUIRE(test.get(nth(0)).ok());
+  const auto is_first = [](const KeyView& key, ByteView) { return key == nth(0); };
+  REQUIRE(fake::rot_values(test.store.directory(), is_first) == 1);
   vfs.inject({VfsFile::Wal, VfsCall::Write, VfsVerdict::NoSpace});
-  test.world.run_for(1ms);
-  CHECK(vfs.faults() > 0);
+  test.world.run_for(15s);
+  CHECK(test.store->undone() > 0);
+  for (int i = 0; i < 100; ++i) REQUIRE(test.get(nth(1 + i % 29)).ok());
   vfs.heal();
-  test.world.run_for(100ms);
-  for (int i = 0; i < 1000; ++i) write("later" + std::to_string(i));
-  test.world.run_for(50ms);
-  CHECK(ok == 1150);
-  std::optional<Found> found;
-  test.store->get(record_key("k7"), [&](const Result<Found>& result) { found = *result; });
-  test.world.run_for(5ms);
-  CHECK(found->condition == Condition::Sound);
+  test.world.run_for(1s);
+  CHECK(test.metric("parley_store_damaged_total") == 1);
+  CHECK(sums.changes == 0);
+  test.store.reopen();
+  CHECK(test.get(nth(0))->value == "value");
 }
 
 TEST_CASE("damage: an update that leaves a damaged record marks it") {
   StoreCase test;
   test.use_the_table();
   REQUIRE(test.update(record_key("a"), put("value")).ok());
+  test.await_flush();
   test.store.close();
-  raw_sql(test.store.directory() + "/parley.db",
-          "UPDATE records SET digest=digest+1; DELETE FROM journal");
+  REQUIRE(fake::rot_values(test.store.directory()) > 0);
   test.store.open();
   Sums sums;
   test.store->observe(&sums);
@@ -410,9 +357,9 @@ TEST_CASE("damage: hints are listed as damaged, and can be replaced or erased") 
   test.use_the_table();
   REQUIRE(test.update_hint(hint_key(1, "a"), true, {1}, put("value")).ok());
   REQUIRE(test.update_hint(hint_key(1, "b"), false, {1}, put("value")).ok());
+  test.await_flush();
   test.store.close();
-  raw_sql(test.store.directory() + "/parley.db",
-          "UPDATE records SET value=x'00'; DELETE FROM journal");
+  REQUIRE(fake::rot_values(test.store.directory()) > 0);
   test.store.open();
   const auto rows = test.list_hints(node_id(1));
   REQUIRE(rows->size() == 2);

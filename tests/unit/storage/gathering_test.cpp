@@ -75,28 +75,6 @@ TEST_CASE("gathering: company is seven eighths of many, and half of few") {
   CHECK(company(40, 24) == 56);
 }
 
-TEST_CASE("gathering: company is three eighths, but is not cut below 24 (a heavy fold)") {
-  const auto company = [](std::size_t requesters) {
-    Gathering gathering(8ms);
-    gathering.set_heavy_fold(true);
-    gathering.ran(requesters, 0);
-    return gathering.company();
-  };
-  CHECK(company(3) == 1);
-  CHECK(company(16) == 14);
-  CHECK(company(32) == 24);
-  CHECK(company(64) == 24);
-  CHECK(company(800) == 300);
-}
-
-TEST_CASE("gathering: the usual company is back as soon as the fold is light") {
-  Gathering gathering = settled(8ms, 0ms);
-  gathering.set_heavy_fold(true);
-  gathering.ran(24, 40);
-  gathering.set_heavy_fold(false);
-  CHECK(gathering.company() == 56);
-}
-
 TEST_CASE("gathering: company follows fewer requesters down, but not after one small batch") {
   Gathering gathering = settled(8ms, 0ms);
   gathering.ran(2, 0);

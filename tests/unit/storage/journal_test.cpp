@@ -1,8 +1,5 @@
-// The journal, the memory in front of the table, and the folds between them: whatever is asked, the
-// answers are those of one plain map.
-#include "base/random.h"
+// The journal: its entries, its length, and what a start makes of it.
 #include "storage/journal_entry.h"
-#include "tests/unit/storage/log_lines.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -15,150 +12,15 @@ Found sound(const Bytes& key, const Bytes& value) {
   return {Condition::Sound, value, record_digest(key, value)};
 }
 
-// Submits writes, listings and reads at random, and compares what comes with a map.
-class Model {
- public:
-  explicit Model(std::uint64_t seed) : random_(seed), test_(settings(seed)) {
-    constexpr std::uint64_t kMemory[] = {0, 1000, 6000, 128_MiB};
-    REQUIRE(test_.store.options().memory_bytes.set(kMemory[random_.below(4)]).ok());
-    test_.store.reopen();
-  }
-
-  void run(int steps) {
-    for (int step = 0; step < steps; ++step) {
-      switch (random_.below(12)) {
-        case 0: list_records(); break;
-        case 1: list_slot(); break;
-        case 2: read(); break;
-        case 3: settle(); break;
-        case 4:
-          if (random_.below(4) == 0) reopen();
-          break;
-        default: write();
-      }
-      if (random_.below(3) == 0) test_.world.run_for(0ms);
-    }
-    reopen();
-    std::map<Slot, std::uint64_t> sums;
-    for (const auto& [key, value] : records_) {
-      sums[slot_of(key.token)] += slot_term(key.token, key.key, record_digest(key.key, value));
-    }
-    for (const SlotDigest& slot : test_.store->take_slot_digests(kDefaultKeyspace)) {
-      CHECK(slot.sum == sums[slot.slot]);
-      sums.erase(slot.slot);
-    }
-    CHECK(sums.empty());
-  }
-
-  int replaced = 0;  // writes that needed no read
-
- private:
-  static SqliteSettings settings(std::uint64_t seed) {
-    SqliteSettings out = fake::inline_settings();
-    out.glances = seed % 2 == 0;
-    return out;
-  }
-  RecordKey any_key() {
-    const std::uint64_t number = random_.below(60);
-    // Three slots, with several keys of one token.
-    return record_key("k" + std::to_string(number), number % 3 << 62 | number / 6 << 44);
-  }
-  void write() {
-    const RecordKey key = any_key();
-    const Bytes value = random_.below(4) == 0
-                            ? Bytes()
-                            : Bytes(random_.below(50) + 1, 'v') + std::to_string(++written_);
-    const std::uint64_t digest = known_digest(key);
-    if (value.empty()) {
-      records_.erase(key);
-    } else {
-      records_[key] = value;
-    }
-    ++open_;
-    const auto done = [this](const Result<Updated>& updated) {
-      CHECK(updated.ok());
-      --open_;
-    };
-    if (digest == 0) return test_.store->update(key, put(value), Durability::Fsync, done);
-    ++replaced;
-    test_.store->replace(key, digest, value, Durability::Fsync, done);
-  }
-  // 0: none, or that of another key. It is never that of an older value.
-  std::uint64_t known_digest(const RecordKey& key) {
-    const std::uint64_t digest = test_.store->known_digest(key);
-    const auto found = records_.find(key);
-    if (found != records_.end() && record_digest(key.key, found->second) == digest) {
-      older_[key].insert(digest);
-      return digest;
-    }
-    CHECK_FALSE(older_[key].contains(digest));
-    if (found != records_.end()) older_[key].insert(record_digest(key.key, found->second));
-    return 0;
-  }
-  void settle() {
-    REQUIRE(test_.world.run_until([this] { return open_ == 0; }, 1s));
-  }
-  void reopen() {
-    settle();
-    test_.store.reopen();
-  }
-  void read() {
-    settle();
-    const RecordKey key = any_key();
-    const auto found = test_.get(key);
-    const auto expected = records_.find(key);
-    CHECK(found->value == (expected == records_.end() ? Bytes() : expected->second));
-  }
-  void list_records() {
-    settle();
-    std::optional<RecordKey> after;
-    std::vector<std::pair<RecordKey, Bytes>> seen;
-    while (true) {
-      const auto page = test_.list_records(after, 1 + random_.below(9), 1 + random_.below(200));
-      if (page->empty()) break;
-      for (const auto& record : *page) seen.emplace_back(record.key, record.found.value);
-      after = page->back().key;
-    }
-    CHECK(seen == std::vector<std::pair<RecordKey, Bytes>>(records_.begin(), records_.end()));
-  }
-  void list_slot() {
-    settle();
-    const Slot slot = slot_of(any_key().token);
-    std::vector<Bytes> expected, seen;
-    for (const auto& [key, value] : records_) {
-      if (slot_of(key.token) == slot) expected.push_back(key.key);
-    }
-    std::optional<RecordKey> after;
-    const std::size_t limit = 1 + random_.below(9);
-    while (true) {
-      const auto page = test_.list_slot(slot, after, limit);
-      for (const auto& one : *page) seen.push_back(one.key);
-      if (page->size() < limit) break;
-      const auto last = std::find_if(records_.begin(), records_.end(), [&](const auto& record) {
-        return record.first.key == page->back().key;
-      });
-      after = last->first;
-    }
-    CHECK(seen == expected);
-  }
-
-  Random random_;
-  StoreCase test_;
-  std::map<RecordKey, Bytes> records_;
-  std::map<RecordKey, std::set<std::uint64_t>> older_;
-  int written_ = 0, open_ = 0;
-};
-
 }  // namespace
 
 TEST_CASE("journal entries: what was appended is taken again, and rot is told from an end") {
   ByteWriter out;
   const RecordKey key = record_key("key", 0x0102030405060708);
   const Version version(key, sound("key", "value")), gone(record_key("gone"), Found{});
-  append_entry(out, version);
-  CHECK(to_hex(out.bytes()) ==
-        "0100000008070605040302018e11112e79cf9fb10300000005000000809941e76b657976616c7565");
-  append_entry(out, gone);
+  append_entry(out, version, {0x1122, 0x33});
+  CHECK(to_hex(out.bytes()) == "GOLDEN1");
+  append_entry(out, gone, {});
   const Bytes bytes = out.take();
   CHECK(bytes.size() == entry_bytes(version) + entry_bytes(gone));
 
@@ -166,6 +28,7 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
   const auto first = take_entry(in);
   CHECK(first->key == key);
   CHECK(first->found.value == "value");
+  CHECK(first->replaced == Stored{0x1122, 0x33});
   const auto second = take_entry(in);
   CHECK(second->found.condition == Condition::Missing);
   CHECK(in.empty());
@@ -175,7 +38,7 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
     rotten[at] = static_cast<char>(rotten[at] ^ 1);
     ByteView rest = rotten;
     const auto entry = take_entry(rest);
-    if (at < 32) {
+    if (at < 48) {
       CHECK_FALSE(entry.has_value());
     } else {
       CHECK(entry->found.condition == Condition::Damaged);
@@ -184,15 +47,15 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
   }
 }
 
-TEST_CASE("journal: answers are those of a plain map (random writes, listings and restarts)") {
-  int replaced = 0;
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
-    INFO("seed " << seed);
-    Model model(seed);
-    model.run(300);
-    replaced += model.replaced;
-  }
-  CHECK(replaced > 30);
+TEST_CASE("journal entries: those of formats 2 and 3 are still taken") {
+  const Bytes bytes =
+      *from_hex("0100000008070605040302018e11112e79cf9fb10300000005000000809941e76b657976616c7565");
+  ByteView in = bytes;
+  CHECK(starts_with_entry(in));
+  const auto entry = take_entry(in);
+  CHECK(entry->found.value == "value");
+  CHECK_FALSE(entry->replaced);
+  CHECK(in.empty());
 }
 
 TEST_CASE("journal: reads show what is durable, decisions build on what is on its way") {
@@ -215,7 +78,7 @@ TEST_CASE("journal: reads show what is durable, decisions build on what is on it
   CHECK(test.store->known(record_key("a"))->value == "3");
 }
 
-TEST_CASE("journal: it is folded into the table, and does not grow without end") {
+TEST_CASE("journal: it is flushed, and does not grow without end") {
   StoreCase test(GENERATE(fake::inline_settings(), threaded_settings()));
   REQUIRE(test.store.options().memory_bytes.set(100'000).ok());
   test.store.reopen();
@@ -225,7 +88,7 @@ TEST_CASE("journal: it is folded into the table, and does not grow without end")
                         put(Bytes(100, 'v') + std::to_string(i)))
                 .ok());
   }
-  CHECK(test.metric("parley_store_unfolded_bytes") < 90'000);
+  CHECK(test.run_until([&] { return test.metric("parley_store_unfolded_bytes") < 80'000; }));
   CHECK(test.metric("parley_store_memory_bytes") < 105'000);
   const std::uint64_t commits = test.store->commits();
   CHECK(commits >= 3000);
@@ -240,7 +103,7 @@ TEST_CASE("journal: it is folded into the table, and does not grow without end")
   CHECK(test.list_records({}, 1000)->size() == 500);
 }
 
-TEST_CASE("journal: it is trimmed as quickly as it is written (many commits for each fold)") {
+TEST_CASE("journal: it is trimmed as quickly as it is written (many commits for each flush)") {
   StoreCase test;
   REQUIRE(test.store.options().memory_bytes.set(20'000).ok());
   REQUIRE(test.store.options().group_most.set(1).ok());
@@ -253,7 +116,7 @@ TEST_CASE("journal: it is trimmed as quickly as it is written (many commits for 
   CHECK(std::stoi(rows.at(0)) < kWriters * kEach / 4);
 }
 
-TEST_CASE("journal: a start leaves out what is folded (many starts in one round of the fold)") {
+TEST_CASE("journal: a start leaves out what is flushed (many starts in one round of flushes)") {
   StoreCase test;
   REQUIRE(test.store.options().memory_bytes.set(2'000'000).ok());
   constexpr int kLives = 12, kEach = 1500;
@@ -273,7 +136,7 @@ TEST_CASE("journal: a start leaves out what is folded (many starts in one round 
   CHECK(test.list_records({}, 100'000, 16_MiB)->size() == kLives * kEach);
 }
 
-TEST_CASE("journal: a start counts a record once (it is in the table too, in any keyspace)") {
+TEST_CASE("journal: a start counts a record once (it is in a run too, in any keyspace)") {
   StoreCase test;
   const std::vector<KeyspaceNumber> keyspaces{kDefaultKeyspace, kDefaultKeyspace + 1};
   constexpr int kRecords = 6;
@@ -304,7 +167,7 @@ TEST_CASE("journal: a start counts a record once (it is in the table too, in any
   }
 }
 
-TEST_CASE("memory: records that wait for the table take the place of others") {
+TEST_CASE("memory: records that wait for their flush take the place of others") {
   StoreCase test;
   REQUIRE(test.store.options().memory_bytes.set(200'000).ok());
   test.store.reopen();
@@ -318,10 +181,10 @@ TEST_CASE("memory: records that wait for the table take the place of others") {
   CHECK(most < 250'000);
 }
 
-TEST_CASE("journal: rot in it is a damaged record, unless the table has the same") {
+TEST_CASE("journal: rot in it is a damaged record, unless a run has the same") {
   StoreCase test;
-  const bool folded = GENERATE(false, true);
-  if (folded) test.use_the_table();
+  const bool flushed = GENERATE(false, true);
+  if (flushed) test.use_the_table();
   REQUIRE(test.update(record_key("a"), put("value")).ok());
   test.store.close();
   const std::string path = test.store.directory() + "/parley.db";
@@ -329,10 +192,11 @@ TEST_CASE("journal: rot in it is a damaged record, unless the table has the same
     raw_sql(path,
             "UPDATE journal SET entries=CAST(substr(entries, 1, length(entries)-1)||'!' AS BLOB)");
     test.store.open();
-    CHECK(test.get(record_key("a"))->condition == (folded ? Condition::Sound : Condition::Damaged));
+    CHECK(test.get(record_key("a"))->condition ==
+          (flushed ? Condition::Sound : Condition::Damaged));
     const auto sums = test.store->take_slot_digests(kDefaultKeyspace);
-    REQUIRE(sums.size() == (folded ? 1 : 0));
-    if (folded) CHECK(sums[0].sum == slot_term(0, "a", record_digest("a", "value")));
+    REQUIRE(sums.size() == (flushed ? 1 : 0));
+    if (flushed) CHECK(sums[0].sum == slot_term(0, "a", record_digest("a", "value")));
     REQUIRE(test.update(record_key("a"), put("mended")).ok());
     test.store.reopen();
     CHECK(test.get(record_key("a"))->value == "mended");
@@ -347,10 +211,10 @@ TEST_CASE("journal: rot in it is a damaged record, unless the table has the same
 }
 
 TEST_CASE("journal: a rotten key does not bring the older value back") {
-  const bool older_is_folded = GENERATE(false, true);
+  const bool older_is_flushed = GENERATE(false, true);
   const bool value_rots_too = GENERATE(false, true);
   StoreCase test;
-  if (older_is_folded) test.use_the_table();
+  if (older_is_flushed) test.use_the_table();
   REQUIRE(test.update(record_key("a", 7), put("older")).ok());
   REQUIRE(test.update(record_key("b", 8), put("beside")).ok());
   REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
@@ -359,7 +223,7 @@ TEST_CASE("journal: a rotten key does not bring the older value back") {
   test.store.close();
   const std::string rotten = value_rots_too ? "!!ewer" : "!newer";
   raw_sql(test.store.directory() + "/parley.db",
-          "UPDATE journal SET entries=CAST(substr(entries, 1, 32)||'" + rotten +
+          "UPDATE journal SET entries=CAST(substr(entries, 1, 48)||'" + rotten +
               "' AS BLOB) WHERE number=3");
   test.store.open();
   const auto found = test.get(record_key("a", 7));
@@ -369,32 +233,30 @@ TEST_CASE("journal: a rotten key does not bring the older value back") {
   CHECK(test.get(record_key("b", 8))->value == "beside");
 }
 
-TEST_CASE("journal: marks that are damaged, or beyond its end, hide no later write") {
+TEST_CASE("journal: a key that cannot be restored leaves the sums right (it is written again)") {
+  StoreCase test;
+  REQUIRE(test.update(record_key("a"), put("older")).ok());
+  REQUIRE(test.update(record_key("a"), put("newer")).ok());
+  test.store.close();
+  raw_sql(
+      test.store.directory() + "/parley.db",
+      "UPDATE journal SET entries=CAST(substr(entries, 1, 48)||'!older' AS BLOB) WHERE number=1");
+  test.store.open();
+  CHECK(test.store->take_slot_digests(kDefaultKeyspace).at(0).sum ==
+        slot_term(0, "a", record_digest("a", "newer")));
+}
+
+TEST_CASE("journal: marks beyond its end hide no later write") {
   StoreCase test;
   test.use_the_table();
-  REQUIRE(test.update(record_key("a"), put("folded")).ok());
-  test.world.run_for(0ms);
+  REQUIRE(test.update(record_key("a"), put("flushed")).ok());
   test.store.close();
-  const std::string path = test.store.directory() + "/parley.db";
-  REQUIRE(raw_sql(path, "SELECT name FROM named").size() == 1);
-  const bool rots = GENERATE(false, true);
-  if (!rots) raw_sql(path, "DELETE FROM journal");
+  raw_sql(test.store.directory() + "/parley.db", "DELETE FROM journal");
   REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
   test.store.open();
   REQUIRE(test.update(record_key("b"), put("later")).ok());
-  test.store.close();
-  // The mark of the first stretch.
-  if (rots) raw_sql(path, "UPDATE named SET value=CAST(x'007f'||substr(value, 3) AS BLOB)");
-  Lines lines;
-  MetricRegistry metrics;
-  REQUIRE(open_sqlite_store_with(fake::inline_settings(), test.store.directory(),
-                                 test.store.options(), test.loop, Logger(lines, "storage"), metrics,
-                                 nullptr)
-              .ok());
-  CHECK(std::ranges::count(lines.all, "warn store.fold_marks_damaged path=" + path) ==
-        (rots ? 1 : 0));
-  test.store.open();
-  CHECK(test.get(record_key("a"))->value == "folded");
+  test.store.reopen();
+  CHECK(test.get(record_key("a"))->value == "flushed");
   CHECK(test.get(record_key("b"))->value == "later");
 }
 
@@ -414,5 +276,5 @@ TEST_CASE("journal: a file of version 1 gets one when it is opened, and keeps wh
   test.store.reopen();
   CHECK(test.get(record_key("a"))->value == "later");
   test.store.close();
-  CHECK(raw_sql(path, "PRAGMA user_version") == std::vector<std::string>{"65539"});
+  CHECK(raw_sql(path, "PRAGMA user_version") == std::vector<std::string>{"65540"});
 }

@@ -1,7 +1,7 @@
 // Records of which memory has only the digest: what the store tells of them, and how they are
 // replaced without a read.
 #include "tests/fake/fault_vfs.h"
-#include "tests/unit/storage/raw_database.h"
+#include "tests/fake/run_rot.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -11,9 +11,9 @@ namespace {
 
 constexpr int kRecords = 20;
 
-// A store that has just started, with a table that is larger than its memory. It observes itself.
-struct LargeTable : StoreCase, RecordObserver {
-  explicit LargeTable(SqliteSettings settings = fake::inline_settings())
+// A store with more records than fit into its memory. It observes itself.
+struct LargeStore : StoreCase, RecordObserver {
+  explicit LargeStore(SqliteSettings settings = fake::inline_settings())
       : StoreCase(std::move(settings)) {
     use_the_table();
     for (int i = 0; i < kRecords; ++i) REQUIRE(update(nth(i), put("old")).ok());
@@ -24,16 +24,15 @@ struct LargeTable : StoreCase, RecordObserver {
   void start() {
     store.reopen();
     store->observe(this);
+    for (int i = 0; i < 3 * kRecords; ++i) REQUIRE(get(nth(i == 0 ? 0 : 1 + i % 19)).ok());
   }
   void record_changed(KeyspaceNumber, Token, ByteView changed, std::uint64_t before,
                       std::uint64_t after) override {
     if (changed == key.key) told.emplace_back(before, after);
   }
-  // The value of its row changes on the disk.
   void rot() {
-    store.close();
-    raw_sql(store.directory() + "/parley.db", "UPDATE records SET value=x'00' WHERE key=x'6b30'");
-    start();
+    const auto is_key = [this](const KeyView& one, ByteView) { return one == key; };
+    REQUIRE(fake::rot_values(store.directory(), is_key) == 1);
   }
   void begin_to_replace() {
     REQUIRE(store->known_digest(key) == old_digest);
@@ -60,8 +59,8 @@ struct LargeTable : StoreCase, RecordObserver {
 
 }  // namespace
 
-TEST_CASE("known digest: it is there after a start, and whenever the record has left memory") {
-  LargeTable test;
+TEST_CASE("known digest: it is there whenever the record has left memory") {
+  LargeStore test;
   CHECK(test.store->known_digest(test.key) == test.old_digest);
   CHECK(test.store->known_digest(nth(kRecords)) == 0);
   CHECK(test.metric("parley_store_digest_bytes") > 0);
@@ -74,8 +73,8 @@ TEST_CASE("known digest: it is there after a start, and whenever the record has 
   CHECK(test.store->known_digest(test.key) == 0);
 }
 
-TEST_CASE("known digest: a start keeps none (the table fits into memory)") {
-  LargeTable test;
+TEST_CASE("known digest: none is kept (the records fit into memory)") {
+  LargeStore test;
   REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
   test.start();
   CHECK(test.store->known_digest(test.key) == 0);
@@ -85,26 +84,27 @@ TEST_CASE("known digest: a start keeps none (the table fits into memory)") {
 TEST_CASE("known digest: there is none while an update waits for the reader") {
   SqliteSettings settings = fake::inline_settings();
   settings.glances = false;
-  LargeTable test(settings);
+  LargeStore test(settings);
   test.store->update(test.key, put("new"), Durability::Fsync, [](const Result<Updated>&) {});
   CHECK(test.store->known_digest(test.key) == 0);
 }
 
 TEST_CASE("replace: it reads nothing, and is an update like any other") {
-  LargeTable test;
+  LargeStore test;
+  const std::uint64_t inline_reads = test.metric("parley_store_glances_total");
   test.begin_to_replace();
   const auto& replaced = test.end_of_replace();
   REQUIRE(replaced.ok());
   CHECK(replaced->changed);
   CHECK(replaced->digest == test.new_digest);
-  CHECK(test.told == LargeTable::Told{{test.old_digest, test.new_digest}});
-  CHECK(test.metric("parley_store_glances_total") == 0);
+  CHECK(test.told == LargeStore::Told{{test.old_digest, test.new_digest}});
+  CHECK(test.metric("parley_store_glances_total") == inline_reads);
   test.start();
   CHECK(test.get(test.key)->value == "new");
 }
 
 TEST_CASE("replace: until its commit, reads and listings show the old, and updates see the new") {
-  LargeTable test;
+  LargeStore test;
   std::optional<Result<std::vector<ListedRecord>>> listed;
   test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB,
                            [&](auto rows) { listed = std::move(rows); });
@@ -133,7 +133,7 @@ TEST_CASE("replace: the old record stays (the disk is known to be full, or turns
   settings.vfs = vfs.name();
   settings.threads = StoreThreads::Inline;
   settings.free_bytes = [&free_bytes](const std::string&) { return free_bytes; };
-  LargeTable test(settings);
+  LargeStore test(settings);
   if (GENERATE(false, true)) {
     free_bytes = 0;
     test.world.run_for(150ms);
@@ -149,18 +149,18 @@ TEST_CASE("replace: the old record stays (the disk is known to be full, or turns
 }
 
 TEST_CASE("known digest: it goes when rot is met (by a read, or by a listing)") {
-  LargeTable test;
+  LargeStore test;
   test.rot();
   REQUIRE(test.store->known_digest(test.key) == test.old_digest);
   const Found met = GENERATE(false, true) ? *test.get(test.key) : test.list_records()->at(0).found;
   CHECK(met.condition == Condition::Damaged);
   test.push_it_out_of_memory();
   CHECK(test.store->known_digest(test.key) == 0);
-  CHECK(test.told == LargeTable::Told{{test.old_digest, 0}});
+  CHECK(test.told == LargeStore::Told{{test.old_digest, 0}});
 }
 
-TEST_CASE("replace: it mends a rotten row, and observers can follow (a listing meets the rot)") {
-  LargeTable test;
+TEST_CASE("replace: it mends a rotten value, and observers can follow (a listing meets the rot)") {
+  LargeStore test;
   test.rot();
   test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB, [](const auto&) {});
   // Before the listing, or between it and the mark that it asks for.

@@ -122,13 +122,13 @@ TEST_CASE("open: another program's database stays as it is") {
 TEST_CASE("open: a newer format is unsupported, and stays as it is") {
   OpenCase test;
   test.fill();
-  raw_sql(test.path, "PRAGMA user_version=4");
+  raw_sql(test.path, "PRAGMA user_version=5");
   const std::string before = test.read_file();
   const Error error = test.refused(test.directory.path());
   CHECK(error.code == ErrorCode::Unsupported);
   CHECK(has(error, "newer version"));
   CHECK(test.read_file() == before);
-  raw_sql(test.path, "PRAGMA user_version=65539; CREATE TABLE added(x)");
+  raw_sql(test.path, "PRAGMA user_version=65540; CREATE TABLE added(x)");
   {
     const std::string later = test.read_file();
     CHECK(test.open(test.directory.path(), {}).ok());
@@ -149,7 +149,7 @@ TEST_CASE("open: truncated, overwritten and incomplete databases are damaged") {
     for (std::size_t page = 2; page < 20; ++page) broken.replace(page * 4096, 64, 64, '\xee');
     test.write_file(broken);
   }
-  SECTION("a table is missing") { raw_sql(test.path, "DROP TABLE hints"); }
+  SECTION("a table is missing") { raw_sql(test.path, "DROP TABLE manifest"); }
   SECTION("a named value fails its checksum") {
     raw_sql(test.path, "INSERT INTO named VALUES(x'61', 1, x'62')");
   }
@@ -179,9 +179,9 @@ TEST_CASE("open: an unknown VFS") {
   CHECK(test.refused(test.directory.path(), settings).code == ErrorCode::InvalidArgument);
 }
 
-TEST_CASE("format: schema, identity and rows of version 3 are frozen") {
+TEST_CASE("format: schema, identity and rows of version 4 are frozen") {
   OpenCase test;
-  REQUIRE(test.options.memory_bytes.set(0).ok());  // so that the table has the record, too
+  REQUIRE(test.options.memory_bytes.set(0).ok());  // so that the manifest has runs
   {
     auto opened = test.open(test.directory.path(), fake::inline_settings());
     REQUIRE(opened.ok());
@@ -193,67 +193,37 @@ TEST_CASE("format: schema, identity and rows of version 3 are frozen") {
     test.world.run_for(0ms);
   }
   CHECK(raw_sql(test.path, "PRAGMA application_id") == std::vector<std::string>{"1346458188"});
-  CHECK(raw_sql(test.path, "PRAGMA user_version") == std::vector<std::string>{"3"});
+  CHECK(raw_sql(test.path, "PRAGMA user_version") == std::vector<std::string>{"4"});
   CHECK(raw_sql(test.path, "PRAGMA page_size") == std::vector<std::string>{"4096"});
   CHECK(raw_sql(test.path, "PRAGMA journal_mode") == std::vector<std::string>{"wal"});
   CHECK(raw_sql(test.path, "PRAGMA auto_vacuum") == std::vector<std::string>{"2"});
-  const char* quoted_record = "SELECT keyspace, token, hex(key), digest, hex(value) FROM records";
-  CHECK(raw_sql(test.path, quoted_record) ==
-        std::vector<std::string>{
-            "-2104592911|-9223372036854775803|ABABABABABABABABABABABABABABABAB010000006B6579|"
-            "-608216894014170972|D2040000000000000168696E74",
-            "1|1|6B6579|-5647567288328449650|76616C7565"});
-  std::string marks = "00";  // of the fold, which has gone round after the first commit
-  for (int stretch = 0; stretch < 64; ++stretch) marks += "0100000000000000";
+  // The checksum of a run is its own affair.
+  CHECK(raw_sql(test.path,
+                "SELECT hex(substr(value, 1, 33)), length(value) FROM manifest WHERE range=32") ==
+        std::vector<std::string>{"GOLDEN2"});
+  CHECK(raw_sql(test.path, "SELECT digest, hex(value) FROM manifest WHERE range=63") ==
+        std::vector<std::string>{"GOLDEN3"});
   CHECK(raw_sql(test.path, "SELECT hex(name), digest, hex(value) FROM named") ==
-        std::vector<std::string>{"666F6C64|2204366569447041549|" + marks,
-                                 "6E616D65|-684576687327113960|6E616D6564"});
+        std::vector<std::string>{"6E616D65|-684576687327113960|6E616D6564"});
   CHECK(raw_sql(test.path, "SELECT number, hex(entries) FROM journal") ==
-        std::vector<std::string>{
-            "1|0100000001000000000000808E11112E79CF9FB1030000000500000023373A1B6B657976616C7565"
-            "F1758E820500000000000000A4D8E415F52D8FF7170000000D000000431931CB"
-            "ABABABABABABABABABABABABABABABAB010000006B6579D2040000000000000168696E74"});
+        std::vector<std::string>{"GOLDEN4"});
   const std::vector<std::string> schema =
       raw_sql(test.path, "SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY name");
   std::string text;
   for (const auto& line : schema) text += line + "\n";
-  CHECK(text == R"sql(CREATE TABLE blobs(
-  id INTEGER NOT NULL PRIMARY KEY,
-  bytes BLOB NOT NULL
-) STRICT
-CREATE TABLE hints(
-  target BLOB NOT NULL,
-  keyspace INTEGER NOT NULL,
-  token INTEGER NOT NULL,
-  key BLOB NOT NULL,
-  digest INTEGER NOT NULL,
-  created INTEGER NOT NULL,
-  sole INTEGER NOT NULL,
-  value BLOB NOT NULL,
-  PRIMARY KEY(target, keyspace, token, key)
-) STRICT, WITHOUT ROWID
-CREATE INDEX hints_by_record ON hints(keyspace, token, key)
-CREATE TABLE journal(
+  CHECK(text == R"sql(CREATE TABLE journal(
   number INTEGER NOT NULL PRIMARY KEY,
   entries BLOB NOT NULL
 ) STRICT
-CREATE TABLE keyspaces(
-  number INTEGER NOT NULL PRIMARY KEY,
-  id BLOB NOT NULL UNIQUE,
-  name TEXT NOT NULL
+CREATE TABLE manifest(
+  range INTEGER NOT NULL PRIMARY KEY,
+  digest INTEGER NOT NULL,
+  value BLOB NOT NULL
 ) STRICT
 CREATE TABLE named(
   name BLOB NOT NULL PRIMARY KEY,
   digest INTEGER NOT NULL,
   value BLOB NOT NULL
-) STRICT, WITHOUT ROWID
-CREATE TABLE records(
-  keyspace INTEGER NOT NULL,
-  token INTEGER NOT NULL,
-  key BLOB NOT NULL,
-  digest INTEGER NOT NULL,
-  value BLOB NOT NULL,
-  PRIMARY KEY(keyspace, token, key)
 ) STRICT, WITHOUT ROWID
 )sql");
 }

@@ -28,7 +28,7 @@ TEST_CASE("record index: a walk looks no further than its last token (nearly emp
   CHECK(index.at(cursor, 9)->token == 9);
   ++cursor.at;
   CHECK(index.at(cursor, Token{1} << 48) == nullptr);
-  CHECK(cursor.list < 10);
+  CHECK(cursor.bucket < 10);
   CHECK(index.at(cursor)->token == far);
 }
 
@@ -36,10 +36,12 @@ TEST_CASE("record index: it finds and walks as a sorted set does (keys that shar
   Random random(1);
   RecordIndex<Record> index(0);
   std::set<std::tuple<Token, KeyspaceNumber, Bytes>> keys;
+  const auto names = GENERATE(as<std::uint64_t>{}, 1, 40);  // many make a bucket split
   for (int step = 0; step < 20'000; ++step) {
     const RecordKey key{static_cast<KeyspaceNumber>(random.below(2)),
                         random.below(4) << 62 | random.below(4),
-                        Bytes(random.below(3), random.below(2) == 0 ? 'a' : '\xff')};
+                        Bytes(random.below(3), random.below(2) == 0 ? 'a' : '\xff') +
+                            Bytes(random.below(names), 'n')};
     const std::tuple sorted(key.token, key.keyspace, key.key);
     // Hints change nothing, also when the list has changed between two of them.
     for (auto hints = random.below(5); hints > 0; --hints) index.expect(key.token);
@@ -61,6 +63,11 @@ TEST_CASE("record index: it finds and walks as a sorted set does (keys that shar
       keys.insert(sorted);
     }
     REQUIRE(index.size() == keys.size());
+  }
+  RecordIndex<Record>::Cursor hand;
+  for (const auto& [token, keyspace, bytes] : keys) {
+    REQUIRE(index.at_cyclic(hand)->committed.key() == KeyView(keyspace, token, bytes));
+    index.erase(index.at_cyclic(hand));
   }
 }
 

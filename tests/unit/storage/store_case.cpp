@@ -33,6 +33,21 @@ void StoreCase::use_the_table() {
   store.reopen();
 }
 
+void StoreCase::await_flush() {
+  const auto is_flushed = [this] { return store.metrics().total("store_unfolded_bytes") == 0.0; };
+  REQUIRE(run_until(is_flushed));
+  world.run_for(0ms);
+}
+
+bool StoreCase::run_until(const std::function<bool()>& is_done) {
+  if (store.settings().threads == StoreThreads::Inline) {
+    world.run_for(0ms);
+    return world.run_until(is_done, 30s);
+  }
+  for (int i = 0; i < 6000 && !world.run_real_until(is_done, 5ms); ++i) world.run_for(5ms);
+  return is_done();
+}
+
 Result<Found> StoreCase::get(RecordKey key) {
   return wait<Found>([&](auto done) { store->get(key, done); });
 }
@@ -92,7 +107,7 @@ void StoreCase::write_in_loops(int writers, int each) {
                   });
   };
   for (int i = 0; i < writers; ++i) next(i, each);
-  REQUIRE(world.run_real_until([&] { return done == writers * each; }, 30s));
+  REQUIRE(run_until([&] { return done == writers * each; }));
 }
 
 std::uint64_t StoreCase::metric(const Bytes& name) {

@@ -23,15 +23,18 @@ struct StoreCase {
   fake::TempStore store;
 
   explicit StoreCase(SqliteSettings settings = fake::inline_settings());
-  // From now on memory keeps nothing: what is written goes on to the table at once, and is read
-  // there.
+  // From now on memory keeps nothing: what is written is flushed at once, and is read in the runs.
   void use_the_table();
+  // Until nothing is unflushed.
+  void await_flush();
+  // Waits for threads, and lets the time pass for which the store slows writers. False: in vain.
+  bool run_until(const std::function<bool()>& is_done);
 
   template <typename T>
   Result<T> wait(const std::function<void(Completion<T>)>& call) {
     std::optional<Result<T>> answer;
     call([&](Result<T> result) { answer = std::move(result); });
-    const bool done = world.run_real_until([&] { return answer.has_value(); }, 10s);
+    const bool done = run_until([&] { return answer.has_value(); });
     REQUIRE(done);
     return std::move(*answer);
   }

@@ -40,7 +40,7 @@ class Stress {
     REQUIRE(test_->store.options().read_queue_most.set(16 + random_.below(64)).ok());
     REQUIRE(test_->store.options().group_most.set(1 + random_.below(16)).ok());
     REQUIRE(test_->store.options().gather.set(random_.below(2) * 1ms).ok());
-    // Without memory each write is folded at once, so others arrive during folds.
+    // Without memory each write is flushed at once, so others arrive during flushes.
     if (random_.below(2) == 0) REQUIRE(test_->store.options().memory_bytes.set(0).ok());
     test_->store.reopen();
   }
@@ -194,7 +194,7 @@ class Stress {
     const auto done = [this] {
       return closed_ || open() == 0 || (failing_ && test_->store.fatal().has_value());
     };
-    CHECK(test_->world.run_real_until(done, 30s));
+    CHECK(test_->run_until(done));
     if (failing_ && !closed_ && test_->store.fatal()) {
       // Nothing is answered after the failure, and nothing hangs.
       const auto before = static_cast<std::ptrdiff_t>(asked_.size());
