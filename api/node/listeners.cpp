@@ -4,6 +4,7 @@
 
 #include "api/kv/keyspace_metrics.h"
 #include "api/node/level_probe.h"
+#include "storage/run/run_files.h"
 
 namespace parley::api {
 
@@ -66,10 +67,13 @@ ConnectionRoom Listeners::room() const {
   const auto view = world_.view();
   const std::size_t known = view ? view->members.size() - 1 : 0;
   const std::size_t strangers = std::min(world_.security.max_strangers(), config.files_most / 2);
-  ConnectionRoom out =
-      room_for_connections(config.files_most - strangers, std::max(known, config.seeds.size()),
-                           config.serve.connections_most(), AppDoors::connections_most(config));
+  const std::size_t runs = storage::max_open_runs(config.files_most);
+  ConnectionRoom out = room_for_connections(
+      config.files_most - strangers - runs, std::max(known, config.seeds.size()),
+      config.serve.connections_most(), AppDoors::connections_most(config));
   if (strangers > 0) out.files_wanted += runtime::LobbyLimits().max_connections;
+  // The share of the runs grows with the limit.
+  out.files_wanted += storage::max_open_runs(2 * out.files_wanted);
   return out;
 }
 

@@ -5,6 +5,7 @@
 // threads share.
 #pragma once
 
+#include <algorithm>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -67,6 +68,11 @@ class ClockCache {
   std::size_t weight() const {
     const std::lock_guard lock(mutex_);
     return weight_;
+  }
+  void evict_one() {
+    std::vector<Value> evicted;
+    const std::lock_guard lock(mutex_);
+    make_room(max_weight_ - std::min(weight_, max_weight_) + 1, evicted);
   }
 
  private:

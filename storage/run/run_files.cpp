@@ -11,6 +11,7 @@
 #include <charconv>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 
 #include "storage/disk/memory_limit.h"
 #include "storage/run/run_stream.h"
@@ -26,8 +27,19 @@ namespace {
                     what + ": " + std::generic_category().message(number)};
 }
 
-void sync_real_folder(const std::string& path) {
-  const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+// Reads under way may hold more files than the cache does, and connections may have all the rest.
+// That passes, and must not end the node.
+int open_with_retries(const std::string& path, int flags, ClockCache<RunFile>& cache) {
+  for (int retries = 10'000;; --retries) {
+    const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, 0600);
+    if (descriptor >= 0 || (errno != EMFILE && errno != ENFILE) || retries == 0) return descriptor;
+    if (cache.weight() == 0) std::this_thread::sleep_for(2ms);
+    cache.evict_one();
+  }
+}
+
+void sync_real_folder(const std::string& path, ClockCache<RunFile>& cache) {
+  const int folder = open_with_retries(path, O_RDONLY | O_DIRECTORY, cache);
   const int error = folder >= 0 && ::fsync(folder) == 0 ? 0 : errno;
   if (folder >= 0) ::close(folder);
   // EINVAL: this file system has no such call.
@@ -111,7 +123,7 @@ class RunFiles::SystemFile final : public RunFile {
   SystemFile(RunFiles& files, const RunName& name, int flags)
       : files_(files),
         name_(name),
-        descriptor_(::open(files.path_of(name).c_str(), flags | O_CLOEXEC, 0600)) {
+        descriptor_(open_with_retries(files.path_of(name), flags, files.open_files_)) {
     if (descriptor_ < 0 && errno == ENOENT) name.damaged("is missing");
     if (descriptor_ < 0) fail("cannot be opened", SQLITE_CANTOPEN);
     ::posix_fadvise(descriptor_, 0, 0, POSIX_FADV_RANDOM);  // cursors read ahead by themselves
@@ -242,7 +254,7 @@ void RunFiles::remove(const RunName& name) const {
 }
 
 void RunFiles::sync_folder() const {
-  if (settings_.real_directory) return sync_real_folder(folder());
+  if (settings_.real_directory) return sync_real_folder(folder(), open_files_);
   if (settings_.sync_folder && !settings_.sync_folder(folder()))
     throw SqliteError{SQLITE_IOERR_DIR_FSYNC, folder() + " cannot be synced"};
 }
@@ -267,7 +279,7 @@ void RunFiles::make_folder() {
   if (has_folder_) return;
   if (const int error = ::mkdir(folder().c_str(), 0700) == 0 ? EEXIST : errno; error != EEXIST)
     throw_errno(folder() + " cannot be made", SQLITE_CANTOPEN, error);
-  sync_real_folder(directory_);
+  sync_real_folder(directory_, open_files_);
   has_folder_ = true;
 }
 

@@ -88,7 +88,7 @@ class RunFiles {
 
   const SqliteSettings settings_;
   const std::string directory_;
-  ClockCache<RunFile> open_files_;
+  mutable ClockCache<RunFile> open_files_;
   ClockCache<SegmentIndex> indexes_;
   std::atomic<bool> can_tell_waits_{true}, has_folder_{false};
   std::mutex mutex_;

@@ -56,6 +56,7 @@ TEST_CASE("package: each Debian package asks for what it needs, and holds its pa
   if (!has_command("dpkg-shlibdeps")) return;
   const Packages packages;
   CHECK(has(packages.depends("parley-server"), "libsqlite3-0"));
+  CHECK(has(packages.depends("parley-server"), "liblz4-1"));
   CHECK(has(packages.depends("parley-server"), "liblua5.1-0"));
   CHECK(has(packages.depends("parley-server"), "systemd-sysusers"));
   CHECK(has(packages.depends("parley-cli"), "libedit2"));
