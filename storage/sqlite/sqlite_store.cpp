@@ -8,6 +8,7 @@
 #include "storage/compaction/scrub.h"
 #include "storage/compaction/write_throttle.h"
 #include "storage/disk/data_directory.h"
+#include "storage/due/due_keeper.h"
 #include "storage/hints/hint_keeper.h"
 #include "storage/maintenance.h"
 #include "storage/old_table/migration.h"
@@ -86,6 +87,7 @@ class SqliteStore final : public Store {
   std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override;
   Inventory& inventory() override { return state_.inventory; }
   ChangeLogs* change_logs() override { return &changes_; }
+  DueIndex* due_index() override { return &due_; }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override {
@@ -147,6 +149,7 @@ class SqliteStore final : public Store {
   DamageMarker damage_;
   HintKeeper hints_;
   ChangeKeeper changes_;
+  DueKeeper due_;
   Compactor compactor_;
   Migration migration_;
   Scrub scrub_;
@@ -183,6 +186,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
              state_.opened),
       changes_(threads_.writer().changes(), reader_, write_throttled_,
                [this] { return !holds_data() && commits_.uncommitted_bytes() == 0; }),
+      due_(context_, manifest_, memtable_, report_rot_),
       compactor_(context_, manifest_, room_, budget_, report_rot_,
                  [this](RangeNumber range) { return migration_.drain_bytes(range); }),
       migration_(context_,
@@ -231,6 +235,7 @@ void SqliteStore::finish() {
   migration_.stop();
   compactor_.stop();
   flusher_.stop();
+  due_.stop();
   damage_.stop();
   reader_.stop();
   manifest_.stop();

@@ -132,7 +132,7 @@ TEST_CASE("eraser: erases all of a keyspace that is gone, and nothing else", "[k
     for (const std::size_t target : {1U, 2U})
       c.hint(0, target, c.keys_of(target, number, 100), target == 1);
   }
-  c.rot(0, "value=x'00' WHERE token%7=0");
+  c.rot(0, [](const auto& key, ByteView) { return key.token % 7 == 0; });
   c.drop(trash, false);
   c.base.ring_saved = false;
   c.drop(gone, true);
@@ -296,7 +296,10 @@ TEST_CASE("hints: a leaver gives only copies to another owner (their target is d
       CHECK(std::max(c.record(3, key.key).value, c.record(4, key.key).value) == set_until());
   }
   SECTION("those that have rotted hold it up no more") {
-    c.rot(0, "value=x'00' WHERE keyspace<0 AND substr(value, 9, 1)=x'01'");
+    c.rot(0, [](const auto& key, ByteView value) {
+      return storage::is_hint_keyspace(key.keyspace) &&
+             storage::hint_share_of(value, value.size(), {}).sole;
+    });
     c.world.run_for(3s);
     CHECK(c.hints_at(0) == 0);
   }
@@ -347,15 +350,16 @@ TEST_CASE("damage: it is known until it is mended, without any comparison", "[ke
   const auto keys = c.keys_of(0, number, 300);
   for (std::size_t i = 0; i < c.nodes.size(); ++i) c.fill(i, keys);
   c.set_down({1, 2, 3});
-  c.rot(0, "value=x'00'");
+  c.rot(0);
   CHECK_FALSE(c.repairs[0]->has_damage());
   SECTION("a listing has met it") { c.rows(0, number); }
   SECTION("reads have met it") {
     for (const RecordKey& key : keys) c.nodes[0].store->get().get(key, [](const auto&) {});
     c.world.run_for(0ms);
   }
-  SECTION("the survey has met it") {
-    c.rot(0, "digest=0");
+  SECTION("it was marked before the start") {
+    c.rows(0, number);
+    c.world.run_for(200ms);
     c.restart(0);
     c.forbid_comparisons();
   }
@@ -384,7 +388,7 @@ TEST_CASE("damage: it counts while the node owns it, until it is written off", "
   const KeyspaceNumber number = c.create(1);
   c.fill(0, c.keys_of(0, number, 3));
   c.fill(0, c.keys_of(1, number, 3));
-  c.rot(0, "value=x'00'");
+  c.rot(0);
   c.rows(0, number);
   CHECK(c.repairs[0]->has_damage());
   c.world.run_for(2s);

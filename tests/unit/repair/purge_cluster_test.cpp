@@ -202,7 +202,8 @@ TEST_CASE("purge: a hint that was an only copy holds it up no more once it has r
   cluster.use_the_table(cluster.other);
   cluster.refuse_everywhere(runtime::Verb::DeliverHints);
   cluster.hint_old_set(true);
-  cluster.rot(cluster.other, "value=x'00' WHERE keyspace<0");
+  cluster.rot(cluster.other,
+              [](const auto& key, ByteView) { return storage::is_hint_keyspace(key.keyspace); });
   cluster.ask_for_purge();
   CHECK(cluster.rows_after(30s) == 0);
 }

@@ -1,9 +1,9 @@
 // Five nodes with real stores, real rpc, repair and purges, on virtual time. Anti-entropy sleeps.
 #pragma once
 
-#include <sqlite3.h>
-
 #include "repair/purge/purge.h"
+#include "storage/hints/hint_record.h"
+#include "tests/fake/run_rot.h"
 #include "tests/unit/replication/test_cluster.h"
 
 namespace parley::repair {
@@ -58,20 +58,14 @@ struct RepairingCluster : replication::test::Cluster {
   // From now on its memory keeps nothing, so that rot() is met.
   void use_the_table(std::size_t i) {
     REQUIRE(nodes[i].store->options().memory_bytes.set(0).ok());
+    nodes[i].store->settings().run_sizes.block_entries = 1;
     restart(i);
     world.run_for(100ms);
   }
-  // Changes rows behind the back of the running store.
-  void rot(std::size_t i, const std::string& change) {
+  // Changes values behind the back of the running store.
+  void rot(std::size_t i, const fake::Rots& rots = {}) {
     world.run_for(100ms);
-    sqlite3* file = nullptr;
-    sqlite3_open((nodes[i].store->directory() + "/parley.db").c_str(), &file);
-    const std::string sql = "UPDATE journal SET entries=x''; UPDATE records SET " + change;
-    const int code = sqlite3_exec(file, sql.c_str(), nullptr, nullptr, nullptr);
-    const int rows = sqlite3_changes(file);
-    sqlite3_close(file);
-    REQUIRE(code == SQLITE_OK);
-    REQUIRE(rows > 0);
+    REQUIRE(fake::rot_values(nodes[i].store->directory(), rots) > 0);
   }
   // Writes are refused, and most of the reserve is left.
   void leave_only_reserve(std::size_t i) {

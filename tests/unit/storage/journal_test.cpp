@@ -1,5 +1,7 @@
 // The journal: its entries, its length, and what a start makes of it.
 #include "storage/journal_entry.h"
+#include "tests/fake/old_file.h"
+#include "tests/unit/storage/log_lines.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -260,14 +262,36 @@ TEST_CASE("journal: marks beyond its end hide no later write") {
   CHECK(test.get(record_key("b"))->value == "later");
 }
 
-TEST_CASE("journal: a file of version 1 gets one when it is opened, and keeps what it has") {
+TEST_CASE("journal: damaged marks of an earlier format hide no write") {
   StoreCase test;
-  test.use_the_table();
-  REQUIRE(test.update(record_key("a"), put("value")).ok());
   test.store.close();
   const std::string path = test.store.directory() + "/parley.db";
-  raw_sql(path,
-          "DROP TABLE journal; DROP TABLE blobs; DELETE FROM named; PRAGMA user_version=65537");
+  std::filesystem::remove(path);
+  fake::OldFile file(path, 3);
+  file.put_commit(1, {{record_key("a"), "value"}});
+  file.put_marks({});
+  file.exec("UPDATE named SET value=CAST(x'007f'||substr(value, 3) AS BLOB)");  // of range 0
+  file.finish();
+  Lines lines;
+  MetricRegistry metrics;
+  REQUIRE(open_sqlite_store_with(fake::inline_settings(), test.store.directory(),
+                                 test.store.options(), test.loop, Logger(lines, "storage"), metrics,
+                                 nullptr)
+              .ok());
+  CHECK(std::ranges::count(lines.all, "warn store.fold_marks_damaged path=" + path) == 1);
+  test.store.open();
+  CHECK(test.get(record_key("a"))->value == "value");
+}
+
+TEST_CASE("journal: a file of version 1 gets one when it is opened, and keeps what it has") {
+  StoreCase test;
+  test.store.close();
+  const std::string path = test.store.directory() + "/parley.db";
+  std::filesystem::remove(path);
+  fake::OldFile file(path, 1);
+  file.put(record_key("a"), "value");
+  file.exec("PRAGMA user_version=65537");
+  file.finish();
   test.store.open();
   CHECK(test.store->commits() == 0);
   CHECK(test.get(record_key("a"))->value == "value");
