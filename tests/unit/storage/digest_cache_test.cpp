@@ -27,11 +27,10 @@ TEST_CASE("digest cache: it never has a digest that is out of date (random chang
     REQUIRE((digest == 0 || digest == digests[token] || owners[digest] != token));
     owners[step] = token;
     digests[token] = random.below(3) == 0 ? 0 : step;
-    digests[token] == 0 ? cache.erase(at(token)) : cache.add(at(token), {step);
-      REQUIRE(cache.bytes() <= bytes_most);
+    digests[token] == 0 ? cache.erase(at(token)) : cache.add(at(token), {step});
+    REQUIRE(cache.bytes() <= bytes_most);
   }
-  CHECK((found > 0) == (bytes_most > 0)
-  });
+  CHECK((found > 0) == (bytes_most > 0));
 }
 
 TEST_CASE("digest cache: a digest with its size takes under 13 bytes (it is full)") {
@@ -62,18 +61,17 @@ TEST_CASE("digest cache: a size is off by a sixteenth at most") {
 TEST_CASE("digest cache: it takes memory only for what it holds") {
   DigestCache cache(1_MiB);
   CHECK(cache.bytes() == 0);
-  for (std::uint64_t i = 0; i < 20'000; ++i) cache.add(at(nth(i)), {7);
-      CHECK(cache.bytes() < 300_KiB);
-      for (std::uint64_t i = 0; i < 20'000; ++i) cache.erase(at(nth(i)));
-      CHECK(cache.is_empty());
-      CHECK(cache.bytes() == 0);
+  for (std::uint64_t i = 0; i < 20'000; ++i) cache.add(at(nth(i)), {7});
+  CHECK(cache.bytes() < 300_KiB);
+  for (std::uint64_t i = 0; i < 20'000; ++i) cache.erase(at(nth(i)));
+  CHECK(cache.is_empty());
+  CHECK(cache.bytes() == 0);
 }
 
 TEST_CASE("digest cache: the same key in another keyspace has not that digest") {
-  DigestCache cache(1_MiB});
-  cache.add(at(5), {77);
-  CHECK(cache.find(at(5)).digest == 77
-  });
+  DigestCache cache(1_MiB);
+  cache.add(at(5), {77});
+  CHECK(cache.find(at(5)).digest == 77);
   CHECK(cache.find({kDefaultKeyspace + 1, 5, "k"}).digest != 77);
 }
 
