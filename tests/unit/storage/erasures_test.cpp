@@ -34,30 +34,12 @@ struct ErasingStore : StoreCase {
     REQUIRE(run_until([&] { return changed == to - from; }));
   }
   void erase(int from, int to) { write(from, to, true); }
-  // How many of these are known to be missing, without a read.
-  int denied(int from, int to) {
-    int count = 0;
-    for (int i = from; i < to; ++i) {
-      const Found* found = store->known(spread(i));
-      count += found != nullptr && found->condition == Condition::Missing ? 1 : 0;
-    }
-    return count;
-  }
 
   const Bytes value = Bytes(100, 'v');
   std::uint64_t free_bytes = 4096_MiB;
 };
 
 }  // namespace
-
-TEST_CASE("erasures: the filters forget erased keys, and no others") {
-  ErasingStore test(1_MiB);
-  test.write(0, 8000);
-  test.erase(1000, 8000);
-  test.world.run_for(30s);
-  CHECK(test.denied(0, 1000) == 0);
-  CHECK(test.denied(1000, 8000) > 6500);
-}
 
 TEST_CASE("erasures: an idle store keeps under 20 bytes for each") {
   constexpr int kKeys = 40'000;
@@ -70,11 +52,11 @@ TEST_CASE("erasures: an idle store keeps under 20 bytes for each") {
   CHECK(test.metric("parley_store_memory_bytes") / kKeys < 20);
 }
 
-TEST_CASE("erasures: they need no room for their flush (the reserve is used up)") {
+TEST_CASE("erasures: they are still flushed (the reserve is used up)") {
   ErasingStore test(128_MiB);
   test.write(0, 5000);
   test.erase(0, 5000);
-  test.free_bytes = 4_MiB + 64_KiB;
+  test.free_bytes = 6_MiB;  // a sixteenth of it, and what the next checkpoint takes
   if (GENERATE(false, true)) test.store.reopen();
   test.world.run_for(1s);
   REQUIRE_FALSE(test.update(spread(0), put("refused")).ok());

@@ -21,7 +21,9 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
   const RecordKey key = record_key("key", 0x0102030405060708);
   const Version version(key, sound("key", "value")), gone(record_key("gone"), Found{});
   append_entry(out, version, {0x1122, 0x33});
-  CHECK(to_hex(out.bytes()) == "GOLDEN1");
+  CHECK(to_hex(out.bytes()) ==
+        "0100000008070605040302018e11112e79cf9fb10300008005000000"
+        "221100000000000033000000e36551a0f91659ef6b657976616c7565");
   append_entry(out, gone, {});
   const Bytes bytes = out.take();
   CHECK(bytes.size() == entry_bytes(version) + entry_bytes(gone));

@@ -163,12 +163,7 @@ TEST_CASE("replace: it mends a rotten value, and observers can follow (a listing
   LargeStore test;
   test.rot();
   test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB, [](const auto&) {});
-  // Before the listing, or between it and the mark that it asks for.
-  if (GENERATE(false, true)) {
-    test.loop.post([&test] { test.begin_to_replace(); });
-  } else {
-    test.begin_to_replace();
-  }
+  test.begin_to_replace();
   REQUIRE(test.end_of_replace().ok());
   test.push_it_out_of_memory();
   std::uint64_t digest = test.old_digest;

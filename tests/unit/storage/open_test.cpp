@@ -200,13 +200,19 @@ TEST_CASE("format: schema, identity and rows of version 4 are frozen") {
   // The checksum of a run is its own affair.
   CHECK(raw_sql(test.path,
                 "SELECT hex(substr(value, 1, 33)), length(value) FROM manifest WHERE range=32") ==
-        std::vector<std::string>{"GOLDEN2"});
+        std::vector<std::string>{
+            "010000000000000003000000000000000002000000000000000020000000000000|65"});
   CHECK(raw_sql(test.path, "SELECT digest, hex(value) FROM manifest WHERE range=63") ==
-        std::vector<std::string>{"GOLDEN3"});
+        std::vector<std::string>{"-4002967733332039587|0000000000000000010000000000000000"});
   CHECK(raw_sql(test.path, "SELECT hex(name), digest, hex(value) FROM named") ==
         std::vector<std::string>{"6E616D65|-684576687327113960|6E616D6564"});
   CHECK(raw_sql(test.path, "SELECT number, hex(entries) FROM journal") ==
-        std::vector<std::string>{"GOLDEN4"});
+        std::vector<std::string>{
+            "1|0100000001000000000000808E11112E79CF9FB10300008005000000"
+            "000000000000000000000000E36551A039B28CBD6B657976616C7565"
+            "F1758E820500000000000000A4D8E415F52D8FF7170000800D000000"
+            "000000000000000000000000BA0B332010B8ADB2"
+            "ABABABABABABABABABABABABABABABAB010000006B6579D2040000000000000168696E74"});
   const std::vector<std::string> schema =
       raw_sql(test.path, "SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY name");
   std::string text;
