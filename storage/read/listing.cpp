@@ -102,8 +102,10 @@ class RecordListing final : public Listing {
       if (!fits(entry.value_bytes)) return false;
       if (entry.value_bytes > bytes_limit_) reserve(entry.value_bytes);
     }
-    auto value = entry.condition == Condition::Sound ? source.value(detail) : std::nullopt;
-    if (value && detail == Detail::Digest) value = ByteView();
+    // A value that is not needed is neither unpacked nor checked.
+    std::optional<ByteView> value;
+    if (entry.condition == Condition::Sound)
+      value = detail == Detail::Digest ? ByteView() : source.value(detail);
     if (!value) {
       damaged_.emplace_back(record.key, entry.digest);
     } else if (fits(value->size())) {

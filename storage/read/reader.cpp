@@ -85,7 +85,12 @@ Reader::Reader(const StoreContext& context, const Manifest& manifest, const Memt
       inline_reads_(context.metrics, "store_glances_total",
                     "Records that were read from runs at once, since the kernel had their pages."),
       queue_(context.metrics, "store_read_queue", "Reads that wait for the disk.",
-             [this] { return static_cast<double>(unanswered()); }) {}
+             [this] { return static_cast<double>(unanswered()); }),
+      read_bytes_(
+          context.metrics, "store_run_read_bytes_total",
+          "Bytes read from runs, also by compactions and from the kernel's cache.",
+          [&files = manifest.files()] { return static_cast<double>(files.bytes_read); }, {}, true) {
+}
 
 void Reader::stop() {
   may_read_inline_ = false;

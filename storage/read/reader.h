@@ -55,7 +55,7 @@ class Reader {
   int inline_in_turn_ = 0;
   ReadPool gets_, listings_, log_pages_;
   Counter inline_reads_;
-  Gauge queue_;
+  Gauge queue_, read_bytes_;
 };
 
 }  // namespace parley::storage

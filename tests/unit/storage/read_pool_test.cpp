@@ -1,0 +1,214 @@
+// The threads that read. A VFS holds their reads back, so no test depends on how long one takes.
+#include "storage/read/read_pool.h"
+
+#include <condition_variable>
+
+#include "storage/read/reader.h"
+#include "storage/sqlite/sqlite_vfs_shim.h"
+#include "tests/unit/storage/read_case.h"
+
+using namespace parley;
+using namespace parley::storage_test;
+
+namespace {
+
+// Holds the next reads of runs until it is opened.
+class ReadGate final : public VfsShim {
+ public:
+  ReadGate() : VfsShim("") {}
+
+  void hold(std::size_t reads) {
+    const std::lock_guard lock(mutex_);
+    to_hold_ = reads;
+    changed_.notify_all();
+  }
+  void open() { hold(0); }
+  bool comes_to_hold(std::size_t reads) {
+    std::unique_lock lock(mutex_);
+    return changed_.wait_for(lock, 20s, [&] { return held_ >= reads; });
+  }
+  std::size_t threads_seen() {
+    const std::lock_guard lock(mutex_);
+    return threads_.size();
+  }
+
+ private:
+  VfsVerdict before(const VfsEvent& event) override {
+    if (event.call != VfsCall::Read || event.file != VfsFile::Other) return VfsVerdict::Proceed;
+    std::unique_lock lock(mutex_);
+    if (to_hold_ > 0 || held_ > 0) threads_.insert(std::this_thread::get_id());
+    if (held_ >= to_hold_) return VfsVerdict::Proceed;
+    ++held_;
+    changed_.notify_all();
+    changed_.wait(lock, [this] { return to_hold_ == 0; });
+    return VfsVerdict::Proceed;
+  }
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::size_t to_hold_ = 0, held_ = 0;
+  std::set<std::thread::id> threads_;
+};
+
+// One cold record in each of some ranges.
+struct GatedStore {
+  static constexpr std::size_t kRecords = 20, kThreads = 6, kMaxQueued = 16;
+  static RecordKey key(std::size_t range) { return record_key("k", first_token_of(range)); }
+
+  GatedStore() {
+    RecordMap records;
+    for (std::size_t i = 0; i < kRecords; ++i) records[key(i)] = row_name(i);
+    test.write_all(records);
+    test.move_to_runs();
+    REQUIRE(test.store.options().read_threads.set(kThreads).ok());
+    REQUIRE(test.store.options().read_queue_most.set(kMaxQueued).ok());
+    test.store.settings().threads = StoreThreads::Real;
+    test.store.settings().vfs = gate.name();
+    test.store.reopen();
+  }
+  ~GatedStore() { gate.open(); }
+
+  void get(std::size_t range) {
+    test.store->get(key(range), [this, range](const Result<Found>& found) {
+      CHECK(
+          (found ? found->value == row_name(range) : found.error().code == ErrorCode::Overloaded));
+      ++(found ? got : refused);
+    });
+  }
+  void list(std::size_t range) {
+    test.store->list_slot(kDefaultKeyspace, slot_of(key(range).token), std::nullopt, 10,
+                          [this](const auto& keys) { keys ? listed += keys->size() : ++refused; });
+  }
+  void until_held(std::size_t reads) {
+    test.world.run_for(0ms);
+    REQUIRE(gate.comes_to_hold(reads));
+  }
+
+  ReadGate gate;
+  ReadCase test;
+  std::size_t got = 0, listed = 0, refused = 0;
+};
+
+struct ResultMemory {
+  std::mutex mutex;
+  std::condition_variable changed;
+  std::size_t bytes = 0, peak = 0, answers = 0;
+};
+
+class SizedRead final : public PooledRead {
+ public:
+  SizedRead(ResultMemory& memory, std::size_t bytes, bool reserves)
+      : memory_(memory), bytes_(bytes), reserves_(reserves) {}
+  bool prepare() override { return true; }
+  bool step(const Reserve& reserve) override {
+    if (reserves_) reserve(bytes_);
+    const std::lock_guard lock(memory_.mutex);
+    memory_.peak = std::max(memory_.peak, memory_.bytes += bytes_);
+    memory_.changed.notify_all();
+    return true;
+  }
+  std::size_t result_bytes() const override { return bytes_; }
+  // The loop is as slow as it can be: it takes the first result only when no more may come.
+  void answer(const Status& /*status*/) override {
+    std::unique_lock lock(memory_.mutex);
+    memory_.changed.wait(lock, [this] { return memory_.peak > ReadPool::kMaxUndeliveredBytes; });
+    memory_.bytes -= bytes_;
+    ++memory_.answers;
+  }
+
+ private:
+  ResultMemory& memory_;
+  const std::size_t bytes_;
+  const bool reserves_;
+};
+
+}  // namespace
+
+TEST_CASE("read pool: as many gets wait for the disk at once as there are threads") {
+  GatedStore it;
+  it.gate.hold(SIZE_MAX);
+  for (std::size_t i = 0; i < 2 * GatedStore::kThreads; ++i) it.get(i);
+  it.until_held(GatedStore::kThreads);
+  CHECK(it.got == 0);
+  it.gate.open();
+  it.test.await([&] { return it.got == 2 * GatedStore::kThreads; });
+  CHECK(it.gate.threads_seen() == GatedStore::kThreads);
+}
+
+TEST_CASE("read pool: a get passes one that waits for the disk") {
+  GatedStore it;
+  it.gate.hold(1);
+  it.get(0);
+  it.until_held(1);
+  CHECK(it.test.get(GatedStore::key(1))->value == row_name(1));
+  CHECK(it.got == 0);
+}
+
+TEST_CASE("read pool: listings that wait for the disk hold up no get and no update") {
+  GatedStore it;
+  it.gate.hold(Reader::kListingThreads);
+  for (std::size_t i = 0; i < 12; ++i) it.list(i);
+  it.until_held(Reader::kListingThreads);
+  CHECK(it.test.get(GatedStore::key(15))->value == row_name(15));
+  CHECK(it.test.update(GatedStore::key(16), put("new"))->before == Condition::Sound);
+  CHECK(it.listed == 0);
+  it.gate.open();
+  it.test.await([&] { return it.listed == 12; });
+}
+
+TEST_CASE("read pool: gets that wait for the disk hold up no listing") {
+  GatedStore it;
+  it.gate.hold(GatedStore::kThreads);
+  for (std::size_t i = 0; i < 12; ++i) it.get(i);
+  it.until_held(GatedStore::kThreads);
+  it.list(15);
+  it.test.await([&] { return it.listed == 1; });
+  CHECK(it.got == 0);
+}
+
+TEST_CASE("read pool: gets and listings share one bound, and finish() leaves none unanswered") {
+  GatedStore it;
+  it.gate.hold(SIZE_MAX);
+  for (std::size_t i = 0; i < GatedStore::kRecords; ++i) i % 2 == 0 ? it.get(i) : it.list(i);
+  it.until_held(GatedStore::kThreads + Reader::kListingThreads);
+  CHECK(it.refused == GatedStore::kRecords - GatedStore::kMaxQueued);
+  CHECK(it.test.metric("parley_store_read_queue") == GatedStore::kMaxQueued);
+  it.gate.open();
+  it.test.store->finish();
+  it.test.await([&] { return it.got + it.listed + it.refused == GatedStore::kRecords; });
+}
+
+TEST_CASE("read pool: an answer may destroy the store while other reads are under way") {
+  GatedStore it;
+  int answers = 0;
+  for (std::size_t i = 0; i < 8; ++i) {
+    it.list(i + 8);
+    it.test.store->get(GatedStore::key(i), [&](const Result<Found>&) {
+      ++answers;
+      it.test.store.close();
+    });
+  }
+  it.test.await([&] { return answers > 0; });
+  it.test.world.run_for(0ms);
+  CHECK(answers == 1);
+}
+
+TEST_CASE("read pool: results do not pile up before a slow loop (small and large values)") {
+  constexpr std::size_t kThreads = 8, kReads = 2000;
+  const bool is_large = GENERATE(false, true);
+  const std::size_t bytes = is_large ? 5_MiB : 32_KiB;
+  fake::World world;
+  runtime::Loop& loop = world.node("127.0.0.1").loop();
+  const SqliteSettings settings;
+  const StoreOptions options;
+  MetricRegistry metrics;
+  const auto post = [&loop](runtime::Task task) { loop.post(std::move(task)); };
+  const StoreContext context{loop, settings, options, {}, metrics, std::make_shared<bool>(true),
+                             {},   post,     {},      {}, {}};
+  ResultMemory memory;
+  ReadPool pool(context, kThreads);
+  for (std::size_t i = 0; i < kReads; ++i)
+    pool.add(std::make_unique<SizedRead>(memory, bytes, is_large));
+  REQUIRE(world.run_real_until([&] { return memory.answers == kReads; }, 60s));
+  CHECK(memory.peak <= ReadPool::kMaxUndeliveredBytes + (is_large ? 1 : kThreads) * bytes);
+}
