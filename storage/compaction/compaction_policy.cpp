@@ -34,8 +34,7 @@ class CompactionChooser {
     // Even on a full disk a range is not rewritten for a trifle, as long as deletes are taken.
     const double trifle = policy.disk.may_grow(Purpose::Delete) ? 1. / 256 : 0;
     max_garbage_share_ = std::clamp(share_of(room, files), trifle, policy.is_idle ? 0.25 : 2);
-    min_garbage_ = std::clamp<std::uint64_t>(
-        room / kRanges / 4, 1, CompactionPolicy::kMinGarbage / (policy.is_idle ? 8 : 1));
+    min_garbage_ = std::clamp<std::uint64_t>(room / kRanges / 4, 1, CompactionPolicy::kMinGarbage);
   }
 
   CompactionChoice choose() {
@@ -56,7 +55,9 @@ class CompactionChooser {
   void offer_all_runs(RangeNumber range, const RangeShape& shape) {
     Compaction all{range, Reason::Garbage, shape.runs.size(), shape.sum(&RunShape::file_bytes),
                    shape.merged_file_bytes()};
-    const std::uint64_t garbage = shape.garbage_bytes();
+    const bool counts_files = policy_.is_idle || min_garbage_ < CompactionPolicy::kMinGarbage;
+    const std::uint64_t garbage =
+        shape.garbage_bytes() + (counts_files ? shape.needless_file_bytes() : 0);
     const double share = share_of(garbage, shape.live_bytes());
     const double max_share = std::min(max_garbage_share_, 0.7 + 0.6 * share_of(range, kRanges));
     if (garbage >= min_garbage_ && share >= max_share) {
@@ -79,9 +80,11 @@ class CompactionChooser {
     const double factor =
         shape.runs.size() >= kCrowdedRuns ? 0.5 : static_cast<double>(width) - 1.5;
     Compaction tier{range, Reason::Tier};
-    std::uint64_t newer = 0;
+    std::uint64_t newer = 0, max_needed = shape.merged_file_bytes();
     for (const RunShape& run : shape.runs) {
-      tier.needed_bytes = tier.read_bytes += run.file_bytes;
+      tier.read_bytes += run.file_bytes;
+      if (run.has_erasures) max_needed += run.file_bytes;  // only the oldest run drops them
+      tier.needed_bytes = std::min(tier.read_bytes, max_needed);
       if (++tier.runs >= width && share_of(newer, run.bytes) >= factor) {
         offer(tier, static_cast<double>(shape.runs.size() + tier.runs));
       }

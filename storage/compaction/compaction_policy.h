@@ -42,7 +42,7 @@ struct CompactionChoice {
 };
 
 struct CompactionPolicy {
-  static constexpr std::uint64_t kMinGarbage = 256_KiB;  // that a busy store with room cares about
+  static constexpr std::uint64_t kMinGarbage = 32_KiB;  // that a store with room cares about
 
   std::span<const RangeShape> ranges;
   std::span<const Compaction> running;

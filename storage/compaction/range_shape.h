@@ -45,9 +45,9 @@ struct RangeShape {
                     sum(&RunShape::bytes));
   }
   // What that merge would drop. Its result has none.
-  std::uint64_t garbage_bytes() const {
-    if (runs.empty()) return 0;
-    return sum(&RunShape::bytes) - live_bytes() + (runs.size() - 1) * kFileOverhead;
+  std::uint64_t garbage_bytes() const { return sum(&RunShape::bytes) - live_bytes(); }
+  std::uint64_t needless_file_bytes() const {
+    return runs.empty() ? 0 : (runs.size() - 1) * kFileOverhead;
   }
   // The room that it needs. Perhaps only the garbage compresses well.
   std::uint64_t merged_file_bytes() const {

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "tests/disk_use.h"
 #include "tests/paths.h"
 #include "tests/process/firewall.h"
 #include "tests/process/harness.h"
@@ -160,7 +161,7 @@ TEST_CASE("daemon: a full disk refuses writes, serves reads and recovers", "[dae
   options.replace_data_dir = true;
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
-  const std::string value(500000, 'v');
+  const std::string value = incompressible(500000);
   int refused = 0, last_ok = -1;
   for (int i = 0; i < 100 && refused == 0; ++i) {
     const auto put = cluster.cli(0, {"put", "k" + std::to_string(i), "-"}, value);

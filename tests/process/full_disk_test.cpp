@@ -1,6 +1,7 @@
 // Clients fill real disks, and an operator gets out of that with default options and no restart.
 #include <deque>
 
+#include "tests/disk_use.h"
 #include "tests/process/expected.h"
 #include "tests/process/firewall.h"
 #include "tests/process/metrics.h"
@@ -50,7 +51,7 @@ struct Filling : SmallDisks, LocalCluster {
   // Goes on when writes fail, so that some are on one replica only.
   void write(std::size_t total, std::size_t bytes) {
     for (std::size_t at = 0; at < total / bytes; ++at) {
-      const std::string key = "key-" + std::to_string(at), value(bytes, 'v');
+      const std::string key = "key-" + std::to_string(at), value = incompressible(bytes, at);
       keys.push_back(key);
       if (asker->put(key, value).outcome == client::Outcome::Ok) acked[key] = value;
     }

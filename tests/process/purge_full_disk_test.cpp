@@ -1,4 +1,5 @@
 // A copy from before a purge is restored onto a disk that has no room for its data twice.
+#include "tests/disk_use.h"
 #include "tests/process/firewall.h"
 #include "tests/process/purge_cluster.h"
 #include "tests/process/small_disk.h"
@@ -18,10 +19,10 @@ TEST_CASE("purge: an old copy waits for room, or is erased if allowed (a nearly 
        .flags = {
            kQuickPurge, "--set=storage.min_free_bytes=8MiB", "--set=storage.memory_bytes=1MiB",
            may_erase ? "--set=purge.erase_old_disk=true" : "--set=purge.erase_old_disk=false"}});
-  write_all(*cluster.at(0), "large-", 600, std::string(20'000, 'v'), cluster.live);
+  write_all(*cluster.at(0), "large-", 600, incompressible(20'000), cluster.live);
   REQUIRE(cluster.terminate(1) == 0);
   const std::string copy = disk.path() + "/data";
-  fs::copy(cluster.data_dir(1), copy);
+  fs::copy(cluster.data_dir(1), copy, fs::copy_options::recursive);
   cluster.launch(1);
   REQUIRE(cluster.wait_ready(1));
   REQUIRE(cluster.wait_settled());
@@ -30,7 +31,7 @@ TEST_CASE("purge: an old copy waits for room, or is erased if allowed (a nearly 
   cluster.kill9(1);
   fs::remove_all(cluster.data_dir(1));
   fs::create_directory_symlink(copy, cluster.data_dir(1));
-  disk.resize(std::to_string(fs::file_size(copy + "/parley.db") + 14_MiB));
+  disk.resize(std::to_string(bytes_under(copy) + 14_MiB));
   cluster.launch(1);
   if (!may_erase) {
     REQUIRE(eventually(60s, [&] { return says(cluster.log(1), "purge.old_disk_waits"); }));

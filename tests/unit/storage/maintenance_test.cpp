@@ -1,5 +1,4 @@
-#include <filesystem>
-
+#include "tests/disk_use.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -10,12 +9,9 @@ namespace {
 struct FilledStore : StoreCase {
   static constexpr int kRecords = 120;
   void write_all(std::size_t bytes) {
-    for (int i = 0; i < kRecords; ++i) REQUIRE(update(nth(i), put(Bytes(bytes, 'v'))).ok());
+    for (int i = 0; i < kRecords; ++i) REQUIRE(update(nth(i), put(incompressible(bytes))).ok());
   }
-  std::uintmax_t file_bytes() const {
-    const std::string path = store.directory() + "/parley.db";
-    return std::filesystem::file_size(path) + std::filesystem::file_size(path + "-wal");
-  }
+  std::uintmax_t file_bytes() const { return bytes_under(store.directory()); }
 };
 
 }  // namespace
@@ -28,7 +24,8 @@ TEST_CASE_METHOD(FilledStore, "maintenance: the files shrink, and then nothing i
   if (GENERATE(false, true)) store.reopen();
   world.run_for(30s);
   CHECK(file_bytes() < 1_MiB);
-  CHECK(store->bytes_on_disk() == file_bytes());
+  const auto log_index = std::filesystem::file_size(store.directory() + "/parley.db-shm");
+  CHECK(store->bytes_on_disk() == file_bytes() - log_index);
   const auto commits = metric("parley_store_commits_total");
   world.run_for(60s);
   CHECK(metric("parley_store_commits_total") == commits);
@@ -50,7 +47,7 @@ TEST_CASE_METHOD(FilledStore, "maintenance: the files shrink while other writes 
 
 TEST_CASE_METHOD(FilledStore, "maintenance: delivered hints give their room back") {
   for (int i = 0; i < kRecords; ++i) {
-    REQUIRE(update_hint({node_id(1), nth(i)}, false, {1}, put(Bytes(100_KiB, 'v'))).ok());
+    REQUIRE(update_hint({node_id(1), nth(i)}, false, {1}, put(incompressible(100_KiB))).ok());
   }
   world.run_for(30s);
   store.reopen();
@@ -58,4 +55,21 @@ TEST_CASE_METHOD(FilledStore, "maintenance: delivered hints give their room back
   CHECK(*drop_hints(node_id(1)) == kRecords);
   world.run_for(30s);
   CHECK(file_bytes() < 1_MiB);
+}
+
+TEST_CASE_METHOD(FilledStore, "maintenance: an idle store keeps less garbage than a busy one") {
+  write_all(50_KiB);
+  world.run_for(30s);
+  for (int i = 0; i < kRecords / 3; ++i) REQUIRE(update(nth(i), put(incompressible(49_KiB))).ok());
+  world.run_for(30s);
+  CHECK(metric("parley_store_compactions_total") == 1);
+  CHECK(file_bytes() < 7_MiB);
+}
+
+TEST_CASE_METHOD(FilledStore, "maintenance: a trickle of writes makes no runs") {
+  write_all(50_KiB);
+  world.run_for(30s);
+  const auto flushes = metric("parley_store_flushes_total");
+  for (int i = 0; i < 20; ++i, world.run_for(12s)) REQUIRE(update(nth(200 + i), put("v")).ok());
+  CHECK(metric("parley_store_flushes_total") == flushes);
 }

@@ -1,7 +1,6 @@
 // A store that fills its disk by itself, and who may use the reserve.
-#include <filesystem>
-
 #include "storage/holding_decide.h"
+#include "tests/disk_use.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -13,10 +12,7 @@ namespace {
 struct OnSmallDisk : StoreCase {
   OnSmallDisk() {
     store.settings().free_bytes = [this](const std::string& directory) {
-      std::uint64_t free = capacity;
-      for (const auto& file : std::filesystem::directory_iterator(directory)) {
-        free -= std::min<std::uint64_t>(free, file.file_size());
-      }
+      const std::uint64_t free = capacity - std::min(capacity, bytes_under(directory));
       min_free = std::min(min_free, free);
       return free;
     };
@@ -29,8 +25,9 @@ struct OnSmallDisk : StoreCase {
     int taken = 0;
     for (int i = first; i < first + count; ++i) {
       const Bytes key = std::to_string(i);
-      store->update(record_key(key, record_digest(key, "")),
-                    HoldingDecide(put(Bytes(bytes, 'v')), bytes).with_purpose(purpose),
+      const std::uint64_t hash = record_digest(key, "");
+      store->update(record_key(key, has_one_token ? 7 : hash),
+                    HoldingDecide(put(incompressible(bytes, hash)), bytes).with_purpose(purpose),
                     Durability::Fsync, [&](const Result<Updated>& done) { taken += done ? 1 : 0; });
       if (i % 64 == 63) world.run_for(0ms);
     }
@@ -39,6 +36,7 @@ struct OnSmallDisk : StoreCase {
   }
 
   std::uint64_t capacity = 96_MiB, min_free = UINT64_MAX;
+  bool has_one_token = false;
 };
 
 }  // namespace
@@ -113,4 +111,42 @@ TEST_CASE_METHOD(OnSmallDisk, "reserve: deletes free a disk on which the flush d
   CHECK(write(0, 30, 40, Purpose::Delete) == 30);
   world.run_for(30s);
   CHECK(store->bytes_on_disk() < 1_MiB);
+}
+
+TEST_CASE_METHOD(OnSmallDisk, "reserve: a few deletes make room (a tiny disk, or only one range)") {
+  has_one_token = GENERATE(true, false);
+  const std::size_t tombstone = GENERATE(0U, 40U);  // cleanup and truncation leave none
+  CAPTURE(has_one_token, tombstone);
+  capacity = 16_MiB;
+  REQUIRE(store.options().free_bytes_least.set(2_MiB).ok());
+  store.reopen();
+  int written = 0;
+  for (int pauses = 0; pauses < 3; ++pauses, world.run_for(20s)) {
+    while (write(written, 1, 30'000) == 1) ++written;
+  }
+  CHECK(written > (has_one_token ? 180 : 360));
+  const auto room = store->room().free_bytes;
+  CHECK(write(0, 40, tombstone, Purpose::Delete) == 40);
+  world.run_for(20s);
+  CHECK(store->room().free_bytes > room + 500_KiB);
+  CHECK(write(written, 4, 30'000) == 4);
+  CHECK(min_free >= 128_KiB);
+}
+
+TEST_CASE_METHOD(OnSmallDisk, "reserve: a range is compacted once what is left of it fits") {
+  has_one_token = true;
+  capacity = 1024_MiB;
+  world.run_for(100ms);
+  REQUIRE(write(0, 20, 1_MiB) == 20);
+  world.run_for(30s);
+  capacity = store->bytes_on_disk() + 12_MiB;
+  world.run_for(1s);
+  CHECK(write(0, 5, 40, Purpose::Delete) == 5);
+  world.run_for(30s);
+  CHECK(store->bytes_on_disk() > 20_MiB);
+  SECTION("more is deleted") { CHECK(write(5, 10, 40, Purpose::Delete) == 10); }
+  SECTION("other files are removed") { capacity += 12_MiB; }
+  world.run_for(30s);
+  CHECK(store->bytes_on_disk() < 16_MiB);
+  CHECK(min_free >= 4_MiB);
 }

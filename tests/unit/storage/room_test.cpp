@@ -4,6 +4,7 @@
 #include <csignal>
 
 #include "storage/holding_decide.h"
+#include "tests/disk_use.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -103,8 +104,26 @@ TEST_CASE("no room: a log that cannot be synced at all ends the store, unanswere
   CHECK_FALSE(answered);
 }
 
-// A fold may need more room than it gives back.
-TEST_CASE("no room: a fold waits while the disk has no room for all of it") {
+TEST_CASE("no room: a compaction that hits a quota leaves no file, and is tried again") {
+  StoreCase test;
+  for (int i = 0; i < 60; ++i) REQUIRE(test.update(nth(i), put(incompressible(100_KiB))).ok());
+  test.world.run_for(30s);
+  {
+    const FileLimit limit(2_MiB);
+    for (int i = 0; i < 30; ++i) REQUIRE(test.update(nth(i), put("small")).ok());
+    test.world.run_for(8s);
+    CHECK(test.metric("parley_store_compactions_total") == 0);
+    CHECK(bytes_under(test.store.directory()) < 7_MiB);
+    CHECK(test.update(nth(60), put("taken")).ok());
+  }
+  test.world.run_for(10s);
+  CHECK(bytes_under(test.store.directory()) < 4_MiB);
+  CHECK(test.get(nth(0))->value == "small");
+  CHECK(test.get(nth(59))->value == incompressible(100_KiB));
+}
+
+// A flush may need more room than it gives back.
+TEST_CASE("no room: a flush waits while the disk has no room for all of it") {
   std::uint64_t free_bytes = 100_MiB;
   SqliteSettings settings = fake::inline_settings();
   settings.free_bytes = [&](const std::string&) { return free_bytes; };
@@ -125,15 +144,15 @@ TEST_CASE("no room: a fold waits while the disk has no room for all of it") {
   CHECK(test.metric("parley_store_unfolded_bytes") == 0);
 }
 
-TEST_CASE("no room: a refused write starts the fold that makes room (nothing else is written)") {
-  std::uint64_t free_bytes = 100_MiB;
+TEST_CASE("no room: a refused write starts the flush that makes room (nothing else is written)") {
+  std::uint64_t capacity = 100_MiB;
   SqliteSettings settings = fake::inline_settings();
-  settings.free_bytes = [&](const std::string&) { return free_bytes; };
+  settings.free_bytes = [&](const std::string& path) { return capacity - bytes_under(path); };
   StoreCase test(settings);
   for (char fill = 'a'; fill < 'h'; ++fill) {
     REQUIRE(test.update(record_key("a"), put(Bytes(256_KiB, fill))).ok());
   }
-  free_bytes = 63_MiB;
+  capacity = bytes_under(test.store.directory()) + 63_MiB;
   test.world.run_for(100ms);
   CHECK(test.update(record_key("a"), put("refused")).error().code == ErrorCode::DiskFull);
   test.world.run_for(100ms);

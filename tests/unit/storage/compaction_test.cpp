@@ -1,0 +1,40 @@
+// Compactions in a store whose keys all have one token.
+#include "tests/disk_use.h"
+#include "tests/unit/storage/store_case.h"
+
+using namespace parley;
+using namespace parley::storage_test;
+
+TEST_CASE("compaction: the newest state of each key stays (merges overlap, and are cut short)") {
+  const bool has_threads = GENERATE(false, true);
+  SqliteSettings settings = fake::inline_settings();
+  if (has_threads) settings.threads = StoreThreads::Real;
+  settings.batch_time = [] { return Duration(1ms); };
+  settings.run_sizes = {.merged_runs = 3, .step_entries = 1};
+  StoreCase test(settings);
+  REQUIRE(test.store.options().memory_bytes.set(0).ok());
+  Random random(3);
+  std::map<Bytes, Bytes> expected;
+  std::uint64_t max_running = 0;
+  for (int life = 0; life < 4; ++life) {
+    test.store.reopen();
+    for (int i = 0; i < 100; ++i) {
+      const Bytes key = std::to_string(random.below(120));
+      expected[key] = random.below(4) == 0 ? Bytes() : incompressible(1000, random.next());
+      bool is_done = false;
+      test.store->update(record_key(key), put(expected[key]), Durability::Fsync,
+                         [&](const Result<Updated>& done) { is_done = done.ok(); });
+      const auto ended = [&] { return is_done; };
+      REQUIRE(
+          (has_threads ? test.world.run_real_until(ended, 30s) : test.world.run_until(ended, 30s)));
+      max_running = std::max(max_running, test.metric("parley_store_compactions_running"));
+    }
+  }
+  if (!has_threads) CHECK(max_running == 2);
+  test.store.settings() = fake::inline_settings();
+  test.store.reopen();
+  for (const auto& [key, value] : expected) CHECK(test.get(record_key(key))->value == value);
+  test.world.run_for(1s);
+  CHECK(test.metric("parley_store_runs") < 15);
+  CHECK(bytes_under(test.store.directory() + "/runs") < 450_KiB);
+}
