@@ -111,7 +111,7 @@ Compactor::Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& 
       garbage_gauge_(context.metrics, "store_garbage_bytes",
                      "Estimated bytes of replaced and erased records in runs, before compression.",
                      [this] { return static_cast<double>(garbage_bytes()); }),
-      jobs_(context, threads_, JobQueue::Priority::Low) {
+      jobs_(context, threads_, JobQueue::Priority::Normal) {
   for (RangeNumber range = 0; range < kRanges; ++range) measure(range);
   room_.set_compaction(CompactionPolicy{shapes_, {}, {}}.room_to_keep(0, 0));
   manifest_.on_changed([this](RangeNumber range) {
