@@ -45,7 +45,7 @@ struct Totals {
   std::uint64_t seeds = 0, calls = 0, ok = 0, failures = 0, purged = 0;
   RingChanges changes;
   SerialCounts serial;
-  EventualCounts eventual;
+  TopicCounts counts;
   double virtual_seconds = 0;
 };
 
@@ -141,7 +141,7 @@ void work(const Said& said, std::uint64_t first, RealClock::time_point end, int 
          << to_seconds(report.virtual_time) << " " << ring.joined << " " << ring.left << " "
          << ring.removed << " " << ring.moved << " " << report.purged;
     report.serial.write(line);
-    report.eventual.write(line);
+    report.counts.write(line);
     const std::string text = line.str() + "\n";
     if (::write(out, text.data(), text.size()) != static_cast<ssize_t>(text.size())) return;
   }
@@ -186,7 +186,7 @@ void add_lines(std::string& buffer, Totals& totals) {
     line >> calls >> ok >> failed >> seconds;
     line >> ring.joined >> ring.left >> ring.removed >> ring.moved >> purged;
     totals.serial.add(line);
-    totals.eventual.add(line);
+    totals.counts.add(line);
     totals.purged += purged;
     ++totals.seeds;
     totals.calls += calls;
@@ -311,7 +311,7 @@ int run_jobs(Said said) {
       firsts.push_back(seed + said.jobs);
     }
   }
-  print(totals.eventual.text());
+  print(totals.counts.text());
   show(totals.serial);
   show(totals, begun, stdout, '\n');
   if (g_told_to_stop) return kInterrupted;

@@ -26,7 +26,7 @@ using storage::RecordKey;
 constexpr int kTransactions = 200;
 constexpr int kKeys = 12;
 // Pages of the log after which it is copied into the database, and memory for records, which is
-// folded into the table when it is three quarters full: in this workload never, or again and again.
+// flushed when it is three quarters full: in this workload never, or again and again.
 struct Upkeep {
   std::uint64_t checkpoint_pages, memory_bytes;
 };
@@ -37,7 +37,6 @@ constexpr std::uint64_t kStep = 11;
 #else
 constexpr std::uint64_t kStep = 1;
 #endif
-constexpr std::uint64_t kRoomy = std::uint64_t{1} << 40;
 
 RecordKey key_of(std::uint64_t number) {
   return {storage::kDefaultKeyspace, number << 48, "key" + std::to_string(number)};
@@ -72,12 +71,8 @@ class Life {
   }
 
   // False when the disk died on the way.
-  bool open() {
-    storage::SqliteSettings settings;
-    settings.vfs = SimVfs::kName;
-    settings.threads = storage::StoreThreads::Inline;
-    settings.free_bytes = [](const std::string&) { return kRoomy; };
-    settings.real_directory = false;
+  bool open(SimVfs& vfs) {
+    const storage::SqliteSettings settings = vfs.settings("/one");
     auto opened = storage::open_sqlite_store_with(settings, "/one", store_options_, loop_, Logger{},
                                                   metrics_, [this](const Error&) { dead_ = true; });
     if (!opened) return false;
@@ -237,14 +232,14 @@ std::uint64_t run_with_cut(std::uint64_t cut, const Upkeep& upkeep) {
   });
   {
     Life first(world, random, acked, upkeep);
-    const bool finished = first.open() && work(first, random);
+    const bool finished = first.open(vfs) && work(first, random);
     if (cut == 0) REQUIRE(finished);
     if (cut == 0) return disk.calls();
   }
   disk.faults.clear();
   disk.kill();
   Life second(world, random, acked, upkeep);
-  REQUIRE(second.open());
+  REQUIRE(second.open(vfs));
   second.check();
   for (std::uint64_t i = 0; i < kKeys; ++i) REQUIRE(second.mint(key_of(i), false, true));
   second.check();
@@ -269,20 +264,20 @@ std::uint64_t run_with_bad_sync(std::uint64_t bad, const Upkeep& upkeep) {
   {
     Life first(world, random, acked, upkeep);
     // A sync that SQLite can do without, such as that of a connection that closes, may fail unseen.
-    (void)(first.open() && work(first, random));
+    (void)(first.open(vfs) && work(first, random));
     if (bad == 0) return syncs;
   }
   disk.kill();
   disk.faults.clear();
   {
     Life second(world, random, acked, upkeep);
-    REQUIRE(second.open());
+    REQUIRE(second.open(vfs));
     second.check();
     for (std::uint64_t i = 0; i < kKeys; ++i) REQUIRE(second.mint(key_of(i), false, true));
     disk.power_cut();
   }
   Life third(world, random, acked, upkeep);
-  REQUIRE(third.open());
+  REQUIRE(third.open(vfs));
   third.check();
   REQUIRE_FALSE(acked.dot_used_twice);
   return 0;

@@ -127,14 +127,14 @@ TEST_CASE("hand-over: a damaged source does not count") {
   DirectedCluster cluster("ABCD");
   const std::string key = cluster.key_of("ABC");
   cluster.kill("BC");
-  REQUIRE(cluster['B'].config().storage.memory_bytes.set(0).ok());  // its table gets writes at once
+  REQUIRE(cluster['B'].config().storage.memory_bytes.set(0).ok());  // it flushes at once
   cluster.start("B");
   REQUIRE(cluster.settles("ABD"));
   REQUIRE(cluster.write('A', key, "quorum"));
   cluster.kill("A");
   cluster.stop('B');
   Random random(1);
-  for (int tries = 0; !rot_record("/" + cluster['B'].name(), random); ++tries) REQUIRE(tries < 20);
+  REQUIRE(rot_record(cluster['B'].disk(), "/" + cluster['B'].name(), random));
   cluster.start("BC");
   cluster.pass(kNotice);
   cluster['B'].leave([] {});

@@ -50,7 +50,7 @@ class ClientHost {
   void judge(const std::string& topic, const std::string& what, bool is_excused,
              const std::optional<Violation>& violation);
   void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
-    scene.report.eventual.count(topic, what, more);
+    scene.report.counts.count(topic, what, more);
   }
   void tell(const std::string& key, const std::string& line);
 

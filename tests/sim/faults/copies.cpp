@@ -6,6 +6,7 @@
 #include "api/client/client_requests.h"
 #include "storage/forwarding_store.h"
 #include "tests/sim/run/scene.h"
+#include "tests/sim/truth/run_decoder.h"
 
 namespace parley::sim {
 namespace {
@@ -289,7 +290,7 @@ void Copies::judge() {
   if (excused_) return;
   for (const auto& node : scene_.nodes) {
     for (const auto& [name, file] : node->disk().files()) {
-      if (file->written.find(kCopyMark) == Bytes::npos) continue;
+      if (searchable(name, file->written).find(kCopyMark) == Bytes::npos) continue;
       return scene_.fail("copies", "",
                          node->name() + " has in " + name + " what was written to a copy");
     }

@@ -177,6 +177,8 @@ class Nemesis {
   // Nodes of which nobody can demand that they serve while others are away: a record that rotted
   // is mended, and a rebuild ends, only with the help of all owners.
   std::set<std::string> unfit() const;
+  // The one whose records rot under Fault::Damage.
+  SimProcess& rotting_node() { return node_for(bad_disk_); }
   bool has(Fault fault) const;
   // Not all nodes are members.
   bool lets_join() const { return has(Fault::Join) || lets_leave(); }
@@ -235,6 +237,7 @@ class Nemesis {
   void fill_disks(Stroke& stroke);
   void wipe(Stroke& stroke, SimProcess& victim);
   void spoil_pages(Stroke& stroke, SimProcess& victim);
+  void spoil_files(Stroke& stroke, SimProcess& node, bool loses_records);
   void reveal_bad_pages();
   void replace_machine(Stroke& stroke, SimProcess& victim);
   void put_old_copy_back(Stroke& stroke, SimProcess& victim);
@@ -317,8 +320,9 @@ class Nemesis {
     }
   };
   std::set<SimProcess*, ByName> lost_for_ever_;
-  std::set<SimProcess*, ByName> spoiled_;  // have bad pages, and have not met them
-  const SimProcess* unmended_ = nullptr;   // may have damaged records
+  // The files with bad pages that their nodes have not met, by name.
+  std::map<SimProcess*, std::map<std::string, FilePtr>, ByName> spoiled_;
+  const SimProcess* unmended_ = nullptr;  // may have damaged records
   Instant ask_again_{};
   std::uint64_t asks_ = 0;
   RingChanges changes_;

@@ -1,4 +1,4 @@
-// Pages turn to zeros on several nodes at once. The keys of a run are so few that they share their
+// Files are spoiled on several nodes at once. The keys of a seed are so few that they share their
 // pages. So in each strike only one node loses records, and the others lose what leads to theirs.
 #include <algorithm>
 #include <utility>
@@ -11,7 +11,31 @@ namespace {
 
 constexpr Duration kMaxSpoiledDown = 1s, kMaxUnmet = 8s;
 
+// Leaves out the files that have been replaced or deleted. False: none is left.
+bool keep_present(std::map<std::string, FilePtr>& files, SimDisk& disk) {
+  std::erase_if(files, [&disk](const auto& one) {
+    return !one.second || disk.open(one.first, false) != one.second;
+  });
+  return !files.empty();
+}
+
 }  // namespace
+
+void Nemesis::spoil_files(Stroke& stroke, SimProcess& node, bool loses_records) {
+  SimDisk& disk = node.disk();
+  auto& files = spoiled_[&node];
+  for (auto runs = loses_records ? stroke.random.below(3) : 0; runs > 0; --runs) {
+    const auto [name, how] = spoil_run(disk, stroke.random);
+    if (name.empty()) break;
+    tell(stroke, node.address() + " " + name + " " + how);
+    files[name] = disk.open(name, false);
+    if (files[name]) unmended_ = &node;  // rot in a value brings no salvage that would tell
+  }
+  if (!files.empty() && stroke.random.below(3) != 0) return;
+  const PageLoss loss = loses_records ? PageLoss::Any : PageLoss::NoRecord;
+  tell(stroke, node.address() + zero_pages(disk, "/" + node.name(), loss, stroke.random));
+  files["parley.db"] = disk.open("parley.db", false);
+}
 
 void Nemesis::spoil_pages(Stroke& stroke, SimProcess& victim) {
   const bool is_whole = std::ranges::all_of(nodes_, [](const auto& node) {
@@ -25,14 +49,12 @@ void Nemesis::spoil_pages(Stroke& stroke, SimProcess& victim) {
     SimProcess& node = *one;
     if (&node != loser && stroke.random.below(3) == 0) continue;
     node.die(Death::Kill);
-    const PageLoss loss = &node == loser ? PageLoss::Any : PageLoss::NoRecord;
-    tell(stroke, node.address() + zero_pages(node.disk(), "/" + node.name(), loss, stroke.random));
-    spoiled_.insert(&node);
+    spoil_files(stroke, node, &node == loser);
     on_loss(node.name());
     node.on_salvage = [this, &node](const storage::FileReport& report) {
       tell(node.address() + " has salvaged " + std::to_string(report.records) + " records");
       if (report.damaged > 0) unmended_ = &node;
-      spoiled_.erase(&node);
+      if (!keep_present(spoiled_[&node], node.disk())) spoiled_.erase(&node);
       on_loss(node.name());
     };
     after(stroke.up_to(kMaxSpoiledDown), [this, &node] { start_again(node); });
@@ -43,11 +65,18 @@ void Nemesis::spoil_pages(Stroke& stroke, SimProcess& victim) {
 // A bad page that nobody meets would stay to the end, when all disks are compared.
 void Nemesis::reveal_bad_pages() {
   Random unused(0);
-  for (SimProcess* node : std::exchange(spoiled_, {})) {
+  for (auto& [node, files] : std::exchange(spoiled_, {})) {
+    if (!keep_present(files, node->disk())) continue;
     if (node->host().paused()) node->host().resume();
     if (node->running()) node->die(Death::Kill);
-    tell(node->address() + " loses page" +
-         zero_pages(node->disk(), "/" + node->name(), PageLoss::Header, unused));
+    if (files.erase("parley.db") > 0) {
+      tell(node->address() + " loses page" +
+           zero_pages(node->disk(), "/" + node->name(), PageLoss::Header, unused));
+    }
+    for (const auto& [name, file] : files) {
+      tell(node->address() + " loses the head of " + name);
+      if (!file->written.empty()) ++file->written.back();
+    }
     on_loss(node->name());
     start_again(*node);
   }

@@ -87,11 +87,12 @@ bool Nemesis::strike_at(Stroke& stroke, SimProcess& victim) {
     case Fault::Recover: lose_most(stroke); return true;
     case Fault::Stranger: tell(stroke, options_.stir_strangers(stroke.random)); return true;
     case Fault::Damage: {
-      SimProcess& rotten = node_for(bad_disk_);
+      SimProcess& rotten = rotting_node();
       // The file, of which the log may have something newer, or a record that is read for certain.
-      const bool hit = stroke.random.below(2) == 0
-                           ? rotten.disk().damage("parley.db", ";..")
-                           : rotten.running() && rot_record("/" + rotten.name(), stroke.random);
+      const bool hit =
+          stroke.random.below(2) == 0
+              ? rotten.disk().damage("parley.db", ";..")
+              : rotten.running() && rot_record(rotten.disk(), "/" + rotten.name(), stroke.random);
       if (hit) tell(stroke, rotten.address());
       if (hit && on_loss) on_loss(rotten.name());
       return true;
@@ -136,12 +137,15 @@ void Nemesis::stop(Stroke& stroke, SimProcess& victim) {
 }
 
 // The power goes amid what the disk does: before one of its next writes, truncations or syncs, with
-// whatever is unsynced then. (Between two batches nothing is.)
+// whatever is unsynced then. (Between two batches nothing is.) At times it waits for the next run.
 void Nemesis::cut_at_work(Stroke& stroke, SimProcess& victim) {
   auto left = static_cast<int>(stroke.random.below(kCallsBeforeCut));
   const Duration down = stroke.up_to(kDownMost);
+  bool waits = stroke.random.below(3) == 0;
   victim.disk().add_fault(
-      [this, &victim, left, down, life = victim.lives()](DiskCall call, const auto&) mutable {
+      [=, this, &victim, life = victim.lives()](DiskCall call, const auto& file) mutable {
+        waits = waits && !(call == DiskCall::Write && file.starts_with("runs"));
+        if (waits) return DiskVerdict::Proceed;
         const bool over = victim.lives() != life;  // what another life does is not what was meant
         if (over || call == DiskCall::Read || left < 0 || left-- > 0) return DiskVerdict::Proceed;
         victim.disk().power_cut();
@@ -181,19 +185,26 @@ void Nemesis::strike_disk(Stroke& stroke, SimProcess& victim) {
   tell(stroke, victim.address());
   SimDisk& disk = victim.disk();
   if (stroke.strike.fault == Fault::DiskFull) {
-    const auto full = disk.add_fault([](DiskCall call, const auto&) {
-      return call == DiskCall::Write ? DiskVerdict::NoSpace : DiskVerdict::Proceed;
+    // A file may still have room within itself when new ones find none, which may show late.
+    const auto kind = stroke.random.below(6);
+    const auto full = disk.add_fault([kind](DiskCall call, const std::string& file) {
+      const bool is_hit = call == (kind == 0 ? DiskCall::Sync : DiskCall::Write) &&
+                          (kind > 1 || file.starts_with("runs/"));
+      return is_hit ? DiskVerdict::NoSpace : DiskVerdict::Proceed;
     });
     return undo_later(stroke, kFullMost, [&disk, full] { disk.faults.erase(full); });
   }
   DiskCall bad = stroke.random.below(3) == 0 ? DiskCall::Write : DiskCall::Sync;
   if (stroke.strike.fault == Fault::ReadError) bad = DiskCall::Read;
   // The log is what a checkpoint and a start need; in it is what was written last.
-  static constexpr const char* kFiles[] = {"", "", "parley.db", "parley.db-wal"};
+  static constexpr const char* kFiles[] = {"", "", "parley.db", "parley.db-wal", "runs"};
   const std::string only = kFiles[stroke.random.below(std::size(kFiles))];
-  disk.add_fault([bad, only, done = false](DiskCall call, const std::string& file) mutable {
-    if (call != bad || !(only.empty() || only == file)) return DiskVerdict::Proceed;
-    return std::exchange(done, true) ? DiskVerdict::Proceed : DiskVerdict::IoError;
+  // The sync of the folder follows that of a run.
+  int spared = only == "runs" ? static_cast<int>(stroke.random.below(2)) : 0;
+  disk.add_fault([bad, only, spared](DiskCall call, const std::string& file) mutable {
+    const bool is_meant = only.empty() || (file + "/").starts_with(only + "/");
+    if (call != bad || !is_meant) return DiskVerdict::Proceed;
+    return spared-- != 0 ? DiskVerdict::Proceed : DiskVerdict::IoError;
   });
 }
 

@@ -34,7 +34,7 @@ struct FeatureRow {
 
 inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Racks, "racks", 1, 2, false, "two to four racks"},
-    {Feature::Scans, "scans", 3, 4, false, "startup scans that take time"},
+    {Feature::Scans, "scans", 3, 4, false, "starts that scan and migrate an old table"},
     {Feature::Changes, "changes", 7, 8, false, "faults may change addresses, disks and the ring"},
     {Feature::Sizes, "sizes", 1, 12, false, "keys and values up to the default limits"},
     {Feature::Purges, "purges", 1, 2, false, "sessions that expire, and frequent purges"},

@@ -21,6 +21,8 @@ const std::map<std::string, Range> kRanges = {
     {"storage.checkpoint_pages", {"100", "4000"}},
     {"storage.max_commit_writes", {"1", "1024"}},
     {"storage.memory_bytes", {"0", "65536"}},
+    {"storage.index_memory_bytes", {"1", "65536"}},
+    {"storage.scrub_interval", {"5s", "120s"}},
     {"replication.epoch_lease", {"16", "4096"}},
     {"replication.replica_timeout", {"20ms", "1s"}},
     {"replication.forward_hedge", {"20ms", "600ms"}},
@@ -94,7 +96,7 @@ double position(Random random) {
 
 void draw_options(api::NodeConfig& config, const std::string& address, Mode mode,
                   const Draw& draw) {
-  // A run writes too little for the usual one: nothing would ever be folded into a table.
+  // A run writes too little for the usual one: nothing would ever be flushed.
   PARLEY_CHECK(config.storage.memory_bytes.set(10_KiB).ok());
   for (OptionGroup* group : config.groups()) {
     for (OptionBase* option : group->options()) {
@@ -118,6 +120,17 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
     if (draw(api::first_option_name(name)).below(2) == 0)
       PARLEY_CHECK(config.set_option(name, least).ok());
   }
+}
+
+storage::RunSizes draw_run_sizes(Random random) {
+  const auto from = [&random](std::size_t min) {
+    return random.below(4) == 0 ? 0 : min + random.below(3);
+  };
+  return {.block_entries = from(1),
+          .segment_blocks = from(1),
+          .merged_runs = from(2),
+          .step_entries = from(1),
+          .open_files = from(1)};
 }
 
 void turn_purges(api::NodeConfig& config, bool on) {

@@ -18,6 +18,9 @@ using Draw = std::function<Random(const std::string& concern)>;
 // `address`: of the node.
 void draw_options(api::NodeConfig& config, const std::string& address, Mode mode, const Draw& draw);
 
+// Mostly so small that a few records make several blocks, segments and steps.
+storage::RunSizes draw_run_sizes(Random random);
+
 // The limits of keys, values and messages are the defaults again.
 void restore_size_limits(api::NodeConfig& config);
 

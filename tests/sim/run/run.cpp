@@ -11,6 +11,7 @@
 #include "tests/sim/serial/serial_clients.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/truth/liveness.h"
+#include "tests/sim/truth/store_audit.h"
 
 namespace parley::sim {
 namespace {
@@ -67,11 +68,9 @@ NemesisOptions nemesis_options(Scene& scene) {
 void make_nemesis(Scene& scene) {
   scene.nemesis =
       std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, nemesis_options(scene));
-  for (const auto& node : scene.nodes) {
-    // Rot is found, and mended, by whoever reads the disk; memory would hide it to the end.
-    if (!scene.nemesis->has(Fault::Damage)) break;
-    PARLEY_CHECK(node->config().storage.memory_bytes.set(0).ok());
-  }
+  // Rot is found, and mended, by whoever reads the disk; memory would hide it to the end.
+  if (scene.nemesis->has(Fault::Damage))
+    PARLEY_CHECK(scene.nemesis->rotting_node().config().storage.memory_bytes.set(0).ok());
   for (const auto& node : scene.nodes) {
     DurationOption& patience = node->config().membership.copy_patience;
     // No disk runs twice: whoever waits for that waits in vain, and a core must serve soon.
@@ -187,6 +186,9 @@ void count(Scene& scene, Instant begun) {
   const auto& found = scene.history.violations();
   report.violations.insert(report.violations.end(), found.begin(), found.end());
   for (const auto& client : scene.clients) report.calls += client->calls();
+  for (const auto& node : scene.nodes) {
+    if (node->running()) count_engine(node->metrics(), report.counts);
+  }
   if (scene.nemesis) {
     report.story = scene.nemesis->story();
     report.strikes = scene.nemesis->strikes();

@@ -11,11 +11,11 @@
 #include "base/log.h"
 #include "base/units.h"
 #include "membership/view.h"
-#include "tests/sim/eventual/eventual_counts.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/run/features.h"
 #include "tests/sim/run/told.h"
+#include "tests/sim/run/topic_counts.h"
 #include "tests/sim/serial/serial_counts.h"
 
 namespace parley::sim {
@@ -55,7 +55,7 @@ struct RunReport {
   RingChanges changes;
   std::uint64_t purged = 0;  // rows, while faults went on
   SerialCounts serial;
-  EventualCounts eventual;
+  TopicCounts counts;
   Duration virtual_time{};
   // As they were in the end, drawn or given.
   Mode mode = Mode::Safety;

@@ -9,8 +9,6 @@
 
 #include "tests/sim/history/levels.h"
 #include "tests/sim/run/option_draw.h"
-#include "tests/sim/truth/ledger_tap.h"
-#include "tests/sim/world/store_tap.h"
 
 namespace parley::sim {
 namespace {
@@ -203,6 +201,7 @@ void Scene::make_nodes() {
       nodes.back()->survey_time =
           std::chrono::milliseconds(draw("survey of " + seed.address).below(max_scan_ms));
     }
+    nodes.back()->run_sizes = draw_run_sizes(draw("runs of " + seed.address));
     endpoints_.push_back(nodes.back()->client_endpoint());
     truth.add(seed.address, "/" + seed.address, nodes.back()->disk());
     listen(*nodes.back());
@@ -318,21 +317,6 @@ bool Scene::fail_to_form() {
       std::find_if(nodes.begin(), nodes.end(), [](const auto& node) { return !node->ready(); });
   fail("forming", "", "the cluster did not form: " + (*unready)->address() + " is not in it");
   return false;
-}
-
-void Scene::listen(SimProcess& node) {
-  node.tap = [this, &node](std::unique_ptr<storage::Store> store) {
-    store = keep_ledger(
-        std::move(store),
-        {node.name(), [this] { return world.now(); }, [&node] { return node.wall(); },
-         node.config().replication.hint_age_most(), node.config().replication.hint_bytes_most()},
-        ledger);
-    if (!options.watch) return store;
-    return tap_store(std::move(store), node.name(), *options.watch,
-                     [this](const std::string& line) {
-                       changes.push_back({world.now(), line});
-                     });
-  };
 }
 
 // Of the keys and sets that were drawn, so many.

@@ -1,10 +1,13 @@
-// What a scene looks at while time passes: the clocks and the bounds of its nodes.
+// What a scene looks at while time passes: the stores, clocks and bounds of its nodes.
 #include <algorithm>
 #include <cmath>
 
 #include "tests/sim/run/scene.h"
+#include "tests/sim/truth/ledger_tap.h"
 #include "tests/sim/truth/node_metrics.h"
+#include "tests/sim/truth/store_audit.h"
 #include "tests/sim/truth/verdicts.h"
+#include "tests/sim/world/store_tap.h"
 
 namespace parley::sim {
 namespace {
@@ -12,6 +15,28 @@ namespace {
 constexpr Duration kStopSlack = 1s;  // beyond serve.drain
 
 }  // namespace
+
+void Scene::listen(SimProcess& node) {
+  node.tap = [this, &node](std::unique_ptr<storage::Store> store) {
+    const auto contents = truth.contents(node.name());
+    const auto wrong = [this, &node](const std::string& what) {
+      fail("sums", "", "at a start of " + node.name() + ", " + what);
+    };
+    store = audit_store(std::move(store),
+                        {contents ? std::optional(sums_of(contents->records)) : std::nullopt, wrong,
+                         node.metrics(), report.counts});
+    store = keep_ledger(
+        std::move(store),
+        {node.name(), [this] { return world.now(); }, [&node] { return node.wall(); },
+         node.config().replication.hint_age_most(), node.config().replication.hint_bytes_most()},
+        ledger);
+    if (!options.watch) return store;
+    return tap_store(std::move(store), node.name(), *options.watch,
+                     [this](const std::string& line) {
+                       changes.push_back({world.now(), line});
+                     });
+  };
+}
 
 // Further than clocks drift.
 bool Scene::clocks_were_wrong() {

@@ -2,7 +2,7 @@
 
 #include <xxhash.h>
 
-#include <optional>
+#include <algorithm>
 #include <utility>
 
 #include "storage/sqlite/sqlite_schema.h"
@@ -11,122 +11,163 @@
 namespace parley::sim {
 namespace {
 
-std::uint64_t checksum_of(ByteView key, ByteView value) {
-  const auto seed = XXH3_64bits(key.data(), key.size());
-  const auto sum = XXH3_64bits_withSeed(value.data(), value.size(), seed);
-  return sum == 0 ? 1 : sum;
+std::size_t range_with(Token token) { return token >> 58; }
+
+[[noreturn]] void cannot_read(const std::string& what) {
+  throw storage::SqliteError{SQLITE_CORRUPT, what + " is missing or damaged"};
 }
 
-storage::Found checked_copy(ByteView key, std::uint64_t digest, ByteView value) {
-  const bool sound = checksum_of(key, value) == digest;
-  return {sound ? storage::Condition::Sound : storage::Condition::Damaged, Bytes(value), digest};
-}
-
-// Empty: the stored key is that of the record. nullopt: it belongs to another key.
-std::optional<Bytes> hint_target(std::int64_t keyspace, ByteView stored, std::uint32_t wanted,
-                                 ByteView key) {
-  if (keyspace == wanted && stored == key) return Bytes();
-  if (keyspace >= 0 || stored.size() < 20 || stored.substr(20) != key) return std::nullopt;
-  if (ByteReader(stored.substr(16)).number<std::uint32_t>() != wanted) return std::nullopt;
-  return Bytes(stored.substr(0, 16));
+Bytes blob_at(const storage::Connection& connection, ByteReader& reference) {
+  storage::Statement rows(connection, "SELECT bytes FROM blobs WHERE id>=? ORDER BY id");
+  rows.with(static_cast<std::int64_t>(reference.number<std::uint64_t>()));
+  Bytes out;
+  for (const auto size = reference.number<std::uint32_t>(); out.size() < size && rows.step();) {
+    out += rows.blob(0);
+  }
+  return out;
 }
 
 }  // namespace
 
-DiskReader::DiskReader(const std::string& path)
-    : connection_(storage::open_reading(path, SimVfs::kName)),
-      journal_(connection_, "SELECT entries, number FROM journal ORDER BY number DESC"),
-      marks_(connection_, "SELECT digest, value FROM named WHERE name=?"),
-      rows_(connection_,
-            "SELECT keyspace, key, digest, value FROM records "
-            "WHERE substr(key, iif(keyspace<0, 21, 1), 200)=substr(?, 1, 200)"),
-      blob_(connection_, "SELECT bytes FROM blobs WHERE id>=? ORDER BY id") {}
-
-Bytes DiskReader::blob_at(ByteReader& reference) {
-  const storage::StatementReset end(blob_);
-  blob_.with(static_cast<std::int64_t>(reference.number<std::uint64_t>()));
-  Bytes out;
-  for (const auto size = reference.number<std::uint32_t>(); out.size() < size && blob_.step();) {
-    out += blob_.blob(0);
-  }
-  return out;
+std::uint64_t share_of_sum(const storage::RecordKey& key, std::uint64_t digest) {
+  if (digest == 0 || is_hint(key)) return 0;
+  const std::uint64_t both[] = {key.token, digest};
+  return XXH3_64bits_withSeed(both, sizeof both, XXH3_64bits(key.key.data(), key.key.size()));
 }
 
-DiskReader::Copies DiskReader::in_table(std::uint32_t wanted, ByteView key) {
+DiskReader::DiskReader(const std::string& path, const SimDisk& disk)
+    : disk_(disk),
+      connection_(storage::open_reading(path, SimVfs::kName)),
+      journal_(connection_, "SELECT number, entries FROM journal WHERE number>? ORDER BY number") {}
+
+DiskContents DiskReader::read(std::optional<Token> only) {
+  only_ = only;
+  out_ = {};
+  if (!manifest_ && connection_.number("PRAGMA user_version") % 0x10000 >= 4) {
+    manifest_.emplace(connection_,
+                      "SELECT range, digest, value FROM manifest WHERE range BETWEEN ? AND ?");
+  }
+  if (manifest_) {
+    read_manifest();
+  } else {
+    out_.needs_old_table.fill(true);
+  }
+  if (std::ranges::count(out_.needs_old_table, true) > 0) read_old_table();
+  if (!only) out_.flushed = out_.records;
+  read_journal();
+  // The next read finds what is in the file then, also where no log tells of a change (rot).
+  sqlite3_db_release_memory(connection_.get());
+  return std::move(out_);
+}
+
+void DiskReader::read_manifest() {
+  constexpr std::size_t kRunBytes = 48;
   // The store's own checkpoints must not meet a snapshot left open here.
-  const storage::StatementReset end(rows_);
-  Copies out;
-  for (rows_.with(key); rows_.step();) {
-    Bytes stored(rows_.blob(1)), value(rows_.blob(3));
-    ByteReader in(rows_.blob(3));
+  const storage::StatementReset end(*manifest_);
+  const auto first = range_with(only_.value_or(0)), last = range_with(only_.value_or(UINT64_MAX));
+  manifest_->with(static_cast<std::int64_t>(first), static_cast<std::int64_t>(last));
+  for (std::size_t range = first; range <= last; ++range) {
+    if (!manifest_->step() || checksum_of(Bytes(1, static_cast<char>(range)), manifest_->blob(2)) !=
+                                  static_cast<std::uint64_t>(manifest_->number(1))) {
+      cannot_read("a row of the manifest");
+    }
+    ByteReader in(manifest_->blob(2));
+    out_.marks[range] = in.number<std::uint64_t>();
+    in.raw(8);  // the next id
+    out_.needs_old_table[range] = in.number<std::uint8_t>() == 1;
+    for (ByteView runs = in.raw(in.left()); !runs.empty(); runs.remove_suffix(kRunBytes)) {
+      read_run(range, ByteReader(runs.substr(runs.size() - kRunBytes)));
+    }
+  }
+}
+
+void DiskReader::read_run(std::size_t range, ByteReader entered) {
+  const std::string name = (range < 10 ? "runs/0" : "runs/") + std::to_string(range) + "-" +
+                           std::to_string(entered.number<std::uint64_t>()) + ".db";
+  const Bytes file = std::move(disk_.durable_image(name)[name]);
+  auto run = DecodedRun::of(name, file);
+  if (!run || entered.number<std::uint64_t>() != file.size() ||
+      entered.number<std::uint64_t>() != run->checksum) {
+    cannot_read(name);
+  }
+  out_.runs.push_back(name);
+  for (const auto& entry : run->entries) {
+    const storage::RecordKey& key = entry.key;
+    run->sums[{key.keyspace, slot_of(key.token)}] -=
+        share_of_sum(key, entry.digest) - share_of_sum(key, entry.replaced);
+    if (!wants(key.token)) continue;
+    check_replaced(key, entry.replaced, name);
+    out_.records[key] = run->copy_of(entry);
+  }
+  if (std::ranges::any_of(run->sums, [](const auto& rest) { return rest.second != 0; })) {
+    out_.wrong_sum = "the head of " + name + " has other sums than its entries";
+  }
+}
+
+// Above an old table, differences mean nothing.
+void DiskReader::check_replaced(const storage::RecordKey& key, std::uint64_t replaced,
+                                const std::string& by) {
+  if (out_.needs_old_table[range_with(key.token)] || out_.records[key].digest == replaced) return;
+  if (!out_.wrong_sum.empty()) return;
+  out_.wrong_sum = by + " replaces the digest " + std::to_string(replaced) + " of " +
+                   (is_hint(key) ? "a hint" : key.key) + ", which had " +
+                   std::to_string(out_.records[key].digest);
+}
+
+// Its rows count where no run has the key.
+void DiskReader::read_old_table() {
+  storage::Statement rows(connection_, "SELECT keyspace, token, key, digest, value FROM records");
+  while (rows.step()) {
+    const Token token = static_cast<Token>(rows.number(1)) ^ (Token{1} << 63);
+    if (!wants(token) || !out_.needs_old_table[range_with(token)]) continue;
+    Bytes key(rows.blob(2)), value(rows.blob(4));
+    ByteReader in(rows.blob(4));
     const ByteView head = in.raw(25);
     const auto check = in.number<std::uint32_t>();
     in.raw(4);
-    if (in.ok() && check == static_cast<std::uint32_t>(checksum_of(stored, head))) {
+    if (in.ok() && check == static_cast<std::uint32_t>(checksum_of(key, head))) {
       ByteReader reference(head.substr(1));
-      stored += blob_at(reference);
-      value = blob_at(reference);
+      key += blob_at(connection_, reference);
+      value = blob_at(connection_, reference);
       if (value.empty()) value = in.raw(in.left());
     }
-    if (const auto target = hint_target(rows_.number(0), stored, wanted, key)) {
-      out[*target] = checked_copy(stored, static_cast<std::uint64_t>(rows_.number(2)), value);
-    }
+    out_.records.try_emplace({static_cast<storage::KeyspaceNumber>(rows.number(0)), token, key},
+                             checked_copy(key, static_cast<std::uint64_t>(rows.number(3)), value));
   }
-  return out;
 }
 
-DiskReader::Copies DiskReader::in_journal(std::uint32_t wanted, ByteView key) {
+void DiskReader::read_journal() {
   const storage::StatementReset end(journal_);
-  const storage::FoldMarks folded = marks();
-  Copies out;
+  journal_.with(only_ ? static_cast<std::int64_t>(out_.marks[range_with(*only_)]) : -1);
   while (journal_.step()) {
-    Copies of_row;
-    for (ByteReader in(journal_.blob(0)); in.left() > 0;) {
-      const auto keyspace = static_cast<std::int32_t>(in.number<std::uint32_t>());
-      const auto token = in.number<std::uint64_t>(), digest = in.number<std::uint64_t>();
-      const auto key_bytes = in.number<std::uint32_t>(), value_bytes = in.number<std::uint32_t>();
-      in.number<std::uint32_t>();  // checksum of these
-      const ByteView stored = in.raw(key_bytes), value = in.raw(value_bytes);
-      if (!in.ok()) break;
-      const auto target = hint_target(keyspace, stored, wanted, key);
-      if (!target || out.contains(*target)) continue;
-      if (folded.covers(token, static_cast<std::uint64_t>(journal_.number(1)))) return out;
-      of_row[*target] = digest == 0 ? storage::Found{} : checked_copy(stored, digest, value);
-    }
-    out.merge(of_row);
+    read_commit(static_cast<std::uint64_t>(journal_.number(0)), ByteReader(journal_.blob(1)));
   }
-  return out;
 }
 
-Result<DurableCopy> DiskReader::read(const std::string& key) {
+void DiskReader::read_commit(std::uint64_t number, ByteReader entries) {
   using storage::Condition;
-  Copies copies = in_table(keyspace_of(key), bare_key(key));
-  for (auto& [target, entry] : in_journal(keyspace_of(key), bare_key(key))) {
-    // A rotten entry does no harm where the table has the same.
-    storage::Found& copy = copies[target];
-    if (copy.condition != Condition::Sound || copy.digest != entry.digest) copy = std::move(entry);
+  if (!only_) out_.journal[number];
+  while (entries.left() > 0) {
+    const auto u32 = [&entries] { return entries.number<std::uint32_t>(); };
+    const auto u64 = [&entries] { return entries.number<std::uint64_t>(); };
+    storage::RecordKey key{u32(), u64(), {}};
+    const std::uint64_t digest = u64(), key_bytes = u32(), value_bytes = u32();
+    const bool is_new = key_bytes >> 31 != 0, is_mark = (key_bytes >> 30 & 1) != 0;
+    const std::uint64_t replaced = is_new ? u64() : 0;
+    entries.raw(is_new ? 12 : 4);  // the replaced size, and checks
+    const ByteView stored = entries.raw(key_bytes % (1U << 30)), value = entries.raw(value_bytes);
+    if (!entries.ok()) cannot_read("an entry of the journal");
+    if (!wants(key.token)) continue;
+    key.key = stored;
+    auto entry = digest == 0 && !is_mark ? storage::Found{} : checked_copy(stored, digest, value);
+    if (!only_) out_.journal[number].emplace_back(key, entry);
+    if (number <= out_.marks[range_with(key.token)]) continue;
+    storage::Found& copy = out_.records[key];
+    // A start takes a rotten entry for a damage mark, and what follows it replaces nothing.
+    if (copy.condition != Condition::Damaged) check_replaced(key, replaced, "the journal");
+    // A rotten entry does no harm where the same lies under it.
+    if (copy.condition != Condition::Sound || copy.digest != digest) copy = std::move(entry);
   }
-  DurableCopy out;
-  for (const auto& [target, copy] : copies) {
-    if (target.empty()) out.condition = copy.condition;
-    if (copy.condition != Condition::Sound) continue;
-    auto set = replication::VersionSet::decode(ByteView(copy.value).substr(target.empty() ? 0 : 9));
-    if (const auto node = NodeId::from_bytes(target)) {
-      if (set) out.hints.push_back({*node, std::move(*set)});
-      continue;
-    }
-    if (!set) return set.error();
-    out.record = std::move(*set);
-  }
-  return out;
-}
-
-storage::FoldMarks DiskReader::marks() {
-  const storage::StatementReset end(marks_);
-  const ByteView name = storage::FoldMarks::kName;
-  const bool sound = marks_.with(name).step() && checksum_of(name, marks_.blob(1)) ==
-                                                     static_cast<std::uint64_t>(marks_.number(0));
-  return storage::FoldMarks::decode(sound ? marks_.blob(1) : ByteView());
 }
 
 }  // namespace parley::sim

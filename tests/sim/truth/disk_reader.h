@@ -1,36 +1,62 @@
-// The record and the hints of keys in one database, as a start would find them. It goes by
-// docs/internals/storage.md, and shares no decoding of rows or entries with the store that is
-// judged.
+// The records and hints of a data directory, as a start would find them: the old table where the
+// manifest needs it, the runs from old to new, then the journal. It goes by
+// docs/internals/formats.md, and shares no decoding with the store that is judged.
 #pragma once
 
+#include <array>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
-#include "storage/memtable/fold_marks.h"
+#include "base/codec.h"
 #include "storage/sqlite/sqlite_statement.h"
-#include "tests/sim/truth/truth.h"
+#include "tests/sim/truth/run_decoder.h"
+#include "tests/sim/world/sim_disk.h"
 
 namespace parley::sim {
 
+struct DiskContents {
+  using Records = std::map<storage::RecordKey, storage::Found>;  // a rotten one keeps its digest
+  using Commit = std::vector<std::pair<storage::RecordKey, storage::Found>>;
+
+  Records flushed, records;  // without the journal, and with it
+  std::map<std::uint64_t, Commit> journal;
+  std::array<std::uint64_t, 64> marks{};
+  std::array<bool, 64> needs_old_table{};
+  std::vector<std::string> runs;  // the names of their files
+  // The first stored sum or replaced digest that contradicts the records; empty: none does.
+  std::string wrong_sum;
+};
+
+// Of a record's slot, if this is its digest.
+std::uint64_t share_of_sum(const storage::RecordKey& key, std::uint64_t digest);
+
+// Throws storage::SqliteError.
 class DiskReader {
  public:
-  // Throws storage::SqliteError, as read() does.
-  explicit DiskReader(const std::string& path);
+  // `path`: of the database. Runs are taken from `disk`, as a power cut would leave them.
+  DiskReader(const std::string& path, const SimDisk& disk);
 
-  Result<DurableCopy> read(const std::string& key);
-  // The next read finds what is in the file then, also where no log tells of a change (rot).
-  void forget_pages() { sqlite3_db_release_memory(connection_.get()); }
+  // nullopt: the keys of all tokens.
+  DiskContents read(std::optional<Token> only = std::nullopt);
 
  private:
-  // By the target of the hint; empty: the record. A damaged one keeps its digest.
-  using Copies = std::map<Bytes, storage::Found>;
-  Copies in_table(std::uint32_t wanted, ByteView key);
-  Copies in_journal(std::uint32_t wanted, ByteView key);
-  Bytes blob_at(ByteReader& reference);
-  storage::FoldMarks marks();
+  bool wants(Token token) const { return only_.value_or(token) == token; }
+  void read_manifest();
+  void read_old_table();
+  void read_run(std::size_t range, ByteReader entered);
+  void read_journal();
+  void read_commit(std::uint64_t number, ByteReader entries);
+  void check_replaced(const storage::RecordKey& key, std::uint64_t replaced, const std::string& by);
 
+  const SimDisk& disk_;
   const storage::Connection connection_;
-  storage::Statement journal_, marks_, rows_, blob_;
+  storage::Statement journal_;
+  std::optional<storage::Statement> manifest_;  // earlier formats have none
+  // Of the read under way:
+  std::optional<Token> only_;
+  DiskContents out_;
 };
 
 }  // namespace parley::sim

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "ring/ring.h"
 #include "storage/sqlite/sqlite_schema.h"
 #include "storage/sqlite/sqlite_statement.h"
 #include "tests/sim/truth/disk_reader.h"
@@ -24,6 +25,30 @@ std::set<WriteNumber> names_in(const Bytes& file) {
   for (std::size_t at = file.find(kValueMark); at != Bytes::npos;
        at = file.find(kValueMark, at + 1)) {
     if (const auto write = write_of(ByteView(file).substr(at, kNameMost))) out.insert(*write);
+  }
+  return out;
+}
+
+// A hint is a record whose key begins with its target and the keyspace, and whose value begins
+// with 9 bytes of its own.
+Result<DurableCopy> copy_in(const Result<DiskContents>& contents, const std::string& key) {
+  if (!contents) return contents.error();
+  const Bytes bare = bare_key(key);
+  DurableCopy out;
+  for (const auto& [stored, copy] : contents->records) {
+    ByteReader in(stored.key);
+    const ByteView target = in.raw(is_hint(stored) ? 16 : 0);
+    const auto keyspace = is_hint(stored) ? in.number<std::uint32_t>() : stored.keyspace;
+    if (in.raw(in.left()) != bare || keyspace != keyspace_of(key)) continue;
+    if (target.empty()) out.condition = copy.condition;
+    if (copy.condition != storage::Condition::Sound) continue;
+    auto set = VersionSet::decode(ByteView(copy.value).substr(target.empty() ? 0 : 9));
+    if (const auto node = NodeId::from_bytes(target)) {
+      if (set) out.hints.push_back({*node, std::move(*set)});
+      continue;
+    }
+    if (!set) return set.error();
+    out.record = std::move(*set);
   }
   return out;
 }
@@ -63,46 +88,42 @@ void Truth::lost(const std::string& address) {
 }
 
 Result<DurableCopy> Truth::look(const std::string& address, const std::string& key) {
-  return look(address, std::vector{key}).front();
+  ++looks_;
+  return copy_in(read(address, ring::token_of(bare_key(key))), key);
 }
 
-std::vector<Result<DurableCopy>> Truth::look(const std::string& address,
-                                             const std::vector<std::string>& keys) {
+Result<DiskContents> Truth::contents(const std::string& address) {
+  if (!nodes_.contains(address)) return Error{ErrorCode::NotFound, "it is another node's disk now"};
+  return read(address, std::nullopt);
+}
+
+Result<DiskContents> Truth::read(const std::string& address, std::optional<Token> only) {
   NodeDisk& node = nodes_.at(address);
-  looks_ += keys.size();
   // Usually all that is written is durable: then the file itself can be read, and need not be
   // copied.
-  if (node.disk->is_durable_as_read(kDatabase)) {
-    // What is to fail, fails for the node.
-    auto faults = std::exchange(node.disk->faults, {});
-    auto copies = read(node.directory + "/" + kDatabase, keys, node.reader_of(node.disk->life()));
-    node.disk->faults = std::move(faults);
-    return copies;
-  }
+  const bool in_place = node.disk->is_durable_as_read(kDatabase);
+  if (!in_place) scratch_.restore(node.disk->durable_image(kDatabase));
+  const std::string path = (in_place ? node.directory : kScratch) + "/" + kDatabase;
   std::unique_ptr<DiskReader> once;
-  scratch_.restore(node.disk->durable_image());
-  return read(std::string(kScratch) + "/" + kDatabase, keys, once);
+  auto& reader = in_place ? node.reader_of(node.disk->life()) : once;
+  auto faults = std::exchange(node.disk->faults, {});  // what is to fail, fails for the node
+  Result<DiskContents> out = DiskContents{};
+  try {
+    if (!reader) reader = std::make_unique<DiskReader>(path, *node.disk);
+    out = reader->read(only);
+    if (!out->wrong_sum.empty()) history_.fail("sums", "", address + ": " + out->wrong_sum);
+  } catch (const storage::SqliteError& error) {
+    reader.reset();
+    out = storage::open_error(path, error);
+  }
+  node.disk->faults = std::move(faults);
+  return out;
 }
 
 std::unique_ptr<DiskReader>& Truth::NodeDisk::reader_of(std::uint64_t life) {
   if (reader_life != life) reader.reset();
   reader_life = life;
   return reader;
-}
-
-std::vector<Result<DurableCopy>> Truth::read(const std::string& path,
-                                             const std::vector<std::string>& keys,
-                                             std::unique_ptr<DiskReader>& reader) {
-  std::vector<Result<DurableCopy>> out;
-  try {
-    if (!reader) reader = std::make_unique<DiskReader>(path);
-    for (const std::string& key : keys) out.push_back(reader->read(key));
-    reader->forget_pages();
-  } catch (const storage::SqliteError& error) {
-    reader.reset();
-    out.resize(keys.size(), storage::open_error(path, error));
-  }
-  return out;
 }
 
 void Truth::forget(const std::string& address) { nodes_.erase(address); }
@@ -194,8 +215,8 @@ void Truth::judge(const ReadRecord& read) {
 std::vector<std::optional<FinalState>> Truth::judge_end(const std::vector<std::string>& keys) {
   std::vector<Copies> copies(keys.size());
   for (const auto& [address, node] : nodes_) {
-    auto looked = look(address, keys);
-    for (std::size_t i = 0; i < keys.size(); ++i) copies[i].emplace(address, std::move(looked[i]));
+    const auto all = contents(address);
+    for (std::size_t i = 0; i < keys.size(); ++i) copies[i].emplace(address, copy_in(all, keys[i]));
   }
   std::vector<std::optional<FinalState>> out;
   out.reserve(keys.size());
@@ -257,7 +278,8 @@ void Truth::judge_refused() {
   const auto& writes = history_.writes();
   for (const auto& [address, node] : nodes_) {
     std::set<WriteNumber> there;
-    for (const auto& [name, file] : node.disk->files()) there.merge(names_in(file->written));
+    for (const auto& [name, file] : node.disk->files())
+      there.merge(names_in(searchable(name, file->written)));
     for (const WriteNumber number : there) {
       if (number >= writes.size() || !writes[number].never()) continue;
       history_.fail("ghost", writes[number].key,

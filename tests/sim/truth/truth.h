@@ -31,6 +31,7 @@ struct DurableCopy {
 };
 
 class DiskReader;
+struct DiskContents;
 
 class Truth {
  public:
@@ -51,6 +52,8 @@ class Truth {
 
   // Error: the image is no database (yet).
   Result<DurableCopy> look(const std::string& address, const std::string& key);
+  // All that it holds. Its stored sums are judged on the way.
+  Result<DiskContents> contents(const std::string& address);
 
   // Judge a reply at the moment when it is there. What a reply says is true from before it left,
   // and copies only grow, so whatever happened since takes nothing away.
@@ -78,11 +81,7 @@ class Truth {
     std::unique_ptr<DiskReader>& reader_of(std::uint64_t life);
   };
   using Copies = std::map<std::string, Result<DurableCopy>>;  // of one key, by address
-  std::vector<Result<DurableCopy>> look(const std::string& address,
-                                        const std::vector<std::string>& keys);
-  static std::vector<Result<DurableCopy>> read(const std::string& path,
-                                               const std::vector<std::string>& keys,
-                                               std::unique_ptr<DiskReader>& reader);
+  Result<DiskContents> read(const std::string& address, std::optional<Token> only);
   std::optional<FinalState> judge_end(const std::string& key, const Copies& copies);
   void judge_strays(const std::string& key, const Copies& copies,
                     const replication::VersionSet& held);

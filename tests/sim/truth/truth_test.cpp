@@ -9,6 +9,7 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/history/story.h"
+#include "tests/sim/world/old_format.h"
 #include "tests/sim/world/sim_rot.h"
 
 namespace parley::sim {
@@ -151,7 +152,7 @@ TEST_CASE("truth: a look leaves nothing open that a checkpoint would wait for", 
   REQUIRE(sqlite3_open_v2("/127.0.0.1/parley.db", &writer, SQLITE_OPEN_READWRITE, SimVfs::kName) ==
           SQLITE_OK);
   // A connection learns of the log when it first reads.
-  REQUIRE(sqlite3_exec(writer, "SELECT * FROM records", nullptr, nullptr, nullptr) == SQLITE_OK);
+  REQUIRE(sqlite3_exec(writer, "SELECT * FROM journal", nullptr, nullptr, nullptr) == SQLITE_OK);
   int in_log = -1, moved = -1;
   CHECK(sqlite3_wal_checkpoint_v2(writer, nullptr, SQLITE_CHECKPOINT_TRUNCATE, &in_log, &moved) ==
         SQLITE_OK);
@@ -279,19 +280,12 @@ TEST_CASE("truth: a disk that lost something is held to what came later", "[trut
 TEST_CASE("truth: a record that rotted unseen bears nothing out, and denies nothing", "[truth]") {
   Stage stage;
   stage.store.reset();
-  REQUIRE(stage.options.memory_bytes.set(0).ok());  // the table has it at once
+  REQUIRE(stage.options.memory_bytes.set(0).ok());  // a run has it at once
   stage.open();
   const auto put = stage.put(kA1);
   stage.keep(Stage::set_of(put, kA1));
-  // Another one comes and goes, so that the journal can do without it.
-  for (const char* value : {"other", ""}) {
-    stage.store->update(
-        {storage::kDefaultKeyspace, ~Token{0}, "other"}, [value](const auto&) { return value; },
-        storage::Durability::Fsync, [](const auto&) {});
-  }
-  stage.world.run_for(1s);
   Random random(1);
-  REQUIRE(rot_record("/127.0.0.1", random));
+  REQUIRE(rot_record(stage.disk, "/127.0.0.1", random));
   SECTION("where nothing was struck") {
     stage.judge(put, kA1, "durable");
     CHECK(stage.story.found() == "untrue");
@@ -301,6 +295,23 @@ TEST_CASE("truth: a record that rotted unseen bears nothing out, and denies noth
     stage.judge(put, kA1, "durable");
     CHECK(stage.story.found().empty());
   }
+}
+
+TEST_CASE("truth: a flushed write is on the disk while its run is, in either format", "[truth]") {
+  Stage stage;
+  stage.store.reset();
+  REQUIRE(stage.options.memory_bytes.set(0).ok());
+  stage.open();
+  const auto put = stage.put(kA1);
+  stage.keep(Stage::set_of(put, kA1));
+  const std::string run = "runs/" + stage.disk.list_folder("runs").at(0);
+  const std::string fate = GENERATE("stays", "old format", "lost", "cut", "unsynced name");
+  if (fate == "old format") REQUIRE(rewrite_in_old_format(stage.disk, "/127.0.0.1"));
+  if (fate == "lost") stage.disk.remove(run);
+  if (fate == "cut") stage.disk.open(run, false)->written.pop_back();
+  if (fate == "unsynced name") stage.disk.open(run, false)->durable_entry = false;
+  stage.judge(put, kA1, "durable");
+  CHECK(stage.story.found() == (fate == "stays" || fate == "old format" ? "" : "untrue"));
 }
 
 TEST_CASE("truth: the end is what all owners hold, deletes too", "[truth]") {

@@ -121,7 +121,7 @@ class SimDisk {
     return faults_added_;
   }
   std::uint64_t calls() const { return calls_; }
-  std::uint64_t bytes_read = 0, bytes_written = 0;  // by SQLite
+  std::uint64_t bytes_read = 0, bytes_read_of_runs = 0, bytes_written = 0;  // through the VFS
   std::uint64_t syncs() const { return syncs_; }
   std::uint64_t bytes() const;
   // A write that would take the files beyond the capacity finds no space.

@@ -1,5 +1,6 @@
 #include "tests/sim/world/sim_pages.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -44,6 +45,33 @@ std::string zero_pages(SimDisk& disk, const std::string& directory, PageLoss los
   }
   disk.sync(*file);
   return text;
+}
+
+SpoiledRun spoil_run(SimDisk& disk, Random& random) {
+  constexpr std::size_t kPage = storage::kPageBytes;
+  const auto names = disk.list_folder("runs");
+  if (names.empty()) return {};
+  const auto draw = [&] { return "runs/" + names[random.below(names.size())]; };
+  const std::string name = draw();
+  const FilePtr file = disk.open(name, false);
+  disk.sync(*file);
+  Bytes& bytes = file->written;
+  const auto kind = random.below(6);
+  if (kind == 0 || bytes.empty()) {
+    disk.remove(name);
+    return {name, "is lost"};
+  }
+  const std::size_t at = random.below(bytes.size()), page = at / kPage * kPage;
+  switch (kind) {
+    case 1: bytes.resize(random.below(2) == 0 ? at : page); return {name, "is cut"};
+    case 2: bytes = disk.open(draw(), false)->written; return {name, "is overwritten"};
+    case 3: bytes.replace(page, kPage, kPage, '\0'); return {name, "has a page of zeros"};
+    default: break;
+  }
+  // A small run is mostly padding, and its blocks are at the front of its last page.
+  char& hit = bytes[std::min(std::max(page, kPage) + random.below(400), bytes.size() - 1)];
+  hit = static_cast<char>(hit ^ 1);
+  return {name, "has a flipped bit"};
 }
 
 }  // namespace parley::sim

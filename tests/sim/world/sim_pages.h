@@ -1,4 +1,4 @@
-// Bad pages: what a medium does to the file of a node that does not run.
+// Bad pages: what a medium does to the files of a node that does not run.
 #pragma once
 
 #include <string>
@@ -16,5 +16,11 @@ enum class PageLoss : std::uint8_t {
 // A checkpoint comes first where it can, since the log would hide most pages. Gives the numbers of
 // the pages that are zeros now, as text.
 std::string zero_pages(SimDisk& disk, const std::string& directory, PageLoss loss, Random& random);
+
+// One run is lost, cut, overwritten by another one, or has a page of zeros or a flipped bit.
+struct SpoiledRun {
+  std::string name, how;  // empty: there is no run
+};
+SpoiledRun spoil_run(SimDisk& disk, Random& random);
 
 }  // namespace parley::sim

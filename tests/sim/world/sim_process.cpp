@@ -6,6 +6,7 @@
 #include "api/server/admin/fault_desk.h"
 #include "base/check.h"
 #include "storage/sqlite/sqlite_settings.h"
+#include "tests/sim/world/old_format.h"
 
 namespace parley::sim {
 namespace {
@@ -71,6 +72,7 @@ void SimProcess::start() {
   failed_.reset();
   metrics_ = std::make_unique<MetricRegistry>();
   const Logger log = log_ == nullptr ? Logger{} : Logger(*log_, "storage");
+  if (survey_time && !damage_ && random_.below(3) == 0) rewrite_in_old_format(disk_, directory_);
   storage::SqliteSettings settings = vfs_.settings(directory_);
   settings.copies_named = expects_bad_pages;
   settings.run_sizes = run_sizes;

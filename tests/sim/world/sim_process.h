@@ -120,7 +120,8 @@ class SimProcess {
   // How long the disk takes for one batch.
   std::function<Duration()> disk_delay;
   storage::RunSizes run_sizes;
-  // If set, the node serves while it surveys its table, and takes so long for two rows.
+  // If set, some starts find their files in an earlier format (old_format.h). The node serves while
+  // it scans the old table, and takes so long for two rows.
   std::optional<Duration> survey_time;
 
  private:

@@ -2,8 +2,10 @@
 
 #include <sqlite3.h>
 
+#include <iterator>
 #include <memory>
 
+#include "tests/sim/truth/run_decoder.h"
 #include "tests/sim/world/sim_vfs.h"
 
 namespace parley::sim {
@@ -33,9 +35,8 @@ bool flip_a_bit(Bytes& value, Random& random) {
   return true;
 }
 
-}  // namespace
-
-bool rot_record(const std::string& directory, Random& random) {
+// It goes through SQLite, since the log may have the page.
+bool rot_old_row(const std::string& directory, Random& random) {
   sqlite3* opened = nullptr;
   const int code = sqlite3_open_v2((directory + "/parley.db").c_str(), &opened,
                                    SQLITE_OPEN_READWRITE, SimVfs::kName);
@@ -70,6 +71,36 @@ bool rot_record(const std::string& directory, Random& random) {
   sqlite3_bind_blob(put.get(), 3, value.data(), static_cast<int>(value.size()), SQLITE_STATIC);
   sqlite3_bind_blob(put.get(), 4, sound.data(), static_cast<int>(sound.size()), SQLITE_STATIC);
   return sqlite3_step(put.get()) == SQLITE_DONE;
+}
+
+bool rot_in_run(SimDisk& disk, Random& random) {
+  struct Place {
+    std::uint64_t run = 0;
+    char* byte = nullptr;
+  };
+  std::map<storage::RecordKey, Place> newest;
+  for (const std::string& name : disk.list_folder("runs")) {
+    Bytes& file = disk.open("runs/" + name, false)->written;
+    const auto run = DecodedRun::of("runs/" + name, file);
+    for (std::size_t i = 0; run && i < run->entries.size(); ++i) {
+      const DecodedRun::Entry& entry = run->entries[i];
+      if (entry.value_bytes == 0 || is_hint(entry.key) || newest[entry.key].run > run->id) continue;
+      const std::size_t plain = entry.value_at + random.below(entry.value_bytes);
+      const std::size_t at = entry.stored_at + plain * entry.stored_bytes / entry.plain_bytes;
+      newest[entry.key] = {run->id, &file[run->offset_of(at)]};
+    }
+  }
+  if (newest.empty()) return false;
+  const auto which = static_cast<std::ptrdiff_t>(random.below(newest.size()));
+  char& hit = *std::next(newest.begin(), which)->second.byte;
+  hit = static_cast<char>(hit ^ (1 << random.below(8)));
+  return true;
+}
+
+}  // namespace
+
+bool rot_record(SimDisk& disk, const std::string& directory, Random& random) {
+  return rot_old_row(directory, random) || rot_in_run(disk, random);
 }
 
 }  // namespace parley::sim

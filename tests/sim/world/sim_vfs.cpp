@@ -57,6 +57,7 @@ int file_read(sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
   const auto wanted = static_cast<std::size_t>(size);
   const std::size_t there = at >= bytes.size() ? 0 : std::min(wanted, bytes.size() - at);
   own.disk->bytes_read += there;
+  if (own.file->in_folder) own.disk->bytes_read_of_runs += there;
   if (there > 0) std::memcpy(to, bytes.data() + at, there);
   if (there == wanted) return SQLITE_OK;
   std::memset(static_cast<char*>(to) + there, 0, wanted - there);

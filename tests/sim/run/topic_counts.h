@@ -1,4 +1,4 @@
-// How much of the promises of batches, CRDTs and the feed was checked.
+// How much happened and was checked in runs, by topic.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace parley::sim {
 
-class EventualCounts {
+class TopicCounts {
  public:
   void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
     topics_[topic][what] += more;
