@@ -99,8 +99,14 @@ TEST_CASE("released cluster: it opens whole at new addresses, and takes new writ
   cluster.ok("parley backup prune backup --keep 1; parley backup verify backup");
 
   // The second start runs on what this version has written.
-  for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster.nodes().terminate(i) == 0);
+  for (std::size_t i = 0; i < 3; ++i) {
+    CHECK(eventually(
+        30s, [&] { return cluster.nodes().log(i).find("store.migrated") != std::string::npos; }));
+    REQUIRE(cluster.nodes().terminate(i) == 0);
+  }
   cluster.start();
+  check_other_keyspaces(cluster);
+  CHECK((cluster.ok("operator get large -c all") == std::string(100'000, 'x')));
   CHECK(cluster.ok("for key in siblings name stock; do as app get $key -c all; done") ==
         "bothbob42");
   CHECK(cluster.ok("as app counter get views") == "8\n");
