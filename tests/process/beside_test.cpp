@@ -258,17 +258,24 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK((local::read_file(database) == before));
 }
 
-TEST_CASE("beside: a node goes back to the release (another member is not upgraded yet)",
+TEST_CASE("beside: a node goes back with a copy of its disk (a member is not upgraded yet)",
           "[beside]") {
   const std::string released = released_programs();
   if (released.empty() || is_before_layouts(released)) return;
   Upgrading cluster(released, 3, 3);
-  cluster.upgrade(0);
-  cluster.upgrade(1);
   Expected expected;
+  write_all(*cluster.client({0}, 20s, false), "before-", 300, "value ", expected);
+  for (const std::size_t i : {0U, 1U}) {
+    REQUIRE(cluster.terminate(i) == 0);
+    std::filesystem::copy(cluster.data_dir(i), cluster.data_dir(i) + ".copy");
+    cluster.use_program(i, "");
+    cluster.take_part(i);
+  }
   write_all(*cluster.client({0}, 20s, false), "mixed-", 300, "value ", expected);
   for (const std::size_t i : {0U, 1U}) {
     REQUIRE(cluster.terminate(i) == 0);
+    std::filesystem::remove_all(cluster.data_dir(i));
+    std::filesystem::rename(cluster.data_dir(i) + ".copy", cluster.data_dir(i));
     cluster.use_program(i, released + "/parleyd");
     cluster.take_part(i);
   }
