@@ -25,7 +25,7 @@ class OldFile {
   OldFile(const std::string& path, int format, const std::string& vfs = "")
       : file_(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs) {
     if (vfs.empty()) file_.exec("PRAGMA synchronous=OFF");
-    file_.exec("PRAGMA journal_mode=MEMORY; BEGIN");
+    file_.exec("PRAGMA journal_mode=MEMORY; PRAGMA cache_spill=OFF; BEGIN");
     if (format == 3) file_.exec("PRAGMA auto_vacuum=INCREMENTAL");
     file_.exec("PRAGMA application_id=" + std::to_string(storage::kApplicationId));
     raise_to(format);

@@ -45,22 +45,16 @@ struct Scanning : StoreCase {
     }
     return out;
   }
-  // Threads need real time, and the pauses between their steps need virtual time.
-  void run_until(const std::function<bool()>& is_done) {
-    for (int turn = 0; turn < 20'000 && !is_done(); ++turn) {
-      world.run_for(is_inline() ? kPageTime : Duration(5ms));
-      if (!is_inline()) world.run_real_until(is_done, 1ms);
-    }
-    REQUIRE(is_done());
-  }
   Sums sums_at_the_end() {
-    run_until([this] { return is_over; });
+    if (is_inline()) world.run_until([this] { return is_over; }, kRecords * kPageTime);
+    REQUIRE(run_until([this] { return is_over; }));
     Sums out;
     for (const auto& [slot, sum] : store->take_slot_digests(kDefaultKeyspace)) out[slot] = sum;
     return out;
   }
   void migrate() {
-    run_until([this] { return metric("parley_store_migrating") == 0; });
+    if (is_inline()) world.run_for(5s);
+    REQUIRE(run_until([this] { return metric("parley_store_migrating") == 0; }));
   }
 
   const std::string path = store.directory() + "/parley.db";
