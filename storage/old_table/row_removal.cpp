@@ -74,7 +74,7 @@ void RowDeletion::step(const Connection& connection, const IsLate& is_late) {
         eraser.erase(key, row);
         after_ = key;
         gap_bytes_ += row.key_rest.bytes + (row.blob.bytes <= kMaxPackedBlob ? row.blob.bytes : 0);
-        bytes += row.value_bytes;
+        bytes += row.value_bytes + (row.blob ? kPageBytes / 4 : 0);  // each changes another page
         if (++rows == kMaxRemovedRows || bytes >= kMaxRemovedBytes) return;
         if (rows >= kMinRemovedRows && is_late()) return;
       }
