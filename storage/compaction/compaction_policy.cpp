@@ -118,8 +118,10 @@ class CompactionChooser {
   }
 
   bool fits(const Compaction& one, std::uint64_t claimed) const {
-    return one.needed_bytes <= policy_.max_file_bytes &&
-           static_cast<std::int64_t>(one.needed_bytes + claimed) <= policy_.disk.room_to_compact();
+    // Even one that writes no run needs a commit.
+    const std::uint64_t needed = std::max<std::uint64_t>(one.needed_bytes, 1);
+    return needed <= policy_.max_file_bytes &&
+           static_cast<std::int64_t>(needed + claimed) <= policy_.disk.room_to_compact();
   }
 
   bool has_thread(const Compaction& one) const {
