@@ -187,6 +187,24 @@ TEST_CASE("sweeper: covers every keyspace (the trash, and one that is heard of l
   for (const KeyspaceNumber number : {live, trash, late}) CHECK(c.rows(0, number) == 0);
 }
 
+TEST_CASE("sweeper: comes back to what a full disk has kept it from dropping in a run",
+          "[keyspace]") {
+  DiskCluster c;
+  REQUIRE(c.nodes[0].store->options().memory_bytes.set(0).ok());
+  c.restart(0);
+  const Bytes set = set_until({c.wall().millis + 1000});
+  c.fill(0, c.keys_of(0, 1, 20), set);
+  c.forbid_comparisons();
+  c.world.run_for(5s);
+  REQUIRE(c.nodes[0].store->metrics().render().find("store_unfolded_bytes 0\n") != Bytes::npos);
+  c.fill_disk(0);
+  c.world.run_for(90s);
+  REQUIRE(c.rows(0, 1, set.size()) == 20);
+  c.nodes[0].free_bytes = 1024_MiB;
+  c.world.run_for(5s);
+  CHECK(c.rows(0, 1, set.size()) == 0);
+}
+
 TEST_CASE("sweeper: forgets a keyspace that is gone", "[keyspace]") {
   DiskCluster c;
   const KeyspaceNumber gone = c.create(1);
