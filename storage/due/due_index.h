@@ -32,7 +32,7 @@ class DueIndex {
   // The latest time of a retry among the records that were known at open; 0: none.
   virtual std::int64_t latest_retry() const = 0;
 
-  // One search at a time. False: nothing is due at `time`, so it has no pages.
+  // A search that was not ended is given up. False: nothing is due, so this one has no pages.
   virtual bool begin_search(DueKind kind, std::int64_t time) = 0;
   // It looks at about `limit` records. One call at a time; `done` comes in a later turn.
   virtual void next_page(std::size_t limit, std::function<void(DuePage)> done) = 0;

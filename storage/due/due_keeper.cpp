@@ -73,21 +73,39 @@ std::int64_t DueKeeper::earliest(DueKind kind) const {
 }
 
 bool DueKeeper::begin_search(DueKind kind, std::int64_t time) {
-  PARLEY_CHECK(range_ == kRanges);
   query_ = {kind, std::clamp<std::int64_t>(time, 0, DueTimes::kNever - 1)};
-  if (earliest(kind) > query_.time && !has_unknown_times()) return false;
+  waiting_ = nullptr;
+  // The first page also clears away what is left of a search that was given up.
+  is_first_page_ =
+      std::exchange(is_open_, true) || earliest(kind) <= query_.time || has_unknown_times();
+  return is_first_page_;
+}
+
+void DueKeeper::rewind() {
   range_ = 0;
   position_ = 0;
-  return true;
+  for (const Range& range : ranges_) {
+    for (const auto& [id, stored] : range.stored) stored->rewind();
+  }
 }
 
 void DueKeeper::next_page(std::size_t limit, std::function<void(DuePage)> done) {
+  if (std::exchange(is_page_under_way_, true)) {
+    waiting_ = [this, limit, done = std::move(done)] { next_page(limit, done); };
+    return;
+  }
+  if (std::exchange(is_first_page_, false)) rewind();
   query_.limit = limit;
   auto stored = next_stored();
-  auto give = [this, done = std::move(done)](const auto&...) { done(take_page()); };
+  auto give = [this, done = std::move(done)](const auto&...) {
+    is_page_under_way_ = false;
+    DuePage page = take_page();
+    waiting_ ? std::exchange(waiting_, nullptr)() : done(std::move(page));
+  };
   if (!stored) return context_.post(std::move(give));
-  auto read = [this, stored = std::move(stored), snapshot = manifest_.snapshot(range_)] {
-    stored->read(*snapshot, query_, finds_);
+  auto read = [this, stored = std::move(stored), query = query_,
+               snapshot = manifest_.snapshot(range_)] {
+    stored->read(*snapshot, query, finds_);
     return true;
   };
   jobs_.add({"read", std::move(read), std::move(give)});
@@ -136,7 +154,8 @@ DuePage DueKeeper::take_page() {
 // Values may expire all the time. What is not saved is only read once more after a start.
 void DueKeeper::end_search(std::int64_t left) {
   constexpr Duration kSaveInterval = 10s;
-  PARLEY_CHECK(range_ == kRanges);
+  PARLEY_CHECK(range_ == kRanges && !is_first_page_);
+  is_open_ = false;
   has_searched_ = true;
   const bool may_save = query_.kind == &DueTimes::purge || context_.loop.now() >= next_save_;
   for (RangeNumber range = 0; range < kRanges; ++range) {

@@ -42,6 +42,7 @@ class DueKeeper final : public DueIndex {
 
   DueTimes times_of(const Version& version) const;
   void follow_manifest(RangeNumber range);
+  void rewind();
   void search_memtable();
   std::shared_ptr<StoredDue> next_stored();
   DuePage take_page();
@@ -55,8 +56,10 @@ class DueKeeper final : public DueIndex {
   std::int64_t latest_retry_ = 0;
   bool has_searched_ = false;
   Instant next_save_{};
-  // Of the search. While a job reads, `finds_` is its own.
+  // Of the search. While a page is under way, a job may be using `finds_` and a StoredDue.
   DueQuery query_;
+  bool is_open_ = false, is_first_page_ = false, is_page_under_way_ = false;
+  std::function<void()> waiting_;  // for the page of a search that was given up
   RangeNumber range_ = kRanges;
   std::optional<std::uint64_t> position_;  // in the memtable; nullopt: it has come to the runs
   DueFinds finds_;

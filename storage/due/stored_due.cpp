@@ -166,13 +166,19 @@ std::optional<std::size_t> StoredDue::due_part(const DueQuery& query) {
 }
 
 bool StoredDue::end_search(std::int64_t left) {
-  if (!std::exchange(is_searched_, false)) return false;
-  position_ = 0;
-  for (const auto& [part, next] : std::exchange(passed_, {}))
+  if (!is_searched_) return false;
+  for (const auto& [part, next] : passed_)
     parts_[part].from = std::max(parts_[part].from, std::min(next, left));
+  rewind();
   const DueTimes before = earliest_;
   renew_earliest();
   return earliest_ != before;
+}
+
+void StoredDue::rewind() {
+  position_ = 0;
+  passed_.clear();
+  is_searched_ = false;
 }
 
 void StoredDue::renew_earliest() {

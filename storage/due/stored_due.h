@@ -45,6 +45,7 @@ class StoredDue {
   void read(const RangeState& range, const DueQuery& query, DueFinds& finds);
   // As DueIndex::end_search. True: earliest() has changed.
   bool end_search(std::int64_t left);
+  void rewind();  // for a new search
 
  protected:
   struct Part {

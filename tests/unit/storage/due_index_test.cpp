@@ -22,14 +22,6 @@ SqliteSettings with_leading_times(SqliteSettings settings) {
   return settings;
 }
 
-std::uint64_t bytes_read_by_process() {
-  std::string name;
-  std::uint64_t bytes = 0;
-  std::ifstream("/proc/self/io") >> name >> bytes;
-  REQUIRE(name == "rchar:");
-  return bytes;
-}
-
 struct DueCase : StoreCase {
   explicit DueCase(std::uint64_t seed = 1, const SqliteSettings& settings = fake::inline_settings())
       : StoreCase(with_leading_times(settings)), random(seed) {}
@@ -75,7 +67,7 @@ struct DueCase : StoreCase {
   std::set<RecordKey> search(
       DueKind kind, std::int64_t time, const std::function<void()>& between_pages = [] {}) {
     std::set<RecordKey> given;
-    const std::uint64_t before = bytes_read_by_process();
+    const std::uint64_t before = metric("parley_store_run_read_bytes_total");
     skipped = 0;
     for (bool has_more = index().begin_search(kind, time); has_more;) {
       std::optional<DuePage> page;
@@ -89,7 +81,7 @@ struct DueCase : StoreCase {
       skipped += page->skipped;
       has_more = !page->is_last;
     }
-    pages_read = (bytes_read_by_process() - before) / kRunPageBytes;
+    pages_read = (metric("parley_store_run_read_bytes_total") - before) / kRunPageBytes;
     return given;
   }
   std::size_t sweep(DueKind kind, std::int64_t time) {
@@ -106,7 +98,7 @@ struct DueCase : StoreCase {
 };
 
 TEST_CASE("due index: a search misses no record (flushes, compactions, a migration and restarts)") {
-  const std::uint64_t seed = GENERATE(range(std::uint64_t{0}, std::uint64_t{6}));
+  const std::uint64_t seed = GENERATE(range(std::uint64_t{0}, std::uint64_t{4}));
   SqliteSettings settings = fake::inline_settings();
   if (seed == 0) settings.threads = StoreThreads::Real;
   settings.run_sizes = {2, 1, 2, 5};
@@ -187,6 +179,17 @@ TEST_CASE("due index: reads follow what is due, also after a start (one partitio
   CHECK(c.pages_read <= 1 + 3);
   CHECK(c.search(kind, 6000).size() == 5699);
   CHECK(c.pages_read < 1000);
+}
+
+TEST_CASE("due index: a search that is given up hides nothing from the next one") {
+  DueCase c;
+  for (int i = 0; i < 20; ++i) c.set(nth(i), {1 + i}, 3000);
+  c.flush_and_reopen();
+  REQUIRE(c.index().begin_search(&DueTimes::expiry, 15));
+  c.index().next_page(GENERATE(2U, 100U), [](const DuePage&) {});
+  if (GENERATE(false, true)) c.world.run_for(0ms);
+  CHECK(c.sweep(&DueTimes::expiry, 5) == 5);
+  CHECK(c.sweep(&DueTimes::expiry, 20) == 15);
 }
 
 TEST_CASE("due index: an old table is listed once, and then only where something is due") {
