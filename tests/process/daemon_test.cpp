@@ -140,7 +140,7 @@ TEST_CASE("daemon: unusable data directories are refused with one line", "[daemo
   REQUIRE(cluster.wait_ready(0));
   CHECK(cluster.cli(0, {"get", "k", "-o", "raw"}).out == "v");
   REQUIRE(cluster.terminate(0) == 0);
-  storage_test::raw_sql(cluster.data_dir(0) + "/parley.db", "PRAGMA user_version=4");
+  storage_test::raw_sql(cluster.data_dir(0) + "/parley.db", "PRAGMA user_version=5");
   check_refusal(parleyd({"--data-dir", cluster.data_dir(0), "--listen", cluster.address(0)}),
                 "newer version");
   std::ofstream(cluster.data_dir(0) + "/parley.db") << std::string(8192, '\x5a');

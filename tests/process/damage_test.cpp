@@ -1,26 +1,22 @@
 // A record that rots on the disk of one replica: a majority that counts it never goes backwards,
 // and it is mended from the others without anti-entropy.
-#include "base/bytes.h"
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
-#include "tests/unit/storage/raw_database.h"
+#include "tests/process/run_damage.h"
 
 using namespace parley;
 using namespace parley::process_test;
-using storage_test::raw_sql;
 
 namespace {
 
-// What is written goes on to the table at once, and is read there.
+// What is written goes on to a run at once, and is read there.
 constexpr const char* kNoMemory = "storage.memory_bytes=0";
-// The journal keeps its last row, and would mend what is in it.
-constexpr const char* kForgetJournal = "; UPDATE journal SET entries=x''";
 
-std::string database(LocalCluster& cluster, std::size_t i) {
-  return cluster.data_dir(i) + "/parley.db";
+// The copy leaves nothing in the journal, which would mend the record.
+void rot_value(LocalCluster& cluster, std::size_t i, const std::string& value) {
+  REQUIRE(cluster.cli(i, {"compact", "--data-dir", cluster.data_dir(i)}).exit_code == 0);
+  rot_in_run(cluster.data_dir(i), value);
 }
-
-std::string where_key(const std::string& key) { return " WHERE key=x'" + to_hex(key) + "'"; }
 
 double mended_at(LocalCluster& cluster, std::size_t i) {
   return metric(http_get(cluster.address(i), 7402, "/metrics").body,
@@ -45,8 +41,7 @@ TEST_CASE("damage: quorum reads keep the newest, and the record is mended by ask
   REQUIRE(cluster.terminate(1) == 0);
 
   // The newest is on 0 and 1; on 0 it rots.
-  raw_sql(database(cluster, 0),
-          "UPDATE records SET value=substr(value, 2)" + where_key("k") + kForgetJournal);
+  rot_value(cluster, 0, "new");
   cluster.launch(0);
   cluster.launch(2);
   REQUIRE(cluster.wait_ready(0));
@@ -84,10 +79,9 @@ TEST_CASE("damage: alone, a node says that the record is lost and takes the next
   options.flags = {"--set", kNoMemory};
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
-  REQUIRE(cluster.cli(0, {"put", "k", "v"}).exit_code == 0);
+  REQUIRE(cluster.cli(0, {"put", "k", "value"}).exit_code == 0);
   REQUIRE(cluster.terminate(0) == 0);
-  raw_sql(database(cluster, 0),
-          "UPDATE records SET digest=digest+1" + where_key("k") + kForgetJournal);
+  rot_value(cluster, 0, "value");
   cluster.launch(0);
   REQUIRE(cluster.wait_ready(0));
   CHECK(cli_json(cluster, 0, {"get", "k"}).exit_code == 4);  // never "not found"

@@ -11,6 +11,7 @@
 
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
+#include "tests/process/run_damage.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -51,22 +52,6 @@ class FullPipe {
   std::string read_;
   int descriptor_ = -1;
 };
-
-// A large value lies in a chain of pages that begin with the next one's number; the start does not
-// read them. Breaks it, whatever else holds such pages.
-void break_chain(const std::string& database) {
-  constexpr std::size_t kPage = 4096;
-  const std::string bytes = local::read_file(database);
-  int broken = 0;
-  for (std::size_t at = 0; at + kPage <= bytes.size(); at += kPage) {
-    if (bytes.compare(at + 4, kPage - 4, std::string(kPage - 4, 'x')) != 0) continue;
-    std::fstream file(database, std::ios::in | std::ios::out | std::ios::binary);
-    file.seekp(static_cast<std::streamoff>(at));
-    file.write("\xff\xff\xff\xff", 4);
-    ++broken;
-  }
-  REQUIRE(broken > 0);
-}
 
 struct LoneNode {
   local::ScratchDirectory scratch;
@@ -129,18 +114,16 @@ TEST_CASE("log: an error at the start ends the process whoever reads it", "[log]
 
 TEST_CASE("log: a store that fails ends the node at once, and its last line gets out", "[log]") {
   LoneNode node;
-  // So that the value is read from the table, and no more from the journal.
-  node.words.insert(node.words.end(), {"--set", "storage.memory_bytes=0"});
   {
     local::Process process(node.words, "", "");
     REQUIRE(node.serves());
     REQUIRE(node.parley({"put", "large", std::string(100'000, 'x')}).exit_code == 0);
-    for (const char* key : {"later", "last"})
-      REQUIRE(node.parley({"put", key, "v"}).exit_code == 0);
     process.signal(SIGTERM);
     REQUIRE(process.wait(8s).value_or(-1) == 0);
   }
-  break_chain(node.data_dir + "/parley.db");
+  // So that the value is read from a run, and no more from the journal.
+  REQUIRE(node.parley({"compact", "--data-dir", node.data_dir}).exit_code == 0);
+  rot_in_run(node.data_dir, "large");
   const bool reads = GENERATE(false, true);
   FullPipe err(node.scratch.path() + "/err");
   local::Process process(node.words, "", err.path());

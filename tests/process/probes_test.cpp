@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "tests/paths.h"
+#include "tests/process/run_damage.h"
 #include "tests/process/script_cluster.h"
 #include "tests/process/sockets.h"
 
@@ -21,15 +22,14 @@ TEST_CASE("probes: a node is alive and says why it is not ready (during long wor
   cluster.ok("parley compact --data-dir " + cluster.data_dir(0) +
              "; umask 077; parley secret new >secret; parley ca --secret-file secret >ca.pem");
   const bool is_damaged = when != "slow start";
-  if (is_damaged) {
-    const std::size_t at =
-        when == "later salvage" ? local::read_file(file).find(std::string(4092, 'L')) : 0;
-    std::fstream out(file, std::ios::in | std::ios::out | std::ios::binary);
-    out.seekp(static_cast<std::streamoff>(at / 4096 * 4096)) << std::string(4096, '\0');
+  std::string hold = file + (is_damaged ? ".new.hold" : ".compacted.hold");
+  if (when == "later salvage") {
+    hold = rot_in_run(cluster.data_dir(0), "large") + ".hold";
+  } else if (is_damaged) {
+    std::fstream(file, std::ios::in | std::ios::out | std::ios::binary) << std::string(4096, '\0');
   } else {
     std::filesystem::copy_file(file, file + ".compacted");  // the start finishes a compaction
   }
-  const std::string hold = file + (is_damaged ? ".new.hold" : ".compacted.hold");
   cluster.ok("touch " + hold);
   cluster.add_flags(0, {"--secret-file", cluster.path("secret")});
   cluster.launch(0);

@@ -6,6 +6,7 @@
 
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
+#include "tests/process/run_damage.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -26,7 +27,7 @@ Rows rows_of(const std::string& text) {
   return out;
 }
 
-// With all its records in the table.
+// With all its records in runs.
 struct Filled : LocalCluster {
   explicit Filled(std::size_t nodes, std::size_t keys = kKeys)
       : LocalCluster({.nodes = nodes, .flags = {"--set", "storage.memory_bytes=0"}}) {
@@ -50,22 +51,20 @@ struct Filled : LocalCluster {
     std::fstream out(file(i), std::ios::in | std::ios::out | std::ios::binary);
     out.seekp(static_cast<std::streamoff>(page * kPage)) << std::string(kPage, '\0');
   }
-  // The last leaf of records that has none of the keys that were hit before.
-  void zero_leaf(std::size_t i) {
-    const std::string bytes = local::read_file(file(i));
-    for (std::size_t page = bytes.size() / kPage - 1; page > kNamedPage; --page) {
-      const std::string leaf = bytes.substr(page * kPage, kPage);
-      const auto has = [&leaf](const std::string& key) { return leaf.find(key) != leaf.npos; };
-      if (leaf[0] != 10 || std::ranges::any_of(hit, has)) continue;
+  // Of a run that has none of the keys that were hit before. A start notices that.
+  std::string zero_last_page(std::size_t i) {
+    for (const std::string& run : run_files(data_dir(i))) {
+      const std::string bytes = local::read_file(run);
+      const auto has = [&bytes](const std::string& key) { return bytes.find(key) != bytes.npos; };
+      if (bytes.size() > 2 * kPage || std::ranges::any_of(hit, has)) continue;
       for (const auto& [key, value] : rows) {
         if (has(key)) hit.insert(key);
       }
-      return zero(i, page);
+      std::ofstream(run, std::ios::binary) << bytes.substr(0, kPage) << std::string(kPage, '\0');
+      return run;
     }
-    FAIL("there is no such leaf");
-  }
-  void zero_large_value(std::size_t i) const {
-    zero(i, local::read_file(file(i)).find(std::string(kPage - 4, 'L')) / kPage);
+    FAIL("there is no such run");
+    return {};
   }
   void launch_all() {
     for (std::size_t i = 0; i < size(); ++i) launch(i);
@@ -86,7 +85,8 @@ struct Filled : LocalCluster {
   RunResult offline(std::size_t i) { return cli(i, {"export", "-", "--data-dir", data_dir(i)}); }
   Rows files(std::size_t i) const {
     Rows out;
-    for (const auto& entry : fs::directory_iterator(data_dir(i))) {
+    for (const auto& entry : fs::recursive_directory_iterator(data_dir(i))) {
+      if (entry.is_directory()) continue;
       out[entry.path()] = std::to_string(entry.last_write_time().time_since_epoch().count()) +
                           local::read_file(entry.path());
     }
@@ -103,7 +103,7 @@ TEST_CASE("salvage: nodes give each other what they can read (all damaged at onc
   Filled cluster(3);
   const bool forget_themselves = GENERATE(false, true);
   for (std::size_t i = 0; i < 3; ++i) {
-    cluster.zero_leaf(i);
+    cluster.zero_last_page(i);
     for (std::size_t page = 0; forget_themselves && page <= kNamedPage; ++page)
       cluster.zero(i, page);
   }
@@ -111,14 +111,15 @@ TEST_CASE("salvage: nodes give each other what they can read (all damaged at onc
   for (std::size_t i = 0; i < 3; ++i) {
     CHECK(http_get(cluster.address(i), 7402, "/metrics").status == 200);
     REQUIRE(cluster.terminate(i) == 0);
-    CHECK(fs::exists(cluster.file(i) + ".damaged-1"));
+    CHECK(fs::exists(cluster.file(i) + ".damaged-1") == forget_themselves);
+    CHECK(run_files(cluster.data_dir(i) + "/damaged").size() == 1);
     CHECK((rows_of(cluster.offline(i).out) == cluster.rows));
   }
 }
 
 TEST_CASE("salvage: a node counts in no quorum until it is refilled (also after a restart)") {
   Filled cluster(3);
-  cluster.zero_leaf(0);
+  cluster.zero_last_page(0);
   cluster.launch(0);
   REQUIRE(cluster.logs(0, "node.rebuilding"));
   cluster.kill9(0);
@@ -134,15 +135,42 @@ TEST_CASE("salvage: a node counts in no quorum until it is refilled (also after 
 }
 
 TEST_CASE("salvage: a node that meets a bad page while it serves needs no operator") {
-  const bool by_scan = GENERATE(false, true);
-  Filled cluster(2, by_scan ? 3000 : kKeys);
-  by_scan ? cluster.zero_leaf(1) : cluster.zero_large_value(1);
-  cluster.add_flags(1, {"--set", "storage.survey_wait=0s"});
+  const bool by_scrub = GENERATE(false, true);
+  Filled cluster(2, 10);
+  rot_in_run(cluster.data_dir(1), "<0>");
+  if (by_scrub) cluster.add_flags(1, {"--set", "storage.scrub_interval=1s"});
   cluster.launch_all();
-  if (!by_scan) cluster.cli(1, {"get", "<0>", "-c", "all"});
+  if (!by_scrub) cluster.cli(1, {"get", "<0>", "-c", "all"});
   CHECK(cluster.logs(1, "daemon.begins_again"));
   CHECK(cluster.logs(1, "node.rebuilt"));
   CHECK(cluster.serves_all());
+}
+
+TEST_CASE("salvage: one process outlasts bad blocks in many ranges") {
+  Filled cluster(1, 5);
+  std::set<std::string> runs;
+  for (const auto& [key, value] : cluster.rows) runs.insert(rot_in_run(cluster.data_dir(0), key));
+  REQUIRE(runs.size() > 3);
+  cluster.launch_all();
+  for (const auto& row : cluster.rows) {
+    CHECK(eventually(20s, [&] {
+      return cluster.cli(0, {"get", row.first, "--timeout", "1s"}).exit_code == 1;
+    }));
+  }
+  CHECK(run_files(cluster.data_dir(0) + "/damaged").size() == runs.size());
+  CHECK(cluster.terminate(0) == 0);
+}
+
+TEST_CASE("salvage: a node that has lost parley.db keeps its runs") {
+  Filled cluster(1);
+  const auto runs = run_files(cluster.data_dir(0));
+  REQUIRE(fs::remove(cluster.file(0)));
+  const RunResult exported = cluster.offline(0);
+  CHECK(exported.exit_code == 1);
+  CHECK((rows_of(exported.out) == cluster.rows));
+  cluster.launch_all();
+  CHECK(cluster.serves_all());
+  CHECK(run_files(cluster.data_dir(0)) == runs);
 }
 
 TEST_CASE("salvage: a write meets a bad page (the pointer map, when the file shrinks)") {
@@ -174,19 +202,21 @@ TEST_CASE("salvage: a node whose identity is lost for good keeps its records") {
 
 TEST_CASE("salvage: a lone node waits for room, and then serves what an export finds") {
   Filled cluster(1);
-  cluster.zero_leaf(0);
+  const std::string run = cluster.zero_last_page(0);
   const RunResult exported = cluster.offline(0);
   CHECK(exported.exit_code == 1);
   cluster.rows = rows_of(exported.out);
   CHECK(cluster.rows.size() < kKeys);
   CHECK(cluster.rows.size() >= kKeys - cluster.hit.size());
-  const std::string before = local::read_file(cluster.file(0));
+  const std::string before = local::read_file(run);
+  const auto runs = run_files(cluster.data_dir(0));
   const RunResult refused =
       local::run({local::program_folder() + "/parleyd", "--listen", cluster.address(0),
                   "--data-dir", cluster.data_dir(0), "--set", "storage.free_bytes_least=1024GiB"});
   CHECK(refused.exit_code == 1);
   CHECK(refused.err.find(" bytes of free disk") != std::string::npos);
-  CHECK((local::read_file(cluster.file(0)) == before));
+  CHECK((local::read_file(run) == before));
+  CHECK(run_files(cluster.data_dir(0)) == runs);
   cluster.launch_all();
   CHECK(cluster.serves_all());
 }
@@ -222,6 +252,8 @@ TEST_CASE("export: reads a directory without changing it (a log left by a crash)
   CHECK(rows_of(cluster.cli(0, {"export", "-", "--data-dir", directory, "--match", "<1?>"}).out)
             .size() == 10);
   CHECK(cluster.cli(0, {"export", cluster.file(0), "--data-dir", directory}).exit_code == 2);
+  CHECK(cluster.cli(0, {"export", *run_files(directory).begin(), "--data-dir", directory})
+            .exit_code == 2);
   CHECK(cluster.cli(1, {"export", "-", "--data-dir", ""}).exit_code == 2);
   CHECK(cluster.cli(0, {"compact", "--data-dir", directory + "/none"}).exit_code == 2);
   CHECK((cluster.files(0) == before));

@@ -132,7 +132,10 @@ ExitCode export_directory(const CommandLine& line, const ExportArgs& args) {
   const bool prints = args.file == "-";
   std::error_code none;
   const auto folder = link_target(args.file).parent_path();
-  if (!prints && std::filesystem::equivalent(folder, args.data_dir, none)) {
+  const auto is_folder = [&](const std::string& path) {
+    return std::filesystem::equivalent(folder, path, none);
+  };
+  if (!prints && (is_folder(args.data_dir) || is_folder(args.data_dir + "/runs"))) {
     return fail(line, invalid(args.file + " is in the data directory: name a file elsewhere"));
   }
   ProgressLine progress(!prints || isatty(STDOUT_FILENO) == 0);

@@ -1,0 +1,281 @@
+// Runs are damaged, cut and lost, or lose their parley.db.
+#include "tests/sim/cases/stopped_store.h"
+
+namespace parley::sim::stopped {
+namespace {
+
+// The files of a range from new to old. Amid a migration, it is one that needs the old table.
+std::vector<RunName> runs_to_damage() {
+  std::vector<RunName> out;
+  for (const ManifestRow& row : Stopped::manifest()) {
+    if (row.runs.empty() || (!out.empty() && row.old_rows != OldRows::Needed)) continue;
+    out.clear();
+    for (const auto& run : row.runs) out.push_back(run.info.name);
+  }
+  return out;
+}
+
+DiskImage runs_of(DiskImage image) {
+  std::erase_if(image, [](const auto& file) { return !file.first.starts_with("runs/"); });
+  return image;
+}
+
+// Each value that is not the newest has to be known as uncovered. How many there are.
+std::size_t check_uncovered(const Stopped& node, const Contents& left) {
+  std::size_t older = 0;
+  for (const Bytes& key : differing(node.expected, left)) {
+    if (!left.contains(key) || left.at(key).empty()) continue;
+    CHECK(node.uncovered().contains(token_in(key)));
+    ++older;
+  }
+  return older;
+}
+
+void lose_manifest(Stopped& node, const DiskImage& image) {
+  node.restore(image);
+  open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full)
+      ->exec("UPDATE manifest SET digest=0");
+}
+
+}  // namespace
+
+TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, or cut off)") {
+  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  const bool cuts = GENERATE(false, true);
+  const DiskImage whole = node.disk.durable_image();
+  std::size_t older = 0;
+  for (const RunName& run : runs_to_damage()) {
+    const ByteView file = whole.at(run.path());
+    for (std::size_t at = 0; at < file.size(); at += kPage) {
+      CAPTURE(cuts, run.path(), at / kPage + 1);
+      DiskImage image = whole;
+      image.at(run.path()).replace(at, cuts ? Bytes::npos : kPage, cuts ? 0 : kPage, '\0');
+      node.restore(image);
+      const Contents exported = node.read();
+      const auto report = node.salvage("it met " + run.path() + " here");
+      REQUIRE(report.ok());
+      const Contents left = node.served();
+      CHECK(node.salvages == 0);
+      CHECK((left == exported));
+      CHECK((node.disk.durable_image().at("damaged/" + run.path()) == image.at(run.path())));
+      CHECK_FALSE(node.disk.exists("parley.db.damaged-1"));
+      older += check_uncovered(node, left);
+      // A block or a compressed value may begin in an earlier page, and go on in the next one.
+      const std::size_t from = at - std::min(at, kPage);
+      for (const Bytes& key : differing(node.expected, left)) {
+        const std::size_t i = number_in(key);
+        const ByteView near = file.substr(from, cuts ? Bytes::npos : 3 * kPage);
+        CHECK(range_of(token_in(key)) == run.range);
+        CHECK((i % 40 == 1 || near.find("<" + std::to_string(i) + ">") != near.npos));
+        CHECK((report->has_forgotten() || report->damaged > 0));
+      }
+    }
+  }
+  CHECK(older > 0);
+}
+
+TEST_CASE("salvage: a lost block uncovers only its own keys (its filter is readable)") {
+  Stopped node(kPresent);
+  const RunName run = runs_to_damage().front();
+  DiskImage image = node.disk.durable_image();
+  Bytes& file = image.at(run.path());
+  file.at(file.find('<', kPage + 100)) ^= 1;
+  node.restore(image);
+  const Contents left = node.served();
+  REQUIRE(node.salvages == 1);
+  const std::set<Bytes> changed = differing(node.expected, left);
+  CHECK(check_uncovered(node, left) > 0);
+  for (std::size_t i = 0; i < kKeys; ++i) {
+    const RecordKey key = key_for(i);
+    if (node.uncovered().contains(key.token)) CHECK(changed.contains(key.key));
+  }
+}
+
+TEST_CASE("salvage: a start notices a run that is lost, or is another one") {
+  Stopped node(kPresent);
+  const DiskImage before = node.disk.durable_image();
+  node.write('e', 2);
+  node.flush();
+  const DiskImage abandoned = node.disk.durable_image();
+  node.restore(before);
+  node.write('f', 2);
+  node.flush();
+  const std::vector<RunName> runs = runs_to_damage();
+  const std::string newest = runs.front().path();
+  DiskImage image = node.disk.durable_image();
+  SECTION("it is lost") { image.erase(newest); }
+  SECTION("it is a run of another name") { image.at(newest) = image.at(runs.back().path()); }
+  SECTION("it had this name before a restore") { image.at(newest) = abandoned.at(newest); }
+  node.restore(image);
+  const Contents left = node.served();
+  CHECK(node.salvages == 1);
+  CHECK(check_uncovered(node, left) > 3);
+  for (const Bytes& key : differing(node.expected, left)) {
+    CHECK(range_of(token_in(key)) == runs.front().range);
+    CHECK(number_in(key) % 2 == 0);
+  }
+}
+
+TEST_CASE("salvage: it reads, writes and needs room for one range") {
+  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  const RunName run = runs_to_damage().back();
+  DiskImage image = node.disk.durable_image();
+  image.at(run.path()).resize(kPage);
+  node.restore(image);
+  node.free_bytes = 1000;
+  const Error error = node.salvage(run.path()).error();
+  REQUIRE(error.code == ErrorCode::DiskFull);
+  CHECK((runs_of(node.disk.durable_image()) == runs_of(image)));
+  node.free_bytes = std::stoull(error.message.substr(error.message.find("needs ") + 6));
+  CHECK(node.free_bytes - 1_MiB < node.disk.bytes() / 4);
+  std::map<std::string, int> calls;
+  node.disk.add_fault([&calls](DiskCall, const std::string& file) {
+    ++calls[file];
+    return DiskVerdict::Proceed;
+  });
+  CHECK(node.salvage(run.path())->bytes_after <= node.free_bytes - 1_MiB);
+  node.disk.faults.clear();
+  for (const auto& [name, bytes] : runs_of(image)) {
+    if (name.starts_with(run.path().substr(0, 7))) continue;
+    CHECK(calls[name] == 1);  // its head
+    CHECK((node.disk.files().at(name)->written == bytes));
+  }
+}
+
+TEST_CASE("salvage: a run's remains and the note of the loss survive (a power cut at each write)") {
+  Stopped node(kHalfMigrated);
+  const std::string run = runs_to_damage().front().path();
+  DiskImage image = node.crash();
+  SECTION("it is cut") { image.at(run).resize(image.at(run).size() - kPage); }
+  SECTION("it is lost") { image.erase(run); }
+  SECTION("the manifest is damaged too") {
+    lose_manifest(node, image);
+    image = node.disk.durable_image();
+    image.at(run).resize(image.at(run).size() - kPage);
+  }
+  node.restore(image);
+  const Contents left = node.read();
+  REQUIRE(left != node.expected);
+  const auto salvage = [&] { return node.salvage(run); };
+  node.cut_each_step(image, salvage, [&](bool is_done) {
+    CHECK((node.read() == left));
+    CHECK((node.served() == left));
+    CHECK((node.salvages == 0 || !is_done));
+    check_uncovered(node, left);
+    if (image.contains(run))
+      CHECK((node.disk.durable_image().at("damaged/" + run) == image.at(run)));
+  });
+}
+
+TEST_CASE("salvage: runs stay as they are (parley.db is lost, older, or without its manifest)") {
+  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  const Bytes older = node.disk.durable_image().at("parley.db");
+  REQUIRE(compact_directory(node.directory()).ok());
+  node.write('e', 2);
+  const std::uint64_t commits = node.store->commits();
+  node.flush();
+  DiskImage image = node.disk.durable_image();
+  image.erase("parley.db-wal");
+  const std::string how = GENERATE("lost", "empty", "older", "manifest");
+  CAPTURE(how);
+  if (how == "lost") image.erase("parley.db");
+  if (how == "empty") image.at("parley.db").clear();
+  if (how == "older") image.at("parley.db") = older;
+  how == "manifest" ? lose_manifest(node, image) : node.restore(image);
+  CHECK((node.read() == node.expected));
+  CHECK_FALSE(compact_directory(node.directory()).ok());
+  CHECK((node.served() == node.expected));
+  CHECK(node.salvages == 1);
+  CHECK((runs_of(node.disk.durable_image()) == runs_of(image)));
+  CHECK(node.store->named("round") == "e");
+  CHECK(node.store->commits() == commits);
+  CHECK((how == "manifest" ? node.uncovered().is_empty() : node.uncovered().is_everything()));
+}
+
+TEST_CASE("salvage: without a manifest, what a crash has left in runs/ does no harm") {
+  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  const DiskImage before = node.disk.durable_image();
+  const bool compacts = GENERATE(false, true);
+  if (compacts) REQUIRE(compact_directory(node.directory()).ok());
+  if (!compacts) node.flush();
+  const DiskImage after = node.disk.durable_image();
+  for (const std::string how : {"whole", "torn", "cut", "empty"}) {
+    CAPTURE(compacts, how);
+    DiskImage image = before;
+    for (auto [name, bytes] : runs_of(after)) {
+      const std::size_t first_key = bytes.find('<', kPage + 100);
+      if (how == "torn") bytes.replace(first_key, 100, 100, '\0');
+      if (how == "cut") bytes.resize(bytes.size() - kPage);
+      image.emplace(name, how == "empty" ? Bytes() : bytes);
+    }
+    lose_manifest(node, image);
+    CHECK(differing(node.served(), node.expected) == std::set<Bytes>{});
+  }
+  DiskImage image = after;  // the inputs are not deleted yet
+  image.merge(runs_of(before));
+  lose_manifest(node, image);
+  CHECK((node.served() == node.expected));
+}
+
+TEST_CASE("salvage: without a manifest, a run that is missing under others is noticed") {
+  Stopped node(kPresent);
+  node.flush();
+  const RunName run = runs_to_damage().at(GENERATE(1U, 2U));
+  DiskImage image = node.disk.durable_image();
+  image.erase(run.path());
+  lose_manifest(node, image);
+  check_uncovered(node, node.served());
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    CHECK(node.uncovered().touches(range) == (range == run.range));
+  }
+}
+
+TEST_CASE("salvage: data is in its place or set aside whole (a power cut at each write)") {
+  Stopped node(kHalfMigrated);
+  const DiskImage image = node.crash();
+  const std::string what = GENERATE("all", "all, and a keyspace is kept", "uncovered");
+  CAPTURE(what);
+  Uncovered uncovered;
+  for (const std::size_t i : {1U, 4U, 10U, 15U}) uncovered.add(key_for(i).token);
+  std::set<KeyspaceNumber> kept{what.ends_with("kept") ? kDefaultKeyspace : 2};
+  Contents aside, rest;
+  for (const auto& row : node.expected) {
+    const bool leaves = what != "uncovered" || uncovered.contains(token_in(row.first));
+    if (leaves) aside.insert(row);
+    if (!leaves || kept.contains(kDefaultKeyspace)) rest.insert(row);
+  }
+  const auto change = [](NamedValues& named) { named["new"] = "yes"; };
+  const auto work = [&] {
+    return what == "uncovered" ? set_uncovered_aside(node.directory(), uncovered, kept, change)
+                               : empty_directory(node.directory(), kept, change);
+  };
+  node.cut_each_step(image, work, [&](bool is_done) {
+    const Contents exported = node.read();
+    CHECK((node.served() == exported));
+    CHECK(node.salvages == 0);
+    const bool is_new = node.store->named("new").has_value();
+    CHECK((is_new || !is_done));
+    CHECK((exported == (is_new ? rest : node.expected)));
+    if (is_new) CHECK((node.read("/one/before-purge-1") == aside));
+  });
+}
+
+TEST_CASE("salvage: the set of uncovered tokens stays small, and within their ranges") {
+  Random random(1);
+  Uncovered all, few;
+  std::vector<Token> tokens{last_token_of(63)};
+  few.add(tokens.front());
+  while (tokens.size() < 2 * Uncovered::kMaxPrefixes) {
+    all.add(tokens.emplace_back(first_token_of(5) + (random.next() >> 7)));
+  }
+  few.add(all);
+  CHECK(few.encode().size() < 33_KiB);
+  const Uncovered read = Uncovered::decode(few.encode()).value_or(Uncovered());
+  CHECK(std::ranges::all_of(tokens, [&read](Token token) { return read.contains(token); }));
+  CHECK_FALSE(read.contains(last_token_of(5)));
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    CHECK(read.touches(range) == (range == 5 || range == 63));
+  }
+}
+
+}  // namespace parley::sim::stopped
