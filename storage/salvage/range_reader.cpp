@@ -120,7 +120,7 @@ SourcePtr RangeReader::journal(bool of_unknown_commits) const {
   return std::make_unique<ClosedJournalCursor>(entries, std::max(first, kUnknown + 1), UINT64_MAX);
 }
 
-// From new to old. An entry of unknown age counts only if its key has no other version.
+// From new to old. An entry of unknown age counts only if its key has no record otherwise.
 std::vector<RangeReader::Layer> RangeReader::layers(const WantedKeyspaces& wanted) {
   std::vector<Layer> out;
   out.push_back({journal(false)});
@@ -173,7 +173,11 @@ std::optional<SalvagedEntry> RangeReader::newest(std::span<Layer> layers, std::s
   SalvagedEntry out{{key, Condition::Damaged}};
   out.is_from_run = layers[first].run != nullptr;
   if (!out.is_from_run && !check_key(key, first == 0)) return std::nullopt;
-  if (entry.condition == Condition::Missing) return std::nullopt;
+  if (entry.condition == Condition::Missing) {
+    const RunEntry* of_unknown_age = layers.back().entry;
+    if (of_unknown_age == nullptr || of_unknown_age->key != key) return std::nullopt;
+    return newest(layers, layers.size() - 1);
+  }
   // A value that has rotted may be sound in an older layer.
   for (Layer& layer : layers.subspan(first)) {
     if (entry.condition != Condition::Sound) break;
@@ -229,7 +233,7 @@ std::optional<SalvagedEntry> RangeReader::over_runs(std::span<const RunPtr> runs
   if (!check_key(key, true)) return std::nullopt;
   const RunLookup older = get_newest(runs, key);
   count_work(kRunPageBytes + older.value_bytes);
-  if (!is_age_known && older.outcome != RunLookup::Outcome::Absent) return std::nullopt;
+  if (!is_age_known && older.found.condition != Condition::Missing) return std::nullopt;
   if (older.found.condition == entry.condition && older.digest == entry.digest) return std::nullopt;
   SalvagedEntry out{entry, value.value_or(ByteView())};
   if (entry.condition != Condition::Missing && !value) {

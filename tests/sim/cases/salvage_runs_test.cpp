@@ -79,7 +79,9 @@ TEST_CASE("salvage: a lost block uncovers only its own keys (its filter is reada
   const RunName run = runs_to_damage().front();
   DiskImage image = node.disk.durable_image();
   Bytes& file = image.at(run.path());
-  file.at(file.find('<', kPage + 100)) ^= 1;
+  std::size_t hit = 6;  // of round 'b' alone
+  while (range_of(key_for(hit).token) != run.range || hit % 4 == 0) hit += 3;
+  file.at(file.find(key_for(hit).key)) ^= 1;
   node.restore(image);
   const Contents left = node.served();
   REQUIRE(node.salvages == 1);
@@ -144,18 +146,18 @@ TEST_CASE("salvage: it reads, writes and needs room for one range") {
 
 TEST_CASE("salvage: a run's remains and the note of the loss survive (a power cut at each write)") {
   Stopped node(kHalfMigrated);
-  const std::string run = runs_to_damage().front().path();
+  const std::string run = Stopped::manifest().at(2).runs.at(0).info.name.path();
   DiskImage image = node.crash();
-  SECTION("it is cut") { image.at(run).resize(image.at(run).size() - kPage); }
+  SECTION("it is cut") { image.at(run).resize(5 * kPage); }
   SECTION("it is lost") { image.erase(run); }
   SECTION("the manifest is damaged too") {
     lose_manifest(node, image);
     image = node.disk.durable_image();
-    image.at(run).resize(image.at(run).size() - kPage);
+    image.at(run).resize(5 * kPage);
   }
   node.restore(image);
   const Contents left = node.read();
-  REQUIRE(left != node.expected);
+  REQUIRE((left != node.expected));
   const auto salvage = [&] { return node.salvage(run); };
   node.cut_each_step(image, salvage, [&](bool is_done) {
     CHECK((node.read() == left));

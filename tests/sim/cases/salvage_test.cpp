@@ -1,4 +1,5 @@
 // parley.db of each format loses each of its pages, and the power fails at each step of a copy.
+#include "storage/sqlite/sqlite_rows.h"
 #include "tests/sim/cases/stopped_store.h"
 
 namespace parley::sim::stopped {
@@ -17,6 +18,10 @@ std::set<Bytes> lost_needlessly(Contents before, Contents after, ByteView page) 
     const Bytes name = key.substr(begin, key.find('>') + 1 - begin);
     const bool is_in_last = std::stoul(name.substr(1)) % 4 == 0;
     if (begins_last && is_in_last && !after[key].empty()) continue;
+    // The head of an entry of the journal comes before its key.
+    ByteWriter token;
+    token.number(token_in(key));
+    if (page.find(token.bytes()) != ByteView::npos) continue;
     const bool has_rest = key.ends_with('k') && page.find("kkkk") != ByteView::npos;
     if (after[key] != value && page.find(name) == ByteView::npos && !has_rest) out.insert(name);
   }

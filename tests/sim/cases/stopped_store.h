@@ -61,7 +61,7 @@ class Stopped {
     write('b', 3);
     format == kPresent ? flush() : migrate_half();
     write('c', 4);
-    store.reset();
+    close();
     REQUIRE(sql("SELECT max(length(entries)) FROM journal") > 3 * kPageBytes);
     std::set<OldRows> states;
     for (const ManifestRow& row : manifest()) {
@@ -121,7 +121,13 @@ class Stopped {
   void flush() {
     REQUIRE(open(0).ok());
     world_.run_for(100ms);
+    close();
+  }
+  // Also the deletions, and the cut of the log, become durable.
+  void close() {
     store.reset();
+    disk.sync(*disk.files().at("parley.db-wal"));
+    disk.sync_folder("runs");
   }
   // With a log that has commits.
   DiskImage crash() {
@@ -230,8 +236,8 @@ class Stopped {
     });
     std::set<Slot> with_rot;  // a rotten value counts until it is met
     store->list_records(kDefaultKeyspace, {}, 1000, 64_MiB, [&](const auto& rows) {
-      --waiting;
       if (!rows) return;
+      --waiting;
       for (const auto& [key, found] : *rows) {
         out[key.key] = found.value;
         sums[slot_of(key.token)] -= slot_term(key.token, key.key, found.digest);
@@ -239,14 +245,14 @@ class Stopped {
       }
     });
     store->list_hints({}, {}, 1000, 64_MiB, [&](const auto& rows) {
-      --waiting;
       if (!rows) return;
+      --waiting;
       for (const HintRow& row : *rows) note(row, out);
     });
     REQUIRE(world_.run_until(is_answered, 10s));
     std::erase_if(sums,
                   [&](const auto& one) { return one.second == 0 || with_rot.contains(one.first); });
-    if (!fatal_) CHECK(sums.empty());
+    if (!fatal_) CHECK(sums.size() == 0);
     if (fatal_) store.reset();
     return out;
   }
