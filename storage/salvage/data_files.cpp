@@ -152,7 +152,9 @@ void DataFiles::stage_setting_aside(const std::string& run) const {
 void DataFiles::remove_staged() const {
   if (!exists(kStaged)) return;
   for (const std::string& folder : {staged(kRunFolder), std::string(kStaged)}) {
-    for (const std::string& file : list(folder)) remove(folder + "/" + file);
+    for (const std::string& file : list(folder)) {
+      if (RunName::parse(file) || file.starts_with(kDatabase)) remove(folder + "/" + file);
+    }
     if (settings_.real_directory) ::rmdir(path(folder).c_str());
   }
 }

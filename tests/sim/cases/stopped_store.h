@@ -102,6 +102,7 @@ class Stopped {
     store->put_named("round", Bytes(1, round), [](const auto&) {});
     for (std::size_t i = 0; i < kKeys; i += step) {  // so that one commit has all
       store->get(key_for(i), [](const auto&) {});
+      store->get(hint_record_key({{}, key_for(i)}), [](const auto&) {});
     }
     world_.run_for(0ms);
     for (std::size_t i = 0; i < kKeys; i += step) {
