@@ -100,7 +100,7 @@ class CompactionChooser {
       return;
     }
     can_progress_ = true;
-    if (!fits(one, claimed_) || !has_thread(one) || !has_its_runs(one)) {
+    if (!fits(one, claimed_) || !has_thread(one) || !has_its_runs(one) || outruns_deletions(one)) {
       if (one.reason != Reason::Garbage) return;
       choice_.waiting_bytes = std::max(choice_.waiting_bytes, one.needed_bytes);
       return;
@@ -122,6 +122,13 @@ class CompactionChooser {
     const std::uint64_t needed = std::max<std::uint64_t>(one.needed_bytes, 1);
     return needed <= policy_.max_file_bytes &&
            static_cast<std::int64_t>(needed + claimed) <= policy_.disk.room_to_compact();
+  }
+
+  // On a full disk one merge follows the other, and their old files must not pile up.
+  bool outruns_deletions(const Compaction& one) const {
+    const DiskBudget& disk = policy_.disk;
+    return one.reason == Reason::Garbage &&
+           static_cast<std::int64_t>(policy_.discarded_bytes) > disk.room() + disk.reserve / 64;
   }
 
   bool has_thread(const Compaction& one) const {
@@ -158,8 +165,7 @@ class CompactionChooser {
 
 CompactionChoice CompactionPolicy::choose() const { return CompactionChooser(*this).choose(); }
 
-CompactionRoom CompactionPolicy::room_to_keep(std::uint64_t waiting_bytes,
-                                              std::uint64_t discarded_bytes) const {
+CompactionRoom CompactionPolicy::room_to_keep(std::uint64_t waiting_bytes) const {
   std::uint64_t largest = 0, total = 0, returning = discarded_bytes;
   for (const RangeShape& shape : ranges) {
     const std::uint64_t bytes = shape.merged_file_bytes();

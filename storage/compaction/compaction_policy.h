@@ -51,10 +51,10 @@ struct CompactionPolicy {
   std::size_t merged_runs = 0;  // as in RunSizes
   bool is_idle = false;
   std::uint64_t max_file_bytes = UINT64_MAX;
+  std::uint64_t discarded_bytes = 0;  // of replaced files that are about to be deleted
 
   CompactionChoice choose() const;
-  // `discarded_bytes`: of replaced files that are about to be deleted.
-  CompactionRoom room_to_keep(std::uint64_t waiting_bytes, std::uint64_t discarded_bytes) const;
+  CompactionRoom room_to_keep(std::uint64_t waiting_bytes) const;
 };
 
 }  // namespace parley::storage

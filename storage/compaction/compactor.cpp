@@ -113,7 +113,7 @@ Compactor::Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& 
                      [this] { return static_cast<double>(garbage_bytes()); }),
       jobs_(context, threads_, JobQueue::Priority::Normal) {
   for (RangeNumber range = 0; range < kRanges; ++range) measure(range);
-  room_.set_compaction(CompactionPolicy{shapes_, {}, {}}.room_to_keep(0, 0));
+  room_.set_compaction(CompactionPolicy{shapes_, {}, {}}.room_to_keep(0));
   manifest_.on_changed([this](RangeNumber range) {
     measure(range);
     check();
@@ -197,8 +197,8 @@ void Compactor::check() {
     CompactionPolicy policy{shapes_, running, {}, threads_, context_.settings.run_sizes.merged_runs,
                             is_idle_};
     if (context_.loop.now() < limited_until_) policy.max_file_bytes = max_file_bytes_;
-    const std::uint64_t discarded = manifest_.discarded_bytes();
-    room_.set_compaction(policy.room_to_keep(waiting_bytes_, discarded));
+    policy.discarded_bytes = manifest_.discarded_bytes();
+    room_.set_compaction(policy.room_to_keep(waiting_bytes_));
     policy.disk = budget_();
     const CompactionChoice choice = policy.choose();
     if (choice.next) {
@@ -206,7 +206,7 @@ void Compactor::check() {
       continue;
     }
     if (std::exchange(waiting_bytes_, choice.waiting_bytes) != choice.waiting_bytes) {
-      room_.set_compaction(policy.room_to_keep(waiting_bytes_, discarded));
+      room_.set_compaction(policy.room_to_keep(waiting_bytes_));
     }
     debt_ = choice.debt;
     return watch_room(choice.lacks_room);

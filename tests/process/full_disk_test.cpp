@@ -108,6 +108,34 @@ TEST_CASE("full disks: all is read and exported, and deletes make room", "[full_
   CHECK(cluster.recovers());
 }
 
+TEST_CASE("full disks: expiry and truncation make room, and the files shrink", "[full_disk]") {
+  if (!can_mount()) return;
+  const bool expires = GENERATE(true, false);
+  CAPTURE(expires);
+  Filling cluster({200}, 1);
+  cluster.write(12_MiB, 60'000);
+  const auto gauge = [&](const char* name) { return metric_of_all(cluster, name); };
+  REQUIRE(eventually(60s, [&] { return gauge("parley_store_unfolded_bytes ") == 0; }));
+  if (expires) {
+    std::string commands;
+    for (const std::string& key : cluster.keys) commands += "PEXPIRE " + key + " 2000\r\n";
+    REQUIRE_FALSE(says(send_tcp(cluster.address(0), 7403, commands + "QUIT\r\n", 30s).answer, "-"));
+  }
+  cluster.disks[0].resize("72m");
+  REQUIRE(eventually(30s, [&] { return gauge("parley_store_free_bytes ") == 0; }));
+  if (expires) {
+    REQUIRE(cluster.terminate(0) == 0);
+    cluster.add_flags(0, {"--set=replication.expiry_grace=1s"});
+    cluster.launch(0);
+    REQUIRE(cluster.wait_ready(0));
+  } else {
+    REQUIRE(cluster.cli(0, {"keyspace", "truncate", "default", "--yes"}).exit_code == 0);
+    REQUIRE(cluster.cli(0, {"keyspace", "erase", "default", "--yes"}).exit_code == 0);
+  }
+  CHECK(eventually(60s, [&] { return gauge("parley_store_disk_bytes ") < 4_MiB; }));
+  CHECK(eventually(30s, [&] { return cluster.takes_writes(); }));
+}
+
 TEST_CASE("full disks: a purge makes room (expired keys fill all of them)", "[full_disk]") {
   if (!can_mount()) return;
   Filling cluster({200, 200, 200}, 3);

@@ -204,7 +204,9 @@ TEST_CASE_METHOD(ChoosingCase, "compaction policy: writers wait only for merges 
 TEST_CASE_METHOD(ChoosingCase, "compaction policy: a merge takes no room from writers") {
   const auto room = [this](std::uint64_t new_file, std::uint64_t discarded) {
     disk.free = static_cast<std::int64_t>(1500_MiB - new_file);
-    disk.compaction = policy().room_to_keep(0, discarded);
+    CompactionPolicy now = policy();
+    now.discarded_bytes = discarded;
+    disk.compaction = now.room_to_keep(0);
     return disk.room();
   };
   ranges[0].runs = {overwrites(1000_MiB), new_keys(1000_MiB)};
@@ -223,10 +225,10 @@ TEST_CASE_METHOD(ChoosingCase, "compaction policy: deletes leave the room of the
   disk.free = 1006_MiB;
   ranges[0].runs = {deletes(100_MiB), new_keys(300_MiB)};
   ranges[1].runs = {deletes(50_MiB), new_keys(1000_MiB)};
-  disk.compaction = policy().room_to_keep(0, 0);
+  disk.compaction = policy().room_to_keep(0);
   REQUIRE(begin().value().range == 0);
   CHECK(disk.may_shrink());
-  disk.compaction = policy().room_to_keep(policy().choose().waiting_bytes, 0);
+  disk.compaction = policy().room_to_keep(policy().choose().waiting_bytes);
   CHECK_FALSE(disk.may_shrink());
 }
 

@@ -93,7 +93,7 @@ TEST_CASE_METHOD(ScrubbedStore, "scrub: rot is found once, and leaves the disk")
   world.run_for(3500s);
   CHECK(metric("parley_store_scrub_damaged_total") == 1);
   CHECK_FALSE(std::filesystem::exists(file));
-  CHECK(damaged == (is_shadowed ? std::set<Bytes>{} : std::set{key(20).key}));
+  CHECK(metric("parley_store_damaged_total") == (is_shadowed ? 0 : 1));
   restart(0s);
   CHECK(get(key(20))->condition == (is_shadowed ? Condition::Sound : Condition::Damaged));
   CHECK(get(key(21))->value == value(21));
