@@ -1,10 +1,14 @@
 // For tests of how much room data takes.
 #pragma once
 
+#include <dirent.h>
+#include <sys/stat.h>
 #include <algorithm>
 #include <cstring>
-#include <filesystem>
+#include <memory>
+#include <string>
 
+#include "base/check.h"
 #include "base/random.h"
 
 namespace parley {
@@ -20,11 +24,17 @@ inline Bytes incompressible(std::size_t bytes, std::uint64_t seed = 0) {
   return out;
 }
 
-// Of all files, which must not change meanwhile.
+// Of all files, also in folders. Tests ask thousands of times, and std::filesystem is slow.
 inline std::uint64_t bytes_under(const std::string& directory) {
   std::uint64_t sum = 0;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
-    if (entry.is_regular_file()) sum += entry.file_size();
+  const std::unique_ptr<DIR, int (*)(DIR*)> folder(opendir(directory.c_str()), closedir);
+  PARLEY_CHECK(folder != nullptr);
+  while (const dirent* entry = readdir(folder.get())) {
+    struct stat file {};
+    if (entry->d_name[0] == '.' || fstatat(dirfd(folder.get()), entry->d_name, &file, 0) != 0)
+      continue;
+    sum += S_ISDIR(file.st_mode) ? bytes_under(directory + "/" + entry->d_name)
+                                 : static_cast<std::uint64_t>(file.st_size);
   }
   return sum;
 }

@@ -1,3 +1,5 @@
+#include <filesystem>
+
 #include "tests/disk_use.h"
 #include "tests/unit/storage/store_case.h"
 
