@@ -19,6 +19,11 @@ constexpr Duration kFailedFlushPause = 500ms;
 // Free pages that parley.db keeps under load, since the journal will soon need them again.
 constexpr std::uint64_t kKeptJournalBytes = 24_MiB;
 
+// Digests make flushes begin earlier, so that some memory is left for the cache of records.
+std::uint64_t weighed_digest_bytes(const Memtable& memtable) {
+  return memtable.digest_bytes() / 5 * 3;
+}
+
 }  // namespace
 
 Flusher::Flusher(const StoreContext& context, Memtable& memtable, Manifest& manifest,
@@ -118,16 +123,16 @@ void Flusher::go_on() {
     if (first != 0) needed = std::min(needed, first);
   }
   if (needed - 1 > trimmed_to_) trim(needed - 1, disk);
+  const std::uint64_t used = memtable_.unflushed_bytes() + weighed_digest_bytes(memtable_);
   // Writes to a few keys fill the journal, and not the memtable.
   const std::uint64_t too_long = plan_.max_journal_bytes() / 4 * 5 + 16_MiB;
-  debt_ = std::max(flush_debt(memtable_.unflushed_bytes(), memtable_.max_bytes()),
+  debt_ = std::max(flush_debt(used, memtable_.max_bytes()),
                    debt_between(journal.bytes_from(needed), too_long, too_long / 2 * 3));
 }
 
 bool Flusher::begin_next(const DiskBudget& disk) {
   candidates_.clear();
-  // Digests make flushes begin earlier, so that some memory is left for the cache of records.
-  std::uint64_t used = memtable_.digest_bytes() / 5 * 3;
+  std::uint64_t used = weighed_digest_bytes(memtable_);
   for (RangeNumber number = 0; number < kRanges; ++number) {
     const UnflushedRange& range = memtable_.range(number);
     if (range.is_empty() || range.is_flushing()) continue;

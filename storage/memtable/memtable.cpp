@@ -152,7 +152,9 @@ void Memtable::make_room() {
   if (!is_making_room_) return;
   const std::uint64_t mark = low_mark();
   std::size_t looks = std::min<std::size_t>(kMaxEvictionLooks, 2 * size());
-  for (int evicted = 0; bytes() > mark && cached_bytes_ > 0; --looks) {
+  // A smaller cache is not worth the search among the unflushed records.
+  const std::uint64_t min_cache = unflushed_bytes_ / 64;
+  for (int evicted = 0; bytes() > mark && cached_bytes_ > min_cache; --looks) {
     if (looks == 0 || (evicted >= kEarlyEvictions && bytes() <= max_bytes_)) return;
     const Place place = records_.at_cyclic(hand_);
     if (is_unflushed(*place) || place->staged || place->is_only_copy) {

@@ -42,6 +42,10 @@ class UnflushedRange {
   // The record at `position` changes from `replaced` to `version`. Gives its position from now on.
   std::uint64_t change(std::uint64_t position, const Version& version, Stored replaced,
                        std::uint64_t commit);
+  // That record is about to change.
+  void prefetch(std::uint64_t position) const {
+    if (position >= active_.first_position) parley::prefetch(&active_.at(position), 1);
+  }
 
   // One flush at a time, and only of a range that is not empty.
   std::shared_ptr<const UnflushedRecords> begin_flush();

@@ -20,7 +20,8 @@ void CommitQueue::add_change(Memtable::Place place, Version version, Reply reply
   uncommitted_bytes_ += bytes;
   held_bytes_ += reply.bytes;
   write_(AppendRecord{version, era_, replaced}, sizeof(WriteRequest) + bytes);
-  pending_.push_back({std::move(reply), std::move(version), place->token, replaced.digest});
+  pending_.push_back(
+      {std::move(reply), std::move(version), place->token, place->position, replaced.digest});
 }
 
 void CommitQueue::add_reply(Reply reply) {
@@ -42,6 +43,7 @@ void CommitQueue::prefetch(std::size_t updates) {
   for (std::size_t i = 0; i < updates; ++i) {
     const Pending& one = pending_[committed_ + i];
     if (one.version) one.version.prefetch();
+    memtable_.range(range_of(one.token)).prefetch(one.position);
     tokens[i] = one.token;
   }
   memtable_.prefetch(std::span(tokens).first(updates));

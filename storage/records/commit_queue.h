@@ -55,6 +55,7 @@ class CommitQueue {
     Reply reply;
     Version version = {};  // none: nothing changed
     Token token = 0;
+    std::uint64_t position = 0;  // of its record when it was decided
     std::uint64_t digest_before = 0;
   };
 

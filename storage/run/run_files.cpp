@@ -162,6 +162,7 @@ class RunFiles::SystemFile final : public RunFile {
   }
 
   void sync() override {
+    if (files_.settings_.synchronous == Synchronous::Normal) return;
     if (::fdatasync(descriptor_) != 0) fail("cannot be synced", SQLITE_IOERR_FSYNC);
   }
 
@@ -254,6 +255,7 @@ void RunFiles::remove(const RunName& name) const {
 }
 
 void RunFiles::sync_folder() const {
+  if (settings_.real_directory && settings_.synchronous == Synchronous::Normal) return;
   if (settings_.real_directory) return sync_real_folder(folder(), open_files_);
   if (settings_.sync_folder && !settings_.sync_folder(folder()))
     throw SqliteError{SQLITE_IOERR_DIR_FSYNC, folder() + " cannot be synced"};

@@ -47,6 +47,7 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
   if (!parts->vfs->usable()) {
     return Error{ErrorCode::InvalidArgument, "there is no SQLite VFS named " + settings.vfs};
   }
+  parts->vfs->add_run_syncs(parts->files->syncs, metrics);
   const std::string vfs = parts->vfs->name();
   auto writing = open_writing(path, vfs, settings.synchronous, log);
   if (!writing) return writing.error();

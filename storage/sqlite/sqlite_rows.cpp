@@ -3,8 +3,6 @@
 namespace parley::storage {
 namespace {
 
-constexpr const char* kReusable =
-    "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size";
 constexpr const char* kGetNamed = "SELECT digest, value FROM named WHERE name=?1";
 constexpr const char* kPutNamed =
     "INSERT INTO named(name, digest, value) VALUES(?1,?2,?3) "
@@ -33,18 +31,12 @@ StoredRow load_row(const Statement& row, int digest_column, int value_column, By
 }
 
 WriterRows::WriterRows(const Connection& connection)
-    : reusable_(connection, kReusable),
-      get_named_(connection, kGetNamed),
+    : get_named_(connection, kGetNamed),
       put_named_(connection, kPutNamed),
       append_journal_(connection, kAppendJournal),
       trim_journal_(connection, kTrimJournal),
       empty_journal_row_(connection, kEmptyJournalRow),
       connection_(connection) {}
-
-std::uint64_t WriterRows::reusable_bytes() {
-  const StatementReset reset(reusable_);
-  return reusable_.step() ? static_cast<std::uint64_t>(reusable_.number(0)) : 0;
-}
 
 std::optional<Bytes> WriterRows::named(ByteView name) {
   const StatementReset reset(get_named_);

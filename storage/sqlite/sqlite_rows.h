@@ -1,4 +1,4 @@
-// Rows with a checksum, and the writer's statements for all but records. Throws SqliteError.
+// Rows with a checksum, and the writer's statements. Throws SqliteError.
 #pragma once
 
 #include <optional>
@@ -23,9 +23,6 @@ class WriterRows {
  public:
   explicit WriterRows(const Connection& connection);
 
-  // Of the file, for new records.
-  std::uint64_t reusable_bytes();
-
   // Empty if it is damaged.
   std::optional<Bytes> named(ByteView name);
   void put_named(ByteView name, ByteView value);
@@ -38,7 +35,7 @@ class WriterRows {
   bool empty_journal_row(std::uint64_t number);
 
  private:
-  Statement reusable_, get_named_, put_named_;
+  Statement get_named_, put_named_;
   Statement append_journal_, trim_journal_, empty_journal_row_;
   const Connection& connection_;
 };

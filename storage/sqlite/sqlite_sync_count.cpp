@@ -14,6 +14,11 @@ SyncCountVfs::SyncCountVfs(const std::string& base, WriteBehind::Send send, Metr
       other_(metrics, kName, kDoc, {{"file", "other"}}),
       seconds_(metrics, "fsync_seconds", "How long one fsync of the store took.") {}
 
+void SyncCountVfs::add_run_syncs(const std::atomic<std::uint64_t>& syncs, MetricRegistry& metrics) {
+  const auto read = [&syncs] { return static_cast<double>(syncs); };
+  runs_.emplace(metrics, kName, kDoc, read, MetricLabels{{"file", "run"}}, true);
+}
+
 VfsVerdict SyncCountVfs::before(const VfsEvent& event) {
   const bool syncs_database = event.file == VfsFile::Database && event.call == VfsCall::Sync;
   return syncs_database && behind_.has_failed() ? VfsVerdict::Fail : VfsVerdict::Proceed;

@@ -33,6 +33,7 @@ TEST_CASE_METHOD(FlushCase, "flush: it leaves no file and comes again (no room f
   CHECK((vfs.faults() > 1 && vfs.faults() < 20));
   CHECK(runs().size() == 1);
   CHECK(metric("parley_store_flushes_total") == 1);
+  CHECK(metric("parley_store_fsyncs_total{file=\"run\"}") >= 2);
   CHECK(get(nth(0))->value == "second");
   vfs.heal();
   world.run_for(1s);
