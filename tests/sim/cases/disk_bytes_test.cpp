@@ -1,9 +1,10 @@
 // What requests read from the disks and write to them must not grow unnoticed. Three nodes have far
-// more data than memory, and are started anew before each kind of request, so SQLite caches
-// nothing.
+// more data than memory, and are started anew before each kind of request, so they have
+// nothing cached. The values do not compress.
 #include <fstream>
 #include <sstream>
 
+#include "base/codec.h"
 #include "tests/paths.h"
 #include "tests/sim/run/quiet.h"
 
@@ -59,9 +60,12 @@ class CountedDisks {
   void kill_one() { nodes_.back()->die(Death::Kill); }
 
   void put(Door& door, const std::string& prefix) const {
+    Random random(1);
     for (std::size_t i = 0; i < keys_; ++i) {
-      const client::PutItem item{prefix + std::to_string(i), Bytes(value_bytes_, 'v'),
-                                 std::nullopt};
+      ByteWriter value(value_bytes_);
+      while (value.bytes().size() < value_bytes_)
+        value.number(static_cast<std::uint32_t>(random.next()));
+      const client::PutItem item{prefix + std::to_string(i), value.take(), std::nullopt};
       REQUIRE(door.write(item, "quorum", door.mint_op()).outcome == client::Outcome::Ok);
     }
   }

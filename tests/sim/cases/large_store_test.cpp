@@ -22,10 +22,17 @@ class LargeStore : public LoneStore {
   void put_many(std::uint64_t count) {
     end_ += count;
     for (int writer = 0; writer < 64; ++writer) write();
-    REQUIRE(world.run_until([this] { return acked_ == end_; }, 600s));
+    for (const Instant limit = world.now() + 600s; acked_ < end_ && world.now() < limit;) {
+      const std::uint64_t before = store->bytes_on_disk();
+      world.run_for(50ms);
+      max_bytes = std::max(max_bytes, std::min(before, store->bytes_on_disk()));
+    }
+    REQUIRE(acked_ == end_);
   }
 
-  std::uint64_t max_bytes = 0;  // that the files have had
+  // Of the files, without the second copy that a compaction makes of its range. Two such copies are
+  // all of the data here, but a 32nd of a node's.
+  std::uint64_t max_bytes = 0;
 
  private:
   void write() {
@@ -35,7 +42,6 @@ class LargeStore : public LoneStore {
     const std::uint64_t number = ++begun_ <= kKeyCount ? begun_ - 1 : random.below(kKeyCount);
     put(record(number), value.take(), [this](const auto& updated) {
       if (updated) ++acked_;
-      max_bytes = std::max(max_bytes, disk.bytes());
       write();
     });
   }
@@ -52,7 +58,7 @@ TEST_CASE("cost: puts, files, a start and cold gets stay within their bounds (be
   CHECK(std::exchange(disk.bytes_written, 0) <= 9 * kLive);
   one.put_many(3 * kKeyCount);
   CHECK(disk.bytes_written <= 9 * (3 * kLive));
-  CHECK(one.max_bytes <= 3 * kLive);
+  CHECK(one.max_bytes + kLive / 32 <= 3 * kLive);
 
   disk.bytes_read_of_runs = 0;
   REQUIRE(one.open());

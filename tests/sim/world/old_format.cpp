@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "replication/version/summary.h"
+#include "storage/salvage/data_files.h"
 #include "tests/fake/old_file.h"
 #include "tests/sim/truth/disk_reader.h"
 #include "tests/sim/world/sim_vfs.h"
@@ -55,9 +56,9 @@ bool write_old_file(const SimDisk& disk, const std::string& directory) try {
 }  // namespace
 
 bool rewrite_in_old_format(SimDisk& disk, const std::string& directory) {
-  const auto is_copy = [](const std::string& name) { return name.starts_with("parley.db."); };
+  using Files = storage::DataFiles;
   if (!disk.exists("parley.db-wal") || disk.capacity != SimDisk::kRoomy ||
-      std::ranges::any_of(disk.list_folder(""), is_copy)) {
+      disk.exists(Files::kSalvaged) || disk.exists(Files::kEmptied)) {
     return false;
   }
   auto faults = std::exchange(disk.faults, {});
