@@ -68,6 +68,7 @@ void SimProcess::start() {
   PARLEY_CHECK(!running());
   PARLEY_CHECK(++lives_ < kLivesMost);
   world_.power_on(*host_);
+  disk_.kill();  // whoever has watched the last life must open the files anew
   ready_ = false;
   failed_.reset();
   metrics_ = std::make_unique<MetricRegistry>();
