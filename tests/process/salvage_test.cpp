@@ -173,18 +173,16 @@ TEST_CASE("salvage: a node that has lost parley.db keeps its runs") {
   CHECK(run_files(cluster.data_dir(0)) == runs);
 }
 
-TEST_CASE("salvage: a write meets a bad page (the pointer map, when the file shrinks)") {
+TEST_CASE("salvage: a write meets a bad page (the list of free pages)") {
   Filled cluster(1);
+  // The header says that there are free pages, and that their list begins beyond the file.
+  std::fstream(cluster.file(0), std::ios::in | std::ios::out | std::ios::binary).seekp(32)
+      << std::string("\0\1\0\0\0\0\0\1", 8);
   cluster.launch_all();
-  for (const char* key : {"first", "second"}) {
-    REQUIRE(cluster.cli(0, {"put", key, "-"}, std::string(900'000, 'x')).exit_code == 0);
-  }
-  REQUIRE(cluster.terminate(0) == 0);
-  cluster.zero(0, 1);
-  cluster.launch(0);
-  for (const char* key : {"first", "second"}) {
-    CHECK(eventually(20s, [&] { return cluster.cli(0, {"del", key}).exit_code == 0; }));
-  }
+  const std::string& value = cluster.rows["large"] = std::string(900'000, 'x');
+  CHECK(eventually(20s, [&] {
+    return cluster.cli(0, {"put", "large", "-"}, value).exit_code == 0;
+  }));
   CHECK(cluster.logs(0, "store.failed"));
   CHECK(cluster.logs(0, "store.salvaged"));
   CHECK(cluster.serves_all());

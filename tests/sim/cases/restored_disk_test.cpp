@@ -229,7 +229,7 @@ struct LostRuns {
                     later = beside_lone("later");
 };
 
-TEST_CASE("lost run: what it uncovers does not count, and only what it had is fetched") {
+TEST_CASE("lost run: only its keys are fetched and none comes back") {
   const bool purges = GENERATE(false, true);
   CAPTURE(purges);
   LostRuns test(purges);
