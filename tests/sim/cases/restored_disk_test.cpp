@@ -128,8 +128,10 @@ struct BeforePurge {
     REQUIRE(cluster.write('C', lone, "all"));
     cluster.stop('B');
     REQUIRE(cluster.write('C', "deleted", "quorum"));
+    Bytes noise(4_KiB, '\0');  // or a flush would make room by compressing it
+    for (Random random(1); char& byte : noise) byte = static_cast<char>(random.next());
     for (int i = 0; i < large_keys; ++i)
-      REQUIRE(cluster.write('C', std::to_string(i), "quorum", Bytes(4_KiB, 'v')));
+      REQUIRE(cluster.write('C', std::to_string(i), "quorum", noise));
     cluster.pass(1s);
     snapshot = cluster['C'].snapshot();
     cluster.start("B");
@@ -173,10 +175,10 @@ struct LostRuns {
   static constexpr int kOthers = 12;
 
   explicit LostRuns(bool purges)
-      : cluster("ABC", 3, [purges](SimProcess& node) {
-          turn_purges(node.config(), purges);
-          REQUIRE(node.config().storage.memory_bytes.set(0).ok());
-          node.run_sizes.merged_runs = 20;
+      : cluster("ABC", 3, [purges](SimProcess& one) {
+          turn_purges(one.config(), purges);
+          REQUIRE(one.config().storage.memory_bytes.set(0).ok());
+          one.run_sizes.merged_runs = 20;
         }) {
     REQUIRE(cluster
                 .propose('A',

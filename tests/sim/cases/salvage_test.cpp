@@ -58,6 +58,17 @@ TEST_CASE("salvage: a bad page costs only the records that are in it (each page,
   CHECK(losses > (format == kPresent ? 3 : 10));  // there the file has only the journal
 }
 
+TEST_CASE("salvage: sums are right although the journal has lost what later entries replace") {
+  Stopped node(kPresent);
+  node.write('d', 2);
+  node.close();
+  open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full)
+      ->exec("UPDATE journal SET entries=x'00' WHERE number<(SELECT max(number) FROM journal)");
+  CHECK(differing(node.served(), node.expected) == std::set<Bytes>{"<8>"});  // a lost erasure
+  CHECK(node.salvages == 1);
+  CHECK(node.uncovered().is_everything());
+}
+
 TEST_CASE("salvage: a start notices a sector of zeros in a page of records") {
   Stopped node(kThird);
   const DiskImage whole = node.disk.durable_image();
