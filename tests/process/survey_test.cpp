@@ -73,6 +73,6 @@ TEST_CASE("survey: an upgraded node answers at once, is repaired, and migrates i
   REQUIRE(eventually(60s, [&] { return metric_of_all(cluster, "parley_store_migrating") == 0; }));
   REQUIRE(cluster.terminate(2) == 0);
   CHECK(cluster.log(2).find("rebuilding") == std::string::npos);
-  const auto exported = cluster.cli(0, {"export", "--data-dir", cluster.data_dir(2)});
+  const auto exported = cluster.cli(0, {"export", "-", "--data-dir", cluster.data_dir(2)});
   CHECK(std::ranges::count(exported.out, '\n') == kKeys);
 }
