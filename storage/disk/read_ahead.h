@@ -1,6 +1,6 @@
 // Has the kernel read a database into its cache from the beginning on, in a thread of its own.
 //
-// The survey reads the table in the order of its keys, which is a page here and a page there, and
+// The startup scan reads the old table in the order of its keys, a page here and a page there, and
 // waits for each. A disk gives the whole file several times as quickly.
 #pragma once
 

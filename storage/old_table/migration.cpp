@@ -77,10 +77,8 @@ void Migration::begin_scan() {
     first_marks_[range] = state->flush_mark;
     if (state->old_table != nullptr) scan_.add(state, world_.memtable.range(range));
   }
-  for (const Section& section : table_->sections()) {
-    if (!is_hint_keyspace(section.keyspace)) world_.inventory.with_records.insert(section.keyspace);
-    holds_data_ = true;
-  }
+  holds_data_ = !scan_.findings().keyspaces.empty();
+  world_.inventory.with_records.merge(scan_.findings().keyspaces);
   // Earlier lives have left gaps, and the earlier release may have too.
   const std::size_t drained = std::min(kRanges - scan_.ranges_left(), kRanges / 3);
   gap_bytes_ = static_cast<std::int64_t>(1 + table_->file_bytes() / kRanges * drained);
@@ -207,6 +205,7 @@ void Migration::drop_tables() {
   write({[](const Connection& file, const IsLate&) { drop_old_tables(file); }, nullptr}, [this] {
     truncate_files([this] {
       table_.reset();
+      set_lacking(0);
       advance();
     });
   });

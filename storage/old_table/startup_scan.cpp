@@ -31,11 +31,22 @@ class MeasuredSource final : public EntrySource {
 
 void StartupScan::add(RangeSnapshot snapshot, const UnflushedRange& unflushed) {
   Range& range = ranges_.emplace_back(Range{std::move(snapshot), {}});
-  unflushed.for_each([&range](const UnflushedRecord& record) {
+  auto& keyspaces = findings_.keyspaces;
+  unflushed.for_each([&](const UnflushedRecord& record) {
     const KeyView key = record.version.key();
     if (is_hint_keyspace(key.keyspace)) return;
     range.unflushed.emplace_back(key.copy(), record.version.digest());
+    keyspaces.insert(key.keyspace);
+    if (record.version.condition() != Condition::Damaged) return;
+    findings_.damaged_slots.emplace(key.keyspace, slot_of(key.token));
   });
+  for (const RunPtr& run : range.snapshot->runs) {
+    for (const auto& keyspace : run->head().keyspaces) keyspaces.insert(keyspace.first);
+  }
+  for (const Section& section : range.snapshot->old_table->table().sections()) {
+    keyspaces.insert(section.keyspace);
+  }
+  std::erase_if(keyspaces, is_hint_keyspace);
 }
 
 void StartupScan::step(std::size_t entries) {

@@ -23,6 +23,7 @@ class StartupScan {
  public:
   struct Findings {
     std::map<KeyspaceNumber, std::vector<SlotDigest>> sums;  // as Store::take_slot_digests
+    std::set<KeyspaceNumber> keyspaces;  // that may have records; known before the first step
     std::set<std::pair<KeyspaceNumber, Slot>> damaged_slots;
     std::array<RecordTotals, kRanges> old_rows{};
     std::uint64_t entries = 0;

@@ -310,6 +310,22 @@ TEST_CASE("migration: without room for a second copy it takes none, and says wha
   CHECK(test.database_bytes() < 256_KiB);
 }
 
+TEST_CASE("migration: a file is not written anew while much of it is in use") {
+  MigratingStore test(1);
+  test.write_large_file(2, 10, 100);
+  const auto run_sql = [](const char* sql) {
+    Connection("/one/parley.db", SQLITE_OPEN_READWRITE, SimVfs::kName).exec(sql);
+  };
+  run_sql("CREATE TABLE ballast(bytes); INSERT INTO ballast VALUES(zeroblob(65 << 20))");
+  REQUIRE(test.open());
+  test.world.run_for(60s);
+  CHECK(test.metric("migration_ranges") == 0);
+  CHECK(test.logged("warn store.file_not_shrunk") == 1);
+  run_sql("PRAGMA secure_delete=OFF; DROP TABLE ballast");
+  test.finish_and_check();
+  CHECK(test.database_bytes() < 100_KiB);
+}
+
 TEST_CASE("migration: deletes lead out of a disk that the earlier release has filled") {
   MigratingStore test(1);
   const int format = GENERATE(2, 3);

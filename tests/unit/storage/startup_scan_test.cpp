@@ -168,3 +168,17 @@ TEST_CASE("startup scan: the store knows each keyspace of the table") {
   CHECK(test.store->take_slot_digests(7).size() == 1);
   CHECK(test.store->inventory().with_records == std::set<KeyspaceNumber>{1, 7});
 }
+
+TEST_CASE("startup scan: the store knows of a damaged record that only the journal has") {
+  Scanning test;
+  std::filesystem::remove(test.path);
+  fake::OldFile file(test.path, 3);
+  file.put_commit(1, {{{7, 0, "key"}, "value"}});
+  file.exec("UPDATE journal SET entries=CAST(substr(entries, 1, length(entries)-1)||'?' AS BLOB)");
+  file.finish();
+  test.start();
+  REQUIRE(test.is_over);
+  CHECK(test.store->holds_data());
+  CHECK(test.store->inventory().with_records.contains(7));
+  CHECK(test.store->inventory().damaged_slots.contains({7, 0}));
+}
