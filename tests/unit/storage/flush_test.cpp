@@ -4,6 +4,7 @@
 
 #include "storage/run/run_files.h"
 #include "tests/fake/fault_vfs.h"
+#include "tests/fake/run_rot.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -66,6 +67,15 @@ TEST_CASE_METHOD(FlushCase, "flush: a failed write or sync ends the store, and l
   CHECK(metric("parley_store_flushes_total") == 0);
   store.reopen();
   CHECK(get(nth(0))->value == "second");
+}
+
+TEST_CASE_METHOD(FlushCase, "flush: an erasure that replaces no digest still hides a damage mark") {
+  REQUIRE(fake::rot_values(store.directory()) == 1);
+  REQUIRE(get(nth(0))->condition == Condition::Damaged);
+  await_flush();
+  REQUIRE(update(nth(0), EraseIf{0})->changed);
+  await_flush();
+  CHECK(get(nth(0))->condition == Condition::Missing);
 }
 
 TEST_CASE_METHOD(FlushCase, "flush: a new key needs no read once the filters are cached") {
