@@ -343,7 +343,7 @@ target_sources(parley_membership_harness PRIVATE
                api/node/changes/change_driver.cpp api/node/changes/own_part.cpp)
 parley_tests(storage parley_fake_world parley_fake_store parley_storage)
 parley_tests(replication parley_fake_world parley_fake_store parley_replication)
-parley_tests(repair parley_replication_harness parley_repair)
+parley_tests(repair parley_replication_harness parley_storage_harness parley_repair)
 parley_tests(api parley_runtime_harness parley_repair_harness parley_api_node)
 target_precompile_headers(test_api PRIVATE <capnp/rpc-twoparty.h> <nlohmann/json.hpp>)
 parley_compile_fastest(test_values test_runtime test_membership test_repair test_api)

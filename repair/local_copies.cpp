@@ -5,121 +5,145 @@
 #include <optional>
 
 #include "base/check.h"
+#include "repair/store_questions.h"
 #include "ring/ring.h"
 
 namespace parley::repair {
 namespace {
 
-// Questions under way at once for one batch: all that wait are one hop to the reader's thread and
-// back. The first few tell how much each one gives, so that little is read in vain.
-constexpr std::size_t kSlotsFirst = 2, kReadsFirst = 32, kAtOnceMost = 128;
+// The first few questions tell how much each one gives, so that little is read in vain.
+constexpr std::size_t kSlotsFirst = 2, kReadsFirst = 32;
 
 std::size_t how_many(std::size_t first, std::size_t asked, std::size_t got, std::size_t wanted) {
   if (asked == 0) return first;
-  return std::clamp<std::size_t>(wanted * asked / std::max<std::size_t>(got, 1), 1, kAtOnceMost);
+  return std::clamp<std::size_t>(wanted * asked / std::max<std::size_t>(got, 1), 1,
+                                 kMaxQuestionsAtOnce);
 }
 
-// The store may take fewer questions at once than are asked here. Those that it refused behind one
-// that it answered are asked again; then there is an answer each time.
-template <typename T>
-bool is_asked_again(const Result<T>& answer, std::size_t place) {
-  return place > 0 && !answer && answer.error().code == ErrorCode::Overloaded;
-}
+Error rotten_keys() { return {ErrorCode::Damaged, "keys have rotted"}; }
 
+// One page of the keys of several parts, which are slots or intervals.
 struct Listing {
-  storage::Store& store;
-  SlotIndex& index;
   const Lifetime& alive;  // every callback is bound to it
-  ListOrder order;
+  std::size_t parts = 0;
+  std::function<void(std::size_t part, std::size_t limit, storage::Completion<ListReply>)> list;
+  bool resumes = false;  // inside the first part, which is thus likely to fill this page too
+  std::size_t max_keys = 0, max_bytes = 0;
   std::function<void(Result<ListReply>)> done;
-  std::size_t at = 0;  // position in order.slots
-  std::optional<storage::RecordKey> after;
-  std::size_t bytes = 0;
-  ListReply reply;
-  // Of the slots that are being listed, from `at` on.
-  struct Asked {
-    std::uint32_t changes = 0;  // of the slot, before it was listed
-    Result<std::vector<storage::ListedKey>> keys = std::vector<storage::ListedKey>();
-  };
-  std::vector<Asked> window;
-  std::size_t limit = 0;    // of keys, for each of them
-  std::size_t waiting = 0;  // for so many
-  std::size_t listed = 0;   // slots before them
-};
 
-// One listing of a slot, begun at its first key.
-void check_index(Listing& listing, Slot slot, const std::vector<storage::ListedKey>& keys,
-                 std::uint32_t changes) {
-  std::uint64_t sum = 0;
-  for (const auto& listed : keys) {
-    sum += index_term(ring::token_of(listed.key), listed.key, listed.digest);
-  }
-  listing.index.recount(listing.order.keyspace, slot, sum, changes);
-}
+  ListReply reply = {};
+  std::size_t at = 0, bytes = 0;               // whole parts and bytes in `reply`
+  std::vector<Result<ListReply>> window = {};  // of the parts under way, from `at` on
+  std::size_t waiting = 0;
+};
 
 // False when the page is full.
 bool take_keys(Listing& listing, std::vector<storage::ListedKey> keys) {
   for (auto& listed : keys) {
     const std::size_t bytes = listing.bytes + listed.key.size();
-    if (!listing.reply.keys.empty() && bytes > listing.order.bytes_most) return false;
+    if (!listing.reply.keys.empty() && bytes > listing.max_bytes) return false;
     listing.bytes = bytes;
     listing.reply.keys.push_back(std::move(listed));
-    if (listing.reply.keys.size() == listing.order.keys_most) return false;
+    if (listing.reply.keys.size() == listing.max_keys) return false;
   }
   return true;
 }
 
 void list_next(const std::shared_ptr<Listing>& listing);
 
-void on_slots(const std::shared_ptr<Listing>& listing) {
-  for (std::size_t i = 0; i < listing->window.size(); ++i) {
-    Listing::Asked& asked = listing->window[i];
-    if (is_asked_again(asked.keys, i)) break;
-    if (!asked.keys) return listing->done(asked.keys.error());
-    const Slot slot = listing->order.slots[listing->at];
-    const bool slot_ended = asked.keys->size() < listing->limit;
-    // A row whose key has rotted belongs to no key. The real key is missing here, and is fetched.
-    std::erase_if(*asked.keys, [slot](const storage::ListedKey& listed) {
-      return slot_of(ring::token_of(listed.key)) != slot;
-    });
-    if (!listing->after && slot_ended) check_index(*listing, slot, *asked.keys, asked.changes);
-    if (!take_keys(*listing, std::move(*asked.keys)) || !slot_ended) {
-      if (listing->reply.keys.empty())
-        return listing->done(Error{ErrorCode::Damaged, "keys have rotted"});
-      return listing->done(std::move(listing->reply));
-    }
-    ++listing->at;
-    ++listing->listed;
-    listing->after.reset();
+void on_parts(const std::shared_ptr<Listing>& listing) {
+  for (std::size_t i = 0; i < listing->window.size(); ++i, ++listing->at) {
+    Result<ListReply>& part = listing->window[i];
+    if (is_asked_again(part, i)) break;
+    if (!part) return listing->done(part.error());
+    if (take_keys(*listing, std::move(part->keys)) && part->last) continue;
+    if (listing->reply.keys.empty()) return listing->done(rotten_keys());
+    return listing->done(std::move(listing->reply));
   }
   list_next(listing);
 }
 
 void list_next(const std::shared_ptr<Listing>& listing) {
-  const ListOrder& order = listing->order;
-  if (listing->at == order.slots.size()) {
+  if (listing->at == listing->parts) {
     listing->reply.last = true;
     return listing->done(std::move(listing->reply));
   }
-  const std::size_t got = listing->reply.keys.size();
-  listing->limit = order.keys_most - got;
-  const std::size_t room = std::max(order.bytes_most, listing->bytes) - listing->bytes;
+  const std::size_t got = listing->reply.keys.size(), limit = listing->max_keys - got;
+  const std::size_t room = std::max(listing->max_bytes, listing->bytes) - listing->bytes;
   const std::size_t count =
-      std::min({order.slots.size() - listing->at,
-                how_many(listing->after ? 1 : kSlotsFirst, listing->listed, got, listing->limit),
-                how_many(kSlotsFirst, listing->listed, listing->bytes, room)});
-  listing->window.assign(count, {});
+      std::min({listing->parts - listing->at,
+                how_many(listing->resumes ? 1 : kSlotsFirst, listing->at, got, limit),
+                how_many(kSlotsFirst, listing->at, listing->bytes, room)});
+  listing->window.assign(count, ListReply{});
   listing->waiting = count;
   for (std::size_t i = 0; i < count; ++i) {
-    const Slot slot = order.slots[listing->at + i];
-    listing->window[i].changes = listing->index.slot_changes(order.keyspace, slot);
-    listing->store.list_slot(
-        order.keyspace, slot, i == 0 ? listing->after : std::nullopt, listing->limit,
-        listing->alive.guard([listing, i](Result<std::vector<storage::ListedKey>> keys) {
-          listing->window[i].keys = std::move(keys);
-          if (--listing->waiting == 0) on_slots(listing);
-        }));
+    listing->list(listing->at + i, limit,
+                  listing->alive.guard([listing, i](Result<ListReply> part) {
+                    listing->window[i] = std::move(part);
+                    if (--listing->waiting == 0) on_parts(listing);
+                  }));
   }
+}
+
+// In both kinds of parts, a row whose key has rotted is left out. It belongs to no key; the real
+// one is missing here, and is fetched.
+struct SlotParts {
+  void operator()(std::size_t part, std::size_t limit, storage::Completion<ListReply> done) const {
+    const Slot slot = slots[part];
+    const bool is_from_start = part > 0 || !after;
+    auto take = [&sums = index, number = keyspace, slot, limit, is_from_start,
+                 changes = index.slot_changes(keyspace, slot),
+                 done = std::move(done)](Result<std::vector<storage::ListedKey>> keys) {
+      if (!keys) return done(keys.error());
+      const bool has_ended = keys->size() < limit;
+      std::erase_if(*keys, [slot](const storage::ListedKey& listed) {
+        return slot_of(ring::token_of(listed.key)) != slot;
+      });
+      if (is_from_start && has_ended) {
+        std::uint64_t sum = 0;
+        for (const auto& [key, digest] : *keys) sum += index_term(ring::token_of(key), key, digest);
+        sums.recount(number, slot, sum, changes);
+      }
+      done(ListReply{std::move(*keys), has_ended});
+    };
+    store.list_slot(keyspace, slot, is_from_start ? std::nullopt : after, limit,
+                    alive.guard(std::move(take)));
+  }
+
+  storage::Store& store;
+  SlotIndex& index;
+  const Lifetime& alive;
+  storage::KeyspaceNumber keyspace;
+  std::vector<Slot> slots;
+  std::optional<storage::RecordKey> after;  // in the first one
+};
+
+struct IntervalPart {
+  storage::Store& store;
+  const Lifetime& alive;
+  TokenOf token_of;
+  storage::KeyInterval rest;
+  std::size_t limit;
+  storage::Completion<ListReply> done;
+  std::vector<storage::ListedKey> keys = {};
+};
+
+void scan_part(const std::shared_ptr<IntervalPart>& part) {
+  auto take = [part](Result<std::vector<storage::ListedRecord>> page) {
+    if (!page) return part->done(page.error());
+    if (page->empty()) return part->done(ListReply{std::move(part->keys), true});
+    if (page->back().key <= part->rest.after) return part->done(rotten_keys());
+    part->rest.after = page->back().key;
+    for (auto& [key, found] : *page) {
+      if (part->token_of(key.key) == key.token)
+        part->keys.push_back({std::move(key.key), found.digest});
+    }
+    if (part->keys.size() < part->limit) return scan_part(part);
+    part->done(ListReply{std::move(part->keys), false});
+  };
+  const auto only_digest = [](const storage::RecordKey&) { return storage::Detail::Digest; };
+  part->store.scan_interval(part->rest, part->limit - part->keys.size(), 1_MiB, only_digest,
+                            part->alive.guard(std::move(take)));
 }
 
 struct Reading {
@@ -185,24 +209,30 @@ void read_next(const std::shared_ptr<Reading>& reading) {
 void list_slots(storage::Store& store, SlotIndex& index, const Lifetime& alive, ListOrder order,
                 std::function<void(Result<ListReply>)> done) {
   PARLEY_CHECK(!order.slots.empty() && order.keys_most > 0);
-  auto listing = std::make_shared<Listing>(
-      Listing{store, index, alive, std::move(order), std::move(done), 0, {}, 0, {}, {}, 0, 0, 0});
-  if (!listing->order.after.empty()) {
-    const Bytes& after = listing->order.after;
-    const Token token = ring::token_of(after);
-    const auto& slots = listing->order.slots;
-    const auto at = std::lower_bound(slots.begin(), slots.end(), slot_of(token));
-    listing->at = static_cast<std::size_t>(at - slots.begin());
-    if (at != slots.end() && *at == slot_of(token)) {
-      listing->after = storage::RecordKey{listing->order.keyspace, token, after};
-    }
+  SlotParts parts{store, index, alive, order.keyspace, std::move(order.slots), std::nullopt};
+  if (!order.after.empty()) {
+    const Token token = ring::token_of(order.after);
+    auto& slots = parts.slots;
+    // If nothing can follow, an empty listing of the last slot keeps `done` out of this call.
+    slots.erase(slots.begin(), std::lower_bound(slots.begin(), slots.end() - 1, slot_of(token)));
+    if (slots.front() <= slot_of(token)) parts.after = {order.keyspace, token, order.after};
   }
-  if (listing->at == listing->order.slots.size()) {
-    // Nothing can follow: an empty listing of the last slot keeps `done` out of this call.
-    listing->at = listing->order.slots.size() - 1;
-    listing->after = storage::RecordKey{listing->order.keyspace, UINT64_MAX, Bytes(1, '\xff')};
-  }
-  list_next(listing);
+  const std::size_t count = parts.slots.size();
+  const bool resumes = parts.after.has_value();
+  list_next(std::make_shared<Listing>(Listing{alive, count, std::move(parts), resumes,
+                                              order.keys_most, order.bytes_most, std::move(done)}));
+}
+
+void list_intervals(storage::Store& store, const Lifetime& alive, IntervalOrder order,
+                    std::function<void(Result<ListReply>)> done) {
+  const std::size_t count = order.intervals.size();
+  auto list = [&store, &alive, token_of = order.token_of, intervals = std::move(order.intervals)](
+                  std::size_t part, std::size_t limit, storage::Completion<ListReply> then) {
+    scan_part(std::make_shared<IntervalPart>(
+        IntervalPart{store, alive, token_of, intervals[part], limit, std::move(then)}));
+  };
+  list_next(std::make_shared<Listing>(Listing{alive, count, std::move(list), true, order.max_keys,
+                                              order.max_bytes, std::move(done)}));
 }
 
 void read_copies(storage::Store& store, const Lifetime& alive, ReadOrder order,

@@ -1,5 +1,6 @@
-// What this node holds, as repair asks for it: the keys of some slots in (token, key) order, a page
-// at a time, and the version sets of named keys. Listings of whole slots also check the slot index.
+// What this node holds, as repair asks for it: the keys of some slots or intervals in (token, key)
+// order, a page at a time, and the version sets of named keys. Listings of whole slots also check
+// the slot index.
 #pragma once
 
 #include <functional>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "repair/anti_entropy/key_join.h"
 #include "repair/anti_entropy/slot_index.h"
 #include "repair/sync_codec.h"
 #include "storage/store.h"
@@ -25,6 +27,17 @@ struct ListOrder {
 // store and the index. Errors: what the store says.
 void list_slots(storage::Store& store, SlotIndex& index, const Lifetime& alive, ListOrder order,
                 std::function<void(Result<ListReply>)> done);
+
+struct IntervalOrder {
+  std::vector<storage::KeyInterval> intervals;  // ascending
+  TokenOf token_of = nullptr;
+  std::size_t max_keys = 1;
+  std::size_t max_bytes = 0;  // of keys; at least one key comes
+};
+
+// As list_slots, but without intervals `done` comes inside the call.
+void list_intervals(storage::Store& store, const Lifetime& alive, IntervalOrder order,
+                    std::function<void(Result<ListReply>)> done);
 
 struct ReadOrder {
   storage::KeyspaceNumber keyspace = storage::kDefaultKeyspace;

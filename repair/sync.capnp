@@ -37,6 +37,37 @@ struct ListReply {
   }
 }
 
+# See repair/anti_entropy/descent.h.
+struct IntervalRequest {
+  keyspace @0 :Data;
+  intervals @1 :List(Interval);  # ascending, without overlap, each within one slot
+  maxKeys @2 :UInt32;
+  maxBytes @3 :UInt32;
+
+  # The keys behind `after`, up to and with `last`. An empty key lies before all of its token.
+  struct Interval {
+    afterToken @0 :UInt64;
+    afterKey @1 :Data;
+    lastToken @2 :UInt64;
+    lastKey @3 :Data;
+    endsWithSlot @4 :Bool;   # in place of `last`
+    hasSum @5 :Bool;         # without one, it counts as differing
+    sum @6 :UInt64;
+    wantsKeys @7 :Bool;      # if it differs
+  }
+}
+
+struct IntervalReply {
+  verdicts @0 :List(Verdict);  # one for each interval
+  page @1 :ListReply;          # the first keys of the listed intervals
+
+  enum Verdict {
+    differs @0;
+    equal @1;
+    listed @2;
+  }
+}
+
 struct FetchRequest {
   keyspace @0 :Data;
   keys @1 :List(Data);

@@ -52,6 +52,64 @@ bool sound_key(capnp::Data::Reader key) { return key.size() >= 1 && key.size() <
 // Words of one Data field, its pointer included.
 std::size_t field_bytes(const Bytes& bytes) { return bytes.size() + 16; }
 
+std::size_t page_bytes(const ListReply& page) {
+  std::size_t content = 8;
+  for (const auto& listed : page.keys) content += field_bytes(listed.key) + 8;
+  return content;
+}
+
+void put_page(const ListReply& page, wire::ListReply::Builder out) {
+  auto keys = out.initKeys(count_of(page.keys.size()));
+  for (std::uint32_t i = 0; i < keys.size(); ++i) {
+    keys[i].setKey(as_data(page.keys[i].key));
+    keys[i].setDigest(page.keys[i].digest);
+  }
+  out.setLast(page.last);
+}
+
+Result<ListReply> take_page(wire::ListReply::Reader in) {
+  const auto keys = in.getKeys();
+  if (keys.size() > kListEntriesMost) return malformed("its keys");
+  ListReply page;
+  page.last = in.getLast();
+  page.keys.reserve(keys.size());
+  for (const auto listed : keys) {
+    if (!sound_key(listed.getKey())) return malformed("a key");
+    page.keys.push_back({bytes_of(listed.getKey()), listed.getDigest()});
+  }
+  return page;
+}
+
+void put_interval(const AskedInterval& asked, wire::IntervalRequest::Interval::Builder out) {
+  const auto& [after, last] = asked.interval;
+  out.setAfterToken(after.token);
+  out.setAfterKey(as_data(after.key));
+  if (!last || last == storage::KeyInterval::of_slot(after.keyspace, slot_of(after.token)).last) {
+    out.setEndsWithSlot(true);
+  } else {
+    out.setLastToken(last->token);
+    out.setLastKey(as_data(last->key));
+  }
+  out.setHasSum(asked.sum.has_value());
+  out.setSum(asked.sum.value_or(0));
+  out.setWantsKeys(asked.wants_keys);
+}
+
+std::optional<AskedInterval> take_interval(wire::IntervalRequest::Interval::Reader in) {
+  const auto after_key = in.getAfterKey(), last_key = in.getLastKey();
+  if (std::max(after_key.size(), last_key.size()) > kKeyBytesMost) return std::nullopt;
+  const Slot slot = slot_of(in.getAfterToken());
+  auto interval = storage::KeyInterval::of_slot(storage::kDefaultKeyspace, slot);
+  interval.after = {storage::kDefaultKeyspace, in.getAfterToken(), bytes_of(after_key)};
+  if (!in.getEndsWithSlot()) {
+    interval.last = {storage::kDefaultKeyspace, in.getLastToken(), bytes_of(last_key)};
+    if (slot_of(in.getLastToken()) != slot || *interval.last <= interval.after) return std::nullopt;
+  }
+  return AskedInterval{std::move(interval),
+                       in.getHasSum() ? std::optional(in.getSum()) : std::nullopt,
+                       in.getWantsKeys()};
+}
+
 }  // namespace
 
 Bytes encode_compare_request(const CompareRequest& message) {
@@ -131,28 +189,69 @@ Result<ListRequest> decode_list_request(ByteView bytes) {
 }
 
 Bytes encode_list_reply(const ListReply& message) {
-  std::size_t content = 8;
-  for (const auto& listed : message.keys) content += field_bytes(listed.key) + 8;
-  return build<wire::ListReply>(content, [&](auto root) {
-    auto keys = root.initKeys(count_of(message.keys.size()));
-    for (std::uint32_t i = 0; i < keys.size(); ++i) {
-      keys[i].setKey(as_data(message.keys[i].key));
-      keys[i].setDigest(message.keys[i].digest);
-    }
-    root.setLast(message.last);
-  });
+  return build<wire::ListReply>(page_bytes(message), [&](auto root) { put_page(message, root); });
 }
 
 Result<ListReply> decode_list_reply(ByteView bytes) {
-  return parse<ListReply, wire::ListReply>(bytes, [](auto root) -> Result<ListReply> {
-    const auto keys = root.getKeys();
-    if (keys.size() > kListEntriesMost) return malformed("its keys");
-    ListReply reply;
-    reply.last = root.getLast();
-    reply.keys.reserve(keys.size());
-    for (const auto listed : keys) {
-      if (!sound_key(listed.getKey())) return malformed("a key");
-      reply.keys.push_back({bytes_of(listed.getKey()), listed.getDigest()});
+  return parse<ListReply, wire::ListReply>(bytes, take_page);
+}
+
+Bytes encode_interval_request(const IntervalRequest& message) {
+  std::size_t content = 8;
+  for (const AskedInterval& one : message.intervals) content += bound_bytes(one.interval) + 64;
+  return build<wire::IntervalRequest>(content, [&](auto root) {
+    root.setKeyspace(as_data(message.keyspace.view()));
+    auto out = root.initIntervals(count_of(message.intervals.size()));
+    for (std::uint32_t i = 0; i < out.size(); ++i) put_interval(message.intervals[i], out[i]);
+    root.setMaxKeys(message.max_keys);
+    root.setMaxBytes(message.max_bytes);
+  });
+}
+
+Result<IntervalRequest> decode_interval_request(ByteView bytes) {
+  using Out = Result<IntervalRequest>;
+  return parse<IntervalRequest, wire::IntervalRequest>(bytes, [](auto root) -> Out {
+    const auto keyspace = keyspace_of(root.getKeyspace());
+    if (!keyspace) return keyspace.error();
+    IntervalRequest request{*keyspace, {}, root.getMaxKeys(), root.getMaxBytes()};
+    if (request.max_keys == 0) return malformed("its limit");
+    const auto all = root.getIntervals();
+    if (all.size() == 0 || all.size() > kMaxAskedIntervals) return malformed("its intervals");
+    std::size_t sums = 0;
+    for (const auto in : all) {
+      auto one = take_interval(in);
+      if (!one) return malformed("an interval");
+      if (one->sum && ++sums > kMaxAskedSums) return malformed("its sums");
+      if (!request.intervals.empty()) {
+        const auto& before = request.intervals.back().interval.last;
+        if (!before || one->interval.after < *before) return malformed("the order of intervals");
+      }
+      request.intervals.push_back(std::move(*one));
+    }
+    return request;
+  });
+}
+
+Bytes encode_interval_reply(const IntervalReply& message) {
+  const std::size_t content = message.verdicts.size() * 2 + page_bytes(message.page);
+  return build<wire::IntervalReply>(content, [&](auto root) {
+    auto verdicts = root.initVerdicts(count_of(message.verdicts.size()));
+    for (std::uint32_t i = 0; i < verdicts.size(); ++i)
+      verdicts.set(i, static_cast<wire::IntervalReply::Verdict>(message.verdicts[i]));
+    put_page(message.page, root.initPage());
+  });
+}
+
+Result<IntervalReply> decode_interval_reply(ByteView bytes) {
+  return parse<IntervalReply, wire::IntervalReply>(bytes, [](auto root) -> Result<IntervalReply> {
+    const auto verdicts = root.getVerdicts();
+    if (verdicts.size() > kMaxAskedIntervals) return malformed("its verdicts");
+    auto page = take_page(root.getPage());
+    if (!page) return page.error();
+    IntervalReply reply{{}, std::move(*page)};
+    for (const auto verdict : verdicts) {
+      if (verdict > wire::IntervalReply::Verdict::LISTED) return malformed("a verdict");
+      reply.verdicts.push_back(static_cast<IntervalVerdict>(verdict));
     }
     return reply;
   });

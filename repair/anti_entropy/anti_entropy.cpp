@@ -223,6 +223,7 @@ void AntiEntropy::begin_with(const NodeId& peer, const membership::View& view) {
   SyncPeer with{peer, member->record.peer(), {}, SharedCache::question_tag(view, peer, peer), eager,
                 order};
   if (owe_deletes_.contains(peer)) with.purge_mark = purge_mark_;
+  with.may_descend = view.lacking(membership::Feature::Release4).empty();
   Run& run = runs_[peer];
   run.number = ++runs_begun_;
   run.stages = stages_;

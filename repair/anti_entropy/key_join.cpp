@@ -2,8 +2,6 @@
 
 #include <optional>
 
-#include "ring/ring.h"
-
 namespace parley::repair {
 namespace {
 
@@ -18,13 +16,13 @@ std::optional<Want> judge(std::uint64_t mine, std::uint64_t theirs) {
 
 }  // namespace
 
-Status KeyJoin::add(Side& side, const std::vector<storage::ListedKey>& keys, bool last) {
+Status KeyJoin::add(Side& side, const std::vector<storage::ListedKey>& keys, bool last) const {
   std::vector<Entry> fresh;
   fresh.reserve(keys.size());
   const Place* before = &side.end;
   for (const storage::ListedKey& listed : keys) {
     if (listed.key.empty()) return Error{ErrorCode::InvalidArgument, "listing has an empty key"};
-    Place place{ring::token_of(listed.key), listed.key};
+    Place place{token_of_(listed.key), listed.key};
     if (!before->key.empty() && place <= *before) {
       return Error{ErrorCode::InvalidArgument, "listing is out of order"};
     }

@@ -9,9 +9,12 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "ring/ring.h"
 #include "storage/store.h"
 
 namespace parley::repair {
+
+using TokenOf = Token (*)(ByteView key);
 
 struct KeyDifference {
   enum class Want : std::uint8_t {
@@ -27,6 +30,8 @@ struct KeyDifference {
 
 class KeyJoin {
  public:
+  explicit KeyJoin(TokenOf token_of = ring::token_of) : token_of_(token_of) {}
+
   // More keys of one side, following what it gave before; `last`: there are no more.
   // InvalidArgument when they are out of order; nothing is taken then.
   Status add_mine(const std::vector<storage::ListedKey>& keys, bool last);
@@ -57,8 +62,9 @@ class KeyJoin {
     Place end;
     bool last = false;
   };
-  static Status add(Side& side, const std::vector<storage::ListedKey>& keys, bool last);
+  Status add(Side& side, const std::vector<storage::ListedKey>& keys, bool last) const;
 
+  TokenOf token_of_;
   Side mine_, theirs_;
 };
 

@@ -143,6 +143,10 @@ Status SyncSession::on_sums(const CompareReply& reply) {
   for (std::size_t i = slots.size(); i-- > 0;) {
     if (index_.sum(shared_.keyspace(), slots[i]) != reply.sums[i]) slots_.push_back(slots[i]);
   }
+  empty_there_.clear();
+  for (std::size_t i = 0; i < slots.size(); ++i) {
+    if (reply.sums[i] == 0) empty_there_.push_back(slots[i]);
+  }
   return Done{};
 }
 
@@ -153,6 +157,14 @@ std::vector<Slot> SyncSession::take_slots() {
     slots_.pop_back();
   }
   return out;
+}
+
+std::vector<Slot> SyncSession::on_both(std::vector<Slot> slots) const {
+  std::erase_if(slots, [this](Slot slot) {
+    return index_.sum(shared_.keyspace(), slot) == 0 ||
+           std::ranges::binary_search(empty_there_, slot);
+  });
+  return slots;
 }
 
 }  // namespace parley::repair

@@ -1,6 +1,6 @@
 // Comparing two replicas over the slots that both own: one digest over all of them, then 256
-// groups of 256 slots, then the slots of differing groups; the keys of differing slots are
-// key_join.h. Both sides must know the same ring. Merkle trees as in Dynamo (SOSP 2007, 4.7),
+// groups of 256 slots, then the slots of differing groups; below a slot, descent.h and
+// key_join.h go on. Both sides must know the same ring. Merkle trees as in Dynamo (SOSP 2007, 4.7),
 // with sums instead of hash trees, so that a change costs O(1).
 //
 // Sums move while they are compared; a difference may be a write under way. Merging is idempotent,
@@ -93,6 +93,8 @@ class SyncSession {
   Status on_reply(const CompareReply& reply);
   // Differing slots, sorted, at most kListSlotsMost; they leave the session.
   std::vector<Slot> take_slots();
+  // Those of the slots just taken in which both nodes have records.
+  std::vector<Slot> on_both(std::vector<Slot> slots) const;
   // The peer's root was equal: there was no difference at all.
   bool equal() const { return equal_; }
 
@@ -108,7 +110,8 @@ class SyncSession {
   bool equal_ = false;
   std::vector<std::uint8_t> groups_;  // differing, not yet asked for; the next one is the last
   std::vector<std::uint8_t> asked_;
-  std::vector<Slot> slots_;  // differing, not yet listed; descending
+  std::vector<Slot> slots_;        // differing, not yet listed; descending
+  std::vector<Slot> empty_there_;  // of the last reply; ascending
 };
 
 }  // namespace parley::repair

@@ -70,7 +70,35 @@ void SyncRun::step() {
   }
   slots_ = session_.take_slots();
   join_ = KeyJoin{};
-  join();
+  descent_.reset();
+  const auto on_both = peer_.may_descend ? session_.on_both(slots_) : std::vector<Slot>();
+  on_both.empty() ? join() : begin_descent(on_both);
+}
+
+void SyncRun::begin_descent(const std::vector<Slot>& on_both) {
+  const Descent::Settings settings{
+      peer_.keyspace, static_cast<std::uint32_t>(world_.options.list_keys()),
+      static_cast<std::uint32_t>(world_.options.batch_bytes()), ring::token_of};
+  auto ask = [this](const IntervalRequest& request, storage::Completion<IntervalReply> done) {
+    call<IntervalReply>(runtime::Verb::SyncIntervals, encode_interval_request(request),
+                        decode_interval_reply, std::move(done), list_call_);
+  };
+  descent_ = std::make_unique<DescentRun>(world_.store, index_, shared_->keyspace(), settings, ask);
+  asking_mine_ = true;
+  descent_->start(slots_, on_both, [this](const Result<bool>& is_worth_it) {
+    asking_mine_ = false;
+    if (!is_worth_it) return finish(is_worth_it.error());
+    if (!*is_worth_it) descent_.reset();
+    join();
+  });
+}
+
+void SyncRun::descend() {
+  asking_theirs_ = true;
+  descent_->next([this](Result<std::vector<KeyDifference>> differences) {
+    asking_theirs_ = false;
+    differences ? settle(std::move(*differences)) : finish(differences.error());
+  });
 }
 
 void SyncRun::ask_compare() {
@@ -93,6 +121,7 @@ void SyncRun::ask_compare() {
 // settled stays within a page of each side.
 void SyncRun::join() {
   if (asking_mine_ || asking_theirs_) return;
+  if (descent_ != nullptr) return descent_->ended() ? step() : descend();
   auto differences = join_.take();
   if (!differences.empty()) return settle(std::move(differences));
   if (join_.ended()) return step();
@@ -297,6 +326,7 @@ void SyncRun::finish(std::optional<Error> error) {
   outcome_.error = std::move(error);
   outcome_.equal = !outcome_.error && session_.equal();
   alive_.reset();  // whatever is still under way has nobody to tell
+  descent_.reset();
   world_.loop.post(
       alive_.guard([done = std::exchange(done_, nullptr), outcome = outcome_] { done(outcome); }));
 }

@@ -1,5 +1,5 @@
 // SyncRun: one comparison with one peer, from the first digest to the last key. Driver of
-// SyncSession and KeyJoin.
+// SyncSession, and for differing slots of KeyJoin, or of a DescentRun if any of them is large.
 #pragma once
 
 #include <functional>
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
-#include "repair/anti_entropy/key_join.h"
+#include "repair/anti_entropy/descent_run.h"
 #include "repair/anti_entropy/merkle.h"
 #include "repair/sync_codec.h"
 #include "repair/world.h"
@@ -26,6 +26,7 @@ struct SyncPeer {
   // The slots that a change of the ring needs this node to copy. Empty: all.
   std::function<bool(Slot)> is_needed = nullptr;
   WallTime purge_mark = {};  // of the purge that waits for this comparison; 0: none
+  bool may_descend = false;  // all members know Verb::SyncIntervals
 };
 
 struct SyncOutcome {
@@ -52,6 +53,8 @@ class SyncRun {
  private:
   void step();
   void ask_compare();
+  void begin_descent(const std::vector<Slot>& on_both);
+  void descend();
   void ask_mine();
   void ask_theirs();
   void on_listed(const Status& taken);
@@ -83,6 +86,7 @@ class SyncRun {
   SyncSession session_;
   std::vector<Slot> slots_;  // being listed
   KeyJoin join_;
+  std::unique_ptr<DescentRun> descent_;               // in place of `join_`
   bool asking_mine_ = false, asking_theirs_ = false;  // for a listing, or for digests
   std::vector<Bytes> to_fetch_, to_push_;
   std::set<Bytes> damaged_there_;  // keys, each once

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "membership/layout/layout.h"
+#include "repair/anti_entropy/descent_run.h"
 #include "repair/hints/hint_route.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
@@ -14,9 +15,10 @@ namespace {
 constexpr std::size_t kServedMost = 64;
 constexpr std::size_t kReplyBytesMost = 4_MiB;
 constexpr std::size_t kSmallStoreBytes = 8_KiB;  // as of a read repair: its answer never waits
-constexpr std::array kVerbs = {runtime::Verb::SyncCompare, runtime::Verb::SyncList,
-                               runtime::Verb::SyncFetch, runtime::Verb::SyncStore,
-                               runtime::Verb::DeliverHints};
+constexpr std::size_t kListedPerSum = 8;         // keys that cost as much as the sum of an interval
+constexpr std::array kVerbs = {runtime::Verb::SyncCompare,  runtime::Verb::SyncList,
+                               runtime::Verb::SyncFetch,    runtime::Verb::SyncStore,
+                               runtime::Verb::DeliverHints, runtime::Verb::SyncIntervals};
 
 Error not_yet() { return {ErrorCode::NotReady, "not a member yet", 1000}; }
 Error other_ring() { return {ErrorCode::WrongRing, "the rings differ; compare later"}; }
@@ -45,6 +47,7 @@ SyncService::~SyncService() {
 void SyncService::start() {
   serve(runtime::Verb::SyncCompare, &SyncService::compare);
   serve(runtime::Verb::SyncList, &SyncService::list);
+  serve(runtime::Verb::SyncIntervals, &SyncService::intervals);
   serve(runtime::Verb::SyncFetch, &SyncService::fetch);
   serve(runtime::Verb::SyncStore, &SyncService::store);
   serve(runtime::Verb::DeliverHints, &SyncService::take_hints);
@@ -167,6 +170,34 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
                  charge({.listed = reply->keys.size()}, begun);
                  respond(encode_list_reply(*reply));
                });
+  });
+}
+
+void SyncService::intervals(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+                            const runtime::Responder& respond) {
+  auto asked = decode_interval_request(request.body);
+  if (!asked) return respond(asked.error());
+  const auto keyspace = keyspace_number(*view, asked->keyspace);
+  if (!keyspace) return respond(no_keyspace());
+  if (is_outdated(request, *view)) return respond(other_ring());
+  std::size_t sums = 0;
+  for (AskedInterval& one : asked->intervals) {
+    one.interval.after.keyspace = *keyspace;
+    if (one.interval.last) one.interval.last->keyspace = *keyspace;
+    if (one.sum) ++sums;
+  }
+  when_free(request.deadline, respond, [this, order = std::move(*asked), sums, respond]() mutable {
+    order.max_keys = std::min<std::uint32_t>(order.max_keys, kListEntriesMost);
+    if (is_sparing())
+      order.max_keys = std::min<std::uint32_t>(order.max_keys, CopyPace::kListedMost);
+    order.max_bytes = std::min<std::uint32_t>(order.max_bytes, kReplyBytesMost);
+    answer_intervals(
+        world_.store, alive_, ring::token_of, std::move(order),
+        [this, respond, sums, begun = world_.loop.now()](const Result<IntervalReply>& reply) {
+          if (!reply) return respond(reply.error());
+          charge({.listed = reply->page.keys.size() + sums * kListedPerSum}, begun);
+          respond(encode_interval_reply(*reply));
+        });
   });
 }
 

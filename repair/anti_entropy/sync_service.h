@@ -42,6 +42,8 @@ class SyncService {
               const runtime::Responder& respond);
   void list(const runtime::RpcRequest& request, const membership::ViewPtr& view,
             const runtime::Responder& respond);
+  void intervals(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+                 const runtime::Responder& respond);
   void fetch(const runtime::RpcRequest& request, const membership::ViewPtr& view,
              const runtime::Responder& respond);
   void store(const runtime::RpcRequest& request, const membership::ViewPtr& view,

@@ -125,21 +125,21 @@ void DamageWatch::list_next() {
     after_ = start_of(*slot);
   }
   ++reads_;
-  auto done = [this, slot = slot_of(after_->token)](const auto& records) {
-    if (records) on_listed(slot, *records);
+  auto done = [this](const auto& records) {
+    if (records) on_listed(*records);
     end_read();
   };
-  world_.store.list_records(after_->keyspace, after_, kWatchPage, kWatchPageBytes,
-                            alive_.guard(done));
+  const auto slot = storage::KeyInterval::of_slot(after_->keyspace, slot_of(after_->token));
+  world_.store.scan_interval({*after_, slot.last}, kWatchPage, kWatchPageBytes, {},
+                             alive_.guard(done));
 }
 
-void DamageWatch::on_listed(Slot slot, const std::vector<storage::ListedRecord>& records) {
+void DamageWatch::on_listed(const std::vector<storage::ListedRecord>& records) {
   for (const storage::ListedRecord& record : records) {
     if (is_unreadable(record.found)) add(record.key);
   }
   // Rows whose keys have rotted may be out of order.
-  const bool goes_on =
-      !records.empty() && slot_of(records.back().key.token) == slot && records.back().key > after_;
+  const bool goes_on = !records.empty() && records.back().key > after_;
   after_ = goes_on ? std::optional(records.back().key) : std::nullopt;
   list_next();
 }

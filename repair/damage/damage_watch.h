@@ -31,7 +31,7 @@ class DamageWatch {
   void look();
   void check(const storage::RecordKey& key);
   void list_next();
-  void on_listed(Slot slot, const std::vector<storage::ListedRecord>& records);
+  void on_listed(const std::vector<storage::ListedRecord>& records);
   void end_read();
 
   const RepairWorld& world_;

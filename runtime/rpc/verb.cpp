@@ -31,6 +31,7 @@ const char* to_text(Verb verb) {
     case Verb::ListCopies: return "list_copies";
     case Verb::ListChanges: return "list_changes";
     case Verb::Purge: return "purge";
+    case Verb::SyncIntervals: return "sync_intervals";
     case Verb::SyncCompare: return "sync_compare";
     case Verb::SyncList: return "sync_list";
     case Verb::SyncFetch: return "sync_fetch";

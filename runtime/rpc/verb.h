@@ -33,12 +33,13 @@ enum class Verb : std::uint16_t {
   CoordinateExpiry = 41,  // as CoordinatePut, of a write that older nodes would carry out wrongly
   Lead = 42,              // carry out a serial request as the leader of its key
   // repair
-  SyncCompare = 48,   // digests of the slots that two nodes share, level by level
-  SyncList = 49,      // (key, digest) of one slot, paged
-  SyncFetch = 50,     // version sets of named keys
-  SyncStore = 51,     // merge a batch of version sets
-  DeliverHints = 52,  // merge a batch of hinted version sets
-  Purge = 53,         // a step of a purge, or a question about it
+  SyncIntervals = 47,  // sums of intervals within slots, and the keys of those that differ
+  SyncCompare = 48,    // digests of the slots that two nodes share, level by level
+  SyncList = 49,       // (key, digest) of one slot, paged
+  SyncFetch = 50,      // version sets of named keys
+  SyncStore = 51,      // merge a batch of version sets
+  DeliverHints = 52,   // merge a batch of hinted version sets
+  Purge = 53,          // a step of a purge, or a question about it
   // api/schema/peer_admin
   PeerHints = 64,         // hints kept there, by target
   PeerDropHints = 65,     // drop the hints kept there for a target, or all

@@ -12,6 +12,7 @@ Cluster::Cluster(std::size_t size, Protocol protocol) : protocol_(protocol) {
     membership::Member member;
     member.record.node.octets[0] = static_cast<std::uint8_t>(i + 1);
     member.record.address = "127.0.0." + std::to_string(i + 1);
+    if (protocol == Protocol::Layout) member.record.version = membership::NodeRecord::kFirstVersion;
     member.record.peer_port = 7401;
     member.record.ring.node = member.record.node;
     member.record.ring.version = 1;
@@ -79,6 +80,11 @@ void Cluster::publish() {
 
 void Cluster::set_serving(std::size_t i, bool serves) {
   members_[i].record.serves = serves;
+  publish();
+}
+
+void Cluster::set_features(std::size_t i, membership::Features features) {
+  members_[i].record.version = std::uint64_t{features} << membership::NodeRecord::kFeaturesAt | 1U;
   publish();
 }
 

@@ -50,6 +50,7 @@ class Cluster {
   void publish();
   // It serves nobody before it has what it owns.
   void set_serving(std::size_t i, bool serves);
+  void set_features(std::size_t i, membership::Features features);
   void set_place(std::size_t i, const std::string& dc, const std::string& rack);
   // Takes a node off the ring in the eyes of every node.
   void take_off_ring(std::size_t i);

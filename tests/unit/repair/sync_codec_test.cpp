@@ -23,10 +23,19 @@ const CompareRequest kGroups{keyspace(), 0, {0, 7, 255}};
 const CompareReply kEqual{true, {}};
 const CompareReply kSums{false, {1, 0xffffffffffffffff}};
 const ListRequest kList{keyspace(), {0, 1, 65535}, "after", 1024, 65536};
+const IntervalRequest kIntervals{keyspace(),
+                                 {{{{1, 5, "a"}, storage::RecordKey{1, 6, "b"}}, 7, false},
+                                  {storage::KeyInterval::of_slot(1, 65535), std::nullopt, true}},
+                                 1024,
+                                 65536};
 const FetchRequest kFetch{keyspace(), {"a", std::string("b\0c", 3)}, 65536};
 const StoreRequest kStore{keyspace(), {{"key", "set"}, {"other", ""}}};
 
 ListReply list_reply() { return {{{"a", 7}, {std::string("\xff\0", 2), 0}}, true}; }
+IntervalReply interval_reply() {
+  return {{IntervalVerdict::Differs, IntervalVerdict::Equal, IntervalVerdict::Listed},
+          list_reply()};
+}
 FetchReply fetch_reply() {
   return {{{storage::Condition::Sound, "set"},
            {storage::Condition::Missing, ""},
@@ -59,6 +68,8 @@ std::vector<Sample> samples() {
           {"compare_sums", encode_compare_reply(kSums), by(decode_compare_reply)},
           {"list_request", encode_list_request(kList), by(decode_list_request)},
           {"list_reply", encode_list_reply(list_reply()), by(decode_list_reply)},
+          {"interval_request", encode_interval_request(kIntervals), by(decode_interval_request)},
+          {"interval_reply", encode_interval_reply(interval_reply()), by(decode_interval_reply)},
           {"fetch_request", encode_fetch_request(kFetch), by(decode_fetch_request)},
           {"fetch_reply", encode_fetch_reply(fetch_reply()), by(decode_fetch_reply)},
           {"store_request", encode_store_request(kStore), by(decode_store_request)},
@@ -71,6 +82,9 @@ TEST_CASE("sync codec: what was encoded is decoded", "[repair]") {
   REQUIRE(*decode_compare_reply(encode_compare_reply(kEqual)) == kEqual);
   REQUIRE(*decode_compare_reply(encode_compare_reply(kSums)) == kSums);
   REQUIRE(*decode_list_request(encode_list_request(kList)) == kList);
+  REQUIRE(*decode_interval_request(encode_interval_request(kIntervals)) == kIntervals);
+  REQUIRE(decode_interval_reply(encode_interval_reply(interval_reply()))->verdicts ==
+          interval_reply().verdicts);
   REQUIRE(*decode_fetch_request(encode_fetch_request(kFetch)) == kFetch);
   REQUIRE(*decode_store_request(encode_store_request(kStore)) == kStore);
   const auto listed = decode_list_reply(encode_list_reply(list_reply()));
@@ -155,6 +169,33 @@ TEST_CASE("sync codec: refuses what no encoder makes", "[repair]") {
   const auto at = outcome.rfind('\x04');
   outcome[at] = '\x05';
   REQUIRE_FALSE(decode_store_reply(outcome).ok());
+}
+
+TEST_CASE("sync codec: intervals are few, in order, and each within one slot", "[repair]") {
+  const auto takes = [](std::vector<AskedInterval> all, std::uint32_t max_keys = 1) {
+    return decode_interval_request(
+               encode_interval_request({keyspace(), std::move(all), max_keys, 1}))
+        .ok();
+  };
+  const auto tokens = [](Token first, Token last) {
+    return AskedInterval{storage::KeyInterval::of_tokens(1, first, last), std::nullopt, true};
+  };
+  CHECK(takes({tokens(1, 2), tokens(3, 4)}));
+  CHECK_FALSE(takes({tokens(1, 2)}, 0));
+  CHECK_FALSE(takes({}));
+  CHECK_FALSE(takes({tokens(1, 3), tokens(3, 4)}));
+  CHECK_FALSE(takes({tokens(5, 1)}));
+  CHECK_FALSE(takes({tokens(1, Token{1} << 48)}));
+  CHECK_FALSE(takes({kIntervals.intervals[1], kIntervals.intervals[1]}));
+  std::vector<AskedInterval> many;
+  for (Token i = 0; i <= kMaxAskedIntervals; ++i) many.push_back(tokens(i, i));
+  CHECK_FALSE(takes(many));
+  many.pop_back();
+  for (std::size_t i = 0; i < kMaxAskedSums; ++i) many[i].sum = 1;
+  CHECK(takes(many));
+  many.back().sum = 1;
+  CHECK_FALSE(takes(many));
+  CHECK_FALSE(decode_interval_reply(encode_interval_reply({{IntervalVerdict{3}}, {}})).ok());
 }
 
 }  // namespace
