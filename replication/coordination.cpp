@@ -95,6 +95,12 @@ bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request) {
          plan.conflict_rule == membership::ConflictRule::LastWriterWins;
 }
 
+WallTime earliest_date(const ReplicationWorld& world, const AdmittedWrite& write) {
+  const Instant now = world.loop.now();
+  const Duration age = now - write.first_sent.value_or(now);
+  return {world.loop.wall().millis - to_millis(age + kSendTimeTolerance)};
+}
+
 MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
                          const AdmittedWrite& write, storage::Durability durability) {
   const WriteRequest& request = write.request;
@@ -106,7 +112,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   mint.now = wall;
   if (request.retry_age) {
     mint.now = after_mark(world.cluster_time().now, mark);
-    mint.retry = Retry{!needs_confirmation(plan, request)};
+    mint.retry = Retry{!needs_confirmation(plan, request), earliest_date(world, write)};
   }
   if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
     mint.last_writer = LastWriter{after_mark({wall.millis - age}, mark), write.seen.stamp};
@@ -125,6 +131,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   if (request.value && !request.expiry.is_never()) {
     mint.expires = expiry_time(request.expiry, world.loop.wall());
   }
+  mint.deadline = request.deadline;
   mint.given_up = [&clock = world.loop, deadline = request.deadline] {
     return clock.now() >= deadline;
   };

@@ -114,6 +114,8 @@ std::optional<Error> lack_of_layout(const membership::View& view);
 bool logs_retries(const membership::View& view);
 // Whether the write is a retry whose stamp counts for its other attempts only after a second round.
 bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request);
+// That any attempt of this retried write can rightly have.
+WallTime earliest_date(const ReplicationWorld& world, const AdmittedWrite& write);
 // ClockSkew, if the write needs this node's clock for a stamp or an expiry, and that will not do.
 std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
                                    const WriteRequest& request);

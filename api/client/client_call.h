@@ -90,6 +90,7 @@ class CallPlan {
 
   Instant deadline() const { return deadline_; }
   const Endpoint& endpoint(std::size_t attempt) const { return attempts_[attempt].endpoint; }
+  bool may_be_retry(std::size_t attempt) const { return first_open(attempt).has_value(); }
   bool is_live(std::size_t attempt) const;
   // Of an attempt that was sent as a retry: the first one that may be carried out too.
   std::optional<std::size_t> retry_of(std::size_t attempt) const {

@@ -75,7 +75,9 @@ ClientConnection::ClientConnection(Endpoint endpoint, runtime::Loop& loop,
 
 ClientConnection::~ClientConnection() = default;
 
-void ClientConnection::when_ready(std::function<void(Status)> ready, bool needs_clock) {
+void ClientConnection::when_ready(std::function<void(Status)> ready, bool needs_clock,
+                                  Instant since) {
+  clock_since_ = std::max(clock_since_, since);
   needs_clock_ = needs_clock_ || needs_clock;
   waiting_.push_back(std::move(ready));
   if (first_word_.pending()) return;
@@ -160,8 +162,10 @@ void ClientConnection::release_waiting() {
   if (!needs_clock_) return tell_waiting(Done{});
   const Instant now = loop_.now();
   const WallTime wall = loop_.wall();
-  if (session_->clock.should_ask(now, wall)) ask_clock();
-  if (session_->clock.is_current(now, wall)) return tell_waiting(Done{});
+  const NodeClock& clock = session_->clock;
+  const bool is_recent = clock.was_compared_since(clock_since_);
+  if (is_recent ? clock.should_ask(now, wall) : !clock.is_asking()) ask_clock();
+  if (is_recent && clock.is_current(now, wall)) return tell_waiting(Done{});
   if (clock_timer_.pending()) return;
   clock_timer_.after(kAnswerTimeout, [this] {
     refuse({ErrorCode::Unreachable, "it accepts but does not answer"});

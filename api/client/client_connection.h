@@ -30,7 +30,9 @@ class ClientConnection {
   // ago is not dialled again at once: the same error.
   //
   // `needs_clock`: it also waits until date_write() can tell a time, and so do the calls behind it.
-  void when_ready(std::function<void(Status)> ready, bool needs_clock = false);
+  // The clocks then have to be compared at `since` or later.
+  void when_ready(std::function<void(Status)> ready, bool needs_clock = false,
+                  Instant since = Instant::min());
   // True if a node has answered on a connection that still stands.
   bool is_open() const {
     return session_ != nullptr && !first_word_.pending() && (is_node_ || login_);
@@ -76,8 +78,9 @@ class ClientConnection {
   Duration back_off_{};
   Instant dial_not_before_{};
   Error last_error_;
-  bool is_node_ = false;        // it has spoken Cap'n Proto
-  runtime::Timer first_word_;   // while it, or the answer to the login, is awaited
+  bool is_node_ = false;       // it has spoken Cap'n Proto
+  runtime::Timer first_word_;  // while it, or the answer to the login, is awaited
+  Instant clock_since_ = Instant::min();
   bool needs_clock_ = false;    // one of `waiting_` does
   runtime::Timer clock_timer_;  // while they wait for it
   std::string tls_failure_;

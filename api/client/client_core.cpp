@@ -123,15 +123,18 @@ void ClientCore::ask(Running& running, Instant now) {
   }
   ClientConnection* to = &connection(*best);
   if (!to->is_open()) to = &connection(avoid_dial(running, order, *best));
+  const bool is_repeat = running.plan.is_repeat_due();  // whose node has just answered
   const std::size_t attempt = running.plan.begin(to->endpoint(), now);
   running.attempts.emplace_back(nullptr);
   running.sent_at.emplace_back();
   running.others_left.push_back(running.plan.goes_on(order));
   const bool may_be_doubled = terms.marks_retries && (attempt > 0 || order.size() > 1);
+  const bool is_retry = may_be_doubled && !is_repeat && running.plan.may_be_retry(attempt);
+  const Instant begun = running.plan.deadline() - terms.timeout;
   to->when_ready(running.lifetime.guard([this, &running, attempt](const Status& status) {
     ready(running, attempt, status);
   }),
-                 may_be_doubled);
+                 may_be_doubled, is_retry ? begun : Instant::min());
 }
 
 std::optional<Endpoint> ClientCore::pick_open(const Running& running, std::vector<Endpoint> order,

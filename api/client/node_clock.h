@@ -21,6 +21,9 @@ class NodeClock {
   bool should_ask(Instant now, WallTime wall) const {
     return !asked_ && (!is_current(now, wall) || now - valid_from_.value_or(now) > kMaxAge / 2);
   }
+  // Then no date is too early for a write that was first sent at that time.
+  bool was_compared_since(Instant time) const { return is_untold_ || compared_ >= time; }
+  bool is_asking() const { return asked_.has_value(); }
   bool has_answered() const { return round_trip_.has_value(); }
 
   void asked(Instant now) {
@@ -32,6 +35,7 @@ class NodeClock {
   void answered(std::uint32_t node_ms, Instant now, WallTime wall) {
     const Instant sent = std::exchange(asked_, {}).value_or(now);
     const Duration before = std::exchange(round_trip_, now - sent).value_or(Duration{});
+    compared_ = sent;
     is_untold_ = node_ms == 0;
     offset_.add_return(node_ms, travelling_ms(now), now);
     offset_.add_trip(travelling_ms(sent), node_ms, now);
@@ -65,6 +69,7 @@ class NodeClock {
 
   ClockOffset offset_;
   std::optional<Instant> asked_, valid_from_, last_dated_;
+  Instant compared_ = Instant::min();
   std::uint32_t last_date_ = 0;
   WallTime wall_;  // at `valid_from_`
   std::optional<Duration> round_trip_;

@@ -20,7 +20,8 @@ class HintLog {
   // it is never dropped. Errors: Overloaded (over the cap for its target, or no room).
   virtual void add(const NodeId& target, const storage::RecordKey& key, Bytes encoded_set,
                    bool sole, std::function<void(Status)> done) = 0;
-  virtual void find(const storage::RecordKey& key,
+  // Overloaded, if the lookup still waits for its turn at the deadline.
+  virtual void find(const storage::RecordKey& key, Instant deadline,
                     std::function<void(Result<std::vector<storage::HintRow>>)> done) = 0;
   virtual void list(const NodeId& target, std::optional<storage::HintKey> after, std::size_t limit,
                     std::size_t bytes_limit,

@@ -117,21 +117,33 @@ void StoreHintLog::wrote(const NodeId& target, std::size_t bytes) {
   if (writing->second == 0) writing_.erase(writing);
 }
 
-void StoreHintLog::find(const storage::RecordKey& key,
+struct StoreHintLog::Find {
+  explicit Find(runtime::Loop& loop) : deadline(loop) {}
+  runtime::Timer deadline;
+  runtime::Throttle::TicketPtr turn;
+  std::function<void(Result<std::vector<storage::HintRow>>)> done;
+};
+
+void StoreHintLog::find(const storage::RecordKey& key, Instant deadline,
                         std::function<void(Result<std::vector<storage::HintRow>>)> done) {
-  if (finds_.waiting() >= kMaxWaitingFinds) {
-    return world_.loop.post(alive_.guard([done = std::move(done)] {
-      done(Error{ErrorCode::Overloaded, "too many reads wait for hints", 100});
-    }));
-  }
-  const auto turn = std::make_shared<runtime::Throttle::TicketPtr>();
-  finds_.run(*turn, 1, [this, key = key, turn, done = std::move(done)] {
-    world_.store.find_hints(key,
-                            alive_.guard([turn, done](Result<std::vector<storage::HintRow>> rows) {
-                              turn->reset();
-                              done(std::move(rows));
-                            }));
+  const auto at = open_finds_.insert(open_finds_.end(), std::make_shared<Find>(world_.loop));
+  const std::shared_ptr<Find> lookup = *at;
+  lookup->done = std::move(done);
+  const auto answer = [this, at](Result<std::vector<storage::HintRow>> rows) {
+    const std::shared_ptr<Find> ended = *at;
+    open_finds_.erase(at);
+    ended->turn.reset();
+    ended->done(std::move(rows));
+  };
+  const auto refuse = [answer] {
+    answer(Error{ErrorCode::Overloaded, "too many reads wait for hints", 100});
+  };
+  if (finds_.waiting() >= kMaxWaitingFinds) return lookup->deadline.after(0s, refuse);
+  finds_.run(lookup->turn, 1, [this, at, key = key, answer] {
+    (*at)->deadline.cancel();
+    world_.store.find_hints(key, alive_.guard(answer));
   });
+  if (runtime::is_waiting(lookup->turn)) lookup->deadline.at(deadline, refuse);
 }
 
 void StoreHintLog::list(const NodeId& target, std::optional<storage::HintKey> after,

@@ -1,6 +1,8 @@
 // The HintLog over the Store, within its caps.
 #pragma once
 
+#include <list>
+
 #include "base/lifetime.h"
 #include "replication/hints/hint_log.h"
 #include "replication/version/version.h"
@@ -16,7 +18,7 @@ class StoreHintLog final : public HintLog {
 
   void add(const NodeId& target, const storage::RecordKey& key, Bytes encoded_set, bool sole,
            std::function<void(Status)> done) override;
-  void find(const storage::RecordKey& key,
+  void find(const storage::RecordKey& key, Instant deadline,
             std::function<void(Result<std::vector<storage::HintRow>>)> done) override;
   void list(const NodeId& target, std::optional<storage::HintKey> after, std::size_t limit,
             std::size_t bytes_limit,
@@ -36,6 +38,8 @@ class StoreHintLog final : public HintLog {
               std::function<void(Result<storage::Updated>)> done);
 
  private:
+  struct Find;
+
   // Overloaded when `bytes` more for the target would pass its cap, with all that is kept for it
   // and all that is being written.
   Status room_for(const NodeId& target, std::size_t bytes) const;
@@ -55,6 +59,7 @@ class StoreHintLog final : public HintLog {
   // A find holds the key's hint for one target while it reads that for the next.
   static constexpr std::size_t kMaxFinds = 8, kMaxWaitingFinds = 16384;
   runtime::Throttle finds_{world_.loop, kMaxFinds};
+  std::list<std::shared_ptr<Find>> open_finds_;
   Lifetime alive_;
 };
 

@@ -55,8 +55,9 @@ StoreHintMinter::StoreHintMinter(const ReplicationWorld& world, StoreHintLog& hi
 void StoreHintMinter::mint(const NodeId& target, MintRequest request,
                            std::function<void(Result<Minted>)> done) {
   const storage::RecordKey key = request.key;
+  const Instant deadline = request.deadline;
   on_mint();
-  hints_.find(key,
+  hints_.find(key, deadline,
               alive_.guard([this, target, request = std::move(request), done = std::move(done)](
                                const Result<std::vector<storage::HintRow>>& rows) mutable {
                 if (!rows) return done(unreadable(rows.error()));

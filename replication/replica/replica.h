@@ -48,6 +48,7 @@ struct LastWriter {
 // Of a write of which another attempt may be carried out too (version/retry_log.h).
 struct Retry {
   bool is_confirmed = true;  // false: its origin confirms it once it has reached its level
+  WallTime earliest = {};    // as in is_too_early()
 };
 
 struct CrdtUpdate;
@@ -75,6 +76,7 @@ struct MintRequest {
   std::optional<Instant> first_sent = {};  // of any attempt, if there may be several
   std::optional<Instant> backdated_to = {};  // what `last_writer` stands for, unless that is now
   bool may_be_purged = false;                // a purge has passed that time
+  Instant deadline = {};                     // for the wait of a hint minter
 };
 
 class Replica {

@@ -188,14 +188,22 @@ void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan&
                                bool targets_only, Instant deadline,
                                std::function<void(Result<FindHintsReply>)> done) {
   if (here) {
-    return hints_.find(plan.key, [done, targets_only](Result<std::vector<storage::HintRow>> rows) {
-      if (!rows) return done(rows.error());
-      done(found_hints(*rows, targets_only));
-    });
+    return hints_.find(plan.key, deadline,
+                       [done, targets_only](Result<std::vector<storage::HintRow>> rows) {
+                         if (!rows) return done(rows.error());
+                         done(found_hints(*rows, targets_only));
+                       });
   }
   FindHintsRequest request{{plan.keyspace, plan.key.key, {}}, targets_only};
   call(to.node, to.peer, runtime::Verb::FindHints, encode_find_hints_request(request), plan,
        deadline - world_.loop.now(), decode_find_hints_reply, std::move(done));
+}
+
+void ReplicaClient::compare_clocks(const PlannedOwner& to, const ReplicaPlan& plan,
+                                   Instant deadline, std::function<void(Status)> done) {
+  call<Done>(
+      to.node, to.peer, runtime::Verb::Clock, {}, plan, deadline - world_.loop.now(),
+      [](ByteView) { return Status(Done{}); }, std::move(done));
 }
 
 void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan,

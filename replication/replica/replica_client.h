@@ -86,6 +86,9 @@ class ReplicaClient {
                   Instant deadline, std::function<void(Result<FindHintsReply>)> done);
   void coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan, const WriteRequest& request,
                       Instant deadline, std::function<void(Result<WriteReply>)> done);
+  // One round trip, after which the owner knows of any time that this node's clock has missed.
+  void compare_clocks(const PlannedOwner& to, const ReplicaPlan& plan, Instant deadline,
+                      std::function<void(Status)> done);
   std::size_t open_calls() const { return calls_.size(); }
 
  private:

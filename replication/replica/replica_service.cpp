@@ -198,14 +198,14 @@ struct ReplicaService::HintRead {
   storage::RecordKey key;
   bool targets_only;
   NodeId peer;
-  Instant until;
+  Instant deadline, until;
   runtime::Responder respond;
   std::size_t room = 0;  // that it has waited for
 };
 
 void ReplicaService::find_hints(const runtime::RpcRequest& rpc, FindHintsRequest&& request,
                                 const storage::RecordKey& key, runtime::Responder respond) {
-  load_hints({key, request.targets_only, rpc.from,
+  load_hints({key, request.targets_only, rpc.from, rpc.deadline,
               end_of_window_wait(world_.loop.now(), rpc.deadline), std::move(respond)});
 }
 
@@ -221,7 +221,7 @@ void ReplicaService::load_hints(const HintRead& read) {
       has_room ? load_hints(it) : it.respond(window_is_full());
     });
   };
-  hints_.find(read.key, alive_.guard(std::move(found)));
+  hints_.find(read.key, read.deadline, alive_.guard(std::move(found)));
 }
 
 void ReplicaService::inspect_copy(const runtime::RpcRequest&, InspectCopyRequest&&,

@@ -51,6 +51,11 @@ bool may_have_spared(const Sibling& write, const VersionSet& set, const LeaderTi
   return std::ranges::any_of(set.siblings(), [&](const auto& one) { return one.op != write.op; });
 }
 
+// If the plain attempt of such a write is gone, nothing tells whether it has spared values.
+bool needs_item(const WriteRequest& write, const RoundSettings& settings) {
+  return write.replaces_all && !settings.last_writer_wins;
+}
+
 Error spared_values() {
   return {ErrorCode::Unknown,
           "the write is stored, but may not have replaced all values, since it came late or a "
@@ -229,6 +234,9 @@ Result<Execution::Applied> Execution::absorbed(const SerialRequest& request,
   for (const Sibling& one : request.plain.siblings()) {
     if (one.op == write.op && may_have_spared(one, set_, time_)) return Applied{spared_values()};
   }
+  if (needs_item(write, settings_) &&
+      std::ranges::count(request.plain.siblings(), write.op, &Sibling::op) == 0)
+    return Applied{spared_values()};
   const auto& siblings = settings_.last_writer_wins ? request.plain.siblings() : set_.siblings();
   const auto own = std::ranges::find(siblings, write.op, &Sibling::op);
   if (own == siblings.end()) return Applied{.has_changed = true};
@@ -297,16 +305,14 @@ Result<Execution::Applied> Execution::put(const WriteRequest& write, const Causa
   // An owner that knew of no promise may have minted an attempt.
   const auto earlier = earlier_attempt(set_, mint);
   if (!earlier) return Applied{earlier.error()};
-  // After a longer time, the item has run out for a write that was absorbed in time too.
-  const bool is_prompt_retry = write.retry_age && to_millis(*write.retry_age) < kReplacesAllMs / 2;
-  if (*earlier != nullptr && is_prompt_retry && may_have_spared(**earlier, set_, time_))
-    return spared_values();
+  if (*earlier != nullptr && may_have_spared(**earlier, set_, time_)) return spared_values();
   if (*earlier != nullptr) return Applied{.has_changed = true, .dot = (*earlier)->dot};
   if (write.retry_age) mint.retry.emplace();
   mint.recent = settings_.recent;
   for (const LoggedAttempt& known : known_attempts(set_, mint)) {
-    if (!seen.vector.covers(known.dot) && !is_outstamped(known.dot, set_, log_))
-      return Applied{.has_changed = true, .dot = known.dot};
+    if (seen.vector.covers(known.dot) || is_outstamped(known.dot, set_, log_)) continue;
+    if (known.dot.actor != serial_actor() && needs_item(write, settings_)) return spared_values();
+    return Applied{.has_changed = true, .dot = known.dot};
   }
   if (const Status within = check_limits(set_, mint, settings_.limits); !within)
     return Applied{within.error()};

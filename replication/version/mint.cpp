@@ -109,8 +109,9 @@ Status check_context(const VersionSet& set, const MintRequest& request,
 
 void log_if_retry(VersionSet& set, const MintRequest& request, const Dot& dot, Stamp stamp) {
   if (!request.retry || request.op.is_nil()) return;
-  log_attempt(set, {write_id(request.op, request.value), dot, stamp, request.retry->is_confirmed},
-              request.now);
+  const bool confirms =
+      request.retry->is_confirmed && !is_too_early(stamp, request.retry->earliest);
+  log_attempt(set, {write_id(request.op, request.value), dot, stamp, confirms}, request.now);
 }
 
 MintDecision repeated(VersionSet&& set, const MintRequest& request, const Dot& dot, Stamp stamp) {

@@ -195,7 +195,7 @@ void log_attempt(VersionSet& set, LoggedAttempt attempt, WallTime now) {
   set.merge_retries({{attempt}});
 }
 
-void confirm_attempt(VersionSet& set, const WriteId& id, WallTime now) {
+void confirm_attempt(VersionSet& set, const WriteId& id, WallTime earliest, WallTime now) {
   const RetryLog* log = set.context().retries();
   if (log == nullptr) return;
   const auto logged = log->of(id);
@@ -204,7 +204,7 @@ void confirm_attempt(VersionSet& set, const WriteId& id, WallTime now) {
   for (const Sibling& one : set.siblings()) {
     if (log->of(one).data() == logged.data()) attempt = {id, one.dot, one.stamp};
   }
-  attempt.is_confirmed = true;
+  attempt.is_confirmed = !is_too_early(attempt.stamp, earliest);
   log_attempt(set, attempt, now);
 }
 

@@ -71,8 +71,12 @@ void share_expiry(const RetryLog& log, std::span<Sibling> siblings);
 bool has_retried_sibling(const VersionSet& set);
 // Adds an attempt whose dot the set covers, as the newest one, or confirms it.
 void log_attempt(VersionSet& set, LoggedAttempt attempt, WallTime now);
+// A stamp from before its write was sent is never confirmed, as all attempts would lose with it.
+inline bool is_too_early(Stamp stamp, WallTime earliest) {
+  return stamp != 0 && wall_of(stamp) < earliest;
+}
 // Confirms the attempt of this write that readers may have seen, unless one is confirmed already.
-void confirm_attempt(VersionSet& set, const WriteId& id, WallTime now);
+void confirm_attempt(VersionSet& set, const WriteId& id, WallTime earliest, WallTime now);
 // Forgets what a purge up to `horizon` has brought to all owners.
 void drop_old_attempts(VersionSet& set, WallTime horizon, WallTime now);
 // When the oldest attempt was logged; 0: there is none.

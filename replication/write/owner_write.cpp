@@ -67,7 +67,7 @@ void OwnerWrite::confirm() {
     set.merge((*own)->set);
   if (needs_confirmation(plan_, write_.request)) {
     confirm_attempt(set, write_id(write_.request.op, write_.request.value),
-                    parts_.world.cluster_time().now);
+                    earliest_date(parts_.world, write_), parts_.world.cluster_time().now);
     context_ = context_after_write(write_.seen, minted_->dot, set);
   }
   minted_->set = set.encode();

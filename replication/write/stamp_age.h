@@ -17,6 +17,8 @@ inline std::uint32_t stamp_age_ms(const VersionSet& set, const Dot& dot, Duratio
   if (log == nullptr || set.serial() != nullptr) return 0;
   const auto own = std::ranges::find(log->attempts, dot, &LoggedAttempt::dot);
   if (own == log->attempts.end()) return 0;
+  if (own->stamp != 0 && std::ranges::none_of(log->of(own->id), &LoggedAttempt::is_confirmed))
+    return UINT32_MAX;  // its origin has found the stamp too early
   std::int64_t age = 0;
   for (const LoggedAttempt& one : log->of(own->id)) {
     if (one.is_confirmed && one.stamp != 0)

@@ -40,6 +40,7 @@ void WriteOperation::take_send_time() {
   RetryAge& age = write_.request.retry_age;
   if (write_.request.touch != Touch::No) return age.reset();
   write_.first_sent = sent_ = write_.request.sent;
+  may_be_misdated_ = !age && sent_ && parts_.world.loop.now() - *sent_ > kSendTimeTolerance;
   if (!age) return;
   write_.first_sent = sent_.value_or(parts_.world.loop.now()) - *age;
   if (!logs_retries(*write_.view)) age.reset();
@@ -256,14 +257,33 @@ void WriteOperation::pass_to_next() {
   mark_retry();
   const auto owner = ledger_.next();
   PARLEY_CHECK(owner.has_value());
-  pass_to(*owner);
-  // A touch that comes late changes a later value, so only one owner may have it.
-  if (write_.request.touch != Touch::No) return;
+  const bool stamps = plan_.conflict_rule == membership::ConflictRule::LastWriterWins;
+  stamps&& write_.request.retry_age ? compare_clocks_with(*owner) : pass_to(*owner);
+  if (is_for_one_owner()) return;
   hedge_timer_.after(parts_.world.options.pass_hedge(), [this] {
     if (ledger_.can_hedge()) return pass_to_next();
     // All owners are silent: at `any` the hints begin, and whichever is durable first answers.
     if (plan_.level.kind == Level::Kind::Any) write_hints();
   });
+}
+
+// A touch that comes late changes a later value. A retry that this node made of a misdated attempt
+// would confirm its date, so that is left to the sender.
+bool WriteOperation::is_for_one_owner() const {
+  return write_.request.touch != Touch::No ||
+         (may_be_misdated_ && plan_.conflict_rule == membership::ConflictRule::LastWriterWins);
+}
+
+void WriteOperation::compare_clocks_with(std::size_t owner) {
+  auto then = [this, owner](const Status& heard) {
+    if (finished_) return;
+    if (!heard && heard.error().code != ErrorCode::Unsupported)
+      return on_passed(owner, true, Error{ErrorCode::Unreachable, heard.error().message});
+    mark_retry();
+    pass_to(owner);
+  };
+  parts_.peers.compare_clocks(plan_.owners[owner], plan_, write_.request.deadline,
+                              alive_.guard(then));
 }
 
 void WriteOperation::pass_to(std::size_t owner) {
@@ -299,7 +319,7 @@ void WriteOperation::on_passed(std::size_t owner, bool is_retry, Result<WriteRep
   } else {
     ledger_.failed(answer.error());
   }
-  if (write_.request.touch != Touch::No && ledger_.maybe_sent()) {
+  if (is_for_one_owner() && ledger_.maybe_sent()) {
     return answer ? finish(std::move(*answer)) : refuse(answer.error(), true);
   }
   after_pass();

@@ -49,6 +49,8 @@ class WriteOperation {
   void ask_leader(VersionSet plain = {}, std::optional<WriteReply> stored = {});
   void pass_around();
   void pass_to_next();
+  bool is_for_one_owner() const;
+  void compare_clocks_with(std::size_t owner);
   void pass_to(std::size_t owner);
   void mark_retry();
   void on_passed(std::size_t owner, bool is_retry, Result<WriteReply>&& answer);
@@ -64,6 +66,7 @@ class WriteOperation {
   std::function<void()> ended_;
 
   std::optional<Instant> sent_;  // of the request as it came
+  bool may_be_misdated_ = false;
   ReplicaPlan plan_;
   PassLedger ledger_;
   std::unique_ptr<WriteReply> first_ok_;  // of the unmarked attempt, while it is sent again

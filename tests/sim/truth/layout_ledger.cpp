@@ -19,7 +19,7 @@ bool has_level(const std::vector<NodeId>& group, const std::string& level,
       if (replica.node == id && (replica.state == "durable" || replica.state == "memory")) ++acks;
     }
   }
-  return acks >= std::min(group.size(), replicas_asked(level, group.size()));
+  return acks >= replicas_asked(level, group.size());
 }
 
 }  // namespace

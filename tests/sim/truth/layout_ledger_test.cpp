@@ -66,6 +66,20 @@ TEST_CASE_METHOD(Leave, "layout ledger: a write needs both majorities (hand-over
   CHECK_FALSE(bears_out("BCD", "BCD"));
 }
 
+TEST_CASE_METHOD(Leave, "layout ledger: a level above the size of a group is never met") {
+  WriteRecord write;
+  write.key = "key";
+  write.level = "4";
+  client::WriteResult result;
+  result.required = 4;
+  for (const char name : std::string("BCDA"))
+    result.replicas.push_back({to_text(id_of(name)), "", "durable", ""});
+  result.outcome = client::Outcome::Unknown;
+  CHECK(ledger.bears_out(write, result));
+  result.outcome = client::Outcome::Ok;
+  CHECK_FALSE(ledger.bears_out(write, result));
+}
+
 TEST_CASE_METHOD(Leave, "layout ledger: a change must end only with both majorities") {
   CHECK(ledger.can_go_on_without({id_of('B')}));
   CHECK_FALSE(ledger.can_go_on_without({id_of('C'), id_of('D')}));

@@ -52,7 +52,7 @@ class CountedHints final : public replication::HintLog {
            std::function<void(Status)>) override {
     PARLEY_UNREACHABLE();
   }
-  void find(const storage::RecordKey&,
+  void find(const storage::RecordKey&, Instant,
             std::function<void(Result<std::vector<storage::HintRow>>)>) override {
     PARLEY_UNREACHABLE();
   }

@@ -233,7 +233,7 @@ void MemoryHints::add(const NodeId&, const storage::RecordKey&, Bytes, bool,
   PARLEY_UNREACHABLE();
 }
 
-void MemoryHints::find(const storage::RecordKey&,
+void MemoryHints::find(const storage::RecordKey&, Instant,
                        std::function<void(Result<std::vector<storage::HintRow>>)>) {
   PARLEY_UNREACHABLE();
 }

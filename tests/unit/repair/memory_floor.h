@@ -142,7 +142,7 @@ class MemoryHints final : public replication::HintLog {
 
   void add(const NodeId&, const storage::RecordKey&, Bytes, bool,
            std::function<void(Status)>) override;
-  void find(const storage::RecordKey&,
+  void find(const storage::RecordKey&, Instant,
             std::function<void(Result<std::vector<storage::HintRow>>)>) override;
   void list(const NodeId& target, std::optional<storage::HintKey> after, std::size_t limit,
             std::size_t bytes_limit,

@@ -33,6 +33,18 @@ class UnreadableHints final : public storage::ForwardingStore {
   }
 };
 
+using HeldFinds = std::vector<storage::Completion<std::vector<storage::HintRow>>>;
+HeldFinds held_finds;
+
+class HangingHints final : public storage::ForwardingStore {
+ public:
+  using ForwardingStore::ForwardingStore;
+  ~HangingHints() override { held_finds.clear(); }
+  void find_hints(storage::RecordKey, HeldFinds::value_type done) override {
+    held_finds.push_back(std::move(done));
+  }
+};
+
 struct Fixture {
   Cluster cluster{membership::each_protocol()};
   HintLog& log() { return cluster.nodes[0].replication->hints(); }
@@ -61,7 +73,7 @@ TEST_CASE("hint log: keeps one merged hint for a target and key", "[replication]
   CHECK(f.totals(target_of(1)).hints == 1);
   CHECK(f.totals(target_of(1)).sole_hints == 1);
   std::optional<std::vector<storage::HintRow>> rows;
-  f.log().find(f.cluster.record_key("k"), [&](auto found) { rows = *found; });
+  f.log().find(f.cluster.record_key("k"), Instant::max(), [&](auto found) { rows = *found; });
   REQUIRE(f.cluster.world.run_until([&] { return rows.has_value(); }, 1s));
   REQUIRE(rows->size() == 2);
   rows.reset();
@@ -285,6 +297,27 @@ TEST_CASE("write: at any, a node that cannot read its hints writes nothing and s
   CHECK(reply.outcome == Outcome::NotWritten);
   CHECK(reply.error->code == ErrorCode::NotReady);
   CHECK(cluster.hints_at(at) == 0);
+}
+
+TEST_CASE("hint log: a lookup does not outwait its request (the disk hangs)",
+          "[replication][hint]") {
+  Cluster cluster{membership::each_protocol()};
+  cluster.kill(0);
+  cluster.nodes[0].store->put_behind<HangingHints>();
+  cluster.start(0);
+  cluster.world.run_for(100ms);
+  for (std::size_t i = 1; i < cluster.nodes.size(); ++i) cluster.kill(i);
+  cluster.publish();
+  std::string key = "k";
+  while (std::ranges::count(cluster.owners(key), 0U) > 0) key += "k";
+  const bool writes = GENERATE(false, true);
+  for (int i = 0; i < 20; ++i)
+    CHECK((writes ? cluster.put(0, key, "a", "any").error : cluster.get(0, key, "any").error));
+  cluster.world.run_for(10ms);
+  REQUIRE(held_finds.size() == 8);
+  for (const auto& done : std::exchange(held_finds, {})) done(std::vector<storage::HintRow>{});
+  cluster.world.run_for(1s);
+  CHECK(held_finds.empty());
 }
 
 }  // namespace parley::replication

@@ -213,7 +213,7 @@ TEST_CASE("serial: a write that replaces all is ok only if it did (its minter's 
   set.op.octets[0] = 1;
   const Outcome expected = knows_time ? Outcome::Ok : Outcome::Unknown;
   CHECK(c.write(c.own[2], set).outcome == expected);
-  set.retry_age = 100ms;
+  set.retry_age = GENERATE(RetryAge(), RetryAge(100ms), RetryAge(20s));
   CHECK(c.write(c.own[0], set).outcome == expected);
   CHECK(c.get(c.other, "k", "quorum").values.size() ==
         (is_delete ? 0U : 1U) + (knows_time ? 0U : 1U));
@@ -221,6 +221,25 @@ TEST_CASE("serial: a write that replaces all is ok only if it did (its minter's 
   set.op = {};
   CHECK(c.write(c.own[0], set).outcome == Outcome::Ok);
   CHECK(c.incr(c.other) == (is_delete ? 1 : 101));
+}
+
+TEST_CASE("serial: the retry of a write that spared a value is not ok (it was replaced since)",
+          "[serial]") {
+  Serial c;
+  c.down(c.own[2]);
+  CHECK(c.incr(c.other) == 1);
+  c.up(c.own[2]);
+  c.nodes[c.own[2]].host->loop().set_wall_skew(-1800s);
+  c.nodes[c.own[2]].has_heard_clocks = false;
+  WriteRequest set = c.request("k", "100", "quorum");
+  set.replaces_all = true;
+  set.op.octets[0] = 1;
+  set.retry_age = 10ms;
+  WriteRequest later = c.request("k", "200", "quorum");
+  later.context = c.write(c.own[2], set).context;
+  REQUIRE(c.write(c.own[0], later).outcome == Outcome::Ok);
+  REQUIRE(c.get(c.other, "k", "quorum").values.size() == 2);
+  CHECK(c.write(c.own[0], set).outcome == Outcome::Unknown);
 }
 
 TEST_CASE("serial: costly scripts leave the loop to others in between", "[serial]") {
