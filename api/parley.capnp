@@ -431,6 +431,8 @@ struct Scan {
   before @5 :UInt64;
   # Rows tell their fences, and a key that has a fence but no value counts as a key too.
   withFences @6 :Bool;
+  # Rows tell their terms, and deleted or expired keys that are not purged yet count as keys too.
+  withTerms @7 :Bool;
 
   enum Wants {
     keys @0;
@@ -447,11 +449,15 @@ struct ScanPage {
   next @2 :UInt64;
   level @3 :Level;       # as carried out; `any` is `one` here, since hints are not looked through
   hasFences @4 :Bool;    # Scan.withFences was set, and all members are new enough to tell of fences
+  hasTerms @5 :Bool;     # the same of Scan.withTerms
 
   struct Row {
     key @0 :Data;
     values @1 :List(ReadResult.Value);  # as in ReadResult; of a scan for values
     fence @2 :UInt64;    # the highest fencing token that the key has seen; 0: none, or not asked for
+    # What the record from which this row was made adds to SlotSum.sum, modulo 2^64. 0: unknown, as
+    # when its replicas differed.
+    term @3 :UInt64;
   }
 }
 
@@ -753,6 +759,22 @@ interface Admin {
   # What needs attention in the cluster, as the node asked sees it. A node that is not ready answers
   # too, and has a finding that says why.
   doctor @35 (timeoutMs :UInt32) -> (diagnosis :Diagnosis, failure :Failure) $right(observe);
+
+  # As slotSums, for up to 64 intervals, each within one slot. Here a witness says only whether the
+  # replicas agree. Intervals cost least if they are in order.
+  intervalSums @36 (keyspace :Text, intervals :List(KeyInterval), timeoutMs :UInt32)
+      -> (keyspaceId :Text, sums :List(SlotSum), failure :Failure) $right(read);
+}
+
+# The keys behind `after`, up to and with `last`, in the order of token and key.
+struct KeyInterval {
+  after @0 :Bound;
+  last @1 :Bound;      # with the token 0 and no key: the end of the ring
+
+  struct Bound {
+    token @0 :UInt64;
+    key @1 :Data;      # empty: before all keys of the token
+  }
 }
 
 struct SlotSum {

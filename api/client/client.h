@@ -147,6 +147,9 @@ class Client {
                                  std::optional<Duration> timeout = {});
   // Digests of at most 1024 slots, by which a backup skips what has not changed.
   Result<SlotSums> slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count);
+  // The same of at most 64 intervals, each within one slot.
+  Result<IntervalSums> interval_sums(std::string keyspace, std::vector<KeyInterval> intervals,
+                                     std::optional<Duration> timeout = {});
   Result<KeyspaceInfo> keyspace(std::string name);
   // Empty level: unchanged.
   Result<KeyspaceInfo> set_consistency(std::string name, std::string read_level,

@@ -122,6 +122,16 @@ Result<SlotSums> Client::slot_sums(std::string keyspace, std::uint32_t first, st
   return thread_->admin(admin_ask(&AdminClient::slotSumsRequest, fill, kReadResults));
 }
 
+Result<IntervalSums> Client::interval_sums(std::string keyspace, std::vector<KeyInterval> intervals,
+                                           std::optional<Duration> timeout) {
+  const auto fill = [keyspace = std::move(keyspace), intervals = std::move(intervals)](auto& out) {
+    out.setKeyspace(text_for(keyspace));
+    write_rows(intervals, out.initIntervals(static_cast<unsigned>(intervals.size())));
+  };
+  return thread_->admin(admin_ask(&AdminClient::intervalSumsRequest, fill, kReadResults),
+                        Purpose::Admin, true, timeout);
+}
+
 Result<Gathered<HintRow>> Client::hints() {
   return thread_->admin(admin_ask(&AdminClient::hintsRequest, kNoParams, kReadGathered));
 }

@@ -44,6 +44,9 @@ PARLEY_FIELDS(KeyspaceSettings, replication_factor, conflict_rule, read_level, w
 
 PARLEY_FIELDS(SlotSum, sum, witness);
 PARLEY_FIELDS(SlotSums, keyspace_id, slots);
+PARLEY_FIELDS(KeyBound, token, key);
+PARLEY_FIELDS(KeyInterval, after, last);
+PARLEY_FIELDS(IntervalSums, keyspace_id, sums);
 
 PARLEY_FIELDS(RingOrder, word, nodes, rack, vnodes, ring, racks);
 PARLEY_FIELDS(RingPlanRow, address, node, serves, owns, owns_after, gains_bytes, loses_bytes, rack);

@@ -196,6 +196,22 @@ struct SlotSums {
   std::string keyspace_id;
   std::vector<SlotSum> slots;
 };
+struct KeyBound {
+  std::uint64_t token = 0;
+  Bytes key = {};
+  auto operator<=>(const KeyBound&) const = default;
+};
+struct KeyInterval {
+  KeyBound after, last;
+  bool ends_ring() const { return last == KeyBound{}; }
+  bool contains(const KeyBound& key) const { return key > after && (key <= last || ends_ring()); }
+  std::uint64_t last_token() const { return last.key.empty() ? last.token - 1 : last.token; }
+};
+inline constexpr std::size_t kMaxSummedIntervals = 64;
+struct IntervalSums {
+  std::string keyspace_id;
+  std::vector<SlotSum> sums;
+};
 
 // What an operator wants of the ring, in the words of parley.capnp.
 enum class RingWord : std::uint8_t {

@@ -116,7 +116,7 @@ void write_topology(const Topology& topology, schema::Topology::Builder out);
 #define PARLEY_ADMIN_STRUCTS(X) \
   X(ClusterStatus) X(PurgeStatus) X(RingInfo) X(InspectResult) X(NodeInfo) X(KeyspaceInfo) \
   X(KeyspaceList) X(KeyspaceSettings) X(RingPlan) X(RingChange) X(NodeLatencies) \
-  X(UserChange) X(ReplicaAddress) X(GossipRow) X(HintRow) X(RepairRow) \
+  X(UserChange) X(ReplicaAddress) X(GossipRow) X(HintRow) X(KeyInterval) X(RepairRow) \
   X(ConflictRow) X(RingEvent) X(FaultRow) X(User) X(NodeSecurity) X(Diagnosis)
 // clang-format on
 #define PARLEY_DECLARE_CODEC(Name)                                                              \
@@ -128,6 +128,8 @@ PARLEY_ADMIN_STRUCTS(PARLEY_DECLARE_CODEC)
 
 void write_struct(const SlotSums& in, schema::Admin::SlotSumsResults::Builder out);
 SlotSums read_struct(schema::Admin::SlotSumsResults::Reader in);
+void write_struct(const IntervalSums& in, schema::Admin::IntervalSumsResults::Builder out);
+IntervalSums read_struct(schema::Admin::IntervalSumsResults::Reader in);
 void write_struct(const ConflictPage& in, schema::Admin::ConflictsResults::Builder out);
 ConflictPage read_struct(schema::Admin::ConflictsResults::Reader in);
 

@@ -37,6 +37,14 @@ SlotSums read_struct(schema::Admin::SlotSumsResults::Reader in) {
   return read_fields<SlotSums>(in);
 }
 
+void write_struct(const IntervalSums& in, schema::Admin::IntervalSumsResults::Builder out) {
+  write_fields(in, out);
+}
+
+IntervalSums read_struct(schema::Admin::IntervalSumsResults::Reader in) {
+  return read_fields<IntervalSums>(in);
+}
+
 void write_struct(const ConflictPage& in, schema::Admin::ConflictsResults::Builder out) {
   write_fields(in, out);
 }

@@ -6,6 +6,7 @@ void write_scan(const ScanOptions& options, schema::Scan::Builder out) {
   out.setFrom(options.from);
   out.setBefore(options.before);
   out.setWithFences(options.with_fences);
+  out.setWithTerms(options.with_terms);
   out.setLimit(options.limit);
   switch (options.wants) {
     case ScanWants::Keys: out.setWants(schema::Scan::Wants::KEYS); break;
@@ -32,12 +33,14 @@ ScanPage read_page(schema::ScanPage::Reader in) {
     ScannedKey& key = out.rows.emplace_back();
     key.key = bytes_of(row.getKey());
     key.fence = row.getFence();
+    key.term = row.getTerm();
     for (const auto value : row.getValues()) {
       key.values.push_back(read_value(value));
     }
   }
   out.count = in.getCount();
   out.has_fences = in.getHasFences();
+  out.has_terms = in.getHasTerms();
   out.next = in.getNext();
   out.level = read_level(in.getLevel());
   return out;

@@ -156,11 +156,13 @@ struct ScanOptions {
   std::uint64_t before = 0;  // the page ends before this token, as in parley.capnp
   bool is_background = false;
   bool with_fences = false;  // also lists the keys that have a fence but no value
+  bool with_terms = false;   // as in parley.capnp; also lists deleted keys
 };
 struct ScannedKey {
   Bytes key;
   std::vector<Value> values;  // ScanWants::Values only
   std::uint64_t fence = 0;    // ScanOptions::with_fences only; 0: none
+  std::uint64_t term = 0;     // ScanOptions::with_terms only; 0: unknown
 };
 struct ScanPage {
   std::optional<Error> error;
@@ -170,6 +172,7 @@ struct ScanPage {
   std::uint64_t next = 0;  // where the next page begins; 0: this was the last one
   std::string level;
   bool has_fences = false;  // they were asked for, and no member is too old to tell of them
+  bool has_terms = false;   // the same
 };
 
 struct WatchOptions {

@@ -20,7 +20,7 @@ Error too_many() { return {ErrorCode::Overloaded, "too many scans are under way"
 
 struct CopyLister::Listing {
   PartBuilder part;
-  storage::RecordKey after;
+  storage::KeyInterval rest;
   Instant end;
   std::function<void(Result<CopyPart>)> done;
 };
@@ -94,15 +94,15 @@ void CopyLister::list(const PartQuestion& question, std::uint64_t ring_digest,
     --listings_;
     done(std::move(part));
   };
-  next_slice(std::make_shared<Listing>(Listing{PartBuilder(question),
-                                               {*keyspace, question.first, {}},
-                                               world_.loop.now() + question.time_most,
-                                               std::move(ended)}));
+  next_slice(std::make_shared<Listing>(
+      Listing{PartBuilder(question),
+              storage::KeyInterval::of_tokens(*keyspace, question.first, question.last),
+              world_.loop.now() + question.time_most, std::move(ended)}));
 }
 
 void CopyLister::next_slice(const ListingPtr& listing) {
-  world_.store.scan_records(
-      listing->after, listing->part.records_wanted(), kSliceBytes, listing->part.detail_wanted(),
+  world_.store.scan_interval(
+      listing->rest, listing->part.records_wanted(), kSliceBytes, listing->part.detail_wanted(),
       alive_.guard([this, listing](const Result<std::vector<storage::ListedRecord>>& records) {
         on_slice(listing, records);
       }));
@@ -117,7 +117,7 @@ void CopyLister::on_slice(const ListingPtr& listing,
                     });
   if (!more) return listing->done(listing->part.finish());
   if (world_.loop.now() >= listing->end) listing->part.hurry();
-  listing->after = records->back().key;
+  listing->rest.after = records->back().key;
   next_slice(listing);
 }
 

@@ -94,7 +94,7 @@ std::vector<CopyPart> SpanAnswers::take() {
   return parts;
 }
 
-MergedPart merge_parts(std::vector<CopyPart> parts) {
+MergedPart merge_parts(std::vector<CopyPart> parts, bool with_deleted) {
   struct Told {
     Token token;
     std::size_t part;
@@ -125,9 +125,10 @@ MergedPart merge_parts(std::vector<CopyPart> parts) {
     agree = agree && end - at == parts.size() && first.row->state != RowState::Unsure;
     if (!agree) {
       out.keys.push_back({first.token, first.row->key, {}, true});
-    } else if (first.row->state == RowState::Live || !first.row->set.empty()) {
+    } else if (with_deleted || first.row->state == RowState::Live || !first.row->set.empty()) {
       out.keys.push_back({first.token, first.row->key, std::move(first.row->set), false,
-                          first.row->expires, first.row->state == RowState::Deleted});
+                          first.row->expires, first.row->state == RowState::Deleted,
+                          first.row->digest});
     }
     at = end;
   }

@@ -53,17 +53,18 @@ class SpanAnswers {
 struct MergedKey {
   Token token = 0;
   Bytes key;
-  Bytes set;                // as one owner told it
-  bool unsure = false;      // the owners differ, or one cannot say: the key has to be read
-  WallTime expires = {};    // as in CopyRow
-  bool is_deleted = false;  // it is here only for its fence
+  Bytes set;                 // as one owner told it
+  bool unsure = false;       // the owners differ, or one cannot say: the key has to be read
+  WallTime expires = {};     // as in CopyRow
+  bool is_deleted = false;   // it is here only for its fence or its digest
+  std::uint64_t digest = 0;  // on which the owners agree
   bool operator==(const MergedKey&) const = default;
 };
 struct MergedPart {
-  std::vector<MergedKey> keys;  // by token, then key, without those that are deleted
+  std::vector<MergedKey> keys;  // by token, then key
   Token through = 0;            // none is missing up to this token
 };
-// `parts`: as SpanAnswers gives them.
-MergedPart merge_parts(std::vector<CopyPart> parts);
+// `parts`: as SpanAnswers gives them. Deleted keys without a fence are left out unless wanted.
+MergedPart merge_parts(std::vector<CopyPart> parts, bool with_deleted = false);
 
 }  // namespace parley::replication

@@ -30,12 +30,16 @@ struct ScanRequest {
   bool others_left = false;  // as in WriteRequest
   Token last = ~Token{0};    // the page ends there at the latest; not below `from`
   bool with_fences = false;  // a key that has a fence but no value counts too
+  bool with_terms = false;   // every key that has a record counts
 };
 
 struct ScannedKey {
   Bytes key;
   std::vector<ReadValue> values;  // as in ReadReply; ScanWants::Values only
   std::uint64_t fence = 0;        // ScanRequest::with_fences only
+  // ScanRequest::with_terms only: the slot_term() of the very record that this row was made from.
+  // 0: the key had to be read, so the row may be of another record than was listed.
+  std::uint64_t term = 0;
 };
 
 struct ScanReply {
@@ -47,6 +51,7 @@ struct ScanReply {
   std::optional<Level> level;
   std::size_t required = 0;
   bool has_fences = false;  // they were asked for, and all members tell of them
+  bool has_terms = false;   // the same
 };
 
 }  // namespace parley::replication

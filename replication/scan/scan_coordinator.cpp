@@ -79,9 +79,11 @@ void ScanOperation::next_span() {
   auto span = plan_span(*view, request_.keyspace, slot_of(at_), request_.level);
   if (!span) return stop(span.error());
   span_ = std::move(*span);
-  if (round_ == 0)
-    result_.has_fences =
-        request_.with_fences && view->lacking(membership::Feature::Release4).empty();
+  if (round_ == 0 && (request_.with_fences || request_.with_terms) &&
+      view->lacking(membership::Feature::Release4).empty()) {
+    result_.has_fences = request_.with_fences;
+    result_.has_terms = request_.with_terms;
+  }
   ++round_;
   wrong_ring_ = false;
   failures_.clear();
@@ -114,7 +116,7 @@ PartQuestion ScanOperation::question(bool holds) const {
   out.filter = request_.filter;
   const bool whole = request_.wants == ScanWants::Values;
   if (holds) out.detail = whole ? CopyDetail::Whole : CopyDetail::State;
-  out.lone = span_.plan.required == 1 && !span_.plan.hand_over;
+  out.lone = span_.plan.required == 1 && !span_.plan.hand_over && !result_.has_terms;
   out.rows_most = std::clamp<std::size_t>(request_.rows_most - result_.count, 1, kRowsAtOnce);
   const Instant now = parts_.world.loop.now();
   out.time_most = std::clamp<Duration>(reply_by_ - now, 1ms, kPartTimeMost);
@@ -154,7 +156,7 @@ void ScanOperation::on_part(std::size_t owner, std::uint64_t round, Result<CopyP
 void ScanOperation::merge() {
   hedge_timer_.cancel();
   ++round_;  // who answers now is late
-  MergedPart merged = merge_parts(answers_->take());
+  MergedPart merged = merge_parts(answers_->take(), result_.has_terms);
   through_ = std::min(merged.through, last_token_of(span_.last));
   found_.clear();
   found_.reserve(merged.keys.size());
@@ -229,10 +231,12 @@ void ScanOperation::open(Found& found) const {
 void ScanOperation::take_found() {
   for (Found& found : found_) {
     if (unread_ && found.merged.token >= *unread_) break;
-    if (!found.is_there && found.fence == 0) continue;
+    if (!found.is_there && found.fence == 0 && !result_.has_terms) continue;
     ++result_.count;
     if (request_.wants == ScanWants::Count) continue;
     ScannedKey row{std::move(found.merged.key), {}, found.fence};
+    if (result_.has_terms && !found.merged.unsure)
+      row.term = storage::slot_term(found.merged.token, row.key, found.merged.digest);
     bytes_ += row.key.size();
     if (request_.wants == ScanWants::Values) row.values = std::move(found.values);
     for (const ReadValue& value : row.values) bytes_ += value.value.size();

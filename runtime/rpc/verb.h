@@ -62,6 +62,8 @@ enum class Verb : std::uint16_t {
   PeerPublish = 78,  // messages for the subscribers there
   // api/server/admin/trash_service
   PeerKeyspaceSizes = 79,  // how much it holds of some keyspaces
+  // api/server/admin/slot_sums
+  PeerIntervalSums = 80,  // digests of intervals within its slots
 };
 
 // Whether the request or its answer speaks of a replica's records.

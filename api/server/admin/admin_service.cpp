@@ -149,6 +149,20 @@ kj::Promise<void> AdminService::slotSums(SlotSumsContext context) {
       [](const client::SlotSums& sums, auto out) { write_struct(sums, out); });
 }
 
+kj::Promise<void> AdminService::intervalSums(IntervalSumsContext context) {
+  return answer_later<client::SlotSums>(
+      context,
+      [this](auto in, auto done) {
+        if (in.getIntervals().size() > client::kMaxSummedIntervals) return done(wrong_intervals());
+        admin_.slot_sums().gather(text_of(in.getKeyspace()),
+                                  client::read_rows<client::KeyInterval>(in.getIntervals()),
+                                  timeout(in.getTimeoutMs()), std::move(done));
+      },
+      [](const client::SlotSums& sums, auto out) {
+        write_struct(client::IntervalSums{sums.keyspace_id, sums.slots}, out);
+      });
+}
+
 kj::Promise<void> AdminService::hints(HintsContext context) {
   return answer_later<client::Gathered<client::HintRow>>(
       context,

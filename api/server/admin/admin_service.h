@@ -24,6 +24,7 @@ class AdminService final : public Guarded<schema::Admin> {
   kj::Promise<void> endpoints(EndpointsContext context) override;
   kj::Promise<void> inspect(InspectContext context) override;
   kj::Promise<void> slotSums(SlotSumsContext context) override;
+  kj::Promise<void> intervalSums(IntervalSumsContext context) override;
   kj::Promise<void> hints(HintsContext context) override;
   kj::Promise<void> dropHints(DropHintsContext context) override;
   kj::Promise<void> repair(RepairContext context) override;

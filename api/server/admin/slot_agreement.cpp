@@ -7,12 +7,34 @@
 
 namespace parley::api {
 
+bool can_be_summed(const std::vector<client::KeyInterval>& intervals) {
+  std::size_t key_bytes = 0;
+  for (const client::KeyInterval& one : intervals) {
+    if (one.last <= one.after && !one.ends_ring()) return false;
+    if (slot_of(one.after.token) != slot_of(one.last_token())) return false;
+    key_bytes += one.after.key.size() + one.last.key.size();
+  }
+  return !intervals.empty() && intervals.size() <= client::kMaxSummedIntervals &&
+         key_bytes <= 1_MiB;
+}
+
+Error wrong_intervals() {
+  return invalid("ask for 1 to " + std::to_string(client::kMaxSummedIntervals) +
+                 " intervals, each within one slot, and with at most 1 MiB of keys in all");
+}
+
 Bytes encode_sums_question(const SumsQuestion& question) {
   ByteWriter out;
   out.raw(question.keyspace.view());
   out.number(question.placement);
-  out.number(question.first);
-  out.number(question.count);
+  if (question.intervals.empty()) out.number(question.first);
+  out.number(static_cast<std::uint32_t>(question.size()));
+  for (const client::KeyInterval& one : question.intervals) {
+    for (const client::KeyBound* bound : {&one.after, &one.last}) {
+      out.number(bound->token);
+      out.sized(bound->key);
+    }
+  }
   return out.take();
 }
 
@@ -22,6 +44,19 @@ Result<SumsQuestion> decode_sums_question(ByteView bytes) {
                          in.number<std::uint64_t>(), in.number<std::uint32_t>(),
                          in.number<std::uint32_t>()};
   if (!in.ok() || !out.is_in_range()) return invalid("the request for slot sums is malformed");
+  return out;
+}
+
+Result<SumsQuestion> decode_intervals_question(ByteView bytes) {
+  ByteReader in(bytes);
+  SumsQuestion out{KeyspaceId::from_bytes(in.raw(sizeof(KeyspaceId))).value_or(KeyspaceId{}),
+                   in.number<std::uint64_t>()};
+  const auto count = in.number<std::uint32_t>();
+  if (count > client::kMaxSummedIntervals) return wrong_intervals();
+  out.intervals.resize(count);
+  for (client::KeyInterval& one : out.intervals)
+    one = {{in.number<Token>(), Bytes(in.sized())}, {in.number<Token>(), Bytes(in.sized())}};
+  if (!in.ok() || !can_be_summed(out.intervals)) return wrong_intervals();
   return out;
 }
 

@@ -17,15 +17,24 @@ struct SumsQuestion {
   KeyspaceId keyspace;
   std::uint64_t placement = 0;  // only nodes with the same placement_tag() answer
   std::uint32_t first = 0, count = 0;
+  std::vector<client::KeyInterval> intervals = {};  // of PeerIntervalSums, which has no `count`
 
   bool is_in_range() const { return count <= kMaxSummedSlots && first <= kSlotCount - count; }
+  std::size_t size() const { return intervals.empty() ? count : intervals.size(); }
+  Slot slot(std::size_t index) const {
+    return intervals.empty() ? static_cast<Slot>(first + index)
+                             : slot_of(intervals[index].after.token);
+  }
 };
 
-// What one node holds in those slots.
+bool can_be_summed(const std::vector<client::KeyInterval>& intervals);
+Error wrong_intervals();
+
+// What one node holds in those slots or intervals.
 struct NodeSums {
   struct Entry {
     std::uint64_t sum = 0;
-    std::uint32_t changes = 0;  // in this generation
+    std::uint32_t changes = 0;  // in this generation; not counted for intervals
   };
   Generation generation = 0;
   std::vector<Entry> slots;
@@ -33,6 +42,7 @@ struct NodeSums {
 
 Bytes encode_sums_question(const SumsQuestion& question);
 Result<SumsQuestion> decode_sums_question(ByteView bytes);
+Result<SumsQuestion> decode_intervals_question(ByteView bytes);
 Bytes encode_node_sums(const NodeSums& sums);
 Result<NodeSums> decode_node_sums(ByteView bytes);
 

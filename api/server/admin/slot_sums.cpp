@@ -1,5 +1,6 @@
 #include "api/server/admin/slot_sums.h"
 
+#include <algorithm>
 #include <set>
 
 #include "repair/anti_entropy/slot_index.h"
@@ -9,12 +10,31 @@ namespace {
 
 // A slower owner is left out. At worst its slots are then read again.
 constexpr Duration kMaxSumsWait = 500ms;
+// The sums of intervals come from the disk.
+constexpr Duration kMaxIntervalsWait = 5s;
+constexpr std::size_t kMaxSummings = 8;
+
+// Those from `first` on that the store takes in one call: they are in order, and in one slot.
+std::vector<storage::KeyInterval> next_intervals(const SumsQuestion& question, std::size_t first,
+                                                 storage::KeyspaceNumber keyspace) {
+  std::vector<storage::KeyInterval> out;
+  for (std::size_t i = first; i < question.size() && question.slot(i) == question.slot(first);
+       ++i) {
+    const client::KeyInterval& one = question.intervals[i];
+    storage::KeyInterval next{{keyspace, one.after.token, one.after.key}, std::nullopt};
+    if (!one.ends_ring()) next.last = storage::RecordKey{keyspace, one.last.token, one.last.key};
+    if (!out.empty() && (!out.back().last || next.after < out.back().last)) break;
+    out.push_back(std::move(next));
+  }
+  return out;
+}
 
 struct SumsRound {
   membership::ViewPtr view;
   SumsQuestion question;
   std::vector<membership::Owners> owners = {};  // of each slot
   PeerAnswers<NodeSums> answers = {};
+  int awaited = 2;  // the peers, and this node
 
   // A view with only the members that are to be asked.
   membership::View asked() const {
@@ -28,17 +48,25 @@ struct SumsRound {
     return out;
   }
 
-  client::SlotSums result() const {
+  Result<client::SlotSums> result() const {
     client::SlotSums out{to_text(question.keyspace), std::vector<client::SlotSum>(owners.size())};
     // Without a layout, the owners in a change include nodes that do not count yet.
     if (view->layout == nullptr && view->change != nullptr) return out;
     for (std::size_t i = 0; i < owners.size(); ++i) {
-      const auto slot = static_cast<Slot>(question.first + i);
+      const Slot slot = question.slot(i);
       membership::OwnerMask lacking = 0;
       for (std::size_t place = 0; place < owners[i].nodes.size(); ++place) {
         if (membership::lacks_slot(*view, owners[i].nodes[place], slot)) lacking |= 1U << place;
       }
       out.slots[i] = agree_on_sum(owners[i], lacking, answers, i, question.placement);
+    }
+    if (question.intervals.empty() || std::ranges::any_of(out.slots, &client::SlotSum::is_agreed))
+      return out;
+    // The caller is to know when asking for smaller intervals would not help.
+    for (const auto& [node, answer] : answers) {
+      if (answer) continue;
+      if (answer.error().code == ErrorCode::Overloaded) return answer.error();
+      return Error{ErrorCode::Unavailable, "too few owners have sums: " + answer.error().message};
     }
     return out;
   }
@@ -46,62 +74,117 @@ struct SumsRound {
 
 }  // namespace
 
+struct SlotSumService::Summing {
+  SumsQuestion question;
+  Instant deadline;
+  Answered done;
+  NodeSums sums = {};
+};
+
 SlotSumService::SlotSumService(World world)
     : world_(std::move(world)), rounds_(world_.loop, world_.rpc) {
-  world_.rpc.serve(
-      runtime::Verb::PeerSlotSums, runtime::Admission::Members,
-      lifetime_.guard([this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-        const auto question = decode_sums_question(in.body);
-        if (!question) return respond(question.error());
-        answer(*question, [respond](const Result<NodeSums>& sums) {
-          respond(sums ? Result<Bytes>(encode_node_sums(*sums)) : sums.error());
-        });
-      }));
+  serve(runtime::Verb::PeerSlotSums, decode_sums_question);
+  serve(runtime::Verb::PeerIntervalSums, decode_intervals_question);
 }
 
 SlotSumService::~SlotSumService() {
-  world_.rpc.serve(runtime::Verb::PeerSlotSums, runtime::Admission::Members, nullptr);
+  for (const auto verb : {runtime::Verb::PeerSlotSums, runtime::Verb::PeerIntervalSums})
+    world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
+}
+
+void SlotSumService::serve(runtime::Verb verb, Result<SumsQuestion> (*decode)(ByteView)) {
+  auto handle = [this, decode](const runtime::RpcRequest& in, const runtime::Responder& respond) {
+    const auto question = decode(in.body);
+    if (!question) return respond(question.error());
+    answer(*question, [respond](const Result<NodeSums>& sums) {
+      respond(sums ? Result<Bytes>(encode_node_sums(*sums)) : sums.error());
+    });
+  };
+  world_.rpc.serve(verb, runtime::Admission::Members, lifetime_.guard(handle));
 }
 
 void SlotSumService::gather(const std::string& keyspace, std::uint32_t first, std::uint32_t count,
-                            Duration timeout, std::function<void(Result<client::SlotSums>)> done) {
+                            Duration timeout, Gathered done) {
+  const SumsQuestion question{{}, 0, first, count};
+  if (!question.is_in_range()) {
+    return done(invalid("ask for at most " + std::to_string(kMaxSummedSlots) + " slots below " +
+                        std::to_string(kSlotCount)));
+  }
+  ask_owners(keyspace, runtime::Verb::PeerSlotSums, question,
+             std::min<Duration>(kMaxSumsWait, timeout / 2), std::move(done));
+}
+
+void SlotSumService::gather(const std::string& keyspace, std::vector<client::KeyInterval> intervals,
+                            Duration timeout, Gathered done) {
+  if (!can_be_summed(intervals)) return done(wrong_intervals());
+  ask_owners(keyspace, runtime::Verb::PeerIntervalSums, {{}, 0, 0, 0, std::move(intervals)},
+             std::min<Duration>(kMaxIntervalsWait, timeout / 2), std::move(done));
+}
+
+void SlotSumService::ask_owners(const std::string& keyspace, runtime::Verb verb,
+                                SumsQuestion question, Duration wait, Gathered done) {
   const auto view = world_.serving_view();
   if (view == nullptr || view->ring == nullptr)
     return done(Error{ErrorCode::NotReady, "this node does not serve now", 500});
   const auto* record = view->keyspace(keyspace.empty() ? "default" : keyspace);
   if (record == nullptr) return done(Error{ErrorCode::NotFound, "there is no such keyspace"});
-  const SumsQuestion question{record->id, membership::placement_tag(*view), first, count};
-  if (!question.is_in_range()) {
-    return done(invalid("ask for at most " + std::to_string(kMaxSummedSlots) + " slots below " +
-                        std::to_string(kSlotCount)));
-  }
+  question.keyspace = record->id;
+  question.placement = membership::placement_tag(*view);
   const auto round = std::make_shared<SumsRound>(SumsRound{view, question});
-  round->owners.reserve(count);
-  for (std::uint32_t i = 0; i < count; ++i)
-    round->owners.push_back(membership::owners_of(*view, *record, static_cast<Slot>(first + i)));
-  rounds_.ask<NodeSums>(round->asked(), runtime::Verb::PeerSlotSums, encode_sums_question(question),
-                        std::min<Duration>(kMaxSumsWait, timeout / 2), decode_node_sums,
-                        [this, round, done = std::move(done)](PeerAnswers<NodeSums> answers) {
-                          round->answers = std::move(answers);
-                          answer(round->question, [round, done](Result<NodeSums> own) {
-                            round->answers.emplace(round->view->self, std::move(own));
-                            done(round->result());
-                          });
-                        });
+  round->owners.reserve(question.size());
+  for (std::size_t i = 0; i < question.size(); ++i)
+    round->owners.push_back(membership::owners_of(*view, *record, question.slot(i)));
+  const auto take = [round, done = std::move(done)](PeerAnswers<NodeSums> answers) {
+    round->answers.merge(answers);
+    if (--round->awaited == 0) done(round->result());
+  };
+  rounds_.ask<NodeSums>(round->asked(), verb, encode_sums_question(question), wait,
+                        decode_node_sums, take);
+  answer(question, [take, self = view->self](Result<NodeSums> own) {
+    take({{self, std::move(own)}});
+  });
 }
 
 // A write that was acknowledged from memory is in the sums only after its commit.
-void SlotSumService::answer(const SumsQuestion& question,
-                            std::function<void(Result<NodeSums>)> done) {
-  world_.store.after_commits(
-      lifetime_.guard([this, question, done = std::move(done)] { done(own_sums(question)); }));
+void SlotSumService::answer(const SumsQuestion& question, Answered done) {
+  if (question.intervals.empty()) {
+    return world_.store.after_commits(
+        lifetime_.guard([this, question, done = std::move(done)] { done(own_sums(question)); }));
+  }
+  if (summings_ >= kMaxSummings)
+    return done(Error{ErrorCode::Overloaded, "too many backups are under way", 100});
+  ++summings_;
+  auto ended = [this, done = std::move(done)](Result<NodeSums> sums) {
+    --summings_;
+    done(std::move(sums));
+  };
+  const auto summing = std::make_shared<Summing>(
+      Summing{question, world_.loop.now() + kMaxIntervalsWait, std::move(ended)});
+  world_.store.after_commits(lifetime_.guard([this, summing] { sum_next_slot(summing); }));
 }
 
-Result<NodeSums> SlotSumService::own_sums(const SumsQuestion& question) const {
-  const auto view = world_.serving_view();
+// The view is checked after the last slot too, since reading takes time and may meet damage.
+void SlotSumService::sum_next_slot(const std::shared_ptr<Summing>& summing) {
+  const SumsQuestion& question = summing->question;
+  const auto view = view_for(question);
+  if (!view) return summing->done(view.error());
+  const std::size_t next = summing->sums.slots.size();
+  if (next == question.size()) return summing->done(std::move(summing->sums));
+  if (world_.loop.now() >= summing->deadline)
+    return summing->done(Error{ErrorCode::Expired, "the disk is too slow"});
+  world_.store.sum_intervals(
+      next_intervals(question, next, (*view)->keyspace(question.keyspace)->number),
+      lifetime_.guard([this, summing](const Result<std::vector<storage::IntervalSum>>& sums) {
+        if (!sums) return summing->done(sums.error());
+        for (const storage::IntervalSum& one : *sums) summing->sums.slots.push_back({one.sum, 0});
+        sum_next_slot(summing);
+      }));
+}
+
+Result<membership::ViewPtr> SlotSumService::view_for(const SumsQuestion& question) const {
+  auto view = world_.serving_view();
   const auto* self = view == nullptr ? nullptr : view->find(view->self);
-  const repair::SlotIndex* index = world_.repair.slot_index();
-  if (self == nullptr || view->ring == nullptr || index == nullptr)
+  if (self == nullptr || view->ring == nullptr || world_.repair.slot_index() == nullptr)
     return Error{ErrorCode::NotReady, "this node has no slot sums yet"};
   // A damaged record counts in no sum, as if its write had never come.
   if (world_.repair.has_damage()) return Error{ErrorCode::Damaged, "this node has damaged records"};
@@ -109,11 +192,20 @@ Result<NodeSums> SlotSumService::own_sums(const SumsQuestion& question) const {
   if (keyspace == nullptr || keyspace->is_dropped() ||
       membership::placement_tag(*view) != question.placement)
     return Error{ErrorCode::WrongRing, "the keyspace or its owners differ here"};
-  NodeSums out{self->record.generation, std::vector<NodeSums::Entry>(question.count)};
+  return view;
+}
+
+Result<NodeSums> SlotSumService::own_sums(const SumsQuestion& question) const {
+  const auto checked = view_for(question);
+  if (!checked) return checked.error();
+  const membership::View& view = **checked;
+  const repair::SlotIndex& index = *world_.repair.slot_index();
+  const storage::KeyspaceNumber keyspace = view.keyspace(question.keyspace)->number;
+  NodeSums out{view.find(view.self)->record.generation,
+               std::vector<NodeSums::Entry>(question.count)};
   for (std::uint32_t i = 0; i < question.count; ++i) {
-    const auto slot = static_cast<Slot>(question.first + i);
-    out.slots[i] = {index->sum(keyspace->number, slot),
-                    index->slot_changes(keyspace->number, slot)};
+    const Slot slot = question.slot(i);
+    out.slots[i] = {index.sum(keyspace, slot), index.slot_changes(keyspace, slot)};
   }
   return out;
 }

@@ -1,5 +1,6 @@
-// SlotSumService: asks the owners of slots for their sums, so that a backup can skip what has not
-// changed, and answers such requests of peers. Driver of slot_agreement.h; loop thread only.
+// SlotSumService: asks the owners of slots, or of intervals within slots, for their sums, so that a
+// backup can skip what has not changed, and answers such requests of peers. Driver of
+// slot_agreement.h; loop thread only.
 #pragma once
 
 #include <functional>
@@ -24,16 +25,29 @@ class SlotSumService {
   explicit SlotSumService(World world);
   ~SlotSumService();
 
+  using Gathered = std::function<void(Result<client::SlotSums>)>;
   // `done` may come inside the call.
   void gather(const std::string& keyspace, std::uint32_t first, std::uint32_t count,
-              Duration timeout, std::function<void(Result<client::SlotSums>)> done);
+              Duration timeout, Gathered done);
+  void gather(const std::string& keyspace, std::vector<client::KeyInterval> intervals,
+              Duration timeout, Gathered done);
 
  private:
-  void answer(const SumsQuestion& question, std::function<void(Result<NodeSums>)> done);
+  using Answered = std::function<void(Result<NodeSums>)>;
+  struct Summing;
+
+  void serve(runtime::Verb verb, Result<SumsQuestion> (*decode)(ByteView));
+  void ask_owners(const std::string& keyspace, runtime::Verb verb, SumsQuestion question,
+                  Duration wait, Gathered done);
+  void answer(const SumsQuestion& question, Answered done);
+  // An error says why this node's sums must not count now.
+  Result<membership::ViewPtr> view_for(const SumsQuestion& question) const;
   Result<NodeSums> own_sums(const SumsQuestion& question) const;
+  void sum_next_slot(const std::shared_ptr<Summing>& summing);
 
   const World world_;
   PeerRounds rounds_;
+  std::size_t summings_ = 0;  // under way here
   Lifetime lifetime_;
 };
 

@@ -247,6 +247,7 @@ Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
   replication::ScanRequest out;
   out.from = in.getFrom();
   out.with_fences = in.getWithFences();
+  out.with_terms = in.getWithTerms();
   if (in.getBefore() > out.from) out.last = in.getBefore() - 1;
   out.filter = {client::bytes_of(in.getPrefix()), client::bytes_of(in.getPattern())};
   switch (in.getWants()) {

@@ -17,11 +17,13 @@ void write_page(const ScanReply& reply, schema::ScanPage::Builder out) {
     const replication::ScannedKey& row = reply.rows[i];
     rows[i].setKey(client::data_of(row.key));
     rows[i].setFence(row.fence);
+    rows[i].setTerm(row.term);
     if (row.values.empty()) continue;
     write_values(row.values, rows[i].initValues(static_cast<unsigned>(row.values.size())));
   }
   out.setCount(reply.count);
   out.setHasFences(reply.has_fences);
+  out.setHasTerms(reply.has_terms);
   out.setNext(reply.next);
   if (reply.level) write_level(*reply.level, out.initLevel());
 }

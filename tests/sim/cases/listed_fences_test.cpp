@@ -47,10 +47,11 @@ TEST_CASE("listed fences: a scan says that it may lack some (a member runs 0.3.0
     if (node.address() == DirectedCluster::address('B')) node.config().features = 0b111;
   });
   client::ScanOptions options;
-  options.with_fences = true;
+  options.with_fences = options.with_terms = true;
   const client::ScanPage page = cluster.door('A').list(options);
   REQUIRE_FALSE(page.error);
   CHECK_FALSE(page.has_fences);
+  CHECK_FALSE(page.has_terms);
 }
 
 }  // namespace

@@ -24,6 +24,8 @@ class CountedRepair final : public repair::Repair {
   }
   repair::Comparisons comparisons() const override { return {}; }
   bool has_all() const override { return false; }
+  bool has_damage() const override { return is_damaged; }
+  const repair::SlotIndex* slot_index() const override { return index; }
   repair::Copied copied() const override { return {}; }
   void when_compared(std::function<void()>) override {}
   void when_compared_anew(std::function<void()>) override {}
@@ -46,7 +48,8 @@ class CountedRepair final : public repair::Repair {
 
   std::size_t rounds = 0;
   std::uint64_t keys = 0;
-  bool fails = false, hangs = false;
+  bool fails = false, hangs = false, is_damaged = false;
+  const repair::SlotIndex* index = nullptr;
   NodeId peer;
 };
 

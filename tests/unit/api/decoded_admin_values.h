@@ -133,6 +133,10 @@ inline Values gossip_row(const GossipRow& in) {
           {"viewDigest", in.view_digest},
           {"ringDigest", in.ring_digest}};
 }
+inline Values key_interval(const KeyInterval& in) {
+  return {{"after", {{"token", in.after.token}, {"key", in.after.key}}},
+          {"last", {{"token", in.last.token}, {"key", in.last.key}}}};
+}
 inline Values hint_row(const HintRow& in) {
   return {{"holder", in.holder},     {"target", in.target},        {"targetNode", in.target_node},
           {"hints", in.hints},       {"soleHints", in.sole_hints}, {"bytes", in.bytes},

@@ -99,7 +99,8 @@ inline Values scan_request(schema::Scan::Reader in) {
       {"prefix", out.filter.prefix},
       {"pattern", out.filter.pattern},
       {"before", out.last + 1},
-      {"withFences", out.with_fences}};
+      {"withFences", out.with_fences},
+      {"withTerms", out.with_terms}};
 }
 inline Values apply_request(schema::Apply::Reader in) {
   api::kv::Apply out;
@@ -202,14 +203,16 @@ inline Values batch_answer(const BatchResult& in) {
           {"nowMs", in.now.millis}};
 }
 inline Values scanned_key(const ScannedKey& in) {
-  return {{"key", in.key}, {"values", each(in.values, value)}, {"fence", in.fence}};
+  return {
+      {"key", in.key}, {"values", each(in.values, value)}, {"fence", in.fence}, {"term", in.term}};
 }
 inline Values scan_page(const ScanPage& in) {
   return {{"rows", each(in.rows, scanned_key)},
           {"count", in.count},
           {"next", in.next},
           {"level", level(in.level)},
-          {"hasFences", in.has_fences}};
+          {"hasFences", in.has_fences},
+          {"hasTerms", in.has_terms}};
 }
 inline Values feed_event(const FeedEvent& in) {
   using Kind = FeedEvent::Kind;

@@ -99,6 +99,7 @@ CodecChecks admin_codecs() {
           admin_codec<schema::RingEvent>(ring_event),
           admin_codec<schema::Fault>(fault),
           admin_codec<schema::FaultRow>(fault_row),
+          admin_codec<schema::KeyInterval>(key_interval),
           decoder<schema::SlotSum>([](auto in) {
             return Values{{"sum", in.getSum()}, {"witness", in.getWitness()}};
           })};

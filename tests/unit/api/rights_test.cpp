@@ -94,7 +94,7 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
           {keyspace == "other" ? kNeighbours : kWriters, {"publish"}, false},
           {keyspace == "other" ? kNeighbours : kReaders, {"watch", "subscribe"}, false},
           {keyspace == "other" ? kNeighbours : kReaders,
-           split_list("get getMany apply scan endpoints inspect conflicts slotSums")},
+           split_list("get getMany apply scan endpoints inspect conflicts slotSums intervalSums")},
           {kUsers, {"topology", "keyspace"}, false},
           {kObservers, split_list("status ring info gossip hints repairStatus faults latencies "
                                   "ringChange ringHistory security keyspaces doctor")},
