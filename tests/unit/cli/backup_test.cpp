@@ -3,6 +3,7 @@
 #include "tests/unit/base/mutated.h"
 #include "tools/cli/backup/restore_plan.h"
 #include "tools/cli/backup/reuse.h"
+#include "tools/cli/backup/sum_files.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -12,8 +13,11 @@ Manifest sample_manifest() {
   Part& part = carts.parts[7];
   part.slots.front() = {~std::uint64_t{0}, 2};
   part.slots.back() = {0, 0, false};
-  part.bytes = 50;
-  part.checksum = 0xf123456789abcdef;
+  part.slots[5].fences = 3;
+  part.rows = {{FileKind::Rows, 2, 50, 0xf123456789abcdef}, {FileKind::Patch, 1, 2, 3, 4, 5}};
+  part.fences = {{FileKind::Fences, 3, 60, 7, 8}};
+  part.sums = {{FileKind::Sums, 1, 70, 9}};
+  part.divided[0] = {0, 10, 60, 11};
   return {"cluster",         "shop",        "", "2030-01-31T12:00:00.000Z", true, {carts}, 7,
           {{"carts", 3, 9}}, {{"logs", ""}}};
 }
@@ -38,7 +42,8 @@ TEST_CASE("manifest: foreign, later and impossible ones are refused", "[backup]"
   SECTION("a path") { manifest.keyspaces[0].name = "../carts"; }
   SECTION("a part too few") { manifest.keyspaces[0].parts.pop_back(); }
   SECTION("a slot too many") { manifest.keyspaces[0].parts[7].slots.push_back({1, 1}); }
-  SECTION("keys without a file") { manifest.keyspaces[0].parts[7].bytes = 0; }
+  SECTION("keys without a file") { manifest.keyspaces[0].parts[7].rows.clear(); }
+  SECTION("sums without a file") { manifest.keyspaces[0].parts[7].sums.clear(); }
   SECTION("a name twice") { manifest.keyspaces.push_back(manifest.keyspaces[0]); }
   CHECK_FALSE(decode_manifest(encode_manifest(manifest)).ok());
 }
@@ -47,19 +52,19 @@ TEST_CASE("manifest: a note counts only for its keyspace, and parts have own nam
   const Part part = sample_manifest().keyspaces[0].parts[7];
   CHECK(*decode_note(encode_note(part, "id"), "id") == part);
   CHECK_FALSE(decode_note(encode_note(part, "id"), "truncated").ok());
-  CHECK(part_name("carts", 7, part) == "carts.07.f123456789abcdef.jsonl");
-  CHECK(is_part_name(part_name("carts", 7, part)));
+  CHECK(part_name("carts", 7, part.rows[0]) == "carts.07.f123456789abcdef.jsonl");
+  for (const SavedFile& file : part.files()) CHECK(is_part_name(part_name("carts", 7, file)));
   CHECK_FALSE(is_part_name("carts.07.mine.jsonl"));
 }
 
 TEST_CASE("reuse: a slot is kept only if it rested during its scan, and has that sum", "[backup]") {
-  const SavedSlot rested = saved_slot(1, {7, 1}, {7, 1});
+  const SavedSlot rested = saved_slot({}, {7, 1}, {7, 1});
   CHECK(is_current(rested, {7, 2}));  // other owners may agree now
   CHECK_FALSE(is_current(rested, {8, 1}));
   CHECK(is_current({}, {0, 1}));
   CHECK_FALSE(is_current({}, {}));
-  for (const SavedSlot& slot : {saved_slot(1, {7, 1}, {8, 2}), saved_slot(1, {7, 1}, {7, 2}),
-                                saved_slot(1, {7, 1}, {}), saved_slot(1, {}, {})}) {
+  for (const SavedSlot& slot : {saved_slot({}, {7, 1}, {8, 2}), saved_slot({}, {7, 1}, {7, 2}),
+                                saved_slot({}, {7, 1}, {}), saved_slot({}, {}, {})}) {
     for (const unsigned sum : {0U, 7U, 8U}) CHECK_FALSE(is_current(slot, {sum, 1}));
   }
 }
@@ -67,12 +72,18 @@ TEST_CASE("reuse: a slot is kept only if it rested during its scan, and has that
 TEST_CASE("reuse: runs cover the changed slots, and only cheap gaps", "[backup]") {
   Part part{std::vector<SavedSlot>(kPartSlots, {7, 10})};
   std::vector<client::SlotSum> now(kPartSlots, {7, 1});
-  CHECK(runs_to_read(part, now).empty());
+  using Runs = std::vector<std::array<std::size_t, 3>>;
+  const auto runs = [&](std::uint64_t row_bytes) {
+    Runs out;
+    for (const ScanRun& run : runs_to_read(load_intervals({}, part, now), row_bytes))
+      out.push_back({run.first, run.end, run.earlier.keys});
+    return out;
+  };
+  CHECK(runs(0).empty());
   now[0].sum = now[3].sum = now[8].sum = 8;
   now[1023] = {};
-  CHECK(runs_to_read(part, now) == std::vector<SlotRun>{{0, 4, 40}, {8, 9, 10}, {1023, 1024, 10}});
-  part.bytes = part.keys() * 1_MiB;
-  CHECK(runs_to_read(part, now).size() == 4);
+  CHECK(runs(0) == Runs{{0, 4, 40}, {8, 9, 10}, {1023, 1024, 10}});
+  CHECK(runs(1_MiB).size() == 4);
 }
 
 TEST_CASE("restore plan: a keyspace with keys or another conflict rule is refused", "[backup]") {

@@ -11,7 +11,6 @@
 #include <cstring>
 #include <set>
 
-#include "tools/cli/backup/part_file.h"
 #include "tools/cli/transfer/whole_file.h"
 
 namespace parley::cli::backup {
@@ -164,17 +163,14 @@ bool Directory::has_unfinished() const {
   return fs::is_directory(path_ / kUnfinishedName, error);
 }
 
-fs::path Directory::file_of(const std::string& keyspace, std::size_t number,
-                            const Part& part) const {
-  return path_ / part_name(keyspace, number, part);
+PartPaths Directory::paths(const std::string& keyspace, std::size_t number) const {
+  return {path_, path_ / kUnfinishedName, keyspace, number};
 }
 
 Status Directory::begin() const {
   if (make_private_directory(path_ / kUnfinishedName)) return Done{};
   return system_failure(ErrorCode::Internal, "write to", path_);
 }
-
-fs::path Directory::draft() const { return path_ / kUnfinishedName / "part"; }
 
 fs::path Directory::note_of(const SavedKeyspace& keyspace, std::size_t number) const {
   return path_ / kUnfinishedName / (keyspace.name + "." + std::to_string(number) + ".json");
@@ -195,12 +191,18 @@ Status Directory::note(const SavedKeyspace& keyspace, std::size_t number, const 
   const OpenFile file(std::fopen(path.c_str(), "wbe"));
   if (!file || std::fputs(text.c_str(), file.get()) < 0 || std::fflush(file.get()) != 0)
     return system_failure(ErrorCode::Internal, "write", path);
-  if (!before || before->checksum == part.checksum || !unreadable_.empty()) return Done{};
+  if (!before || !unreadable_.empty()) return Done{};
+  SavedFiles unused = before->files();
+  const auto spare = [&unused](const Part& needed) {
+    for (const SavedFile& kept : needed.files())
+      std::erase_if(unused, [&](const SavedFile& one) { return one.checksum == kept.checksum; });
+  };
+  spare(part);
+  if (const SavedKeyspace* kept = finished_.find(keyspace.name)) spare(kept->parts[number]);
   for (const auto& [generation, manifest] : generations_) {
-    const SavedKeyspace* kept = manifest.find(keyspace.name);
-    if (kept != nullptr && kept->parts[number].checksum == before->checksum) return Done{};
+    if (const SavedKeyspace* kept = manifest.find(keyspace.name)) spare(kept->parts[number]);
   }
-  unlink(file_of(keyspace.name, number, *before).c_str());
+  for (const SavedFile& one : unused) unlink(paths(keyspace.name, number).of(one).c_str());
   return Done{};
 }
 
@@ -252,6 +254,7 @@ Status Directory::remove(const GenerationNumbers& numbers) {
   for (const auto& [number, manifest] : generations_) {
     for (const auto& [name, size] : manifest.files()) unused->erase(name);
   }
+  for (const auto& [name, size] : finished_.files()) unused->erase(name);
   for (const std::string& name : *unused) {
     if (!is_part_name(name)) continue;
     if (Status removed = remove_file(name); !removed) return removed;

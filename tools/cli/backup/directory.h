@@ -11,6 +11,7 @@
 #include <string>
 
 #include "tools/cli/backup/generations.h"
+#include "tools/cli/backup/part_file.h"
 
 namespace parley::cli::backup {
 
@@ -40,13 +41,11 @@ class Directory {
   const GenerationNumbers& unreadable() const { return unreadable_; }
   std::uint64_t next_generation() const;
   bool has_unfinished() const;
-  std::filesystem::path file_of(const std::string& keyspace, std::size_t number,
-                                const Part& part) const;
+  PartPaths paths(const std::string& keyspace, std::size_t number) const;
 
   Status begin() const;
-  std::filesystem::path draft() const;
   std::optional<Part> noted(const SavedKeyspace& keyspace, std::size_t number) const;
-  // Removes the file of the part that was noted before, unless a generation needs it.
+  // Removes the files of the part that was noted before, unless they are still needed.
   Status note(const SavedKeyspace& keyspace, std::size_t number, const Part& part) const;
   Status finish(const Manifest& manifest);
   // Gives the newest generation its own file, if that is missing.

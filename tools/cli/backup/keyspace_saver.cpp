@@ -6,29 +6,47 @@
 
 #include "api/rows/row_writer.h"
 #include "ring/ring.h"
+#include "tools/cli/backup/patches.h"
+#include "tools/cli/backup/sum_files.h"
 
 namespace parley::cli::backup {
 namespace {
 
 constexpr std::uint32_t kMaxPageKeys = 1000;
 
-// 0 behind the last slot.
-Token first_token_of(std::uint32_t slot) { return Token{slot} << 48U; }
+client::ScannedKey fence_row(const client::ScannedKey& row) {
+  client::ScannedKey out{row.key, std::vector<client::Value>(1)};
+  out.values.front().value = std::to_string(row.fence);
+  return out;
+}
 
-Status copy_slots(const Part& earlier, std::uint32_t first, std::uint32_t end, PartReader& in,
-                  PartWriter& out) {
-  for (std::uint32_t slot = first; slot < end; ++slot) {
-    for (std::uint32_t i = 0; i < earlier.slots[slot].keys; ++i) {
-      const ByteView line = in.next_line();
-      if (line.empty()) return in.finish();
-      if (Status added = out.add(slot, line); !added) return added;
-    }
-    out.part().slots[slot] = earlier.slots[slot];
-  }
-  return Done{};
+void forget_fences(Part& part) {
+  part.has_fences = false;
+  part.fences.clear();
+  for (SavedSlot& slot : part.slots) slot.fences = 0;
+  part.forget_intervals();  // they count fences too
+}
+
+// About as many rows are expected to come as are dropped.
+PatchWriter patch_writer(const PartPaths& paths, FileKind kind, const SavedFiles& files,
+                         std::uint64_t rows, std::uint64_t dropped) {
+  return {paths, kind, files, files_to_keep(files, rows - dropped, dropped * line_bytes(files))};
 }
 
 }  // namespace
+
+// The next state of a part.
+struct KeyspaceSaver::Draft {
+  PatchWriter rows, fences;
+  Intervals intervals = {};
+
+  Status keep(IntervalSpan current) {
+    intervals.insert(intervals.end(), current.begin(), current.end());
+    const SavedSlot total = total_of(current);
+    if (Status kept = rows.keep(total.keys); !kept) return kept;
+    return fences.keep(total.fences);
+  }
+};
 
 KeyspaceSaver::KeyspaceSaver(World world, const client::KeyspaceInfo& keyspace)
     : world_(std::move(world)), saved_{keyspace.name, keyspace.id, settings_of(keyspace)} {}
@@ -37,26 +55,18 @@ std::uint32_t KeyspaceSaver::first_slot() const {
   return static_cast<std::uint32_t>(saved_.parts.size()) * kPartSlots;
 }
 
-std::filesystem::path KeyspaceSaver::file_of(const Part& part) const {
-  return world_.directory.file_of(saved_.name, saved_.parts.size(), part);
-}
-
-std::filesystem::path KeyspaceSaver::fence_file_of(const Part& part) const {
-  return world_.directory.path() / fences_name(saved_.name, saved_.parts.size(), part);
-}
-
 Result<SavedKeyspace> KeyspaceSaver::save(Waits waits) {
   waits_ = waits;
   has_scan_failed_ = false;
   while (saved_.parts.size() < kParts) {
     if (world_.patience.is_over()) return out_of_time();
-    const std::uint64_t read_before = keys_read_;
-    auto part = save_part();
-    if (!part) {
-      keys_read_ = read_before;
-      return part.error();
-    }
+    auto part = save_part(Checks::ByStamp);
+    // A merge has met rot, which no stamp shows.
+    if (!part && !has_scan_failed_ && part.error().code == ErrorCode::InvalidArgument)
+      part = save_part(Checks::All);
+    if (!part) return part.error();
     keys_ += part->keys();
+    keys_read_ += part_keys_read_;
     saved_.parts.push_back(std::move(*part));
     world_.patience.moved();
     world_.show(keys_, static_cast<double>(saved_.parts.size()) / kParts);
@@ -64,16 +74,17 @@ Result<SavedKeyspace> KeyspaceSaver::save(Waits waits) {
   return std::move(saved_);
 }
 
-Part KeyspaceSaver::earlier_part() const {
+Part KeyspaceSaver::earlier_part(Checks checks) const {
   if (world_.reads_all) return {std::vector<SavedSlot>(kPartSlots, {.has_sum = false})};
   const std::size_t number = saved_.parts.size();
   std::optional<Part> noted = world_.directory.noted(saved_, number);
-  if (noted && PartReader(file_of(*noted), *noted).finish()) return std::move(*noted);
+  if (noted && check_shared(paths(), noted->rows, checks)) return std::move(*noted);
   const SavedKeyspace* finished = world_.directory.finished().find(saved_.name);
   if (finished == nullptr || finished->id != saved_.id) return {};
-  const Part& part = finished->parts[number];
+  Part part = finished->parts[number];
   if (!part.has_sums()) return {};
-  const Status sound = PartReader(file_of(part), part).finish();
+  part.dropped_since = world_.directory.finished().generation;
+  const Status sound = check_shared(paths(), part.rows, checks);
   if (sound) return part;
   world_.warn(sound.error().message + ", so its keys are read again");
   return {};
@@ -90,99 +101,164 @@ std::vector<client::SlotSum> KeyspaceSaver::sums() {
   return std::vector<client::SlotSum>(kPartSlots);
 }
 
-// A part without sound fences gets them by a scan of its own, so that its keys can still be shared.
-Status KeyspaceSaver::load_fences(Part& earlier) {
-  auto saved = read_fences(fence_file_of(earlier), earlier);
-  if (!saved) world_.warn(saved.error().message + ", so its fences are read again");
-  fences_ = saved ? std::move(*saved) : Fences();
-  if (saved && earlier.fences) return Done{};
-  const Status read = has_fences_ ? read_run({0, kPartSlots, earlier.keys()}, nullptr) : Done{};
-  return read ? save_fences(earlier) : read;
+// Here too, what gets no answer is read. A few failures in a row end it, as each may take long.
+Status KeyspaceSaver::descend(Intervals& intervals) {
+  constexpr int kMaxFailures = 3;
+  Descent descent(intervals);
+  auto asked = descent.next_questions();
+  const auto ask = [&] {
+    return world_.client.interval_sums(saved_.name, asked, world_.patience.question());
+  };
+  for (int failures = 0; !asked.empty() && failures < kMaxFailures;) {
+    if (world_.patience.is_over()) return out_of_time();
+    const auto answer = patiently(world_.patience, ask, Waits::IfBusy);
+    if (answer && answer->keyspace_id == saved_.id && answer->sums.size() == asked.size()) {
+      descent.answered(answer->sums);
+      asked = descent.next_questions();
+      failures = 0;
+    } else {
+      ++failures;
+    }
+  }
+  return Done{};
 }
 
-Status KeyspaceSaver::save_fences(Part& part) const {
-  part.fences.reset();
+// A part without sound fences gets them by a scan of its own, so that its keys can still be shared.
+Status KeyspaceSaver::mend_fences(Part& part, Checks checks) {
+  const Status sound = check_shared(paths(), part.fences, checks);
+  if (sound && part.has_fences) return Done{};
+  if (!sound) world_.warn(sound.error().message + ", so its fences are read again");
+  forget_fences(part);
   if (!has_fences_) return Done{};
   api::RowWriter writer(api::ExportOptions{});
-  PartWriter out(world_.directory.draft());
-  client::ScannedKey row{{}, std::vector<client::Value>(1)};
-  for (const auto& [place, token] : fences_) {
-    row.key = place.second;
-    row.values.front().value = token;
-    if (Status added = out.add(0, writer.line(row)); !added) return added;
-  }
-  if (Status ended = out.end(); !ended) return ended;
-  part.set_fence_file(out.part());
-  return out.keep(fence_file_of(part));
+  PartWriter out(paths(), FileKind::Fences);
+  const auto take = [&](const client::KeyBound& key, const client::ScannedKey& row) -> Status {
+    if (row.fence == 0) return Done{};
+    ++part.slots[slot_of(key.token) - first_slot()].fences;
+    return out.add(writer.line(fence_row(row)));
+  };
+  const client::KeyInterval all{start_of_slot(first_slot()),
+                                start_of_slot(first_slot() + kPartSlots)};
+  if (Status read = scan(all, part.keys(), client::ScanWants::Keys, take); !read) return read;
+  part.has_fences = has_fences_;
+  if (has_fences_) return out.keep(part.fences);
+  forget_fences(part);
+  return Done{};
 }
 
-Result<Part> KeyspaceSaver::save_part() {
-  Part earlier = earlier_part();
-  if (const Status loaded = load_fences(earlier); !loaded) return loaded.error();
+Result<Part> KeyspaceSaver::save_part(Checks checks) {
+  part_keys_read_ = 0;
+  Part part = earlier_part(checks);
+  if (const Status mended = mend_fences(part, checks); !mended) return mended.error();
+  if (const Status sound = check_shared(paths(), part.sums, checks); !sound) {
+    world_.warn(sound.error().message + ", so more keys may be read than have changed");
+    part.forget_intervals();
+  }
   const std::vector<client::SlotSum> before = sums();
-  const std::vector<SlotRun> runs = runs_to_read(earlier, before);
-  if (runs.empty()) return earlier;
+  if (std::ranges::equal(part.slots, before, is_current)) return part;
+  Intervals earlier = load_intervals(paths(), part, before);
+  if (const Status compared = descend(earlier); !compared) return compared.error();
+  const std::vector<ScanRun> runs = runs_to_read(earlier, line_bytes(part.rows));
+  if (runs.empty()) return part;
 
-  PartReader in(file_of(earlier), earlier);
-  PartWriter out(world_.directory.draft());
-  std::uint32_t next = 0;
-  for (const SlotRun& run : runs) {
-    Status done = copy_slots(earlier, next, run.first, in, out);
-    if (done) done = read_run(run, &out);
-    if (!done) return done.error();
-    for (std::uint64_t i = 0; i < run.earlier_keys; ++i) in.next_line();
-    next = run.end;
-  }
-  const std::vector<client::SlotSum> after = sums();
-  Part& part = out.part();
-  for (const SlotRun& run : runs) {
-    for (std::uint32_t i = run.first; i < run.end; ++i)
-      part.slots[i] = saved_slot(part.slots[i].keys, before[i], after[i]);
-  }
-  Status done = copy_slots(earlier, next, kPartSlots, in, out);
-  if (done) done = in.finish();
-  if (done) done = out.end();
-  if (done) done = out.keep(file_of(part));
-  if (done) done = save_fences(part);
+  SavedSlot dropped;
+  for (const ScanRun& run : runs) dropped += run.earlier;
+  part.dropped += dropped.keys;
+  Draft draft{
+      patch_writer(paths(), FileKind::Rows, part.rows, part.keys(), dropped.keys),
+      patch_writer(paths(), FileKind::Fences, part.fences, part.fence_count(), dropped.fences)};
+  Status done = read_runs(earlier, runs, draft);
+  if (done) done = save_sums(draft.intervals, before, part);
+  if (done) done = draft.rows.finish(part.rows);
+  if (done && has_fences_) done = draft.fences.finish(part.fences);
+  if (!has_fences_) forget_fences(part);
   if (done) done = world_.directory.note(saved_, saved_.parts.size(), part);
   if (!done) return done.error();
-  return std::move(part);
+  return part;
 }
 
-Status KeyspaceSaver::read_run(const SlotRun& run, PartWriter* out) {
+Status KeyspaceSaver::read_runs(const Intervals& earlier, const std::vector<ScanRun>& runs,
+                                Draft& draft) {
   api::RowWriter writer(api::ExportOptions{});
+  std::size_t next = 0;
+  for (const ScanRun& run : runs) {
+    if (Status kept = draft.keep(std::span(earlier).subspan(next, run.first - next)); !kept)
+      return kept;
+    next = run.end;
+    draft.rows.drop(run.earlier.keys);
+    draft.fences.drop(run.earlier.fences);
+    const client::KeyInterval keys = keys_of(earlier, run.first, run.end);
+    const std::size_t first_new = draft.intervals.size();
+    IntervalCutter cutter(keys, draft.intervals);
+    const auto take = [&](const client::KeyBound& key, const client::ScannedKey& row) -> Status {
+      const SavedSlot record{row.term, row.values.empty() ? 0U : 1U, row.term != 0,
+                             row.fence == 0 ? 0U : 1U};
+      const Bytes line = row.values.empty() ? Bytes() : writer.line(row);
+      cutter.add(key, record, line.size());
+      part_keys_read_ += record.keys;
+      if (Status added = line.empty() ? Done{} : draft.rows.add(line); !added) return added;
+      return row.fence == 0 ? Done{} : draft.fences.add(writer.line(fence_row(row)));
+    };
+    if (Status read = scan(keys, run.earlier.keys, client::ScanWants::Values, take); !read)
+      return read;
+    cutter.finish();
+    if (has_terms_) continue;
+    for (SavedInterval& one : std::span(draft.intervals).subspan(first_new))
+      one.saved += {.has_sum = false};
+  }
+  return draft.keep(std::span(earlier).subspan(next));
+}
+
+Status KeyspaceSaver::save_sums(const Intervals& intervals,
+                                const std::vector<client::SlotSum>& before, Part& part) {
+  std::vector<client::SlotSum> after;  // asked for only if it is needed
+  std::map<std::uint32_t, Bytes> lines;
+  std::size_t first = 0;
+  for (std::uint32_t i = 0; i < kPartSlots; ++i) {
+    const auto slot = std::span(intervals).subspan(first, end_of_slot(intervals, first) - first);
+    first += slot.size();
+    if (std::ranges::all_of(slot, &SavedInterval::is_current)) continue;
+    part.slots[i] = total_of(slot);
+    part.divided.erase(i);
+    if (Bytes line = encode_intervals(slot); !line.empty()) lines[i] = std::move(line);
+    if (part.slots[i].has_sum || std::ranges::any_of(slot, &SavedInterval::is_current)) continue;
+    if (after.empty()) after = sums();
+    part.slots[i] = saved_slot(part.slots[i], before[i], after[i]);
+  }
+  return save_intervals(paths(), std::move(lines), part);
+}
+
+Status KeyspaceSaver::scan(const client::KeyInterval& keys, std::uint64_t expected,
+                           client::ScanWants wants, const TakeRow& take) {
   client::ScanOptions options;
   options.keyspace = saved_.name;
-  options.wants = out != nullptr ? client::ScanWants::Values : client::ScanWants::Keys;
+  options.wants = wants;
   options.with_fences = true;
-  options.from = first_token_of(first_slot() + run.first);
-  options.before = first_token_of(first_slot() + run.end);
-  const Token last = options.before - 1;
-  erase_fences(fences_, options.from, last);
-  // Replicas look at as many records as the limit says, even behind the end.
-  options.limit =
-      static_cast<std::uint32_t>(std::min<std::uint64_t>(run.earlier_keys + 16, kMaxPageKeys));
+  options.with_terms = wants == client::ScanWants::Values;
+  options.from = keys.after.token;
+  options.before = keys.last_token() + 1;
+  // Replicas of earlier versions look at as many records as the limit says, even behind the end.
+  options.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(expected + 16, kMaxPageKeys));
+  has_terms_ = true;
+  client::KeyBound key;
   while (true) {
     const auto page = scan_at_quorum(world_.client, world_.patience, options, waits_);
     has_scan_failed_ = !page;
     if (!page) return page.error();
     if (!page->has_fences && std::exchange(has_fences_, false))
       world_.warn("fences of " + saved_.name + " are not saved until all nodes are upgraded");
+    has_terms_ = has_terms_ && page->has_terms;
     for (const client::ScannedKey& row : page->rows) {
-      const Token token = ring::token_of(row.key);
-      // Earlier versions scan on behind the end.
-      if (token < options.from || token > last) continue;
-      add_fence(fences_, row);
-      if (out == nullptr || row.values.empty()) continue;
-      if (Status added = out->add(slot_of(token) - first_slot(), writer.line(row)); !added)
-        return added;
-      ++keys_read_;
+      key.token = ring::token_of(row.key);
+      key.key = row.key;
+      // A scan has all keys of a token, and earlier versions scan on behind the end.
+      if (!keys.contains(key)) continue;
+      if (Status taken = take(key, row); !taken) return taken;
     }
-    if (page->next == 0 || page->next > last) return Done{};
+    if (page->next == 0 || page->next > keys.last_token()) return Done{};
     options.from = page->next;
     options.limit = kMaxPageKeys;
-    world_.show(keys_ + (out != nullptr ? out->part().keys() : 0),
-                std::ldexp(static_cast<double>(page->next), -64));
+    world_.show(keys_ + part_keys_read_, std::ldexp(static_cast<double>(page->next), -64));
   }
 }
 

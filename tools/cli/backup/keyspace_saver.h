@@ -6,8 +6,7 @@
 
 #include "tools/cli/backup/cluster_calls.h"
 #include "tools/cli/backup/directory.h"
-#include "tools/cli/backup/fences.h"
-#include "tools/cli/backup/part_file.h"
+#include "tools/cli/backup/file_stamp.h"
 #include "tools/cli/backup/reuse.h"
 
 namespace parley::cli::backup {
@@ -31,25 +30,30 @@ class KeyspaceSaver {
   std::uint64_t keys_read() const { return keys_read_; }
 
  private:
+  using TakeRow = std::function<Status(const client::KeyBound&, const client::ScannedKey&)>;
+  struct Draft;
+
   // These concern the next part.
-  Result<Part> save_part();
-  Part earlier_part() const;
+  Result<Part> save_part(Checks checks);
+  Part earlier_part(Checks checks) const;
+  Status mend_fences(Part& part, Checks checks);
   std::vector<client::SlotSum> sums();
-  // Without `out` it reads only the fences.
-  Status read_run(const SlotRun& run, PartWriter* out);
-  Status load_fences(Part& earlier);
-  Status save_fences(Part& part) const;
-  std::filesystem::path fence_file_of(const Part& part) const;
-  std::filesystem::path file_of(const Part& part) const;
+  Status descend(Intervals& intervals);
+  Status read_runs(const Intervals& earlier, const std::vector<ScanRun>& runs, Draft& draft);
+  Status scan(const client::KeyInterval& keys, std::uint64_t expected, client::ScanWants wants,
+              const TakeRow& take);
+  Status save_sums(const Intervals& intervals, const std::vector<client::SlotSum>& before,
+                   Part& part);
+  PartPaths paths() const { return world_.directory.paths(saved_.name, saved_.parts.size()); }
   std::uint32_t first_slot() const;
 
   const World world_;
   SavedKeyspace saved_;
-  Fences fences_;  // of the next part
-  std::uint64_t keys_ = 0, keys_read_ = 0;
+  std::uint64_t keys_ = 0, keys_read_ = 0, part_keys_read_ = 0;
   Waits waits_ = Waits::Always;
   bool has_scan_failed_ = false;
   bool has_sums_ = true, has_fences_ = true;  // false: the nodes are of an earlier version
+  bool has_terms_ = true;                     // all pages of the last scan
 };
 
 }  // namespace parley::cli::backup

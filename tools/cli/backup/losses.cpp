@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "tools/cli/backup/part_file.h"
+#include "tools/cli/backup/patches.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -21,17 +21,17 @@ ByteView key_field_of(ByteView line) {
 // Sorted. Of a damaged file, those before the damage.
 std::vector<std::uint64_t> key_hashes(const Directory& directory, const SavedKeyspace& keyspace,
                                       std::size_t number) {
-  const Part& part = keyspace.parts[number];
-  PartReader in(directory.file_of(keyspace.name, number, part), part);
+  PatchReader in(directory.paths(keyspace.name, number), keyspace.parts[number].rows);
   std::vector<std::uint64_t> out;
-  for (ByteView line = in.next_line(); !line.empty(); line = in.next_line())
+  for (ByteView line = in.next().row; !line.empty(); line = in.next().row)
     out.push_back(hash64(key_field_of(line)));
   std::ranges::sort(out);
   return out;
 }
 
 std::uint64_t keys_in_changed_slots(const Part& before, const Part& now) {
-  if (before.checksum == now.checksum) return 0;
+  if (std::ranges::equal(before.rows, now.rows, {}, &SavedFile::checksum, &SavedFile::checksum))
+    return 0;
   if (!before.has_sums() || !now.has_sums()) return before.keys();
   std::uint64_t keys = 0;
   for (std::size_t i = 0; i < kPartSlots; ++i) {
@@ -45,12 +45,16 @@ bool lacks_many_keys(const Directory& directory, const SavedKeyspace& before,
                      const SavedKeyspace& now) {
   const std::uint64_t keys = before.keys();
   if (is_large_loss(keys - std::min(keys, now.keys()), keys)) return true;
+  const auto max_lost = [&](std::size_t i) {
+    const Part& part = now.parts[i];
+    const bool is_counted = part.dropped_since == directory.finished().generation;
+    return std::min(keys_in_changed_slots(before.parts[i], part), is_counted ? part.dropped : keys);
+  };
   std::uint64_t lost = 0, open = 0;
-  for (std::size_t i = 0; i < kParts; ++i)
-    open += keys_in_changed_slots(before.parts[i], now.parts[i]);
+  for (std::size_t i = 0; i < kParts; ++i) open += max_lost(i);
   for (std::size_t i = 0; !is_large_loss(lost, keys); ++i) {
     if (!is_large_loss(lost + open, keys)) return false;
-    const std::uint64_t changed = keys_in_changed_slots(before.parts[i], now.parts[i]);
+    const std::uint64_t changed = max_lost(i);
     if (changed == 0) continue;
     open -= changed;
     const auto present = key_hashes(directory, now, i);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <stdexcept>
 
 #include "api/rows/json_rows.h"
@@ -18,7 +19,9 @@ using api::Json;
 
 constexpr int kFormat = 2;
 constexpr const char* kFormatField = "parley_backup";
-constexpr std::size_t kMaxManifestValues = 1'000'000;
+constexpr std::size_t kMaxManifestValues = 4'000'000;
+// In the order of FileKind.
+constexpr std::array kFileSuffixes{".jsonl", ".fences", ".patch", ".sums"};
 
 std::string hex_number(std::uint64_t number) { return fmt::format("{:016x}", number); }
 
@@ -54,60 +57,119 @@ Result<T> read_sealed(std::string_view text, const Read& read) {
   }
 }
 
-Json file_json(const Part& part) {
-  Json json = {{"bytes", part.bytes},
-               {"gzip_bytes", part.gzip_bytes},
-               {"checksum", hex_number(part.checksum)}};
-  if (part.slots.size() == 1) {
-    json["keys"] = part.keys();
-    return json;
-  }
-  ByteWriter slots;
-  for (std::size_t i = 0; i < part.slots.size(); ++i) {
-    const SavedSlot& slot = part.slots[i];
-    if (slot == SavedSlot{}) continue;
-    slots.number(static_cast<std::uint16_t>(i));
-    slots.number(slot.sum);
-    slots.number(slot.keys);
-    slots.number(static_cast<std::uint8_t>(slot.has_sum));
-  }
-  json["slots"] = to_base64url(slots.bytes());
+Json file_json(const SavedFile& file) {
+  Json json = {{"lines", file.lines},
+               {"bytes", file.bytes},
+               {"gzip_bytes", file.gzip_bytes},
+               {"checksum", hex_number(file.checksum)}};
+  if (file.stamp != 0) json["stamp"] = hex_number(file.stamp);
   return json;
 }
 
-std::vector<SavedSlot> one_slot(std::uint64_t keys) {
-  return {SavedSlot{0, static_cast<std::uint32_t>(keys), false}};
+// `lines` is for format 1, which does not count them.
+SavedFile read_file_json(const Json& json, FileKind kind, std::uint64_t lines = 0) {
+  return {kind,
+          json.value("lines", lines),
+          json.at("bytes").get<std::uint64_t>(),
+          std::stoull(json.at("checksum").get<std::string>(), nullptr, 16),
+          json.value("gzip_bytes", std::uint64_t{0}),
+          std::stoull(json.value("stamp", std::string("0")), nullptr, 16)};
 }
 
-Part read_file_json(const Json& json) {
-  Part part;
-  json.at("bytes").get_to(part.bytes);
-  part.checksum = std::stoull(json.at("checksum").get<std::string>(), nullptr, 16);
-  part.gzip_bytes = json.value("gzip_bytes", std::uint64_t{0});
-  if (!json.contains("slots")) part.slots = one_slot(json.at("keys").get<std::uint32_t>());
-  const auto decoded = from_base64url(json.value("slots", std::string()));
+Json patched_json(const SavedFiles& files, std::uint64_t keys) {
+  Json json = file_json(files.empty() ? SavedFile{} : files.front());
+  json["keys"] = keys;
+  for (std::size_t i = 1; i < files.size(); ++i) json["patches"].push_back(file_json(files[i]));
+  return json;
+}
+
+SavedFiles read_patched(const Json& json, FileKind kind, std::uint64_t keys) {
+  SavedFiles files{read_file_json(json, kind, keys)};
+  expect((files.front().bytes == 0) == (keys == 0));
+  if (keys == 0) return {};
+  for (const Json& patch : json.value("patches", Json::array()))
+    files.push_back(read_file_json(patch, FileKind::Patch));
+  expect(files.size() > 1 || files.front().lines == keys);
+  return files;
+}
+
+std::vector<SavedSlot> one_slot(std::uint64_t keys, std::uint64_t fences) {
+  return {
+      SavedSlot{0, static_cast<std::uint32_t>(keys), false, static_cast<std::uint32_t>(fences)}};
+}
+
+// Each of these three fields has entries for some slots, which begin with the slot's number.
+void write_slots(const Part& part, Json& json) {
+  ByteWriter slots, fences, divided;
+  const auto add = [](ByteWriter& out, std::size_t slot, auto... numbers) {
+    out.number(static_cast<std::uint16_t>(slot));
+    (out.number(numbers), ...);
+  };
+  for (std::size_t i = 0; i < part.slots.size(); ++i) {
+    const SavedSlot& slot = part.slots[i];
+    if (slot != SavedSlot{})
+      add(slots, i, slot.sum, slot.keys, static_cast<std::uint8_t>(slot.has_sum));
+    if (slot.fences != 0) add(fences, i, slot.fences);
+  }
+  for (const auto& [slot, line] : part.divided)
+    add(divided, slot, line.file, line.offset, line.bytes, line.checksum);
+  json["slots"] = to_base64url(slots.bytes());
+  if (!fences.bytes().empty()) json["fences"]["slots"] = to_base64url(fences.bytes());
+  if (!divided.bytes().empty()) json["divided"] = to_base64url(divided.bytes());
+  for (const SavedFile& file : part.sums) json["sums"].push_back(file_json(file));
+}
+
+template <typename Read>
+void read_entries(const Json& json, const char* field, const Read& read) {
+  if (!json.contains(field)) return;
+  const auto decoded = from_base64url(json.at(field).get<std::string>());
   ByteReader in(decoded ? ByteView(*decoded) : ByteView());
   while (in.ok() && in.left() > 0) {
-    SavedSlot& slot = part.slots.at(in.number<std::uint16_t>());
-    slot = {in.number<std::uint64_t>(), in.number<std::uint32_t>(), in.number<std::uint8_t>() != 0};
+    const auto slot = in.number<std::uint16_t>();
+    expect(slot < kPartSlots);
+    read(slot, in);
   }
-  expect(decoded && in.ok() && (part.bytes == 0) == (part.keys() == 0));
-  return part;
+  expect(decoded && in.ok());
+}
+
+void read_slots(const Json& json, const Json& fences, Part& part) {
+  read_entries(json, "slots", [&](std::uint16_t slot, ByteReader& in) {
+    part.slots[slot] = {in.number<std::uint64_t>(), in.number<std::uint32_t>(),
+                        in.number<std::uint8_t>() != 0};
+  });
+  read_entries(fences, "slots", [&](std::uint16_t slot, ByteReader& in) {
+    part.slots[slot].fences = in.number<std::uint32_t>();
+  });
+  for (const Json& file : json.value("sums", Json::array()))
+    part.sums.push_back(read_file_json(file, FileKind::Sums));
+  read_entries(json, "divided", [&](std::uint16_t slot, ByteReader& in) {
+    const SumsLine line{in.number<std::uint8_t>(), in.number<std::uint64_t>(),
+                        in.number<std::uint32_t>(), in.number<std::uint64_t>()};
+    expect(line.offset + line.bytes <= part.sums.at(line.file).bytes);
+    part.divided[slot] = line;
+  });
 }
 
 Json part_json(const Part& part) {
-  Json json = file_json(part);
-  if (part.fences) json["fences"] = part.fences->count == 0 ? Json() : file_json(part.fence_file());
+  Json json = patched_json(part.rows, part.keys());
+  if (part.has_fences)
+    json["fences"] = part.fences.empty() ? Json() : patched_json(part.fences, part.fence_count());
+  if (part.slots.size() != 1) write_slots(part, json);
   return json;
 }
 
 Part read_part(const Json& json) {
-  Part part = read_file_json(json);
-  if (!json.contains("fences")) {
-    part.fences.reset();
-  } else if (!json.at("fences").is_null()) {
-    part.set_fence_file(read_file_json(json.at("fences")));
-  }
+  Part part;
+  part.has_fences = json.contains("fences");
+  const Json fences = part.has_fences ? json.at("fences") : Json();
+  const std::uint64_t fence_count = fences.is_null() ? 0 : fences.at("keys").get<std::uint32_t>();
+  read_slots(json, fences, part);
+  const std::uint64_t keys =
+      json.contains("slots") ? part.keys() : json.at("keys").get<std::uint32_t>();
+  if (!json.contains("slots") || part.fence_count() != fence_count)
+    part.slots = one_slot(keys, fence_count);
+  part.rows = read_patched(json, FileKind::Rows, keys);
+  if (fence_count > 0) part.fences = read_patched(fences, FileKind::Fences, fence_count);
   return part;
 }
 
@@ -149,19 +211,36 @@ SavedKeyspace read_saved_keyspace(const Json& json) {
 
 }  // namespace
 
+SavedSlot& SavedSlot::operator+=(const SavedSlot& other) {
+  has_sum = has_sum && other.has_sum;
+  sum = has_sum ? sum + other.sum : 0;
+  keys += other.keys;
+  fences += other.fences;
+  return *this;
+}
+
 std::uint64_t Part::keys() const {
   std::uint64_t total = 0;
   for (const SavedSlot& slot : slots) total += slot.keys;
   return total;
 }
 
-Part Part::fence_file() const {
-  const SavedFences file = fences.value_or(SavedFences{});
-  return {one_slot(file.count), file.bytes, file.checksum, file.gzip_bytes};
+std::uint64_t Part::fence_count() const {
+  std::uint64_t total = 0;
+  for (const SavedSlot& slot : slots) total += slot.fences;
+  return total;
 }
 
-void Part::set_fence_file(const Part& file) {
-  fences = SavedFences{file.keys(), file.bytes, file.checksum, file.gzip_bytes};
+SavedFiles Part::files() const {
+  SavedFiles all;
+  for (const SavedFiles* some : {&rows, &fences, &sums})
+    all.insert(all.end(), some->begin(), some->end());
+  return all;
+}
+
+void Part::forget_intervals() {
+  sums.clear();
+  divided.clear();
 }
 
 const SavedKeyspace* Manifest::find(const std::string& name) const {
@@ -183,7 +262,7 @@ std::uint64_t Manifest::keys() const {
 
 std::uint64_t Manifest::bytes() const {
   std::uint64_t total = 0;
-  for (const auto& [name, size] : files()) total += size;
+  for (const auto& [name, size] : files()) total += name.ends_with(".sums") ? 0 : size;
   return total;
 }
 
@@ -191,10 +270,9 @@ std::map<std::string, std::uint64_t> Manifest::files() const {
   std::map<std::string, std::uint64_t> out;
   for (const SavedKeyspace& keyspace : keyspaces) {
     for (std::size_t i = 0; i < keyspace.parts.size(); ++i) {
-      const Part& part = keyspace.parts[i];
-      if (part.bytes > 0) out[part_name(keyspace.name, i, part)] = part.file_bytes();
-      if (part.fences && part.fences->count > 0)
-        out[fences_name(keyspace.name, i, part)] = part.fences->gzip_bytes;
+      for (const SavedFile& file : keyspace.parts[i].files())
+        out[part_name(keyspace.name, i, file)] =
+            file.gzip_bytes != 0 ? file.gzip_bytes : file.bytes;
     }
   }
   return out;
@@ -202,7 +280,12 @@ std::map<std::string, std::uint64_t> Manifest::files() const {
 
 Manifest without_sums(Manifest manifest) {
   for (SavedKeyspace& keyspace : manifest.keyspaces) {
-    for (Part& part : keyspace.parts) part.slots = one_slot(part.keys());
+    for (Part& part : keyspace.parts) {
+      part = {
+          one_slot(part.keys(), part.fence_count()), part.rows, part.fences, {}, part.has_fences};
+      for (SavedFile& file : part.rows) file.stamp = 0;
+      for (SavedFile& file : part.fences) file.stamp = 0;
+    }
   }
   return manifest;
 }
@@ -216,21 +299,18 @@ client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace) {
           feed_setting(keyspace.feed_bytes)};
 }
 
-std::string part_name(const std::string& keyspace, std::size_t number, const Part& part) {
-  return fmt::format("{}.{:02}.{}.jsonl{}", keyspace, number, hex_number(part.checksum),
-                     part.gzip_bytes != 0 ? ".gz" : "");
-}
-
-std::string fences_name(const std::string& keyspace, std::size_t number, const Part& part) {
-  return fmt::format("{}.{:02}.{}.fences.gz", keyspace, number,
-                     hex_number(part.fence_file().checksum));
+std::string part_name(const std::string& keyspace, std::size_t number, const SavedFile& file) {
+  return fmt::format("{}.{:02}.{}{}{}", keyspace, number, hex_number(file.checksum),
+                     kFileSuffixes[static_cast<std::size_t>(file.kind)],
+                     file.gzip_bytes != 0 ? ".gz" : "");
 }
 
 bool is_part_name(std::string_view name) {
   if (name.ends_with(".gz")) name.remove_suffix(3);
   std::string pattern = "?*.[0-9][0-9].";
   for (int digit = 0; digit < 16; ++digit) pattern += "[0-9a-f]";
-  return Glob(pattern + ".jsonl").matches(name) || Glob(pattern + ".fences").matches(name);
+  return std::ranges::any_of(
+      kFileSuffixes, [&](const char* suffix) { return Glob(pattern + suffix).matches(name); });
 }
 
 std::string encode_manifest(const Manifest& manifest) {
@@ -278,13 +358,20 @@ Result<Manifest> decode_manifest(std::string_view text) {
 }
 
 std::string encode_note(const Part& part, const std::string& origin) {
-  return sealed({{"origin", origin}, {"part", part_json(part)}});
+  return sealed({{"origin", origin},
+                 {"part", part_json(part)},
+                 {"dropped_since", part.dropped_since},
+                 {"dropped", part.dropped}});
 }
 
 Result<Part> decode_note(std::string_view text, const std::string& origin) {
   return read_sealed<Part>(text, [&origin](const Json& json) {
-    expect(json.at("origin").get<std::string>() == origin && json.at("part").contains("slots"));
-    return read_part(json.at("part"));
+    expect(json.at("origin").get<std::string>() == origin);
+    Part part = read_part(json.at("part"));
+    expect(part.has_sums());
+    part.dropped_since = json.value("dropped_since", std::uint64_t{0});
+    part.dropped = json.value("dropped", std::uint64_t{0});
+    return part;
   });
 }
 

@@ -17,35 +17,56 @@ namespace parley::cli::backup {
 inline constexpr std::uint32_t kPartSlots = 1024;
 inline constexpr std::uint32_t kParts = kSlotCount / kPartSlots;
 
+// What is saved of a slot, or of an interval within one.
 struct SavedSlot {
   std::uint64_t sum = 0;
   std::uint32_t keys = 0;
   bool has_sum = true;  // the rows are those of the records with that sum (reuse.h)
+  std::uint32_t fences = 0;
   bool operator==(const SavedSlot&) const = default;
+  SavedSlot& operator+=(const SavedSlot& other);
 };
 
-// The file with the fences of a part (fences.h), if it has any. The fields are as those of Part.
-struct SavedFences {
-  std::uint64_t count = 0, bytes = 0, checksum = 0, gzip_bytes = 0;
-  bool operator==(const SavedFences&) const = default;
+enum class FileKind : std::uint8_t { Rows, Fences, Patch, Sums };
+
+struct SavedFile {
+  FileKind kind = FileKind::Rows;
+  std::uint64_t lines = 0;
+  std::uint64_t bytes = 0;       // of the lines
+  std::uint64_t checksum = 0;    // hash64 of each line, seeded with the result of the line before
+  std::uint64_t gzip_bytes = 0;  // 0: the file has sums or is of format 1, and is not compressed
+  std::uint64_t stamp = 0;       // as of its last check (file_stamp.h)
+  bool operator==(const SavedFile&) const = default;
+};
+using SavedFiles = std::vector<SavedFile>;  // from old to new; none is empty
+
+// Where the line with the intervals of a slot is (sum_files.h).
+struct SumsLine {
+  std::uint8_t file = 0;  // in Part::sums
+  std::uint64_t offset = 0;
+  std::uint32_t bytes = 0;
+  std::uint64_t checksum = 0;
+  bool operator==(const SumsLine&) const = default;
 };
 
-// One file, with a line for each key in the order of their tokens. An empty part has no file.
+// A part has a line for each key, and apart from these one for each fence, in the order of token
+// and key. Either kind is kept as a file and its patches (patches.h).
 struct Part {
   // Only the newest generation has the sums. In the others, one slot stands for all.
   std::vector<SavedSlot> slots = std::vector<SavedSlot>(kPartSlots);
-  std::uint64_t bytes = 0;       // of the lines
-  std::uint64_t checksum = 0;    // hash64 of each line, seeded with the result of the line before
-  std::uint64_t gzip_bytes = 0;  // 0: the file is of format 1, and not compressed
-  std::optional<SavedFences> fences = SavedFences{};  // nullopt: an earlier version left them out
+  SavedFiles rows = {}, fences = {}, sums = {};
+  bool has_fences = true;                          // false: an earlier version left them out
+  std::map<std::uint32_t, SumsLine> divided = {};  // by slot within the part
+  // The part has all rows of the generation `dropped_since` but at most `dropped`. Only notes store
+  // these two.
+  std::uint64_t dropped_since = 0, dropped = 0;
   bool operator==(const Part&) const = default;
 
   std::uint64_t keys() const;
-  std::uint64_t file_bytes() const { return gzip_bytes != 0 ? gzip_bytes : bytes; }
+  std::uint64_t fence_count() const;
   bool has_sums() const { return slots.size() == kPartSlots; }
-  // The file of its fences is read and written like that of a part with one slot.
-  Part fence_file() const;
-  void set_fence_file(const Part& file);
+  SavedFiles files() const;
+  void forget_intervals();
 };
 
 struct SavedKeyspace {
@@ -79,7 +100,7 @@ struct Manifest {
 
   const SavedKeyspace* find(const std::string& name) const;
   std::uint64_t keys() const;
-  std::uint64_t bytes() const;  // of the files
+  std::uint64_t bytes() const;  // of the files, without those of sums
   // The size of each by its name.
   std::map<std::string, std::uint64_t> files() const;
 };
@@ -91,10 +112,8 @@ client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace);
 
 // "carts.07.0123456789abcdef.jsonl.gz". Other contents get another name, so no backup overwrites
 // what the one before it needs.
-std::string part_name(const std::string& keyspace, std::size_t number, const Part& part);
-// "carts.07.0123456789abcdef.fences.gz"
-std::string fences_name(const std::string& keyspace, std::size_t number, const Part& part);
-// Of either kind.
+std::string part_name(const std::string& keyspace, std::size_t number, const SavedFile& file);
+// Of any kind.
 bool is_part_name(std::string_view name);
 
 // The errors are InvalidArgument, or Unsupported for a later format. Their messages go on from the

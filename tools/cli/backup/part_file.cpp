@@ -7,9 +7,9 @@
 #include <cstring>
 #include <utility>
 
-#include "api/rows/json_rows.h"
 #include "base/hash.h"
 #include "base/replace_file.h"
+#include "tools/cli/backup/file_stamp.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -17,6 +17,11 @@ namespace {
 constexpr std::size_t kReadBytes = 64_KiB, kMaxRowBytes = 256_MiB;
 
 }  // namespace
+
+PartWriter::PartWriter(PartPaths paths, FileKind kind)
+    : paths_(std::move(paths)),
+      draft_(paths_.drafts / ("part-" + std::to_string(static_cast<int>(kind)))),
+      saved_{kind} {}
 
 PartWriter::~PartWriter() {
   if (file_) unlink(draft_.c_str());
@@ -27,49 +32,51 @@ Error PartWriter::failure() const {
   return {ErrorCode::Internal, "cannot write " + draft_.string() + ": " + why};
 }
 
-Status PartWriter::add(std::size_t slot, ByteView line) {
+Status PartWriter::add(ByteView line) {
   if (!file_) {
     unlink(draft_.c_str());
     file_.reset(std::fopen(draft_.c_str(), "wbxe"));
+    if (!file_) return failure();
+    if (saved_.kind != FileKind::Sums)
+      gzip_ = std::make_unique<api::GzipWriter>(api::GzipWriter::Level::Fastest);
   }
-  if (!file_) return failure();
-  ++part_.slots[slot].keys;
-  part_.bytes += line.size();
-  part_.checksum = hash64(line, part_.checksum);
-  return write(gzip_.add(line));
+  ++saved_.lines;
+  saved_.bytes += line.size();
+  saved_.checksum = hash64(line, saved_.checksum);
+  return gzip_ ? write(gzip_->add(line)) : write(line);
 }
 
-Status PartWriter::write(ByteView compressed) {
-  part_.gzip_bytes += compressed.size();
-  if (std::fwrite(compressed.data(), 1, compressed.size(), file_.get()) == compressed.size())
-    return Done{};
+Status PartWriter::write(ByteView bytes) {
+  if (gzip_) saved_.gzip_bytes += bytes.size();
+  if (std::fwrite(bytes.data(), 1, bytes.size(), file_.get()) == bytes.size()) return Done{};
   return failure();
 }
 
-Status PartWriter::end() { return file_ ? write(gzip_.end()) : Done{}; }
-
-Status PartWriter::keep(const std::filesystem::path& path) {
+Status PartWriter::keep(SavedFiles& files) {
   if (!file_) return Done{};
-  if (std::fflush(file_.get()) != 0 || !sync_and_rename(fileno(file_.get()), draft_, path))
+  if (Status ended = gzip_ ? write(gzip_->end()) : Done{}; !ended) return ended;
+  if (std::fflush(file_.get()) != 0 ||
+      !sync_and_rename(fileno(file_.get()), draft_, paths_.of(saved_)))
     return failure();
   file_.reset();
+  saved_.stamp = stamp_of(paths_, saved_);
+  files.push_back(saved_);
   return Done{};
 }
 
-PartReader::PartReader(std::filesystem::path path, const Part& part)
-    : path_(std::move(path)), part_(part) {
-  if (part.bytes == 0) return;
+PartReader::PartReader(const PartPaths& paths, const SavedFile& saved)
+    : path_(paths.of(saved)), saved_(saved) {
   // A compressed file may have been written anew by another zlib, so its size proves nothing.
-  if (part.gzip_bytes != 0) gzip_ = std::make_unique<api::GzipReader>();
+  if (saved.gzip_bytes != 0) gzip_ = std::make_unique<api::GzipReader>();
   std::error_code error;
   const std::uint64_t size = std::filesystem::file_size(path_, error);
   if (error == std::errc::no_such_file_or_directory) {
     fail("is missing");
   } else if (error) {
     fail("cannot be read: " + error.message());
-  } else if (!gzip_ && size != part.bytes) {
-    fail(fmt::format("is {}: it has {} bytes, not {}", size < part.bytes ? "cut short" : "too long",
-                     size, part.bytes));
+  } else if (!gzip_ && size != saved.bytes) {
+    fail(fmt::format("is {}: it has {} bytes, not {}",
+                     size < saved.bytes ? "cut short" : "too long", size, saved.bytes));
   } else {
     file_.reset(std::fopen(path_.c_str(), "rbe"));
     if (!file_) fail(std::string("cannot be read: ") + std::strerror(errno));
@@ -126,25 +133,9 @@ ByteView PartReader::next_line() {
 
 Status PartReader::finish() {
   while (file_) next_line();
-  if (checksum_ != part_.checksum || lines_ != part_.keys())
+  if (checksum_ != saved_.checksum || lines_ != saved_.lines)
     fail("is damaged: its checksum is wrong");
   return status_;
-}
-
-Status PartReader::read_rows(const std::function<Status(api::Row)>& take) {
-  const auto rows = api::read_json_rows("", {});
-  if (!rows) return rows.error();
-  for (ByteView line = next_line(); !line.empty(); line = next_line()) {
-    (*rows)->add(line);
-    while (auto row = (*rows)->next()) {
-      if (!row->wrong.empty()) {
-        fail("is damaged in line " + std::to_string(row->line));
-      } else if (Status taken = take(std::move(*row)); !taken) {
-        return taken;
-      }
-    }
-  }
-  return finish();
 }
 
 }  // namespace parley::cli::backup

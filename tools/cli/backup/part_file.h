@@ -1,13 +1,11 @@
-// The file of one part of a backup, written and read a line at a time.
+// One file of a part of a backup, written and read a line at a time.
 #pragma once
 
 #include <cstdio>
 #include <filesystem>
-#include <functional>
 #include <memory>
 
 #include "api/rows/gzip.h"
-#include "api/rows/rows.h"
 #include "tools/cli/backup/manifest.h"
 
 namespace parley::cli::backup {
@@ -17,41 +15,54 @@ struct CloseFile {
 };
 using OpenFile = std::unique_ptr<std::FILE, CloseFile>;
 
+// A file with no more bytes in its lines costs less to check or to write anew than to keep track
+// of.
+inline constexpr std::uint64_t kSmallFileBytes = 64_KiB;
+
+// Where the files of one part are.
+struct PartPaths {
+  std::filesystem::path directory, drafts;
+  std::string keyspace;
+  std::size_t number = 0;
+
+  std::string name(const SavedFile& file) const { return part_name(keyspace, number, file); }
+  std::filesystem::path of(const SavedFile& file) const { return directory / name(file); }
+};
+
 class PartWriter {
  public:
-  // The lines go to `draft`, which is removed unless it is kept.
-  explicit PartWriter(std::filesystem::path draft) : draft_(std::move(draft)) {}
+  // The lines go to a draft, which is removed unless it is kept. Each kind has one at a time.
+  PartWriter(PartPaths paths, FileKind kind);
   ~PartWriter();
 
-  // With its line end. `slot` counts within the part, and never goes down.
-  Status add(std::size_t slot, ByteView line);
-  Part& part() { return part_; }
-  // Comes after the last line, and completes part().
-  Status end();
-  // Syncs the file, and gives it this name. The caller syncs the directory.
-  Status keep(const std::filesystem::path& path);
+  Status add(ByteView line);  // with its line end
+  SavedFile& saved() { return saved_; }
+  // Unless there were no lines: syncs the file, names it, and appends it to `files`. The caller
+  // syncs the directory.
+  Status keep(SavedFiles& files);
 
  private:
   Error failure() const;
-  Status write(ByteView compressed);
+  Status write(ByteView bytes);
 
+  const PartPaths paths_;
   const std::filesystem::path draft_;
   OpenFile file_;
-  api::GzipWriter gzip_{api::GzipWriter::Level::Fastest};
-  Part part_;
+  std::unique_ptr<api::GzipWriter> gzip_;
+  SavedFile saved_;
 };
 
 // All errors are InvalidArgument, and name the file.
 class PartReader {
  public:
-  PartReader(std::filesystem::path path, const Part& part);
+  PartReader(const PartPaths& paths, const SavedFile& saved);
 
   // With its line end, and valid until the next call. Empty: there is no more, or it has failed.
   ByteView next_line();
-  // Reads the rest, and says whether all lines were those of the part.
+  // Reads the rest, and says whether all lines were as they were saved.
   Status finish();
-  // The same, and gives `take` each row until it fails.
-  Status read_rows(const std::function<Status(api::Row)>& take);
+  // Fails because the last line makes no sense.
+  void reject_line() { fail("is damaged in line " + std::to_string(lines_)); }
 
  private:
   void fail(const std::string& why);
@@ -60,7 +71,7 @@ class PartReader {
   Bytes read_text();
 
   const std::filesystem::path path_;
-  const Part& part_;
+  const SavedFile saved_;
   OpenFile file_;
   std::unique_ptr<api::GzipReader> gzip_;
   Bytes buffer_;

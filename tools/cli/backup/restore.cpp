@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "runtime/asio/asio_loop.h"
 #include "tools/cli/backup/majority_node.h"
-#include "tools/cli/backup/part_file.h"
+#include "tools/cli/backup/patches.h"
 #include "tools/cli/backup/restore_notes.h"
 #include "tools/cli/backup/restore_targets.h"
 #include "tools/cli/backup/verify.h"
@@ -173,7 +173,7 @@ class Restore {
         return done;
       }
       mark.parts_done = i + 1;
-      if (target.saved->parts[i].bytes > 0) save_mark(target);
+      if (!target.saved->parts[i].rows.empty()) save_mark(target);
     }
     return Done{};
   }
@@ -189,7 +189,7 @@ class Restore {
 
   Status load_part(Target& target, std::uint32_t number, bool is_resumed) {
     const Part& part = target.saved->parts[number];
-    const std::string file = part_name(target.saved->name, number, part);
+    const PartPaths paths = directory_.paths(target.saved->name, number);
     const auto refused = [&](const Bytes& key, const Error& error) {
       if (++named_keys_ > kMaxNamedKeys) return;
       warnings_.add("the key " + key_text(key) + " of " + target.name +
@@ -219,18 +219,16 @@ class Restore {
       has_sent_keys_ = !args_.is_dry_run;
       return loader.add(std::move(row));
     };
-    Status done = Done{};
-    if (!files_.damaged().contains(file))
-      done = PartReader(directory_.path() / file, part).read_rows(take);
+    Status done = PatchReader(paths, files_.usable(paths, part.rows)).read_rows(take);
     if (done) done = loader.flush();
-    if (done) done = load_fences(fences_name(target.saved->name, number, part), part, loader);
+    if (done) done = load_fences(paths, part, loader);
     if (!done) return in_keyspace(target, done.error());
     return done;
   }
 
-  Status load_fences(const std::string& file, const Part& part, KeyspaceLoader& loader) {
-    if (files_.damaged().contains(file)) return Done{};
-    auto fences = read_fences(directory_.path() / file, part);
+  Status load_fences(const PartPaths& paths, const Part& part, KeyspaceLoader& loader) {
+    PatchReader in(paths, files_.usable(paths, part.fences));
+    auto fences = read_fences(in);
     if (!fences) return fences.error();
     std::erase_if(*fences,
                   [this](const auto& one) { return !one.first.second.starts_with(args_.prefix); });

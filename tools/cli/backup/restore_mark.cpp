@@ -97,7 +97,8 @@ void OwnMarks::complete_format_1(RestoreMark& mark) const {
     const std::string terms = fmt::format("{} {} {} {} {}", cluster_id_, whole.keyspace_id,
                                           args_.missing, args_.replace, args_.prefix);
     std::uint64_t hash = 0;
-    for (const Part& part : saved.parts) hash = hash64(terms, hash + part.checksum);
+    for (const Part& part : saved.parts)
+      hash = hash64(terms, hash + (part.rows.empty() ? 0 : part.rows.front().checksum));
     if (mark.path.filename() != mark_name(hash)) continue;
     whole.path = mark.path;
     whole.restore_id = mark.restore_id;

@@ -2,51 +2,86 @@
 
 #include <fmt/format.h>
 
-#include "tools/cli/backup/fences.h"
-#include "tools/cli/backup/part_file.h"
+#include <algorithm>
+
+#include "tools/cli/backup/file_stamp.h"
+#include "tools/cli/backup/patches.h"
 #include "tools/cli/print/progress_line.h"
 
 namespace parley::cli::backup {
 
 std::uint64_t FileCheck::check(const Manifest& manifest) {
   ProgressLine progress(true, "verifying: ");
-  const auto total = static_cast<double>(manifest.keys());
-  std::uint64_t keys = 0, lost = 0;
+  const std::uint64_t total = manifest.keys();
+  std::uint64_t keys = 0, part_end = 0, lost = 0;
   const auto count = [&](const api::Row&) {
+    if (keys == part_end) return Done{};
     ++keys;
-    progress.show(keys, static_cast<double>(keys) / total);
+    progress.show(keys, static_cast<double>(keys) / static_cast<double>(total));
     return Done{};
+  };
+  const auto check_files = [&](const PartPaths& paths, const SavedFiles& files, const char* noun,
+                               std::uint64_t rows) {
+    for (const SavedFile& file : files) {
+      if (!read_.insert(paths.name(file)).second) continue;
+      const Status sound = PatchReader(paths, {&file, 1}).read_rows(count);
+      if (sound) continue;
+      progress.clear();
+      report(paths, file,
+             fmt::format("{} (keyspace {}, {}: {})", sound.error().message, paths.keyspace, noun,
+                         rows));
+    }
+    return lost_rows(paths, files, rows);
   };
   for (const SavedKeyspace& keyspace : manifest.keyspaces) {
     for (std::size_t i = 0; i < kParts; ++i) {
       const Part& part = keyspace.parts[i];
-      const std::string name = part_name(keyspace.name, i, part);
-      if (!read_.insert(name).second) {
-        keys += part.keys();
-      } else if (const Status sound = PartReader(directory_.path() / name, part).read_rows(count);
-                 !sound) {
-        progress.clear();
-        print_note(fmt::format("parley: {} (keyspace {}, keys: {})", sound.error().message,
-                               keyspace.name, part.keys()));
-        damaged_.insert(name);
-      }
-      if (damaged_.contains(name)) lost += part.keys();
-      const std::string file = fences_name(keyspace.name, i, part);
-      if (!part.fences || !read_.insert(file).second) continue;
-      if (const auto fences = read_fences(directory_.path() / file, part); !fences) {
-        progress.clear();
-        print_note(fmt::format("parley: {} (keyspace {}, fences: {})", fences.error().message,
-                               keyspace.name, part.fences->count));
-        damaged_.insert(file);
-        lost_fences_ += part.fences->count;
-      }
+      const PartPaths paths = directory_.paths(keyspace.name, i);
+      part_end += part.keys();
+      lost += check_files(paths, part.rows, "keys", part.keys());
+      keys = part_end;
+      lost_fences_ += check_files(paths, part.fences, "fences", part.fence_count());
     }
   }
   progress.clear();
   return lost;
 }
 
+void FileCheck::report(const PartPaths& paths, const SavedFile& file, const std::string& why) {
+  const bool is_flagged = invalidate_stamp(paths, file);
+  print_note("parley: " + why + (is_flagged ? "" : "; give the next backup --full"));
+  damaged_.insert(paths.name(file));
+}
+
+std::span<const SavedFile> FileCheck::usable(const PartPaths& paths,
+                                             const SavedFiles& files) const {
+  const auto is_damaged = [&](const SavedFile& file) {
+    return damaged_.contains(paths.name(file));
+  };
+  return {std::find_if(files.rbegin(), files.rend(), is_damaged).base(), files.end()};
+}
+
+std::uint64_t FileCheck::lost_rows(const PartPaths& paths, const SavedFiles& files,
+                                   std::uint64_t rows) const {
+  const auto sound = usable(paths, files);
+  if (sound.size() == files.size()) return 0;
+  PatchReader in(paths, sound);
+  for (auto piece = in.next(); piece.count > 0; piece = in.next()) {
+    if (!piece.row.empty()) --rows;
+  }
+  return rows;
+}
+
 void FileCheck::check_manifests() {
+  for (const SavedKeyspace& keyspace : directory_.finished().keyspaces) {
+    for (std::size_t i = 0; i < kParts; ++i) {
+      const PartPaths paths = directory_.paths(keyspace.name, i);
+      for (const SavedFile& file : keyspace.parts[i].sums) {
+        if (const Status sound = PartReader(paths, file).finish(); !sound)
+          report(paths, file, sound.error().message + " (it holds no keys)");
+      }
+    }
+  }
   for (const auto& [name, why] : directory_.damage()) {
     print_note("parley: " + why);
     damaged_.insert(name);
