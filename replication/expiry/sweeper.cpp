@@ -13,6 +13,7 @@ namespace {
 // Releases before the runs wrote it once they had held a value that expires.
 constexpr const char* kOldExpiryMark = "has_expiry";
 constexpr Duration kSweepIdlePause = 1s, kSweepBusyPause = 2ms, kMaxSweepBurst = 5ms;
+constexpr Duration kMinExpiryPass = 1s;
 constexpr std::size_t kMinSweepPage = 4, kMaxSweepPage = 128;
 constexpr std::size_t kMaxSweepUpdates = 256, kLargeRecordWeight = 16;
 
@@ -113,14 +114,25 @@ void Sweeper::step() {
   if (!search_) return begin_search();
   if (updates_in_flight_ > kMaxSweepUpdates / 2) return step_after(kSweepBusyPause);
   if (search_->visited < search_->page.records.size()) return visit_page();
-  if (search_->page.is_last)
+  if (search_->page.is_last || holds_up_purge())
     return updates_in_flight_ > 0 ? step_after(kSweepBusyPause) : end_search();
+  read_page();
+}
+
+void Sweeper::read_page() {
   index_.next_page(page_records(), alive_.guard([this](storage::DuePage page) {
     search_->page = std::move(page);
     search_->visited = 0;
     search_->overdue_at = overdue_at_;
     visit_page();
   }));
+}
+
+// A pass of expiry can take hours, so it ends early for a purge, unless that waits for this pass.
+bool Sweeper::holds_up_purge() const {
+  if (search_->kind != &DueTimes::expiry || dropped_to_ < search_->goal) return false;
+  if (world_.loop.now() - search_->began < kMinExpiryPass) return false;
+  return has_missed_ || dropped_to_ < drop_to_ || erased_to_ < purge_numbers().horizon;
 }
 
 void Sweeper::begin_search() {
@@ -131,14 +143,15 @@ void Sweeper::begin_search() {
     search_ = Search{&DueTimes::purge, horizon};
   } else {
     time = has_expiry() ? cutoff() : std::nullopt;
-    if (is_awaited) time = std::max(time.value_or(WallTime{}), drop_to_);
+    if (is_awaited) time = drop_to_;
     if (!time) return rest();
     search_ = Search{&DueTimes::expiry, drop_to_};
   }
   // A write of Durability::Memory is told to stored() before searches show it.
   world_.store.after_commits(alive_.guard([this, time] {
     search_->page.is_last = !index_.begin_search(search_->kind, time->millis);
-    step();
+    search_->began = world_.loop.now();
+    search_->page.is_last ? end_search() : read_page();
   }));
 }
 

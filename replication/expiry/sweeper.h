@@ -51,6 +51,7 @@ class Sweeper {
     std::size_t visited = 0;  // of the page
     Instant overdue_at = {};  // as it was when the page came
     std::int64_t left = storage::DueTimes::kNever;
+    Instant began = {};
   };
 
   void start();
@@ -59,6 +60,8 @@ class Sweeper {
   bool has_feed(std::optional<storage::KeyspaceNumber> keyspace) const;
   std::optional<WallTime> cutoff() const;
   void step();
+  void read_page();
+  bool holds_up_purge() const;
   void begin_search();
   void end_search();
   void rest();

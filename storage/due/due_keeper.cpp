@@ -82,7 +82,7 @@ bool DueKeeper::begin_search(DueKind kind, std::int64_t time) {
 }
 
 void DueKeeper::rewind() {
-  range_ = 0;
+  searched_ranges_ = 0;
   position_ = 0;
   for (const Range& range : ranges_) {
     for (const auto& [id, stored] : range.stored) stored->rewind();
@@ -104,7 +104,7 @@ void DueKeeper::next_page(std::size_t limit, std::function<void(DuePage)> done) 
   };
   if (!stored) return context_.post(std::move(give));
   auto read = [this, stored = std::move(stored), query = query_,
-               snapshot = manifest_.snapshot(range_)] {
+               snapshot = manifest_.snapshot(current_range())] {
     stored->read(*snapshot, query, finds_);
     return true;
   };
@@ -113,10 +113,10 @@ void DueKeeper::next_page(std::size_t limit, std::function<void(DuePage)> done) 
 
 // Goes on as far as that takes no read. nullptr: the page is full, or the search is at its end.
 std::shared_ptr<StoredDue> DueKeeper::next_stored() {
-  for (; range_ < kRanges; ++range_, position_ = 0) {
+  for (; searched_ranges_ < kRanges; ++searched_ranges_, position_ = 0) {
     search_memtable();
     if (finds_.is_full(query_)) break;
-    for (const auto& [id, stored] : ranges_[range_].stored) {
+    for (const auto& [id, stored] : ranges_[current_range()].stored) {
       if (stored->has_more(query_)) return stored;
     }
   }
@@ -125,9 +125,9 @@ std::shared_ptr<StoredDue> DueKeeper::next_stored() {
 
 void DueKeeper::search_memtable() {
   while (position_ && !finds_.is_full(query_)) {
-    position_ = ranges_[range_].unflushed.find(query_.kind, query_.time, *position_);
+    position_ = ranges_[current_range()].unflushed.find(query_.kind, query_.time, *position_);
     if (!position_) return;
-    const Version& version = memtable_.range(range_).at((*position_)++);
+    const Version& version = memtable_.range(current_range()).at((*position_)++);
     finds_.add(version.key(), version.found());
   }
 }
@@ -135,7 +135,7 @@ void DueKeeper::search_memtable() {
 // The memtable may have a newer record, or a sound copy of a rotten one.
 DuePage DueKeeper::take_page() {
   DuePage page = std::exchange(finds_, {}).page;
-  page.is_last = range_ == kRanges;
+  page.is_last = searched_ranges_ == kRanges;
   for (auto& [key, found] : page.records) {
     const Memtable::Record* const known = memtable_.peek(key);
     if (known != nullptr && known->committed.digest() != found.digest) {
@@ -154,9 +154,15 @@ DuePage DueKeeper::take_page() {
 // Values may expire all the time. What is not saved is only read once more after a start.
 void DueKeeper::end_search(std::int64_t left) {
   constexpr Duration kSaveInterval = 10s;
-  PARLEY_CHECK(range_ == kRanges && !is_first_page_);
+  PARLEY_CHECK(!is_page_under_way_ && !is_first_page_);
   is_open_ = false;
-  has_searched_ = true;
+  if (searched_ranges_ == kRanges) {
+    has_searched_ = true;
+  } else {
+    ++searched_ranges_;
+    first_range_ = current_range();
+    searched_ranges_ = kRanges;
+  }
   const bool may_save = query_.kind == &DueTimes::purge || context_.loop.now() >= next_save_;
   for (RangeNumber range = 0; range < kRanges; ++range) {
     for (const auto& [id, stored] : ranges_[range].stored) {

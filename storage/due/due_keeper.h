@@ -3,7 +3,8 @@
 // A search takes one range after the other: first its unflushed records, and then each of its
 // present runs until none is left that was not searched. Records move only from the memtable, the
 // old table or a run into a new run, so none is missed. And no snapshot is held from one page to
-// the next, so a slow search keeps no replaced file from being deleted.
+// the next, so a slow search keeps no replaced file from being deleted. After a search that was
+// ended early, the next ones begin one range further on, so that each range gets its turn.
 #pragma once
 
 #include <array>
@@ -42,6 +43,9 @@ class DueKeeper final : public DueIndex {
 
   DueTimes times_of(const Version& version) const;
   void follow_manifest(RangeNumber range);
+  RangeNumber current_range() const {
+    return static_cast<RangeNumber>((first_range_ + searched_ranges_) % kRanges);
+  }
   void rewind();
   void search_memtable();
   std::shared_ptr<StoredDue> next_stored();
@@ -60,7 +64,7 @@ class DueKeeper final : public DueIndex {
   DueQuery query_;
   bool is_open_ = false, is_first_page_ = false, is_page_under_way_ = false;
   std::function<void()> waiting_;  // for the page of a search that was given up
-  RangeNumber range_ = kRanges;
+  RangeNumber first_range_ = 0, searched_ranges_ = kRanges;
   std::optional<std::uint64_t> position_;  // in the memtable; nullopt: it has come to the runs
   DueFinds finds_;
   JobQueue jobs_;

@@ -75,8 +75,7 @@ class DueInRun final : public StoredDue {
   }
 
   const Run& run_;
-  std::vector<std::uint64_t> blocks_;  // yet to be read, the next one last
-  std::int64_t from_ = 0;              // the earliest time that is wanted of them
+  std::int64_t from_ = 0;  // the earliest time that is wanted of `blocks_`
 };
 
 // The old table has no due times, so the first search lists it to learn them. Its parts are
@@ -154,7 +153,10 @@ class DueInOldTable final : public StoredDue {
 }  // namespace
 
 void StoredDue::read(const RangeState& range, const DueQuery& query, DueFinds& finds) {
-  while (!is_searched_ && !finds.is_full(query)) is_searched_ = !step(range, query, finds);
+  while (!is_searched_ && !finds.is_full(query)) {
+    is_searched_ = !step(range, query, finds);
+    if (blocks_.empty()) read_parts_ = passed_.size();
+  }
 }
 
 std::optional<std::size_t> StoredDue::due_part(const DueQuery& query) {
@@ -166,18 +168,21 @@ std::optional<std::size_t> StoredDue::due_part(const DueQuery& query) {
 }
 
 bool StoredDue::end_search(std::int64_t left) {
-  if (!is_searched_) return false;
-  for (const auto& [part, next] : passed_)
+  for (const auto& [part, next] : std::span(passed_).first(read_parts_))
     parts_[part].from = std::max(parts_[part].from, std::min(next, left));
+  const bool was_searched = is_searched_;
   rewind();
+  if (!was_searched) return false;  // an old table may have parts that are not known yet
   const DueTimes before = earliest_;
   renew_earliest();
   return earliest_ != before;
 }
 
 void StoredDue::rewind() {
-  position_ = 0;
+  position_ = read_parts_ = 0;
   passed_.clear();
+  blocks_.clear();
+  blocks_.shrink_to_fit();
   is_searched_ = false;
 }
 

@@ -62,12 +62,15 @@ class StoredDue {
   void renew_earliest();
 
   std::vector<Part> parts_;
+  // Of a run: what is yet to be read of the parts that were passed last, the next block last.
+  std::vector<std::uint64_t> blocks_;
 
  private:
   DueTimes earliest_{0, 0, 0};
   // Of the search:
   std::size_t position_ = 0;
   std::vector<std::pair<std::size_t, std::int64_t>> passed_;
+  std::size_t read_parts_ = 0;  // so many of those were read whole
   bool is_searched_ = false;
 };
 

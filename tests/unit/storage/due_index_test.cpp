@@ -192,6 +192,28 @@ TEST_CASE("due index: a search that is given up hides nothing from the next one"
   CHECK(c.sweep(&DueTimes::expiry, 20) == 15);
 }
 
+TEST_CASE("due index: a search that ends early keeps its progress, and hides nothing") {
+  SqliteSettings settings = fake::inline_settings();
+  settings.run_sizes = {2, 1, 2, 5};
+  DueCase c(1, settings);
+  const bool is_one_partition = GENERATE(false, true);
+  for (std::uint64_t i = 0; i < 100; ++i)
+    c.set({1, is_one_partition ? 7 : (i % 4) << 62, std::to_string(i)}, {5, 5});
+  c.flush_and_reopen();
+  REQUIRE(c.index().begin_search(&DueTimes::expiry, 5));
+  std::optional<DuePage> page;
+  c.index().next_page(GENERATE(13U, 15U), [&](DuePage one) { page = std::move(one); });
+  REQUIRE(c.run_until([&] { return page.has_value(); }));
+  REQUIRE_FALSE(page->is_last);
+  c.index().end_search(kNotDue);
+  CHECK(c.search(&DueTimes::purge, 5).size() == 100);
+  c.index().end_search(5);
+  std::set<RecordKey> given = c.search(&DueTimes::expiry, 5);
+  CHECK(given.size() < 100);
+  for (const ListedRecord& record : page->records) given.insert(record.key);
+  CHECK(given.size() == 100);
+}
+
 TEST_CASE("due index: an old table is listed once, and then only where something is due") {
   DueCase c;
   c.store.settings().free_bytes = [](const std::string&) { return 0; };  // so it is not migrated
