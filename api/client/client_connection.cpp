@@ -77,9 +77,8 @@ ClientConnection::~ClientConnection() = default;
 
 void ClientConnection::when_ready(std::function<void(Status)> ready, bool needs_clock,
                                   Instant since) {
-  clock_since_ = std::max(clock_since_, since);
   needs_clock_ = needs_clock_ || needs_clock;
-  waiting_.push_back(std::move(ready));
+  waiting_.push_back({std::move(ready), since});
   if (first_word_.pending()) return;
   if (session_ != nullptr) {
     loop_.post(lifetime_.guard([this] {
@@ -163,13 +162,22 @@ void ClientConnection::release_waiting() {
   const Instant now = loop_.now();
   const WallTime wall = loop_.wall();
   const NodeClock& clock = session_->clock;
-  const bool is_recent = clock.was_compared_since(clock_since_);
-  if (is_recent ? clock.should_ask(now, wall) : !clock.is_asking()) ask_clock();
-  if (is_recent && clock.is_current(now, wall)) return tell_waiting(Done{});
-  if (clock_timer_.pending()) return;
-  clock_timer_.after(kAnswerTimeout, [this] {
-    refuse({ErrorCode::Unreachable, "it accepts but does not answer"});
+  const bool is_current = clock.is_current(now, wall);
+  // No call waits for those behind it, or a steady stream of retries would hold up all.
+  const auto held = std::ranges::find_if(waiting_, [&](const Waiting& one) {
+    return !is_current || !clock.was_compared_since(one.since);
   });
+  if (held == waiting_.end() ? clock.should_ask(now, wall) : !clock.is_asking()) ask_clock();
+  if (held == waiting_.end()) return tell_waiting(Done{});
+  if (!clock_timer_.pending()) {
+    clock_timer_.after(kAnswerTimeout, [this] {
+      refuse({ErrorCode::Unreachable, "it accepts but does not answer"});
+    });
+  }
+  const std::vector<Waiting> released(std::make_move_iterator(waiting_.begin()),
+                                      std::make_move_iterator(held));
+  waiting_.erase(waiting_.begin(), held);
+  for (const Waiting& one : released) one.ready(Done{});
 }
 
 std::uint32_t ClientConnection::date_write() {
@@ -249,7 +257,7 @@ void ClientConnection::refuse(const Error& error) {
 void ClientConnection::tell_waiting(const Status& status) {
   needs_clock_ = false;
   clock_timer_.cancel();
-  for (auto& ready : std::exchange(waiting_, {})) ready(status);
+  for (const Waiting& one : std::exchange(waiting_, {})) one.ready(status);
 }
 
 void ClientConnection::broken() {

@@ -53,6 +53,10 @@ class ClientConnection {
 
  private:
   struct Session;
+  struct Waiting {
+    std::function<void(Status)> ready;
+    Instant since;
+  };
 
   void dial();
   void dialled(Result<std::unique_ptr<runtime::Connection>> result);
@@ -74,13 +78,12 @@ class ClientConnection {
   std::unique_ptr<Session> session_;
   std::vector<std::unique_ptr<Session>> dying_;  // broken; destroyed in a later turn
   bool dialling_ = false;
-  std::vector<std::function<void(Status)>> waiting_;
+  std::vector<Waiting> waiting_;
   Duration back_off_{};
   Instant dial_not_before_{};
   Error last_error_;
-  bool is_node_ = false;       // it has spoken Cap'n Proto
-  runtime::Timer first_word_;  // while it, or the answer to the login, is awaited
-  Instant clock_since_ = Instant::min();
+  bool is_node_ = false;        // it has spoken Cap'n Proto
+  runtime::Timer first_word_;   // while it, or the answer to the login, is awaited
   bool needs_clock_ = false;    // one of `waiting_` does
   runtime::Timer clock_timer_;  // while they wait for it
   std::string tls_failure_;

@@ -1,4 +1,5 @@
 // Retries of a sender whose clock has stood still, with several replies lost.
+#include "api/client/client_connection.h"
 #include "tests/sim/cases/doubled_put.h"
 
 namespace parley::sim {
@@ -57,6 +58,25 @@ TEST_CASE("late attempt: no early stamp is confirmed (the library stood still)")
   put.send(is_forwarded ? sender : put.library, "one");
   put.await_ok();
   put.expect("doubled");
+}
+
+TEST_CASE("late attempt: a retry waits for no later one (they come faster than a round trip)") {
+  DoubledPut put(ConflictRule::LastWriterWins);
+  put.cluster.world().set_latency(10ms, 10ms);
+  client::ClientConnection connection(put.cluster['A'].client_endpoint(), put.host.loop(),
+                                      put.host.network());
+  int released = 0;
+  for (int i = 0; i < 100; ++i) {
+    const Instant since = put.host.loop().now();
+    const auto ready = [&, i, since](const Status& status) {
+      CHECK(static_cast<bool>(status));
+      CHECK(released++ == i);
+      CHECK(to_millis(put.host.loop().now() - since) >= 20);
+    };
+    connection.when_ready(ready, true, since);
+    put.cluster.pass(5ms);
+  }
+  CHECK(released >= 80);
 }
 
 }  // namespace
