@@ -34,6 +34,10 @@ class FileReader {
   // For an earlier format, the row that an upgrade would make. nullopt: it is lost.
   const std::optional<ManifestRow>& row(RangeNumber range) const { return rows_[range]; }
   bool may_have_old_manifest() const { return map_->has_hole(Table::Manifest); }
+  // False: the row is lost, or may be an earlier one from a free page.
+  bool has_current_row(RangeNumber range) const {
+    return rows_[range] && !(may_have_old_manifest() && map_->has_lost_free_list());
+  }
 
   // The newest entry of each key, behind the flush mark.
   const Journal& journal(RangeNumber range) const { return journal_[range]; }

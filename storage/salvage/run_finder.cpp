@@ -61,9 +61,17 @@ RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<voi
   }
   const bool is_older = is_database_older();
   for (RangeNumber range = 0; range < kRanges; ++range) {
-    ranges_[range].is_uncovered = is_older || file.may_have_old_rows();
     choose(range, std::move(others[range]));
+    ranges_[range].is_uncovered |= is_older || file.may_have_old_rows() || may_lack_newest(range);
   }
+}
+
+// A lost newest run leaves no gap between labels. Only the row rules it out, or a journal that
+// reaches back to the runs that are left.
+bool RunFinder::may_lack_newest(RangeNumber range) const {
+  const RangeParts& parts = ranges_[range];
+  if (parts.runs.empty() && parts.old_rows != OldRows::Needed) return false;
+  return !file_.has_current_row(range) && file_.whole_from() > parts.last_commit + 1;
 }
 
 FoundRun RunFinder::open(const RunName& name, const RunInfo* entered) {

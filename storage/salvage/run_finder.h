@@ -56,6 +56,7 @@ class RunFinder {
   FoundRun open(const RunName& name, const RunInfo* entered);
   void choose(RangeNumber range, std::vector<FoundRun> others);
   void order_by_labels(RangeNumber range);
+  bool may_lack_newest(RangeNumber range) const;
   bool is_whole(const FoundRun& found) const;
 
   FileReader& file_;

@@ -232,6 +232,22 @@ TEST_CASE("salvage: without a manifest, a run that is missing under others is no
   }
 }
 
+TEST_CASE("salvage: a lost newest run uncovers its range (the manifest is lost too)") {
+  Stopped node(kPresent);
+  node.flush();
+  const RunName run = runs_to_damage().front();
+  DiskImage image = node.disk.durable_image();
+  image.erase(run.path());
+  lose_manifest(node, image);
+  // A trim may leave the entries of the last row.
+  open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full)
+      ->exec("UPDATE journal SET entries=x''");
+  CHECK(check_uncovered(node, node.served()) > 0);
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    CHECK(node.uncovered().touches(range) == (range == run.range));
+  }
+}
+
 TEST_CASE("salvage: data is in its place or set aside whole (a power cut at each write)") {
   Stopped node(kHalfMigrated);
   const DiskImage image = node.crash();
