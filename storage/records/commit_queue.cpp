@@ -13,6 +13,14 @@ constexpr std::size_t kPrefetchedRecords = 32;  // at a time
 
 }  // namespace
 
+void CommitQueue::observe(RecordObserver* observer) {
+  observer_ = observer;
+  if (observer == nullptr) return;
+  for (const auto& [key, before] : std::exchange(unobserved_marks_, {})) {
+    observer->record_changed(key.keyspace, key.token, key.key, before, 0);
+  }
+}
+
 void CommitQueue::add_change(Memtable::Place place, Version version, Reply reply) {
   const Stored replaced = place->latest().stored();
   const std::size_t bytes = entry_bytes(version);
@@ -61,7 +69,11 @@ bool CommitQueue::commit(std::size_t updates, std::uint64_t commit) {
     const std::uint64_t before = one.digest_before, after = one.version.digest();
     if (before == after || is_hint_keyspace(key.keyspace)) continue;
     if (before == 0) inventory_.with_records.insert(key.keyspace);
-    if (observer_ == nullptr) continue;
+    if (observer_ == nullptr) {
+      const bool is_mark = one.version.condition() == Condition::Damaged;
+      if (is_mark) unobserved_marks_.emplace_back(key.copy(), before);
+      continue;
+    }
     observer_->record_changed(key.keyspace, key.token, key.key, before, after);
     if (!*alive) return false;
   }

@@ -5,6 +5,8 @@
 #include <atomic>
 #include <deque>
 #include <functional>
+#include <utility>
+#include <vector>
 
 #include "storage/memtable/memtable.h"
 #include "storage/store_context.h"
@@ -29,7 +31,8 @@ class CommitQueue {
         refused_(refused),
         write_(std::move(write)) {}
 
-  void observe(RecordObserver* observer) { observer_ = observer; }
+  // A compaction may meet rot before there is an observer, which then hears of the marks here.
+  void observe(RecordObserver* observer);
   RecordObserver* observer() const { return observer_; }
 
   void add_change(Memtable::Place place, Version version, Reply reply);
@@ -67,6 +70,7 @@ class CommitQueue {
   Counter& refused_;
   const Write write_;
   RecordObserver* observer_ = nullptr;
+  std::vector<std::pair<RecordKey, std::uint64_t>> unobserved_marks_;  // with the digest before
 
   std::deque<Pending> pending_;
   std::size_t committed_ = 0;  // of these from the front: durable, and not answered yet

@@ -333,6 +333,22 @@ TEST_CASE("damage: a sound copy in memory stays until it is written again (a ful
   CHECK(test.get(nth(0))->value == "value");
 }
 
+TEST_CASE("damage: the sums follow a mark that was made before there was an observer") {
+  StoreCase test;
+  test.use_the_table();
+  REQUIRE(test.update(record_key("a"), put("value")).ok());
+  test.await_flush();
+  test.store.close();
+  REQUIRE(fake::rot_values(test.store.directory()) > 0);
+  test.store.open();
+  CHECK(test.update(record_key("a"), keep())->before == Condition::Damaged);
+  Sums sums;
+  sums.sum = test.store->take_slot_digests(kDefaultKeyspace).at(0).sum;
+  test.store->observe(&sums);
+  CHECK(sums.changes == 1);
+  CHECK(sums.sum == 0);
+}
+
 TEST_CASE("damage: an update that leaves a damaged record marks it") {
   StoreCase test;
   test.use_the_table();
