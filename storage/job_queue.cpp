@@ -1,6 +1,8 @@
 #include "storage/job_queue.h"
 
 #include <algorithm>
+#include <string>
+#include <system_error>
 #include <utility>
 
 #include "storage/batch_queue.h"
@@ -19,7 +21,13 @@ void JobQueue::add(Job job) {
   }
   waiting_.push_back(std::move(job));
   if (waiting_.size() > idle_threads_ && threads_.size() < max_threads_) {
-    threads_.emplace_back([this] { work(); });
+    try {
+      threads_.emplace_back([this] { work(); });
+    } catch (const std::system_error& error) {
+      // Under a limit on threads, those that there are do the work.
+      const std::string text = std::string("the store cannot start a thread: ") + error.what();
+      if (threads_.empty()) context_.fatal({ErrorCode::Internal, text});
+    }
   }
   wake_.notify_one();
 }
