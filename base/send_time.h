@@ -69,8 +69,8 @@ inline bool is_misdated(std::uint32_t age_ms, Duration elapsed) {
 
 inline Error misdated_write() {
   return {ErrorCode::Unknown,
-          "a machine that sent the write had stood still, so the write may have lost to an earlier "
-          "one: write it again, with a new op-id"};
+          "its sender had stood still, or the clocks of two replicas differ, so the write may have "
+          "lost to an earlier one: write it again, with a new op-id"};
 }
 
 }  // namespace parley

@@ -159,8 +159,8 @@ class RecordObserver {
   // Digests are 0 where there was, or is, no sound record.
   virtual void record_changed(KeyspaceNumber keyspace, Token token, ByteView key,
                               std::uint64_t digest_before, std::uint64_t digest_after) = 0;
-  // A read or a listing has met a damaged record. It may come inside a call of the store, and must
-  // not call the store.
+  // A read, a compaction or the scrub has met a damaged value, which may have been replaced since.
+  // It may come inside a call of the store, and must not call the store.
   virtual void damage_met(const RecordKey& /*key*/) {}
 };
 
@@ -219,8 +219,8 @@ class Store {
   virtual void scan_interval(const KeyInterval& interval, std::size_t limit,
                              std::size_t bytes_limit, const DetailOf& detail,
                              Completion<std::vector<ListedRecord>> done);
-  // The sums of intervals that are in order and lie in one slot, all as of one moment between the
-  // call and its answer. The cost follows the number of intervals, not that of their records.
+  // The sums of intervals that are in order and lie in one slot. Each key counts as of some moment
+  // between the call and its answer. Reads follow the number of intervals, not of their records.
   virtual void sum_intervals(std::vector<KeyInterval> intervals,
                              Completion<std::vector<IntervalSum>> done);
   // Fewer than `parts` keys, in order, that cut an interval of one slot into parts with roughly as
@@ -272,6 +272,7 @@ class Store {
   // --- small named values: identity, generation, leases, members ---
   // As read at open plus every completed put_named().
   virtual std::optional<Bytes> named(ByteView name) const = 0;
+  // It may pass updates that wait.
   virtual void put_named(Bytes name, Bytes value, Completion<Done> done) = 0;
 };
 

@@ -36,7 +36,7 @@ class DueIndex {
   virtual bool begin_search(DueKind kind, std::int64_t time) = 0;
   // It looks at about `limit` records. One call at a time; `done` comes in a later turn.
   virtual void next_page(std::size_t limit, std::function<void(DuePage)> done) = 0;
-  // After the last page, once the caller's updates are committed. `left` is the earliest due time
+  // After any page, once the caller's updates are committed. `left` is the earliest due time
   // of a record that was given and may still be there.
   virtual void end_search(std::int64_t left) = 0;
 };

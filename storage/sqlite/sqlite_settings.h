@@ -28,7 +28,7 @@ struct DueTimes {
   std::int64_t expiry = kNever, purge = kNever, retry = kNever;
   bool operator==(const DueTimes&) const = default;
 };
-// Pure; any thread. It is not asked about hints.
+// Pure; any thread. It is given a value or its summary, but no hint. Times are above 0.
 using DueTimesOf = DueTimes (*)(KeyspaceNumber keyspace, ByteView value);
 
 // Small numbers let a few records take the ways that otherwise only many take. 0: the usual one.
@@ -44,7 +44,7 @@ struct SqliteSettings {
   DueTimesOf due_times = nullptr;
   RunSizes run_sizes;
   std::string vfs;  // name of a registered SQLite VFS; empty: SQLite's default
-  // Normal does not fsync the log at commit: it breaks the contract of Durability::Fsync, and a
+  // Normal fsyncs neither commits nor runs: it breaks the contract of Durability::Fsync, and a
   // power cut may damage the file. It exists for tests, and to show that they notice.
   Synchronous synchronous = Synchronous::Full;
   StoreThreads threads = StoreThreads::Real;
