@@ -20,7 +20,8 @@ const std::map<std::string, Range> kRanges = {
     // Where the code takes other ways at the ends.
     {"storage.checkpoint_pages", {"100", "4000"}},
     {"storage.max_commit_writes", {"1", "1024"}},
-    {"storage.memory_bytes", {"0", "65536"}},
+    // With less, each write makes a run. A node whose records rot has none at all (run.cpp).
+    {"storage.memory_bytes", {"4096", "65536"}},
     {"storage.index_memory_bytes", {"1", "65536"}},
     {"storage.scrub_interval", {"5s", "120s"}},
     {"replication.epoch_lease", {"16", "4096"}},

@@ -13,6 +13,7 @@ class AuditedStore final : public storage::ForwardingStore {
       : ForwardingStore(std::move(store)), audit_(std::move(audit)) {
     if (audit_.sums) audit_.counts.count("storage", "audited starts");
     if (audit_.metrics.total("store_migrating") > 0) audit_.counts.count("storage", "migrations");
+    if (audit_.sums) when_surveyed([this] { check_inventory(); });
   }
   ~AuditedStore() override { count_engine(audit_.metrics, audit_.counts); }
 
@@ -34,6 +35,14 @@ class AuditedStore final : public storage::ForwardingStore {
   }
 
  private:
+  // The node asks only for the sums of the keyspaces that are named there.
+  void check_inventory() {
+    for (const auto& [keyspace, sums] : *audit_.sums) {
+      if (inventory().with_records.contains(keyspace) || wrong_sums(sums, {}).empty()) continue;
+      audit_.fail("the inventory lacks keyspace " + std::to_string(keyspace));
+    }
+  }
+
   Audit audit_;
   std::uint64_t asked_ = 0, answered_ = 0;  // the numbers of the last gets
 };

@@ -19,12 +19,25 @@ constexpr const char* kScratch = "/truth";
 constexpr const char* kDatabase = "parley.db";
 constexpr std::size_t kNameMost = kValueMark.size() + 11;  // "write w4294967295;"
 
+// A new row of the journal may begin amid the name in a deleted one, and its size or its number may
+// read as a semicolon. Then the header of that row follows, where the value would have gone on.
+bool is_cut_by_row(ByteView file, std::size_t name_at) {
+  const std::size_t end = file.find(';', name_at) + 1;
+  const std::size_t header = file.substr(end, 5).find(ByteView("\3\0", 2));
+  if (name_at < 4 || header == ByteView::npos) return false;
+  const std::size_t value_end =
+      name_at + ByteReader(file.substr(name_at - 4)).number<std::uint32_t>();
+  return value_end > end + header ||
+         (value_end > end && file[value_end - 1] != '.' && file[value_end - 1] != ',');
+}
+
 // The writes whose values, or parts of them with the name, are in the file.
 std::set<WriteNumber> names_in(const Bytes& file) {
   std::set<WriteNumber> out;
   for (std::size_t at = file.find(kValueMark); at != Bytes::npos;
        at = file.find(kValueMark, at + 1)) {
-    if (const auto write = write_of(ByteView(file).substr(at, kNameMost))) out.insert(*write);
+    const auto write = write_of(ByteView(file).substr(at, kNameMost));
+    if (write && !is_cut_by_row(file, at)) out.insert(*write);
   }
   return out;
 }
