@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "api/node/node.h"
+#include "api/node/uncovered_mark.h"
 #include "repair/purge/old_data_eraser.h"
 
 namespace parley::api {
@@ -22,14 +23,17 @@ class ErasingNode final : public Node {
               const Logger& log, const NodeEvents& events)
       : loop_(loop), store_(std::move(store)), begin_again_(events.begin_again), timer_(loop) {
     const repair::PurgeState purge = *repair::PurgeState::of(*store_);
+    const auto part = UncoveredMark::old_part(*store_, purge);
     if (may_erase || purge.erases_in_place) {
-      eraser_.emplace(loop, *store_, purge, log.on_floor("repair"), [this] {
+      eraser_.emplace(loop, *store_, purge, part, log.on_floor("repair"), [this] {
         begin_again_({ErrorCode::NotReady, "the data from before a purge is erased"});
       });
       return;
     }
     // The room that there is now has not been enough, whatever the file system says.
-    needed_bytes_ = std::max(store_->bytes_on_disk(), store_->room().free_bytes);
+    const std::uint64_t free = store_->room().free_bytes;
+    needed_bytes_ = part ? std::max(estimated_bytes(*part), free + free / 4)
+                         : std::max(store_->bytes_on_disk(), free);
     log.on_floor("repair").error("purge.old_disk_waits", {{"reason", state()}});
     wait_for_room();
   }
@@ -45,6 +49,15 @@ class ErasingNode final : public Node {
   FaultDesk* fault_desk() override { return nullptr; }
 
  private:
+  // For the ranges that leave as a whole, and two more: one to rewrite, and one for single tokens.
+  // Ranges may be uneven, so each attempt that fails asks for a quarter more.
+  std::uint64_t estimated_bytes(const storage::Uncovered& part) const {
+    std::uint64_t ranges = 2;
+    for (storage::RangeNumber range = 0; range < storage::kRanges; ++range) {
+      if (part.contains(storage::first_token_of(range))) ++ranges;
+    }
+    return store_->bytes_on_disk() / storage::kRanges * ranges * 5 / 4;
+  }
   std::string state() const {
     if (eraser_) return eraser_->state();
     return "rebuilding: the disk is from before a purge, and needs " +

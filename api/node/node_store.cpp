@@ -108,16 +108,14 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
     if (!store) return store;
     const auto purge = repair::PurgeState::of(**store);
     if (!purge || !purge->sets_aside || purge->erases_in_place) return store;
-    const auto part =
-        UncoveredMark::old_part((*store)->named(UncoveredMark::kName).value_or(""), *purge);
+    const auto part = UncoveredMark::old_part(**store, *purge);
     // It will fetch as much again. Without room for both, it waits or erases (erasing_node.h).
     if (!part && (*store)->room().free_bytes <= (*store)->bytes_on_disk()) return store;
     store->reset();
     metrics = before;
     start.damage.reset();
     const Status done = set_old_data_aside(config, start, *purge, part, log);
-    const bool has_other_way = !part || config.purge.erase_old_disk();
-    if (done || (done.error().code == ErrorCode::DiskFull && has_other_way)) {
+    if (done || done.error().code == ErrorCode::DiskFull) {
       return open_or_salvage(config, start, loop, log, metrics);
     }
     if (done.error().code != ErrorCode::Damaged || salvages == kMaxSalvages) return done.error();

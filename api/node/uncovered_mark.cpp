@@ -41,9 +41,9 @@ void UncoveredMark::add(storage::NamedValues& named, const storage::Uncovered& m
   named[kName] = out.take();
 }
 
-std::optional<storage::Uncovered> UncoveredMark::old_part(ByteView stored,
+std::optional<storage::Uncovered> UncoveredMark::old_part(const storage::Store& store,
                                                           const repair::PurgeState& purge) {
-  const StoredUncovered mark = decode_uncovered(stored);
+  const StoredUncovered mark = decode_uncovered(store.named(kName).value_or(""));
   if (!mark.tokens || mark.tokens->is_everything()) return std::nullopt;
   // Stages begin anew where all members have salvaged, so they alone do not tell.
   const bool is_passed = mark.stage < purge.numbers.fence || mark.purge_mark < purge.numbers.mark;

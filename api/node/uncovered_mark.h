@@ -4,7 +4,6 @@
 // The named value `uncovered` says that only some tokens are that old: the stage u64 and the mark
 // u64 of purges that hold for all other records, and a storage::Uncovered. It is void if it is
 // empty, or if the cluster has passed either number, as when a copy of this disk is restored later.
-// Pure.
 #pragma once
 
 #include <optional>
@@ -19,7 +18,7 @@ struct UncoveredMark {
 
   static void add(storage::NamedValues& named, const storage::Uncovered& more);
   // What has to be set aside of a disk that was found to be old. nullopt: all of it.
-  static std::optional<storage::Uncovered> old_part(ByteView stored,
+  static std::optional<storage::Uncovered> old_part(const storage::Store& store,
                                                     const repair::PurgeState& purge);
   static void clear(storage::NamedValues& named);
 };

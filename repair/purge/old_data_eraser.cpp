@@ -14,8 +14,14 @@ constexpr std::size_t kMaxQuietFailures = 10;
 }  // namespace
 
 OldDataEraser::OldDataEraser(runtime::Loop& loop, storage::Store& store, PurgeState state,
-                             Logger log, std::function<void()> done)
-    : store_(store), log_(log), done_(std::move(done)), at_{std::move(state)}, timer_(loop) {
+                             std::optional<storage::Uncovered> part, Logger log,
+                             std::function<void()> done)
+    : store_(store),
+      part_(std::move(part)),
+      log_(log),
+      done_(std::move(done)),
+      at_{std::move(state)},
+      timer_(loop) {
   log_.warn("purge.old_disk_erasing", {{"reason", "the disk has no room to set it aside"}});
   store_.when_surveyed(alive_.guard([this] { begin(); }));
 }
@@ -72,14 +78,24 @@ void OldDataEraser::save(const PurgeState& state) {
 // A row whose key has rotted may be out of order, so a sound one tells where to go on if it can.
 void OldDataEraser::erase_records(const std::vector<storage::ListedRecord>& records) {
   next_.record.reset();
-  calls_ += records.size();
   for (const auto& [key, found] : records) {
     if (key > at_.record && (!next_.record || found.condition == storage::Condition::Sound))
       next_.record = key;
+    if (!is_old(key.token)) continue;
+    ++calls_;
     store_.update(key, storage::EraseIf{found.digest}, storage::Durability::Fsync,
                   alive_.guard([this](const auto& gone) { end_call(gone); }));
   }
+  skip_current_ranges();
   if (!next_.record) next_.keyspaces.pop_back();
+}
+
+void OldDataEraser::skip_current_ranges() {
+  while (part_ && next_.record && !part_->touches(storage::range_of(next_.record->token))) {
+    const storage::RangeNumber next = storage::range_of(next_.record->token) + 1;
+    if (next == storage::kRanges) return next_.record.reset();
+    next_.record = storage::RecordKey{next_.record->keyspace, storage::first_token_of(next), {}};
+  }
 }
 
 void OldDataEraser::erase_hints(const std::vector<storage::HintRow>& hints) {
@@ -87,6 +103,7 @@ void OldDataEraser::erase_hints(const std::vector<storage::HintRow>& hints) {
   next_.hint = hints.empty() ? std::nullopt : std::optional(hints.back().key);
   for (const storage::HintRow& hint : hints) {
     if (at_.saved.kept.contains(hint.key.record.keyspace)) continue;
+    if (!is_old(hint.key.record.token)) continue;
     ++calls_;
     store_.erase_hint(hint.key, hint.digest,
                       alive_.guard([this](const auto& gone) { end_call(gone); }));

@@ -10,18 +10,21 @@
 #include "base/log.h"
 #include "repair/purge/purge_state.h"
 #include "runtime/loop.h"
+#include "storage/salvage/uncovered.h"
 
 namespace parley::repair {
 
 class OldDataEraser {
  public:
-  // `done` comes in a later turn.
-  OldDataEraser(runtime::Loop& loop, storage::Store& store, PurgeState state, Logger log,
-                std::function<void()> done);
+  // `part`: the tokens that are old; nullopt: all. `done` comes in a later turn.
+  OldDataEraser(runtime::Loop& loop, storage::Store& store, PurgeState state,
+                std::optional<storage::Uncovered> part, Logger log, std::function<void()> done);
   // For people: what it does, or what it waits for.
   std::string state() const;
 
  private:
+  bool is_old(Token token) const { return !part_ || part_->contains(token); }
+  void skip_current_ranges();
   void begin();
   void step();
   void save(const PurgeState& state);
@@ -41,6 +44,7 @@ class OldDataEraser {
   };
 
   storage::Store& store_;
+  const std::optional<storage::Uncovered> part_;
   const Logger log_;
   const std::function<void()> done_;
   Position at_, next_;  // `next_` counts once all calls of the step have succeeded

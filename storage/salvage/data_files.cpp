@@ -180,6 +180,10 @@ std::string DataFiles::purged_folder() const { return numbered("before-purge-", 
 
 std::string DataFiles::new_purged_folder() const { return numbered("before-purge-", ""); }
 
+std::string DataFiles::new_superseded_folder() const {
+  return numbered(kDamaged + std::string("/superseded-"), "");
+}
+
 void DataFiles::keep_old_as(const std::string& name) const {
   const std::string old = kDatabase;
   make_folder(folder_above(name));

@@ -57,7 +57,8 @@ class DataFiles {
   std::string aside() const;
   // The folder that the next file from before a purge goes to.
   std::string purged_folder() const;
-  std::string new_purged_folder() const;  // one that is not even begun
+  std::string new_purged_folder() const;      // one that is not even begun
+  std::string new_superseded_folder() const;  // in kDamaged
   // Removes a new database that is not complete, and puts one that is in its place.
   void finish_replacement() const;
 

@@ -153,7 +153,8 @@ void RangeReader::read(const WantedKeyspaces& wanted,
     const KeyView key = first->entry->key;
     count_work(key.key.size() + first->entry->value_bytes);
     if (wanted.contains(key.keyspace)) {
-      if (const auto one = newest(all, static_cast<std::size_t>(first - all.begin()))) see(*one);
+      const auto one = newest(all, static_cast<std::size_t>(first - all.begin()));
+      if (one && (!one->is_superseded || wanted.with_superseded)) see(*one);
     }
     for (Layer& older : std::span(first + 1, all.end())) {
       if (older.entry != nullptr && older.entry->key == key) older.entry = older.source->next();
@@ -189,16 +190,33 @@ std::optional<SalvagedEntry> RangeReader::newest(std::span<Layer> layers, std::s
     break;
   }
   const bool is_hint = is_hint_keyspace(key.keyspace), is_sound = out.entry.digest != 0;
+  if (!is_hint || is_sound) judge_losses(layers, first, out);
+  if (out.is_uncovered) ++report_.uncovered;
+  if (out.is_superseded) {
+    parts_.has_superseded = true;
+    return out;
+  }
   ++(!is_sound ? report_.damaged : is_hint ? report_.hints : report_.records);
   if (is_hint && !is_sound) return std::nullopt;
-  out.is_uncovered = std::ranges::any_of(layers.first(first), [&key](const Layer& newer) {
-    return newer.run != nullptr && newer.run->may_have_lost(key);
-  });
-  if (out.is_uncovered) {
-    ++report_.uncovered;
-    uncovered_.add(key.token);
-  }
+  if (out.is_uncovered) uncovered_.add(key.token);
   return out;
+}
+
+// Differences say nothing of the old table or of a damage mark. A run that was not entered may be a
+// torn copy of those under it, and an entry of unknown age may be newer than all runs.
+void RangeReader::judge_losses(std::span<const Layer> layers, std::size_t first,
+                               SalvagedEntry& one) const {
+  const RunEntry& entry = *layers[first].entry;
+  const bool is_in_order = !parts_.has_gap && first + 1 < layers.size();
+  const bool is_counted = is_in_order && parts_.old_rows != OldRows::Needed && entry.digest != 0;
+  for (const Layer& layer : layers.first(first)) {
+    const FoundRun* newer = layer.run;
+    if (newer == nullptr || !newer->may_have_lost(entry.key)) continue;
+    if (is_counted && newer->lost_changes && !newer->lost_changes->may_have_replaced(entry.key))
+      continue;
+    one.is_uncovered = true;
+    one.is_superseded |= is_in_order && newer->is_entered && newer->is_in_filter(entry.key);
+  }
 }
 
 std::optional<std::vector<SalvagedEntry>> RangeReader::read_journal() {

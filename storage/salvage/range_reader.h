@@ -1,6 +1,9 @@
 // The records of one range of a closed directory, from what is left of its journal, its runs and
 // the old table. Unlike a store, it goes on where keys cannot be read, and says which records that
 // has uncovered. Throws SqliteError.
+//
+// A record is *superseded* if the filter of a newer run says that a lost block had its key, and the
+// head of that run does not refute it. Such a key is lost with its block, and is left out.
 #pragma once
 
 #include "storage/salvage/run_finder.h"
@@ -10,12 +13,13 @@ namespace parley::storage {
 struct SalvagedEntry {
   RunEntry entry;
   ByteView value = {};
-  bool is_uncovered = false, is_from_run = false;
+  bool is_uncovered = false, is_superseded = false, is_from_run = false;
 };
 
 struct WantedKeyspaces {
   bool hints = true, records = true;
   const std::set<KeyspaceNumber>* only = nullptr;  // of records
+  bool with_superseded = false;
 
   bool contains(KeyspaceNumber keyspace) const;
 };
@@ -52,6 +56,7 @@ class RangeReader {
   std::vector<Layer> layers(const WantedKeyspaces& wanted);
   SourcePtr journal(bool of_unknown_commits) const;
   std::optional<SalvagedEntry> newest(std::span<Layer> layers, std::size_t first);
+  void judge_losses(std::span<const Layer> layers, std::size_t first, SalvagedEntry& one) const;
   std::optional<SalvagedEntry> over_runs(std::span<const RunPtr> runs, const RunEntry& entry,
                                          std::optional<ByteView> value, bool is_age_known);
   bool check_key(const KeyView& key, bool may_hide_others);

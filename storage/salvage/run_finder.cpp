@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/run/run_check.h"
+#include "storage/run/segment_index.h"
 
 namespace parley::storage {
 namespace {
@@ -14,7 +15,10 @@ constexpr std::size_t kFinderIndexBytes = 8_MiB;
 }  // namespace
 
 void FoundRun::search() {
-  if (folder != nullptr && !remains) remains = std::make_shared<RunRemains>(*folder, name);
+  if (folder == nullptr || remains) return;
+  remains = std::make_shared<RunRemains>(*folder, name);
+  if (!run || run->head().label.is_oldest || remains->lost().empty()) return;
+  reads_without_damage([this] { lost_changes.emplace(*folder, name, *remains); });
 }
 
 std::optional<RunLabel> FoundRun::label() const {
@@ -32,6 +36,15 @@ bool FoundRun::may_have_lost(const KeyView& key) const {
   auto outcome = RunLookup::Outcome::Present;
   if (run) reads_without_damage([&] { outcome = run->get(SoughtKey(key)).outcome; });
   return outcome != RunLookup::Outcome::Absent;
+}
+
+bool FoundRun::is_in_filter(const KeyView& key) const {
+  if (!run) return false;
+  const SoughtKey sought(key);
+  bool is_hit = false;
+  reads_without_damage(
+      [&] { is_hit = run->index(run->segment_of(sought))->may_contain(sought.hash); });
+  return is_hit;
 }
 
 RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<void()> progress)

@@ -5,9 +5,9 @@
 // under it, and the output of a compaction stands for its inputs once it has proved to be whole.
 #pragma once
 
-#include "storage/run/run_remains.h"
 #include "storage/salvage/data_files.h"
 #include "storage/salvage/file_reader.h"
+#include "storage/salvage/lost_changes.h"
 
 namespace parley::storage {
 
@@ -15,8 +15,9 @@ struct FoundRun {
   RunName name;
   RunFiles* folder = nullptr;  // nullptr: the file is missing, or is not the one that was entered
   bool is_entered = false;
-  RunPtr run = nullptr;                           // nullptr: its head cannot be read
-  std::shared_ptr<RunRemains> remains = nullptr;  // once damage was met
+  RunPtr run = nullptr;                                    // nullptr: its head cannot be read
+  std::shared_ptr<RunRemains> remains = nullptr;           // once damage was met
+  std::optional<LostChanges> lost_changes = std::nullopt;  // then, if the head can be read
 
   bool is_bad() const { return run == nullptr || remains != nullptr; }
   // It reads the whole file, once.
@@ -24,6 +25,8 @@ struct FoundRun {
   std::optional<RunLabel> label() const;
   // Whether an entry of this key may be among those that are known to be lost.
   bool may_have_lost(const KeyView& key) const;
+  // False also if the filter cannot be read.
+  bool is_in_filter(const KeyView& key) const;
 };
 
 struct RangeParts {
@@ -32,8 +35,9 @@ struct RangeParts {
   OldRows old_rows = OldRows::Gone;
   std::uint64_t last_commit = 0;  // of the runs
   bool is_as_entered = true;
-  bool has_gap = false;       // the runs do not fit together
-  bool is_uncovered = false;  // any of its records may be
+  bool has_gap = false;         // the runs do not fit together
+  bool is_uncovered = false;    // any of its records may be
+  bool has_superseded = false;  // as a RangeReader has found
 
   bool is_damaged() const { return has_gap || std::ranges::any_of(runs, &FoundRun::is_bad); }
 };

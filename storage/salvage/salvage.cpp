@@ -146,6 +146,24 @@ std::optional<RunName> run_named_in(std::string_view text) {
   return std::nullopt;
 }
 
+// A filter has false hits, so the superseded records that planning has met are saved first.
+Status write_salvaged(DirectoryParts& all, std::uint64_t bytes,
+                      const std::function<void()>& write) {
+  FileReport counted_twice;
+  DirectoryWriter superseded(all, counted_twice,
+                             {{.with_superseded = true}, &SalvagedEntry::is_superseded});
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    if (all.runs.parts(range).has_superseded) superseded.plan_rewrite(range);
+  }
+  return write_if_room(all.files, bytes + superseded.needed_bytes(), [&] {
+    if (superseded.needed_bytes() > 0) {
+      all.files.make_folder(DataFiles::kDamaged);
+      superseded.write_folder(all.files.new_superseded_folder());
+    }
+    write();
+  });
+}
+
 // One range after the other, so that room is needed only for one.
 Status salvage_ranges(DirectoryParts& all, FileReport& report, std::uint64_t reserve,
                       const MarkLoss& mark) {
@@ -158,8 +176,8 @@ Status salvage_ranges(DirectoryParts& all, FileReport& report, std::uint64_t res
     DirectoryWriter writer(all, report, {});
     writer.plan_flush(range);
     mark(all.named, writer.uncovered());
-    Status written = write_if_room(all.files, writer.needed_bytes() + reserve,
-                                   [&writer] { writer.commit_in_place(); });
+    Status written = write_salvaged(all, writer.needed_bytes() + reserve,
+                                    [&writer] { writer.commit_in_place(); });
     if (!written) return written;
     parts = {};  // deleted files keep their room while they are open
   }
@@ -252,8 +270,8 @@ Result<FileReport> salvage_directory(const ClosedDirectory& directory, const Err
     mark(all.named, writer.uncovered());
     if (all.files.exists(DataFiles::kDatabase))
       report.set_aside = all.files.path(all.files.aside());
-    return write_if_room(all.files, writer.needed_bytes() + reserve,
-                         [&writer] { writer.replace_database(DataFiles::kSalvaged); });
+    return write_salvaged(all, writer.needed_bytes() + reserve,
+                          [&writer] { writer.replace_database(DataFiles::kSalvaged); });
   };
   return change_directory(directory, PageMap::Tables::All, replace);
 }
@@ -276,29 +294,47 @@ Result<FileReport> empty_directory(const ClosedDirectory& directory,
   return change_directory(directory, PageMap::Tables::All, empty);
 }
 
+// The folder is written first, then one range after the other, and the named values last. So after
+// a power cut the next start sets aside what is left.
 Result<FileReport> set_uncovered_aside(const ClosedDirectory& directory, const Uncovered& uncovered,
                                        const std::set<KeyspaceNumber>& kept,
                                        const std::function<void(NamedValues&)>& change) {
   const auto leaves = [&](const SalvagedEntry& one) {
     const KeyView& key = one.entry.key;
+    if (one.is_superseded) return true;
     return (one.is_uncovered || uncovered.contains(key.token)) &&
            !kept.contains(keyspace_of_row(key));
   };
   const auto divide = [&](DirectoryParts& all, FileReport& report) {
     FileReport counted_twice;
-    DirectoryWriter aside(all, counted_twice, {{}, leaves});
-    DirectoryWriter rest(all, report, {{}, std::not_fn(leaves)});
+    DirectoryWriter aside(all, counted_twice, {{.with_superseded = true}, leaves});
+    std::map<RangeNumber, DirectoryWriter> rests;
+    std::uint64_t largest = 0, of_old_table = 0;  // which gives no room back
     for (RangeNumber range = 0; range < kRanges; ++range) {
-      if (!uncovered.touches(range)) continue;
-      aside.plan_rewrite(range);
+      const std::uint64_t before = aside.needed_bytes();
+      if (uncovered.touches(range)) aside.plan_rewrite(range);
+      if (aside.needed_bytes() == before) continue;
+      DirectoryWriter rest(all, report, {{}, std::not_fn(leaves)});
       rest.plan_rewrite(range);
+      if (all.runs.parts(range).old_rows == OldRows::Needed) {
+        of_old_table += rest.needed_bytes();
+      } else {
+        largest = std::max(largest, rest.needed_bytes());
+      }
+      rests.emplace(range, std::move(rest));
     }
-    return write_if_room(all.files, aside.needed_bytes() + rest.needed_bytes(), [&] {
-      const std::string folder = all.files.new_purged_folder();
-      aside.write_folder(folder);
+    return write_if_room(all.files, aside.needed_bytes() + largest + of_old_table, [&] {
+      if (!rests.empty()) {
+        const std::string folder = all.files.new_purged_folder();
+        aside.write_folder(folder);
+        report.set_aside = all.files.path(folder);
+      }
+      for (auto& [range, rest] : rests) {
+        rest.commit_in_place();
+        all.runs.parts(range) = {};  // closes its deleted files
+      }
       change(all.named);
-      rest.commit_in_place();
-      report.set_aside = all.files.path(folder);
+      DirectoryWriter(all, report, {}).commit_in_place();
     });
   };
   return change_directory(directory, PageMap::Tables::WithoutOld, divide);

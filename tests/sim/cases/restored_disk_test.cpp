@@ -1,5 +1,4 @@
 // A node starts on a snapshot of its disk: whether the others notice, and what the node keeps.
-#include "storage/run/range.h"
 #include "tests/sim/cases/directed_cluster.h"
 #include "tests/sim/eventual/client_host.h"
 #include "tests/sim/run/option_draw.h"
@@ -168,101 +167,6 @@ struct BeforePurge {
   const std::string lone = full_key(2, cluster.key_of("C"));
   Snapshot snapshot;
 };
-
-// C is down, and has lost the runs in which it had the tombstone of `deleted`, its erasure by a
-// purge, and the second value of `changed`. All four keys are of one range, and it has others.
-struct LostRuns {
-  static constexpr int kOthers = 12;
-
-  explicit LostRuns(bool purges)
-      : cluster("ABC", 3, [purges](SimProcess& one) {
-          turn_purges(one.config(), purges);
-          REQUIRE(one.config().storage.memory_bytes.set(0).ok());
-          one.run_sizes.merged_runs = 20;
-        }) {
-    REQUIRE(cluster
-                .propose('A',
-                         [](auto& layout) {
-                           return create_keyspace(layout, "ks2", Random(1).id<KeyspaceId>(), {1});
-                         })
-                .ok());
-    cluster.pass(1s);
-    for (const auto& key : {deleted, changed, lone}) REQUIRE(cluster.write('C', key, "all"));
-    cluster.pass(1s);
-    const DiskImage first = node.disk().durable_image();
-    const auto context = cluster.door('A').read(changed, "all").context;
-    cluster.door('A').write({changed, "second", context}, "all", cluster.door('A').mint_op());
-    delete_key(deleted);
-    REQUIRE(node.metrics().total("purged_records_total") == (purges ? 1 : 0));
-    const DiskImage second = node.disk().durable_image();
-    REQUIRE(cluster.write('A', later, "all"));
-    for (int i = 0; i < kOthers; ++i) REQUIRE(cluster.write('A', std::to_string(i), "all"));
-    cluster.pass(1s);
-    cluster.stop('C');
-    DiskImage image = node.disk().durable_image();
-    REQUIRE(std::erase_if(image, [&](const auto& file) {
-              return file.first.starts_with("runs/") && second.contains(file.first) &&
-                     !first.contains(file.first);
-            }) > 1);
-    node.disk().restore(image);
-  }
-  std::string beside_lone(const std::string& stem) const {
-    const auto range = [](const std::string& key) {
-      return storage::range_of(ring::token_of(key));
-    };
-    for (int i = 0;; ++i) {
-      if (std::string key = stem + std::to_string(i); range(key) == range(lone_key)) return key;
-    }
-  }
-  void delete_key(const std::string& key) {
-    REQUIRE(cluster.write('A', key, "all", std::nullopt));
-    cluster.pass(15s);
-  }
-  void check_values() {
-    CHECK(cluster.read('C', changed, "one") == "second");
-    CHECK(cluster.read('A', deleted, "all") == "nothing");
-    for (const auto& key : {lone, later}) CHECK(cluster.read('C', key, "one") == "value");
-  }
-
-  DirectedCluster cluster;
-  SimProcess& node = cluster['C'];
-  const std::string lone_key = cluster.key_of("C"), lone = full_key(2, lone_key);
-  const std::string deleted = beside_lone("deleted"), changed = beside_lone("changed"),
-                    later = beside_lone("later");
-};
-
-TEST_CASE("lost run: only its keys are fetched and none comes back") {
-  const bool purges = GENERATE(false, true);
-  CAPTURE(purges);
-  LostRuns test(purges);
-  test.cluster.stop('B');
-  test.node.start();
-  test.cluster.pass(5s);
-  CHECK(test.cluster.read('A', test.changed, "quorum") == kRefused);
-  test.node.die(Death::PowerCut);
-  test.cluster.start("B");
-  REQUIRE(test.cluster.settles("AB"));
-  test.node.start();
-  REQUIRE(test.cluster.settles("ABC"));
-  test.check_values();
-  CHECK(test.node.metrics().total("anti_entropy_keys_total") <= 4);  // two keys, from two peers
-  CHECK(test.node.disk().list_folder("before-purge-1/runs").size() == (purges ? 1 : 0));
-}
-
-TEST_CASE("lost run: a copy of the salvaged disk is old as a whole (after the next purge)") {
-  LostRuns test(true);
-  test.node.start();
-  const Snapshot salvaged = test.node.snapshot();
-  REQUIRE(test.cluster.settles("ABC"));
-  test.delete_key("0");
-  REQUIRE(test.cluster['A'].metrics().total("purged_records_total") == 2);
-  test.cluster.kill("C");
-  test.node.disk().restore(salvaged.disk);
-  test.node.start();
-  REQUIRE(test.cluster.settles("ABC"));
-  test.check_values();
-  CHECK(test.cluster.read('A', "0", "all") == "nothing");
-}
 
 TEST_CASE("old disk: only the keyspace with one copy is kept") {
   BeforePurge test;

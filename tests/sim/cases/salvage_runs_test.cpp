@@ -1,4 +1,5 @@
 // Runs are damaged, cut and lost, or lose their parley.db.
+#include "storage/run/segment_index.h"
 #include "tests/sim/cases/stopped_store.h"
 
 namespace parley::sim::stopped {
@@ -74,7 +75,7 @@ TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, 
   CHECK(older > 0);
 }
 
-TEST_CASE("salvage: a lost block uncovers only its own keys (its filter is readable)") {
+TEST_CASE("salvage: a lost block loses its own keys and uncovers none (its filter is readable)") {
   Stopped node(kPresent);
   const RunName run = runs_to_damage().front();
   DiskImage image = node.disk.durable_image();
@@ -86,11 +87,50 @@ TEST_CASE("salvage: a lost block uncovers only its own keys (its filter is reada
   const Contents left = node.served();
   REQUIRE(node.salvages == 1);
   const std::set<Bytes> changed = differing(node.expected, left);
-  CHECK(check_uncovered(node, left) > 0);
-  for (std::size_t i = 0; i < kKeys; ++i) {
-    const RecordKey key = key_for(i);
-    if (node.uncovered().contains(key.token)) CHECK(changed.contains(key.key));
+  CHECK(changed.contains(key_for(hit).key));
+  CHECK(node.uncovered().is_empty());
+  for (const Bytes& key : changed) {
+    CHECK(number_in(key) % 3 == 0);
+    CHECK_FALSE(left.contains(key));
   }
+  CHECK(node.read("/one/damaged/superseded-1").at(key_for(hit).key) == value_for(hit, 'a'));
+}
+
+TEST_CASE("salvage: the head refutes false hits of the filter (other slots, or only new keys)") {
+  Stopped node(kPresent);
+  const bool inserts = GENERATE(false, true);
+  CAPTURE(inserts);
+  std::vector<RecordKey> lost, sound;
+  auto next_key = [i = 0]() mutable {
+    for (;;) {
+      const Bytes key = "key" + std::to_string(i++);
+      if (range_of(token_for(key)) == 0) return RecordKey{kDefaultKeyspace, token_for(key), key};
+    }
+  };
+  SegmentIndexBuilder builder;
+  std::set<Slot> slots;
+  while (lost.size() < 39) {  // they fill one line of a filter
+    builder.add_key(lost.emplace_back(next_key()));
+    slots.insert(slot_of(lost.back().token));
+  }
+  builder.add_block("", {});
+  for (const SegmentIndex index(builder.take()); sound.empty();) {
+    const RecordKey key = next_key();
+    if (slots.contains(slot_of(key.token)) == inserts && index.may_contain(filter_hash(key)))
+      sound.push_back(key);
+  }
+  node.put(sound, "old");
+  if (!inserts) node.put(lost, "old");
+  node.flush();
+  node.put(lost, "new");
+  node.flush();
+  DiskImage image = node.disk.durable_image();
+  Bytes& file = image.at(Stopped::manifest().at(0).runs.at(0).info.name.path());
+  file.at(file.find(lost.front().key)) ^= 1;
+  node.restore(image);
+  const Contents left = node.served();
+  CHECK(left.contains(sound.front().key));
+  for (const RecordKey& key : lost) CHECK_FALSE(left.contains(key.key));
 }
 
 TEST_CASE("salvage: a start notices a run that is lost, or is another one") {
@@ -273,9 +313,38 @@ TEST_CASE("salvage: data is in its place or set aside whole (a power cut at each
     CHECK(node.salvages == 0);
     const bool is_new = node.store->named("new").has_value();
     CHECK((is_new || !is_done));
-    CHECK((exported == (is_new ? rest : node.expected)));
-    if (is_new) CHECK((node.read("/one/before-purge-1") == aside));
+    if (exported != node.expected || is_new) CHECK((node.read("/one/before-purge-1") == aside));
+    if (is_new || what != "uncovered") {
+      CHECK((exported == (is_new ? rest : node.expected)));
+      return;
+    }
+    // Some ranges may be done, and the next start does the others.
+    CHECK(std::ranges::includes(exported, rest));
+    node.store.reset();
+    REQUIRE(work().ok());
+    CHECK((node.read() == rest));
   });
+}
+
+TEST_CASE("salvage: setting tokens aside needs room for them and for one range") {
+  Stopped node(kPresent);
+  node.flush();
+  Uncovered uncovered;
+  for (std::size_t i = 2; i < 40; ++i) {
+    if (!uncovered.touches(range_of(key_for(i).token))) uncovered.add(key_for(i).token);
+  }
+  const auto work = [&] {
+    return set_uncovered_aside(node.directory(), uncovered, {}, [](NamedValues&) {});
+  };
+  node.free_bytes = 1000;
+  const std::string refusal = work().error().message;
+  node.free_bytes = std::stoull(refusal.substr(refusal.find("needs ") + 6));
+  CHECK(node.free_bytes - 1_MiB < 160_KiB);
+  node.disk.capacity = node.disk.bytes() + 128_KiB;
+  REQUIRE(work().ok());
+  std::erase_if(node.expected,
+                [&](const auto& row) { return uncovered.contains(token_in(row.first)); });
+  CHECK((node.read() == node.expected));
 }
 
 TEST_CASE("salvage: the set of uncovered tokens stays small, and within their ranges") {

@@ -119,6 +119,13 @@ class Stopped {
     }
     world_.run_for(0ms);
   }
+  // Not noted in `expected`.
+  void put(const std::vector<RecordKey>& keys, const Bytes& value) {
+    REQUIRE(open().ok());
+    const auto decide = [value](const Found&) { return std::optional(value); };
+    for (const auto& key : keys) store->update(key, decide, Durability::Fsync, [](const auto&) {});
+    world_.run_for(0ms);
+  }
   void flush() {
     REQUIRE(open(0).ok());
     world_.run_for(100ms);
