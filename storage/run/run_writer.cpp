@@ -53,6 +53,7 @@ class RunWriter::Builder {
   void count(const RunEntry& entry, ByteView value, const IntervalSum& change) {
     const auto& [keyspace, token, key] = entry.key;
     ++head_.entries;
+    hides_records_ |= entry.replaced != 0 || entry.condition == Condition::Missing;
     head_.entry_bytes += key.size() + value.size();
     if (entry.digest != 0) head_.live_bytes += std::ssize(key) + std::ssize(value);
     if (entry.replaced != 0) head_.live_bytes -= std::ssize(key) + entry.replaced_bytes;
@@ -96,7 +97,10 @@ class RunWriter::Builder {
   }
 
   // The index goes into the cache at once, as those of the runs that this one replaces were there.
+  // In a run that hides older records it begins a page, since a salvage needs the filter and the
+  // head to tell the keys of a lost block.
   void end_segment() {
+    if (hides_records_) stream_.pad(rest_of_row(stream_.position()) % kRowBytes);
     const Bytes stored = index_.take();
     head_.segments.back().index_at = stream_.append_chunk(ChunkKind::Index, stored);
     head_.segments.back().sums_at = stream_.append_chunk(ChunkKind::Sums, sums_);
@@ -122,6 +126,7 @@ class RunWriter::Builder {
   IntervalSum total_;
   Bytes last_key_, separator_;
   DueListWriter due_;
+  bool hides_records_ = false;
   // Of the open segment:
   SegmentIndexBuilder index_;
   Bytes sums_;

@@ -72,7 +72,7 @@ TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, 
       }
     }
   }
-  CHECK(older > 0);
+  CHECK((older > 0) == cuts);  // one bad page never takes both a block and its filter
 }
 
 TEST_CASE("salvage: a lost block loses its own keys and uncovers none (its filter is readable)") {

@@ -55,7 +55,7 @@ TEST_CASE("run: no flipped byte gives a wrong answer, and the scrub finds each t
   items[{2, 0, "erased"}].condition = Condition::Missing;
   const RunPtr sound = c.write(items);
   const Bytes file = c.contents(sound);
-  REQUIRE(file.size() == 4 * kRunPageBytes);
+  REQUIRE(file.size() == 5 * kRunPageBytes);
   REQUIRE_FALSE(scrub_finds_damage(*sound));
   std::size_t unnoticed = 0;
   // No reader looks at the first two pages, which are SQLite's.
