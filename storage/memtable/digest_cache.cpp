@@ -10,17 +10,11 @@ namespace {
 
 constexpr std::uint64_t kListBytes = 8_KiB;  // a full cache has lists of up to this size
 constexpr int kMaxDigestListBits = 24;
+constexpr std::size_t kMaxBucketSize = 15;  // the mean is under 3
 
-// The first entry whose tag is not less. Tags are hashes, so a guess is about ten entries off.
-auto place_of(auto& list, std::uint16_t tag) {
-  auto at = list.begin() + static_cast<std::ptrdiff_t>(list.size() * tag >> 16);
-  while (at != list.begin() && std::prev(at)->tag >= tag) --at;
-  while (at != list.end() && at->tag < tag) ++at;
-  return at;
-}
-
-std::uint64_t digest_cache_hash(const KeyView& key) {
-  return hash64(key.key, key.token + key.keyspace);
+std::size_t sum_of_nibbles(std::uint64_t word) {
+  constexpr std::uint64_t kOnes = 0x0101010101010101, kLow = 15 * kOnes;
+  return ((word & kLow) + (word >> 4 & kLow)) * kOnes >> 56;
 }
 
 // A floating-point number with three bits behind the point.
@@ -45,51 +39,85 @@ DigestCache::DigestCache(std::uint64_t max_bytes) : max_bytes_(max_bytes) {
   lists_.resize(std::size_t{1} << bits_);
 }
 
+std::size_t DigestCache::List::size_of(std::size_t bucket) const {
+  return sizes[bucket / 16] >> (bucket % 16 * 4) & kMaxBucketSize;
+}
+
+void DigestCache::List::resize(std::size_t bucket, int by) {
+  sizes[bucket / 16] += static_cast<std::uint64_t>(by) << (bucket % 16 * 4);
+}
+
+std::pair<std::deque<DigestCache::Entry>::iterator, bool> DigestCache::List::find(
+    std::size_t bucket, std::uint8_t tag) {
+  std::size_t before = sum_of_nibbles(sizes[bucket / 16] & ~(UINT64_MAX << (bucket % 16 * 4)));
+  for (std::size_t i = 0; i < bucket / 16; ++i) before += sum_of_nibbles(sizes[i]);
+  auto at = entries.begin() + static_cast<std::ptrdiff_t>(before);
+  for (std::size_t left = size_of(bucket); left > 0; --left, ++at) {
+    if (at->tag == tag) return {at, true};
+  }
+  return {at, false};
+}
+
+DigestCache::Address DigestCache::address_of(const KeyView& key) const {
+  const std::uint64_t bits = hash64(key.key, key.token + key.keyspace) >> (48 - bits_);
+  return {bits >> 16, static_cast<std::uint8_t>(bits >> 8), static_cast<std::uint8_t>(bits)};
+}
+
 Stored DigestCache::find(const KeyView& key) const {
-  const std::uint64_t hash = digest_cache_hash(key);
-  const std::optional<List>& list = lists_[list_of(hash)];
-  if (!list) return {};
-  const std::uint16_t tag = tag_of(hash);
-  const auto at = place_of(*list, tag);
-  if (at == list->end() || at->tag != tag) return {};
+  const auto [number, bucket, tag] = address_of(key);
+  if (!lists_[number]) return {};
+  const auto [at, is_there] = lists_[number]->find(bucket, tag);
+  if (!is_there) return {};
   return {at->digest - key.keyspace, middle_of_class(at->size_class)};
 }
 
 void DigestCache::add(const KeyView& key, Stored stored) {
   if (max_bytes_ < kEntryBytes) return;
-  const std::uint64_t hash = digest_cache_hash(key);
-  std::optional<List>& list = lists_[list_of(hash)];
-  if (!list) list.emplace();
-  const Entry entry{tag_of(hash), stored.digest + key.keyspace, size_class_of(stored.bytes)};
-  const auto at = place_of(*list, entry.tag);
-  if (at != list->end() && at->tag == entry.tag) {
-    *at = entry;
-    return;
-  }
-  list->insert(at, entry);
+  const auto [number, bucket, tag] = address_of(key);
+  std::unique_ptr<List>& list = lists_[number];
+  if (!list) list = std::make_unique<List>();
+  const Entry entry{tag, size_class_of(stored.bytes), stored.digest + key.keyspace};
+  const auto [at, is_there] = list->find(bucket, tag);
+  if (is_there) *at = entry;
+  if (is_there || list->size_of(bucket) == kMaxBucketSize) return;
+  list->entries.insert(at, entry);
+  list->resize(bucket, 1);
   ++size_;
   while (bytes() > max_bytes_) thin_out(lists_[next_thinned_++ % lists_.size()]);
 }
 
 void DigestCache::erase(const KeyView& key) {
   if (is_empty()) return;
-  const std::uint64_t hash = digest_cache_hash(key);
-  std::optional<List>& list = lists_[list_of(hash)];
+  const auto [number, bucket, tag] = address_of(key);
+  std::unique_ptr<List>& list = lists_[number];
   if (!list) return;
-  const auto at = place_of(*list, tag_of(hash));
-  if (at == list->end() || at->tag != tag_of(hash)) return;
-  list->erase(at);
+  const auto [at, is_there] = list->find(bucket, tag);
+  if (!is_there) return;
+  list->entries.erase(at);
+  list->resize(bucket, -1);
   --size_;
-  if (list->empty()) list.reset();
+  if (list->entries.empty()) list.reset();
 }
 
 // Every eighth entry goes. A digest serves as the random number that says which.
-void DigestCache::thin_out(std::optional<List>& list) {
+void DigestCache::thin_out(std::unique_ptr<List>& list) {
   if (!list) return;
-  const std::size_t step = std::min<std::size_t>(8, list->size());
-  std::size_t at = (*list)[list->size() / 2].digest % step;
-  size_ -= std::erase_if(*list, [&](const Entry&) { return at++ % step == 0; });
-  if (list->empty()) list.reset();
+  std::deque<Entry>& entries = list->entries;
+  const std::size_t step = std::min<std::size_t>(8, entries.size());
+  std::size_t count = entries[entries.size() / 2].digest % step;
+  auto from = entries.begin(), to = from;
+  for (std::size_t bucket = 0; from != entries.end(); ++bucket) {
+    for (std::size_t left = list->size_of(bucket); left > 0; --left, ++from) {
+      if (count++ % step != 0) {
+        *to++ = *from;
+      } else {
+        list->resize(bucket, -1);
+        --size_;
+      }
+    }
+  }
+  entries.erase(to, from);
+  if (entries.empty()) list.reset();
 }
 
 }  // namespace parley::storage

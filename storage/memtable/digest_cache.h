@@ -1,13 +1,14 @@
-// The digests and rough sizes of records that are only in runs, at about 12 bytes each. Replicas
+// The digests and rough sizes of records that are only in runs, at about 11 bytes each. Replicas
 // nearly always hold the same, so a digest spares most of them a read (docs/internals/storage.md).
 //
 // It may forget any digest at any time, and does so when it is full. It holds none that it was not
 // given, and none that was given before the last erase() of its key.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
-#include <optional>
+#include <memory>
 #include <vector>
 
 #include "storage/memtable/record_version.h"
@@ -28,28 +29,37 @@ class DigestCache {
   static std::uint32_t rounded(std::uint32_t bytes);
 
  private:
-  // The upper bits of the hash of a whole key choose a list, and the next 16 are its tag. Keys with
-  // one tag share an entry.
+  // The upper bits of the hash of a whole key choose a list, the next 8 a bucket in it, and the
+  // next 8 are its tag. Keys that agree in all of these share an entry.
   struct [[gnu::packed]] Entry {
-    std::uint16_t tag;
-    std::uint64_t digest;  // plus the keyspace, on which a digest does not depend
+    std::uint8_t tag;
     std::uint8_t size_class;
+    std::uint64_t digest;  // plus the keyspace, on which a digest does not depend
   };
-  // Sorted by tag. A deque has blocks of one size. Vectors would all grow through the allocator's
-  // sizes together, and leave as much unused memory behind as they hold.
-  using List = std::deque<Entry>;
-  // A list takes about 700 bytes besides its entries. In a full cache that is a byte for each.
+  struct List {
+    std::size_t size_of(std::size_t bucket) const;
+    void resize(std::size_t bucket, int by);
+    // The entry and true, or the end of the bucket and false.
+    std::pair<std::deque<Entry>::iterator, bool> find(std::size_t bucket, std::uint8_t tag);
+
+    // Bucket after bucket. A deque has blocks of one size. Vectors would all grow through the
+    // allocator's sizes together, and leave as much unused memory behind as they hold.
+    std::deque<Entry> entries;
+    std::array<std::uint64_t, 16> sizes{};  // four bits for each bucket
+  };
+  // A list takes about 800 bytes besides its entries. In a full cache that is a byte for each.
   static constexpr std::uint64_t kEntryBytes = sizeof(Entry) + 1;
 
-  std::size_t list_of(std::uint64_t hash) const { return hash >> (64 - bits_); }
-  std::uint16_t tag_of(std::uint64_t hash) const {
-    return static_cast<std::uint16_t>(hash >> (48 - bits_));
-  }
-  void thin_out(std::optional<List>& list);
+  struct Address {
+    std::size_t list;
+    std::uint8_t bucket, tag;
+  };
+  Address address_of(const KeyView& key) const;
+  void thin_out(std::unique_ptr<List>& list);
 
   const std::uint64_t max_bytes_;
   int bits_ = 1;
-  std::vector<std::optional<List>> lists_;  // an empty one would still take a block
+  std::vector<std::unique_ptr<List>> lists_;  // an empty one would still take a block
   std::size_t next_thinned_ = 0;
   std::uint64_t size_ = 0;
 };

@@ -57,13 +57,13 @@ TEST_CASE("heap: it stays flat while digests take the place of records (keys are
   CHECK(heap_bytes() < full + full / 7);
 }
 
-TEST_CASE("heap: a digest with its size takes under 13 bytes (the cache is full)") {
+TEST_CASE("heap: a digest with its size takes under 12 bytes (the cache is full)") {
   const std::uint64_t before = used_bytes();
   DigestCache cache(12_MiB);
   Random random(1);
   for (int i = 0; i < 2'000'000; ++i) cache.add({kDefaultKeyspace, random.next(), "k"}, {7});
   CHECK(cache.bytes() > 11_MiB);
-  CHECK(used_bytes() - before < cache.bytes() / 12 * 13);
+  CHECK(used_bytes() - before < cache.bytes() / 11 * 12);
 }
 
 }  // namespace parley::storage

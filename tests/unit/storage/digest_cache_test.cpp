@@ -33,8 +33,8 @@ TEST_CASE("digest cache: it never has a digest that is out of date (random chang
   CHECK((found > 0) == (bytes_most > 0));
 }
 
-TEST_CASE("digest cache: a digest with its size takes under 13 bytes (it is full)") {
-  constexpr std::uint64_t kKeys = 120'000;
+TEST_CASE("digest cache: a digest with its size takes under 12 bytes (it is full)") {
+  constexpr std::uint64_t kKeys = 200'000;
   const bool one_token = GENERATE(false, true);
   const auto key = [one_token](std::uint64_t i) {
     return RecordKey{kDefaultKeyspace, one_token ? 0 : nth(i), std::to_string(i)};
@@ -45,7 +45,7 @@ TEST_CASE("digest cache: a digest with its size takes under 13 bytes (it is full
   for (std::uint64_t i = 0; i < kKeys; ++i) {
     if (cache.find(key(i)).digest == i + 1) ++kept;
   }
-  CHECK(kept > 1_MiB / 13);
+  CHECK(kept > 1_MiB / 12);
 }
 
 TEST_CASE("digest cache: a size is off by a sixteenth at most") {
