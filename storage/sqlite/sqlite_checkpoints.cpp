@@ -1,7 +1,10 @@
 #include "storage/sqlite/sqlite_checkpoints.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
+
+#include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
 namespace {
@@ -29,6 +32,27 @@ std::optional<SqliteError> copy_log(const Connection& connection) {
   if (code == SQLITE_OK) return std::nullopt;
   // Never a lack of room: the pages count as copied.
   return SqliteError{SQLITE_IOERR_FSYNC, sqlite3_errstr(code)};
+}
+
+// The layouts are those of SQLite's "WAL-mode File Format".
+void cut_failed_commit(const Connection& writing) {
+  constexpr int kIndexRegionBytes = 32768, kFrameCountWord = 4;
+  constexpr std::int64_t kLogHeaderBytes = 32, kFrameBytes = 24 + kPageBytes;
+  const auto check = [](int code) {
+    if (code != SQLITE_OK) throw SqliteError{code, sqlite3_errstr(code)};
+  };
+  sqlite3_file *database = nullptr, *log = nullptr;
+  check(sqlite3_file_control(writing.get(), "main", SQLITE_FCNTL_FILE_POINTER, &database));
+  check(sqlite3_file_control(writing.get(), "main", SQLITE_FCNTL_JOURNAL_POINTER, &log));
+  volatile void* index = nullptr;
+  check(database->pMethods->xShmMap(database, 0, kIndexRegionBytes, 0, &index));
+  if (index == nullptr) throw SqliteError{SQLITE_IOERR_SHMMAP, "the log has no index"};
+  const std::int64_t frames = static_cast<volatile std::uint32_t*>(index)[kFrameCountWord];
+  const std::int64_t end = kLogHeaderBytes + frames * kFrameBytes;
+  constexpr std::array<char, 16> kZeros{};  // a log that was not written to is not synced
+  check(log->pMethods->xWrite(log, kZeros.data(), kZeros.size(), end));
+  check(log->pMethods->xTruncate(log, end));
+  check(log->pMethods->xSync(log, SQLITE_SYNC_NORMAL));
 }
 
 Checkpoints::Checkpoints(const Connection& writing, std::uint64_t pages,

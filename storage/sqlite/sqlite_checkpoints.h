@@ -24,6 +24,11 @@ namespace parley::storage {
 // The copier's step. After any of these calls, an error that is no lack of room ends the store.
 std::optional<SqliteError> copy_log(const Connection& connection);
 
+// SQLite enters a transaction into the index of the log only after it has synced it. If the index
+// cannot grow, the commit fails, but the next start would find it. After the rollback, this cuts
+// the log behind its last commit that counts. Throws.
+void cut_failed_commit(const Connection& writing);
+
 // The writer's side, on its thread and between its transactions.
 class Checkpoints {
  public:

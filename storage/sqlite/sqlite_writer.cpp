@@ -119,7 +119,7 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
     }
   } catch (const SqliteError& error) {
     if (error.disk_full()) {
-      roll_back_full(group, queue);
+      roll_back_full(error, group, queue);
     } else {
       fail_stop(doing, error);
       bury(group, queue);
@@ -199,15 +199,15 @@ void SqliteWriter::refuse(std::deque<WriteRequest>& queue, Delivery& delivery) {
   if (records) undo_records(delivery);
 }
 
-void SqliteWriter::roll_back_full(Group& group, std::deque<WriteRequest>& queue) {
-  // SQLite may have rolled back by itself: only this flag tells.
-  if (sqlite3_get_autocommit(connection_.get()) == 0) {
-    try {
-      connection_.exec("ROLLBACK");
-    } catch (const SqliteError& error) {
-      fail_stop("roll back", error);
-      return bury(group, queue);
-    }
+void SqliteWriter::roll_back_full(const SqliteError& cause, Group& group,
+                                  std::deque<WriteRequest>& queue) {
+  try {
+    // SQLite may have rolled back by itself: only this flag tells.
+    if (sqlite3_get_autocommit(connection_.get()) == 0) connection_.exec("ROLLBACK");
+    if (cause.code == SQLITE_IOERR_SHMSIZE) cut_failed_commit(connection_);
+  } catch (const SqliteError& error) {
+    fail_stop("roll back", error);
+    return bury(group, queue);
   }
   changes_.after_rollback();
   room_.found_none("write");

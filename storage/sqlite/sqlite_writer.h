@@ -74,7 +74,7 @@ class SqliteWriter {
   void commit(const Group& group);
   void deliver(Delivery delivery);
   void deliver_committed(Group& group);
-  void roll_back_full(Group& group, std::deque<WriteRequest>& queue);
+  void roll_back_full(const SqliteError& cause, Group& group, std::deque<WriteRequest>& queue);
   void fail_stop(const std::string& doing, const SqliteError& error);
   void bury(Group& group, std::deque<WriteRequest>& queue);
 

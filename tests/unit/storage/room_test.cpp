@@ -1,4 +1,5 @@
 // No room that SQLite does not call a full disk; and what waits is charged what it holds.
+#include <sqlite3.h>
 #include <sys/resource.h>
 
 #include <csignal>
@@ -40,6 +41,39 @@ SqliteSettings on(const fake::FaultVfs& vfs) {
   return settings;
 }
 
+// The default VFS, but the index of a log has room only for its first 4,062 pages.
+struct SmallIndexVfs : sqlite3_vfs {
+  SmallIndexVfs() : sqlite3_vfs(*sqlite3_vfs_find(nullptr)) {
+    zName = "small-index";
+    xOpen = [](sqlite3_vfs*, const char* path, sqlite3_file* file, int flags, int* out) {
+      static sqlite3_io_methods real, changed;
+      sqlite3_vfs* const base = sqlite3_vfs_find(nullptr);
+      const int code = base->xOpen(base, path, file, flags, out);
+      if (code != SQLITE_OK || (flags & SQLITE_OPEN_MAIN_DB) == 0) return code;
+      changed = real = *std::exchange(file->pMethods, &changed);
+      changed.xShmMap = [](sqlite3_file* own, int region, int size, int grows, volatile void** to) {
+        return region > 0 ? SQLITE_IOERR_SHMSIZE : real.xShmMap(own, region, size, grows, to);
+      };
+      return code;
+    };
+    sqlite3_vfs_register(this, 0);
+  }
+  ~SmallIndexVfs() { sqlite3_vfs_unregister(this); }
+};
+
+// In a copy as a crash leaves it: the log is neither checkpointed nor written on.
+Bytes value_after_crash(StoreCase& test, const RecordKey& key) {
+  const fake::TempDirectory copy;
+  for (const char* name : {"/parley.db", "/parley.db-wal"}) {
+    std::filesystem::copy_file(test.store.directory() + name, copy.path() + name);
+  }
+  MetricRegistry metrics;
+  auto crashed = open_sqlite_store_with(fake::inline_settings(), copy.path(), {}, test.loop,
+                                        Logger{}, metrics, nullptr);
+  REQUIRE(crashed.ok());
+  return test.wait<Found>([&](auto done) { (*crashed)->get(key, std::move(done)); })->value;
+}
+
 }  // namespace
 
 TEST_CASE("no room: a file as large as it may be refuses writes, as a full disk does") {
@@ -70,27 +104,30 @@ TEST_CASE("no room: found when the log is synced, and what was refused never com
   CHECK(test.update(record_key("a"), put("refused")).error().code == ErrorCode::DiskFull);
   CHECK(test.get(record_key("a"))->value == "before");
   REQUIRE_FALSE(test.store.fatal().has_value());
-  SECTION("the next start") {
-    // As a crash leaves it: the log is neither checkpointed nor written on.
-    const std::string copy = test.store.directory() + "/copy";
-    std::filesystem::create_directory(copy);
-    for (const char* name : {"/parley.db", "/parley.db-wal"}) {
-      std::filesystem::copy_file(test.store.directory() + name, copy + name);
-    }
-    MetricRegistry metrics;
-    auto crashed = open_sqlite_store_with(fake::inline_settings(), copy, {}, test.loop, Logger{},
-                                          metrics, nullptr);
-    REQUIRE(crashed.ok());
-    const auto found =
-        test.wait<Found>([&](auto done) { (*crashed)->get(record_key("a"), std::move(done)); });
-    CHECK(found->value == "before");
-  }
+  SECTION("the next start") { CHECK(value_after_crash(test, record_key("a")) == "before"); }
   SECTION("the next write") {
     test.world.run_for(150ms);
     CHECK(test.update(record_key("a"), put("after")).ok());
     test.store.reopen();
     CHECK(test.get(record_key("a"))->value == "after");
   }
+}
+
+TEST_CASE("no room: found when the log's index grows, and what was refused never comes back") {
+  SmallIndexVfs vfs;
+  SqliteSettings settings = fake::inline_settings();
+  settings.vfs = vfs.zName;
+  settings.synchronous = Synchronous::Full;
+  StoreCase test(settings);
+  REQUIRE(test.store.options().checkpoint_pages.set(10'000).ok());
+  test.store.reopen();
+  char fill = 0;
+  while (test.update(nth(0), put(Bytes(500_KiB, fill))).ok()) REQUIRE(++fill < 40);
+  REQUIRE_FALSE(test.store.fatal().has_value());
+  CHECK(value_after_crash(test, nth(0)).at(0) == fill - 1);
+  test.world.run_for(150ms);
+  CHECK(test.update(nth(0), put("after")).ok());
+  CHECK(value_after_crash(test, nth(0)) == "after");
 }
 
 TEST_CASE("no room: a log that cannot be synced at all ends the store, unanswered") {
