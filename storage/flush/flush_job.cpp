@@ -9,12 +9,12 @@ namespace {
 constexpr std::size_t kFlushStepBytes = 1_MiB;
 constexpr std::size_t kFlushPrefetch = 4;  // records
 
+}  // namespace
+
 bool has_only_sound_runs(const RangeState& range) {
   const auto is_sound = [](const RunPtr& run) { return run->head().damaged_slots.empty(); };
   return range.old_table == nullptr && std::ranges::all_of(range.runs, is_sound);
 }
-
-}  // namespace
 
 FlushJob::FlushJob(RunFiles& files, const RunName& name, const RangeState& under,
                    std::uint64_t commit, std::shared_ptr<const UnflushedRecords> records)
@@ -29,8 +29,7 @@ void FlushJob::sort() {
   sorted_.reserve(records_->size());
   for (const UnflushedRecord& record : *records_) {
     if (!record.version) continue;
-    const bool is_erased = record.version.condition() == Condition::Missing;
-    if (is_erased && record.replaced.digest == 0 && is_over_sound_runs_) continue;
+    if (!record.changes_runs() && is_over_sound_runs_) continue;
     sorted_.push_back({record.version.key().keyspace, record.version.key().token, &record});
   }
   std::ranges::sort(sorted_, [](const Sorted& a, const Sorted& b) {

@@ -12,6 +12,9 @@
 
 namespace parley::storage {
 
+// Only then does an erasure that replaces no digest replace nothing.
+bool has_only_sound_runs(const RangeState& range);
+
 class FlushJob {
  public:
   // `records` are all that has changed since `under`, up to and with `commit`.
@@ -33,7 +36,6 @@ class FlushJob {
   RunFiles& files_;
   const RunName name_;
   const RunLabel label_;
-  // Only then does an erasure that replaces no digest replace nothing.
   const bool is_over_sound_runs_;
   const std::shared_ptr<const UnflushedRecords> records_;
   std::vector<Sorted> sorted_;

@@ -24,6 +24,16 @@ std::uint64_t weighed_digest_bytes(const Memtable& memtable) {
   return memtable.digest_bytes() / 5 * 3;
 }
 
+bool flush_fits(DiskBudget disk, const UnflushedRange& range, const RangeState& under) {
+  if (range.changes_runs() || !has_only_sound_runs(under)) {
+    return disk.may_flush(range.bytes(), range.growth() > 0 ? 0 : range.bytes());
+  }
+  // It writes no run, so it takes nothing from checkpoints and compactions.
+  disk.reusable = 0;
+  disk.compaction = {};
+  return disk.may_flush(0, 0);
+}
+
 }  // namespace
 
 Flusher::Flusher(const StoreContext& context, Memtable& memtable, Manifest& manifest,
@@ -138,10 +148,7 @@ bool Flusher::begin_next(const DiskBudget& disk) {
     if (range.is_empty() || range.is_flushing()) continue;
     used += range.bytes();
     const auto freed = static_cast<std::uint64_t>(std::max<std::int64_t>(0, -range.growth()));
-    if (disk.room() == 0 &&
-        !disk.may_flush(range.bytes(), range.growth() > 0 ? 0 : range.bytes())) {
-      continue;
-    }
+    if (disk.room() == 0 && !flush_fits(disk, range, *manifest_.snapshot(number))) continue;
     const bool frees_much = freed >= FlushPlan::kMinFreedBytes;
     candidates_.push_back({number, range.bytes(), range.first_commit(), freed,
                            frees_much ? manifest_.snapshot(number)->file_bytes() : 0});

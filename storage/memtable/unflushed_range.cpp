@@ -18,7 +18,10 @@ std::uint64_t UnflushedRange::change(std::uint64_t position, const Version& vers
   active_.bytes += memory_bytes_of(version);
   active_.growth += std::int64_t{version.stored().bytes} - replaced.bytes;
   if (position >= active_.first_position) {
-    active_.bytes -= memory_bytes_of(std::exchange(active_.at(position).version, version));
+    UnflushedRecord& record = active_.at(position);
+    if (record.changes_runs()) --active_.changes;
+    active_.bytes -= memory_bytes_of(std::exchange(record.version, version));
+    if (record.changes_runs()) ++active_.changes;
     return position;
   }
   if (holds(position)) superseded_bytes_ += memory_bytes_of(frozen_.at(position).version);
@@ -27,6 +30,7 @@ std::uint64_t UnflushedRange::change(std::uint64_t position, const Version& vers
     active_.first_commit = commit;
   }
   active_.records->push_back({version, replaced, position});
+  if (active_.records->back().changes_runs()) ++active_.changes;
   return active_.first_position + active_.records->size() - 1;
 }
 
@@ -40,9 +44,11 @@ void UnflushedRange::abort_flush() {
   if (active_.records != nullptr) {
     for (UnflushedRecord& record : *active_.records) {
       if (holds(record.earlier)) {
+        if (frozen_.at(record.earlier).changes_runs()) --frozen_.changes;
         record.replaced = std::exchange(frozen_.at(record.earlier), {}).replaced;
         record.earlier = 0;
       }
+      if (record.changes_runs()) ++frozen_.changes;
       frozen_.records->push_back(std::move(record));
     }
   }

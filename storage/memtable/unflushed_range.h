@@ -19,6 +19,11 @@ struct UnflushedRecord {
   Version version;  // none: a gap, which an aborted flush has left
   Stored replaced;  // what the runs hold, once all records before this one's flush are there
   std::uint64_t earlier = 0;  // the position that the record had before
+
+  // False: it erases a key of which the runs have no value.
+  bool changes_runs() const {
+    return version.condition() != Condition::Missing || replaced.digest != 0;
+  }
 };
 using UnflushedRecords = std::deque<UnflushedRecord>;
 
@@ -62,6 +67,8 @@ class UnflushedRange {
   std::uint64_t current_frozen_bytes() const { return frozen_.bytes - superseded_bytes_; }
   // By how much the records are larger than those in the runs.
   std::int64_t growth() const { return frozen_.growth + active_.growth; }
+  // True if a record that is not frozen does.
+  bool changes_runs() const { return active_.changes > 0; }
   // Calls `see(record)`, with frozen ones first. A key may come once among those, and once more.
   template <typename See>
   void for_each(const See& see) const {
@@ -82,6 +89,7 @@ class UnflushedRange {
     std::shared_ptr<UnflushedRecords> records = nullptr;  // none while it is empty
     std::uint64_t first_commit = 0, bytes = 0;
     std::int64_t growth = 0;
+    std::int64_t changes = 0;  // records that change the runs
   };
 
   Part frozen_, active_;

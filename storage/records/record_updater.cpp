@@ -63,17 +63,25 @@ void RecordUpdater::refuse(Update update, const Error& error) const {
   context_.post([done = std::move(update.done), error] { done(error); });
 }
 
-void RecordUpdater::refuse_for_room(Update update) const {
+void RecordUpdater::refuse_for_room(Update update) {
   world_.refused.add();
   world_.flusher.make_room_soon();
+  // Until its flush a record counts twice, so the writes that took the last room are flushed at
+  // once.
+  if (std::exchange(has_had_room_, false)) {
+    world_.commits.add_reply({[this](const Result<Updated>& committed) {
+      if (committed) world_.flusher.flush_all();
+    }});
+  }
   refuse(std::move(update), disk_full_error());
 }
 
 void RecordUpdater::decide(Update update, Memtable::Place place) {
   const DiskBudget disk = world_.budget();
   const bool is_stuck = world_.flusher.is_stuck();
-  const Purpose purpose =
-      disk.room() > 0 && !is_stuck ? Purpose::Write : HoldingDecide::purpose_of(update.decide);
+  const bool has_room = disk.room() > 0 && !is_stuck;
+  if (has_room) has_had_room_ = true;
+  const Purpose purpose = has_room ? Purpose::Write : HoldingDecide::purpose_of(update.decide);
   const bool may_grow = disk.may_grow(purpose) && !is_stuck;
   if (disk.is_exhausted || (!may_grow && purpose == Purpose::Write)) {
     return refuse_for_room(std::move(update));

@@ -45,13 +45,14 @@ class RecordUpdater {
   void decide(Update update, Memtable::Place place);
   void submit(Update update, Memtable::Place place, std::optional<Bytes> value);
   void refuse(Update update, const Error& error) const;
-  void refuse_for_room(Update update) const;
+  void refuse_for_room(Update update);
 
   const StoreContext& context_;
   const World world_;
   const std::size_t max_updates_, max_bytes_;    // that are not answered yet
   std::size_t waiting_ = 0, waiting_bytes_ = 0;  // for their records
   Found current_;                                // a small record, while it is decided upon
+  bool has_had_room_ = false;                    // since the last refusal
   bool is_finished_ = false;
 };
 

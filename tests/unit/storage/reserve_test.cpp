@@ -55,11 +55,7 @@ TEST_CASE_METHOD(OnSmallDisk, "reserve: writes leave it free, and deletes make r
   for (; tried < 12 * step; tried += step) taken += write(tried, step, bytes);
   CHECK(taken > 4 * step);
   CHECK(store->room().is_full());
-  CHECK(metric("parley_store_unfolded_bytes") < 1536_KiB);
-  if (can_shrink) {  // the other file would be converted meanwhile
-    world.run_for(200ms);
-    CHECK(metric("parley_store_unfolded_bytes") == 0);
-  }
+  CHECK(metric("parley_store_unfolded_bytes") == 0);
   CHECK(min_free > 56_MiB);
   CHECK(write(0, tried, 40, Purpose::Delete) == tried);
   CHECK(store->room().free_bytes > 4_MiB);
