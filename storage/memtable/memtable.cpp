@@ -49,6 +49,12 @@ std::uint64_t Memtable::known_digest(const KeyView& key) {
   return digests_.is_empty() || peek(key) != nullptr ? 0 : digests_.find(key).digest;
 }
 
+void Memtable::learn_digest(const KeyView& key, Stored stored) {
+  PARLEY_CHECK(peek(key) == nullptr);
+  make_room();
+  if (!is_hint_keyspace(key.keyspace)) digests_.add(key, stored);
+}
+
 void Memtable::stand_in(const KeyView& key, std::uint64_t digest, std::size_t value_bytes) {
   PARLEY_CHECK(peek(key) == nullptr);
   std::uint32_t bytes = digests_.find(key).bytes;

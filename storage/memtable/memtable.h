@@ -61,6 +61,8 @@ class Memtable {
   // --- digests ---
   // As Store::known_digest.
   std::uint64_t known_digest(const KeyView& key);
+  // Of a record that is not here, as the runs have it now.
+  void learn_digest(const KeyView& key, Stored stored);
   // Adds a record by its known digest alone, so that a value of `value_bytes` can be staged at
   // once. Until that is committed, the record is *unread*, and reads have to ask the runs.
   void stand_in(const KeyView& key, std::uint64_t digest, std::size_t value_bytes);

@@ -132,6 +132,7 @@ std::optional<RunLookup> Reader::try_inline(const KeyView& key) {
   if (lookup.outcome == RunLookup::Outcome::WouldWait ||
       lookup.found.condition == Condition::Damaged) {
     inline_in_turn_ = kInlineReadsPerTurn;  // the next is likely to be for the same record
+    if (lookup.outcome == RunLookup::Outcome::WouldWait && lookup.digest != 0) return lookup;
     return std::nullopt;
   }
   if (lookup.outcome == RunLookup::Outcome::Absent && range.old_table) return std::nullopt;

@@ -27,7 +27,8 @@ class Reader {
   // --- one record as the disk has it at the call; the caller deals with memtable and damage ---
   // It asks only the filters that are cached.
   bool is_surely_absent(const KeyView& key) const;
-  // Sound or missing; nullopt: read() is to be asked.
+  // Sound or missing; nullopt: read() is to be asked. Likewise after WouldWait, which has the
+  // digest and the size of a large value.
   std::optional<RunLookup> try_inline(const KeyView& key);
   void read(RecordKey key, Completion<RunLookup> done);
   Result<RunLookup> read_now(const KeyView& key) const;  // blocking

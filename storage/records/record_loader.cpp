@@ -23,6 +23,10 @@ Memtable::Place RecordLoader::read_inline(const RecordKey& key) {
   if (is_finished_ || loading_.size() >= kInlineReadsEndAt || loading_.contains(key))
     return nullptr;
   std::optional<RunLookup> lookup = reader_.try_inline(key);
+  if (lookup && lookup->outcome == RunLookup::Outcome::WouldWait) {
+    memtable_.learn_digest(key, {lookup->digest, lookup->value_bytes});
+    return nullptr;
+  }
   return lookup ? memtable_.learn(Version(key, std::move(lookup->found))) : nullptr;
 }
 
@@ -46,7 +50,9 @@ const Found* RecordLoader::known(const RecordKey& key) {
 }
 
 std::uint64_t RecordLoader::known_digest(const RecordKey& key) {
-  const std::uint64_t digest = memtable_.known_digest(key);
+  std::uint64_t digest = memtable_.known_digest(key);
+  // The caller would read the record next, and its block may have the digest of a large value.
+  if (digest == 0 && committed(key) == nullptr) digest = memtable_.known_digest(key);
   return digest != 0 && loading_.contains(key) ? 0 : digest;
 }
 

@@ -157,10 +157,11 @@ RunLookup Run::get(const SoughtKey& key, Wait wait, Detail detail) const {
   const RunEntry* entry = block.next();
   while (entry != nullptr && entry->key < key.key) entry = block.next();
   if (entry == nullptr || entry->key != key.key) return {};
-  if (wait == Wait::No && detail != Detail::Digest && entry->value_bytes > 64_KiB)
-    return lookup_would_wait();
-  Found found = block.found(*entry, detail);
-  if (block.would_wait()) return lookup_would_wait();
+  const bool is_too_large =
+      wait == Wait::No && detail != Detail::Digest && entry->value_bytes > 64_KiB;
+  Found found = is_too_large ? Found() : block.found(*entry, detail);
+  if (is_too_large || block.would_wait())
+    return {RunLookup::Outcome::WouldWait, {}, entry->digest, entry->value_bytes};
   return {RunLookup::Outcome::Present, std::move(found), entry->digest, entry->value_bytes};
 }
 

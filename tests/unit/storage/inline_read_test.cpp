@@ -89,6 +89,18 @@ TEST_CASE("inline reads: a large record is left to the pool") {
   CHECK(test.get(nth(7))->value == test.value);
 }
 
+TEST_CASE("inline reads: the digest of a large record is known after a start, without its value") {
+  OneRunStore test(96_KiB);
+  if (!test.tells_of_waits()) return;
+  REQUIRE(test.store.options().memory_bytes.set(1_MiB).ok());
+  test.store.reopen();
+  if (GENERATE(false, true)) CHECK(test.store->known(nth(7)) == nullptr);  // as a coordinator
+  CHECK(test.store->known_digest(nth(7)) == record_digest(nth(7).key, test.value));
+  CHECK(test.metric("parley_store_run_read_bytes_total") < 32_KiB);
+  REQUIRE(test.update(nth(7), put("new")).ok());
+  CHECK(test.store->known_digest(nth(7)) == 0);
+}
+
 TEST_CASE("inline reads: they do not wait for the disk") {
   OneRunStore test(900);
   // A quick disk may have a page before the kernel looks again, but not each time.

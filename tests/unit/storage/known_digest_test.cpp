@@ -163,7 +163,16 @@ TEST_CASE("replace: it mends a rotten value, and observers can follow (a listing
   LargeStore test;
   test.rot();
   test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB, [](const auto&) {});
-  test.begin_to_replace();
+  // Before the listing, or in any turn from then to the mark that it asks for. As a replica does,
+  // it updates the record once the digest is no longer known.
+  int turns = GENERATE(range(0, 8));
+  std::function<void()> go_on = [&] {
+    if (turns-- > 0) return test.loop.post(go_on);
+    if (test.store->known_digest(test.key) != 0) return test.begin_to_replace();
+    test.store->update(test.key, put("new"), Durability::Fsync,
+                       [&test](Result<Updated> result) { test.replaced = std::move(result); });
+  };
+  go_on();
   REQUIRE(test.end_of_replace().ok());
   test.push_it_out_of_memory();
   std::uint64_t digest = test.old_digest;
