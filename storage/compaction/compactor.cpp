@@ -33,8 +33,8 @@ MergePlan merge_plan_of(const RangeState& state, const Compaction& compaction, R
   const auto is_sound = [](const RunPtr& run) { return run->head().damaged_slots.empty(); };
   RunLabel label;
   label.first_commit = drains ? 0 : state.runs[compaction.runs - 1]->head().label.first_commit;
-  label.last_commit =
-      state.runs.empty() ? state.flush_mark : state.runs.front()->head().label.last_commit;
+  // The label of a flush that comes meanwhile begins right behind it.
+  label.last_commit = state.runs.empty() ? 0 : state.runs.front()->head().label.last_commit;
   label.is_oldest = older.empty() && !is_over_table;
   return {name, label, !is_over_table && std::ranges::all_of(older, is_sound)};
 }
@@ -161,6 +161,10 @@ void Compactor::measure(RangeNumber range) {
     shape.runs.push_back(shape_of(*run, rotten_.contains(run->info().name)));
   }
   shape.has_old_table = state.old_rows == OldRows::Needed;
+  // If all under a run has vanished, its label is wrong, and a salvage would look for a lost run.
+  if (!shape.has_old_table && !state.runs.empty() && !state.runs.back()->head().label.is_oldest) {
+    shape.runs.back().has_rot = true;
+  }
 }
 
 std::uint64_t Compactor::garbage_bytes() const {

@@ -20,7 +20,7 @@ void add_unless_replaced(EntrySource& source, const RunEntry& entry, std::span<c
   finds.add(entry.key, std::move(found));
 }
 
-// Its parts are the chunks of the run's due lists.
+// Its parts are the run's due lists.
 class DueInRun final : public StoredDue {
  public:
   DueInRun(const Run& run, const DueTimes& from) : run_(run) {
@@ -50,15 +50,14 @@ class DueInRun final : public StoredDue {
 
   // Of a whole group at once, so that a block is read once however many of its entries are due.
   bool find_blocks(const DueQuery& query, DueFinds& finds) {
-    const auto first = due_part(query);
-    if (!first) return false;
-    const std::vector<DueChunk>& chunks = run_.head().due;
+    const auto part = due_part(query);
+    if (!part) return false;
     StreamReader reader(run_.stream());
     from_ = DueTimes::kNever;
-    for (auto part = first; part && chunks[*part].group == chunks[*first].group;
-         part = due_part(query)) {
-      std::int64_t next = DueTimes::kNever;
-      for (const auto& [time, at] : read_due_chunk(reader, chunks[*part])) {
+    std::int64_t next = DueTimes::kNever;
+    for (const DueBlock& piece : read_due_chunk(reader, run_.head().due[*part].at)) {
+      if (piece.time < parts_[*part].from) continue;
+      for (const auto& [time, at] : read_due_chunk(reader, piece.at)) {
         if (time > query.time) {
           next = std::min(next, time);
         } else if (time >= parts_[*part].from) {
@@ -67,8 +66,9 @@ class DueInRun final : public StoredDue {
         }
       }
       finds.bytes += kRunPageBytes;
-      pass_part(next);
+      if (piece.time > query.time) break;
     }
+    pass_part(next);
     std::ranges::sort(blocks_, std::greater());
     blocks_.erase(std::unique(blocks_.begin(), blocks_.end()), blocks_.end());
     return true;

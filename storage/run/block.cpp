@@ -6,7 +6,8 @@ namespace parley::storage {
 
 void BlockReader::open(const BlockPlace& place) {
   entries_ = VarintReader(ByteView());
-  if (place.crosses_row) blocks_.bytes(place.at, rest_of_row(place.at) + 1);  // in one read
+  if (place.crosses_row && !place.skips_spill)
+    blocks_.bytes(place.at, rest_of_row(place.at) + 1);  // in one read
   auto keys = blocks_.chunk(ChunkKind::Block, place.at);
   if (!keys) return;
   ByteReader in(*keys);
@@ -14,14 +15,18 @@ void BlockReader::open(const BlockPlace& place) {
              in.number<std::uint16_t>()};
   const std::size_t chunk_bytes = kChunkHeaderBytes + keys->size();
   end_ = place.at + chunk_bytes + header_.stored_bytes;
-  stored_ = blocks_.bytes(place.at, end_ - place.at);
+  stored_ = place.skips_spill ? std::nullopt : blocks_.bytes(place.at, end_ - place.at);
   if (would_wait()) return;
+  // Plain values in this row do not need the next one, which may also be cut off.
+  const bool is_plain = header_.stored_bytes == header_.plain_bytes;
+  if (!stored_ && is_plain && chunk_bytes <= rest_of_row(place.at))
+    stored_ = blocks_.bytes(place.at, rest_of_row(place.at));
   if (stored_) {
     keys = stored_->substr(kChunkHeaderBytes, keys->size());
     stored_->remove_prefix(chunk_bytes);
   }
   entries_ = VarintReader(keys->substr(BlockHeader::kBytes));
-  plain_ = {};
+  plain_ = is_plain ? std::exchange(stored_, std::nullopt).value_or(ByteView()) : ByteView();
   value_end_ = 0;
   large_.read_ahead_to(place.at);
 }

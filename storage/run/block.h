@@ -49,7 +49,7 @@ class BlockReader final : public EntrySource {
   std::uint64_t end_ = 0;
   VarintReader entries_{ByteView()};
   RunEntry entry_;
-  std::optional<ByteView> stored_;  // nullopt: cut off
+  std::optional<ByteView> stored_;  // nullopt: cut off, or not compressed
   ByteView plain_, summary_;
   bool is_first_value_ = true;
   std::size_t value_end_ = 0;  // in `plain_`

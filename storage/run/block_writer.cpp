@@ -8,6 +8,8 @@ namespace {
 
 constexpr std::size_t kMaxPlainBlockBytes = 32_KiB, kMaxLargeBytesPerBlock = 512_KiB;
 constexpr std::size_t kMaxSummaryBytes = 640;
+constexpr std::size_t kNarrowPadding = kRowBytes / 16, kWidePadding = kRowBytes / 4;
+constexpr std::size_t kWidePaddingInterval = 32 * kRowBytes;
 
 }  // namespace
 
@@ -75,15 +77,25 @@ ByteView BlockWriter::values_of(std::size_t count) const {
   return ByteView(values_).substr(0, held_[count - 1].values_end);
 }
 
+std::size_t BlockWriter::bytes_before_key(std::size_t index) const {
+  const unsigned flags = flags_of(index);
+  return 1 + ((flags & EntryFlags::kKeyspace) != 0 ? sizeof(KeyspaceNumber) : 0) +
+         ((flags & EntryFlags::kToken) != 0 ? sizeof(Token) : 0);
+}
+
+std::size_t BlockWriter::bytes_of_keys(std::size_t count) const {
+  std::size_t bytes = kChunkHeaderBytes + BlockHeader::kBytes + held_[count - 1].fields_end;
+  for (std::size_t i = 0; i < count; ++i) bytes += bytes_before_key(i);
+  return bytes;
+}
+
 // How many entries fit into the rest of the row if their values shrink so.
 std::size_t BlockWriter::fitting(double ratio) const {
   const std::size_t room = rest_of_row(stream_.position());
   std::size_t count = 0, bytes = kChunkHeaderBytes + BlockHeader::kBytes;
   for (; count < held_.size(); ++count) {
     const Held& held = held_[count];
-    const unsigned flags = flags_of(count);
-    bytes += 1 + ((flags & EntryFlags::kKeyspace) != 0 ? sizeof held.keyspace : 0) +
-             ((flags & EntryFlags::kToken) != 0 ? sizeof held.token : 0);
+    bytes += bytes_before_key(count);
     const double all =
         static_cast<double>(bytes + held.fields_end) + static_cast<double>(held.values_end) * ratio;
     if (all > static_cast<double>(room)) break;
@@ -91,12 +103,32 @@ std::size_t BlockWriter::fitting(double ratio) const {
   return count;
 }
 
+// Padding may be wide where compression pays for it. It also may now and then, so that values which
+// fill a row well get back in step with the rows.
+std::size_t BlockWriter::max_padding() const {
+  const bool is_wide = ratio_ < 0.75 || stream_.position() >= wide_padding_from_;
+  return is_wide ? kWidePadding : kNarrowPadding;
+}
+
+// `count` entries fit.
+BlockWriter::Packing BlockWriter::pack_plain(std::size_t count) const {
+  if (count == 0) return {1, values_of(1)};
+  const std::size_t room = rest_of_row(stream_.position()) - values_of(count).size();
+  const bool spills = count < held_.size() && room - bytes_of_keys(count) > max_padding() &&
+                      bytes_of_keys(count + 1) <= room;
+  if (spills) ++count;
+  return {count, values_of(count), spills};
+}
+
 // The ratio of the last blocks tells how many will fit, so most blocks are compressed only once.
 BlockWriter::Packing BlockWriter::pack() {
   constexpr double kMargin = 1.03;
   constexpr int kPauseAfterFailure = 7;
   const std::size_t room = rest_of_row(stream_.position());
-  if (room <= kRowBytes / 4 && fitting(1) < held_.size()) stream_.pad(room);
+  if (room <= max_padding() && fitting(1) < held_.size()) {
+    stream_.pad(room);
+    if (room > kNarrowPadding) wide_padding_from_ = stream_.position() + kWidePaddingInterval;
+  }
   const std::size_t plain = fitting(1);
   if (plain_blocks_ > 0) {
     --plain_blocks_;
@@ -115,13 +147,12 @@ BlockWriter::Packing BlockWriter::pack() {
       count = fit;
     }
   }
-  const std::size_t count = std::max<std::size_t>(plain, 1);
-  return {count, values_of(count)};
+  return pack_plain(plain);
 }
 
 BlockWriter::Written BlockWriter::write(bool is_end_of_run) {
   static_assert(kMaxPlainBlockBytes + kMaxBlockValueBytes <= UINT16_MAX);
-  const auto [count, stored] = pack();
+  const auto [count, stored, spills] = pack();
   chunk_.clear();
   put_fixed(chunk_, number_++);
   put_fixed(chunk_, static_cast<std::uint8_t>(is_end_of_run && count == held_.size()));
@@ -137,7 +168,9 @@ BlockWriter::Written BlockWriter::write(bool is_end_of_run) {
   const std::uint64_t at = stream_.append_chunk(ChunkKind::Block, chunk_);
   stream_.append(stored);
   large_bytes_ = 0;
-  return {{at, stream_.position() - at > rest_of_row(at)}, {held_.data(), count}};
+  BlockPlace place{at, stream_.position() - at > rest_of_row(at)};
+  if (spills) place.spill = spill_tag(filter_hash(key_of(held_[count - 1])));
+  return {place, {held_.data(), count}};
 }
 
 void BlockWriter::drop(std::size_t count) {

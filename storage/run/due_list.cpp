@@ -4,11 +4,24 @@
 #include "storage/run/varint.h"
 
 namespace parley::storage {
+namespace {
 
-std::vector<DueBlock> read_due_chunk(StreamReader& reader, const DueChunk& chunk) {
+std::uint64_t write_due_chunk(StreamWriter& stream, std::span<const DueBlock> blocks) {
+  Bytes out;
+  std::int64_t last = 0;
+  for (const auto& [time, at] : blocks) {
+    put_varint(out, static_cast<std::uint64_t>(time - std::exchange(last, time)));
+    put_varint(out, at);
+  }
+  return stream.append_chunk(ChunkKind::Due, out);
+}
+
+}  // namespace
+
+std::vector<DueBlock> read_due_chunk(StreamReader& reader, std::uint64_t at) {
   std::vector<DueBlock> blocks;
   std::int64_t time = 0;
-  for (VarintReader in(*reader.chunk(ChunkKind::Due, chunk.at)); in.has_more();) {
+  for (VarintReader in(*reader.chunk(ChunkKind::Due, at)); in.has_more();) {
     time += in.time();
     blocks.push_back({time, in.varint()});
   }
@@ -27,18 +40,15 @@ void DueListWriter::write(StreamWriter& stream, std::size_t chunk_times,
                           std::vector<DueChunk>& chunks) {
   for (std::uint32_t kind = 0; kind < lists_.size(); ++kind) {
     std::vector<DueBlock>& list = lists_[kind];
+    if (list.empty()) continue;
     std::ranges::sort(list);
+    std::vector<DueBlock> directory;
     for (std::size_t first = 0; first < list.size(); first += chunk_times) {
-      Bytes out;
-      std::int64_t last = 0;
-      for (std::size_t i = first; i < std::min(list.size(), first + chunk_times); ++i) {
-        put_varint(out,
-                   static_cast<std::uint64_t>(list[i].time - std::exchange(last, list[i].time)));
-        put_varint(out, list[i].at);
-      }
-      chunks.push_back(
-          {group_, kind, list[first].time, last, stream.append_chunk(ChunkKind::Due, out)});
+      const auto piece = std::span(list).subspan(first, std::min(chunk_times, list.size() - first));
+      directory.push_back({piece.back().time, write_due_chunk(stream, piece)});
     }
+    chunks.push_back(
+        {group_, kind, list.front().time, list.back().time, write_due_chunk(stream, directory)});
     list.clear();
   }
   ++group_;

@@ -1,6 +1,7 @@
 // A run's index by time: for each kind of due time, lists of (time, block) in the order of the
-// times. A list covers a group of blocks, which bounds the memory to sort it. It is cut into chunks
-// whose first and last times are in the head, so a search reads only times near those it wants.
+// times. A list covers a group of blocks, which bounds the memory to sort it. It is cut into
+// pieces, so a search reads only times near those it wants. The head names only the *directory* of
+// each list, a chunk that has the last time and the position of each piece.
 #pragma once
 
 #include "storage/run/run_stream.h"
@@ -13,7 +14,7 @@ struct DueBlock {
   auto operator<=>(const DueBlock&) const = default;
 };
 
-std::vector<DueBlock> read_due_chunk(StreamReader& reader, const DueChunk& chunk);
+std::vector<DueBlock> read_due_chunk(StreamReader& reader, std::uint64_t at);
 
 class StreamWriter;
 

@@ -1,6 +1,7 @@
 #include "storage/run/run_check.h"
 
 #include "storage/run/block.h"
+#include "storage/run/due_list.h"
 
 namespace parley::storage {
 
@@ -19,8 +20,10 @@ CheckedPart check_part(const Run& run, std::size_t part) {
   const std::uint64_t from = part == 0 ? 0 : head.segments[part - 1].sums_at;
   const std::uint64_t to = part + 1 == head.segments.size() ? stream.size() : segment.sums_at;
   for (auto due = std::ranges::lower_bound(head.due, from, {}, &DueChunk::at);
-       due != head.due.end() && due->at < to; ++due)
-    reader.chunk(ChunkKind::Due, due->at);
+       due != head.due.end() && due->at < to; ++due) {
+    for (const DueBlock& piece : read_due_chunk(reader, due->at))
+      reader.chunk(ChunkKind::Due, piece.at);
+  }
 
   CheckedPart checked{to - from, {}};
   BlockReader block(stream);

@@ -16,6 +16,7 @@ bool RunMerge::step() {
     if (entries == step_entries_ || bytes >= kStepBytes) return false;
   }
   source_.reset();
+  if (is_empty_ && first_dropped_ && !plan_.label.is_oldest) writer_.add({*first_dropped_}, {});
   run_ = writer_.finish();
   return true;
 }
@@ -25,7 +26,11 @@ void RunMerge::add(RunEntry entry) {
   if (plan_.label.is_oldest) entry.replaced = entry.replaced_bytes = 0;
   const bool hides_nothing =
       entry.replaced == 0 && (plan_.label.is_oldest || plan_.is_over_sound_runs);
-  if (entry.condition == Condition::Missing && hides_nothing) return;
+  if (entry.condition == Condition::Missing && hides_nothing) {
+    if (!first_dropped_) first_dropped_ = entry.key.copy();
+    return;
+  }
+  is_empty_ = false;
   if (entry.condition != Condition::Sound) return writer_.add(entry, {});
   if (const auto value = source_->value(Detail::Value)) return writer_.add(entry, *value);
   if (rotten_.size() < kMaxRotten)

@@ -2,6 +2,7 @@
 // salvage. It is used, and fails, as a RunWriter.
 //
 // If the new run is the oldest of its range, its entries replace nothing, and erasures are dropped.
+// Any other run keeps at least one entry, since a gap between the labels stands for a lost run.
 // A value that has rotted keeps its digest, because the sums in memory and in newer runs count it
 // until a damage mark replaces it.
 #pragma once
@@ -44,6 +45,8 @@ class RunMerge {
   const std::size_t step_entries_;
   SourcePtr source_;
   RunWriter writer_;
+  bool is_empty_ = true;
+  std::optional<RecordKey> first_dropped_;
   RunPtr run_;
   std::vector<RottenValue> rotten_;
 };

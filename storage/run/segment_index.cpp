@@ -47,8 +47,11 @@ bool is_below_from(const SoughtKey& key, std::size_t& matched, ByteView rest) {
   return false;
 }
 
-BlockPlace place_after(const BlockPlace& previous, std::uint64_t step) {
-  return {previous.at + step / 2, step % 2 != 0};
+BlockPlace place_after(const BlockPlace& previous, VarintReader& in) {
+  const std::uint64_t step = in.varint();
+  BlockPlace place{previous.at + step / 2, step % 2 != 0};
+  if (place.crosses_row) place.spill = in.number<std::uint8_t>();
+  return place;
 }
 
 }  // namespace
@@ -97,9 +100,10 @@ std::pair<BlockPlace, std::size_t> SegmentIndex::find(const SoughtKey& key) cons
     const std::size_t shared = in.varint();
     const ByteView rest = in.text();
     if (shared < matched || (shared == matched && is_below_from(key, matched, rest))) break;
-    place = place_after(place, in.varint());
+    place = place_after(place, in);
   }
   PARLEY_CHECK(passed > 0);
+  place.skips_spill = place.spill != 0 && place.spill != spill_tag(key.hash);
   return {place, passed - 1};
 }
 
@@ -108,7 +112,7 @@ std::vector<BlockPlace> SegmentIndex::blocks() const {
   for (VarintReader in(block_list()); in.has_more();) {
     in.varint();
     in.text();
-    places.push_back(place_after(places.empty() ? BlockPlace() : places.back(), in.varint()));
+    places.push_back(place_after(places.empty() ? BlockPlace() : places.back(), in));
   }
   return places;
 }
@@ -116,7 +120,7 @@ std::vector<BlockPlace> SegmentIndex::blocks() const {
 std::vector<Bytes> SegmentIndex::separators() const {
   std::vector<Bytes> all;
   Bytes separator;
-  for (VarintReader in(block_list()); in.has_more(); in.varint()) {
+  for (VarintReader in(block_list()); in.has_more(); place_after({}, in)) {
     in.front_coded(separator);
     all.push_back(separator);
   }
@@ -127,6 +131,7 @@ void SegmentIndexBuilder::add_block(ByteView separator, const BlockPlace& place)
   put_front_coded(blocks_, separator_, separator);
   separator_ = separator;
   put_varint(blocks_, (place.at - std::exchange(at_, place.at)) * 2 + place.crosses_row);
+  if (place.crosses_row) put_fixed(blocks_, place.spill);
 }
 
 Bytes SegmentIndexBuilder::take() {

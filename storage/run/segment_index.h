@@ -1,5 +1,5 @@
 // The index of a segment: a Bloom filter of its keys, and where each of its blocks begins. It is
-// searched in the form in which it is stored, which takes about 5 bytes a block and 13 bits a key.
+// searched in the form in which it is stored, which takes about 6 bytes a block and 13 bits a key.
 //
 // A *sort key* is keyspace and token, big-endian, and the key. A block's *separator* is the
 // shortest beginning of its first sort key that is above all sort keys before it. Pure.
@@ -18,7 +18,14 @@ std::uint64_t filter_hash(const KeyView& key);
 struct BlockPlace {
   std::uint64_t at = 0;
   bool crosses_row = false;
+  // Not 0: only its last value *spills* into the next row, and this is the spill_tag() of that key.
+  std::uint8_t spill = 0;
+  bool skips_spill = false;  // that value is not wanted
 };
+
+inline std::uint8_t spill_tag(std::uint64_t hash) {
+  return static_cast<std::uint8_t>(1 + hash % 255);
+}
 
 class SegmentIndex {
  public:
@@ -27,7 +34,8 @@ class SegmentIndex {
   // What it takes in the cache.
   std::size_t weight() const { return bytes_.size() + 128; }
   bool may_contain(std::uint64_t hash) const;
-  // The only block that may have a key of this segment, and its number there.
+  // The only block that may have a key of this segment, and its number there. The place serves
+  // for the value of no other key.
   std::pair<BlockPlace, std::size_t> find(const SoughtKey& key) const;
   std::vector<BlockPlace> blocks() const;
   std::vector<Bytes> separators() const;

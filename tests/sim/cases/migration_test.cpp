@@ -268,7 +268,7 @@ TEST_CASE("migration: a slow read finds its row, although the range is drained m
 
 TEST_CASE("migration: format 3 needs no room for a second copy, and writes go on") {
   MigratingStore test(1);
-  const std::size_t value_bytes = GENERATE(600U, 1100U, 20'000U);
+  const std::size_t value_bytes = GENERATE(600U, 800U, 1000U, 1600U, 20'000U);
   test.write_large_file(3, 16_MiB / value_bytes, value_bytes);
   const std::uint64_t before = test.disk.bytes();
   // A range has 300 kB, the log about 1 MB, and each of 64 runs some pages of its own.

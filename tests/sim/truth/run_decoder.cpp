@@ -109,7 +109,9 @@ void DecodedRun::read_segment(std::size_t index_at) {
   in.text();  // the filter
   for (std::size_t at = 0; in.ok() && in.left() > 0;) {
     in.skip_separator();
-    at += in.varint() / 2;
+    const std::uint64_t step = in.varint();
+    in.raw(step % 2);  // whose value spills
+    at += step / 2;
     read_block(at);
   }
 }

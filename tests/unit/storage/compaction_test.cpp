@@ -1,9 +1,66 @@
 // Compactions in a store whose keys all have one token.
+#include "storage/run/run.h"
 #include "tests/disk_use.h"
+#include "tests/fake/old_file.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
 using namespace parley::storage_test;
+
+namespace {
+
+void check_labels(const std::string& directory) {
+  RunFiles files({}, directory, 1_MiB);
+  std::vector<RunLabel> labels;
+  for (const RunName& name : files.list()) labels.push_back(Run::open(files, name)->head().label);
+  std::ranges::sort(labels, {}, &RunLabel::last_commit);
+  for (std::size_t i = 0; i < labels.size(); ++i) {
+    REQUIRE(labels[i].is_oldest == (i == 0));
+    if (i > 0) REQUIRE(labels[i].first_commit == labels[i - 1].last_commit + 1);
+  }
+}
+
+}  // namespace
+
+TEST_CASE("compaction: labels follow each other (all entries vanish, and flushes come meanwhile)") {
+  SqliteSettings settings = fake::inline_settings();
+  Random random(1);
+  settings.batch_time = [&] { return Duration(1ms) * static_cast<int>(random.below(4)); };
+  settings.run_sizes = {.merged_runs = 2, .step_entries = 1};
+  StoreCase test(settings);
+  test.use_the_table();
+  if (GENERATE(false, true)) REQUIRE(test.update(nth(1), put(incompressible(100_KiB))).ok());
+  for (int round = 0; round < 40; ++round) {
+    for (auto left = 1 + random.below(6); left > 0; --left) {
+      REQUIRE(test.update(nth(0), put(Bytes(random.below(2), 'v'))).ok());
+      test.await_flush();
+    }
+    test.world.run_for(1s);
+    check_labels(test.store.directory());
+  }
+}
+
+TEST_CASE("compaction: labels follow each other (the first flush comes during a drain)") {
+  SqliteSettings settings = fake::inline_settings();
+  settings.batch_time = [] { return Duration(1ms); };
+  settings.run_sizes = {.step_entries = 1};
+  StoreCase test(settings);
+  test.use_the_table();
+  test.store.close();
+  for (const auto& file : std::filesystem::directory_iterator(test.store.directory()))
+    std::filesystem::remove_all(file);
+  fake::OldFile file(test.store.directory() + "/parley.db", 3);
+  for (int i = 0; i < 100; ++i) file.put(nth(i), "old");
+  file.put_commit(5, {});
+  file.put_marks({{5}});
+  file.finish();
+  test.store.open();
+  REQUIRE(test.run_until([&] { return test.metric("parley_store_compactions_running") == 1; }));
+  REQUIRE(test.update(nth(0), put("new")).ok());
+  test.world.run_for(10s);
+  REQUIRE(test.metric("parley_store_runs") == 2);
+  check_labels(test.store.directory());
+}
 
 TEST_CASE("compaction: the newest state of each key stays (merges overlap, and are cut short)") {
   const bool has_threads = GENERATE(false, true);

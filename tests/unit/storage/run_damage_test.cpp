@@ -106,7 +106,10 @@ TEST_CASE("run: a merge carries a rotten value on as damage, with its share of t
 TEST_CASE("run: a lost page or end costs only the entries that lay there") {
   Random random(std::uint64_t{1});
   RunCase c;
-  const Items items = even_items(random, 1800, 1100);  // three in a page
+  // Values of the first size fill a page, and those of the second spill.
+  const auto sizes = GENERATE(table<std::size_t, std::size_t>({{1300, 3}, {1100, 5}}));
+  const std::size_t in_page = std::get<1>(sizes);
+  const Items items = even_items(random, 2100, std::get<0>(sizes));
   const RunPtr run = c.write(items);
   const Bytes file = c.contents(run);
   const std::size_t pages = file.size() / kRunPageBytes;
@@ -118,7 +121,7 @@ TEST_CASE("run: a lost page or end costs only the entries that lay there") {
          {Bytes(kRunPageBytes, '\0'), file.substr(100 * kRunPageBytes, kRunPageBytes)}) {
       c.overwrite(run, at, bad);
       CHECK(scrub_finds_damage(*run) == (page != inner));
-      CHECK(losses(RunRemains(c.files, {0, 1}), items) <= 3);
+      CHECK(losses(RunRemains(c.files, {0, 1}), items) <= in_page);
     }
     c.overwrite(run, at, file.substr(at, kRunPageBytes));
   }
@@ -127,7 +130,7 @@ TEST_CASE("run: a lost page or end costs only the entries that lay there") {
     std::filesystem::resize_file(c.path(run), kept * kRunPageBytes + kept % 2 * 100);
     CHECK(throws_damage([&] { Run::open(c.files, RunName{0, 1}); }));
     const RunRemains remains(c.files, {0, 1});
-    CHECK(losses(remains, items) <= 3 * (pages - kept - 1));
+    CHECK(losses(remains, items) <= in_page * (pages - kept - 1));
     CHECK(remains.label().has_value() == (kept > 2));
   }
   CHECK(throws_damage([&] { run->get(SoughtKey(items.begin()->first)); }));

@@ -6,6 +6,8 @@
 #include <thread>
 
 #include "storage/run/segment_index.h"
+#include "storage/sqlite/sqlite_vfs_shim.h"
+#include "tests/fake/old_file.h"
 #include "tests/unit/storage/run_case.h"
 
 namespace parley::run_test {
@@ -105,13 +107,19 @@ TEST_CASE("run: gets, cursors and sums agree with a map (random flushes and merg
 
 TEST_CASE("run: an erasure that replaces nothing goes only over sound runs") {
   RunCase c;
-  const Items put{{{1, 0, "k"}, {Condition::Sound, "v"}}},
-      erased{{{1, 0, "k"}, {Condition::Missing}}};
+  Items put, erased;
+  for (const char* key : {"a", "b", "c"}) {
+    put[{1, 0, key}].value = "v";
+    erased[{1, 0, key}].condition = Condition::Missing;
+  }
   const std::vector runs{c.write(erased, put), c.write(put)};
-  CHECK(c.merge(runs, {{}, {}, true}) == nullptr);
+  CHECK(c.merge(runs, {{}, {0, 0, true}}) == nullptr);
   CHECK(c.files.list().size() == 2);
-  CHECK(c.merge(runs, {})->head().erasures == 1);
-  CHECK(c.merge({runs.data(), 1}, {{}, {}, true})->head().erasures == 1);
+  CHECK(c.merge(runs, {})->head().erasures == 3);
+  CHECK(c.merge({runs.data(), 1}, {{}, {}, true})->head().erasures == 3);
+  const RunPtr for_its_label = c.merge(runs, {{}, {}, true});
+  REQUIRE(for_its_label != nullptr);
+  CHECK(for_its_label->head().erasures == 1);
 }
 
 TEST_CASE("run: no size of value wastes much over a quarter of the file") {
@@ -125,6 +133,35 @@ TEST_CASE("run: no size of value wastes much over a quarter of the file") {
   CHECK(run->info().file_bytes * 72 < (run->head().entry_bytes + 40 * items.size()) * 100);
   CHECK((read_all(run_cursor(run)) == items));
   CHECK(c.integrity(run) == "ok");
+}
+
+TEST_CASE("run: it is no larger than format 3, and a get is one read (no compression)") {
+  const std::size_t size = GENERATE(100U, 500U, 670U, 800U, 1000U, 1350U, 1600U, 3000U, 4000U);
+  CAPTURE(size);
+  Random random(size);
+  struct CountedReads : VfsShim {
+    using VfsShim::VfsShim;
+    VfsVerdict before(const VfsEvent& event) override {
+      if (event.call == VfsCall::Read) ++reads;
+      return VfsVerdict::Proceed;
+    }
+    std::size_t reads = 0;
+  } vfs("");
+  SqliteSettings settings;
+  settings.vfs = vfs.name();
+  RunCase c(settings);
+  const Items items = even_items(random, 1_MiB / size, size);
+  const RunPtr run = c.write(items);
+  const std::string old_path = c.directory.path() + "/parley.db";
+  fake::OldFile old(old_path, 3);
+  vfs.reads = 0;
+  for (const auto& [key, item] : items) {
+    old.put(key, item.value);
+    REQUIRE(has_item({&run, 1}, key, item));
+  }
+  old.finish();
+  CHECK(vfs.reads == items.size());
+  CHECK(run->info().file_bytes <= std::filesystem::file_size(old_path));
 }
 
 TEST_CASE("run: the head is found wherever it begins (also around SQLite's inner pages)") {
@@ -145,7 +182,7 @@ TEST_CASE("run: the head is found wherever it begins (also around SQLite's inner
   }
 }
 
-TEST_CASE("run: a get reads one page, an open three, and the index is small (values of 1 kB)") {
+TEST_CASE("run: most gets read one page, an open three, and the index is small (values of 1 kB)") {
   Random random(std::uint64_t{1});
   RunCase c;
   const Items items = even_items(random, 6000, 1080);
@@ -153,14 +190,18 @@ TEST_CASE("run: a get reads one page, an open three, and the index is small (val
   const RunPtr run = Run::open(c.files, info);
   CHECK(c.take_bytes_read() <= 3 * kRunPageBytes);
   std::size_t false_hits = 0;
-  for (const auto& [key, item] : items) REQUIRE(has_item({&run, 1}, key, item));
-  CHECK(c.take_bytes_read() < items.size() * kRunPageBytes * 101 / 100);
+  std::size_t pages = 0;
+  for (const auto& [key, item] : items) {
+    REQUIRE(has_item({&run, 1}, key, item));
+    pages += (c.take_bytes_read() + kRunPageBytes - 1) / kRunPageBytes;
+  }
+  CHECK(pages < items.size() * 130 / 100);
   for (const auto& [key, item] : items) {
     for (char end = 0; end < 10; ++end)
       false_hits += run->may_contain(SoughtKey({1, key.token, key.key + end}));
   }
   CHECK(false_hits < items.size() * 10 * 4 / 1000);
-  CHECK(c.files.index_bytes() < info.file_bytes / 330);
+  CHECK(c.files.index_bytes() < 4 * items.size());
   CHECK(c.integrity(run) == "ok");
 }
 
@@ -199,6 +240,14 @@ TEST_CASE("run: costs follow the rows that are asked for (one huge partition)") 
     CHECK(static_cast<double>(between) == Approx(split.entries).epsilon(0.3));
   }
   CHECK(c.take_bytes_read() == 0);
+}
+
+TEST_CASE("run: the head has one element for tens of thousands of due times") {
+  Random random(std::uint64_t{1});
+  SqliteSettings settings;
+  settings.due_times = [](KeyspaceNumber, ByteView value) { return DueTimes{256 + value[0]}; };
+  RunCase c(settings);
+  CHECK(c.write(even_items(random, 20'000, 1))->head().due.size() == 1);
 }
 
 TEST_CASE("run: a listing reads a large value only if it needs it") {
