@@ -19,6 +19,7 @@ from server import TIMEOUT, check_space, clean_environment, work_folder
 
 RECORD_BYTES, PAGE_BYTES = KEY_BYTES + VALUE_BYTES, 4096
 EXPIRED, PURGED = "parley_expired_values_total", "parley_purged_records_total"
+SCANNED = "parley_store_surveyed_ratio"
 NO_DELAYS = "--set=replication.expiry_grace=1s,replication.max_sweep_rate=10000000"
 
 
@@ -129,7 +130,12 @@ class Benchmark:
         journal = storage_memory(self.options.memory)
         self.send(map(put, self.draw(min(self.keys, journal // RECORD_BYTES))))
         self.restart()
-        self.record_read(Count.BUSY_START, less=2 * journal)
+        self.node.wait_until("the sums", lambda: metric(self.node, SCANNED) == 1)
+        started = self.node.usage().read
+        on_disk = sum(f.stat().st_size for f in self.folder.rglob("parley.db*"))
+        beyond = started - min(on_disk, 2 * journal)
+        self.record(Count.BUSY_START, 100 * max(beyond, 0) / self.data)
+        self.record_read(Count.AFTER_START, less=started)
         self.restart()
         self.record_read(Count.IDLE_START, less=0)
         if self.node.usage().read == 0:

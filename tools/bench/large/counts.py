@@ -18,6 +18,7 @@ class Count(Enum):
     OVERWRITE = "bytes written for an overwrite / its own", 9
     IDLE_START = "read by a start after idling, % of the data", 1
     BUSY_START = "read by a start after writes, less the journal, %", 1
+    AFTER_START = "read after that start until the node is idle, %", None
     EXPIRY = "read by the first expiry, %", 1
     PURGE = "read by the first purge, %", 1
     IDLE_FILES = "files of an idle node / data", 2
