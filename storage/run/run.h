@@ -22,6 +22,7 @@ struct SoughtKey {
 };
 
 struct RunLookup {
+  // With WouldWait, digest and size may be known already.
   enum class Outcome : std::uint8_t { Absent, Present, WouldWait };
   Outcome outcome = Outcome::Absent;
   Found found;  // Missing also for an erasure, Damaged for a mark and for a rotten value

@@ -38,12 +38,12 @@ struct RunSegment {
   IntervalSum before;  // the change by all earlier segments
 };
 
-// A piece of a list of (time, block) in the order of the times. Each group of blocks has one such
+// A list of (time, block) in the order of the times. Each group of blocks has one such
 // list for each kind.
 struct DueChunk {
   std::uint32_t group = 0, kind = 0;  // the latter as in kDueKinds
   std::int64_t first = 0, last = 0;
-  std::uint64_t at = 0;
+  std::uint64_t at = 0;  // of its directory
 };
 
 struct RunHead {

@@ -79,7 +79,7 @@ struct StorePair {
 TEST_CASE("descent: a missed write among 15,000 keys costs a few pages (one slot, one token)",
           "[repair]") {
   StorePair pair(GENERATE(&token_in_first_slot, &one_token));
-  const RecordMap rows = pair.rows(15'000, storage_test::incompressible(900));
+  const RecordMap rows = pair.rows(15'000, incompressible(900));
   for (ReadCase* side : {&pair.here, &pair.there}) {
     side->write_all(rows);
     side->move_to_runs();

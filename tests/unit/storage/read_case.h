@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/random.h"
+#include "tests/disk_use.h"
 #include "tests/unit/storage/store_case.h"
 
 namespace parley::storage_test {
@@ -18,13 +19,6 @@ inline RecordMap rows_of_token(Token token, std::size_t count, const Bytes& valu
   for (std::size_t i = 0; i < count; ++i)
     rows.emplace_hint(rows.end(), RecordKey{kDefaultKeyspace, token, row_name(i)}, value);
   return rows;
-}
-
-inline Bytes incompressible(std::size_t size) {
-  Random random(size);
-  Bytes bytes(size, '\0');
-  for (char& byte : bytes) byte = static_cast<char>(random.next());
-  return bytes;
 }
 
 struct ReadCase : StoreCase {
