@@ -417,7 +417,8 @@ void WriteOperation::finish(WriteReply&& reply) {
   if (touch_ && !reply.touched) reply.touched = std::move(touch_->found);
   const bool went_by_age = plan_.conflict_rule == membership::ConflictRule::LastWriterWins ||
                            reply.outcome == Outcome::NotWritten;
-  const Duration age = sent_ && went_by_age ? parts_.world.loop.now() - *sent_ : Duration{};
+  const Instant now = parts_.world.loop.now();  // rounding may have put `sent_` after it
+  const Duration age = sent_ && went_by_age ? now - std::min(*sent_, now) : Duration{};
   reply.age_ms = std::max(reply.age_ms, static_cast<std::uint32_t>(to_millis(age)));
   if (reply.age_ms <= to_millis(kSendTimeTolerance)) reply.age_ms = 0;
   reply.trace = write_.trace.rows();
