@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -26,10 +27,7 @@ double stat_field(int number) {
 
 double ticks() { return static_cast<double>(sysconf(_SC_CLK_TCK)); }
 
-double cpu_seconds() {
-  constexpr int kUser = 14, kSystem = 15;
-  return (stat_field(kUser) + stat_field(kSystem)) / ticks();
-}
+double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
 double resident_bytes() {
   constexpr int kPages = 24;
