@@ -88,6 +88,37 @@ TEST_CASE("scene: a node that stays away is found by each that needs it", "[scen
   }
 }
 
+TEST_CASE("scene: repair is judged once the sweepers rest (values expire amid its rounds)",
+          "[scene]") {
+  Quiet quiet;
+  Scene& scene = quiet.scene;
+  for (const auto& node : scene.nodes) {
+    node->die(Death::Kill);
+    // One node is ahead of the others for eight seconds.
+    REQUIRE(node->config().replication.expiry_grace.set(node == scene.nodes[0] ? 1s : 10s).ok());
+    REQUIRE(node->config().replication.max_sweep_rate.set(100).ok());
+    node->start();
+  }
+  scene.pass(5s);
+  client::WriteOptions options;
+  options.level = "all";
+  options.expiry = Expiry::at(fake::wall_at(scene.world.now() + 30s));
+  for (int i = 0; i < 800; ++i) {
+    std::optional<client::WriteResult> result;
+    scene.door(*scene.nodes[0])
+        .core()
+        .run(client::write_call({"session" + std::to_string(i), "value", std::nullopt}, options,
+                                Door::kTimeout, [&result](const auto& ended) { result = ended; }));
+    REQUIRE(scene.world.run_until([&result] { return result.has_value(); }, 2 * Door::kTimeout));
+    REQUIRE_FALSE(result->error);
+  }
+  scene.pass(1s);
+  const Instant written = scene.world.now();
+  REQUIRE(scene.world.run_until([&] { return scene.ledger.last_change() > written; }, 40s));
+  CHECK(repair_is_quiet(scene));
+  CHECK(quiet.found().empty());
+}
+
 TEST_CASE("scene: a core serves, is of one mind and of one content", "[scene]") {
   Quiet quiet;
   Liveness liveness(quiet.scene);

@@ -16,6 +16,7 @@ constexpr Duration kMembersMost = 30s;
 constexpr Duration kRoundsMost = 60s;  // a frame cut short by a flipped bit is waited for 30 s
 constexpr Duration kRestMost = 15s;
 constexpr int kReadingsMost = 5;
+constexpr int kMaxGraces = 3;
 constexpr int kAsksMost = 5;  // where something may be busy
 constexpr Duration kBusyPause = 500ms;
 constexpr Duration kQuiet = 1s, kQuietMost = 30s;
@@ -228,13 +229,40 @@ Rounds two_rounds(Scene& scene, const SimProcess& node) {
   return rounds;
 }
 
+double dropped_values(const Scene& scene) {
+  double sum = 0;
+  for (const auto& node : scene.nodes) {
+    if (node->ready()) sum += node->metrics().total("expired_values_total").value_or(0);
+  }
+  return sum;
+}
+
+// A replica drops an expired value by itself, a grace after its expiry, and until the others follow
+// the copies differ. False: no whole grace passes without that, so dropped values come back.
+bool wait_for_sweepers(Scene& scene) {
+  Duration grace{};
+  for (const auto& node : scene.nodes)
+    grace = std::max<Duration>(grace, node->config().replication.expiry_grace());
+  for (int i = 0; i < kMaxGraces; ++i) {
+    const double before = dropped_values(scene);
+    scene.pass(grace + kLateMost);
+    if (dropped_values(scene) == before) return true;
+  }
+  return false;
+}
+
 bool second_round_is_quiet(Scene& scene, const SimProcess& node) {
   const Instant begun = scene.world.now();
+  const double dropped = dropped_values(scene);
   Rounds rounds = two_rounds(scene, node);
   if (rounds.done() && *rounds.second != 0 && scene.ledger.last_mint() >= begun) {
     // What a client sent over a link that was cut may arrive after the healing, whatever its age
     // (docs/evaluate/limits.md): a retry is minted once more between the two.
     scene.pass(kLateMost);
+    rounds = two_rounds(scene, node);
+  }
+  if (rounds.done() && *rounds.second != 0 && dropped_values(scene) != dropped &&
+      wait_for_sweepers(scene)) {
     rounds = two_rounds(scene, node);
   }
   if (!rounds.done()) {
