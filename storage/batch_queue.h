@@ -66,6 +66,10 @@ class BatchQueue {
     std::unique_lock lock(mutex_);
     if (!stopping_) add(std::move(request), bytes, lock);
   }
+  std::size_t count(bool (*wanted)(const Request&)) const {
+    const std::lock_guard lock(mutex_);
+    return static_cast<std::size_t>(std::ranges::count_if(queue_, wanted));
+  }
   std::size_t size() const {
     const std::lock_guard lock(mutex_);
     return queue_.size();

@@ -19,6 +19,11 @@ std::function<void()> inline_schedule(const StoreContext& context, runtime::Task
   return [&context, run = std::move(run)] { context.later(run); };
 }
 
+// The other requests are the store's own: one for each range's manifest, and one for each job.
+bool is_write_of_caller(const WriteRequest& request) {
+  return std::holds_alternative<AppendRecord>(request) || std::holds_alternative<PutNamed>(request);
+}
+
 }  // namespace
 
 WriterThreads::WriterThreads(const StoreContext& context, World world, const std::string& directory,
@@ -39,7 +44,7 @@ WriterThreads::WriterThreads(const StoreContext& context, World world, const std
           [this](auto& batch) { copy(batch); },
           inline_schedule(context, [this] { copier_.run_inline(); })),
       queued_(context.metrics, "store_write_queue", "Writes that wait for the writer.",
-              [this] { return static_cast<double>(writes_.size()); }) {}
+              [this] { return static_cast<double>(writes_.count(is_write_of_caller)); }) {}
 
 void WriterThreads::stop() {
   copier_.stop();  // first, since the writer hears from it
