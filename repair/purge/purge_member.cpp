@@ -29,7 +29,13 @@ PurgeMember::PurgeMember(const PurgeWorld& world, const PurgeState& stored,
       found_old_(std::move(found_old)),
       wanted_(stored),
       retry_(world.loop) {
-  fence_.on_behind = alive_.guard([this](const runtime::PurgeNumbers& peer) { hear(peer); });
+  // An empty disk adopts the peer's stage too. All members may have finished that step before this
+  // node came, and then the fence rises to it without waiting for this node.
+  fence_.on_behind = alive_.guard([this](const runtime::PurgeNumbers& peer) {
+    const bool adopts_stage = !takes_part_ && !missed_ && !world_.store.holds_data();
+    if (adopts_stage) wanted_.numbers.stage = std::max(wanted_.numbers.stage, peer.stage);
+    if (adopts_stage || fence_.is_behind(peer)) hear(peer);
+  });
   on_saved(stored);
 }
 

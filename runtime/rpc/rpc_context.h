@@ -67,7 +67,8 @@ struct RpcContext {
   // Of the life at the other end, if that is a member.
   void hear_commits(RpcLink& link, const FrameHeader& header) const;
   void hear_purge(const Hello& peer) const {
-    if (!fence->is_behind(peer.purge) || !fence->on_behind) return;
+    const bool has_later_stage = peer.purge.stage > fence->numbers().stage;
+    if (!fence->on_behind || (!has_later_stage && !fence->is_behind(peer.purge))) return;
     if (peer.cluster == identity.cluster && is_member(peer, false)) fence->on_behind(peer.purge);
   }
   bool is_fenced_off(Verb verb, const Hello& peer) const {

@@ -267,6 +267,41 @@ TEST_CASE("purge: a disk from before it is set aside", "[purge]") {
   CHECK(cluster.rows_after(1s) == 1);
 }
 
+TEST_CASE("purge: a disk that is filled between two steps is not old", "[purge]") {
+  const PurgeStep step = GENERATE(PurgeStep::Drain, PurgeStep::Compare, PurgeStep::CompareAgain);
+  const bool is_empty = GENERATE(true, false);
+  CAPTURE(step, is_empty);
+  RepairingCluster cluster;
+  const std::size_t member = cluster.owners("k")[0], late = cluster.owners("k")[1];
+  const auto write = [&] { return cluster.put(member, "k", "v", "all").outcome; };
+  if (!is_empty) REQUIRE(write() == replication::Outcome::Ok);
+  const std::uint64_t stage = kPurgeSteps + static_cast<std::uint64_t>(step);
+  const std::uint64_t fence = step == PurgeStep::Drain ? 0 : stage - 1;
+  for (std::size_t i = 0; i < cluster.nodes.size(); ++i) {
+    if (i != late) cluster.restart(i, {.numbers = {stage, fence}});
+  }
+  if (!is_empty) cluster.restart(late, {.numbers = {fence, fence}});
+  cluster.world.run_for(2s);
+  REQUIRE(write() == replication::Outcome::Ok);
+  if (is_empty) cluster.restart(late, *PurgeState::of(cluster.nodes[late].store->get()));
+
+  cluster.restart(member, {.numbers = {stage, stage}});  // as after the order for the next step
+  cluster.world.run_for(2s);
+  CHECK((write() == replication::Outcome::Ok) == is_empty);
+  CHECK(cluster.purges[late]->has_old_disk() == !is_empty);
+}
+
+TEST_CASE("purge: a member with an empty disk skips no step", "[purge]") {
+  PurgingCluster cluster(false);
+  auto& empty = cluster.nodes[cluster.others("k")[1]];
+  REQUIRE_FALSE(empty.store->get().holds_data());
+  runtime::WorkToken work = empty.rpc->fence().token();
+  cluster.ask_for_purge();
+  CHECK(cluster.rows_after(20s) == 3);
+  work.reset();
+  CHECK(cluster.rows_after(20s) == 0);
+}
+
 TEST_CASE("purge: contexts from before it cover no later write", "[purge]") {
   PurgingCluster cluster(false);
   cluster.purge();
