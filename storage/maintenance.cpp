@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/sqlite/sqlite_vacuum.h"
+
 namespace parley::storage {
 namespace {
 
@@ -48,8 +50,13 @@ void Maintenance::check() {
   const bool flushes = is_idle_ && is_worth_flushing();
   if (flushes) flusher_.set_idle(true);
   compactor_.set_idle(is_idle_);
-  if (!is_idle_ || flushes) check_timer_.after(kIdleCheckInterval, [this] { check(); });
-  if (!is_shrinking_) shrink();
+  // Shrinking waits for the flushes, or it would move the pages that they are about to free.
+  if (!is_idle_ || flushes) return check_timer_.after(kIdleCheckInterval, [this] { check(); });
+  if (std::exchange(is_shrinking_, true)) return;
+  context_.write(WriterTask{.work = [](const Connection& connection,
+                                       const IsLate&) { vacuum_if_mostly_free(connection); },
+                            .done = [this](const Status&) { shrink(); },
+                            .in_transaction = false});
 }
 
 bool Maintenance::is_worth_flushing() const {

@@ -210,7 +210,7 @@ void Flusher::release() {
 void Flusher::trim(std::uint64_t to, const DiskBudget& disk) {
   if (is_trimming_ || is_stopped_ || disk.is_exhausted) return;
   is_trimming_ = true;
-  const std::uint64_t kept = std::max(kKeptJournalBytes, plan_.max_journal_bytes() / 2);
+  const std::uint64_t kept = std::max(kKeptJournalBytes, plan_.max_journal_bytes() / 2 * 3);
   const auto stepped = [this, to](const Result<bool>& more) {
     is_trimming_ = false;
     if (!more) return pause();

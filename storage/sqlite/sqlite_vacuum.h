@@ -1,7 +1,7 @@
-// Gives free pages back to the file system, inside a transaction of the caller.
+// Two ways to give the free pages of parley.db back to the file system. Both throw SqliteError.
 //
-// For each page SQLite searches the list of all free ones. So that list has to stay short: whoever
-// frees many pages calls this in between, and waits until it has caught up.
+// An incremental vacuum goes in short steps, but for each page SQLite searches the list of all free
+// ones. VACUUM copies the used pages in one commit, and does not look at the free ones.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,17 @@
 
 namespace parley::storage {
 
-// True: more than `max_free_bytes` may be left for another commit. Throws SqliteError.
+// The caller has no transaction. A file that is still being migrated is left alone.
+inline void vacuum_if_mostly_free(const Connection& connection) {
+  constexpr std::uint64_t kMinFreeBytes = 512_KiB, kMaxCopiedBytes = 4_MiB;
+  const auto free = loaded_number(connection.number("PRAGMA freelist_count")) * kPageBytes;
+  const auto used = loaded_number(connection.number("PRAGMA page_count")) * kPageBytes - free;
+  if (used > kMaxCopiedBytes || free < kMinFreeBytes + 4 * used) return;
+  if (connection.number("SELECT count(*) FROM sqlite_schema WHERE name='records'") > 0) return;
+  if (connection.number("PRAGMA auto_vacuum") != 0) connection.exec("VACUUM");
+}
+
+// The caller has a transaction. True: more than `max_free_bytes` may be left for another commit.
 inline bool vacuum_some(const Connection& connection, std::uint64_t max_free_bytes,
                         const std::function<bool()>& is_late) {
   constexpr int kMaxCalls = 32;

@@ -35,6 +35,23 @@ TEST_CASE_METHOD(FilledStore, "maintenance: the files shrink, and then nothing i
   CHECK(list_records({}, 1000, std::size_t{10} * kRecords)->size() == kRecords);
 }
 
+TEST_CASE_METHOD(FilledStore, "maintenance: a long journal is given back in one commit") {
+  const auto database_bytes = [this] {
+    return std::filesystem::file_size(store.directory() + "/parley.db");
+  };
+  write_all(256_KiB);
+  while (metric("parley_store_journal_bytes") > 0) world.run_for(1s);
+  REQUIRE(database_bytes() > 20_MiB);
+  const auto commits = metric("parley_store_commits_total");
+  world.run_for(30s);
+  CHECK(database_bytes() < 256_KiB);
+  CHECK(metric("parley_store_commits_total") <= commits + 2);  // the second finds nothing left
+  REQUIRE(update(nth(kRecords), put("later")).ok());
+  store.reopen();
+  CHECK(get(nth(0))->value.size() == 256_KiB);
+  CHECK(get(nth(kRecords))->value == "later");
+}
+
 TEST_CASE_METHOD(FilledStore, "maintenance: the files shrink while other writes go on") {
   write_all(512_KiB);
   world.run_for(30s);
