@@ -84,6 +84,7 @@ void ReadPool::join() {
 
 void ReadPool::stop() {
   join();
+  for (Step& step : std::exchange(prefetched_, {})) run_on_loop(std::move(step));
   for (Step& step : std::exchange(waiting_, {})) run_on_loop(std::move(step));
   for (Step& step : std::exchange(added_, {})) run_on_loop(std::move(step));
 }
@@ -124,6 +125,28 @@ void ReadPool::call_worker_and_unlock(Lock& lock) {
   lock.unlock();
 }
 
+std::optional<ReadPool::Step> ReadPool::take_step_and_unlock(Lock& lock) {
+  const bool is_prefetched = waiting_.empty() || prefetched_.size() >= kMaxPrefetched;
+  std::deque<Step>& queue = is_prefetched ? prefetched_ : waiting_;
+  Step step = std::move(queue.front());
+  queue.pop_front();
+  if (!is_prefetched && has_steps()) {
+    lock.unlock();
+    const bool has_begun = step.read->prefetch();
+    lock.lock();
+    if (has_begun) {
+      prefetched_.push_back(std::move(step));
+      return std::nullopt;
+    }
+  }
+  if (is_prefetched && waiting_.empty()) {
+    lock.unlock();
+  } else {
+    call_worker_and_unlock(lock);
+  }
+  return step;
+}
+
 void ReadPool::work(Worker& self) {
   std::size_t reserved = 0;
   const PooledRead::Reserve reserve = [this, &reserved](std::size_t bytes) {
@@ -136,6 +159,7 @@ void ReadPool::work(Worker& self) {
     if (is_stopped_) throw SqliteError{SQLITE_BUSY, "it is closing"};
     reserved += bytes;
     reserved_bytes_ += bytes;
+    call_worker_and_unlock(lock);
   };
   Lock lock(mutex_);
   while (!is_stopped_) {
@@ -145,14 +169,13 @@ void ReadPool::work(Worker& self) {
       self.wake.wait(lock, [&] { return self.is_called || is_stopped_; });
       continue;
     }
-    Step step = std::move(waiting_.front());
-    waiting_.pop_front();
-    call_worker_and_unlock(lock);
-    run(step, reserve);
+    std::optional<Step> step = take_step_and_unlock(lock);
+    if (!step) continue;
+    run(*step, reserve);
     lock.lock();
     reserved_bytes_ -= std::exchange(reserved, 0);
-    undelivered_bytes_ += step.bytes;
-    finished_.push_back(std::move(step));
+    undelivered_bytes_ += step->bytes;
+    finished_.push_back(std::move(*step));
     if (finished_.size() > 1) continue;
     lock.unlock();
     context_.post([this] { deliver(); });

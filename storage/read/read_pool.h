@@ -1,8 +1,9 @@
 // ReadPool: threads that wait for the disk in place of the loop. They start on demand.
 //
-// The reads of one turn are handed over together, and wake one thread. A thread that takes a read
-// and leaves others behind wakes the next one. So a slow disk gets all threads, while on busy
-// processors a few of them do the work without sleeping. Results go back together too.
+// The reads of one turn are handed over together, and wake one thread. It has the kernel *prefetch*
+// their pages, and then waits for them in turn, so the disk reads in parallel for a single thread.
+// Before it waits for anything that is not prefetched, it wakes the next thread for the reads that
+// are left. Results go back together too.
 //
 // With StoreThreads::Inline each step is a turn of the loop, after a delay of its own.
 #pragma once
@@ -29,6 +30,8 @@ class PooledRead {
   virtual ~PooledRead() = default;
   // On the loop: takes what the step needs of memtable and manifest. False: it needs no disk.
   virtual bool prepare() = 0;
+  // On any thread. True: the disk is now fetching what the step needs before its `reserve`.
+  virtual bool prefetch() { return false; }
   // On any thread. True: the read is complete. A SqliteError ends the store, unless it is busy().
   virtual bool step(const Reserve& reserve) = 0;
   virtual std::size_t result_bytes() const { return 0; }
@@ -44,6 +47,7 @@ class ReadPool {
  public:
   // While the loop has yet to take more than this of results, no further read begins.
   static constexpr std::size_t kMaxUndeliveredBytes = 8_MiB;
+  static constexpr std::size_t kMaxPrefetched = 64;
 
   ReadPool(const StoreContext& context, std::size_t max_threads)
       : context_(context), max_threads_(max_threads) {}
@@ -75,8 +79,11 @@ class ReadPool {
   void hand_over();
   void deliver();
   void join();
-  bool has_work() const { return !waiting_.empty() && undelivered_bytes_ <= kMaxUndeliveredBytes; }
+  bool has_steps() const { return !waiting_.empty() || !prefetched_.empty(); }
+  bool has_work() const { return has_steps() && undelivered_bytes_ <= kMaxUndeliveredBytes; }
   void call_worker_and_unlock(Lock& lock);
+  // nullopt: it has prefetched one instead, and the lock is held.
+  std::optional<Step> take_step_and_unlock(Lock& lock);
   void work(Worker& self);
 
   const StoreContext& context_;
@@ -87,7 +94,7 @@ class ReadPool {
   std::deque<Step> delivering_;
 
   std::mutex mutex_;  // guards all below
-  std::deque<Step> waiting_, finished_;
+  std::deque<Step> waiting_, prefetched_, finished_;
   std::size_t undelivered_bytes_ = 0, reserved_bytes_ = 0;
   std::condition_variable has_room_;
   std::list<Worker> workers_;

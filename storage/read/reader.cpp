@@ -24,6 +24,7 @@ class PooledGet final : public PooledRead {
     snapshot_ = manifest_.snapshot(range_of(key_.token));
     return !snapshot_->is_empty();
   }
+  bool prefetch() override { return prefetch_newest(snapshot_->runs, key_); }
   // A small value comes with its entry. Large ones must not be read by all threads at once.
   bool step(const Reserve& reserve) override {
     const RangeSnapshot snapshot = std::exchange(snapshot_, nullptr);

@@ -6,8 +6,7 @@ namespace parley::storage {
 
 void BlockReader::open(const BlockPlace& place) {
   entries_ = VarintReader(ByteView());
-  if (place.crosses_row && !place.skips_spill)
-    blocks_.bytes(place.at, rest_of_row(place.at) + 1);  // in one read
+  if (place.needs_next_row()) blocks_.bytes(place.at, rest_of_row(place.at) + 1);  // in one read
   auto keys = blocks_.chunk(ChunkKind::Block, place.at);
   if (!keys) return;
   ByteReader in(*keys);

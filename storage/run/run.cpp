@@ -165,6 +165,13 @@ RunLookup Run::get(const SoughtKey& key, Wait wait, Detail detail) const {
   return {RunLookup::Outcome::Present, std::move(found), entry->digest, entry->value_bytes};
 }
 
+bool Run::prefetch(const SoughtKey& key) const {
+  const auto cached = indexes_->find(segment_of(key));
+  if (!cached) return false;
+  const BlockPlace place = cached->find(key).first;
+  return stream_->prefetch(place.at, rest_of_row(place.at) + (place.needs_next_row() ? 1 : 0));
+}
+
 std::vector<IntervalSum> Run::sum_changes(std::span<const KeyInterval> intervals) const {
   std::vector<IntervalSum> changes(intervals.size());
   PrefixSums sums(*this);
@@ -204,6 +211,14 @@ RunLookup get_newest(std::span<const RunPtr> runs, const KeyView& key, Wait wait
     if (lookup.outcome != RunLookup::Outcome::Absent) return lookup;
   }
   return {};
+}
+
+bool prefetch_newest(std::span<const RunPtr> runs, const KeyView& key) {
+  const SoughtKey sought(key);
+  for (const RunPtr& run : runs) {
+    if (run->may_contain(sought)) return run->prefetch(sought);
+  }
+  return false;
 }
 
 }  // namespace parley::storage

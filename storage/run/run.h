@@ -56,6 +56,8 @@ class Run {
   bool may_contain(const SoughtKey& key) const;
   // With Wait::No, a value of over 64 KiB counts as a wait.
   RunLookup get(const SoughtKey& key, Wait wait = Wait::Yes, Detail detail = Detail::Value) const;
+  // The kernel begins to read the key's block. False: it cannot, or the index is not cached.
+  bool prefetch(const SoughtKey& key) const;
 
   // How the run changes the sum and the count of each interval. It reads a block for each bound.
   std::vector<IntervalSum> sum_changes(std::span<const KeyInterval> intervals) const;
@@ -84,5 +86,7 @@ class Run {
 // The entry of the first run that has the key. The runs are in order from new to old.
 RunLookup get_newest(std::span<const RunPtr> runs, const KeyView& key, Wait wait = Wait::Yes,
                      Detail detail = Detail::Value);
+// The block that get_newest() would read first is prefetched, as by Run::prefetch().
+bool prefetch_newest(std::span<const RunPtr> runs, const KeyView& key);
 
 }  // namespace parley::storage

@@ -150,6 +150,13 @@ class RunFiles::SystemFile final : public RunFile {
     return true;
   }
 
+  // A file system that cannot tell what it has cached may ignore the advice too.
+  bool prefetch(std::uint64_t at, std::size_t bytes) const override {
+    return files_.can_tell_waits_ &&
+           ::posix_fadvise(descriptor_, static_cast<off_t>(at), static_cast<off_t>(bytes),
+                           POSIX_FADV_WILLNEED) == 0;
+  }
+
   void write(std::uint64_t at, ByteView bytes) override {
     while (!bytes.empty()) {
       const ssize_t put = ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(at));

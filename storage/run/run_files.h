@@ -45,6 +45,8 @@ class RunFile {
   virtual std::uint64_t size() const = 0;
   // False: it would have to wait. A bad sector reads as zeros, which no checksum accepts.
   virtual bool read(std::uint64_t at, std::span<char> into, Wait wait) const = 0;
+  // True: the kernel has these bytes, or has begun to read them.
+  virtual bool prefetch(std::uint64_t /*at*/, std::size_t /*bytes*/) const { return false; }
   virtual void write(std::uint64_t at, ByteView bytes) = 0;
   virtual void sync() = 0;
 };

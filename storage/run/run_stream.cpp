@@ -91,6 +91,12 @@ bool RunStream::read(std::uint64_t at, std::size_t bytes, Bytes& to, Wait wait) 
   return true;
 }
 
+bool RunStream::prefetch(std::uint64_t at, std::size_t bytes) const {
+  const auto file = file_.find(0);
+  const std::uint64_t first = offset_of(at);
+  return file && file->prefetch(first, offset_of(at + bytes - 1) + 1 - first);
+}
+
 std::optional<ByteView> StreamReader::bytes(std::uint64_t at, std::size_t count) {
   constexpr std::uint64_t kMaxAhead = 256_KiB;
   if (at > stream_.size() || count > stream_.size() - at) return std::nullopt;

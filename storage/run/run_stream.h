@@ -51,6 +51,8 @@ class RunStream {
   std::uint64_t size() const { return rows_ * kRowBytes; }
   // Appends bytes that the stream has. False: it would have to wait.
   bool read(std::uint64_t at, std::size_t bytes, Bytes& to, Wait wait) const;
+  // False: the file is not open, or cannot prefetch.
+  bool prefetch(std::uint64_t at, std::size_t bytes) const;
 
  private:
   std::uint64_t offset_of(std::uint64_t at) const;

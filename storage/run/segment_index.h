@@ -21,6 +21,8 @@ struct BlockPlace {
   // Not 0: only its last value *spills* into the next row, and this is the spill_tag() of that key.
   std::uint8_t spill = 0;
   bool skips_spill = false;  // that value is not wanted
+
+  bool needs_next_row() const { return crosses_row && !skips_spill; }
 };
 
 inline std::uint8_t spill_tag(std::uint64_t hash) {

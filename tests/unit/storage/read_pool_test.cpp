@@ -122,6 +122,54 @@ class SizedRead final : public PooledRead {
   const bool reserves_;
 };
 
+struct PrefetchLog {
+  std::mutex mutex;
+  std::condition_variable changed;
+  std::size_t prefetched = 0, steps = 0, max_ahead = 0, answers = 0;
+};
+
+// Its step ends only when `steps` have begun. With more than one, it stands for a large value.
+class PrefetchedRead final : public PooledRead {
+ public:
+  PrefetchedRead(PrefetchLog& log, std::size_t steps) : log_(log), steps_(steps) {}
+  bool prepare() override { return true; }
+  bool prefetch() override {
+    const std::lock_guard lock(log_.mutex);
+    log_.max_ahead = std::max(log_.max_ahead, ++log_.prefetched - log_.steps);
+    return true;
+  }
+  bool step(const Reserve& reserve) override {
+    if (steps_ > 1) reserve(10_KiB);
+    std::unique_lock lock(log_.mutex);
+    ++log_.steps;
+    log_.changed.notify_all();
+    if (!log_.changed.wait_for(lock, 60s, [this] { return log_.steps >= steps_; }))
+      throw SqliteError{SQLITE_BUSY, "the others have not begun"};
+    return true;
+  }
+  void answer(const Status& status) override {
+    CHECK(status.ok());
+    ++log_.answers;
+  }
+
+ private:
+  PrefetchLog& log_;
+  const std::size_t steps_;
+};
+
+struct PoolContext {
+  fake::World world;
+  runtime::Loop& loop = world.node("127.0.0.1").loop();
+  SqliteSettings settings;
+  StoreOptions options;
+  MetricRegistry metrics;
+  std::function<void(runtime::Task)> post = [this](runtime::Task task) {
+    loop.post(std::move(task));
+  };
+  StoreContext context{loop, settings, options, {}, metrics, std::make_shared<bool>(true),
+                       {},   post,     {},      {}, {}};
+};
+
 }  // namespace
 
 TEST_CASE("read pool: as many gets wait for the disk at once as there are threads") {
@@ -193,22 +241,32 @@ TEST_CASE("read pool: an answer may destroy the store while other reads are unde
   CHECK(answers == 1);
 }
 
-TEST_CASE("read pool: results do not pile up before a slow loop (small and large values)") {
+TEST_CASE_METHOD(PoolContext,
+                 "read pool: results do not pile up before a slow loop (small and large values)") {
   constexpr std::size_t kThreads = 8, kReads = 2000;
   const bool is_large = GENERATE(false, true);
   const std::size_t bytes = is_large ? 5_MiB : 32_KiB;
-  fake::World world;
-  runtime::Loop& loop = world.node("127.0.0.1").loop();
-  const SqliteSettings settings;
-  const StoreOptions options;
-  MetricRegistry metrics;
-  const auto post = [&loop](runtime::Task task) { loop.post(std::move(task)); };
-  const StoreContext context{loop, settings, options, {}, metrics, std::make_shared<bool>(true),
-                             {},   post,     {},      {}, {}};
   ResultMemory memory;
   ReadPool pool(context, kThreads);
   for (std::size_t i = 0; i < kReads; ++i)
     pool.add(std::make_unique<SizedRead>(memory, bytes, is_large));
   REQUIRE(world.run_real_until([&] { return memory.answers == kReads; }, 60s));
   CHECK(memory.peak <= ReadPool::kMaxUndeliveredBytes + (is_large ? 1 : kThreads) * bytes);
+}
+
+TEST_CASE_METHOD(PoolContext, "read pool: one thread prefetches many reads before it waits") {
+  const std::size_t reads = GENERATE(2U, 20U, 500U);
+  PrefetchLog log;
+  ReadPool pool(context, 1);
+  for (std::size_t i = 0; i < reads; ++i) pool.add(std::make_unique<PrefetchedRead>(log, 1));
+  REQUIRE(world.run_real_until([&] { return log.answers == reads; }, 60s));
+  CHECK(log.max_ahead == std::min(reads, ReadPool::kMaxPrefetched));
+}
+
+TEST_CASE_METHOD(PoolContext, "read pool: large values are read in parallel (blocks prefetched)") {
+  constexpr std::size_t kReads = 4;
+  PrefetchLog log;
+  ReadPool pool(context, kReads);
+  for (std::size_t i = 0; i < kReads; ++i) pool.add(std::make_unique<PrefetchedRead>(log, kReads));
+  REQUIRE(world.run_real_until([&] { return log.answers == kReads; }, 60s));
 }
