@@ -39,9 +39,15 @@ std::string StepWork::advance() {
   }
   if (!drain()) return "it waits for earlier requests and repairs to end";
   if (!std::exchange(awaits_merges_, true)) {
-    world_.replication.replica().after_merges(alive_.guard([this] { has_merged_ = true; }));
+    world_.replication.replica().after_merges(
+        alive_.guard([this] { merged_by_ = world_.store.commits(); }));
   }
-  return has_merged_ ? "" : "it waits for its disk";
+  if (!merged_by_) return "it waits for its disk";
+  // A tombstone that only the journal has could be lost with its erasure, and uncover its value.
+  const bool needs_flush = order_.step == PurgeStep::CompareAgain;
+  if (needs_flush && !world_.store.due_index()->flush_to(*merged_by_))
+    return "it flushes its memtable";
+  return "";
 }
 
 // An open batch holds versions as a hint does, and replaying it may make hints.

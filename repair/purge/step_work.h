@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "base/lifetime.h"
@@ -36,7 +37,8 @@ class StepWork {
   bool has_hurried_batches_ = false;
   bool has_listed_hints_ = false;
   int drains_left_;
-  bool awaits_merges_ = false, has_merged_ = false;
+  bool awaits_merges_ = false;
+  std::optional<std::uint64_t> merged_by_;  // the commit that has them
   Lifetime alive_;
 };
 

@@ -104,6 +104,11 @@ void Scrub::checked(const RunName& name, const CheckedPart& part) {
   bytes_.add(part.bytes);
   ++position_.part;
   if (context_.loop.now() - saved_ >= max_pause_) save();
+  if (part.has_bad_key_file) {
+    context_.log.warn("store.scrub_found_damage",
+                      {{"file", name.key_file().path()}, {"values", 0}});
+    compactor_.rewrite(name);
+  }
   if (part.rotten.empty()) return;
   rotten_.add(part.rotten.size());
   context_.log.warn("store.scrub_found_damage",

@@ -39,6 +39,10 @@ class DueIndex {
   // After any page, once the caller's updates are committed. `left` is the earliest due time
   // of a record that was given and may still be there.
   virtual void end_search(std::int64_t left) = 0;
+
+  // It flushes the commits up to this one (Store::commits), so that damage to the journal cannot
+  // undo them. True: they have left the journal, or the disk has no room for that. Ask until then.
+  virtual bool flush_to(std::uint64_t commit) = 0;
 };
 
 }  // namespace parley::storage

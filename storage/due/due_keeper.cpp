@@ -3,10 +3,11 @@
 namespace parley::storage {
 
 DueKeeper::DueKeeper(const StoreContext& context, Manifest& manifest, Memtable& memtable,
-                     ReportRot report_rot)
+                     Flusher& flusher, ReportRot report_rot)
     : context_(context),
       manifest_(manifest),
       memtable_(memtable),
+      flusher_(flusher),
       report_rot_(std::move(report_rot)),
       jobs_(context, 1, JobQueue::Priority::Normal) {
   if (context.settings.due_times == nullptr) return;

@@ -11,6 +11,7 @@
 
 #include "storage/due/stored_due.h"
 #include "storage/due/unflushed_due.h"
+#include "storage/flush/flusher.h"
 #include "storage/manifest/manifest.h"
 #include "storage/memtable/memtable.h"
 
@@ -21,7 +22,7 @@ class DueKeeper final : public DueIndex {
   using ReportRot = std::function<void(const RecordKey&, std::uint64_t digest)>;
 
   // Once the journal is replayed.
-  DueKeeper(const StoreContext& context, Manifest& manifest, Memtable& memtable,
+  DueKeeper(const StoreContext& context, Manifest& manifest, Memtable& memtable, Flusher& flusher,
             ReportRot report_rot);
   ~DueKeeper() override { memtable_.on_change(nullptr); }
   void stop() { jobs_.stop(); }
@@ -32,6 +33,7 @@ class DueKeeper final : public DueIndex {
   bool begin_search(DueKind kind, std::int64_t time) override;
   void next_page(std::size_t limit, std::function<void(DuePage)> done) override;
   void end_search(std::int64_t left) override;
+  bool flush_to(std::uint64_t commit) override { return flusher_.flush_to(commit); }
 
  private:
   static constexpr std::uint64_t kOldTable = UINT64_MAX;
@@ -55,6 +57,7 @@ class DueKeeper final : public DueIndex {
   const StoreContext& context_;
   Manifest& manifest_;
   Memtable& memtable_;
+  Flusher& flusher_;
   const ReportRot report_rot_;
   std::array<Range, kRanges> ranges_;
   std::int64_t latest_retry_ = 0;

@@ -43,7 +43,7 @@ bool FlushJob::step(RunPtr& run) {
   if (!writer_) {
     sort();
     if (sorted_.empty()) return true;
-    writer_.emplace(files_, name_, label_);
+    writer_.emplace(files_, name_, label_, is_over_sound_runs_);
   }
   const std::size_t max_entries = files_.settings().run_sizes.step_entries;
   for (std::size_t entries = 0, bytes = 0; written_ < sorted_.size(); ++entries, ++written_) {

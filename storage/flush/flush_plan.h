@@ -46,6 +46,9 @@ class FlushPlan {
   // These ask for what is committed by now.
   void ask(RangeNumber range) { asked_to_[range] = journal_.last_commit(); }
   void ask_all() { asked_to_.fill(journal_.last_commit()); }
+  void ask_all_to(std::uint64_t commit) {
+    for (std::uint64_t& to : asked_to_) to = std::max(to, commit);
+  }
   void set_idle(bool is_idle) { idle_to_ = is_idle ? journal_.last_commit() : 0; }
 
   // `used_bytes`: of the memtable, without its cache and without what is being flushed.

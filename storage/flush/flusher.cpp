@@ -87,6 +87,13 @@ void Flusher::flush_all() {
   check();
 }
 
+bool Flusher::flush_to(std::uint64_t commit) {
+  plan_.ask_all_to(commit);
+  go_on();
+  const bool lacks_room = flushing_ == 0 && !is_trimming_ && !is_stopped_;
+  return trimmed_to_ >= commit || lacks_room;
+}
+
 void Flusher::set_idle(bool is_idle) {
   plan_.set_idle(is_idle);
   check();

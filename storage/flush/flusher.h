@@ -28,6 +28,8 @@ class Flusher {
   void flush_all();
   // The same, but only for as long as the store is idle.
   void set_idle(bool is_idle);
+  // As DueIndex::flush_to.
+  bool flush_to(std::uint64_t commit);
   // A write was refused for want of room, so no commit will come to begin a flush.
   void make_room_soon();
   void stop();

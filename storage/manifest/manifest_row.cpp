@@ -23,7 +23,7 @@ std::optional<ManifestRow> ManifestRow::decode(std::int64_t range, std::uint64_t
   out.old_rows = static_cast<OldRows>(in.number<std::uint8_t>());
   while (in.ok() && in.left() > 0) {
     EnteredRun& run = out.runs.emplace_back();
-    run.info = {{out.range, number()}, number(), number()};
+    run.info = {{out.range, number()}, number(), number(), number()};
     for (const DueKind kind : kDueKinds) run.due_from.*kind = stored_number(number());
   }
   if (!in.complete() || out.old_rows > OldRows::Drained) return std::nullopt;
@@ -36,7 +36,8 @@ void put_manifest_row(const Connection& connection, const ManifestRow& row) {
   out.number(row.next_run_id);
   out.number(static_cast<std::uint8_t>(row.old_rows));
   for (const auto& [info, due_from] : row.runs) {
-    for (const auto number : {info.name.id, info.file_bytes, info.checksum}) out.number(number);
+    for (const auto number : {info.name.id, info.file_bytes, info.checksum, info.key_file_checksum})
+      out.number(number);
     for (const DueKind kind : kDueKinds) out.number(loaded_number(due_from.*kind));
   }
   const ByteView value = out.bytes();

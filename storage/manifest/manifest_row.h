@@ -1,7 +1,8 @@
 // The table `manifest(range, digest, value)`, which has a row for each range. Its value is:
 //
 //   flush mark u64, next run id u64, state of the old table u8, and for each run from new to old:
-//   id u64, bytes of the file u64, checksum u64, due_from (expiry, purge, retry) 3 x u64
+//   id u64, bytes of its files u64, checksum u64, that of its key file u64,
+//   due_from (expiry, purge, retry) 3 x u64
 //
 // Numbers are little-endian. The digest is record_digest() with the range, one byte, as the key.
 #pragma once

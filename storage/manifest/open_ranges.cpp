@@ -54,17 +54,19 @@ OpenedRanges open_ranges(const Connection& connection, RunFiles& files, OldTable
 
 void delete_orphans(OpenedRanges& ranges, RunFiles& files, std::uint64_t commits,
                     const Logger& log) {
-  std::vector<RunName> orphans = files.list();
+  std::vector<RunName> orphans = files.list_all();
   std::erase_if(orphans, [&ranges](const RunName& name) {
-    return std::ranges::any_of(ranges.snapshots[name.range]->runs,
-                               [&name](const RunPtr& run) { return run->info().name == name; });
+    return std::ranges::any_of(ranges.snapshots[name.range]->runs, [&name](const RunPtr& run) {
+      return run->info().name.id == name.id;
+    });
   });
   for (const RunName& name : orphans) {
     ranges.next_run_id = std::max(ranges.next_run_id, name.id + 1);
-    if (last_commit_of_orphan(files, name) <= commits) continue;
+    if (name.is_key_file || last_commit_of_orphan(files, name) <= commits) continue;
     throw SqliteError{SQLITE_CORRUPT, "it is older than the runs beside it"};
   }
   for (const RunName& name : orphans) files.remove(name);
+  std::erase_if(orphans, [](const RunName& name) { return name.is_key_file; });
   if (!orphans.empty()) log.info("store.orphans_deleted", {{"runs", orphans.size()}});
 }
 

@@ -26,7 +26,8 @@ OpenedRanges open_ranges(const Connection& connection, RunFiles& files, OldTable
 
 // An *orphan* is a run that is not entered, as a crash leaves it of a flush or compaction. If one
 // has later commits than the database's `commits`, the database is an old copy, and the run may be
-// all that is left of those writes. Then nothing is deleted.
+// all that is left of those writes. Then nothing is deleted. Otherwise the key files of no entered
+// run go too.
 void delete_orphans(OpenedRanges& ranges, RunFiles& files, std::uint64_t commits,
                     const Logger& log);
 

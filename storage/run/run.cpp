@@ -97,8 +97,9 @@ RunPtr Run::open(RunFiles& files, const RunName& name, SlotChanges* slots) {
   head->extents.push_back(tail.first_row());
   auto stream = std::make_unique<RunStream>(files, name, std::exchange(head->extents, {}),
                                             tail.first_row().row + 1, std::move(file));
-  return std::make_shared<Run>(std::move(stream), RunInfo{name, file_bytes, header.checksum},
-                               std::move(*head), std::make_unique<Indexes>(files.index_cache()));
+  const RunInfo info = head->info(name, file_bytes, header.checksum);
+  return std::make_shared<Run>(std::move(stream), info, std::move(*head),
+                               std::make_unique<Indexes>(files.index_cache()));
 }
 
 RunPtr Run::open(RunFiles& files, const RunInfo& info, SlotChanges* slots) {

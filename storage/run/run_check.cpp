@@ -2,6 +2,7 @@
 
 #include "storage/run/block.h"
 #include "storage/run/due_list.h"
+#include "storage/run/key_file.h"
 
 namespace parley::storage {
 
@@ -25,7 +26,7 @@ CheckedPart check_part(const Run& run, std::size_t part) {
       reader.chunk(ChunkKind::Due, piece.at);
   }
 
-  CheckedPart checked{to - from, {}};
+  CheckedPart checked{to - from, {}, !KeyFile::is_sound(run, part, parts_to_check(run))};
   BlockReader block(stream);
   block.read_ahead_to(segment.index_at);
   for (const BlockPlace& place : index.blocks()) {

@@ -209,12 +209,12 @@ class RunFiles::SystemFile final : public RunFile {
 
 std::string RunName::path() const {
   return std::string(kRunFolder) + (range < 10 ? "/0" : "/") + std::to_string(range) + "-" +
-         std::to_string(id) + ".db";
+         std::to_string(id) + (is_key_file ? ".keys" : ".db");
 }
 
 std::optional<RunName> RunName::parse(std::string_view file_name) {
   if (file_name.size() < 4) return std::nullopt;
-  RunName name;
+  RunName name{.is_key_file = file_name.ends_with(".keys")};
   std::from_chars(file_name.data(), file_name.data() + 2, name.range);
   std::from_chars(file_name.data() + 3, file_name.data() + file_name.size(), name.id);
   const bool is_exact = name.path() == std::string(kRunFolder) + "/" + std::string(file_name);
@@ -234,6 +234,12 @@ RunFiles::RunFiles(SqliteSettings settings, std::string directory, std::size_t i
       indexes_(index_bytes > 0 ? index_bytes : default_index_bytes()) {}
 
 std::vector<RunName> RunFiles::list() const {
+  std::vector<RunName> names = list_all();
+  std::erase_if(names, [](const RunName& name) { return name.is_key_file; });
+  return names;
+}
+
+std::vector<RunName> RunFiles::list_all() const {
   std::vector<std::string> file_names;
   if (settings_.real_directory) {
     std::error_code error;
@@ -254,6 +260,11 @@ std::vector<RunName> RunFiles::list() const {
 }
 
 void RunFiles::remove(const RunName& name) const {
+  if (!name.is_key_file) remove_file(name.key_file());
+  remove_file(name);
+}
+
+void RunFiles::remove_file(const RunName& name) const {
   if (settings_.vfs.empty()) {
     ::unlink(path_of(name).c_str());
   } else if (sqlite3_vfs* const vfs = sqlite3_vfs_find(settings_.vfs.c_str())) {
@@ -293,7 +304,7 @@ void RunFiles::make_folder() {
 }
 
 std::unique_ptr<RunFile> RunFiles::create(const RunName& name) {
-  remove(name);
+  remove_file(name);
   if (settings_.real_directory) {
     make_folder();
     // Also for a VFS, which would give the file a wider mode.

@@ -26,8 +26,10 @@ constexpr std::size_t max_open_runs(std::size_t descriptors) {
 struct RunName {
   RangeNumber range = 0;
   std::uint64_t id = 0;
+  bool is_key_file = false;  // of that run (key_file.h)
 
-  std::string path() const;  // "runs/07-123.db"
+  RunName key_file() const { return {range, id, true}; }
+  std::string path() const;  // "runs/07-123.db" or "runs/07-123.keys"
   // Of a name without its folder; nullopt: it is no run's.
   static std::optional<RunName> parse(std::string_view file_name);
   [[noreturn]] void fail(int sqlite_code, const std::string& what) const;
@@ -59,8 +61,11 @@ class RunFiles {
   RunFiles(SqliteSettings settings, std::string directory, std::size_t index_bytes);
 
   const SqliteSettings& settings() const { return settings_; }
-  std::vector<RunName> list() const;  // in order
-  // No effect if there is no such file. A failure is left to the next start.
+  // In order. Only the second has the key files too.
+  std::vector<RunName> list() const;
+  std::vector<RunName> list_all() const;
+  // A run goes with its key file. No effect if there is no such file. A failure is left to the next
+  // start.
   void remove(const RunName& name) const;
   void sync_folder() const;
 
@@ -87,6 +92,7 @@ class RunFiles {
   std::string folder() const { return directory_ + "/" + kRunFolder; }
   std::string path_of(const RunName& name) const { return directory_ + "/" + name.path(); }
   void make_folder();
+  void remove_file(const RunName& name) const;
 
   const SqliteSettings settings_;
   const std::string directory_;

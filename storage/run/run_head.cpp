@@ -59,6 +59,7 @@ Bytes encode_head(const RunHead& head, const SlotChanges& slots) {
   put_varints(out, head.entries, head.erasures, head.blocks, head.entry_bytes);
   put_zigzag(out, static_cast<std::uint64_t>(head.live_bytes));
   put_fixed(out, head.contents);
+  put_varints(out, head.key_file_bytes, head.key_file_checksum);
   put_varint(out, head.keyspaces.size());
   for (const auto& [number, keyspace] : head.keyspaces) {
     put_varints(out, number, keyspace.entries);
@@ -91,6 +92,8 @@ std::optional<RunHead> decode_head(ByteView bytes, SlotChanges* slots) {
     *count = in.varint();
   head.live_bytes = static_cast<std::int64_t>(in.zigzag());
   head.contents = in.number<std::uint64_t>();
+  head.key_file_bytes = in.varint();
+  head.key_file_checksum = in.varint();
   take_head_list(in, [&] {
     const KeyspaceNumber number = in.varint32();
     head.keyspaces[number] = {in.varint(), static_cast<std::int64_t>(in.zigzag())};

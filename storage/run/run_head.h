@@ -12,8 +12,9 @@ namespace parley::storage {
 // What the manifest keeps of a run.
 struct RunInfo {
   RunName name;
-  std::uint64_t file_bytes = 0;
-  std::uint64_t checksum = 0;  // of the head, which depends on all that the run holds
+  std::uint64_t file_bytes = 0;         // with those of its key file
+  std::uint64_t checksum = 0;           // of the head, which depends on all that the run holds
+  std::uint64_t key_file_checksum = 0;  // 0: it has none
   bool operator==(const RunInfo&) const = default;
 };
 
@@ -60,11 +61,16 @@ struct RunHead {
   std::map<KeyspaceNumber, Keyspace> keyspaces;
   // With damage marks, or with values that had rotted when they were merged.
   std::set<std::pair<KeyspaceNumber, Slot>> damaged_slots;
+  std::uint64_t key_file_bytes = 0, key_file_checksum = 0;  // 0: it has none
 
   std::uint64_t contents = 0;      // the sum of the checksums of all other chunks
   std::vector<RowExtent> extents;  // an open run has them in its stream
   std::vector<RunSegment> segments;
   std::vector<DueChunk> due;
+
+  RunInfo info(const RunName& name, std::uint64_t file_bytes, std::uint64_t checksum) const {
+    return {name, file_bytes + key_file_bytes, checksum, key_file_checksum};
+  }
 };
 
 Bytes encode_label(const RunLabel& label);

@@ -6,7 +6,7 @@ RunMerge::RunMerge(RunFiles& files, const MergePlan& plan, SourcePtr source)
     : plan_(plan),
       step_entries_(files.settings().run_sizes.step_entries),
       source_(std::move(source)),
-      writer_(files, plan.name, plan.label) {}
+      writer_(files, plan.name, plan.label, plan.is_over_sound_runs) {}
 
 bool RunMerge::step() {
   constexpr std::size_t kStepBytes = 1_MiB, kEntryOverhead = 64;

@@ -20,6 +20,7 @@ enum class ChunkKind : char {
   Index = 'I',
   Sums = 'S',
   Due = 'D',
+  Keys = 'K',
   Head = 'H'
 };
 

@@ -3,23 +3,28 @@
 #include "storage/hints/hint_record.h"
 #include "storage/run/block_writer.h"
 #include "storage/run/due_list.h"
+#include "storage/run/key_file.h"
 
 namespace parley::storage {
 
 class RunWriter::Builder {
  public:
-  Builder(RunFiles& files, const RunName& name, const RunLabel& label)
+  Builder(RunFiles& files, const RunName& name, const RunLabel& label, bool is_over_sound_runs)
       : settings_(files.settings()),
         max_blocks_(settings_.run_sizes.segment_blocks > 0 ? settings_.run_sizes.segment_blocks
                                                            : kSegmentBlocks),
+        is_over_sound_runs_(is_over_sound_runs),
         stream_(files, name),
+        keys_(files, name),
         blocks_(stream_, settings_),
         indexes_(std::make_unique<Run::Indexes>(files.index_cache())) {
     head_.label = label;
     stream_.append_chunk(ChunkKind::Label, encode_label(label));
   }
 
-  std::uint64_t bytes_written() const { return stream_.position() / kRowBytes * kRunPageBytes; }
+  std::uint64_t bytes_written() const {
+    return (stream_.position() + keys_.position()) / kRowBytes * kRunPageBytes;
+  }
 
   // Blocks are written before an entry is added, so the last one is left for finish().
   void add(const RunEntry& entry, ByteView value) {
@@ -28,6 +33,7 @@ class RunWriter::Builder {
     const IntervalSum change = sum_change(entry.key, entry.replaced, entry.digest);
     blocks_.add(entry, value, due_times(entry, value), change);
     count(entry, value, change);
+    if (may_hide_record(entry)) keys_.add(entry.key);
   }
 
   RunPtr finish() {
@@ -36,12 +42,18 @@ class RunWriter::Builder {
     if (segment_blocks_ > 0) end_segment();
     write_due_lists();
     head_.segments.shrink_to_fit();
+    keys_.finish(head_);
     auto [stream, info] = stream_.finish(head_, slots_);
     return std::make_shared<Run>(std::move(stream), info, std::move(head_), std::move(indexes_));
   }
 
  private:
   static constexpr std::size_t kSegmentBlocks = 128, kMaxSegmentBytes = 1_MiB;
+
+  bool may_hide_record(const RunEntry& entry) const {
+    if (head_.label.is_oldest) return false;
+    return !is_over_sound_runs_ || (entry.replaced != 0 && entry.replaced != entry.digest);
+  }
 
   DueTimes due_times(const RunEntry& entry, ByteView value) const {
     if (value.empty() || is_hint_keyspace(entry.key.keyspace)) return {};
@@ -53,7 +65,6 @@ class RunWriter::Builder {
   void count(const RunEntry& entry, ByteView value, const IntervalSum& change) {
     const auto& [keyspace, token, key] = entry.key;
     ++head_.entries;
-    hides_records_ |= entry.replaced != 0 || entry.condition == Condition::Missing;
     head_.entry_bytes += key.size() + value.size();
     if (entry.digest != 0) head_.live_bytes += std::ssize(key) + std::ssize(value);
     if (entry.replaced != 0) head_.live_bytes -= std::ssize(key) + entry.replaced_bytes;
@@ -97,10 +108,7 @@ class RunWriter::Builder {
   }
 
   // The index goes into the cache at once, as those of the runs that this one replaces were there.
-  // In a run that hides older records it begins a page, since a salvage needs the filter and the
-  // head to tell the keys of a lost block.
   void end_segment() {
-    if (hides_records_) stream_.pad(rest_of_row(stream_.position()) % kRowBytes);
     const Bytes stored = index_.take();
     head_.segments.back().index_at = stream_.append_chunk(ChunkKind::Index, stored);
     head_.segments.back().sums_at = stream_.append_chunk(ChunkKind::Sums, sums_);
@@ -118,7 +126,9 @@ class RunWriter::Builder {
 
   const SqliteSettings& settings_;
   const std::size_t max_blocks_;
+  const bool is_over_sound_runs_;
   StreamWriter stream_;
+  KeyFileWriter keys_;
   BlockWriter blocks_;
   std::unique_ptr<Run::Indexes> indexes_;
   RunHead head_;
@@ -126,7 +136,6 @@ class RunWriter::Builder {
   IntervalSum total_;
   Bytes last_key_, separator_;
   DueListWriter due_;
-  bool hides_records_ = false;
   // Of the open segment:
   SegmentIndexBuilder index_;
   Bytes sums_;
@@ -134,8 +143,9 @@ class RunWriter::Builder {
   std::uint64_t segment_at_ = 0;
 };
 
-RunWriter::RunWriter(RunFiles& files, const RunName& name, const RunLabel& label)
-    : builder_(std::make_unique<Builder>(files, name, label)) {}
+RunWriter::RunWriter(RunFiles& files, const RunName& name, const RunLabel& label,
+                     bool is_over_sound_runs)
+    : builder_(std::make_unique<Builder>(files, name, label, is_over_sound_runs)) {}
 RunWriter::~RunWriter() = default;
 
 void RunWriter::add(const RunEntry& entry, ByteView value) { builder_->add(entry, value); }

@@ -1,6 +1,6 @@
 // RunWriter: writes a run from its first key to its last, with memory for one segment and the head.
 // It blocks, and is used by one thread at a time. Calls throw as run_files.h says, after which it
-// can only be destroyed. Unless it has finished, that deletes its file.
+// can only be destroyed. Unless it has finished, that deletes its files.
 #pragma once
 
 #include "storage/run/run.h"
@@ -9,7 +9,9 @@ namespace parley::storage {
 
 class RunWriter {
  public:
-  RunWriter(RunFiles& files, const RunName& name, const RunLabel& label);
+  // Unless it `is_over_sound_runs`, an entry may hide a record although it replaces no digest.
+  RunWriter(RunFiles& files, const RunName& name, const RunLabel& label,
+            bool is_over_sound_runs = true);
   ~RunWriter();
 
   // Keys must rise. `entry.value_bytes` is ignored. A Sound entry without a value stands for one

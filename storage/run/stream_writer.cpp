@@ -58,12 +58,15 @@ std::pair<std::unique_ptr<RunStream>, RunInfo> StreamWriter::finish(RunHead& hea
   append(contents);
   append(header.view());
 
-  const RunInfo info{name_, rows_->commit(), header.checksum};
+  const RunInfo info = head.info(name_, rows_->commit(), header.checksum);
   std::vector<RowExtent> extents = rows_->extents();
   rows_.reset();
   file_->sync();
-  files_.sync_folder();
-  files_.syncs += 2;
+  ++files_.syncs;
+  if (!name_.is_key_file) {
+    files_.sync_folder();
+    ++files_.syncs;
+  }
   is_partial_ = false;
   return {std::make_unique<RunStream>(files_, name_, std::move(extents), position_ / kRowBytes,
                                       std::move(file_)),

@@ -16,7 +16,7 @@ class StreamWriter {
   void pad(std::size_t bytes);  // at most a row
   // Gives its position.
   std::uint64_t append_chunk(ChunkKind kind, ByteView contents);
-  // Appends the head, and syncs the file and its folder.
+  // Appends the head, and syncs the file and its folder. A key file leaves the folder to its run.
   std::pair<std::unique_ptr<RunStream>, RunInfo> finish(RunHead& head, const SlotChanges& slots);
 
  private:

@@ -43,7 +43,7 @@ class DataFiles {
   // What root has written gets the owner of the database.
   void give_to_owner(const std::string& name) const;
 
-  // Runs are named as by RunName::path(). `prefix` is empty, or a folder and a slash.
+  // Runs and key files are named as by RunName::path(). `prefix` is empty, or a folder and a slash.
   std::vector<std::string> runs(const std::string& prefix = "") const;
   void move_staged_runs() const;
   // Its new name, which no file has if the run is lost.

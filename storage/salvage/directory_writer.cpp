@@ -9,6 +9,7 @@ namespace {
 
 // For SQLite's own pages and the head.
 constexpr std::uint64_t kSalvagedRunBytes = 4 * kRunPageBytes;
+constexpr std::uint64_t kSalvagedKeyFileBytes = 2 * kRunPageBytes;
 
 // With what may stay empty in its pages, and without compression.
 std::uint64_t room_for_salvaged(const SalvagedEntry& one) {
@@ -44,7 +45,7 @@ void DirectoryWriter::plan_flush(RangeNumber range) {
   auto entries = RangeReader(all_, range, report_, uncovered_).read_journal();
   if (!entries) return plan_rewrite(range);
   for (const SalvagedEntry& one : *entries) needed_bytes_ += room_for_salvaged(one);
-  if (!entries->empty()) needed_bytes_ += kSalvagedRunBytes;
+  if (!entries->empty()) needed_bytes_ += kSalvagedRunBytes + kSalvagedKeyFileBytes;
   plans_.push_back({range, std::move(entries)});
 }
 
@@ -67,6 +68,8 @@ std::vector<RunPtr> DirectoryWriter::write_range(const Plan& plan) {
   std::vector<RunPtr> out;
   if (RunPtr run = writer.finish()) {
     all_.files.give_to_owner(DataFiles::staged(run->info().name.path()));
+    if (run->head().key_file_bytes > 0)
+      all_.files.give_to_owner(DataFiles::staged(run->info().name.key_file().path()));
     out.push_back(std::move(run));
   }
   if (!plan.flush) return out;
@@ -109,6 +112,8 @@ std::vector<RunName> DirectoryWriter::replaced_runs(bool bad) const {
     if (!bad) out.insert(out.end(), parts.orphans.begin(), parts.orphans.end());
     for (const FoundRun& run : parts.runs) {
       if (!plan.flush && run.is_bad() == bad) out.push_back(run.name);
+      // The key file of a bad run is needed until the commit, and is of no use after it.
+      if (!plan.flush && !bad) out.push_back(run.name.key_file());
     }
   }
   return out;

@@ -202,21 +202,31 @@ std::optional<SalvagedEntry> RangeReader::newest(std::span<Layer> layers, std::s
   return out;
 }
 
-// Differences say nothing of the old table or of a damage mark. A run that was not entered may be a
-// torn copy of those under it, and an entry of unknown age may be newer than all runs.
+// A run that was not entered may be a torn copy of those under it, which only labels tell. An entry
+// of unknown age may be newer than all runs.
 void RangeReader::judge_losses(std::span<const Layer> layers, std::size_t first,
                                SalvagedEntry& one) const {
-  const RunEntry& entry = *layers[first].entry;
-  const bool is_in_order = !parts_.has_gap && first + 1 < layers.size();
-  const bool is_counted = is_in_order && parts_.old_rows != OldRows::Needed && entry.digest != 0;
+  if (first == 0) return;
+  const KeyView& key = one.entry.key;
+  const FoundRun* const its = layers[first].run;
+  const bool is_age_known = first + 1 < layers.size();
+  const auto lies_under = [&](const KeyFile& keys) {
+    if (its == nullptr) return is_age_known;
+    const auto label = its->label();
+    return label && label->last_commit < keys.label().first_commit;
+  };
   for (const Layer& layer : layers.first(first)) {
     const FoundRun* newer = layer.run;
-    if (newer == nullptr || !newer->may_have_lost(entry.key)) continue;
-    if (is_counted && newer->lost_changes && !newer->lost_changes->may_have_replaced(entry.key))
-      continue;
-    one.is_uncovered = true;
-    one.is_superseded |= is_in_order && newer->is_entered && newer->is_in_filter(entry.key);
+    if (newer == nullptr || !newer->may_have_lost(key)) continue;
+    const std::optional<bool> is_hidden = is_age_known ? newer->hides(key) : std::nullopt;
+    if (is_hidden == false) continue;
+    const bool is_certain = is_hidden && (parts_.is_as_entered || lies_under(*newer->keys));
+    (is_certain ? one.is_superseded : one.is_uncovered) = true;
   }
+  for (const auto& keys : parts_.keys_of_lost) {
+    one.is_superseded |= lies_under(*keys) && keys->contains(key).value_or(false);
+  }
+  if (one.is_superseded) one.is_uncovered = false;
 }
 
 std::optional<std::vector<SalvagedEntry>> RangeReader::read_journal() {

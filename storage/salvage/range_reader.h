@@ -2,8 +2,8 @@
 // the old table. Unlike a store, it goes on where keys cannot be read, and says which records that
 // has uncovered. Throws SqliteError.
 //
-// A record is *superseded* if the filter of a newer run says that a lost block had its key, and the
-// head of that run does not refute it. Such a key is lost with its block, and is left out.
+// A record is *superseded* if a key file says that a lost entry had replaced it. Its key is lost
+// with that entry, and is left out.
 #pragma once
 
 #include "storage/salvage/run_finder.h"

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "storage/run/run_check.h"
-#include "storage/run/segment_index.h"
 
 namespace parley::storage {
 namespace {
@@ -17,8 +16,13 @@ constexpr std::size_t kFinderIndexBytes = 8_MiB;
 void FoundRun::search() {
   if (folder == nullptr || remains) return;
   remains = std::make_shared<RunRemains>(*folder, name);
-  if (!run || run->head().label.is_oldest || remains->lost().empty()) return;
-  reads_without_damage([this] { lost_changes.emplace(*folder, name, *remains); });
+  open_key_file();
+}
+
+void FoundRun::open_key_file() {
+  if (key_folder == nullptr || keys) return;
+  reads_without_damage(
+      [this] { keys = std::make_shared<KeyFile>(*key_folder, name, key_file_checksum); });
 }
 
 std::optional<RunLabel> FoundRun::label() const {
@@ -38,13 +42,9 @@ bool FoundRun::may_have_lost(const KeyView& key) const {
   return outcome != RunLookup::Outcome::Absent;
 }
 
-bool FoundRun::is_in_filter(const KeyView& key) const {
-  if (!run) return false;
-  const SoughtKey sought(key);
-  bool is_hit = false;
-  reads_without_damage(
-      [&] { is_hit = run->index(run->segment_of(sought))->may_contain(sought.hash); });
-  return is_hit;
+std::optional<bool> FoundRun::hides(const KeyView& key) const {
+  if (key_file_checksum == 0U) return false;
+  return keys ? keys->contains(key) : std::nullopt;
 }
 
 RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<void()> progress)
@@ -55,7 +55,7 @@ RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<voi
       damaged_(files.settings(), files.path(DataFiles::kDamaged), kFinderIndexBytes),
       commits_(file.commits()) {
   for (RunFiles* folder : {&live_, &staged_, &damaged_}) {
-    for (const RunName& name : folder->list()) {
+    for (const RunName& name : folder->list_all()) {
       folder_of_.emplace(name, folder);
       next_id_ = std::max(next_id_, name.id + 1);
     }
@@ -68,6 +68,7 @@ RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<voi
   }
   std::array<std::vector<FoundRun>, kRanges> others;
   for (const auto& [name, folder] : folder_of_) {
+    if (name.is_key_file) continue;
     const auto& entered = ranges_[name.range].runs;
     if (folder != &live_ || std::ranges::count(entered, name, &FoundRun::name) > 0) continue;
     others[name.range].push_back(open(name, nullptr));
@@ -89,12 +90,23 @@ bool RunFinder::may_lack_newest(RangeNumber range) const {
 
 FoundRun RunFinder::open(const RunName& name, const RunInfo* entered) {
   if (progress_) progress_();
-  const auto folder = folder_of_.find(name);
-  FoundRun out{name, folder == folder_of_.end() ? nullptr : folder->second, entered != nullptr};
-  if (out.folder == nullptr) return out;
-  if (!reads_without_damage([&] { out.run = Run::open(*out.folder, name); })) return out;
+  const auto folder_of = [this](const RunName& file) {
+    return folder_of_.contains(file) ? folder_of_.at(file) : nullptr;
+  };
+  FoundRun out{name, folder_of(name), entered != nullptr};
+  out.key_folder = folder_of(name.key_file());
+  if (entered != nullptr) out.key_file_checksum = entered->key_file_checksum;
+  if (out.folder != nullptr) reads_without_damage([&] { out.run = Run::open(*out.folder, name); });
+  if (out.run && entered != nullptr && out.run->info().checksum != entered->checksum) {
+    out.folder = nullptr;
+    out.run = nullptr;
+  }
+  if (!out.run) {
+    out.open_key_file();
+    return out;
+  }
   const RunInfo& info = out.run->info();
-  if (entered != nullptr && info.checksum != entered->checksum) return {name, nullptr, true};
+  out.key_file_checksum = info.key_file_checksum;
   if (out.folder == &damaged_ || (entered != nullptr && info != *entered)) out.search();
   file_bytes_ += info.file_bytes;
   commits_ = std::max(commits_, out.run->head().label.last_commit);
@@ -110,7 +122,10 @@ void RunFinder::choose(RangeNumber range, std::vector<FoundRun> others) {
   const auto may_count = [&](const FoundRun& other) {
     return is_database_older() || file_.may_have_old_manifest() || (lacks_run && other.run);
   };
-  if (row && std::ranges::none_of(others, may_count)) {
+  const bool follows_row = row && std::ranges::none_of(others, may_count);
+  if (!follows_row || is_database_older() || !file_.has_current_row(range))
+    find_keys_of_lost(range, others);
+  if (follows_row) {
     for (const FoundRun& other : others) parts.orphans.push_back(other.name);
     if (!parts.runs.empty() && parts.runs.front().run) {
       parts.last_commit = parts.runs.front().run->head().label.last_commit;
@@ -127,6 +142,23 @@ void RunFinder::choose(RangeNumber range, std::vector<FoundRun> others) {
   // What stands for a missing run may be the work of an interrupted salvage, and old rows may have
   // been drained into no run at all.
   parts.is_uncovered |= parts.has_gap || lacks_run || (!row && parts.old_rows == OldRows::Needed);
+}
+
+// What a key file says of the runs under it holds also if its own run was never entered, or was
+// replaced: a run is written only from what is committed.
+void RunFinder::find_keys_of_lost(RangeNumber range, std::span<const FoundRun> others) {
+  RangeParts& parts = ranges_[range];
+  std::map<RunName, FoundRun> all;
+  for (const FoundRun& one : parts.runs) all.emplace(one.name, one);
+  for (const FoundRun& one : others) all.emplace(one.name, one);
+  for (const auto& [name, folder] : folder_of_) {
+    if (!name.is_key_file || name.range != range || folder != &live_) continue;
+    const RunName run{range, name.id};
+    FoundRun& one = all.emplace(run, FoundRun{.name = run, .key_folder = folder}).first->second;
+    if (one.run) continue;
+    one.open_key_file();
+    if (one.keys) parts.keys_of_lost.push_back(one.keys);
+  }
 }
 
 // Runs without a label come last, and so count only for keys that no other one has.

@@ -5,9 +5,10 @@
 // under it, and the output of a compaction stands for its inputs once it has proved to be whole.
 #pragma once
 
+#include "storage/run/key_file.h"
+#include "storage/run/run_remains.h"
 #include "storage/salvage/data_files.h"
 #include "storage/salvage/file_reader.h"
-#include "storage/salvage/lost_changes.h"
 
 namespace parley::storage {
 
@@ -15,23 +16,28 @@ struct FoundRun {
   RunName name;
   RunFiles* folder = nullptr;  // nullptr: the file is missing, or is not the one that was entered
   bool is_entered = false;
-  RunPtr run = nullptr;                                    // nullptr: its head cannot be read
-  std::shared_ptr<RunRemains> remains = nullptr;           // once damage was met
-  std::optional<LostChanges> lost_changes = std::nullopt;  // then, if the head can be read
+  RunPtr run = nullptr;                           // nullptr: its head cannot be read
+  std::shared_ptr<RunRemains> remains = nullptr;  // once damage was met
+  RunFiles* key_folder = nullptr;
+  std::optional<std::uint64_t> key_file_checksum = std::nullopt;  // as in RunInfo, if it is known
+  std::shared_ptr<KeyFile> keys = nullptr;  // of a bad run, if its head can be read
 
   bool is_bad() const { return run == nullptr || remains != nullptr; }
   // It reads the whole file, once.
   void search();
+  void open_key_file();
   std::optional<RunLabel> label() const;
   // Whether an entry of this key may be among those that are known to be lost.
   bool may_have_lost(const KeyView& key) const;
-  // False also if the filter cannot be read.
-  bool is_in_filter(const KeyView& key) const;
+  // Whether it had an entry that hid an older record of this key. nullopt: nothing tells.
+  std::optional<bool> hides(const KeyView& key) const;
 };
 
 struct RangeParts {
   std::vector<FoundRun> runs;    // from new to old
   std::vector<RunName> orphans;  // what a start would delete
+  // Where labels decide: the key files of the runs that are missing or have no head.
+  std::vector<std::shared_ptr<KeyFile>> keys_of_lost;
   OldRows old_rows = OldRows::Gone;
   std::uint64_t last_commit = 0;  // of the runs
   bool is_as_entered = true;
@@ -39,7 +45,9 @@ struct RangeParts {
   bool is_uncovered = false;    // any of its records may be
   bool has_superseded = false;  // as a RangeReader has found
 
-  bool is_damaged() const { return has_gap || std::ranges::any_of(runs, &FoundRun::is_bad); }
+  bool is_damaged() const {
+    return has_gap || !keys_of_lost.empty() || std::ranges::any_of(runs, &FoundRun::is_bad);
+  }
 };
 
 class RunFinder {
@@ -59,6 +67,7 @@ class RunFinder {
  private:
   FoundRun open(const RunName& name, const RunInfo* entered);
   void choose(RangeNumber range, std::vector<FoundRun> others);
+  void find_keys_of_lost(RangeNumber range, std::span<const FoundRun> others);
   void order_by_labels(RangeNumber range);
   bool may_lack_newest(RangeNumber range) const;
   bool is_whole(const FoundRun& found) const;

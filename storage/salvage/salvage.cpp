@@ -146,7 +146,7 @@ std::optional<RunName> run_named_in(std::string_view text) {
   return std::nullopt;
 }
 
-// A filter has false hits, so the superseded records that planning has met are saved first.
+// Superseded records may be all that is left of their keys, so they are saved first.
 Status write_salvaged(DirectoryParts& all, std::uint64_t bytes,
                       const std::function<void()>& write) {
   FileReport counted_twice;

@@ -31,7 +31,7 @@ struct FileReport {
   std::uint64_t records = 0, hints = 0;       // that are sound
   std::uint64_t damaged = 0;                  // records and hints of which only the key is left
   std::uint64_t bad_pages = 0, bad_rows = 0;  // nobody knows which keys these held
-  std::uint64_t uncovered = 0;                // records and hints under lost parts of runs
+  std::uint64_t uncovered = 0;                // under lost entries whose keys are unknown
   std::uint64_t bytes_before = 0, bytes_after = 0;
   std::string set_aside;  // the path of the old file or its folder, if that is kept
 

@@ -186,7 +186,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
              state_.opened),
       changes_(threads_.writer().changes(), reader_, write_throttled_,
                [this] { return !holds_data() && commits_.uncommitted_bytes() == 0; }),
-      due_(context_, manifest_, memtable_, report_rot_),
+      due_(context_, manifest_, memtable_, flusher_, report_rot_),
       compactor_(context_, manifest_, room_, budget_, report_rot_,
                  [this](RangeNumber range) { return migration_.drain_bytes(range); }),
       migration_(context_,

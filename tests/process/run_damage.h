@@ -11,8 +11,9 @@ namespace parley::process_test {
 
 inline std::set<std::string> run_files(const std::string& data_dir) {
   std::set<std::string> out;
-  for (const auto& file : std::filesystem::directory_iterator(data_dir + "/runs"))
-    out.insert(file.path());
+  for (const auto& file : std::filesystem::directory_iterator(data_dir + "/runs")) {
+    if (file.path().extension() == ".db") out.insert(file.path());
+  }
   return out;
 }
 

@@ -1,18 +1,25 @@
-// A member loses runs or blocks that lay over older values of its keys.
+// A member loses runs, blocks or its journal, which lay over older values of its keys.
+#include "storage/sqlite/sqlite_schema.h"
 #include "tests/sim/cases/directed_cluster.h"
 #include "tests/sim/run/option_draw.h"
 
 namespace parley::sim {
 namespace {
 
+void execute_on(const SimProcess& stopped, const std::string& sql) {
+  storage::open_writing("/" + stopped.name() + "/parley.db", SimVfs::kName,
+                        storage::Synchronous::Full)
+      ->exec(sql);
+}
+
 // C is down, and has lost the runs in which it had the tombstone of `deleted`, its erasure by a
 // purge, and the second value of `changed`. Only C has the `lone` keys. All these are of one slot,
 // and it has others.
 struct LostRuns {
-  enum class Loss : bool { Files, Blocks };
+  enum class Loss : std::uint8_t { Runs, Tails, Blocks, RunsAndManifest, RunsAndKeyFiles };
   static constexpr int kOthers = 12;
 
-  explicit LostRuns(bool purges, Loss loss = Loss::Files)
+  explicit LostRuns(bool purges, Loss loss = Loss::RunsAndKeyFiles)
       : cluster("ABC", 3, [purges](SimProcess& one) {
           turn_purges(one.config(), purges);
           REQUIRE(one.config().storage.memory_bytes.set(0).ok());
@@ -45,13 +52,19 @@ struct LostRuns {
     int lost = 0;
     for (const auto& [name, bytes] : second) {
       if (!name.starts_with("runs/") || first.contains(name) || !image.contains(name)) continue;
+      if (!name.ends_with(".db") && loss != Loss::RunsAndKeyFiles) continue;
       ++lost;
-      if (loss == Loss::Files) image.erase(name);
-      if (loss == Loss::Blocks)
+      if (loss == Loss::Blocks) {
         image.at(name).at(std::min(bytes.find("deleted"), bytes.find("changed"))) ^= 1;
+      } else if (loss == Loss::Tails) {
+        image.at(name).resize(6000);
+      } else {
+        image.erase(name);
+      }
     }
     REQUIRE(lost > 1);
     node.disk().restore(image);
+    if (loss == Loss::RunsAndManifest) execute_on(node, "UPDATE manifest SET digest=0");
   }
   std::string beside_lone(const std::string& stem) const {
     const Slot slot = slot_of(ring::token_of(lone_key));
@@ -112,14 +125,18 @@ TEST_CASE("lost run: a copy of the salvaged disk is old as a whole (after the ne
   CHECK(test.cluster.read('A', "0", "all") == "nothing");
 }
 
-TEST_CASE("lost block: no older value returns (one replica or a damaged co-owner)") {
-  LostRuns test(true, LostRuns::Loss::Blocks);
+TEST_CASE("lost run: no older value returns (one replica or a damaged co-owner)") {
+  using enum LostRuns::Loss;
+  const auto loss = GENERATE(Runs, Tails, Blocks, RunsAndManifest);
   const bool is_b_damaged = GENERATE(false, true);
-  CAPTURE(is_b_damaged);
-  test.node.start();
-  REQUIRE(test.cluster.settles("ABC"));
-  test.cluster.read('A', test.changed, "all");  // C meets the damage
-  test.cluster.kill("C");
+  CAPTURE(loss, is_b_damaged);
+  LostRuns test(true, loss);
+  if (loss == Blocks) {
+    test.node.start();
+    REQUIRE(test.cluster.settles("ABC"));
+    test.cluster.read('A', test.changed, "all");  // C meets the damage
+    test.cluster.kill("C");
+  }
   if (is_b_damaged) {
     test.cluster.stop('B');
     DiskImage image = test.cluster['B'].disk().durable_image();
@@ -129,10 +146,39 @@ TEST_CASE("lost block: no older value returns (one replica or a damaged co-owner
   }
   test.node.start();
   REQUIRE(test.cluster.settles("ABC"));
-  REQUIRE(test.node.disk().exists("damaged"));
+  CHECK(test.node.disk().exists("damaged/superseded-1"));
+  if (loss != RunsAndManifest) CHECK(test.node.metrics().total("purge_old_disk_kept") == 0);
   test.check_values();
   for (const auto& key : {test.lone_deleted, test.lone_changed})
     CHECK(test.cluster.read('C', key, "one") == "nothing");
+}
+
+TEST_CASE("lost journal: a purged key does not return (one replica)") {
+  const bool is_value_in_run = GENERATE(false, true);
+  CAPTURE(is_value_in_run);
+  DirectedCluster cluster("A", 1, [is_value_in_run](SimProcess& one) {
+    turn_purges(one.config(), true);
+    REQUIRE(one.config().storage.memory_bytes.set(is_value_in_run ? 0 : 64_MiB).ok());
+  });
+  SimProcess& node = cluster['A'];
+  for (const char* key : {"deleted", "sound"}) REQUIRE(cluster.write('A', key, "all"));
+  cluster.pass(1s);
+  cluster.stop('A');
+  const auto commits = storage::open_reading("/" + node.name() + "/parley.db", SimVfs::kName)
+                           .number("SELECT max(number) FROM journal");
+  REQUIRE(node.config().storage.memory_bytes.set(64_MiB).ok());
+  node.start();
+  REQUIRE(cluster.settles("A"));
+  REQUIRE(cluster.write('A', "deleted", "all", std::nullopt));
+  cluster.pass(15s);
+  REQUIRE(node.metrics().total("purged_records_total") == 1);
+  cluster.kill("A");
+  execute_on(node, "UPDATE journal SET entries=x'00' WHERE number>" + std::to_string(commits));
+  node.start();
+  REQUIRE(cluster.settles("A"));
+  REQUIRE(node.disk().exists("parley.db.damaged-1"));
+  CHECK(cluster.read('A', "deleted", "all") == "nothing");
+  CHECK(cluster.read('A', "sound", "all") == "value");
 }
 
 TEST_CASE("lost run: without room the node waits or erases only the uncovered keys") {

@@ -281,6 +281,9 @@ TEST_CASE("old disk: nothing of it is served or spread (no room even to erase)")
 
 TEST_CASE("old disk: the checkers excuse only the keyspaces that were kept") {
   PurgeLedger ledger;
+  ledger.may_have_old_disk = [] { return false; };
+  ledger.on_state("B", {.kept_old_disk = {1}});  // after a salvage
+  ledger.may_have_old_disk = [] { return true; };
   ledger.on_state("A", {.sets_aside = true});
   CHECK_FALSE(ledger.is_kept("key@2"));
   ledger.on_state("A", {.kept_old_disk = {1}, .sets_aside = true, .kept = {2}});

@@ -61,7 +61,15 @@ class BusyStore : public LoneStore {
     }
     REQUIRE(unanswered_gets() == 0);
     world.run_for(2s);
-    REQUIRE(contents().runs.size() == disk.list_folder("runs").size());
+    std::size_t files = 0;
+    for (const std::string& run : contents().runs) {
+      const auto decoded = DecodedRun::of(run, disk.files().at(run)->written);
+      const std::size_t key_bytes = decoded ? decoded->key_file_bytes : 0;
+      const std::string keys = run.substr(0, run.find('.')) + ".keys";
+      REQUIRE(disk.durable_image(keys)[keys].size() == key_bytes);
+      files += key_bytes > 0 ? 2 : 1;
+    }
+    REQUIRE(files == disk.list_folder("runs").size());
   }
 
   // Those that end in an error or in `damaged`. Every other one has to be right.

@@ -1,5 +1,4 @@
 // Runs are damaged, cut and lost, or lose their parley.db.
-#include "storage/run/segment_index.h"
 #include "tests/sim/cases/stopped_store.h"
 
 namespace parley::sim::stopped {
@@ -44,7 +43,6 @@ TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, 
   Stopped node(GENERATE(kPresent, kHalfMigrated));
   const bool cuts = GENERATE(false, true);
   const DiskImage whole = node.disk.durable_image();
-  std::size_t older = 0;
   for (const RunName& run : runs_to_damage()) {
     const ByteView file = whole.at(run.path());
     for (std::size_t at = 0; at < file.size(); at += kPage) {
@@ -60,7 +58,8 @@ TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, 
       CHECK((left == exported));
       CHECK((node.disk.durable_image().at("damaged/" + run.path()) == image.at(run.path())));
       CHECK_FALSE(node.disk.exists("parley.db.damaged-1"));
-      older += check_uncovered(node, left);
+      CHECK(check_uncovered(node, left) == 0);
+      CHECK(node.uncovered().is_empty());
       // A block or a compressed value may begin in an earlier page, and go on in the next one.
       const std::size_t from = at - std::min(at, kPage);
       for (const Bytes& key : differing(node.expected, left)) {
@@ -72,10 +71,9 @@ TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, 
       }
     }
   }
-  CHECK((older > 0) == cuts);  // one bad page never takes both a block and its filter
 }
 
-TEST_CASE("salvage: a lost block loses its own keys and uncovers none (its filter is readable)") {
+TEST_CASE("salvage: a lost block loses its own keys and uncovers none") {
   Stopped node(kPresent);
   const RunName run = runs_to_damage().front();
   DiskImage image = node.disk.durable_image();
@@ -96,44 +94,45 @@ TEST_CASE("salvage: a lost block loses its own keys and uncovers none (its filte
   CHECK(node.read("/one/damaged/superseded-1").at(key_for(hit).key) == value_for(hit, 'a'));
 }
 
-TEST_CASE("salvage: the head refutes false hits of the filter (other slots, or only new keys)") {
+TEST_CASE("salvage: a lost run costs exactly its own keys (however it came about)") {
   Stopped node(kPresent);
-  const bool inserts = GENERATE(false, true);
-  CAPTURE(inserts);
-  std::vector<RecordKey> lost, sound;
-  auto next_key = [i = 0]() mutable {
-    for (;;) {
-      const Bytes key = "key" + std::to_string(i++);
-      if (range_of(token_for(key)) == 0) return RecordKey{kDefaultKeyspace, token_for(key), key};
-    }
+  std::vector<RecordKey> keys;
+  for (std::size_t i = kKeys; keys.size() < 3; ++i) {
+    if (range_of(key_for(i).token) == 0) keys.push_back(key_for(i));
+  }
+  const auto flush = [&node](const RecordKey& key, const Bytes& value) {
+    node.put({key}, value);
+    node.flush();
   };
-  SegmentIndexBuilder builder;
-  std::set<Slot> slots;
-  while (lost.size() < 39) {  // they fill one line of a filter
-    builder.add_key(lost.emplace_back(next_key()));
-    slots.insert(slot_of(lost.back().token));
+  node.put(keys, "old");
+  node.close();
+  REQUIRE(compact_directory(node.directory()).ok());
+  Contents rest = node.read();
+  const auto runs = [] { return Stopped::manifest().at(0).runs; };
+  SECTION("it has only a new key") { flush({2, keys[0].token, keys[0].key}, "new"); }
+  SECTION("a compaction has merged an erasure with the next value") {
+    flush(keys[0], "");
+    flush(keys[0], "new");
+    node.run_sizes.merged_runs = 2;
+    node.flush();
+    rest.erase(keys[0].key);
   }
-  builder.add_block("", {});
-  for (const SegmentIndex index(builder.take()); sound.empty();) {
-    const RecordKey key = next_key();
-    if (slots.contains(slot_of(key.token)) == inserts && index.may_contain(filter_hash(key)))
-      sound.push_back(key);
+  SECTION("a salvage has written it") {
+    node.put({keys[0]}, "");
+    REQUIRE(node.salvage().ok());
+    rest.erase(keys[0].key);
   }
-  node.put(sound, "old");
-  if (!inserts) node.put(lost, "old");
-  node.flush();
-  node.put(lost, "new");
-  node.flush();
+  REQUIRE(runs().size() == 2);
+  const std::string lost = runs().at(0).info.name.path();
   DiskImage image = node.disk.durable_image();
-  Bytes& file = image.at(Stopped::manifest().at(0).runs.at(0).info.name.path());
-  file.at(file.find(lost.front().key)) ^= 1;
+  image.erase(lost);
   node.restore(image);
-  const Contents left = node.served();
-  CHECK(left.contains(sound.front().key));
-  for (const RecordKey& key : lost) CHECK_FALSE(left.contains(key.key));
+  CHECK(differing(node.served(), rest) == std::set<Bytes>{});
+  CHECK(node.uncovered().is_empty());
 }
 
 TEST_CASE("salvage: a start notices a run that is lost, or is another one") {
+  const bool has_wrong_keys = GENERATE(false, true);
   Stopped node(kPresent);
   const DiskImage before = node.disk.durable_image();
   node.write('e', 2);
@@ -148,10 +147,13 @@ TEST_CASE("salvage: a start notices a run that is lost, or is another one") {
   SECTION("it is lost") { image.erase(newest); }
   SECTION("it is a run of another name") { image.at(newest) = image.at(runs.back().path()); }
   SECTION("it had this name before a restore") { image.at(newest) = abandoned.at(newest); }
+  const std::string keys = runs.front().key_file().path();
+  if (has_wrong_keys) image.at(keys) = image.at(runs.at(1).key_file().path());
   node.restore(image);
   const Contents left = node.served();
   CHECK(node.salvages == 1);
-  CHECK(check_uncovered(node, left) > 3);
+  const std::size_t older = check_uncovered(node, left);
+  CHECK((has_wrong_keys ? older > 3 : older == 0));
   for (const Bytes& key : differing(node.expected, left)) {
     CHECK(range_of(token_in(key)) == runs.front().range);
     CHECK(number_in(key) % 2 == 0);
@@ -179,7 +181,7 @@ TEST_CASE("salvage: it reads, writes and needs room for one range") {
   node.disk.faults.clear();
   for (const auto& [name, bytes] : runs_of(image)) {
     if (name.starts_with(run.path().substr(0, 7))) continue;
-    CHECK(calls[name] == 1);  // its head
+    CHECK(calls[name] == (name.ends_with(".db") ? 1 : 0));  // its head
     CHECK((node.disk.files().at(name)->written == bytes));
   }
 }
@@ -203,7 +205,7 @@ TEST_CASE("salvage: a run's remains and the note of the loss survive (a power cu
     CHECK((node.read() == left));
     CHECK((node.served() == left));
     CHECK((node.salvages == 0 || !is_done));
-    check_uncovered(node, left);
+    CHECK(check_uncovered(node, left) == 0);
     if (image.contains(run))
       CHECK((node.disk.durable_image().at("damaged/" + run) == image.at(run)));
   });
@@ -246,7 +248,7 @@ TEST_CASE("salvage: without a manifest, what a crash has left in runs/ does no h
     DiskImage image = before;
     for (auto [name, bytes] : runs_of(after)) {
       const std::size_t first_key = bytes.find('<', kPage + 100);
-      if (how == "torn") bytes.replace(first_key, 100, 100, '\0');
+      if (how == "torn" && name.ends_with(".db")) bytes.replace(first_key, 100, 100, '\0');
       if (how == "cut") bytes.resize(bytes.size() - kPage);
       image.emplace(name, how == "empty" ? Bytes() : bytes);
     }
@@ -266,7 +268,7 @@ TEST_CASE("salvage: without a manifest, a run that is missing under others is no
   DiskImage image = node.disk.durable_image();
   image.erase(run.path());
   lose_manifest(node, image);
-  check_uncovered(node, node.served());
+  CHECK(check_uncovered(node, node.served()) == 0);
   for (RangeNumber range = 0; range < kRanges; ++range) {
     CHECK(node.uncovered().touches(range) == (range == run.range));
   }
@@ -278,11 +280,13 @@ TEST_CASE("salvage: a lost newest run uncovers its range (the manifest is lost t
   const RunName run = runs_to_damage().front();
   DiskImage image = node.disk.durable_image();
   image.erase(run.path());
+  const bool loses_keys = GENERATE(false, true);
+  if (loses_keys) image.erase(run.key_file().path());
   lose_manifest(node, image);
   // A trim may leave the entries of the last row.
   open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full)
       ->exec("UPDATE journal SET entries=x''");
-  CHECK(check_uncovered(node, node.served()) > 0);
+  CHECK((check_uncovered(node, node.served()) > 0) == loses_keys);
   for (RangeNumber range = 0; range < kRanges; ++range) {
     CHECK(node.uncovered().touches(range) == (range == run.range));
   }

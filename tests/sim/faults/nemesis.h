@@ -188,6 +188,9 @@ class Nemesis {
   const RingChanges& changes() const { return changes_; }
   // The disk that is put back is of a life before the last one, which others can know.
   const std::optional<Snapshot>& backup() const { return backup_; }
+  // Damage has hit what a salvage needs to tell old records: a key file, or perhaps the list of
+  // free pages.
+  bool has_blinded_salvage() const { return has_blinded_salvage_; }
   // The disk of this node has lost something.
   std::function<void(const std::string& address)> on_loss;
   // This node has left for good, and its disk is emptied now.
@@ -322,6 +325,7 @@ class Nemesis {
   std::set<SimProcess*, ByName> lost_for_ever_;
   // The files with bad pages that their nodes have not met, by name.
   std::map<SimProcess*, std::map<std::string, FilePtr>, ByName> spoiled_;
+  bool has_blinded_salvage_ = false;
   const SimProcess* unmended_ = nullptr;  // may have damaged records
   Instant ask_again_{};
   std::uint64_t asks_ = 0;

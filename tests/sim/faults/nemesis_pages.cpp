@@ -28,12 +28,15 @@ void Nemesis::spoil_files(Stroke& stroke, SimProcess& node, bool loses_records) 
     const auto [name, how] = spoil_run(disk, stroke.random);
     if (name.empty()) break;
     tell(stroke, node.address() + " " + name + " " + how);
+    has_blinded_salvage_ |= name.ends_with(".keys");
     files[name] = disk.open(name, false);
     if (files[name]) unmended_ = &node;  // rot in a value brings no salvage that would tell
   }
   if (!files.empty() && stroke.random.below(3) != 0) return;
   const PageLoss loss = loses_records ? PageLoss::Any : PageLoss::NoRecord;
-  tell(stroke, node.address() + zero_pages(disk, "/" + node.name(), loss, stroke.random));
+  const std::string pages = zero_pages(disk, "/" + node.name(), loss, stroke.random);
+  tell(stroke, node.address() + pages);
+  has_blinded_salvage_ |= loses_records && std::ranges::count(pages, ' ') > 1;
   files["parley.db"] = disk.open("parley.db", false);
 }
 
@@ -70,6 +73,7 @@ void Nemesis::reveal_bad_pages() {
     if (node->host().paused()) node->host().resume();
     if (node->running()) node->die(Death::Kill);
     if (files.erase("parley.db") > 0) {
+      has_blinded_salvage_ = true;
       tell(node->address() + " loses page" +
            zero_pages(node->disk(), "/" + node->name(), PageLoss::Header, unused));
     }

@@ -88,6 +88,13 @@ void make_nemesis(Scene& scene) {
     scene.lose(address);
     scene.standing.look();  // a copy may be there still
   };
+  scene.ledger.purges.may_have_old_disk = [&nemesis = *scene.nemesis] {
+    // A purge does not wait for a flush that has no room, and earlier releases made none.
+    constexpr Fault kOthers[] = {Fault::OldCopy,  Fault::Copies,  Fault::Wipe,   Fault::Recover,
+                                 Fault::DiskFull, Fault::AllFull, Fault::Upgrade};
+    return !nemesis.has(Fault::BadPages) || nemesis.has_blinded_salvage() ||
+           std::ranges::any_of(kOthers, [&](Fault one) { return nemesis.has(one); });
+  };
   scene.nemesis->on_leave = [&scene](const std::string& name) {
     scene.history.left(name, scene.world.now());
     scene.truth.lost(name);

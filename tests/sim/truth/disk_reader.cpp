@@ -61,7 +61,7 @@ DiskContents DiskReader::read(std::optional<Token> only) {
 }
 
 void DiskReader::read_manifest() {
-  constexpr std::size_t kRunBytes = 48;
+  constexpr std::size_t kRunBytes = 56;
   // The store's own checkpoints must not meet a snapshot left open here.
   const storage::StatementReset end(*manifest_);
   const auto first = range_with(only_.value_or(0)), last = range_with(only_.value_or(UINT64_MAX));
@@ -86,7 +86,7 @@ void DiskReader::read_run(std::size_t range, ByteReader entered) {
                            std::to_string(entered.number<std::uint64_t>()) + ".db";
   const Bytes file = std::move(disk_.durable_image(name)[name]);
   auto run = DecodedRun::of(name, file);
-  if (!run || entered.number<std::uint64_t>() != file.size() ||
+  if (!run || entered.number<std::uint64_t>() != file.size() + run->key_file_bytes ||
       entered.number<std::uint64_t>() != run->checksum) {
     cannot_read(name);
   }

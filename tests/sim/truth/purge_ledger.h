@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -47,6 +48,7 @@ class PurgeLedger {
     const std::int64_t time = state.kept_old_disk.millis;
     if (time == 0 || !verdicts_.emplace(node, time).second) return;
     has_kept_old_disk = true;
+    if (!may_have_old_disk()) return;
     has_kept_all_ = has_kept_all_ || state.kept.empty();
     kept_.insert(state.kept.begin(), state.kept.end());
   }
@@ -55,6 +57,8 @@ class PurgeLedger {
     return has_kept_all_ || (!kept_.empty() && kept_.contains(keyspace_of(key)));
   }
 
+  // A salvage counts its disk as old to be safe. That alone excuses nothing.
+  std::function<bool()> may_have_old_disk = [] { return true; };
   std::uint64_t purged = 0;
   bool has_kept_old_disk = false;  // some node has, or a part of one
 

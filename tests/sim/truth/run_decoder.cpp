@@ -45,7 +45,7 @@ storage::Found checked_copy(ByteView key, std::uint64_t digest, ByteView value) 
 
 std::optional<DecodedRun> DecodedRun::of(const std::string& name, ByteView file) {
   const auto folder = name.rfind("runs/");
-  if (folder == std::string::npos) return std::nullopt;
+  if (folder == std::string::npos || !name.ends_with(".db")) return std::nullopt;
   DecodedRun run;
   run.range_ = std::stoull(name.substr(folder + 5));
   run.id = std::stoull(name.substr(folder + 8));
@@ -85,6 +85,8 @@ void DecodedRun::read_head(ByteView head) {
   in.text();           // the label
   in.skip_varints(5);  // counts
   in.raw(8);
+  key_file_bytes = in.varint();
+  in.varint();
   for (const unsigned fields : {3U, 2U, 2U}) in.skip_varints(fields * in.varint());
   for (auto segments = in.varint(); segments > 0; --segments) {
     in.skip_separator();

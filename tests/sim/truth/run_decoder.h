@@ -36,7 +36,7 @@ class DecodedRun {
   // Where the file has the byte at this position of the stream.
   std::size_t offset_of(std::size_t position) const;
 
-  std::uint64_t id = 0, checksum = 0;
+  std::uint64_t id = 0, checksum = 0, key_file_bytes = 0;
   std::vector<Entry> entries;
   SlotSums sums;  // their changes, as the head has them
 

@@ -201,7 +201,7 @@ TEST_CASE("format: schema, identity and rows of version 4 are frozen") {
   CHECK(raw_sql(test.path,
                 "SELECT hex(substr(value, 1, 33)), length(value) FROM manifest WHERE range=32") ==
         std::vector<std::string>{
-            "010000000000000003000000000000000002000000000000000020000000000000|65"});
+            "010000000000000003000000000000000002000000000000000020000000000000|73"});
   CHECK(raw_sql(test.path, "SELECT digest, hex(value) FROM manifest WHERE range=63") ==
         std::vector<std::string>{"-4002967733332039587|0000000000000000010000000000000000"});
   CHECK(raw_sql(test.path, "SELECT hex(name), digest, hex(value) FROM named") ==

@@ -96,7 +96,7 @@ struct RunCase {
     return directory.path() + "/" + run->info().name.path();
   }
   Bytes contents(const RunPtr& run) const {
-    Bytes bytes(run->info().file_bytes, '\0');
+    Bytes bytes(run->info().file_bytes - run->head().key_file_bytes, '\0');
     std::ifstream(path(run)).read(bytes.data(), std::ssize(bytes));
     return bytes;
   }

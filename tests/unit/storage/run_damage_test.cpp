@@ -1,4 +1,5 @@
 // Runs that rot, are cut or cannot be written.
+#include "storage/run/key_file.h"
 #include "storage/run/run_check.h"
 #include "storage/run/run_remains.h"
 #include "tests/fake/fault_vfs.h"
@@ -42,6 +43,33 @@ std::size_t losses(const RunRemains& remains, const Items& items) {
   return count;
 }
 
+TEST_CASE("key file: it has just the keys that hide a record, and rot costs one chunk") {
+  constexpr std::uint64_t kKeys = 80'000;
+  const auto key = [](std::uint64_t i) { return RecordKey{1, 7, std::to_string(kKeys * 2 + i)}; };
+  RunCase c;
+  const RunName name{0, 1};
+  RunWriter writer(c.files, name, {2, 3, false});
+  for (std::uint64_t i = 0; i < kKeys; ++i) writer.add({.key = key(i), .replaced = i % 2}, {});
+  const RunPtr run = writer.finish();
+  CHECK(run->head().key_file_bytes < kKeys / 2 * 9);
+  const auto answered = [&] {
+    KeyFile keys(c.files, name, run->info().key_file_checksum);
+    std::uint64_t count = 0;
+    for (std::uint64_t i = 0; i < kKeys; ++i) {
+      const auto has = keys.contains(key(i));
+      if (has == (i % 2 == 0)) FAIL("key " << i);
+      if (has) ++count;
+    }
+    return count;
+  };
+  CHECK(answered() == kKeys);
+  CHECK(KeyFile::is_sound(*run, 0, 1));
+  std::fstream(c.directory.path() + "/" + name.key_file().path()).seekp(301_KiB) << "rot";
+  CHECK(answered() == 65'537);
+  CHECK_FALSE(KeyFile::is_sound(*run, 0, 1));
+  CHECK(check_part(*run, 1).has_bad_key_file);
+}
+
 TEST_CASE("run: no flipped byte gives a wrong answer, and the scrub finds each that matters") {
   Random random(std::uint64_t{1});
   SqliteSettings settings;
@@ -55,7 +83,7 @@ TEST_CASE("run: no flipped byte gives a wrong answer, and the scrub finds each t
   items[{2, 0, "erased"}].condition = Condition::Missing;
   const RunPtr sound = c.write(items);
   const Bytes file = c.contents(sound);
-  REQUIRE(file.size() == 5 * kRunPageBytes);
+  REQUIRE(file.size() == 4 * kRunPageBytes);
   REQUIRE_FALSE(scrub_finds_damage(*sound));
   std::size_t unnoticed = 0;
   // No reader looks at the first two pages, which are SQLite's.

@@ -99,6 +99,26 @@ TEST_CASE_METHOD(ScrubbedStore, "scrub: rot is found once, and leaves the disk")
   CHECK(get(key(21))->value == value(21));
 }
 
+TEST_CASE_METHOD(ScrubbedStore,
+                 "scrub: a bad key file has its range compacted, and costs nothing") {
+  REQUIRE(update(key(20), put("newer")).ok());
+  world.run_for(0ms);
+  std::filesystem::path keys;
+  for (const auto& file : std::filesystem::directory_iterator(store.directory() + "/runs")) {
+    if (file.path().extension() == ".keys") keys = file;
+  }
+  REQUIRE_FALSE(keys.empty());
+  const std::string how = GENERATE("sound", "lost", "rotten");
+  CAPTURE(how);
+  if (how == "lost") std::filesystem::remove(keys);
+  if (how == "rotten") std::fstream(keys).seekp(4096 + 40 + 16) << "rot";
+  restart(1000s);
+  world.run_for(1300s);
+  CHECK(std::filesystem::exists(keys) == (how == "sound"));
+  CHECK(std::filesystem::exists(keys.replace_extension(".db")) == (how == "sound"));
+  CHECK(get(key(20))->value == "newer");
+}
+
 TEST_CASE_METHOD(ScrubbedStore, "scrub: a lost run ends the store, which names it") {
   const auto file = rot(20);
   std::filesystem::remove(file);
