@@ -11,6 +11,9 @@ constexpr std::uint64_t kSmallCompaction = 16_MiB;  // it holds nothing up for l
 // Runs that get smaller and smaller form no tier. From so many on, they are merged anyway.
 constexpr std::size_t kCrowdedRuns = 30;
 static_assert(kCrowdedRuns < kSlowdownRuns);
+// All files as a multiple of the live data. The rest up to 3 and to 2 is for the next flushes.
+constexpr double kMaxBusyFiles = 2.7, kMaxIdleFiles = 1.9;
+constexpr std::uint64_t kMinBoundedBytes = 4_MiB;  // with less live data, fixed costs prevail
 
 double share_of(std::uint64_t part, std::uint64_t whole) {
   return static_cast<double>(part) / static_cast<double>(std::max<std::uint64_t>(whole, 1));
@@ -24,17 +27,31 @@ std::uint64_t unwritten_bytes(std::span<const Compaction> running) {
   return sum;
 }
 
+struct StoreShape {
+  explicit StoreShape(std::span<const RangeShape> ranges) {
+    for (const RangeShape& shape : ranges) {
+      const std::uint64_t copy = shape.merged_file_bytes();
+      files += shape.sum(&RunShape::file_bytes);
+      live += shape.live_bytes();
+      copies += copy;
+      largest_copy = std::max(largest_copy, copy);
+    }
+  }
+  std::uint64_t files = 0, live = 0, copies = 0, largest_copy = 0;
+};
+
 class CompactionChooser {
  public:
   explicit CompactionChooser(const CompactionPolicy& policy)
-      : policy_(policy), claimed_(unwritten_bytes(policy.running)) {
-    std::uint64_t files = 0;
-    for (const RangeShape& shape : policy.ranges) files += shape.sum(&RunShape::file_bytes);
+      : policy_(policy), store_(policy.ranges), claimed_(unwritten_bytes(policy.running)) {
     const auto room = static_cast<std::uint64_t>(policy.disk.room());
     // Even on a full disk a range is not rewritten for a trifle, as long as deletes are taken.
     const double trifle = policy.disk.may_grow(Purpose::Delete) ? 1. / 256 : 0;
-    max_garbage_share_ = std::clamp(share_of(room, files), trifle, policy.is_idle ? 0.25 : 2);
+    max_garbage_share_ =
+        std::clamp(share_of(room, store_.files), trifle, policy.is_idle ? 0.25 : 2);
     min_garbage_ = std::clamp<std::uint64_t>(room / kRanges / 4, 1, CompactionPolicy::kMinGarbage);
+    if (store_.live >= kMinBoundedBytes && is_large_share(store_.largest_copy, store_.copies))
+      bound_files();
   }
 
   CompactionChoice choose() {
@@ -51,6 +68,40 @@ class CompactionChooser {
 
  private:
   using Reason = Compaction::Reason;
+
+  void bound_files() {
+    const auto ballast = static_cast<std::uint64_t>(policy_.disk.ballast);
+    // No compaction helps against a journal that is as large as the data.
+    const std::uint64_t journal = std::min(policy_.journal_bytes, store_.live / 5 * 2);
+    files_ = store_.files + journal;
+    copying_ = policy_.discarded_bytes;
+    for (const Compaction& one : policy_.running) copying_ += one.needed_bytes;
+    const double peak = share_of(files_ + std::max(store_.largest_copy, ballast), store_.live);
+    if (peak > kMaxBusyFiles) max_garbage_share_ = std::min(max_garbage_share_, 1. / 6);
+    if (policy_.is_idle &&
+        share_of(store_.files + policy_.ballast(0).bytes, store_.live) > kMaxIdleFiles) {
+      max_garbage_share_ = std::min(max_garbage_share_, 1. / 16);
+    }
+    for (const Compaction& one : policy_.running) {
+      const double excess = (peak - kMaxBusyFiles) / (3 - kMaxBusyFiles);
+      // Writers never stand still for this.
+      choice_.debt = std::max(choice_.debt, 0.75 * std::min(excess, overwritten_meanwhile(one)));
+    }
+  }
+
+  // 1: an eighth of its range. Deletes and new keys hardly count.
+  double overwritten_meanwhile(const Compaction& one) const {
+    if (one.reason != Reason::Garbage) return 0;
+    std::uint64_t bytes = 0;
+    for (const RunShape& run : std::span(policy_.ranges[one.range].runs).first(one.newer_runs))
+      bytes += run.bytes - static_cast<std::uint64_t>(std::max<std::int64_t>(run.live_bytes, 0));
+    return std::min(1., 8 * share_of(bytes, one.needed_bytes));
+  }
+
+  bool copies_too_much(const Compaction& one) const {
+    return is_large_share(std::min(copying_, one.needed_bytes), store_.files) &&
+           share_of(files_ + copying_ + one.needed_bytes, store_.live) > kMaxBusyFiles;
+  }
 
   void offer_all_runs(RangeNumber range, const RangeShape& shape) {
     Compaction all{range, Reason::Garbage, shape.runs.size(), shape.sum(&RunShape::file_bytes),
@@ -100,7 +151,8 @@ class CompactionChooser {
       return;
     }
     can_progress_ = true;
-    if (!fits(one, claimed_) || !has_thread(one) || !has_its_runs(one) || outruns_deletions(one)) {
+    if (!fits(one, claimed_) || !has_thread(one) || !has_its_runs(one) || outruns_deletions(one) ||
+        copies_too_much(one)) {
       if (one.reason != Reason::Garbage) return;
       choice_.waiting_bytes = std::max(choice_.waiting_bytes, one.needed_bytes);
       return;
@@ -153,7 +205,9 @@ class CompactionChooser {
 
   using Rank = std::tuple<bool, Reason, double>;
   const CompactionPolicy& policy_;
+  const StoreShape store_;
   const std::uint64_t claimed_;
+  std::uint64_t files_ = 0, copying_ = 0;  // 0 unless bound_files() applies
   double max_garbage_share_ = 0;
   std::uint64_t min_garbage_ = 0;
   bool can_progress_ = false;  // of the range at hand: waiting would help its writers
@@ -166,12 +220,9 @@ class CompactionChooser {
 CompactionChoice CompactionPolicy::choose() const { return CompactionChooser(*this).choose(); }
 
 CompactionRoom CompactionPolicy::room_to_keep(std::uint64_t waiting_bytes) const {
-  std::uint64_t largest = 0, total = 0, returning = discarded_bytes;
-  for (const RangeShape& shape : ranges) {
-    const std::uint64_t bytes = shape.merged_file_bytes();
-    largest = std::max(largest, bytes);
-    total += bytes;
-  }
+  const StoreShape store(ranges);
+  const std::uint64_t largest = store.largest_copy;
+  std::uint64_t returning = discarded_bytes;
   for (const Compaction& one : running) {
     if (one.reason != Compaction::Reason::Drain) returning += one.written_bytes;
   }
@@ -179,7 +230,24 @@ CompactionRoom CompactionPolicy::room_to_keep(std::uint64_t waiting_bytes) const
     return static_cast<std::int64_t>(
         std::max(unwritten_bytes(running), bytes - std::min(bytes, returning)));
   };
-  return {kept(waiting_bytes), kept(largest), kept(largest + total / kRanges) - kept(largest)};
+  return {kept(waiting_bytes), kept(largest),
+          kept(largest + store.copies / kRanges) - kept(largest)};
+}
+
+// It is never more than what the disk budget sets aside.
+BallastSize CompactionPolicy::ballast(std::uint64_t max_flush) const {
+  const StoreShape store(ranges);
+  const auto reserve = static_cast<std::uint64_t>(disk.reserve);
+  if (store.largest_copy <= BallastSize::needless_up_to(reserve)) return {};
+  // A flush that frees room is no larger than the range under it.
+  const auto flush = static_cast<std::int64_t>(std::min(max_flush, store.largest_copy));
+  const std::uint64_t whole = store.largest_copy +
+                              static_cast<std::uint64_t>(DiskBudget::as_run(flush)) +
+                              std::min(store.copies / kRanges, reserve / 8);
+  // A second copy of nearly everything would double the files of an idle store.
+  const std::uint64_t cap = store.live / 4 * 3;
+  const bool is_capped = whole > cap && static_cast<std::uint64_t>(disk.room()) > 2 * store.live;
+  return {is_capped ? cap : whole, is_capped};
 }
 
 }  // namespace parley::storage

@@ -10,6 +10,10 @@
 //
 // The thresholds differ from range to range, since ranges grow alike and would all be due at once.
 // One thread is kept for compactions that are much smaller than the largest one under way.
+//
+// If one range has a large share of the data, its copy and the ballast weigh as much as garbage.
+// Then garbage is also merged whenever all files together come near three times the live data, or
+// twice in an idle store. Large merges then take turns, and slow the overwrites that outrun them.
 #pragma once
 
 #include <span>
@@ -41,6 +45,19 @@ struct CompactionChoice {
   double debt = 0;  // as in write_rate.h
 };
 
+// Twice that of a range among equals.
+inline bool is_large_share(std::uint64_t part, std::uint64_t whole) {
+  return part > whole / kRanges * 2;
+}
+
+struct BallastSize {
+  // Deletes leave room for a compaction of this size.
+  static std::uint64_t needless_up_to(std::uint64_t reserve) { return reserve / 16; }
+
+  std::uint64_t bytes = 0;
+  bool is_capped = false;  // it may rise although nothing is written
+};
+
 struct CompactionPolicy {
   static constexpr std::uint64_t kMinGarbage = 32_KiB;  // that a store with room cares about
 
@@ -52,9 +69,12 @@ struct CompactionPolicy {
   bool is_idle = false;
   std::uint64_t max_file_bytes = UINT64_MAX;
   std::uint64_t discarded_bytes = 0;  // of replaced files that are about to be deleted
+  std::uint64_t journal_bytes = 0;    // at most
 
   CompactionChoice choose() const;
   CompactionRoom room_to_keep(std::uint64_t waiting_bytes) const;
+  // `max_flush`: the most that one range has in the memtable.
+  BallastSize ballast(std::uint64_t max_flush) const;
 };
 
 }  // namespace parley::storage

@@ -4,12 +4,14 @@
 #include <atomic>
 #include <utility>
 
+#include "storage/flush/flush_plan.h"
 #include "storage/old_table/old_table.h"
 
 namespace parley::storage {
 namespace {
 
 constexpr Duration kRoomCheckInterval = 1s;
+constexpr std::uint64_t kLoanStep = 2_MiB;
 
 RunShape shape_of(const Run& run, bool has_rot) {
   constexpr int kEntryOverhead = 24;  // token, digest, lengths and filter
@@ -45,6 +47,8 @@ struct Compactor::Running {
   Compaction compaction;
   std::uint64_t newest_id = 0;  // of its inputs; 0: it has only the old table
   Instant begun{};
+  std::uint64_t loan_step = kLoanStep;
+  std::optional<Ballast::Loan> loan;
   // The job's thread sets these.
   std::atomic<std::uint64_t> written_bytes{0};
   RunPtr result;
@@ -61,6 +65,9 @@ class Compactor::Merge {
                             owner.manifest_.new_run_name(state_->range))) {}
 
   bool step() {
+    const std::uint64_t ahead =
+        (running_.written_bytes / running_.loan_step + 2) * running_.loan_step;
+    running_.loan->cover(std::min(ahead, running_.compaction.needed_bytes));
     // Somebody else may fill the disk meanwhile, and the journal must not lose the rest of it.
     if (owner_.room_.look().room_to_compact() <= 0) plan_.name.fail(SQLITE_FULL, "no room");
     if (!merge_) {
@@ -93,15 +100,17 @@ class Compactor::Merge {
 };
 
 Compactor::Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room,
-                     std::function<DiskBudget()> budget, ReportRot report_rot,
+                     Ballast& ballast, std::function<DiskBudget()> budget, ReportRot report_rot,
                      DrainBytes drain_bytes)
     : context_(context),
       manifest_(manifest),
       room_(room),
+      ballast_(ballast),
       budget_(std::move(budget)),
       report_rot_(std::move(report_rot)),
       drain_bytes_(std::move(drain_bytes)),
       threads_(context.options.compaction_threads()),
+      journal_bytes_(FlushPlan::max_journal_bytes(context.options.memory_bytes())),
       timer_(context.loop),
       compactions_(context.metrics, "store_compactions_total", "Compactions that were completed."),
       compacted_bytes_(context.metrics, "store_compacted_bytes_total",
@@ -201,6 +210,7 @@ void Compactor::check() {
     CompactionPolicy policy{shapes_, running, {}, threads_, context_.settings.run_sizes.merged_runs,
                             is_idle_};
     if (context_.loop.now() < limited_until_) policy.max_file_bytes = max_file_bytes_;
+    policy.journal_bytes = journal_bytes_;
     policy.discarded_bytes = manifest_.discarded_bytes();
     room_.set_compaction(policy.room_to_keep(waiting_bytes_));
     policy.disk = budget_();
@@ -235,6 +245,10 @@ void Compactor::begin(const Compaction& compaction) {
   Running& running = *running_.emplace_back(std::make_unique<Running>());
   running.compaction = compaction;
   running.begun = context_.loop.now();
+  running.loan.emplace(ballast_,
+                       is_large_share(compaction.needed_bytes, manifest_.entered_bytes()));
+  // One value may be larger than a step.
+  if (has_failed_[compaction.range]) running.loan_step += compaction.needed_bytes;
   if (compaction.runs > 0) running.newest_id = state->runs.front()->info().name.id;
   jobs_.add({"compact",
              [merge = std::make_shared<Merge>(*this, running, state)] { return merge->step(); },
@@ -260,6 +274,8 @@ void Compactor::install(Running& running) {
 }
 
 void Compactor::end(Running& running, const Status& status) {
+  has_failed_[running.compaction.range] = !status;
+  running.loan.reset();
   if (status) {
     compactions_.add();
     compacted_bytes_.add(running.written_bytes);
@@ -268,6 +284,7 @@ void Compactor::end(Running& running, const Status& status) {
     const Instant now = context_.loop.now();
     limited_until_ = now + std::max(kRoomCheckInterval, 4 * (now - running.begun));
     max_file_bytes_ = std::min(running.compaction.needed_bytes, running.written_bytes.load()) / 2;
+    ballast_.probe();
     check_soon();
   }
   room_.files_changed();

@@ -8,6 +8,7 @@
 #include <functional>
 #include <set>
 
+#include "storage/compaction/ballast.h"
 #include "storage/compaction/compaction_policy.h"
 #include "storage/disk/disk_room.h"
 #include "storage/manifest/manifest.h"
@@ -24,7 +25,7 @@ class Compactor {
   using DrainBytes = std::function<std::optional<std::uint64_t>(RangeNumber)>;
 
   // The constructor calls none of the functions.
-  Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room,
+  Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room, Ballast& ballast,
             std::function<DiskBudget()> budget, ReportRot report_rot, DrainBytes drain_bytes);
   ~Compactor();
 
@@ -36,6 +37,7 @@ class Compactor {
   void rewrite(const RunName& name);
   void stop();
 
+  std::span<const RangeShape> shapes() const { return shapes_; }
   double debt() const { return debt_; }  // as in write_rate.h
 
  private:
@@ -54,10 +56,12 @@ class Compactor {
   const StoreContext& context_;
   Manifest& manifest_;
   DiskRoom& room_;
+  Ballast& ballast_;
   const std::function<DiskBudget()> budget_;
   const ReportRot report_rot_;
   const DrainBytes drain_bytes_;
   const std::size_t threads_;
+  const std::uint64_t journal_bytes_;
 
   std::array<RangeShape, kRanges> shapes_;
   std::set<RunName> rotten_;
@@ -65,6 +69,7 @@ class Compactor {
   // After a full disk that the budget did not foresee, such as a quota.
   std::uint64_t max_file_bytes_ = 0;
   Instant limited_until_ = Instant::min();
+  std::array<bool, kRanges> has_failed_{};
   std::uint64_t waiting_bytes_ = 0;  // both as last chosen
   double debt_ = 0;
   bool is_idle_ = false, is_check_posted_ = false, has_warned_ = false, is_stopped_ = false;

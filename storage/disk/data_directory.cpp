@@ -18,9 +18,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::array<const char*, 7> kFiles = {
-    "parley.db",   "parley.db-wal", "parley.db-shm",  "parley.db-journal",
-    "parley.lock", "console-token", "parley.db.named"};
+constexpr std::array<const char*, 8> kFiles = {
+    "parley.db",   "parley.db-wal", "parley.db-shm",   "parley.db-journal",
+    "parley.lock", "console-token", "parley.db.named", "parley.ballast"};
 constexpr mode_t kOthers = S_IRWXG | S_IRWXO;
 
 std::optional<mode_t> mode_of(const std::string& path) {

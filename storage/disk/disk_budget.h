@@ -3,7 +3,8 @@
 // A delete frees room only once it is flushed and its range is compacted, and both write before
 // they free. So the room to flush all that was accepted and to compact any one range is set aside
 // first. Ordinary writes leave the *reserve* free beyond that. The more an update helps to make
-// room, the more of the reserve it may use (docs/internals/storage.md).
+// room, the more of the reserve it may use (docs/internals/storage.md). The ballast is a part of
+// what is set aside, and only flushes and compactions can use it.
 #pragma once
 
 #include <algorithm>
@@ -34,6 +35,7 @@ struct DiskBudget {
   std::int64_t pending = 0;    // of records that are decided and not committed
   std::int64_t unflushed = 0;  // of committed records that are in no run yet
   CompactionRoom compaction{};
+  std::int64_t ballast = 0;
   bool is_exhausted = false;  // a write failed just now, whatever the numbers say
 
   // The journal can use the free pages of parley.db, and runs cannot.
@@ -61,28 +63,43 @@ struct DiskBudget {
   }
   // Also if more is owed than there is, since this may lower the debt.
   bool may_shrink() const {
-    return may_log(pending) && unused() - compaction.claimed - pending >= reserve / 8;
+    return may_log(pending) && unused() - claimed_of_free() - pending >= reserve / 8;
   }
   // The flush of one range, whose records take `bytes` and replace `replaced` bytes in its runs.
   // The journal gives its room back only when all ranges are flushed. If they do not all fit,
   // because somebody else has filled the disk, room is left for deletes and for their flushes.
   bool may_flush(std::uint64_t bytes, std::uint64_t replaced) const {
-    const std::int64_t unclaimed = free_for_runs() - compaction.claimed;
+    const std::int64_t unclaimed = free_for_runs() - claimed_of_free();
+    const std::int64_t lendable = std::max<std::int64_t>(ballast - compaction.headroom, 0);
     const std::int64_t after = unclaimed - as_run(static_cast<std::int64_t>(bytes));
-    const bool helps = replaced >= bytes || unclaimed - owed() >= reserve / 16;
-    return may_log(0) && after >= (helps ? reserve / 16 : reserve / 2);
+    const bool helps = replaced >= bytes || unclaimed + lendable - owed() >= reserve / 16;
+    return may_log(0) && after >= (helps ? reserve / 16 - lendable : reserve / 2);
   }
   // What all compactions together may still write. They give it back, and often more.
   std::int64_t room_to_compact() const {
-    return may_log(0) ? free_for_runs() - 2 * pending - reserve / 16 : 0;
+    return may_log(0) ? free_for_runs() + ballast - 2 * pending - reserve / 16 : 0;
   }
   // Free pages of parley.db up to this size may stay there, for the journal to use them again.
   std::uint64_t max_reusable() const { return static_cast<std::uint64_t>(room() / 4); }
 
- private:
+  // Without the ballast, the jobs under way might reach into the reserve.
+  bool needs_ballast() const { return free_for_runs() - owed() - compaction.claimed < reserve; }
+  // What a growing ballast leaves free: enough for the next checkpoint and for deletes.
+  std::int64_t spared_by_ballast() const {
+    return std::max<std::int64_t>(reserve / 16 * 3, 256 << 10) + free - free_for_runs();
+  }
+  // With so much in ballast and free space together, the disk is far from full.
+  std::int64_t ample_bytes() const {
+    return compaction.headroom + compaction.margin + owed() + 2 * reserve + spared_by_ballast();
+  }
   // The pages of a run are not full.
   static std::int64_t as_run(std::int64_t bytes) { return bytes + bytes / 2; }
-  std::int64_t left() const { return free_for_runs() - owed() - compaction.headroom; }
+
+ private:
+  std::int64_t claimed_of_free() const {
+    return std::max<std::int64_t>(compaction.claimed - ballast, 0);
+  }
+  std::int64_t left() const { return free_for_runs() + ballast - owed() - compaction.headroom; }
   // The log cannot use the free pages of the database. What stays is for the node's own state.
   bool may_log(std::int64_t bytes) const { return !is_exhausted && free - bytes >= reserve / 16; }
 };

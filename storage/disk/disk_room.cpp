@@ -1,5 +1,6 @@
 #include "storage/disk/disk_room.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -31,8 +32,8 @@ DiskBudget DiskRoom::look() {
 
 DiskBudget DiskRoom::look_locked() {
   const Instant now = now_();
-  if (!known_ || now - looked_ >= kPause) {
-    budget_.free = static_cast<std::int64_t>(std::min(free_bytes_(), kMaxFreeBytes));
+  if (!is_resizing_ && (!known_ || now - looked_ >= kPause)) {
+    budget_.free = std::min(ask_system(), max_free_);
     budget_.is_exhausted = false;
     known_ = true;
     looked_ = now;
@@ -59,12 +60,43 @@ void DiskRoom::files_changed() {
   if (!budget_.is_exhausted) known_ = false;
 }
 
+void DiskRoom::resize_ballast(const std::function<std::int64_t()>& resize) {
+  std::unique_lock lock(mutex_);
+  is_resizing_ = true;
+  lock.unlock();
+  const std::int64_t bytes = resize();
+  lock.lock();
+  is_resizing_ = false;
+  budget_.free += std::exchange(budget_.ballast, bytes) - bytes;
+  if (!budget_.is_exhausted) known_ = false;
+}
+
+std::int64_t DiskRoom::ask_system() const {
+  return static_cast<std::int64_t>(std::min(free_bytes_(), kMaxFreeBytes));
+}
+
+std::int64_t DiskRoom::system_free() {
+  const std::lock_guard lock(mutex_);
+  return ask_system();
+}
+
+void DiskRoom::set_max_free(std::int64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  max_free_ = bytes;
+}
+
+void DiskRoom::on_none(std::function<void()> listener) {
+  const std::lock_guard lock(mutex_);
+  on_none_ = std::move(listener);
+}
+
 void DiskRoom::found_none(const char* during) {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(full_, true)) log_.error("store.disk_full", {{"during", during}});
   budget_.is_exhausted = true;
   known_ = true;
   looked_ = now_();
+  if (on_none_) on_none_();
 }
 
 void DiskRoom::found_some() {

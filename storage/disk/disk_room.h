@@ -36,8 +36,18 @@ class DiskRoom {
   // A run was written or deleted.
   void files_changed();
 
+  // --- for the ballast ---
+  // `resize` gives its new size. Meanwhile the budget stays as it is. One call at a time.
+  void resize_ballast(const std::function<std::int64_t()>& resize);
+  std::int64_t system_free();
+  // No more than this counts as free, whatever the system says.
+  void set_max_free(std::int64_t bytes);
+  // `listener` is called inside found_none(), and must not call back.
+  void on_none(std::function<void()> listener);
+
  private:
   DiskBudget look_locked();
+  std::int64_t ask_system() const;
 
   const std::function<std::uint64_t()> free_bytes_;
   const std::function<Instant()> now_;
@@ -45,7 +55,9 @@ class DiskRoom {
 
   std::mutex mutex_;  // guards all below
   DiskBudget budget_;
-  bool known_ = false;
+  std::int64_t max_free_ = INT64_MAX;
+  std::function<void()> on_none_;
+  bool known_ = false, is_resizing_ = false;
   bool full_ = false;  // as last logged
   Instant looked_{};
 };

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/hints/hint_record.h"
+#include "storage/hints/stored_hints.h"
+
 namespace parley::storage {
 namespace {
 
@@ -16,14 +19,16 @@ bool has_only_sound_runs(const RangeState& range) {
   return range.old_table == nullptr && std::ranges::all_of(range.runs, is_sound);
 }
 
-FlushJob::FlushJob(RunFiles& files, const RunName& name, const RangeState& under,
-                   std::uint64_t commit, std::shared_ptr<const UnflushedRecords> records)
+FlushJob::FlushJob(RunFiles& files, const RunName& name, RangeSnapshot under, std::uint64_t commit,
+                   WallTime now, std::shared_ptr<const UnflushedRecords> records)
     : files_(files),
       name_(name),
-      label_{under.runs.empty() ? 1 : under.runs.front()->head().label.last_commit + 1, commit,
-             under.is_empty()},
-      is_over_sound_runs_(has_only_sound_runs(under)),
-      records_(std::move(records)) {}
+      label_{under->runs.empty() ? 1 : under->runs.front()->head().label.last_commit + 1, commit,
+             under->is_empty()},
+      is_over_sound_runs_(has_only_sound_runs(*under)),
+      records_(std::move(records)),
+      now_(now),
+      under_(std::move(under)) {}
 
 void FlushJob::sort() {
   sorted_.reserve(records_->size());
@@ -39,9 +44,19 @@ void FlushJob::sort() {
   });
 }
 
-bool FlushJob::step(RunPtr& run) {
+HintSums FlushJob::sum_up_hints() {
+  const RangeSnapshot under = std::move(under_);
+  std::vector<const UnflushedRecord*> hints;
+  for (const Sorted& one : sorted_) {
+    if (is_hint_keyspace(one.keyspace)) hints.push_back(one.record);
+  }
+  return can_sum_hints(*under, hints) ? sum_hints(*under, hints, now_) : HintSums();
+}
+
+bool FlushJob::step(Flushed& out) {
   if (!writer_) {
     sort();
+    out.hints = sum_up_hints();
     if (sorted_.empty()) return true;
     writer_.emplace(files_, name_, label_, is_over_sound_runs_);
   }
@@ -56,7 +71,7 @@ bool FlushJob::step(RunPtr& run) {
                  version.value());
     bytes += memory_bytes_of(version);
   }
-  run = writer_->finish();
+  out.run = writer_->finish();
   return true;
 }
 

@@ -15,14 +15,19 @@ namespace parley::storage {
 // Only then does an erasure that replaces no digest replace nothing.
 bool has_only_sound_runs(const RangeState& range);
 
+struct Flushed {
+  RunPtr run;  // nullptr: the records have changed nothing
+  HintSums hints;
+};
+
 class FlushJob {
  public:
   // `records` are all that has changed since `under`, up to and with `commit`.
-  FlushJob(RunFiles& files, const RunName& name, const RangeState& under, std::uint64_t commit,
-           std::shared_ptr<const UnflushedRecords> records);
+  FlushJob(RunFiles& files, const RunName& name, RangeSnapshot under, std::uint64_t commit,
+           WallTime now, std::shared_ptr<const UnflushedRecords> records);
 
-  // True: `run` is durable, or is nullptr because the records have changed nothing.
-  bool step(RunPtr& run);
+  // True: the run is durable.
+  bool step(Flushed& out);
 
  private:
   // Most comparisons need no look at the record.
@@ -32,12 +37,15 @@ class FlushJob {
     const UnflushedRecord* record;
   };
   void sort();
+  HintSums sum_up_hints();
 
   RunFiles& files_;
   const RunName name_;
   const RunLabel label_;
   const bool is_over_sound_runs_;
   const std::shared_ptr<const UnflushedRecords> records_;
+  const WallTime now_;
+  RangeSnapshot under_;  // until the first step
   std::vector<Sorted> sorted_;
   std::size_t written_ = 0;
   std::optional<RunWriter> writer_;

@@ -39,9 +39,10 @@ class FlushPlan {
 
   JournalLength& journal() { return journal_; }
   const JournalLength& journal() const { return journal_; }
-  std::uint64_t max_journal_bytes() const {
-    return std::min<std::uint64_t>(2 * memory_bytes_, 1024_MiB);
+  static std::uint64_t max_journal_bytes(std::uint64_t memory_bytes) {
+    return std::min<std::uint64_t>(2 * memory_bytes, 1024_MiB);
   }
+  std::uint64_t max_journal_bytes() const { return max_journal_bytes(memory_bytes_); }
 
   // These ask for what is committed by now.
   void ask(RangeNumber range) { asked_to_[range] = journal_.last_commit(); }

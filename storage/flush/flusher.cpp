@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "storage/compaction/write_rate.h"
-#include "storage/flush/flush_job.h"
+#include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
 namespace {
@@ -37,11 +37,13 @@ bool flush_fits(DiskBudget disk, const UnflushedRange& range, const RangeState& 
 }  // namespace
 
 Flusher::Flusher(const StoreContext& context, Memtable& memtable, Manifest& manifest,
-                 DiskRoom& room, std::function<DiskBudget()> budget, JournalLength journal)
+                 DiskRoom& room, Ballast& ballast, std::function<DiskBudget()> budget,
+                 JournalLength journal)
     : context_(context),
       memtable_(memtable),
       manifest_(manifest),
       room_(room),
+      ballast_(ballast),
       budget_(std::move(budget)),
       plan_(memtable.max_bytes(), std::move(journal)),
       room_timer_(context.loop),
@@ -169,10 +171,16 @@ void Flusher::begin(RangeNumber range) {
   ++flushing_;
   plan_.begun();
   const std::uint64_t commit = plan_.journal().last_commit();
-  auto job =
-      std::make_shared<FlushJob>(manifest_.files(), manifest_.new_run_name(range),
-                                 *manifest_.snapshot(range), commit, memtable_.begin_flush(range));
-  jobs_.add({"flush", [job = std::move(job), &run = written_[range]] { return job->step(run); },
+  const std::int64_t bytes = DiskBudget::as_run(stored_number(memtable_.range(range).bytes()));
+  auto job = std::make_shared<FlushJob>(manifest_.files(), manifest_.new_run_name(range),
+                                        manifest_.snapshot(range), commit, context_.loop.wall(),
+                                        memtable_.begin_flush(range));
+  auto step = [job = std::move(job), loan = std::make_shared<Ballast::Loan>(ballast_, false), bytes,
+               &out = written_[range]] {
+    loan->cover(loaded_number(bytes));
+    return job->step(out);
+  };
+  jobs_.add({"flush", std::move(step),
              [this, range, commit](const Status& status) { enter(range, commit, status); }});
 }
 
@@ -181,10 +189,12 @@ void Flusher::enter(RangeNumber range, std::uint64_t commit, const Status& writt
     room_.found_none("flush");
     return end(range, written);
   }
-  RunPtr run = std::move(written_[range]);
+  RunPtr run = std::move(written_[range].run);
   if (run != nullptr) flushed_bytes_.add(run->info().file_bytes);
-  auto add_run = [run = std::move(run), commit](RangeState& state) {
+  auto add_run = [run = std::move(run), hints = std::move(written_[range].hints),
+                  commit](RangeState& state) {
     if (run != nullptr) state.runs.insert(state.runs.begin(), run);
+    state.hints = hints;
     state.flush_mark = commit;
   };
   manifest_.commit(range, std::move(add_run),

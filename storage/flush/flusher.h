@@ -7,7 +7,9 @@
 #include <functional>
 #include <vector>
 
+#include "storage/compaction/ballast.h"
 #include "storage/disk/disk_room.h"
+#include "storage/flush/flush_job.h"
 #include "storage/flush/flush_plan.h"
 #include "storage/manifest/manifest.h"
 #include "storage/memtable/memtable.h"
@@ -17,7 +19,7 @@ namespace parley::storage {
 class Flusher {
  public:
   Flusher(const StoreContext& context, Memtable& memtable, Manifest& manifest, DiskRoom& room,
-          std::function<DiskBudget()> budget, JournalLength journal);
+          Ballast& ballast, std::function<DiskBudget()> budget, JournalLength journal);
 
   // The memtable has all of this commit, which added so much to the journal.
   void committed(std::uint64_t commit, std::size_t journal_bytes);
@@ -56,10 +58,11 @@ class Flusher {
   Memtable& memtable_;
   Manifest& manifest_;
   DiskRoom& room_;
+  Ballast& ballast_;
   const std::function<DiskBudget()> budget_;
   FlushPlan plan_;
   std::vector<FlushPlan::Candidate> candidates_;
-  std::array<RunPtr, kRanges> written_;  // by the job of that range, for its completion
+  std::array<Flushed, kRanges> written_;  // by the job of that range, for its completion
   double debt_ = 0;
   std::uint64_t asked_for_room_at_ = 0;  // in bytes of the journal
   std::size_t flushing_ = 0;

@@ -90,7 +90,28 @@ void HintKeeper::list(const NodeId& target, const std::optional<HintKey>& after,
   if (after && after->target > target) return post_([done = std::move(done)] { done(Rows{}); });
   const bool goes_on = after && after->target == target;
   list_from(target, hint_record_key(goes_on ? *after : HintKey{target, {0, 0, {}}}), limit,
-            bytes_limit, std::move(done));
+            bytes_limit, [this, target, after = after, done = std::move(done)](Result<Rows> rows) {
+              if (rows) follow_pass(target, after, *rows);
+              done(std::move(rows));
+            });
+}
+
+// A start knows only a bound for the age. If it stayed, the expiry would list again and again.
+void HintKeeper::follow_pass(const NodeId& target, const std::optional<HintKey>& after,
+                             const Rows& rows) {
+  if (!after && !rows.empty()) passes_[target] = {{}, rows.front().created};
+  const auto found = passes_.find(target);
+  if (found == passes_.end()) return;
+  Pass& pass = found->second;
+  if (after && hint_record_key(*after) != pass.last) return;
+  for (const HintRow& row : rows) pass.oldest = std::min(pass.oldest, row.created);
+  if (!rows.empty()) {
+    pass.last = hint_record_key(rows.back().key);
+    return;
+  }
+  // Later hints have their own ages, and may have been added behind the pass.
+  ledger_.raise_oldest(target, std::min(pass.oldest, opened_));
+  passes_.erase(found);
 }
 
 void HintKeeper::list_from(const NodeId& target, const RecordKey& after, std::size_t limit,

@@ -2,6 +2,7 @@
 // store.h. Loop only.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -40,9 +41,19 @@ class HintKeeper {
   void find(const RecordKey& key, Completion<Rows> done);
   void drop(const std::optional<NodeId>& target, Completion<std::uint64_t> done);
   const std::map<NodeId, HintTotals>& totals() const { return ledger_.totals(); }
+  // A damage mark has replaced a record of this size.
+  void rotted(const NodeId& target, std::size_t value_bytes) {
+    ledger_.take_bytes(target, value_bytes - std::min(value_bytes, kHintHeadBytes));
+  }
 
  private:
   struct Dropping;
+  // How far listings have come from a target's first hint, and the oldest one up to there.
+  struct Pass {
+    RecordKey last;
+    WallTime oldest;
+  };
+  void follow_pass(const NodeId& target, const std::optional<HintKey>& after, const Rows& rows);
 
   HintRow row_of(HintKey key, const Found& record) const;
   void list_from(const NodeId& target, const RecordKey& after, std::size_t limit,
@@ -55,6 +66,7 @@ class HintKeeper {
   const World world_;
   const std::size_t max_writes_, max_reads_;
   HintLedger ledger_;
+  std::map<NodeId, Pass> passes_;
   std::deque<std::shared_ptr<Dropping>> drops_;  // one at a time, or each would read every hint
   const WallTime opened_;
   const std::function<void(runtime::Task)> post_;

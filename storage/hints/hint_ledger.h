@@ -16,8 +16,15 @@ struct HintShare {
   bool sole = false;
 };
 
+HintTotals& operator+=(HintTotals& totals, const HintTotals& more);
+
 class HintLedger {
  public:
+  // Before any change. The hints of a start all count as being as old as the oldest of them.
+  void add_stored(const NodeId& target, const HintTotals& more);
+  // The target has no hint that is older.
+  void raise_oldest(const NodeId& target, WallTime oldest);
+  void take_bytes(const NodeId& target, std::uint64_t bytes);
   // nullopt: there was, or is, no hint.
   void change(const NodeId& target, const std::optional<HintShare>& before,
               const std::optional<HintShare>& after);

@@ -15,7 +15,7 @@ void tidy_up(RangeState& state) {
 }
 
 ManifestRow manifest_row_of(const RangeState& state, std::uint64_t next_run_id) {
-  ManifestRow row{state.range, state.flush_mark, next_run_id, state.old_rows};
+  ManifestRow row{state.range, state.flush_mark, next_run_id, state.old_rows, {}, state.hints};
   for (const RunPtr& run : state.runs) {
     row.runs.push_back({run->info()});
     const auto due = state.due_from.find(run->info().name.id);

@@ -3,6 +3,8 @@
 //   flush mark u64, next run id u64, state of the old table u8, and for each run from new to old:
 //   id u64, bytes of its files u64, checksum u64, that of its key file u64,
 //   due_from (expiry, purge, retry) 3 x u64
+//   then, with totals of hints, 0 u64, and for each target: its id 16, hints u64, sole ones u64,
+//   bytes u64, oldest u64, a count u32 and that many keyspaces u32
 //
 // Numbers are little-endian. The digest is record_digest() with the range, one byte, as the key.
 #pragma once
@@ -10,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "storage/hints/hint_sums.h"
 #include "storage/run/run_head.h"
 #include "storage/sqlite/sqlite_statement.h"
 
@@ -33,6 +36,7 @@ struct ManifestRow {
   std::uint64_t next_run_id = 1;
   OldRows old_rows = OldRows::Gone;
   std::vector<EnteredRun> runs = {};  // from new to old
+  HintSums hints = {};
 
   // nullopt: it is damaged.
   static std::optional<ManifestRow> decode(std::int64_t range, std::uint64_t digest,

@@ -30,7 +30,7 @@ void add_up(std::vector<SlotDigest>& terms) {
 OpenedRanges open_ranges(const Connection& connection, RunFiles& files, OldTable* old_table) {
   OpenedRanges out;
   for (const ManifestRow& row : read_manifest(connection)) {
-    RangeState state{row.range, row.flush_mark, {}, {}, row.old_rows, nullptr};
+    RangeState state{row.range, row.flush_mark, {}, {}, row.old_rows, nullptr, row.hints};
     if (row.old_rows == OldRows::Needed) {
       if (old_table == nullptr) throw SqliteError{SQLITE_CORRUPT, "no such table: records"};
       state.old_table = old_table->range(row.range);

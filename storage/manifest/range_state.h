@@ -20,6 +20,7 @@ struct RangeState {
   std::map<std::uint64_t, DueTimes> due_from;  // by run id, as in ManifestRow; none: all are 0
   OldRows old_rows = OldRows::Gone;
   std::shared_ptr<const OldRange> old_table;  // exactly while its rows are Needed
+  HintSums hints = {};                        // as in hints/stored_hints.h
 
   bool is_empty() const { return runs.empty() && old_table == nullptr; }
   std::uint64_t file_bytes() const {

@@ -40,6 +40,7 @@ class Migration {
 
   void stop();
   bool holds_data() const { return holds_data_; }
+  bool needs_room() const { return table_ != nullptr || lacking_bytes_ > 0; }
   bool is_surveyed() const { return scanned_share_ == 1; }
   // As in Store, for the ranges that needed the old table at the start.
   void when_surveyed(const std::function<void()>& done);

@@ -34,6 +34,8 @@ class CommitQueue {
   // A compaction may meet rot before there is an observer, which then hears of the marks here.
   void observe(RecordObserver* observer);
   RecordObserver* observer() const { return observer_; }
+  // The damage marker bounds them.
+  std::size_t unobserved_marks() const { return unobserved_marks_.size(); }
 
   void add_change(Memtable::Place place, Version version, Reply reply);
   // Nothing has changed, but the reply waits for all that came before it.

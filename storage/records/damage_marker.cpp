@@ -6,7 +6,8 @@
 namespace parley::storage {
 namespace {
 
-constexpr std::size_t kMaxDamageReports = 4096;  // that are being written, and as many that wait
+// That are being written or have no observer yet, and as many that wait.
+constexpr std::size_t kMaxDamageReports = 4096;
 constexpr Duration kDamageRetry = 100ms;
 
 }  // namespace
@@ -37,6 +38,11 @@ void DamageMarker::met(const RecordKey& key, std::uint64_t digest) {
   world_.loader.load(key, [this](const auto&) { --loads_; });  // which reports what it finds
 }
 
+bool DamageMarker::may_write() const {
+  return writes_ + world_.commits.unobserved_marks() < kMaxDamageReports &&
+         world_.budget().may_shrink();
+}
+
 void DamageMarker::tell(const RecordKey& key) const {
   if (is_hint_keyspace(key.keyspace)) return;
   if (RecordObserver* observer = world_.commits.observer()) return observer->damage_met(key);
@@ -47,14 +53,14 @@ void DamageMarker::replace(const RecordKey& key, std::uint64_t digest, Memtable:
   if (world_.memtable.is_unflushed(*place) || place->committed.stored().digest != digest) return;
   place->is_only_copy = place->committed.condition() == Condition::Sound && !place->unread;
   // What is staged replaces the value too, unless it is undone.
-  if (place->staged || writes_ >= kMaxDamageReports || !world_.budget().may_shrink()) {
-    return retry_later(key, digest);
-  }
+  if (place->staged || !may_write()) return retry_later(key, digest);
   ++writes_;
-  const auto written = [this, key = key, digest](const Result<Updated>& result) {
+  const std::size_t lost = place->is_only_copy ? 0 : place->committed.stored().bytes;
+  const auto written = [this, key = key, digest, lost](const Result<Updated>& result) {
     --writes_;
     if (!result) return retry_later(key, digest);
     retries_.erase(key);
+    if (const auto hint = hint_key_of(key)) world_.hint_rotted(hint->target, lost);
     count(key);
   };
   world_.commits.add_change(
@@ -67,8 +73,7 @@ void DamageMarker::retry_later(const RecordKey& key, std::uint64_t digest) {
   if (retry_timer_.pending() || is_stopped_) return;
   retry_timer_.after(kDamageRetry, [this] {
     for (const auto& one : std::exchange(retries_, {})) {
-      world_.budget().may_shrink() ? met(one.first, one.second)
-                                   : retry_later(one.first, one.second);
+      may_write() ? met(one.first, one.second) : retry_later(one.first, one.second);
     }
   });
 }

@@ -23,6 +23,7 @@ class DamageMarker {
     CommitQueue& commits;
     Inventory& inventory;
     std::function<DiskBudget()> budget;
+    std::function<void(const NodeId& target, std::size_t value_bytes)> hint_rotted;
   };
   DamageMarker(const StoreContext& context, World world);
 
@@ -32,6 +33,7 @@ class DamageMarker {
   void stop();
 
  private:
+  bool may_write() const;
   void tell(const RecordKey& key) const;
   void replace(const RecordKey& key, std::uint64_t digest, Memtable::Place place);
   void retry_later(const RecordKey& key, std::uint64_t digest);

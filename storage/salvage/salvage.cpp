@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "storage/disk/ballast_file.h"
 #include "storage/disk/directory_lock.h"
 #include "storage/hints/hint_record.h"
 #include "storage/salvage/directory_writer.h"
@@ -114,6 +115,7 @@ Result<FileReport> change_directory(const ClosedDirectory& directory, PageMap::T
   try {
     const LockResult lock = lock_closed(files, true);
     if (!lock) return lock.error();
+    files.remove(BallastFile::kName);
     files.finish_replacement();
     auto report = with_parts(directory, files, tables, [&](auto& all, auto& out) -> Status {
       try {

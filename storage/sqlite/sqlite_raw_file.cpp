@@ -79,6 +79,11 @@ void RawFile::write(std::size_t at, ByteView bytes) {
         "cannot be written");
 }
 
+void RawFile::resize(std::size_t bytes) {
+  check(file()->pMethods->xTruncate(file(), static_cast<sqlite3_int64>(bytes)),
+        "cannot be resized");
+}
+
 void RawFile::sync() {
   check(file()->pMethods->xSync(file(), SQLITE_SYNC_NORMAL), "cannot be synced");
 }

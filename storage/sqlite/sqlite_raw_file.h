@@ -29,6 +29,7 @@ class RawFile {
   // False, and zeros: a bad sector. Other errors say nothing about the data, and are thrown.
   bool try_read(std::size_t at, std::span<char> into);
   void write(std::size_t at, ByteView bytes);
+  void resize(std::size_t bytes);
   void sync();
 
  private:

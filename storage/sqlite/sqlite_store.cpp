@@ -115,6 +115,7 @@ class SqliteStore final : public Store {
   // After a failure no call is answered.
   bool works() const { return !life_.has_failed(); }
   void deliver(Delivery& delivery);
+  BallastSize wanted_ballast() const;
   void add_gauges();
 
   const std::unique_ptr<SqliteParts> parts_;
@@ -142,6 +143,7 @@ class SqliteStore final : public Store {
   WriteThrottle throttle_;
   CommitQueue commits_;
   Manifest manifest_;
+  Ballast ballast_;
   Flusher flusher_;
   Reader reader_;
   RecordLoader loader_;
@@ -176,18 +178,21 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
       commits_(context_, memtable_, state_.inventory, threads_.refused(), write_throttled_),
       manifest_(context_, *parts_->files, std::move(state_.ranges.snapshots),
                 state_.ranges.next_run_id),
-      flusher_(context_, memtable_, manifest_, room_, budget_, std::move(state_.journal)),
+      ballast_(context_, directory, manifest_, room_, [this] { return wanted_ballast(); }),
+      flusher_(context_, memtable_, manifest_, room_, ballast_, budget_, std::move(state_.journal)),
       reader_(context_, manifest_, memtable_, std::move(parts_->reading), report_rot_),
       loader_(context_, memtable_, reader_, report_rot_),
       updater_(context_, {memtable_, loader_, commits_, flusher_, threads_.refused(), budget_,
                           [this] { return threads_.queue().size(); }}),
-      damage_(context_, {memtable_, loader_, commits_, state_.inventory, budget_}),
+      damage_(context_,
+              {memtable_, loader_, commits_, state_.inventory, budget_,
+               [this](const NodeId& target, std::size_t bytes) { hints_.rotted(target, bytes); }}),
       hints_(context_, {loader_, updater_, reader_, state_.inventory}, std::move(state_.hints),
              state_.opened),
       changes_(threads_.writer().changes(), reader_, write_throttled_,
                [this] { return !holds_data() && commits_.uncommitted_bytes() == 0; }),
       due_(context_, manifest_, memtable_, flusher_, report_rot_),
-      compactor_(context_, manifest_, room_, budget_, report_rot_,
+      compactor_(context_, manifest_, room_, ballast_, budget_, report_rot_,
                  [this](RangeNumber range) { return migration_.drain_bytes(range); }),
       migration_(context_,
                  {manifest_, memtable_, flusher_, state_.inventory, budget_,
@@ -195,11 +200,22 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                  std::move(parts_->old_table), parts_->can_shrink),
       scrub_(context_, manifest_, flusher_, compactor_, report_rot_, named(Scrub::kName)),
       maintenance_(context_, memtable_, flusher_, compactor_, [this] { return bytes_on_disk(); }) {
-  manifest_.on_changed([this](RangeNumber) { throttle_.release(); });
+  manifest_.on_changed([this](RangeNumber) {
+    throttle_.release();
+    ballast_.check();
+  });
   migration_.when_surveyed([this] {
     if (parts_->ahead != nullptr) parts_->ahead->stop();
   });
   add_gauges();
+}
+
+BallastSize SqliteStore::wanted_ballast() const {
+  if (migration_.needs_room()) return {0, true};
+  std::uint64_t max_flush = 0;
+  for (RangeNumber range = 0; range < kRanges; ++range)
+    max_flush = std::max(max_flush, memtable_.range(range).bytes());
+  return CompactionPolicy{compactor_.shapes(), {}, budget_()}.ballast(max_flush);
 }
 
 void SqliteStore::add_gauges() {
@@ -235,6 +251,7 @@ void SqliteStore::finish() {
   migration_.stop();
   compactor_.stop();
   flusher_.stop();
+  ballast_.stop();
   due_.stop();
   damage_.stop();
   reader_.stop();
@@ -257,6 +274,7 @@ void SqliteStore::deliver(Delivery& delivery) {
     state_.holds_data = true;
     flusher_.committed(delivery.commits, delivery.journal_bytes);
     maintenance_.wrote(delivery.journal_bytes);
+    ballast_.check_later();
   }
   memtable_.make_room();
   if (delivery.logs) changes_.committed(std::move(*delivery.logs));

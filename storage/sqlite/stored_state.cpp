@@ -5,6 +5,7 @@
 #include <set>
 
 #include "storage/flush/journal_replay.h"
+#include "storage/hints/stored_hints.h"
 #include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
@@ -54,48 +55,16 @@ void count_records(const RangeState& range, const Memtable& memtable, StoredStat
   }
 }
 
-// Delivered hints stay in their runs until a compaction, and need not be read.
-bool may_have_hints(const RangeState& range) {
-  std::int64_t hints = 0;
-  for (const RunPtr& run : range.runs) {
-    const RunHead& head = run->head();
-    if (!head.damaged_slots.empty()) return true;
-    for (const auto& [keyspace, counts] : head.keyspaces) {
-      if (is_hint_keyspace(keyspace)) hints += counts.records;
-    }
-  }
-  return hints != 0 || range.old_table != nullptr;
-}
-
-SourcePtr stored_hints(const RangeState& range) {
-  std::vector<SourcePtr> sources;
-  for (const RunPtr& run : range.runs) {
-    for (const auto& [keyspace, counts] : run->head().keyspaces) {
-      if (!is_hint_keyspace(keyspace)) continue;
-      sources.push_back(run_cursor(run, KeyInterval::of_tokens(keyspace, 0, UINT64_MAX)));
-    }
-  }
-  if (range.old_table) sources.push_back(range.old_table->cursor(kFirstHintKeyspace, false));
-  return merge_sources(std::move(sources));
-}
-
-void count_hints(const RangeState& range, Memtable& memtable, StoredState& state) {
-  const auto count = [&state](const KeyView& key, ByteView head, std::size_t value_bytes) {
-    const auto hint = hint_key_of(key);
-    if (!hint) return;
-    state.hints.change(hint->target, std::nullopt, hint_share_of(head, value_bytes, state.opened));
-    state.inventory.with_hints.insert(hint->record.keyspace);
-    state.holds_data = true;
-  };
-  memtable.range(range.range).for_each([&count](const UnflushedRecord& record) {
-    const Version& one = record.version;
-    if (one.condition() != Condition::Missing) count(one.key(), one.value(), one.value().size());
+void count_hints(const RangeState& range, const Memtable& memtable, StoredState& state) {
+  std::vector<const UnflushedRecord*> unflushed;
+  memtable.range(range.range).for_each([&unflushed](const UnflushedRecord& record) {
+    if (is_hint_keyspace(record.version.key().keyspace)) unflushed.push_back(&record);
   });
-  if (!may_have_hints(range)) return;
-  const SourcePtr hints = stored_hints(range);
-  while (const RunEntry* entry = hints->next()) {
-    if (entry->condition == Condition::Missing || memtable.peek(entry->key) != nullptr) continue;
-    count(entry->key, hints->found(*entry, Detail::Summary).value, entry->value_bytes);
+  std::ranges::sort(unflushed, std::less(), [](const auto* one) { return one->version.key(); });
+  for (const auto& [target, sum] : sum_hints(range, unflushed, state.opened)) {
+    state.hints.add_stored(target, sum.totals);
+    state.inventory.with_hints.insert(sum.keyspaces.begin(), sum.keyspaces.end());
+    state.holds_data = true;
   }
 }
 

@@ -1,6 +1,6 @@
-// What a store reads once, at open: the named values, the manifest, the heads of the runs, the
-// journal and the hints. Sums and inventory follow from heads and journal, without a look at any
-// other record. They leave out the ranges that need the old table (old_table/migration.h).
+// What a store reads once, at open: the named values, the manifest, the heads of the runs and the
+// journal. Sums and inventory follow from these, without a look at any other record.
+// They leave out the ranges that need the old table (old_table/migration.h).
 #pragma once
 
 #include "storage/flush/journal_length.h"

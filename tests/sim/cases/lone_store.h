@@ -16,13 +16,15 @@ class LoneStore {
  public:
   explicit LoneStore(std::uint64_t seed) : disk(Random(seed)) { vfs_.mount("/one", disk); }
 
+  storage::SqliteSettings disk_settings() { return vfs_.settings("/one"); }
   // The store that is open is killed first. False: see `failure`.
   bool open() {
     disk.kill();
     store.reset();
     failure.reset();
-    storage::SqliteSettings settings = vfs_.settings("/one");
+    storage::SqliteSettings settings = disk_settings();
     settings.run_sizes = sizes;
+    if (has_quota) settings.free_bytes = [](const std::string&) { return SimDisk::kRoomy; };
     settings.batch_time = [this] { return random.below(2) == 0 ? 1ms : 3ms; };
     const auto fatal = [this](const Error& error) { failure = error; };
     auto opened = storage::open_sqlite_store_with(settings, "/one", options,
@@ -63,6 +65,7 @@ class LoneStore {
   Random random{7};  // the same workload every time
   storage::StoreOptions options;
   storage::RunSizes sizes;
+  bool has_quota = false;  // the store cannot see the disk's capacity
   MetricRegistry metrics;
   std::optional<Error> failure;
   std::unique_ptr<storage::Store> store;

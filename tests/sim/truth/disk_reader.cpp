@@ -75,7 +75,10 @@ void DiskReader::read_manifest() {
     out_.marks[range] = in.number<std::uint64_t>();
     in.raw(8);  // the next id
     out_.needs_old_table[range] = in.number<std::uint8_t>() == 1;
-    for (ByteView runs = in.raw(in.left()); !runs.empty(); runs.remove_suffix(kRunBytes)) {
+    const ByteView rest = in.raw(in.left());
+    std::size_t size = 0;  // the id 0 begins the totals of hints
+    while (size < rest.size() && rest.substr(size, 8) != Bytes(8, '\0')) size += kRunBytes;
+    for (ByteView runs = rest.substr(0, size); !runs.empty(); runs.remove_suffix(kRunBytes)) {
       read_run(range, ByteReader(runs.substr(runs.size() - kRunBytes)));
     }
   }

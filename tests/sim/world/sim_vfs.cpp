@@ -78,7 +78,12 @@ int file_write(sqlite3_file* file, const void* from, int size, sqlite3_int64 off
 int file_truncate(sqlite3_file* file, sqlite3_int64 size) {
   Handle& own = handle_of(file);
   if (const int code = trouble(own, DiskCall::Truncate, SQLITE_IOERR_TRUNCATE)) return code;
+  // A simulated file has no holes, so this allocates.
+  if (static_cast<std::uint64_t>(size) > own.file->written.size() + own.disk->free_bytes())
+    return SQLITE_FULL;
   own.disk->truncate(*own.file, size);
+  // Nobody syncs it, and the way back would keep all that it ever held.
+  if (own.name == "parley.ballast") own.disk->sync(*own.file);
   return SQLITE_OK;
 }
 

@@ -41,8 +41,9 @@ class CompactionModel {
     const auto flushes = static_cast<std::size_t>(times * range_bytes_ / flush_bytes_);
     std::vector<double> files(flushes);
     for (std::size_t at = 0; at < kModelled; ++at) {
-      shapes_.assign(at * 9 + 1, {});
-      std::vector<RunShape>& runs = shapes_.back().runs = runs_[at];
+      range_ = at * 9;
+      shapes_.assign(kRanges, {{new_keys(static_cast<std::uint64_t>(range_bytes_))}, false, {}});
+      std::vector<RunShape>& runs = shapes_[range_].runs = runs_[at];
       for (double& sum : files) {
         const double bytes = flush_bytes_ * (0.9 + static_cast<double>(random_.below(200)) / 1000);
         add(bytes, are_new ? bytes : 0);
@@ -65,21 +66,21 @@ class CompactionModel {
   static constexpr double kJournal = 2.7, kRun = 1.4;  // bytes written for each byte of a put
 
   double files_over_data() const {
-    return static_cast<double>(shapes_.back().sum(&RunShape::file_bytes)) / range_bytes_ /
+    return static_cast<double>(shapes_[range_].sum(&RunShape::file_bytes)) / range_bytes_ /
            kModelled;
   }
   void add(double bytes, double live) {
     const double file = kRun * bytes + RangeShape::kFileOverhead;
-    auto& runs = shapes_.back().runs;
+    auto& runs = shapes_[range_].runs;
     runs.insert(runs.begin(), {static_cast<std::uint64_t>(file), static_cast<std::uint64_t>(bytes),
                                static_cast<std::int64_t>(live)});
     written_ += file;
   }
   void compact(bool is_idle) {
-    auto& runs = shapes_.back().runs;
+    auto& runs = shapes_[range_].runs;
     while (const auto next =
                CompactionPolicy{shapes_, {}, kRoomyDisk, 2, 0, is_idle}.choose().next) {
-      double under = static_cast<double>(shapes_.back().live_bytes()), live = 0, untouched = 1;
+      double under = static_cast<double>(shapes_[range_].live_bytes()), live = 0, untouched = 1;
       for (std::size_t i = 0; i < next->runs; ++i, runs.erase(runs.begin())) {
         const auto added = static_cast<double>(runs[0].live_bytes);
         live += added;
@@ -93,7 +94,8 @@ class CompactionModel {
   const double range_bytes_, flush_bytes_;
   Random random_{1};
   std::array<std::vector<RunShape>, kModelled> runs_;
-  std::vector<RangeShape> shapes_;  // the last one is the range at hand
+  std::vector<RangeShape> shapes_;
+  std::size_t range_ = 0;  // at hand; the others rest
   double written_ = 0;
 };
 
@@ -179,10 +181,24 @@ TEST_CASE_METHOD(ChoosingCase, "compaction policy: less garbage stays when idle 
   is_idle = idle;
   disk.free = free << 20;
   disk.compaction = {0, 1000_MiB, 16_MiB};
+  for (RangeNumber range = 1; range < kRanges && free > 1200; ++range)
+    flush(range, 1, new_keys(1000_MiB));
   ranges[0].runs = {deletes(kept << 20), new_keys(1000_MiB)};
   CHECK_FALSE(begin());
   ranges[0].runs[0] = deletes(merged << 20);
   CHECK(begin().value().reason == Reason::Garbage);
+}
+
+TEST_CASE_METHOD(ChoosingCase, "compaction policy: the copy of a large range counts as its files") {
+  ranges[63].runs = {overwrites(500_MiB), new_keys(1000_MiB)};
+  CHECK_FALSE(begin());
+  flush(63, 1, overwrites(100_MiB));
+  REQUIRE(begin());
+  CHECK(policy().choose().debt == 0);
+  const bool are_deletes = GENERATE(true, false);
+  flush(63, 1, are_deletes ? deletes(500_MiB) : overwrites(200_MiB));
+  const double debt = policy().choose().debt;
+  CHECK((are_deletes ? debt < 0.001 : debt > 0.5 && debt < 1));
 }
 
 TEST_CASE_METHOD(ChoosingCase, "compaction policy: a merge needs room only for what is live") {

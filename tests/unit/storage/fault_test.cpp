@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "storage/sqlite/log_frames.h"
+#include "tests/disk_use.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/fake/run_rot.h"
 #include "tests/unit/storage/store_case.h"
@@ -172,7 +173,7 @@ TEST_CASE("full disk: erasing goes on, and what was erased is room again") {
   const auto large = test.update(record_key("large"), put(Bytes(9_MiB, 'x')));  // not compressed
   REQUIRE(large.ok());
   test.world.run_for(30s);  // the file gives back what the journal took
-  disk_bytes = 14_MiB;
+  disk_bytes = bytes_under(test.store.directory()) + 2_MiB;
   test.world.run_for(100ms);
   CHECK(test.update(record_key("a"), put("1")).error().code == ErrorCode::DiskFull);
   CHECK_FALSE(test.update(record_key("large"), EraseIf{1})->changed);
@@ -346,6 +347,29 @@ TEST_CASE("damage: the sums follow a mark that was made before there was an obse
   sums.sum = test.store->take_slot_digests(kDefaultKeyspace).at(0).sum;
   test.store->observe(&sums);
   CHECK(sums.changes == 1);
+  CHECK(sums.sum == 0);
+}
+
+TEST_CASE("damage: only so many marks are made before there is an observer") {
+  constexpr int kRotten = 4200;
+  StoreCase test;
+  test.use_the_table();
+  const auto key = [](int i) { return record_key(std::to_string(i)); };
+  for (int i = 0; i < kRotten; ++i)
+    test.store->update(key(i), put(incompressible(16, static_cast<std::uint64_t>(i))),
+                       Durability::Fsync, [](const auto&) {});
+  test.world.run_for(1s);
+  test.store.close();
+  REQUIRE(fake::rot_values(test.store.directory()) == kRotten);
+  test.store.open();
+  for (int i = 0; i < kRotten; ++i) test.store->get(key(i), [](const auto&) {});
+  test.world.run_for(2s);
+  Sums sums;
+  sums.sum = test.store->take_slot_digests(kDefaultKeyspace).at(0).sum;
+  test.store->observe(&sums);
+  CHECK(sums.changes == 4096);
+  test.world.run_for(2s);
+  CHECK(sums.changes == kRotten);
   CHECK(sums.sum == 0);
 }
 

@@ -135,6 +135,35 @@ TEST_CASE("hints: dropping spares sole ones and other targets, over many slices"
   CHECK(scanned.oldest == totals.oldest);
 }
 
+TEST_CASE("hints: the totals of a start are those of a listing (any mix of journal and runs)") {
+  StoreCase test;
+  REQUIRE(test.store.options().memory_bytes.set(GENERATE(0U, 2000U)).ok());
+  Random random(5);
+  for (std::int64_t now = 1; now < 240; ++now) {
+    const auto target = static_cast<std::uint8_t>(1 + random.below(2));
+    const HintKey key = hint_key(target, std::to_string(random.below(4)), random.below(2) << 63);
+    const auto kept =
+        test.update_hint(key, random.below(3) == 0, {now}, put(Bytes(1 + random.below(50), 'v')));
+    if (random.below(3) == 0) REQUIRE(*test.erase_hint(key, kept->digest));
+    if (now % 10 != 1) continue;
+    test.store.reopen();
+    HintLedger listed;
+    const auto rows = test.list_hints(key.target);
+    for (const HintRow& row : *rows)
+      listed.change(key.target, std::nullopt, HintShare{row.value.size(), row.created, row.sole});
+    REQUIRE(test.store->hint_totals().contains(key.target) == !rows->empty());
+    if (rows->empty()) continue;
+    const HintTotals &told = test.store->hint_totals().at(key.target),
+                     &expected = listed.totals().at(key.target);
+    CHECK(told.hints == expected.hints);
+    CHECK(told.sole_hints == expected.sole_hints);
+    CHECK(told.bytes == expected.bytes);
+    CHECK(told.oldest <= expected.oldest);
+    REQUIRE(test.list_hints(key.target, rows->back().key)->empty());
+    CHECK(told.oldest == expected.oldest);
+  }
+}
+
 TEST_CASE("hints: many drops at once erase each hint once") {
   StoreCase test;
   for (int i = 0; i < 50; ++i) {

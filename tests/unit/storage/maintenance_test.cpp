@@ -14,6 +14,8 @@ struct FilledStore : StoreCase {
     for (int i = 0; i < kRecords; ++i) REQUIRE(update(nth(i), put(incompressible(bytes))).ok());
   }
   std::uintmax_t file_bytes() const { return bytes_under(store.directory()); }
+  // All records are in one range.
+  std::uint64_t ballast() { return metric("parley_store_ballast_bytes"); }
 };
 
 }  // namespace
@@ -21,7 +23,8 @@ struct FilledStore : StoreCase {
 TEST_CASE_METHOD(FilledStore, "maintenance: the files shrink, and then nothing is written (idle)") {
   write_all(100_KiB);
   world.run_for(30s);
-  CHECK(file_bytes() < 13_MiB);
+  CHECK(file_bytes() - ballast() < 13_MiB);
+  CHECK(ballast() < 9_MiB);
   write_all(10);
   if (GENERATE(false, true)) store.reopen();
   world.run_for(30s);
@@ -82,7 +85,7 @@ TEST_CASE_METHOD(FilledStore, "maintenance: an idle store keeps less garbage tha
   for (int i = 0; i < kRecords / 3; ++i) REQUIRE(update(nth(i), put(incompressible(49_KiB))).ok());
   world.run_for(30s);
   CHECK(metric("parley_store_compactions_total") == 1);
-  CHECK(file_bytes() < 7_MiB);
+  CHECK(file_bytes() - ballast() < 7_MiB);
 }
 
 TEST_CASE_METHOD(FilledStore, "maintenance: a trickle of writes makes no runs") {

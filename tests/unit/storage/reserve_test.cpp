@@ -1,4 +1,6 @@
 // A store that fills its disk by itself, and who may use the reserve.
+#include <filesystem>
+
 #include "storage/holding_decide.h"
 #include "tests/disk_use.h"
 #include "tests/unit/storage/raw_database.h"
@@ -133,13 +135,18 @@ TEST_CASE_METHOD(OnSmallDisk, "reserve: a few deletes make room (a tiny disk, or
   CHECK(min_free >= 128_KiB);
 }
 
-TEST_CASE_METHOD(OnSmallDisk, "reserve: a range is compacted once what is left of it fits") {
+TEST_CASE_METHOD(OnSmallDisk, "reserve: a range is compacted once its rest fits (no ballast)") {
   has_one_token = true;
   capacity = 1024_MiB;
   world.run_for(100ms);
   REQUIRE(write(0, 20, 1_MiB) == 20);
   world.run_for(30s);
   capacity = store->bytes_on_disk() + 12_MiB;
+  store.close();
+  // As in a sparse copy.
+  std::filesystem::resize_file(store.directory() + "/parley.ballast", 0);
+  std::filesystem::resize_file(store.directory() + "/parley.ballast", 15_MiB);
+  store.open();
   world.run_for(1s);
   CHECK(write(0, 5, 40, Purpose::Delete) == 5);
   world.run_for(30s);

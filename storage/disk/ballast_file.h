@@ -1,0 +1,31 @@
+// The file that holds the ballast (compaction/ballast.h). Its blocks are allocated and never
+// written, and nothing depends on what a crash leaves of it. One thread at a time.
+#pragma once
+
+#include <string>
+
+#include "storage/sqlite/sqlite_settings.h"
+
+namespace parley::storage {
+
+class BallastFile {
+ public:
+  static constexpr const char* kName = "parley.ballast";
+
+  // A file with holes, as a copy may have, is deleted.
+  BallastFile(const SqliteSettings& settings, const std::string& directory);
+
+  std::int64_t bytes() const { return bytes_; }
+  // False: there is no room, and nothing has changed. Other failures throw SqliteError.
+  bool resize(std::int64_t bytes);
+
+ private:
+  bool resize_real(std::int64_t bytes) const;
+  bool resize_in_vfs(std::int64_t bytes) const;
+
+  const SqliteSettings& settings_;
+  const std::string path_;
+  std::int64_t bytes_ = 0;
+};
+
+}  // namespace parley::storage
