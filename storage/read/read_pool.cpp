@@ -138,6 +138,11 @@ std::optional<ReadPool::Step> ReadPool::take_step_and_unlock(Lock& lock) {
       prefetched_.push_back(std::move(step));
       return std::nullopt;
     }
+    // The older read goes first, or a stream of those that cannot prefetch would starve it.
+    if (!prefetched_.empty()) {
+      waiting_.push_front(std::exchange(step, std::move(prefetched_.front())));
+      prefetched_.pop_front();
+    }
   }
   if (is_prefetched && waiting_.empty()) {
     lock.unlock();
@@ -151,6 +156,8 @@ void ReadPool::work(Worker& self) {
   std::size_t reserved = 0;
   const PooledRead::Reserve reserve = [this, &reserved](std::size_t bytes) {
     Lock lock(mutex_);
+    call_worker_and_unlock(lock);
+    lock.lock();
     // A step that has reserved before goes on, or two could wait for each other.
     has_room_.wait(lock, [&] {
       return is_stopped_ || reserved > 0 ||
@@ -159,7 +166,6 @@ void ReadPool::work(Worker& self) {
     if (is_stopped_) throw SqliteError{SQLITE_BUSY, "it is closing"};
     reserved += bytes;
     reserved_bytes_ += bytes;
-    call_worker_and_unlock(lock);
   };
   Lock lock(mutex_);
   while (!is_stopped_) {

@@ -157,6 +157,18 @@ class PrefetchedRead final : public PooledRead {
   const std::size_t steps_;
 };
 
+// It cannot prefetch, and expects one PrefetchedRead to be answered before it.
+class LaterRead final : public PooledRead {
+ public:
+  explicit LaterRead(PrefetchLog& log) : log_(log) {}
+  bool prepare() override { return true; }
+  bool step(const Reserve&) override { return true; }
+  void answer(const Status&) override { CHECK(log_.answers++ > 0); }
+
+ private:
+  PrefetchLog& log_;
+};
+
 struct PoolContext {
   fake::World world;
   runtime::Loop& loop = world.node("127.0.0.1").loop();
@@ -261,6 +273,14 @@ TEST_CASE_METHOD(PoolContext, "read pool: one thread prefetches many reads befor
   for (std::size_t i = 0; i < reads; ++i) pool.add(std::make_unique<PrefetchedRead>(log, 1));
   REQUIRE(world.run_real_until([&] { return log.answers == reads; }, 60s));
   CHECK(log.max_ahead == std::min(reads, ReadPool::kMaxPrefetched));
+}
+
+TEST_CASE_METHOD(PoolContext, "read pool: later reads do not starve a prefetched one") {
+  PrefetchLog log;
+  ReadPool pool(context, 1);
+  pool.add(std::make_unique<PrefetchedRead>(log, 1));
+  for (int i = 0; i < 5; ++i) pool.add(std::make_unique<LaterRead>(log));
+  REQUIRE(world.run_real_until([&] { return log.answers == 6; }, 60s));
 }
 
 TEST_CASE_METHOD(PoolContext, "read pool: large values are read in parallel (blocks prefetched)") {
