@@ -50,9 +50,12 @@ void Maintenance::check() {
   const bool flushes = is_idle_ && is_worth_flushing();
   if (flushes) flusher_.set_idle(true);
   compactor_.set_idle(is_idle_);
-  // Shrinking waits for the flushes, or it would move the pages that they are about to free.
-  if (!is_idle_ || flushes) return check_timer_.after(kIdleCheckInterval, [this] { check(); });
-  if (std::exchange(is_shrinking_, true)) return;
+  if (!is_idle_ || flushes) check_timer_.after(kIdleCheckInterval, [this] { check(); });
+  // Shrinking waits while the flushes advance, or it would move the pages that they are about to
+  // free. Flushes that stand still may need the room that it gives back.
+  const std::uint64_t left = flushes ? memtable_.unflushed_bytes() : UINT64_MAX;
+  const bool advances = left < std::exchange(left_to_flush_, left);
+  if (!is_idle_ || advances || std::exchange(is_shrinking_, true)) return;
   context_.write(WriterTask{.work = [](const Connection& connection,
                                        const IsLate&) { vacuum_if_mostly_free(connection); },
                             .done = [this](const Status&) { shrink(); },

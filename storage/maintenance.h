@@ -32,7 +32,8 @@ class Maintenance {
   Compactor& compactor_;
   const std::function<std::uint64_t()> bytes_on_disk_;
   runtime::Timer check_timer_, shrink_timer_;
-  std::uint64_t written_ = 0;  // since the last check
+  std::uint64_t written_ = 0;                 // since the last check
+  std::uint64_t left_to_flush_ = UINT64_MAX;  // at the last check, if that asked for flushes
   bool is_idle_ = false, is_shrinking_ = false, is_stopped_ = false;
 };
 
