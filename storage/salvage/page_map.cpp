@@ -167,6 +167,23 @@ void PageMap::claim_free_pages() {
     const Bytes page = file_.read(number);
     if (number_at(page, 4) > 0) claim_listed(page, number);
   }
+  if (!file_.is_log_damaged()) claim_mapped_free_pages();
+}
+
+// The search for trunks misses an empty one, and one whose leaf a lookalike has claimed. A file
+// that can shrink also names its free pages in SQLite's pointer maps: five bytes for each page up
+// to the next map. Page 2 is such a map if it begins with the entry of a root.
+void PageMap::claim_mapped_free_pages() {
+  constexpr std::size_t kEntryBytes = 5;
+  constexpr PageNumber kEntries = kPageBytes / kEntryBytes;
+  constexpr ByteView kRoot("\1\0\0\0\0", kEntryBytes), kFree("\2\0\0\0\0", kEntryBytes);
+  if (!file_.read(2).starts_with(kRoot)) return;
+  for (PageNumber number = 2; number <= file_.count(); number += kEntries + 1) {
+    const Bytes map = file_.read(number);
+    for (PageNumber i = 0; i < kEntries; ++i) {
+      if (ByteView(map).substr(i * kEntryBytes).starts_with(kFree)) claim(number + 1 + i);
+    }
+  }
 }
 
 void PageMap::adopt_orphans() {

@@ -65,6 +65,7 @@ class PageMap {
   void add(Table table, const BtreePage& page, PageNumber number, bool is_orphan);
   bool claim_listed(ByteView trunk, PageNumber number);
   void claim_free_pages();
+  void claim_mapped_free_pages();
   void adopt_orphans();
   void find_tails();
 

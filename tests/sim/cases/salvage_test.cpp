@@ -69,6 +69,26 @@ TEST_CASE("salvage: sums are right although the journal has lost what later entr
   CHECK(node.uncovered().is_everything());
 }
 
+TEST_CASE("salvage: a free page brings no erased key back (the first page is lost)") {
+  Stopped node(kPresent);
+  const auto open = [] { return open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full); };
+  node.put({key_for(999)}, "erased later");
+  node.close();
+  const auto entry = open()->text("SELECT hex(entries) FROM journal ORDER BY number DESC");
+  node.put({key_for(999)}, "");
+  node.flush();
+  // The only overflow page of this row becomes a trunk without leaves, and keeps its entries.
+  std::string row;
+  while (row.size() / 2 < kPage + 100) row += entry;
+  open()->exec("PRAGMA incremental_vacuum; INSERT INTO journal VALUES(0, x'" + row +
+               "'); DELETE FROM journal WHERE number=0; PRAGMA wal_checkpoint(TRUNCATE)");
+  REQUIRE(Stopped::sql("PRAGMA freelist_count") == 1);
+  node.close();
+  node.zero(node.disk.durable_image(), 0);
+  REQUIRE(node.salvage().ok());
+  CHECK(differing(node.served(), node.expected) == std::set<Bytes>{});
+}
+
 TEST_CASE("salvage: a start notices a sector of zeros in a page of records") {
   Stopped node(kThird);
   const DiskImage whole = node.disk.durable_image();
