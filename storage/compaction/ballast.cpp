@@ -72,7 +72,9 @@ void Ballast::check() {
   // Files that are about to be deleted hold their room until then.
   const std::int64_t target = max_bytes - static_cast<std::int64_t>(manifest_.discarded_bytes());
   const bool probes = is_probe_due_ || has_quota_;
-  const bool shrinks = bytes_ > (max_bytes == 0 ? 0 : max_bytes + step_);
+  const std::int64_t held = bytes_;
+  const bool shrinks =
+      held > (max_bytes == 0 ? 0 : max_bytes + step_) || file_.left_of(held) < held;
   // Nobody says when other programs take room or give it back.
   if (probes || wanted.is_capped || bytes_ + step_ <= max_bytes) check_later();
   if (probes ? lent_ > 0 : !shrinks && bytes_ + step_ > target - lent_) return;
@@ -98,6 +100,7 @@ void Ballast::change_file(const std::function<void()>& change) {
   const std::lock_guard lock(mutex_);
   room_.resize_ballast([&] {
     try {
+      file_.refresh();
       change();
     } catch (const SqliteError& error) {
       has_failed_ = true;

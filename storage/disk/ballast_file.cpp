@@ -1,9 +1,11 @@
 #include "storage/disk/ballast_file.h"
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <system_error>
 
@@ -23,6 +25,10 @@ int allocate_blocks(int descriptor, off_t bytes) {
   if (::fstat(descriptor, &file) != 0) return errno;
   const off_t before = file.st_size;
   if (bytes <= before) return ::ftruncate(descriptor, bytes) == 0 ? 0 : errno;
+  // SIGXFSZ would end a program that embeds the node, although all its data files fit.
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_FSIZE, &limit) == 0 && static_cast<rlim_t>(bytes) > limit.rlim_cur)
+    return EFBIG;
   int error = EINTR;
   while (error == EINTR)
     error = ::fallocate(descriptor, 0, before, bytes - before) == 0 ? 0 : errno;
@@ -44,6 +50,13 @@ BallastFile::BallastFile(const SqliteSettings& settings, const std::string& dire
     bytes_ = holds_room ? found.st_size : 0;
     if (!holds_room) ::unlink(path_.c_str());
   }
+}
+
+std::int64_t BallastFile::left_of(std::int64_t bytes) const {
+  if (bytes == 0 || !settings_.real_directory) return bytes;
+  struct stat found {};
+  if (::lstat(path_.c_str(), &found) != 0) return errno == ENOENT ? 0 : bytes;
+  return std::min<std::int64_t>(bytes, found.st_size);
 }
 
 bool BallastFile::resize(std::int64_t bytes) {

@@ -16,6 +16,9 @@ class BallastFile {
   BallastFile(const SqliteSettings& settings, const std::string& directory);
 
   std::int64_t bytes() const { return bytes_; }
+  // Somebody may delete or cut the file. This tells what is left of `bytes`, on any thread.
+  std::int64_t left_of(std::int64_t bytes) const;
+  void refresh() { bytes_ = left_of(bytes_); }
   // False: there is no room, and nothing has changed. Other failures throw SqliteError.
   bool resize(std::int64_t bytes);
 

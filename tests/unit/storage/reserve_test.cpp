@@ -135,6 +135,19 @@ TEST_CASE_METHOD(OnSmallDisk, "reserve: a few deletes make room (a tiny disk, or
   CHECK(min_free >= 128_KiB);
 }
 
+TEST_CASE_METHOD(OnSmallDisk, "reserve: the room of a deleted ballast does not count twice") {
+  has_one_token = true;
+  capacity = 1024_MiB;
+  world.run_for(100ms);
+  REQUIRE(write(0, 10, 1_MiB) == 10);
+  world.run_for(30s);
+  const auto room = store->room().free_bytes;
+  REQUIRE(std::filesystem::remove(store.directory() + "/parley.ballast"));
+  REQUIRE(write(10, 1, 40) == 1);
+  world.run_for(3s);
+  CHECK(store->room().free_bytes < room + 1_MiB);
+}
+
 TEST_CASE_METHOD(OnSmallDisk, "reserve: a range is compacted once its rest fits (no ballast)") {
   has_one_token = true;
   capacity = 1024_MiB;

@@ -4,6 +4,7 @@
 
 #include <csignal>
 
+#include "storage/disk/ballast_file.h"
 #include "storage/holding_decide.h"
 #include "tests/disk_use.h"
 #include "tests/fake/fault_vfs.h"
@@ -244,4 +245,13 @@ TEST_CASE("bounds: after a large value small ones are charged what they hold") {
   test.world.run_for(0ms);
   CHECK(ok == 2);
   CHECK(overloaded == 2);
+}
+
+TEST_CASE_METHOD(StoreCase, "no room: a ballast over the limit on file sizes raises no signal") {
+  store.close();
+  storage::BallastFile file(store.settings(), store.directory());
+  const FileLimit limit(64_MiB);
+  std::signal(SIGXFSZ, SIG_DFL);
+  CHECK_THROWS(file.resize(65_MiB));
+  CHECK(file.bytes() == 0);
 }
