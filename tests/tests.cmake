@@ -113,6 +113,23 @@ set_tests_properties(process.kubernetes PROPERTIES TIMEOUT 900)
 # It compiles the client library.
 set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
 
+# The Python client, with one ctest test for each file.
+function(parley_python_tests)
+  file(GLOB sources CONFIGURE_DEPENDS tests/python/*_test.py)
+  foreach(source ${sources})
+    get_filename_component(stem ${source} NAME_WE)
+    string(REGEX REPLACE "_test$" "" tag ${stem})
+    if(PARLEY_ASAN OR PARLEY_TSAN)
+      parley_skipped_test(python.${tag} "")
+    else()
+      add_test(NAME python.${tag}
+               COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run.sh $<TARGET_FILE_DIR:parleyd> ${tag})
+      set_tests_properties(python.${tag} PROPERTIES TIMEOUT 600)
+    endif()
+  endforeach()
+endfunction()
+parley_python_tests()
+
 # The archive beside the shared library that a target stands for; so both are of one version.
 function(parley_archive_of out target name)
   get_target_property(shared ${target} LOCATION)
@@ -309,5 +326,5 @@ set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_mai
 list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
-  process.kubernetes
+  process.kubernetes python.package python.load
   PROPERTIES LABELS slow)

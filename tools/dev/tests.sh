@@ -34,6 +34,7 @@ targets_of_tests() {
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo test_process ;;
+      python.*) echo parleyd parley ;;
       sim.plant) echo planted_sources ;;
       sim.*mutants*) echo planted_programs ;;
       sim.seeds* | sim.linked-whole.*) echo parley-sim ;;
@@ -59,9 +60,11 @@ need_clients() {
 build_tests() {
   need_packages "${test_packages[@]}"  # first, since CMake looks for some of them
   prepare
-  local targets
-  targets=$(ctest --test-dir "$build_dir" -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p' | targets_of_tests)
-  [ -n "$targets" ] || die "no test matches: $*"
+  local names targets
+  names=$(ctest --test-dir "$build_dir" -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p')
+  [ -n "$names" ] || die "no test matches: $*"
+  targets=$(targets_of_tests <<<"$names")
+  case $names in *python.*) need_python || true ;; esac
   case $targets in *test_process*) need_clients ;; esac
   # shellcheck disable=SC2086  # names without spaces
   compile $targets
@@ -143,6 +146,9 @@ tests_of_path() {
   local second third
   IFS=/ read -r _ second third _ <<<"$1"
   case $1/ in
+    tests/python/*_test.py/) echo "python.$(basename "$1" _test.py)" ;;
+    api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
+    docs/use/python.md/ | examples/shop.py/) echo python.calls ;;
     base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)
       echo "unit.${1%%/*}" ;;
     tools/bench/large/* | tests/unit/bench/*.py/) echo bench.large ;;

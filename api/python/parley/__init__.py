@@ -1,0 +1,81 @@
+"""The client of Parley: `Client` for ordinary programs, and `AsyncClient` for asyncio.
+
+The manual is docs/use/python.md.
+"""
+
+from ._arguments import NEVER, Command, Data, Delete, Expiry, Level, Options, Put, Touch
+from ._blocking import Client, Lock, Subscription, Watch
+from ._client import AsyncClient, new_batch_id
+from ._errors import (
+    AccessDenied,
+    BulkError,
+    ConditionFailed,
+    Conflict,
+    Error,
+    InvalidArgument,
+    LockLost,
+    NotWritten,
+    OutcomeUnknown,
+    Overloaded,
+    Unavailable,
+)
+from ._lock import AsyncLock
+from ._results import (
+    Applied,
+    ErrorReply,
+    Event,
+    Message,
+    Read,
+    Receipt,
+    Replica,
+    Reply,
+    Row,
+    ScanPage,
+    TraceRow,
+    Value,
+)
+from ._streams import AsyncSubscription, AsyncWatch
+
+__all__ = [
+    "NEVER",
+    "AccessDenied",
+    "Applied",
+    "AsyncClient",
+    "AsyncLock",
+    "AsyncSubscription",
+    "AsyncWatch",
+    "BulkError",
+    "Client",
+    "Command",
+    "ConditionFailed",
+    "Conflict",
+    "Data",
+    "Delete",
+    "Error",
+    "ErrorReply",
+    "Event",
+    "Expiry",
+    "InvalidArgument",
+    "Level",
+    "Lock",
+    "LockLost",
+    "Message",
+    "NotWritten",
+    "Options",
+    "OutcomeUnknown",
+    "Overloaded",
+    "Put",
+    "Read",
+    "Receipt",
+    "Replica",
+    "Reply",
+    "Row",
+    "ScanPage",
+    "Subscription",
+    "Touch",
+    "TraceRow",
+    "Unavailable",
+    "Value",
+    "Watch",
+    "new_batch_id",
+]

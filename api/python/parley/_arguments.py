@@ -1,0 +1,239 @@
+"""What callers pass, and its form in messages. All of it is checked before anything is sent."""
+
+import math
+import operator
+import os
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime, timedelta
+from typing import Any, Final, Literal, TypeAlias, TypedDict, get_args
+from uuid import UUID
+
+from ._core.verdict import T
+from ._errors import InvalidArgument, invalid
+
+Data: TypeAlias = bytes | bytearray | memoryview | str
+"""A key or value. Text is sent as UTF-8."""
+Command: TypeAlias = Sequence[Data | int | float]
+LevelName: TypeAlias = Literal["any", "one", "quorum", "all", "serial"]
+Level: TypeAlias = LevelName | int
+Expiry: TypeAlias = float | timedelta | datetime
+"""Seconds from now, a time, or NEVER."""
+Durability: TypeAlias = Literal["fsync", "memory"]
+ValueType: TypeAlias = Literal["string", "hash", "set", "counter", "crdt_set"]
+Fields: TypeAlias = dict[str, Any]
+"""A struct of parley.capnp."""
+
+NEVER: Final = math.inf
+MAX_REQUEST_BYTES = 7 << 20  # A larger message would end the connection, and other calls with it.
+MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
+NEEDS_SERIAL = 1
+
+
+class Options(TypedDict, total=False):
+    """The keyword arguments that requests share."""
+
+    keyspace: str
+    level: Level | None
+    timeout: float
+    trace: bool
+    background: bool
+
+
+@dataclass(frozen=True)
+class _Item:
+    key: Data
+    _: KW_ONLY
+    keyspace: str | None = None
+
+
+@dataclass(frozen=True)
+class Put(_Item):
+    """An item of put_many() or batch(). Only the first takes a context and an op-id."""
+
+    value: Data
+    _: KW_ONLY
+    expiry: Expiry | None = None
+    type: ValueType = "string"
+    context: bytes | None = None
+    op_id: UUID | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Delete(_Item):
+    """An item like Put."""
+
+    context: bytes | None = None
+    op_id: UUID | None = None
+
+
+@dataclass(frozen=True)
+class Touch(_Item):
+    """An item of batch() that only gives a key an expiry."""
+
+    expiry: Expiry
+
+
+def to_bytes(data: Data) -> bytes:
+    if isinstance(data, str):
+        return data.encode()
+    if isinstance(data, bytes | bytearray | memoryview):
+        return bytes(data)
+    raise TypeError(f"expected bytes or str, not {type(data).__name__}")
+
+
+def to_list(items: Iterable[T]) -> list[T]:
+    if isinstance(items, str | bytes | bytearray):
+        raise TypeError("expected a list, not a single string")
+    return list(items)
+
+
+def to_items(items: Iterable[_Item] | Mapping[Any, Data]) -> list[Any]:
+    if isinstance(items, Mapping):
+        return [Put(key, value) for key, value in items.items()]
+    return to_list(items)
+
+
+def to_words(command: Command) -> list[bytes]:
+    return [to_bytes(str(w) if isinstance(w, int | float) else w) for w in to_list(command)]
+
+
+def in_range(name: str, number: int, low: int, high: int) -> int:
+    if not low <= number <= high:
+        raise invalid(f"{name} must be from {low} to {high}")
+    return int(operator.index(number))
+
+
+def index_in(choices: Any, name: str, word: str) -> int:
+    """`choices` is a Literal."""
+    if word not in get_args(choices):
+        raise invalid(f"unknown {name} {word!r}: use one of {', '.join(get_args(choices))}")
+    return get_args(choices).index(word)
+
+
+def checked_size(parts: Iterable[bytes]) -> int:
+    size = sum(len(part) + 32 for part in parts)
+    if size > MAX_REQUEST_BYTES:
+        raise InvalidArgument("too_large", f"{size} bytes fit no message ({MAX_REQUEST_BYTES})")
+    return size
+
+
+def op_bytes(op_id: UUID) -> bytes:
+    if not isinstance(op_id, UUID) or op_id.int == 0:
+        raise invalid("an op_id is a uuid.UUID other than nil")
+    return op_id.bytes
+
+
+def level_fields(level: Level) -> Fields:
+    if isinstance(level, int):
+        return {"number": in_range("a level", level, 1, 2**32 - 1)}
+    index_in(LevelName, "level", level)
+    return {level: None}
+
+
+def expiry_fields(expiry: Expiry) -> Fields:
+    if expiry == NEVER:
+        return {"never": None}
+    if isinstance(expiry, datetime):
+        name, seconds = "atMs", expiry.timestamp()
+    else:
+        name = "afterMs"
+        seconds = expiry.total_seconds() if isinstance(expiry, timedelta) else expiry
+    if not 1 <= seconds * 1000 <= MAX_EXPIRY_MS[name]:
+        raise invalid("an expiry is from 1 ms to 3650 days, or a time from 1970 to 9999")
+    return {name: round(seconds * 1000)}
+
+
+def expiry_words(expiry: Expiry | None) -> list[str]:
+    if expiry is None or expiry == NEVER:
+        return []
+    [(name, millis)] = expiry_fields(expiry).items()
+    return ["PX" if name == "afterMs" else "PXAT", str(millis)]
+
+
+def condition_commands(absent: bool, version: str | None, fence: int | None) -> list[Command]:
+    commands: list[Command] = [] if fence is None else [["FENCE", fence]]
+    if absent:
+        commands.append(["IFABSENT"])
+    if version is not None:
+        commands.append(["IFVERSION", version])
+    if not commands:
+        raise invalid("the condition is empty: give absent, version or fence")
+    return commands
+
+
+def item_fields(item: Put | Delete | Touch) -> Fields:
+    """Returns what Write and Batch.Item have in common."""
+    if not isinstance(item, _Item):
+        raise TypeError(f"expected a Put or a Delete, not {type(item).__name__}")
+    fields: Fields = {"key": to_bytes(item.key)}
+    if isinstance(item, Put):
+        fields["value"] = to_bytes(item.value)
+        if item.type != "string":
+            fields["type"] = index_in(ValueType, "type", item.type)
+    if not isinstance(item, Delete) and item.expiry is not None:
+        fields["expiry"] = expiry_fields(item.expiry)
+    return fields
+
+
+@dataclass(frozen=True)
+class CallOptions:
+    """The options of one call, with the client's defaults filled in."""
+
+    keyspace: str
+    timeout: float
+    level: Level | None = None
+    trace: bool = False
+    background: bool = False
+
+    def __post_init__(self) -> None:
+        in_range("the length of a keyspace's name", len(to_bytes(self.keyspace)), 1, 255)
+        if not 0 < self.timeout <= 86_400:
+            raise invalid("a timeout is above 0, and at most 86400 seconds")
+        if self.level is not None:
+            level_fields(self.level)
+
+    def fields(self) -> Fields:
+        """Returns what ReadOptions and WriteOptions have in common."""
+        fields: Fields = {"keyspace": self.keyspace}
+        if self.level is not None:
+            fields["level"] = level_fields(self.level)
+        if self.level == "serial":
+            fields["needs"] = NEEDS_SERIAL
+        if self.trace:
+            fields["trace"] = True
+        if self.background:
+            fields["isBackground"] = True
+        return fields
+
+
+class Write:
+    """A put or delete, which keeps its op-id and context over all attempts."""
+
+    def __init__(self, item: Put | Delete, durability: Durability, replace: bool) -> None:
+        self._fields = item_fields(item)
+        if isinstance(item, Touch) or item.keyspace is not None:
+            raise invalid("only batch() takes a Touch, or items with their own keyspace")
+        if item.context is None and item.op_id is not None:
+            raise invalid("an op_id needs a context, or each repetition would replace other values")
+        if item.context is not None and replace:
+            raise invalid("give a context or replace=True, not both")
+        self.key: bytes = self._fields["key"]
+        self.context = None if item.context is None else to_bytes(item.context)
+        self.op = os.urandom(16) if item.op_id is None else op_bytes(item.op_id)
+        self.durability = index_in(Durability, "durability", durability)
+        self.is_delete = isinstance(item, Delete)
+        self.replaces_siblings = replace or self.is_delete
+        self.is_for_ever = isinstance(item, Put) and item.expiry == NEVER
+        self.size()
+
+    def size(self) -> int:
+        return checked_size([self.key, self._fields.get("value", b""), self.context or b""])
+
+    def fields(self) -> Fields:
+        # The context is never absent, or each attempt of a delete would delete what it finds.
+        return self._fields | {
+            "isDelete": self.is_delete,
+            "context": self.context or b"",
+            "opId": self.op,
+        }

@@ -1,0 +1,254 @@
+"""The ordinary interface. Each call runs its namesake for asyncio, and waits for it.
+
+Functions and iterables of the user run on the calling thread, so they may block or call the client.
+"""
+
+import functools
+import math
+import threading
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
+from typing import Any, Concatenate, Generic, ParamSpec, Self, Unpack
+from uuid import UUID
+
+from ._arguments import (
+    Data,
+    Delete,
+    Durability,
+    Expiry,
+    Level,
+    Options,
+    Put,
+    Touch,
+    to_items,
+    to_list,
+)
+from ._client import AsyncClient, Merge, ScanOptions, Scope, updated
+from ._core.verdict import T
+from ._errors import LockLost
+from ._lock import AsyncLock
+from ._results import Event, Message, Read, Receipt, Row
+from ._settings import ClientOptions
+from ._streams import AsyncStream, AsyncSubscription, AsyncWatch
+from ._thread import run
+
+P = ParamSpec("P")
+
+
+def _blocking(
+    method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
+) -> Callable[Concatenate[Any, P], T]:
+    @functools.wraps(method)
+    def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return run(method(self._async, *args, **kwargs))
+
+    return call
+
+
+class Lock:
+    """The blocking form of AsyncLock. Each thread needs its own object."""
+
+    def __init__(self, lock: AsyncLock) -> None:
+        self._async = lock
+
+    acquire = _blocking(AsyncLock.acquire)
+    renew = _blocking(AsyncLock.renew)
+    release = _blocking(AsyncLock.release)
+
+    @property
+    def token(self) -> int:
+        return self._async.token
+
+    @property
+    def remaining(self) -> float:
+        return self._async.remaining
+
+    @property
+    def is_held(self) -> bool:
+        return self._async.is_held
+
+    def __enter__(self) -> Self:
+        self.acquire()
+        return self
+
+    def __exit__(self, *raised: object) -> None:
+        run(self._async.__aexit__(*raised))
+
+
+class _Stream(Generic[T]):
+    def __init__(self, stream: AsyncStream[T]) -> None:
+        self._async = stream
+
+    open = _blocking(AsyncWatch.open)
+    close = _blocking(AsyncWatch.close)
+
+    def poll(self, max_wait: float = 10.0) -> list[T]:
+        """Returns what has arrived, or nothing after `max_wait` seconds."""
+        return run(self._async.poll(max_wait))
+
+    def __enter__(self) -> Self:
+        self.open()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> T:
+        try:
+            return run(self._async.__anext__())
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+
+class Watch(_Stream[Event]):
+    """The blocking form of AsyncWatch. Any thread may close it."""
+
+    _async: AsyncWatch
+
+    @property
+    def position(self) -> str:
+        return self._async.position
+
+
+class Subscription(_Stream[Message]):
+    """The blocking form of AsyncSubscription. Any thread may close it."""
+
+    _async: AsyncSubscription
+
+    @property
+    def gaps(self) -> int:
+        return self._async.gaps
+
+
+class Client:
+    """A client that all threads may share, and that goes on working in a child after fork()."""
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str] | None = None,
+        *,
+        keyspace: str = "default",
+        timeout: float = 2.0,
+        **options: Unpack[ClientOptions],
+    ) -> None:
+        """Does not connect yet. Without endpoints, it reads the variables that `parley` reads."""
+        self._async = AsyncClient(endpoints, keyspace=keyspace, timeout=timeout, **options)
+
+    def close(self) -> None:
+        """Closes the connections. Each call under way ends with what is true of it."""
+        self._async._source.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    get = _blocking(AsyncClient.get)
+    put = _blocking(AsyncClient.put)
+    delete = _blocking(AsyncClient.delete)
+    expire = _blocking(AsyncClient.expire)
+    scan_page = _blocking(AsyncClient.scan_page)
+    apply = _blocking(AsyncClient.apply)
+    query = _blocking(AsyncClient.query)
+    put_if = _blocking(AsyncClient.put_if)
+    delete_if = _blocking(AsyncClient.delete_if)
+    increment = _blocking(AsyncClient.increment)
+    ids = _blocking(AsyncClient.ids)
+    add = _blocking(AsyncClient.add)
+    total = _blocking(AsyncClient.total)
+    add_members = _blocking(AsyncClient.add_members)
+    remove_members = _blocking(AsyncClient.remove_members)
+    members = _blocking(AsyncClient.members)
+    publish = _blocking(AsyncClient.publish)
+
+    def update(
+        self,
+        key: Data,
+        function: Merge,
+        *,
+        expiry: Expiry | None = None,
+        **options: Unpack[Options],
+    ) -> Receipt:
+        """Replaces the values by what `function` makes of their list; see AsyncClient.update."""
+        seen = run(self._async._read_for_update(key, options))
+        return run(self._async._write(updated(key, seen, function, expiry), options))
+
+    def get_many(
+        self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
+    ) -> list[Read]:
+        """Reads any number of keys; see AsyncClient.get_many."""
+        return run(self._async.get_many(to_list(keys), or_level=or_level, **options))
+
+    def put_many(
+        self,
+        items: Iterable[Put | Delete] | Mapping[Any, Data],
+        *,
+        replace: bool = False,
+        durability: Durability = "fsync",
+        **options: Unpack[Options],
+    ) -> list[Receipt]:
+        """Makes independent puts and deletes; see AsyncClient.put_many."""
+        listed = to_items(items)
+        return run(self._async.put_many(listed, replace=replace, durability=durability, **options))
+
+    def batch(
+        self,
+        items: Iterable[Put | Delete | Touch] | Mapping[Any, Data],
+        *,
+        op_id: UUID | None = None,
+        **options: Unpack[Options],
+    ) -> Receipt:
+        """Makes up to 100 writes, all or none; see AsyncClient.batch."""
+        return run(self._async.batch(to_items(items), op_id=op_id, **options))
+
+    def scan(self, prefix: Data = b"", **options: Unpack[ScanOptions]) -> Iterator[Row]:
+        """Lists keys with their values; see AsyncClient.scan."""
+        cursor: int | None = 0
+        while cursor is not None:
+            page = self.scan_page(prefix, cursor=cursor, **options)
+            cursor = page.cursor
+            yield from page.rows
+
+    def subscribe(
+        self, *channels: Data, patterns: Iterable[Data] = (), **options: Unpack[Scope]
+    ) -> Subscription:
+        """Returns a stream of messages; see AsyncClient.subscribe."""
+        return Subscription(self._async.subscribe(*channels, patterns=patterns, **options))
+
+    def watch(
+        self, prefix: Data = b"", *, position: str = "now", **options: Unpack[Scope]
+    ) -> Watch:
+        """Returns a stream of changes; see AsyncClient.watch."""
+        return Watch(self._async.watch(prefix, position=position, **options))
+
+    def lock(
+        self,
+        name: Data,
+        *,
+        ttl: float = 30.0,
+        wait: float = math.inf,
+        holder: str = "",
+        auto_renew: bool = True,
+        on_lost: Callable[[LockLost], object] | None = None,
+        **options: Unpack[Scope],
+    ) -> Lock:
+        """Returns a lock, which is acquired when it is entered. `on_lost` gets its own thread."""
+
+        def tell(error: LockLost) -> None:
+            if on_lost:
+                threading.Thread(target=on_lost, args=[error], name="parley on_lost").start()
+
+        return Lock(
+            self._async.lock(
+                name,
+                ttl=ttl,
+                wait=wait,
+                holder=holder,
+                auto_renew=auto_renew,
+                on_lost=tell,
+                **options,
+            )
+        )

@@ -1,0 +1,136 @@
+"""Any number of independent keys: grouped by replica, with a bounded part under way."""
+
+import asyncio
+import copy
+import time
+from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, Sequence
+from typing import Any, TypeVar
+
+from ._arguments import Level, Write
+from ._core.verdict import T
+from ._driver import MAX_BULK_MESSAGES
+from ._errors import BulkError, Error, Overloaded, Unavailable
+from ._requests import Request
+from ._results import Read, Receipt
+
+Item = TypeVar("Item")
+Result = TypeVar("Result", Read, Receipt)
+
+MAX_ITEMS, MAX_BYTES = 256, 2 << 20  # of one message
+MIN_BACK_OFF, MAX_BACK_OFF = 0.02, 0.5
+
+
+async def get_many(request: Request, keys: Sequence[bytes], or_level: Level | None) -> list[Read]:
+    async def read(group: list[bytes]) -> list[Read | Error]:
+        return await _send(request, group, len, lambda part: request.read(part, or_level))
+
+    homes = (request.driver.router.home(request.options.keyspace, key) for key in keys)
+    return _all_or_raise(await _in_groups(request, keys, homes, read))
+
+
+async def put_many(request: Request, writes: Sequence[Write]) -> list[Receipt]:
+    reader, reads_first = request, False
+    if any(write.context is None for write in writes):
+        try:
+            reader, reads_first = await request.before_write(writes[0].key)
+        except Error as error:
+            raise _bulk_error([copy.copy(error) for _ in writes]) from None
+
+    async def write(group: list[Write]) -> list[Receipt | Error]:
+        unread = [one for one in group if reads_first and one.context is None]
+        errors = await _send(reader, unread, lambda one: len(one.key), reader.read_contexts)
+        failed = dict(zip(unread, errors, strict=True))
+        ready = [one for one in group if not failed.get(one)]
+        results = iter(await _send(request, ready, Write.size, request.write))
+        return [failed.get(one) or next(results) for one in group]
+
+    router, keyspace = request.driver.router, request.options.keyspace
+    homes = ((router.home(keyspace, one.key), one.is_for_ever) for one in writes)
+    return _all_or_raise(await _in_groups(request, writes, homes, write))
+
+
+def _groups(homes: Iterable[Hashable]) -> Iterator[list[int]]:
+    filling: dict[Hashable, list[int]] = {}
+    for index, home in enumerate(homes):
+        filling.setdefault(home, []).append(index)
+        if len(filling[home]) == MAX_ITEMS:
+            yield filling.pop(home)
+    yield from filling.values()
+
+
+async def _in_groups(
+    request: Request,
+    items: Sequence[Item],
+    homes: Iterable[Hashable],
+    handle: Callable[[list[Item]], Awaitable[list[T | Error]]],
+) -> list[T | Error]:
+    unsent = Unavailable("expired", "the timeout was over before this was sent: give a longer one")
+    results: list[T | Error] = [unsent] * len(items)
+    groups, permits = _groups(homes), request.driver.bulk_messages
+
+    async def work() -> None:
+        while (left := request.deadline - time.monotonic()) > 0 and (group := next(groups, None)):
+            try:
+                async with asyncio.timeout(left):
+                    await permits.acquire()
+            except TimeoutError:
+                return
+            try:
+                for index, one in zip(group, await handle([items[i] for i in group]), strict=True):
+                    results[index] = one
+            finally:
+                permits.release()
+
+    await asyncio.gather(*(work() for _ in range(MAX_BULK_MESSAGES)))
+    return results
+
+
+async def _send(
+    request: Request,
+    items: list[Item],
+    size_of: Callable[[Item], int],
+    send: Callable[[list[Item]], Awaitable[list[T]]],
+) -> list[T]:
+    """Sends the items in messages, and those again for which a node or its answer had no room."""
+    results: dict[int, T] = {}
+    waiting, max_items, back_off = list(range(len(items))), MAX_ITEMS, 0.0
+    while waiting:
+        part: list[int] = []
+        size = 0
+        for index in waiting[:max_items]:
+            size += size_of(items[index])
+            if part and size > MAX_BYTES:
+                break
+            part.append(index)
+        results.update(zip(part, await send([items[i] for i in part]), strict=True))
+        again = {i: one.retry_after for i in part if isinstance(one := results[i], Overloaded)}
+        del waiting[: len(part)]
+        if len(again) == len(part):
+            max_items = (len(part) + 1) // 2
+            back_off = min(max(2 * back_off, MIN_BACK_OFF), MAX_BACK_OFF)
+        else:
+            max_items = len(part) - len(again) if again else max_items + max_items // 4 + 1
+            back_off = 0.0
+        left = request.deadline - time.monotonic()
+        if again and left > back_off:
+            waiting[:0] = again
+            await asyncio.sleep(min(max(back_off, *again.values()), left / 2))
+    return [results[index] for index in range(len(items))]
+
+
+def _all_or_raise(results: list[Result | Error]) -> list[Result]:
+    good = [one for one in results if not isinstance(one, Error)]
+    if len(good) < len(results):
+        raise _bulk_error(results)
+    return good
+
+
+def _bulk_error(results: Sequence[Any]) -> BulkError:
+    errors = [one for one in results if isinstance(one, Error)]
+    summary = f"{len(errors)} of {len(results)} items failed; the first: {errors[0].message}"
+    error = BulkError(errors[0].code, summary)
+    error.results = results
+    has_written = any(isinstance(one, Receipt) for one in results)
+    if not has_written and all(one.outcome == "not_written" for one in errors):
+        error.outcome = "not_written"
+    return error

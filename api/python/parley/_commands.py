@@ -1,0 +1,202 @@
+"""Lists of commands and atomic batches as calls of the driver."""
+
+import asyncio
+import os
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import TypeAlias
+from uuid import UUID
+
+from . import _codec as codec
+from ._arguments import (
+    Command,
+    Data,
+    Delete,
+    Fields,
+    Put,
+    Touch,
+    checked_size,
+    item_fields,
+    op_bytes,
+    to_bytes,
+    to_words,
+)
+from ._connection import Connection
+from ._core.plan import Kind
+from ._core.ring import Endpoint
+from ._core.rounds import Rounds, batch_id
+from ._core.router import Route
+from ._core.verdict import T, Verdict
+from ._driver import Call
+from ._errors import ConditionFailed, Conflict, OutcomeUnknown, error_of, invalid, or_raise
+from ._requests import Request, receipt_of
+from ._results import Applied, ErrorReply, Receipt, Value
+from ._rpc import Reader
+
+CRDT_UPDATES = {b"ADD", b"ADDMEMBER", b"REMOVEMEMBER"}
+
+_ApplyVerdict: TypeAlias = Verdict[tuple[Applied, Sequence[Value]]]
+
+
+async def _run_rounds(
+    request: Request,
+    key: bytes,
+    method: str,
+    params: Callable[[bool], Fields],
+    decode: Callable[[Reader], Verdict[T]],
+) -> Verdict[T]:
+    """Sends a write to the leader of the key. `params` is told whether an attempt is a retry."""
+    rounds: Rounds[T] = Rounds(request.deadline - request.options.timeout, request.options.timeout)
+    unsure: list[Endpoint] = []  # They said `unknown`, as a node that is cut off does to a retry.
+
+    async def send(to: Connection, attempt: Fields) -> Verdict[T]:
+        fields = params(rounds.send())
+        options = request.options.fields() | fields.pop("options", {}) | attempt
+        answer = await to.key_value.call(method, **fields, options=options)
+        request.driver.note_cluster_time(answer.result.nowMs)
+        verdict = decode(answer)
+        rounds.answered(verdict)
+        if verdict.outcome == "unknown":
+            unsure.append(to.node)
+        return verdict
+
+    route = Route(request.options.keyspace, key, is_write=True, to_leader=True)
+    while True:
+        verdict = await request.driver.run(Call(Kind.SERIAL, route, send, unsure), request.deadline)
+        step = rounds.end_round(verdict, time.monotonic())
+        if isinstance(step, Verdict):
+            return step
+        await asyncio.sleep(step)
+
+
+def _decode_apply(answer: Reader) -> _ApplyVerdict:
+    result = answer.result
+    replies = [codec.reply(one) for one in result.replies]
+    applied = Applied(replies, result.hasChanged, codec.receipt(result.receipt))
+    verdict: _ApplyVerdict = codec.write_verdict(
+        result.receipt, (applied, codec.values(result.values))
+    )
+    return replace(verdict, is_decided=result.isDecided)
+
+
+def _apply_fields(key: Data, commands: Sequence[Command]) -> Fields:
+    name, lists = to_bytes(key), [to_words(command) for command in commands]
+    if not all(lists):
+        raise invalid("a command is empty")
+    checked_size([name, *(word for words in lists for word in words)])
+    return {"key": name, "commands": lists}
+
+
+def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
+    if verdict.outcome == "ok" and verdict.data:
+        return verdict.data[0]
+    error = error_of(verdict)
+    if verdict.data:
+        error.receipt = verdict.data[0].receipt
+        if isinstance(error, ConditionFailed):
+            error.values = verdict.data[1]
+    if isinstance(error, OutcomeUnknown):
+        error.op_id = op_id
+    raise error
+
+
+async def query(request: Request, key: Data, commands: Sequence[Command]) -> Applied:
+    fields = _apply_fields(key, commands) | {"readOnly": True}
+    route = request.route(fields["key"])
+    return _applied(
+        await request.call(Kind.READ, route, "apply", {"request": fields}, _decode_apply)
+    )
+
+
+async def apply(
+    request: Request,
+    key: Data,
+    commands: Sequence[Command],
+    op_id: UUID | None = None,
+    is_for_ever: bool = False,
+) -> Applied:
+    fields = _apply_fields(key, commands)
+    if op_id is not None:
+        fields["opId"] = op_bytes(op_id)
+    if any(words[0].upper() in CRDT_UPDATES for words in fields["commands"]):
+        route = request.route(fields["key"], is_write=True)
+        return _applied(
+            await request.call(Kind.ONCE, route, "apply", {"request": fields}, _decode_apply)
+        )
+
+    def params(is_retry: bool) -> Fields:
+        if op_id is None and not is_retry:  # An op-id never goes with two times.
+            fields.update(opId=os.urandom(16), firstSentMs=request.driver.cluster_time_ms())
+        return {
+            "request": fields | {"isRetry": is_retry},
+            "options": {"ignoresDefaultTtl": is_for_ever},
+        }
+
+    return _applied(
+        await _run_rounds(request, fields["key"], "apply", params, _decode_apply), op_id
+    )
+
+
+def checked(applied: Applied) -> Applied:
+    """Raises the error of a command, if its list has changed nothing."""
+    for reply in applied.replies:
+        if isinstance(reply, ErrorReply) and not applied.has_changed:
+            if reply.message.startswith("CONFLICT "):
+                raise Conflict("conflict", reply.message.removeprefix("CONFLICT "))
+            raise invalid(reply.message.removeprefix("ERR "))
+    return applied
+
+
+def number(applied: Applied) -> int:
+    match checked(applied).replies:
+        case [*_, int(last)]:
+            return last
+    raise OutcomeUnknown("internal", f"the node did not reply with a number: {applied.replies}")
+
+
+def _batch_item(item: Put | Delete | Touch) -> Fields:
+    fields = item_fields(item)
+    if isinstance(item, Touch):
+        fields["touch"] = None
+    elif item.context is not None or item.op_id is not None:
+        raise invalid("a write of a batch replaces all values, and takes no context or op_id")
+    elif isinstance(item, Delete):
+        fields["delete"] = None
+    return fields | {"keyspace": to_bytes(item.keyspace or "")}
+
+
+async def batch(
+    request: Request, items: Sequence[Put | Delete | Touch], op_id: UUID | None
+) -> Receipt:
+    """The batch goes to the leader of its log record, whose key is the op-id."""
+    writes = [_batch_item(item) for item in items]
+    checked_size(one.get(name, b"") for one in writes for name in ("keyspace", "key", "value"))
+
+    def new_id() -> bytes:
+        return batch_id(request.driver.cluster_time_ms(), os.urandom(16))
+
+    op = new_id() if op_id is None else op_bytes(op_id)
+    was_sent = False
+    logged: Verdict[Receipt] | None = None
+
+    def params(is_retry: bool) -> Fields:
+        nonlocal op, was_sent
+        is_retry |= op_id is not None  # The caller's own id may have been sent by an earlier call.
+        if was_sent and not is_retry:  # It was refused, perhaps for its time.
+            op = new_id()
+        was_sent = True
+        return {"request": {"writes": writes, "opId": op, "isRetry": is_retry}}
+
+    def decode(answer: Reader) -> Verdict[Receipt]:
+        nonlocal logged
+        verdict = codec.written(answer.result.receipt)
+        if answer.result.willFinish:
+            logged = verdict
+        return verdict
+
+    verdict = await _run_rounds(request, op, "batch", params, decode)
+    result = receipt_of(verdict, op)
+    if isinstance(result, OutcomeUnknown) and logged:
+        result.will_finish, result.message = True, logged.message
+    return or_raise(result)

@@ -1,0 +1,168 @@
+"""The connection to one node: dialling, TLS, the login, and the comparison of clocks.
+
+A stopped process still accepts connections. So no request leaves before the node has answered a
+greeting, and what fails until then has certainly not been sent. A node that has kept silent is
+greeted again, and its connection is dropped if it does not answer that either.
+"""
+
+import asyncio
+import ssl
+import time
+from dataclasses import replace
+from typing import Any
+
+from . import _codec as codec
+from ._core.clock import NodeClock
+from ._core.ring import Endpoint
+from ._core.verdict import CLOSED, Verdict, refusal
+from ._rpc import NO_ANSWER, Broken, Capability, Reader, Session
+from ._settings import Settings
+
+ANSWER_TIMEOUT = 10.0
+MIN_BACK_OFF, MAX_BACK_OFF = 0.05, 1.0
+NAME_MISMATCHES = (62, 64)  # OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and _IP_ADDRESS_MISMATCH
+
+
+class Connection:
+    # These two are valid while the connection is ready.
+    key_value: Capability
+    admin: Capability
+
+    def __init__(self, node: Endpoint, settings: Settings) -> None:
+        self.node = node
+        self.clock = NodeClock()
+        self._settings = settings
+        self._session: Session | None = None
+        self._greeting: asyncio.Task[Verdict[Any] | None] | None = None
+        self._has_answered = self._is_logged_in = self._is_closed = False
+        self._back_off = self._not_before = 0.0
+
+    @property
+    def is_ready(self) -> bool:
+        return self._has_answered and self._is_connected
+
+    @property
+    def is_unused(self) -> bool:
+        return not self._is_connected and (not self._greeting or self._greeting.done())
+
+    @property
+    def _is_connected(self) -> bool:
+        return self._session is not None and not self._session.why_closed
+
+    async def ready(self, clock_since: float | None) -> Verdict[Any] | None:
+        """Waits until a request may leave, or returns why none can."""
+        while not self._is_closed:
+            now = time.monotonic()
+            has_clock = clock_since is None or self.clock.is_current(clock_since, now, time.time())
+            if self.is_ready and has_clock:
+                if clock_since is not None and self.clock.should_ask(now):
+                    self.greet()
+                if self.key_value.session.is_congested:
+                    return refusal("overloaded", f"{self.node}: too much waits to be sent to it")
+                return None
+            greeting = self.greet()
+            await asyncio.wait([greeting])
+            if not greeting.cancelled() and (failure := greeting.result()):
+                return replace(failure, message=f"{self.node}: {failure.message}")
+        return CLOSED
+
+    def greet(self) -> asyncio.Task[Verdict[Any] | None]:
+        """Begins a greeting, unless one is under way or has just failed."""
+        if not self._greeting or (self._greeting.done() and time.monotonic() >= self._not_before):
+            self._greeting = asyncio.create_task(self._greet())
+        return self._greeting
+
+    def suspect(self) -> None:
+        if self.is_ready:
+            self._has_answered = False
+            self.greet()
+
+    def log_in_again(self) -> None:
+        self._is_logged_in = False
+        self.suspect()
+
+    def close(self) -> None:
+        self._is_closed = True
+        if self._greeting:
+            self._greeting.cancel()
+        if self._session:
+            self._session.close(CLOSED.message)
+
+    async def _greet(self) -> Verdict[Any] | None:
+        was_connected = self._is_connected
+        try:
+            if not was_connected:
+                await self._connect()
+            failure = await self._log_in()
+            if not failure:
+                asked = time.monotonic()
+                node_ms = (await self._ask("keyValue")).clockMs
+                self.clock.answered(node_ms, asked, time.monotonic(), time.time())
+                self._has_answered, self._back_off = True, 0.0
+                return None
+        except (OSError, UnicodeError) as error:
+            failure = refusal("unreachable", _explain(error))
+        except NO_ANSWER as error:
+            failure = refusal("unreachable", str(error))
+        if self._session:
+            self._session.close(failure.message)
+        if was_connected and failure.code == "unreachable":
+            return None  # The connection may just have been old.
+        self._back_off = min(max(2 * self._back_off, MIN_BACK_OFF), MAX_BACK_OFF)
+        self._not_before = time.monotonic() + self._back_off
+        return failure
+
+    async def _connect(self) -> None:
+        self._has_answered = self._is_logged_in = False
+        async with asyncio.timeout(ANSWER_TIMEOUT):
+            self._session = await self._dial()
+        self.clock = NodeClock()
+        self._parley = self._session.bootstrap()
+        self.key_value, _ = self._parley.open("keyValue", "KeyValue")
+        self.admin, _ = self._parley.open("admin", "Admin")
+
+    async def _dial(self) -> Session:
+        """Python checks a certificate for one name only, so each name gets its own handshake."""
+        tls, names = self._settings.tls, self._settings.names_of(self.node)
+        for name in names:
+            try:
+                _, session = await asyncio.get_running_loop().create_connection(
+                    Session,
+                    *self.node,
+                    ssl=tls,
+                    server_hostname=name if tls else None,
+                    happy_eyeballs_delay=0.25,
+                )
+                return session
+            except ssl.SSLCertVerificationError as error:
+                if error.verify_code not in NAME_MISMATCHES:
+                    raise
+        raise Broken(f"its certificate is not for {' or '.join(names)}: give a server_name")
+
+    async def _log_in(self) -> Verdict[Any] | None:
+        if self._is_logged_in or not self._settings.password:
+            return None
+        failure = codec.refused(await self._ask("login", password=self._settings.password))
+        self._is_logged_in = not failure
+        return failure
+
+    async def _ask(self, method: str, **params: Any) -> Reader:
+        session, answer = self._parley.session, self._parley.call(method, **params)
+        received = None
+        while not answer.done():
+            if received == session.bytes_received:
+                raise Broken("it accepts connections, but does not answer")
+            received = session.bytes_received
+            await asyncio.wait([answer], timeout=ANSWER_TIMEOUT)
+        return answer.result()
+
+
+def _explain(error: Exception) -> str:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        advice = "give a ca_file with the root that `parley ca` prints"
+        return f"its certificate is not trusted ({error.verify_message}): {advice}"
+    if isinstance(error, ssl.SSLError | ConnectionResetError):
+        return f"TLS failed ({error!r}): a node without a secret takes no password"
+    if isinstance(error, ConnectionRefusedError):
+        return "the connection was refused"
+    return str(error) or "no connection in time"

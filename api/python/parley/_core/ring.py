@@ -1,0 +1,65 @@
+"""Which nodes hold a key, by the steps that Topology in parley.capnp describes."""
+
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import xxhash
+
+
+class Endpoint(NamedTuple):
+    host: str
+    port: int
+
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+
+class Node(NamedTuple):
+    id: bytes
+    endpoint: Endpoint
+    is_up: bool
+    slots: Sequence[int]
+    rack: str
+
+
+class Topology(NamedTuple):
+    digest: int
+    factor: int
+    nodes: Sequence[Node]
+
+
+def token_of(key: bytes) -> int:
+    return xxhash.xxh3_64_intdigest(key)
+
+
+class Ring:
+    def __init__(self, nodes: Sequence[Node]) -> None:
+        owners = {slot: node.id for node in sorted(nodes, reverse=True) for slot in node.slots}
+        self._slots = sorted(owners)
+        self._owners = [owners[slot] for slot in self._slots]
+        self._racks = {node.id: node.rack for node in nodes if node.slots}
+        self._rack_count = len(set(self._racks.values()))
+        self._replicas: dict[tuple[int, int], list[bytes]] = {}
+
+    def replicas(self, token: int, factor: int) -> list[bytes]:
+        """Returns their ids, in preference order."""
+        place = bisect_left(self._slots, token >> 48), factor
+        if place not in self._replicas:
+            self._replicas[place] = self._walk(*place)
+        return self._replicas[place]
+
+    def _walk(self, first: int, factor: int) -> list[bytes]:
+        ranks: dict[bytes, int] = {}
+        met: Counter[str] = Counter()
+        for step in range(len(self._owners)):
+            node = self._owners[(first + step) % len(self._owners)]
+            if node in ranks:
+                continue
+            ranks[node] = met[self._racks[node]]
+            met[self._racks[node]] += 1
+            lowest_to_come = min(met.values()) if len(met) == self._rack_count else 0
+            if sum(min(count, lowest_to_come + 1) for count in met.values()) >= factor:
+                break
+        return sorted(ranks, key=ranks.__getitem__)[:factor]

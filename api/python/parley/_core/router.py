@@ -1,0 +1,117 @@
+"""Which nodes to ask for a key, and in what order.
+
+Reads take the replicas in turn. Writes take the first one, so that few nodes make versions of one
+key. Nodes that have failed lately come last, and when their penalty is over, one request at a time
+tries them again.
+"""
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from .laggards import Laggards
+from .ring import Endpoint, Ring, Topology, token_of
+
+MIN_PENALTY, MAX_PENALTY = 1.0, 8.0
+TOPOLOGY_AGE, LEARN_PAUSE = 5.0, 1.0
+MAX_KEYSPACES, USUAL_FACTOR = 256, 3
+
+
+class Route(NamedTuple):
+    keyspace: str
+    key: bytes | int  # or a token
+    is_write: bool = False
+    to_leader: bool = False  # Other replicas would forward it to the first.
+    is_timed: bool = False  # Its duration tells how quick the node is.
+
+
+class Router:
+    def __init__(self, given: Sequence[Endpoint], learns: bool) -> None:
+        self._given = given
+        self._learns = learns
+        self.endpoints = list(given)
+        self._ring = Ring([])
+        self._digest: int | None = None
+        self._up: dict[bytes, Endpoint] = {}
+        self._factors: dict[str, int] = {}
+        self._asked_at: dict[str, float] = {}
+        self._is_in_doubt = True
+        self._penalties: dict[Endpoint, tuple[float, float]] = {}  # length and end
+        self._slow_readers, self._slow_writers = Laggards(), Laggards()
+        self._turn = 0
+
+    def replicas(self, keyspace: str, key: bytes | int) -> list[Endpoint]:
+        """Returns those that are up, in preference order."""
+        token = key if isinstance(key, int) else token_of(key)
+        nodes = self._ring.replicas(token, self._factors.get(keyspace, USUAL_FACTOR))
+        return [self._up[node] for node in nodes if node in self._up]
+
+    def home(self, keyspace: str, key: bytes) -> Endpoint | None:
+        """Returns the first healthy replica. Keys with the same home can share a message."""
+        return next((n for n in self.replicas(keyspace, key) if not self.has_failed(n)), None)
+
+    def order(self, route: Route, now: float) -> list[Endpoint]:
+        """Returns every endpoint once, and the best first."""
+        replicas = self.replicas(route.keyspace, route.key)
+        if replicas and not route.to_leader:
+            if not route.is_write:
+                self._turn += 1
+                shift = self._turn % len(replicas)
+                replicas = replicas[shift:] + replicas[:shift]
+                replicas = self._slow_writers.put_last(replicas, now, may_probe=False)
+            replicas = self._laggards(route).put_last(replicas, now, may_probe=route.is_timed)
+        healthy: list[Endpoint] = []
+        penalised = []
+        for node in dict.fromkeys(replicas + self.endpoints):
+            if node in self._penalties:
+                length, end = self._penalties[node]
+                if healthy or now < end:
+                    penalised.append(node)
+                    continue
+                self._penalties[node] = length, now + length
+            healthy.append(node)
+        return healthy + penalised
+
+    def should_learn(self, keyspace: str, now: float) -> bool:
+        pause = LEARN_PAUSE if self._is_in_doubt else TOPOLOGY_AGE
+        if not self._learns or now < self._asked_at.get(keyspace, -math.inf) + pause:
+            return False
+        if keyspace not in self._asked_at and len(self._asked_at) >= MAX_KEYSPACES:
+            self._asked_at.clear()
+            self._factors.clear()
+        self._asked_at[keyspace] = now
+        return True
+
+    def learned(self, keyspace: str, topology: Topology, now: float) -> None:
+        if topology.factor == 0 or not any(node.slots for node in topology.nodes):
+            return  # That node is no member yet.
+        if topology.digest != self._digest:
+            self._ring, self._digest = Ring(topology.nodes), topology.digest
+        self._factors[keyspace] = topology.factor
+        self._up = {node.id: node.endpoint for node in topology.nodes if node.is_up}
+        down = [node.endpoint for node in topology.nodes if not node.is_up]
+        self.endpoints = [*self._up.values(), *down, *self._given]
+        self._penalties = {n: self._penalties[n] for n in self.endpoints if self.has_failed(n)}
+        self._slow_readers.forget_old(now)
+        self._slow_writers.forget_old(now)
+        self._is_in_doubt = False
+
+    def answered(self, node: Endpoint) -> None:
+        self._penalties.pop(node, None)
+
+    def waited(self, node: Endpoint, route: Route, took: float, now: float) -> None:
+        if route.is_timed:
+            self._laggards(route).answered(node, took, now)
+
+    def failed(self, node: Endpoint, now: float) -> None:
+        self._is_in_doubt = True
+        length, end = self._penalties.get(node, (0.0, now))
+        if now >= end:  # Many requests fail of one cause, which counts once.
+            length = min(max(2 * length, MIN_PENALTY), MAX_PENALTY)
+            self._penalties[node] = length, now + length
+
+    def has_failed(self, node: Endpoint) -> bool:
+        return node in self._penalties
+
+    def _laggards(self, route: Route) -> Laggards:
+        return self._slow_writers if route.is_write else self._slow_readers

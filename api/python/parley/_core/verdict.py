@@ -1,0 +1,46 @@
+"""What became of one attempt, or of a whole call."""
+
+from dataclasses import dataclass
+from typing import Any, Generic, Literal, TypeVar
+
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+Outcome = Literal["ok", "not_written", "unknown"]
+
+# No other node would answer otherwise.
+FINAL_CODES = frozenset(
+    {
+        "bad_context",
+        "closed",
+        "condition_failed",
+        "exists",
+        "invalid_argument",
+        "not_found",
+        "permission_denied",
+        "refused",
+        "sibling_cap",
+        "too_large",
+        "wrong_cluster",
+    }
+)
+# Another node may know better, but waiting does not help.
+SETUP_CODES = frozenset({"unauthenticated", "unsupported"})
+
+
+@dataclass(frozen=True)
+class Verdict(Generic[T_co]):
+    outcome: Outcome
+    code: str = ""
+    message: str = ""
+    retry_after: float = 0.0
+    data: T_co | None = None
+    is_decided: bool = False  # The outcome holds for all attempts.
+    age_ms: int = 0  # as in WriteResult of parley.capnp
+    maybe_elsewhere: bool = False  # Another attempt may have been carried out too.
+
+
+def refusal(code: str, message: str) -> Verdict[Any]:
+    return Verdict("not_written", code, message)
+
+
+CLOSED = refusal("closed", "the client was closed")

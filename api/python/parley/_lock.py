@@ -1,0 +1,210 @@
+"""A named lock with a lease and a fencing token."""
+
+import asyncio
+import os
+import random
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Self
+
+from . import _commands as commands
+from ._arguments import CallOptions, Command, Data, to_bytes
+from ._core.lease import Lease
+from ._core.verdict import FINAL_CODES, SETUP_CODES
+from ._driver import DriverSource, inherited
+from ._errors import ConditionFailed, Error, LockLost, OutcomeUnknown, invalid
+from ._requests import Request
+from ._results import Applied
+
+MIN_PAUSE, MAX_PAUSE = 0.01, 0.5
+MAX_SLEEP = 0.25  # A sleep does not count a suspension of the machine, so it is kept short.
+
+
+def _boot_time() -> float:
+    """Unlike time.monotonic(), this clock goes on while the machine is suspended."""
+    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
+
+
+def _not_held() -> ConditionFailed:
+    return ConditionFailed("condition_failed", "the lock is not held: acquire it first")
+
+
+@dataclass
+class _Tenure:
+    """One use of the lock by one process. Each has its own holder, because the same holder would
+    get its token again, which an UNLOCK that arrives late would release.
+    """
+
+    unreleased: int = 0  # the token before, until its UNLOCK is confirmed
+    pid: int = field(default_factory=os.getpid)
+    holder: str = field(default_factory=lambda: os.urandom(8).hex())
+    is_in_use: bool = False
+    lease: Lease | None = None
+    keeper: asyncio.Task[None] | None = None
+    renewal_error: Error | None = None
+
+
+class AsyncLock:
+    """A holder can be paused beyond its lease, so whatever the lock protects must check `token`.
+
+    Each contender needs its own object. A child process does not hold its parent's lock.
+    """
+
+    def __init__(
+        self,
+        source: DriverSource,
+        options: CallOptions,
+        name: Data,
+        ttl: float,
+        wait: float,
+        holder: str,
+        auto_renew: bool,
+        on_lost: Callable[[LockLost], object] | None,
+    ) -> None:
+        if not 0.002 <= ttl < 2**32:
+            raise invalid("the ttl of a lock is a finite number of seconds, and at least 0.002")
+        self.token = 0
+        """The fencing token of the last acquire() that succeeded."""
+        self._source = source
+        self._options = replace(options, level="serial")  # `all` would lose it with one node.
+        self._key = b"lock:" + to_bytes(name)
+        self._ttl_ms, self._wait = round(ttl * 1000), wait
+        self._holder_prefix = f"{holder}/" if holder else ""
+        self._auto_renew, self._on_lost = auto_renew, on_lost
+        self._last_tenure = _Tenure()
+
+    @property
+    def remaining(self) -> float:
+        """The seconds that are left of the lease, counted from before its request was sent."""
+        lease = self._tenure.lease
+        return lease.remaining(_boot_time()) if lease else 0.0
+
+    @property
+    def is_held(self) -> bool:
+        return self.remaining > 0
+
+    async def acquire(self, wait: float | None = None) -> int:
+        """Tries for `wait` seconds, and at least once. Returns the token.
+
+        ConditionFailed says who holds the lock. After OutcomeUnknown, call it again, or others may
+        have to wait for the ttl.
+        """
+        tenure = self._tenure
+        if tenure.is_in_use:
+            raise RuntimeError("this lock object is in use: release it, or call lock() for another")
+        tenure.is_in_use = True
+        try:
+            await self._contend(tenure, _boot_time() + (self._wait if wait is None else wait))
+        except BaseException:
+            tenure.is_in_use = False
+            raise
+        tenure.keeper = asyncio.create_task(self._keep(tenure))
+        return self.token
+
+    async def renew(self) -> None:
+        """Raises ConditionFailed if the lock is not held. After other errors the lease goes on."""
+        tenure, asked = self._tenure, _boot_time()
+        lease = tenure.lease
+        if not lease or not (left := lease.remaining(asked)):
+            raise _not_held()
+        try:
+            await self._send(["RENEW", self.token, self._ttl_ms], min(self._options.timeout, left))
+        except Error as error:
+            tenure.renewal_error = error
+            lease.renewal_failed(_boot_time())
+            if isinstance(error, ConditionFailed):
+                tenure.lease = None
+            raise
+        tenure.renewal_error = None
+        lease.renewed(asked, _boot_time())
+        if not self.is_held:
+            raise _not_held()
+
+    async def release(self) -> None:
+        """The lock is not held afterwards. If this raises, others may have to wait for the ttl."""
+        if keeper := self._tenure.keeper:
+            keeper.cancel()
+            self._last_tenure = _Tenure(unreleased=self.token)
+        if not self._tenure.unreleased:
+            raise _not_held()
+        await self._unlock(self._tenure)
+
+    async def __aenter__(self) -> Self:
+        await self.acquire()
+        return self
+
+    async def __aexit__(self, raised: object, *_: object) -> None:
+        tenure, was_held = self._tenure, self.is_held
+        if not tenure.keeper:
+            return  # The block has released it, or this is a child process.
+        try:
+            await self.release()
+        except ConditionFailed as error:
+            was_held, tenure.renewal_error = False, error
+        except Error:
+            pass  # The work is done, and the lease ends by itself.
+        if not was_held and not raised:
+            raise self._lost(tenure)
+
+    @property
+    def _tenure(self) -> _Tenure:
+        if self._last_tenure.pid != os.getpid():
+            inherited.append(self._last_tenure)
+            self._last_tenure = _Tenure()
+        return self._last_tenure
+
+    async def _send(self, command: Command, timeout: float | None = None) -> Applied:
+        options = replace(self._options, timeout=timeout or self._options.timeout)
+        request = Request(self._source(), options)
+        return commands.checked(await commands.apply(request, self._key, [command]))
+
+    async def _unlock(self, tenure: _Tenure) -> None:
+        try:
+            await self._send(["UNLOCK", tenure.unreleased])
+        except ConditionFailed:
+            tenure.unreleased = 0
+            raise
+        tenure.unreleased = 0
+
+    async def _contend(self, tenure: _Tenure, until: float) -> None:
+        unknown: Error | None = None
+        pause = MIN_PAUSE
+        while True:
+            try:
+                return await self._try_lock(tenure)
+            except Error as error:
+                is_taken = isinstance(error, ConditionFailed)
+                unknown = None if is_taken else error if error.outcome == "unknown" else unknown
+                left = until - _boot_time()
+                if left <= 0 or (error.code in FINAL_CODES | SETUP_CODES and not is_taken):
+                    raise (unknown or error) from None
+            await asyncio.sleep(min(left, pause * random.SystemRandom().uniform(0.5, 1)))
+            pause = min(2 * pause, MAX_PAUSE)
+
+    async def _try_lock(self, tenure: _Tenure) -> None:
+        if tenure.unreleased:
+            with suppress(Error):
+                await self._unlock(tenure)
+        lease = Lease(self._ttl_ms / 1000, _boot_time())
+        holder = self._holder_prefix + tenure.holder
+        token = commands.number(await self._send(["LOCK", holder, self._ttl_ms]))
+        if not lease.remaining(_boot_time()):
+            raise OutcomeUnknown("unknown", "the lease ended before the answer: give a longer ttl")
+        self.token, tenure.lease = token, lease
+
+    async def _keep(self, tenure: _Tenure) -> None:
+        while tenure.lease and (left := tenure.lease.remaining(now := _boot_time())):
+            due_in = tenure.lease.renew_at - now if self._auto_renew else left
+            if due_in > 0:
+                await asyncio.sleep(min(due_in, left, MAX_SLEEP))
+            else:
+                with suppress(Error):
+                    await self.renew()
+        if self._on_lost:
+            asyncio.get_running_loop().call_soon(self._on_lost, self._lost(tenure))
+
+    def _lost(self, tenure: _Tenure) -> LockLost:
+        why = tenure.renewal_error.message if tenure.renewal_error else "its lease has ended"
+        return LockLost("lock_lost", f"{self._key.decode(errors='replace')} was lost: {why}")

@@ -1,0 +1,214 @@
+"""Reads, puts and deletes as calls of the driver."""
+
+import copy
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Any, Self
+from uuid import UUID
+
+from . import _codec as codec
+from ._arguments import NEEDS_SERIAL, CallOptions, Fields, Level, Write, level_fields
+from ._connection import Connection
+from ._core.clock import MISDATED
+from ._core.plan import Kind
+from ._core.router import Route
+from ._core.verdict import FINAL_CODES, T, Verdict
+from ._driver import Call, Driver
+from ._errors import Error, OutcomeUnknown, conflict, or_raise, result_of
+from ._results import Read, Receipt, ScanPage
+from ._rpc import Broken, Reader
+
+
+class Request:
+    """One call of the user. All its steps share one deadline."""
+
+    def __init__(self, driver: Driver, options: CallOptions) -> None:
+        self.driver, self.options = driver, options
+        self.deadline = time.monotonic() + options.timeout
+
+    def route(self, key: bytes | int, is_write: bool = False, is_timed: bool = False) -> Route:
+        level = self.options.level
+        is_timed = is_timed and level not in ("all", "serial")
+        return Route(self.options.keyspace, key, is_write, level == "serial", is_timed)
+
+    async def call(
+        self,
+        kind: Kind,
+        route: Route,
+        method: str,
+        params: Fields,
+        decode: Callable[[Reader], Verdict[T]],
+    ) -> Verdict[T]:
+        """Calls a method of KeyValue whose parameters are the same in each attempt."""
+        options = self.options.fields() | params.pop("options", {})
+
+        async def send(to: Connection, attempt: Fields) -> Verdict[T]:
+            return decode(await to.key_value.call(method, **params, options=options | attempt))
+
+        return await self.driver.run(
+            Call(kind, route, send, keeps_order=method == "publish"), self.deadline
+        )
+
+    async def read(
+        self, keys: Sequence[bytes], or_level: Level | None = None
+    ) -> list[Read | Error]:
+        """Reads as many keys as fit into one message."""
+        route = self.route(keys[0], is_timed=len(keys) == 1)
+        options = {} if or_level is None else {"orLevel": level_fields(or_level)}
+        params: Fields = {"options": options}
+        if len(keys) == 1:
+            method, params["key"] = "get", keys[0]
+        else:
+            method, params["keys"] = "getMany", keys
+        verdicts = await self._items(Kind.READ, route, method, params, len(keys), codec.read)
+        return [result_of(one) for one in verdicts]
+
+    async def write(self, writes: Sequence[Write]) -> list[Receipt | Error]:
+        """Sends writes that fit into one message, and are alike in durability and `is_for_ever`."""
+        first, fields = writes[0], [write.fields() for write in writes]
+        options = {"durability": first.durability, "ignoresDefaultTtl": first.is_for_ever}
+        params: Fields = {"options": options}
+        if len(writes) == 1:
+            method, params["write"] = "delete" if first.is_delete else "put", fields[0]
+        else:
+            method, params["writes"] = "putMany", fields
+        if any("type" in one for one in fields):
+            options["needs"] = NEEDS_SERIAL
+        if any("type" in one or "expiry" in one for one in fields):
+            method += "Expiring"
+        route = self.route(
+            first.key, is_write=True, is_timed=len(writes) == 1 and not first.durability
+        )
+        verdicts = await self._items(Kind.PUT, route, method, params, len(writes), codec.written)
+        return [
+            receipt_of(verdict, write.op, write.context or b"")
+            for write, verdict in zip(writes, verdicts, strict=True)
+        ]
+
+    async def _items(
+        self,
+        kind: Kind,
+        route: Route,
+        method: str,
+        params: Fields,
+        count: int,
+        decode: Callable[[Reader], Verdict[T]],
+    ) -> list[Verdict[T]]:
+        if count == 1:
+            return [await self.call(kind, route, method, params, lambda a: decode(a.result))]
+
+        def decode_all(answer: Reader) -> Verdict[Any]:
+            return codec.refused(answer) or joined([decode(one) for one in answer.results], count)
+
+        return split(await self.call(kind, route, method, params, decode_all), count)
+
+    async def before_write(self, key: bytes) -> tuple[Self, bool]:
+        """Returns a request that reads at the level of this write, and whether siblings are kept.
+
+        The settings are not cached: in a keyspace that was made anew with another rule, a delete
+        would be acknowledged and delete nothing.
+        """
+
+        async def send(to: Connection, _: Fields) -> Verdict[tuple[Level, str]]:
+            answer = await to.admin.call("keyspace", name=self.options.keyspace)
+            settings = codec.level(answer.keyspace.writeLevel), answer.keyspace.conflictRule
+            return codec.refused(answer) or Verdict("ok", data=settings)
+
+        call = Call(Kind.READ, self.route(key, is_write=True), send)
+        verdict = await self.driver.run(call, self.deadline)
+        level, rule = or_raise(result_of(verdict))
+        reader = copy.copy(self)
+        reader.options = replace(self.options, level=self.options.level or level, trace=False)
+        return reader, rule != "lww"
+
+    async def read_contexts(self, writes: Sequence[Write]) -> list[Error | None]:
+        """Gives writes the contexts of what they are to replace.
+
+        A node could make this read, but each retry would then read anew, and a late one would
+        replace what was written after the write had been acknowledged.
+        """
+        errors: list[Error | None] = []
+        for write, seen in zip(writes, await self.read([w.key for w in writes]), strict=True):
+            if isinstance(seen, Error):
+                # A write at `any` is for the case that no replica can be asked.
+                goes_on = self.options.level == "any" and seen.code == "unavailable"
+                errors.append(None if goes_on else read_before_write_failed(seen))
+            elif len(seen.values) > 1 and not write.replaces_siblings:
+                errors.append(conflict(len(seen.values)))
+            else:
+                write.context = seen.context
+                errors.append(None)
+        return errors
+
+    async def write_one(self, write: Write) -> Receipt:
+        if write.context is None:
+            reader, keeps_siblings = await self.before_write(write.key)
+            if keeps_siblings and (error := (await reader.read_contexts([write]))[0]):
+                raise error
+        return or_raise((await self.write([write]))[0])
+
+    async def expire(self, key: bytes, expiry: Fields) -> Receipt:
+        route, params = self.route(key, is_write=True), {"key": key, "expiry": expiry}
+        verdict = await self.call(
+            Kind.ONCE, route, "expire", params, lambda a: codec.written(a.result)
+        )
+        return or_raise(receipt_of(verdict))
+
+    async def scan(self, scan: Fields) -> ScanPage:
+        def decode(answer: Reader) -> Verdict[ScanPage]:
+            return codec.refused(answer) or Verdict("ok", data=codec.scan_page(answer.page))
+
+        verdict = await self.call(
+            Kind.READ, self.route(scan["from"]), "scan", {"scan": scan}, decode
+        )
+        return or_raise(result_of(verdict))
+
+    async def publish(self, channel: bytes, payload: bytes) -> int:
+        """One channel goes through one node, which keeps its messages in order."""
+
+        def decode(answer: Reader) -> Verdict[int]:
+            return codec.refused(answer) or Verdict("ok", data=answer.receivers)
+
+        route = Route(self.options.keyspace, channel, is_write=True, to_leader=True)
+        params = {"channel": channel, "payload": payload}
+        return or_raise(result_of(await self.call(Kind.ONCE, route, "publish", params, decode)))
+
+
+def joined(items: list[Verdict[T]], count: int) -> Verdict[Any]:
+    """Returns the verdict on a message. If all its items were refused, another node may do."""
+    if len(items) != count:
+        raise Broken("it left out results")
+    stays = FINAL_CODES | {"overloaded"}  # The latter asks for smaller messages.
+    if all(one.outcome == "not_written" and one.code not in stays for one in items):
+        return replace(items[0], data=None)
+    return Verdict("ok", data=items, age_ms=max(one.age_ms for one in items))
+
+
+def split(whole: Verdict[Any], count: int) -> list[Verdict[Any]]:
+    """Returns the verdicts on its items. A refusal proves nothing while an attempt is open."""
+    return [
+        Verdict("unknown", "unknown", one.message)
+        if whole.maybe_elsewhere and one.outcome == "not_written"
+        else one
+        for one in whole.data or [whole] * count
+    ]
+
+
+def receipt_of(
+    verdict: Verdict[Receipt], op: bytes | None = None, context: bytes | None = None
+) -> Receipt | Error:
+    result = result_of(verdict)
+    if isinstance(result, Error):
+        result.receipt = verdict.data
+    if isinstance(result, OutcomeUnknown) and op and verdict.message != MISDATED.message:
+        result.op_id, result.context = UUID(bytes=op), context
+    return result
+
+
+def read_before_write_failed(error: Error) -> Error:
+    if error.code == "permission_denied":  # The user needs to hear of the right to write.
+        error.message = error.message.replace("'read ", "'write ").replace("--read ", "--write ")
+    else:
+        error.message = f"the read before the write failed: {error.message}"
+    return error

@@ -1,0 +1,136 @@
+"""What calls return. The comments in parley.capnp describe the fields."""
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TypeAlias
+
+from ._errors import conflict
+
+
+@dataclass(frozen=True, slots=True)
+class Value:
+    data: bytes
+    version: str
+    type: str  # string, hash, set, counter or crdt_set
+    expires: datetime | None
+    ttl: float | None  # the seconds until then, by the clocks of the nodes
+
+
+@dataclass(frozen=True, slots=True)
+class TraceRow:
+    node: str
+    address: str
+    what: str
+    sent_us: int
+    answered_us: int
+    outcome: str
+
+
+@dataclass(frozen=True, slots=True)
+class _Siblings:
+    values: tuple[Value, ...]
+
+    @property
+    def found(self) -> bool:
+        return bool(self.values)
+
+    @property
+    def value(self) -> bytes | None:
+        """The only value, or None if there is none. Siblings raise Conflict."""
+        return self._only().data if self.values else None
+
+    @property
+    def version(self) -> str | None:
+        """The version of `value`."""
+        return self._only().version if self.values else None
+
+    def _only(self) -> Value:
+        if len(self.values) > 1:
+            raise conflict(len(self.values))
+        return self.values[0]
+
+
+@dataclass(frozen=True, slots=True)
+class Read(_Siblings):
+    """What a key holds. A write with `context` replaces exactly these values."""
+
+    context: bytes
+    level: str | int
+    required: int
+    asked: int
+    answered: int
+    agreed: int
+    repaired: int
+    from_hint: bool
+    is_degraded: bool
+    trace: tuple[TraceRow, ...]
+
+    def __bool__(self) -> bool:
+        return self.found
+
+
+@dataclass(frozen=True, slots=True)
+class Replica:
+    node: str
+    address: str
+    state: str  # durable, memory, pending, hinted, failed or no_answer
+    hint_holder: str
+
+
+@dataclass(frozen=True, slots=True)
+class Receipt:
+    """What was known of a write's replicas when the answer left."""
+
+    version: str
+    context: bytes
+    level: str | int
+    required: int
+    replicas: tuple[Replica, ...]
+    hint_holders: tuple[str, ...]
+    found: bool  # of expire(): the key had a value
+    trace: tuple[TraceRow, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ErrorReply:
+    """The reply of a command that has failed. The others of its list were still carried out."""
+
+    message: str
+
+
+Reply: TypeAlias = (
+    "int | bytes | str | ErrorReply | list[Reply] | dict[bytes, Reply] | set[bytes] | None"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Applied:
+    replies: list[Reply]  # one for each command
+    has_changed: bool
+    receipt: Receipt
+
+
+@dataclass(frozen=True, slots=True)
+class Row(_Siblings):
+    key: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class ScanPage:
+    rows: list[Row]
+    count: int
+    cursor: int | None  # of the next page; None after the last
+
+
+@dataclass(frozen=True, slots=True)
+class Event(_Siblings):
+    kind: str  # put, delete, reset or synced
+    key: bytes
+    context: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    channel: bytes
+    payload: bytes
+    pattern: bytes | None

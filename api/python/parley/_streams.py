@@ -1,0 +1,224 @@
+"""Watches and subscriptions: streams that go on at another node when theirs fails.
+
+A stream is opened by a call of the driver, which finds a node and brings the first page. Further
+pages are pulled from that node. A pull outlasts a reader that is cancelled, so no page is lost.
+"""
+
+import asyncio
+import math
+import os
+import time
+from abc import ABC, abstractmethod
+from collections import deque
+from typing import Generic, Self
+
+from . import _codec as codec
+from ._arguments import CallOptions, Fields
+from ._connection import Connection
+from ._core.plan import Kind
+from ._core.ring import Endpoint
+from ._core.router import Route
+from ._core.verdict import FINAL_CODES, SETUP_CODES, T, Verdict, refusal
+from ._driver import Call, Driver, DriverSource
+from ._errors import NotWritten, error_of
+from ._results import Event, Message
+from ._rpc import NO_ANSWER, Broken, Capability, Reader
+
+MAX_PULL = 1.0  # A node answers at least this often, so that its silence is noticed.
+MIN_PAUSE, MAX_PAUSE = 0.05, 1.0
+MIN_STAY, MAX_STAY = 0.5, 30.0
+
+
+class AsyncStream(ABC, Generic[T]):
+    _method: str
+    _interface: str
+    _survives: tuple[str, ...] = ()  # the failures after which the node keeps the stream
+
+    def __init__(self, source: DriverSource, options: CallOptions, params: Fields) -> None:
+        self._source, self._options, self._params = source, options, params
+        self._items: deque[T] = deque()
+        self._driver: Driver | None = None
+        self._remote: Capability | None = None
+        self._pulling: asyncio.Future[Reader] | None = None
+        self._nodes: deque[Endpoint] = deque(maxlen=16)  # where it was opened, the latest last
+        self._is_closed = self._is_reading = False
+        self._stay, self._stay_until = 0.0, -math.inf
+
+    async def open(self) -> None:
+        """Begins the stream, as entering or reading it does. All that follows is reported."""
+        if not self._nodes:
+            await self._fill(0)
+
+    async def poll(self, max_wait: float = 10.0) -> list[T]:
+        """Returns what has arrived, or nothing after `max_wait` seconds.
+
+        It raises if no node has served the stream within the timeout, and may then be called again.
+        """
+        await self._fill(max_wait)
+        return [self._items.popleft() for _ in range(len(self._items))]
+
+    async def close(self) -> None:
+        """Ends the stream, and a loop over it."""
+        self._is_closed = True
+        self._leave_node()
+
+    async def __aenter__(self) -> Self:
+        await self.open()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> T:
+        while not self._is_closed:
+            if self._items:
+                return self._items.popleft()
+            await self._fill(math.inf)
+        raise StopAsyncIteration
+
+    def __del__(self) -> None:
+        self._leave_node()
+
+    @abstractmethod
+    def _take(self, page: Reader, is_reopened: bool) -> None: ...
+
+    async def _fill(self, max_wait: float) -> None:
+        if self._is_closed:
+            raise NotWritten("closed", "the stream was closed")
+        driver = self._source()
+        if driver is not self._driver:
+            self._leave_node()
+            self._driver, self._is_reading = driver, False
+        if self._is_reading:
+            raise RuntimeError("a stream has one reader at a time")
+        self._is_reading = True
+        try:
+            await self._read(driver, time.monotonic() + max_wait)
+        finally:
+            self._is_reading = False
+            if self._is_closed:
+                self._leave_node()
+
+    async def _read(self, driver: Driver, until: float) -> None:
+        give_up_at, pause = math.inf, 0.0
+        while not self._items and not self._is_closed:
+            if self._remote:
+                failure = await self._pull(self._remote, until - time.monotonic())
+                if not failure:
+                    give_up_at, pause = math.inf, 0.0
+            else:
+                give_up_at = min(give_up_at, time.monotonic() + self._options.timeout)
+                failure = await self._open(driver)
+            now = time.monotonic()
+            if self._is_closed or (not failure and now >= until):
+                return
+            if not failure:
+                continue
+            give_up_at = min(give_up_at, now + self._options.timeout)
+            is_setup = failure.code in SETUP_CODES and not self._nodes
+            if failure.code in FINAL_CODES or is_setup or now >= give_up_at:
+                raise error_of(failure)
+            await asyncio.sleep(min(pause, give_up_at - now))
+            pause = min(max(2 * pause, failure.retry_after, MIN_PAUSE), MAX_PAUSE)
+
+    async def _open(self, driver: Driver) -> Verdict[Reader] | None:
+        opened: list[Capability] = []
+
+        async def send(to: Connection, attempt: Fields) -> Verdict[Reader]:
+            options = self._options.fields() | attempt
+            remote, opening = to.key_value.open(
+                self._method, self._interface, **self._params, options=options
+            )
+            opened.append(remote)
+            if failure := codec.refused(await opening):
+                return failure
+            first = await remote.call("next")
+            return codec.refused(first) or Verdict("ok", data=(to.node, remote, first.page))
+
+        # A random key spreads streams over the nodes.
+        call = Call(Kind.READ, Route(self._options.keyspace, os.urandom(8)), send, self._nodes)
+        try:
+            verdict = await driver.run(call, time.monotonic() + self._options.timeout)
+            if not verdict.data:
+                return verdict
+            node, remote, page = verdict.data
+            self._take(page, is_reopened=bool(self._nodes))
+            self._remote = remote
+            self._nodes.append(node)
+            return None
+        finally:
+            for one in opened:
+                if one is not self._remote:
+                    one.release()
+
+    async def _pull(self, remote: Capability, wait: float) -> Verdict[Reader] | None:
+        wait = MAX_PULL if self._pulling else min(max(wait, 0), MAX_PULL)
+        answer = self._pulling or remote.call("next", maxWaitMs=math.ceil(wait * 1000))
+        self._pulling = answer
+        await asyncio.wait([answer], timeout=wait + self._options.timeout)
+        try:
+            if not answer.done() or answer.cancelled():
+                raise Broken("it has stopped answering")
+            self._pulling = None
+            failure = codec.refused(answer.result())
+            if not failure:
+                self._take(answer.result().page, is_reopened=False)
+            elif failure.code not in self._survives or self._is_time_to_move():
+                self._leave_node()
+            return failure
+        except NO_ANSWER as error:
+            self._leave_node()
+            return refusal("unavailable", f"{self._nodes[-1]}: {error}")
+
+    def _is_time_to_move(self) -> bool:
+        """A key without a quorum fails at every node, and each new node repeats the events behind
+        it. So while failures last, the stream moves ever less often.
+        """
+        now = time.monotonic()
+        if now < self._stay_until:
+            return False
+        self._stay = (
+            min(2 * self._stay, MAX_STAY) if now < self._stay_until + MAX_STAY else MIN_STAY
+        )
+        self._stay_until = now + self._stay
+        return True
+
+    def _leave_node(self) -> None:
+        if self._driver and self._pulling:
+            self._driver.post(self._pulling.cancel)
+        if self._driver and self._remote:
+            self._driver.post(self._remote.release)
+        self._remote = self._pulling = None
+
+
+class AsyncWatch(AsyncStream[Event]):
+    """The latest state of every changed key at least once, and never an older after a newer."""
+
+    _method, _interface, _survives = "watch", "Feed", ("unavailable", "overloaded")
+
+    @property
+    def position(self) -> str:
+        """Where to resume once you have handled the events that you have got so far."""
+        position: str = self._before_page if self._items else self._params["position"]
+        return position
+
+    def _take(self, page: Reader, is_reopened: bool) -> None:
+        events, before = codec.events(page), self._params["position"]
+        self._before_page = page.position if before in ("now", "") else before
+        self._items += events
+        self._params["position"] = page.position
+
+
+class AsyncSubscription(AsyncStream[Message]):
+    """What is published at any node, at most once."""
+
+    _method, _interface = "subscribe", "Subscription"
+    gaps = 0
+    """How often it had to subscribe anew, so that messages may have been lost."""
+
+    def _take(self, page: Reader, is_reopened: bool) -> None:
+        self.gaps += is_reopened
+        self._items += codec.messages(page)

@@ -1,0 +1,204 @@
+"""Real nodes on loopback addresses of their own, and a proxy that loses or delays messages."""
+
+import os
+import random
+import re
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import parley
+
+ROOT = Path(__file__).resolve().parents[2]
+TIMEOUT = 30  # of what has to succeed, however busy the machine is
+FAILURES = ["kill", "freeze", "one-way cut", "planned stop"]
+
+
+def eventually(condition):
+    deadline, error = time.monotonic() + 90, None
+    while time.monotonic() < deadline:
+        try:
+            if result := condition():
+                return result
+        except (parley.Unavailable, ChildProcessError) as raised:
+            error = raised
+        time.sleep(0.1)
+    raise AssertionError("the condition never held") from error
+
+
+def run(*words, env=None, cwd=None, is_quiet=False):
+    ran = subprocess.run(
+        words, env=os.environ | (env or {}), cwd=cwd, capture_output=True, text=True, timeout=240
+    )
+    if ran.returncode != 0 or (is_quiet and ran.stderr):
+        raise ChildProcessError(f"exit {ran.returncode}: {ran.stdout}{ran.stderr}")
+    return ran.stdout
+
+
+def run_python(program, env, python=sys.executable):
+    return run(python, "-W", "ignore::DeprecationWarning", "-c", program, env=env, is_quiet=True)
+
+
+def check_page(path, env, python=sys.executable):
+    """Runs a page's Python, in which each print() has its output as a comment."""
+    program = "".join(re.findall(r"```python\n(.*?)```", (ROOT / path).read_text(), re.DOTALL))
+    shown = re.findall(r"print\(.*\)  # (.*)", program)
+    assert shown
+    program = program.replace("Client()", f"Client(timeout={TIMEOUT})")
+    assert run_python(program, env, python).splitlines() == shown
+
+
+def new_key():
+    return os.urandom(8).hex()
+
+
+def values(read):
+    return sorted(value.data for value in read.values)
+
+
+def router_of(db):
+    return db._async._source._driver.router
+
+
+def free_addresses(count):
+    for _ in range(64):
+        prefix = f"127.{random.randint(1, 250)}.{random.randint(1, 250)}."
+        with suppress(OSError), socket.create_server((prefix + "1", 7401)):
+            return [f"{prefix}{n + 1}" for n in range(count)]
+    raise AssertionError("no block of loopback addresses is free")
+
+
+class Cluster:
+    def __init__(self, folder, count=3, flags=(), secret=None):
+        self.folder, self.nodes, self.processes = folder, free_addresses(count), {}
+        self.login = ["--secret-file", secret] if secret else []
+        self.flags = [*flags, *self.login, "--allow-faults", "--seed", self.nodes[0]]
+        self.env = {"PARLEY_ENDPOINTS": ",".join(self.nodes), "XDG_CONFIG_HOME": str(folder)}
+
+    def __enter__(self):
+        try:
+            for node in self.nodes:
+                self.start(node)
+            self.settle()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        for process in self.processes.values():
+            process.kill()
+            process.wait()
+
+    def start(self, node):
+        rack = f"r{self.nodes.index(node) % 2}"
+        words = ["parleyd", "--listen", node, "--rack", rack, "--data-dir", self.folder / node]
+        with open(self.folder / f"{node}.log", "a") as log:
+            self.processes[node] = subprocess.Popen(words + self.flags, stdout=log, stderr=log)
+
+    def cli(self, *words):
+        return run("parley", *self.login, "--timeout", f"{TIMEOUT}s", *words, env=self.env)
+
+    def settle(self):
+        def is_settled(node):
+            up = self.cli("-e", node, "status").count("\nUN ")
+            return up == len(self.nodes) and self.cli("-e", node, "incr", "settled", "-c", "all")
+
+        eventually(lambda: all(map(is_settled, self.nodes)))
+
+    def keyspace(self, *flags):
+        name = new_key()
+        eventually(lambda: self.cli("keyspace", "create", name, *flags))
+        eventually(lambda: all(name in self.cli("-e", n, "keyspace", "list") for n in self.nodes))
+        return name
+
+    def client(self, **options):
+        return parley.Client(self.nodes, **{"timeout": TIMEOUT} | options)
+
+    @contextmanager
+    def failing(self, failure, *nodes):
+        for node in nodes:
+            process = self.processes[node]
+            if failure == "one-way cut":
+                self.cli("fault", "oneway", node, ",".join(set(self.nodes) - {node}))
+            elif failure == "freeze":
+                process.send_signal(signal.SIGSTOP)
+                os.waitpid(process.pid, os.WUNTRACED)
+            else:
+                process.send_signal(
+                    {"kill": signal.SIGKILL, "planned stop": signal.SIGTERM}[failure]
+                )
+        try:
+            yield
+        finally:
+            for node in nodes:
+                if failure == "one-way cut":
+                    self.cli("fault", "heal")
+                elif failure == "freeze":
+                    self.processes[node].send_signal(signal.SIGCONT)
+                else:
+                    self.processes[node].wait(90)
+                    self.start(node)
+            self.settle()
+
+
+class Proxy:
+    """Forwards to a node, and fails on each connection from the request with `mark` on.
+
+    The failure is "break" in place of the answer, "silence" of all answers, or a "delay" of the
+    request until `go` is set. `answered` is set when the node has answered after that request.
+    """
+
+    def __init__(self, node, failure=None, mark=""):
+        self.node, self.failure, self.mark = node, failure, mark.encode()
+        self.marked, self.go, self.answered = (threading.Event() for _ in range(3))
+        self.sockets = [socket.create_server((node, 0))]
+        self.endpoint = f"{node}:{self.sockets[0].getsockname()[1]}"
+
+    def __enter__(self):
+        threading.Thread(target=self.accept, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.go.set()
+        for one in self.sockets:
+            with suppress(OSError), one:
+                one.shutdown(socket.SHUT_RDWR)
+
+    def accept(self):
+        with suppress(OSError):
+            while True:
+                ends = self.sockets[0].accept()[0], socket.create_connection((self.node, 7400))
+                self.sockets += ends
+                hit = threading.Event()
+                for pump in (self.requests, self.answers):
+                    threading.Thread(target=pump, args=(*ends, hit), daemon=True).start()
+
+    def requests(self, client, node, hit):
+        with suppress(OSError):
+            while data := client.recv(65536):
+                if self.failure and self.mark in data:
+                    self.marked.set()
+                    if self.failure == "delay":
+                        self.go.wait()
+                    hit.set()
+                    node.sendall(data)
+                    self.answered.wait(TIMEOUT)  # A Finish behind it would cancel it.
+                else:
+                    node.sendall(data)
+
+    def answers(self, client, node, hit):
+        with suppress(OSError):
+            while data := node.recv(65536):
+                if not hit.is_set() or self.failure == "delay":
+                    client.sendall(data)
+                if hit.is_set():
+                    self.answered.set()
+                    if self.failure == "break":
+                        break
+            client.shutdown(socket.SHUT_RDWR)

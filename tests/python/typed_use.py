@@ -1,0 +1,20 @@
+"""What a user's type checker sees. mypy reads this file, and reports an `ignore` that is unused."""
+
+from typing import assert_type
+
+import parley
+
+
+async def use(db: parley.Client, other: parley.AsyncClient) -> None:
+    assert_type(db.get("k", level="one").value, bytes | None)
+    assert_type(await other.increment("k", timeout=1), int)
+    assert_type(db.update("k", b"".join), parley.Receipt)
+    db.batch([parley.Put("k", "v"), parley.Delete("l")])
+    db.put_many({"k": "v"})
+    db.apply("k", ["INCRBY", 5])
+    with db.watch() as watch, db.lock("l") as lock:
+        assert_type(next(watch), parley.Event)
+        assert_type(lock.acquire(1), int)
+    db.put("k", 5)  # type: ignore[arg-type]
+    db.get("k", level="most")  # type: ignore[arg-type]
+    db.get("k", levle="one")  # type: ignore[call-arg]
