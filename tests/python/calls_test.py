@@ -4,7 +4,7 @@ import asyncio
 import queue
 import sys
 import uuid
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -159,6 +159,24 @@ def test_bulk_error_has_the_result_of_each_item(db, key):
         db.put_many({key: "v"}, keyspace="absent")
 
 
+def test_bulk_item_that_outgrows_a_message_by_its_context_fails_alone(db, key):
+    db.put(key, "old")
+    with raises(parley.BulkError) as failed:
+        db.put_many({key + "1": "v", key: bytes((7 << 20) - 3 * 32 - len(key))})
+    assert [type(one) for one in failed.value.results] == [parley.Receipt, parley.InvalidArgument]
+
+
+@pytest.mark.parametrize(("call", "item"), [("get_many", "k"), ("put_many", Put("k", "v"))])
+def test_bulk_calls_let_other_tasks_run_while_they_check_their_items(cluster, call, item):
+    async def main():
+        other = asyncio.create_task(asyncio.sleep(0))
+        with raises(TypeError):
+            await getattr(parley.AsyncClient(cluster.nodes), call)([item] * 5000 + [None])
+        assert other.done()
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize(
     "call",
     [
@@ -228,6 +246,46 @@ def test_lock_renews_itself_and_reports_its_loss(db, key):
         eventually(lambda: not lock.is_held)
 
 
+def test_on_lost_may_be_a_coroutine_only_with_asyncio(db, cluster, key):
+    async def main():
+        async with parley.AsyncClient(cluster.nodes, timeout=TIMEOUT) as client:
+            await client.lock(key, ttl=0.5, auto_renew=False, on_lost=lost.put).acquire()
+            assert key in str(await asyncio.wait_for(lost.get(), TIMEOUT))
+
+    lost = asyncio.Queue()
+    asyncio.run(main())
+    with raises(TypeError):
+        db.lock(key, on_lost=lost.put)
+
+
+def interrupt(call, *arguments):
+    """Ctrl-C reaches the caller when the background thread has just done its part."""
+
+    def result(future):
+        patch.undo()
+        future.result()
+        raise KeyboardInterrupt
+
+    with pytest.MonkeyPatch.context() as patch, raises(KeyboardInterrupt):
+        patch.setattr(Future, "result", result)
+        call(*arguments)
+
+
+def test_interrupted_entry_leaves_no_lock_that_renews_itself(db, key):
+    lock = db.lock(key, ttl=300)
+    interrupt(lock.__enter__)
+    with db.lock(key, wait=0):
+        assert not lock.is_held
+
+
+@pytest.mark.parametrize("read", [next, lambda watch: watch.poll(TIMEOUT)], ids=["next", "poll"])
+def test_interrupted_watch_skips_no_event(db, key, read):
+    with db.watch(key) as watch:
+        db.put(key, "v", level="all")
+        interrupt(read, watch)
+        assert [event.value for event in watch.poll(0)][:1] == [b"v"]
+
+
 def test_watch_resumes_amid_a_page_without_a_gap(db, key):
     keys = {f"{key}{n}".encode() for n in range(20)}
     with db.watch(key) as watch:
@@ -240,7 +298,7 @@ def test_watch_resumes_amid_a_page_without_a_gap(db, key):
     with db.watch(key + "19", position="start") as watch, ThreadPoolExecutor() as pool:
         assert [next(watch).kind for _ in range(2)] == ["reset", "put"]
         rest = pool.submit(list, watch)
-        eventually(lambda: watch._async._pulling)
+        eventually(lambda: watch._async._fetching)
         watch.close()
         rest.result(TIMEOUT)
 
@@ -275,6 +333,25 @@ def test_asyncio_loses_no_message_to_a_cancelled_reader(cluster, key):
 
 def test_fork_leaves_parent_and_children_working(cluster):
     run_python((ROOT / "tests/python/forking.py").read_text(), cluster.env)
+
+
+def test_fork_in_c_which_runs_no_hooks_leaves_the_child_working(cluster, key):
+    program = f"""
+import ctypes, os, signal, sys, threading, parley
+db = parley.Client(timeout={TIMEOUT}, learn_ring=False)
+db.increment("{key}")
+# A thread that waits for the GIL during such a fork would hang any child.
+sys.setswitchinterval(1000)
+parked, go = threading.Event(), threading.Event()
+db._async._source._driver.post(lambda: (parked.set(), go.wait()))
+parked.wait()
+if ctypes.PyDLL(None).fork() == 0:
+    signal.alarm({TIMEOUT})
+    os._exit(db.increment("{key}"))
+go.set()
+print(os.waitstatus_to_exitcode(os.wait()[1]), db.increment("{key}"))
+"""
+    assert run_python(program, cluster.env) == "2 3\n"
 
 
 @pytest.mark.parametrize("page", ["README.md", "docs/use/python.md"])

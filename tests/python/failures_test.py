@@ -1,11 +1,12 @@
 """The table of failures: each kind of request meets each failure of its node."""
 
+import asyncio
 import multiprocessing
 import socket
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 import pytest
 from pytest import raises
@@ -191,6 +192,30 @@ def test_streams_and_locks_move_to_another_node(cluster, key, failure):
             eventually(lambda: [other.publish(key, "v"), news.poll(0)][1])
             assert news.gaps > 0 or news._async._nodes[0].host != cluster.nodes[0]
             lock.renew()
+
+
+def impatiently(runner, call, timeout):
+    with suppress(TimeoutError):
+        return runner.run(asyncio.wait_for(call, timeout))
+
+
+def test_watch_leaves_a_frozen_node_though_its_impatient_reader_cancels(cluster, key):
+    db = parley.AsyncClient(cluster.nodes, learn_ring=False, timeout=1)
+    with asyncio.Runner() as runner:
+        watch = db.watch(key)
+        eventually(lambda: runner.run(watch.poll(0)) == [])
+        frozen = watch._nodes[-1].host
+        with cluster.failing("freeze", frozen), through(*{*cluster.nodes} - {frozen}) as other:
+            other.put(key, "v")
+            assert eventually(lambda: impatiently(runner, anext(watch), 0.1)).value == b"v"
+        runner.run(db.close())
+
+
+def test_calls_leave_a_silent_node_though_their_impatient_caller_cancels(cluster, key):
+    with Proxy(cluster.nodes[0], "silence", key) as proxy, asyncio.Runner() as runner:
+        db = parley.AsyncClient([proxy.endpoint, cluster.nodes[1]], learn_ring=False, timeout=300)
+        eventually(lambda: impatiently(runner, db.get(key), 0.5) is not None)
+        runner.run(db.close())
 
 
 def test_child_knows_the_nodes_that_its_parent_has_found(cluster):

@@ -111,8 +111,12 @@ def index_in(choices: Any, name: str, word: str) -> int:
     return get_args(choices).index(word)
 
 
+def size_of(parts: Iterable[bytes]) -> int:
+    return sum(len(part) + 32 for part in parts)
+
+
 def checked_size(parts: Iterable[bytes]) -> int:
-    size = sum(len(part) + 32 for part in parts)
+    size = size_of(parts)
     if size > MAX_REQUEST_BYTES:
         raise InvalidArgument("too_large", f"{size} bytes fit no message ({MAX_REQUEST_BYTES})")
     return size
@@ -225,10 +229,14 @@ class Write:
         self.is_delete = isinstance(item, Delete)
         self.replaces_siblings = replace or self.is_delete
         self.is_for_ever = isinstance(item, Put) and item.expiry == NEVER
-        self.size()
+        checked_size(self._parts())
 
     def size(self) -> int:
-        return checked_size([self.key, self._fields.get("value", b""), self.context or b""])
+        """It may exceed MAX_REQUEST_BYTES by a context that was read, for which there is room."""
+        return size_of(self._parts())
+
+    def _parts(self) -> list[bytes]:
+        return [self.key, self._fields.get("value", b""), self.context or b""]
 
     def fields(self) -> Fields:
         # The context is never absent, or each attempt of a delete would delete what it finds.

@@ -4,9 +4,11 @@ Functions and iterables of the user run on the calling thread, so they may block
 """
 
 import functools
+import inspect
 import math
 import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any, Concatenate, Generic, ParamSpec, Self, Unpack
 from uuid import UUID
 
@@ -24,7 +26,7 @@ from ._arguments import (
 )
 from ._client import AsyncClient, Merge, ScanOptions, Scope, updated
 from ._core.verdict import T
-from ._errors import LockLost
+from ._errors import Error, LockLost
 from ._lock import AsyncLock
 from ._results import Event, Message, Read, Receipt, Row
 from ._settings import ClientOptions
@@ -50,7 +52,25 @@ class Lock:
     def __init__(self, lock: AsyncLock) -> None:
         self._async = lock
 
-    acquire = _blocking(AsyncLock.acquire)
+    def acquire(self, wait: float | None = None) -> int:
+        """Tries for `wait` seconds, and returns the token; see AsyncLock.acquire."""
+        granted: list[int] = []
+
+        async def take() -> None:
+            granted.append(await self._async.acquire(wait))
+
+        async def give_back() -> None:
+            if granted:
+                with suppress(Error):
+                    await self._async.release()
+
+        try:
+            run(take())
+        except BaseException:
+            run(give_back())  # A KeyboardInterrupt may have come too late to cancel it.
+            raise
+        return granted[0]
+
     renew = _blocking(AsyncLock.renew)
     release = _blocking(AsyncLock.release)
 
@@ -75,6 +95,8 @@ class Lock:
 
 
 class _Stream(Generic[T]):
+    """The calling thread takes the items itself, so that an interrupted wait loses none."""
+
     def __init__(self, stream: AsyncStream[T]) -> None:
         self._async = stream
 
@@ -83,7 +105,8 @@ class _Stream(Generic[T]):
 
     def poll(self, max_wait: float = 10.0) -> list[T]:
         """Returns what has arrived, or nothing after `max_wait` seconds."""
-        return run(self._async.poll(max_wait))
+        run(self._async._fill(max_wait))
+        return self._async._drain()
 
     def __enter__(self) -> Self:
         self.open()
@@ -96,10 +119,9 @@ class _Stream(Generic[T]):
         return self
 
     def __next__(self) -> T:
-        try:
-            return run(self._async.__anext__())
-        except StopAsyncIteration:
-            raise StopIteration from None
+        if not run(self._async._has_next()):
+            raise StopIteration
+        return self._async._items.popleft()
 
 
 class Watch(_Stream[Event]):
@@ -236,6 +258,8 @@ class Client:
         **options: Unpack[Scope],
     ) -> Lock:
         """Returns a lock, which is acquired when it is entered. `on_lost` gets its own thread."""
+        if inspect.iscoroutinefunction(on_lost):
+            raise TypeError("only an AsyncClient can await on_lost: give an ordinary function")
 
         def tell(error: LockLost) -> None:
             if on_lost:

@@ -20,6 +20,16 @@ MAX_ITEMS, MAX_BYTES = 256, 2 << 20  # of one message
 MIN_BACK_OFF, MAX_BACK_OFF = 0.02, 0.5
 
 
+async def collect(items: Iterable[Item]) -> list[Item]:
+    """Makes a long list without holding up other calls, or the renewal of a lock."""
+    out = []
+    for item in items:
+        out.append(item)
+        if len(out) % MAX_ITEMS == 0:
+            await asyncio.sleep(0)
+    return out
+
+
 async def get_many(request: Request, keys: Sequence[bytes], or_level: Level | None) -> list[Read]:
     async def read(group: list[bytes]) -> list[Read | Error]:
         return await _send(request, group, len, lambda part: request.read(part, or_level))

@@ -170,7 +170,7 @@ class AsyncClient:
         self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> list[Read]:
         """Reads any number of keys. If some fail, BulkError has the result of each."""
-        names = [_sendable(key)[0] for key in to_list(keys)]
+        names = await bulk.collect(_sendable(key)[0] for key in to_list(keys))
         return await bulk.get_many(self._request(options), names, or_level)
 
     async def put_many(
@@ -182,7 +182,7 @@ class AsyncClient:
         **options: Unpack[Options],
     ) -> list[Receipt]:
         """Makes independent puts and deletes. If some fail, BulkError has the result of each."""
-        writes = [Write(item, durability, replace) for item in to_items(items)]
+        writes = await bulk.collect(Write(item, durability, replace) for item in to_items(items))
         return await bulk.put_many(self._request(options), writes)
 
     async def batch(

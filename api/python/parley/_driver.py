@@ -14,7 +14,7 @@ from ._arguments import Fields
 from ._connection import Connection
 from ._core.budget import RetryBudget
 from ._core.clock import MISDATED, NodeClock, is_misdated
-from ._core.plan import Attempt, Kind, Phase, Plan
+from ._core.plan import MIN_PATIENCE, Attempt, Kind, Phase, Plan
 from ._core.ring import Endpoint
 from ._core.router import Route, Router
 from ._core.verdict import CLOSED, T, Verdict, refusal
@@ -94,6 +94,12 @@ class Driver:
                         ended.result()
                 elif task := self._ask(call, plan, now):
                     tasks.add(task)
+        except asyncio.CancelledError:
+            # A caller whose own timeout is below our patience would stay with a frozen node.
+            for attempt in plan.live():
+                if (now := time.monotonic()) - attempt.sent_at >= MIN_PATIENCE:
+                    self.router.failed(attempt.node, now)
+            raise
         finally:
             self._in_flight -= 1
             for task in tasks:

@@ -1,6 +1,7 @@
 """A named lock with a lease and a fencing token."""
 
 import asyncio
+import inspect
 import os
 import random
 import time
@@ -29,6 +30,15 @@ def _boot_time() -> float:
 
 def _not_held() -> ConditionFailed:
     return ConditionFailed("condition_failed", "the lock is not held: acquire it first")
+
+
+_listeners: set[asyncio.Future[object]] = set()  # The loop alone would not keep them alive.
+
+
+def _tell(on_lost: Callable[[LockLost], object], error: LockLost) -> None:
+    if inspect.isawaitable(result := on_lost(error)):
+        _listeners.add(task := asyncio.ensure_future(result))
+        task.add_done_callback(_listeners.discard)
 
 
 @dataclass
@@ -203,7 +213,7 @@ class AsyncLock:
                 with suppress(Error):
                     await self.renew()
         if self._on_lost:
-            asyncio.get_running_loop().call_soon(self._on_lost, self._lost(tenure))
+            asyncio.get_running_loop().call_soon(_tell, self._on_lost, self._lost(tenure))
 
     def _lost(self, tenure: _Tenure) -> LockLost:
         why = tenure.renewal_error.message if tenure.renewal_error else "its lease has ended"

@@ -1,7 +1,8 @@
 """Watches and subscriptions: streams that go on at another node when theirs fails.
 
 A stream is opened by a call of the driver, which finds a node and brings the first page. Further
-pages are pulled from that node. A pull outlasts a reader that is cancelled, so no page is lost.
+pages are pulled from that node. Both run in a task that outlasts a reader that is cancelled, so no
+page is lost, and a frozen node is left however briefly each reader waits.
 """
 
 import asyncio
@@ -39,7 +40,7 @@ class AsyncStream(ABC, Generic[T]):
         self._items: deque[T] = deque()
         self._driver: Driver | None = None
         self._remote: Capability | None = None
-        self._pulling: asyncio.Future[Reader] | None = None
+        self._fetching: asyncio.Task[Verdict[Reader] | None] | None = None
         self._nodes: deque[Endpoint] = deque(maxlen=16)  # where it was opened, the latest last
         self._is_closed = self._is_reading = False
         self._stay, self._stay_until = 0.0, -math.inf
@@ -55,12 +56,12 @@ class AsyncStream(ABC, Generic[T]):
         It raises if no node has served the stream within the timeout, and may then be called again.
         """
         await self._fill(max_wait)
-        return [self._items.popleft() for _ in range(len(self._items))]
+        return self._drain()
 
     async def close(self) -> None:
         """Ends the stream, and a loop over it."""
         self._is_closed = True
-        self._leave_node()
+        self._stop()
 
     async def __aenter__(self) -> Self:
         await self.open()
@@ -73,11 +74,9 @@ class AsyncStream(ABC, Generic[T]):
         return self
 
     async def __anext__(self) -> T:
-        while not self._is_closed:
-            if self._items:
-                return self._items.popleft()
-            await self._fill(math.inf)
-        raise StopAsyncIteration
+        if not await self._has_next():
+            raise StopAsyncIteration
+        return self._items.popleft()
 
     def __del__(self) -> None:
         self._leave_node()
@@ -85,12 +84,22 @@ class AsyncStream(ABC, Generic[T]):
     @abstractmethod
     def _take(self, page: Reader, is_reopened: bool) -> None: ...
 
+    def _drain(self) -> list[T]:
+        items = list(self._items)
+        self._items = deque()
+        return items
+
+    async def _has_next(self) -> bool:
+        while not self._is_closed and not self._items:
+            await self._fill(math.inf)
+        return not self._is_closed
+
     async def _fill(self, max_wait: float) -> None:
         if self._is_closed:
             raise NotWritten("closed", "the stream was closed")
         driver = self._source()
         if driver is not self._driver:
-            self._leave_node()
+            self._stop()
             self._driver, self._is_reading = driver, False
         if self._is_reading:
             raise RuntimeError("a stream has one reader at a time")
@@ -99,19 +108,16 @@ class AsyncStream(ABC, Generic[T]):
             await self._read(driver, time.monotonic() + max_wait)
         finally:
             self._is_reading = False
-            if self._is_closed:
-                self._leave_node()
 
     async def _read(self, driver: Driver, until: float) -> None:
         give_up_at, pause = math.inf, 0.0
         while not self._items and not self._is_closed:
-            if self._remote:
-                failure = await self._pull(self._remote, until - time.monotonic())
-                if not failure:
-                    give_up_at, pause = math.inf, 0.0
-            else:
+            was_open = bool(self._remote)
+            if not was_open:
                 give_up_at = min(give_up_at, time.monotonic() + self._options.timeout)
-                failure = await self._open(driver)
+            failure = await self._fetch(driver, until - time.monotonic())
+            if was_open and not failure:
+                give_up_at, pause = math.inf, 0.0
             now = time.monotonic()
             if self._is_closed or (not failure and now >= until):
                 return
@@ -123,6 +129,17 @@ class AsyncStream(ABC, Generic[T]):
                 raise error_of(failure)
             await asyncio.sleep(min(pause, give_up_at - now))
             pause = min(max(2 * pause, failure.retry_after, MIN_PAUSE), MAX_PAUSE)
+
+    async def _fetch(self, driver: Driver, wait: float) -> Verdict[Reader] | None:
+        task = self._fetching = self._fetching or asyncio.create_task(
+            self._pull(self._remote, wait) if self._remote else self._open(driver)
+        )
+        await asyncio.wait([task])
+        self._fetching = None
+        if task.cancelled():
+            self._leave_node()  # Its page may be lost.
+            return refusal("unavailable", "the stream's task was cancelled")
+        return task.result()
 
     async def _open(self, driver: Driver) -> Verdict[Reader] | None:
         opened: list[Capability] = []
@@ -142,7 +159,7 @@ class AsyncStream(ABC, Generic[T]):
         call = Call(Kind.READ, Route(self._options.keyspace, os.urandom(8)), send, self._nodes)
         try:
             verdict = await driver.run(call, time.monotonic() + self._options.timeout)
-            if not verdict.data:
+            if not verdict.data or self._is_closed:
                 return verdict
             node, remote, page = verdict.data
             self._take(page, is_reopened=bool(self._nodes))
@@ -155,14 +172,14 @@ class AsyncStream(ABC, Generic[T]):
                     one.release()
 
     async def _pull(self, remote: Capability, wait: float) -> Verdict[Reader] | None:
-        wait = MAX_PULL if self._pulling else min(max(wait, 0), MAX_PULL)
-        answer = self._pulling or remote.call("next", maxWaitMs=math.ceil(wait * 1000))
-        self._pulling = answer
-        await asyncio.wait([answer], timeout=wait + self._options.timeout)
+        if remote is not self._remote:
+            return None  # It was released before this task began.
+        wait = min(max(wait, 0), MAX_PULL)
+        answer = remote.call("next", maxWaitMs=math.ceil(wait * 1000))
         try:
-            if not answer.done() or answer.cancelled():
+            await asyncio.wait([answer], timeout=wait + self._options.timeout)
+            if not answer.done():
                 raise Broken("it has stopped answering")
-            self._pulling = None
             failure = codec.refused(answer.result())
             if not failure:
                 self._take(answer.result().page, is_reopened=False)
@@ -172,6 +189,8 @@ class AsyncStream(ABC, Generic[T]):
         except NO_ANSWER as error:
             self._leave_node()
             return refusal("unavailable", f"{self._nodes[-1]}: {error}")
+        finally:
+            answer.cancel()
 
     def _is_time_to_move(self) -> bool:
         """A key without a quorum fails at every node, and each new node repeats the events behind
@@ -186,12 +205,16 @@ class AsyncStream(ABC, Generic[T]):
         self._stay_until = now + self._stay
         return True
 
+    def _stop(self) -> None:
+        if self._driver and self._fetching:
+            self._driver.post(self._fetching.cancel)
+        self._fetching = None
+        self._leave_node()
+
     def _leave_node(self) -> None:
-        if self._driver and self._pulling:
-            self._driver.post(self._pulling.cancel)
         if self._driver and self._remote:
             self._driver.post(self._remote.release)
-        self._remote = self._pulling = None
+        self._remote = None
 
 
 class AsyncWatch(AsyncStream[Event]):
@@ -202,12 +225,12 @@ class AsyncWatch(AsyncStream[Event]):
     @property
     def position(self) -> str:
         """Where to resume once you have handled the events that you have got so far."""
-        position: str = self._before_page if self._items else self._params["position"]
-        return position
+        after_page: str = self._params["position"]  # first, as another thread may be in _take()
+        return self._before_page if self._items else after_page
 
     def _take(self, page: Reader, is_reopened: bool) -> None:
         events, before = codec.events(page), self._params["position"]
-        self._before_page = page.position if before in ("now", "") else before
+        self._before_page: str = page.position if before in ("now", "") else before
         self._items += events
         self._params["position"] = page.position
 

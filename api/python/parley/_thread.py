@@ -32,35 +32,41 @@ class _LoopThread:
         self._lock = threading.RLock()  # It is held during the start, and during a fork.
         self._loop: _Loop | None = None
         self._thread: threading.Thread | None = None
+        self._pid = 0  # of the loop. A server that forks in C may run none of these hooks.
         os.register_at_fork(
             before=self._pause, after_in_parent=self._resume, after_in_child=self._forget
         )
 
     def run(self, coroutine: Coroutine[Any, Any, T]) -> T:
-        if threading.current_thread() is self._thread or sys.is_finalizing():
+        loop = None if sys.is_finalizing() else self._own_loop() or self._start()
+        if not loop or threading.current_thread() is self._thread:
             coroutine.close()
             raise RuntimeError("a Client cannot be called from a finaliser")
-        future = asyncio.run_coroutine_threadsafe(coroutine, self._loop or self._start())
+        future = asyncio.run_coroutine_threadsafe(coroutine, loop)
         try:
             return future.result()
         finally:
             future.cancel()  # for a KeyboardInterrupt
             del future  # Its exception would refer to itself through this frame.
 
+    def _own_loop(self) -> _Loop | None:
+        return self._loop if self._pid == os.getpid() else None
+
     def _start(self) -> _Loop:
         with self._lock:
-            if not self._loop:
+            if not (loop := self._own_loop()):
+                inherited.append(self._loop)
                 loop = _Loop()
                 self._thread = threading.Thread(target=loop.run_forever, name="parley", daemon=True)
                 self._thread.start()
-                self._loop = loop
-            return self._loop
+                self._loop, self._pid = loop, os.getpid()
+            return loop
 
     def _pause(self) -> None:
         self._lock.acquire()
         paused, self._forked = threading.Event(), threading.Event()
-        if self._loop:
-            self._loop.call_soon_threadsafe(self._stand_still, paused, self._forked)
+        if loop := self._own_loop():
+            loop.call_soon_threadsafe(self._stand_still, paused, self._forked)
             paused.wait(MAX_FORK_DELAY)
 
     @staticmethod
@@ -73,8 +79,7 @@ class _LoopThread:
         self._lock.release()
 
     def _forget(self) -> None:
-        inherited.append(self._loop)
-        self._lock, self._loop, self._thread = threading.RLock(), None, None
+        self._lock, self._pid = threading.RLock(), 0
 
 
 run = _LoopThread().run
