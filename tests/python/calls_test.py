@@ -51,8 +51,10 @@ def test_update_spares_a_concurrent_write_and_merges_it_next(db, key):
     with raises(ZeroDivisionError):
         db.update(key, lambda _: 1 / 0)
     db.update(key, lambda both: b"".join(sorted(both)))
+    with raises(parley.InvalidArgument, match="returned None"):
+        db.update(key, lambda _: None)
     assert db.get(key).value == b"ab"
-    db.update(key, lambda _: None)
+    db.update(key, lambda _: parley.Delete)
     assert not db.get(key)
 
 

@@ -46,7 +46,7 @@ from ._settings import ClientOptions, Settings
 from ._streams import AsyncSubscription, AsyncWatch
 
 Wants: TypeAlias = Literal["keys", "values", "count"]
-Merge: TypeAlias = Callable[[list[bytes]], Data | None]
+Merge: TypeAlias = Callable[[list[bytes]], Data | type[Delete]]
 
 
 class Scope(TypedDict, total=False):
@@ -76,6 +76,8 @@ def _sendable(*parts: Data) -> list[bytes]:
 def updated(key: Data, seen: Read, function: Merge, expiry: Expiry | None) -> Write:
     value = function([one.data for one in seen.values])
     if value is None:
+        raise invalid("the function returned None: return the new value, or parley.Delete")
+    if isinstance(value, type) and issubclass(value, Delete):
         return Write(Delete(key, context=seen.context), "fsync", replace=False)
     return Write(Put(key, value, context=seen.context, expiry=expiry), "fsync", replace=False)
 
@@ -156,8 +158,8 @@ class AsyncClient:
     ) -> Receipt:
         """Reads the key, and replaces its values by what `function` makes of their list.
 
-        The function is called once, and None from it deletes. What others write meanwhile stays as
-        a sibling. The read and the write each have the timeout.
+        The function is called once, and returns the class `Delete` to delete. What others write
+        meanwhile stays as a sibling. The read and the write each have the timeout.
         """
         seen = await self._read_for_update(key, options)
         return await self._write(updated(key, seen, function, expiry), options)
