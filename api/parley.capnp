@@ -251,6 +251,15 @@ interface KeyValue {
   # 1 to 1024 channels and patterns (as in Scan). A message comes once for each that it matches.
   subscribe @14 (channels :List(Data), patterns :List(Data), options :ReadOptions)
       -> (pages :Subscription, failure :Failure) $right(read);
+
+  # Reads rows of one partition in the order of their keys, a page at a time. The keyspace needs a
+  # separator. Each row is as fresh as a get at the level, and a row that exists from the first page
+  # to the last comes exactly once. Each page may be asked of another node.
+  range @15 (range :Range, options :ReadOptions) -> (page :RangePage, failure :Failure)
+      $right(read);
+  # Lists one page of a range, and deletes each row with the context that it listed. It is not
+  # atomic, and may be repeated. Range.wants does not count.
+  deleteRange @16 (range :Range, options :WriteOptions) -> (result :RangeDeletion) $right(write);
 }
 
 # The latest state of every changed key at least once, and never an older state after a newer one.
@@ -433,6 +442,9 @@ struct Scan {
   withFences @6 :Bool;
   # Rows tell their terms, and deleted or expired keys that are not purged yet count as keys too.
   withTerms @7 :Bool;
+  after @8 :Data;        # `after` of the page before
+  # The client passes ScanPage.after on. Without this, a keyspace with a separator is refused.
+  knowsAfter @9 :Bool;
 
   enum Wants {
     keys @0;
@@ -444,12 +456,13 @@ struct Scan {
 struct ScanPage {
   rows @0 :List(Row);
   count @1 :UInt64;      # how many keys the page has
-  # Where the next page begins; 0: this was the last one. Go on until then, also when a page has no
-  # rows, because a node looks at only as many keys as it has time for.
+  # Where the next page begins. If it is 0 and `after` is empty, this was the last one. Go on until
+  # then, also when a page has no rows, because a node looks at only as many keys as it has time for.
   next @2 :UInt64;
   level @3 :Level;       # as carried out; `any` is `one` here, since hints are not looked through
   hasFences @4 :Bool;    # Scan.withFences was set, and all members are new enough to tell of fences
   hasTerms @5 :Bool;     # the same of Scan.withTerms
+  after @6 :Data;        # the last key examined, if the page ends inside a partition
 
   struct Row {
     key @0 :Data;
@@ -458,7 +471,38 @@ struct ScanPage {
     # What the record from which this row was made adds to SlotSum.sum, modulo 2^64. 0: unknown, as
     # when its replicas differed.
     term @3 :UInt64;
+    context @4 :Data;    # as in ReadResult; of a range read for values
   }
+}
+
+struct Range {
+  prefix @0 :Data;       # of all rows. It contains the keyspace's separator, as in "ann/".
+  # Whole keys: `from` is included and `to` is not, in either direction. Empty: no bound.
+  from @1 :Data;
+  to @2 :Data;
+  reverse @3 :Bool;
+  limit @4 :UInt32;      # live rows of the page, as in Scan
+  after @5 :Data;        # `next` of the page before; empty begins
+  wants @6 :Scan.Wants = values;
+}
+
+struct RangePage {
+  rows @0 :List(ScanPage.Row);
+  count @1 :UInt64;
+  # The cursor, which is the last key examined; empty: the range has ended. A page with a cursor may
+  # have fewer rows than the limit, or none.
+  next @2 :Data;
+  level @3 :Level;       # as in ScanPage; `serial` is `quorum`
+  skipped @4 :UInt64;    # deleted and expired rows that were examined
+}
+
+struct RangeDeletion {
+  # ok: all listed rows are deleted. notWritten: none is. unknown: some are, or may be.
+  outcome @0 :Outcome;
+  failure @1 :Failure;   # Unless the outcome is ok. Then send the same range again.
+  deleted @2 :UInt64;    # rows whose deletion was acknowledged
+  next @3 :Data;         # as in RangePage, if the outcome is ok
+  level @4 :Level;
 }
 
 struct Write {
@@ -608,6 +652,7 @@ struct Topology {
   ringDigest @0 :UInt64;       # While it stays the same, so do the slots of all nodes.
   replicationFactor @1 :UInt32;
   nodes @2 :List(Node);
+  separator @3 :Data;          # as in KeyspaceInfo. Only what precedes it in a key is hashed.
 
   struct Node {
     node @0 :Data;             # its id, 16 bytes
@@ -1205,6 +1250,7 @@ struct KeyspaceInfo {
   droppedAtMs @9 :Int64;       # since 1970; 0: it is not in the trash
   isTruncated @10 :Bool;       # A truncation put it there.
   feedBytes @11 :UInt64;       # of changed keys that each node keeps; 0: there is no feed
+  separator @12 :Data;         # the byte that ends the name of a key's partition; empty: none
 }
 
 struct KeyspaceList {
@@ -1222,6 +1268,7 @@ struct KeyspaceSettings {
   writeLevel @3 :Level;
   ttlMs @4 :Int64 = -1;          # up to 3650 days; 0: none
   feedBytes @5 :Int64 = -1;      # 1 KiB to 64 GiB; 0: no feed
+  separator @6 :Data;            # one byte; only for a new keyspace
 }
 
 # How long things took, where older measurements count less. The time that a peer needs for its disk

@@ -102,6 +102,7 @@ struct KeyspaceRecord {
   WallTime dropped_at = {};                            // 0: it is not in the trash
   bool is_truncated = false;                           // a truncation put it there
   std::uint64_t feed_bytes = 0;                        // of each node's log; 0: no feed
+  Partitioner partitioner = {};                        // never changes
   bool operator==(const KeyspaceRecord&) const = default;
 
   bool is_system() const { return name == kSystemKeyspace; }

@@ -97,11 +97,12 @@ struct SlotParts {
       if (!keys) return done(keys.error());
       const bool has_ended = keys->size() < limit;
       std::erase_if(*keys, [slot](const storage::ListedKey& listed) {
-        return slot_of(ring::token_of(listed.key)) != slot;
+        return slot_of(Partitioner{/*TODO*/}.token_of(listed.key)) != slot;
       });
       if (is_from_start && has_ended) {
         std::uint64_t sum = 0;
-        for (const auto& [key, digest] : *keys) sum += index_term(ring::token_of(key), key, digest);
+        for (const auto& [key, digest] : *keys)
+          sum += index_term(Partitioner{/*TODO*/}.token_of(key), key, digest);
         sums.recount(number, slot, sum, changes);
       }
       done(ListReply{std::move(*keys), has_ended});
@@ -196,7 +197,7 @@ void read_next(const std::shared_ptr<Reading>& reading) {
   reading->waiting = count;
   for (std::size_t i = 0; i < count; ++i) {
     const Bytes& key = reading->order.keys[reading->at + i];
-    reading->store.get({reading->order.keyspace, ring::token_of(key), key},
+    reading->store.get({reading->order.keyspace, Partitioner{/*TODO*/}.token_of(key), key},
                        reading->alive.guard([reading, i](Result<storage::Found> found) {
                          reading->window[i] = std::move(found);
                          if (--reading->waiting == 0) on_window(reading);
@@ -211,7 +212,7 @@ void list_slots(storage::Store& store, SlotIndex& index, const Lifetime& alive, 
   PARLEY_CHECK(!order.slots.empty() && order.keys_most > 0);
   SlotParts parts{store, index, alive, order.keyspace, std::move(order.slots), std::nullopt};
   if (!order.after.empty()) {
-    const Token token = ring::token_of(order.after);
+    const Token token = Partitioner{/*TODO*/}.token_of(order.after);
     auto& slots = parts.slots;
     // If nothing can follow, an empty listing of the last slot keeps `done` out of this call.
     slots.erase(slots.begin(), std::lower_bound(slots.begin(), slots.end() - 1, slot_of(token)));

@@ -153,7 +153,7 @@ OperationSet::OperationSet(Coordination& parts)
                        [this] { return static_cast<double>(in_flight()); }) {}
 
 void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
-  parts_.replica.expect(ring::token_of(request.key));
+  parts_.replica.expect(Partitioner{/*TODO*/}.token_of(request.key));
   auto asker = client(RequestCounts::Op::Write, request, std::move(done));
   asker.bytes = value_bytes(request);
   const Level level = request.level;
@@ -167,7 +167,7 @@ void OperationSet::coordinate_here(WriteRequest request, std::function<void(Writ
 }
 
 void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done) {
-  parts_.replica.expect(ring::token_of(request.key));
+  parts_.replica.expect(Partitioner{/*TODO*/}.token_of(request.key));
   auto asker = client(RequestCounts::Op::Read, request, std::move(done));
   const Level level = request.level;
   auto own =

@@ -167,7 +167,7 @@ bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, s
 
 Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
                                   ByteView key, const Level& level) {
-  const Token token = ring::token_of(key);
+  const Token token = Partitioner{/*TODO*/}.token_of(key);
   auto plan = plan_slot(view, keyspace, slot_of(token), level);
   if (plan) {
     plan->key.token = token;
@@ -251,7 +251,7 @@ bool same_owners(const membership::View& view, const KeyspaceId& keyspace, ByteV
   const auto* record = view.keyspace(keyspace);
   if (record == nullptr || view.ring == nullptr) return false;
   if (ring_digest != 0 && ring_digest == placement_tag(view)) return true;
-  const Slot slot = slot_of(ring::token_of(key));
+  const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(key));
   if (view.layout == nullptr && owners_of(view, *record, slot).nodes != planned) return false;
   return is_same_placement(view, *record, slot, ring_digest, planned);
 }

@@ -79,8 +79,6 @@ class NodesAhead {
 
 }  // namespace
 
-Token token_of(ByteView key) { return hash64(key); }
-
 std::shared_ptr<const Ring> Ring::build(std::span<const RingRecord> records) {
   auto ring = std::make_shared<Ring>();
   const auto newest = newest_by_node(records);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/partitioner.h"
 
 namespace parley::ring {
 
@@ -98,9 +99,6 @@ struct RingRecord {
   // It can never be a member again.
   bool is_out() const { return has_left() || status == RingStatus::Dropped; }
 };
-
-// XXH3-64 of the key. Frozen.
-Token token_of(ByteView key);
 
 class Ring {
  public:

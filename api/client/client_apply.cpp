@@ -23,7 +23,7 @@ class ApplyCall final : public ClientCall {
   ApplyCall(ClientCore& core, ApplyJob job, Duration timeout, Duration delay = {})
       : ClientCall(
             {.purpose = job.read_only ? Purpose::Read : Purpose::Write,
-             .slot = slot_of(ring::token_of(job.key)),
+             .slot = slot_of(Partitioner{/*TODO*/}.token_of(job.key)),
              .timeout = timeout,
              .hedging = !job.updates_crdt,
              .to_leader = (!job.read_only && !job.updates_crdt) || job.options.level == "serial",

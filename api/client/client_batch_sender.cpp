@@ -194,7 +194,8 @@ void BatchSender::send_some(RunningList::iterator at) {
     pace_.begin(bytes);
     running.waiting.pop_front();
     taken.push_back(item);
-    shapes.push_back({core_.home(slot_of(ring::token_of(running.batch->key(item)))), bytes});
+    shapes.push_back(
+        {core_.home(slot_of(Partitioner{/*TODO*/}.token_of(running.batch->key(item)))), bytes});
   }
   for (const auto& cut : cut_batch(shapes, running.group_most, kBatchBytesMost)) {
     std::vector<std::size_t> group;

@@ -21,7 +21,7 @@ capnp::MessageSize room_for(std::size_t items, std::size_t bytes) {
   return {kOptionsWords + items * kItemWords + bytes / sizeof(capnp::word), 0};
 }
 
-Slot home_slot(ByteView key) { return slot_of(ring::token_of(key)); }
+Slot home_slot(ByteView key) { return slot_of(Partitioner{/*TODO*/}.token_of(key)); }
 
 Expiry expiry_of(const PutItem& item, const WriteOptions& options) {
   return item.value ? item.expiry.value_or(options.expiry) : Expiry::never();

@@ -234,7 +234,7 @@ std::string ring_json(const client::RingInfo& ring) {
 std::string key_json(const std::string& keyspace, const Bytes& key,
                      const client::InspectResult& found, const std::vector<ValueType>& types) {
   return json_of<words::Key>([&](words::Key::Builder out) {
-    const Token token = ring::token_of(key);
+    const Token token = Partitioner{/*TODO*/}.token_of(key);
     out.setKeyspace(text_for(keyspace));
     out.setSlot(static_cast<std::uint16_t>(slot_of(token)));
     out.setToken(text_for(digest_text(token)));

@@ -103,8 +103,8 @@ ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
 // A page ends early rather than become too large for an import. It can end only between tokens.
 bool ListAnswer::ends_before(const std::string& line) {
   if (at_ == 0 || reply_.body.size() + line.size() <= kMaxImportBytes) return false;
-  const auto token = ring::token_of(page_.rows[at_].key);
-  if (token == ring::token_of(page_.rows[at_ - 1].key)) return false;
+  const auto token = Partitioner{/*TODO*/}.token_of(page_.rows[at_].key);
+  if (token == Partitioner{/*TODO*/}.token_of(page_.rows[at_ - 1].key)) return false;
   page_.next = token;
   page_.rows.resize(at_);
   return true;

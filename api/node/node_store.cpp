@@ -15,7 +15,9 @@ namespace {
 
 storage::ClosedDirectory closed_directory(const NodeConfig& config, const StoreStart& start,
                                           const char* work) {
-  return {config.data_dir, start.settings, ring::token_of, [&start, work] {
+  return {config.data_dir, start.settings,
+          [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); },
+          [&start, work] {
             if (start.progress) start.progress(work);
           }};
 }

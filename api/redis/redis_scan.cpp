@@ -143,7 +143,7 @@ void scan_command(RedisSession& session, RedisCall&& call) {
     // Keys with the cursor of the next page are left to that one.
     const Token next = cursor_of_token(all.request.from);
     while (next != 0 && !all.keys.empty() &&
-           cursor_of_token(ring::token_of(all.keys.back())) == next) {
+           cursor_of_token(Partitioner{/*TODO*/}.token_of(all.keys.back())) == next) {
       all.keys.pop_back();
     }
     out.array(2).bytes(std::to_string(next)).array(all.keys.size());

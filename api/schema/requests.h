@@ -157,22 +157,57 @@ struct ScanOptions {
   bool is_background = false;
   bool with_fences = false;  // also lists the keys that have a fence but no value
   bool with_terms = false;   // as in parley.capnp; also lists deleted keys
+  // `after` of the page before; empty begins. A keyspace with a separator is refused without it.
+  std::optional<Bytes> after = {};
 };
 struct ScannedKey {
   Bytes key;
   std::vector<Value> values;  // ScanWants::Values only
   std::uint64_t fence = 0;    // ScanOptions::with_fences only; 0: none
   std::uint64_t term = 0;     // ScanOptions::with_terms only; 0: unknown
+  Bytes context = {};         // of a range read for values
 };
 struct ScanPage {
   std::optional<Error> error;
   bool connected = true;  // as in ReadResult
   std::vector<ScannedKey> rows;
   std::uint64_t count = 0;
-  std::uint64_t next = 0;  // where the next page begins; 0: this was the last one
+  std::uint64_t next = 0;  // where the next page begins
   std::string level;
   bool has_fences = false;  // they were asked for, and no member is too old to tell of them
   bool has_terms = false;   // the same
+  Bytes after = {};         // the last key examined, if the page ends inside a partition
+
+  bool is_last() const { return next == 0 && after.empty(); }
+};
+
+// Which rows of one partition are meant.
+struct Range {
+  Bytes prefix = {};  // It contains the keyspace's separator, as in "ann/".
+  Bytes from = {};    // a whole key, which is included; empty: no bound
+  Bytes to = {};      // a whole key, which is excluded; empty: no bound
+  bool reverse = false;
+  std::uint32_t limit = 0;  // live rows; Client::range says what 0 means
+  Bytes after = {};         // `next` of the page before
+  ScanWants wants = ScanWants::Values;
+};
+struct RangePage {
+  std::optional<Error> error = {};
+  bool connected = true;  // as in ReadResult
+  std::vector<ScannedKey> rows = {};
+  std::uint64_t count = 0;
+  Bytes next = {};  // the cursor; empty: the range has ended
+  std::string level = {};
+  std::uint64_t skipped = 0;  // deleted and expired rows that were examined
+};
+// As in parley.capnp.
+struct RangeDeletion {
+  Outcome outcome = Outcome::NotWritten;
+  std::optional<Error> error = {};
+  bool connected = true;
+  std::uint64_t deleted = 0;
+  Bytes next = {};
+  std::string level = {};
 };
 
 struct WatchOptions {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/partitioner.h"
 
 namespace parley::client {
 
@@ -19,6 +20,7 @@ struct Topology {
   std::uint64_t ring_digest = 0;
   std::uint32_t replication_factor = 0;
   std::vector<Node> nodes;
+  Partitioner partitioner = {};
 };
 
 }  // namespace parley::client

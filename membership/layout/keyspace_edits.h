@@ -22,6 +22,7 @@ struct KeyspaceSettings {
   std::optional<LevelCode> read_level = {}, write_level = {};
   std::optional<std::int64_t> ttl_ms = {};
   std::optional<std::uint64_t> feed_bytes = {};
+  std::optional<char> separator = {};
 };
 
 // None from the trash.

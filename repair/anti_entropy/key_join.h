@@ -30,7 +30,8 @@ struct KeyDifference {
 
 class KeyJoin {
  public:
-  explicit KeyJoin(TokenOf token_of = ring::token_of) : token_of_(token_of) {}
+  explicit KeyJoin(TokenOf token_of = [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); })
+      : token_of_(token_of) {}
 
   // More keys of one side, following what it gave before; `last`: there are no more.
   // InvalidArgument when they are out of order; nothing is taken then.

@@ -76,9 +76,10 @@ void SyncRun::step() {
 }
 
 void SyncRun::begin_descent(const std::vector<Slot>& on_both) {
-  const Descent::Settings settings{
-      peer_.keyspace, static_cast<std::uint32_t>(world_.options.list_keys()),
-      static_cast<std::uint32_t>(world_.options.batch_bytes()), ring::token_of};
+  const Descent::Settings settings{peer_.keyspace,
+                                   static_cast<std::uint32_t>(world_.options.list_keys()),
+                                   static_cast<std::uint32_t>(world_.options.batch_bytes()),
+                                   [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); }};
   auto ask = [this](const IntervalRequest& request, storage::Completion<IntervalReply> done) {
     call<IntervalReply>(runtime::Verb::SyncIntervals, encode_interval_request(request),
                         decode_interval_reply, std::move(done), list_call_);
@@ -150,7 +151,7 @@ void SyncRun::ask_theirs() {
         asking_theirs_ = false;
         if (!theirs) return on_listed(theirs.error());
         for (const auto& listed : theirs->keys) {
-          const Slot slot = slot_of(ring::token_of(listed.key));
+          const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(listed.key));
           if (std::binary_search(slots_.begin(), slots_.end(), slot)) continue;
           return on_listed(Error{ErrorCode::InvalidArgument, "listing has keys of other slots"});
         }
@@ -166,7 +167,8 @@ void SyncRun::on_listed(const Status& taken) {
 
 // For a key that the disk has no room for.
 bool SyncRun::leaves_out(const Bytes& key) {
-  if (!peer_.is_needed || peer_.is_needed(slot_of(ring::token_of(key)))) return false;
+  if (!peer_.is_needed || peer_.is_needed(slot_of(Partitioner{/*TODO*/}.token_of(key))))
+    return false;
   if (!std::exchange(left_out_, true)) note({ErrorCode::DiskFull, "the disk is full"});
   return true;
 }
@@ -259,7 +261,7 @@ void SyncRun::merge(const Bytes& key, Bytes set) {
     merging_bytes_ -= bytes;
     go_on();
   });
-  const storage::RecordKey record{shared_->keyspace(), ring::token_of(key), key};
+  const storage::RecordKey record{shared_->keyspace(), Partitioner{/*TODO*/}.token_of(key), key};
   constexpr auto kFsync = storage::Durability::Fsync;
   if (is_needed)
     return world_.replica.merge_urgent(record, std::move(set), kFsync, std::move(done), nullptr);

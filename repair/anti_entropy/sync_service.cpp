@@ -192,7 +192,8 @@ void SyncService::intervals(const runtime::RpcRequest& request, const membership
       order.max_keys = std::min<std::uint32_t>(order.max_keys, CopyPace::kListedMost);
     order.max_bytes = std::min<std::uint32_t>(order.max_bytes, kReplyBytesMost);
     answer_intervals(
-        world_.store, alive_, ring::token_of, std::move(order),
+        world_.store, alive_, [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); },
+        std::move(order),
         [this, respond, sums, begun = world_.loop.now()](const Result<IntervalReply>& reply) {
           if (!reply) return respond(reply.error());
           charge({.listed = reply->page.keys.size() + sums * kListedPerSum}, begun);

@@ -20,7 +20,7 @@ constexpr std::size_t kKeysMost = 256;  // in one page
 
 // Does `a` come before `b` in the order of listings?
 bool before(const Bytes& a, const Bytes& b) {
-  const Token of_a = ring::token_of(a), of_b = ring::token_of(b);
+  const Token of_a = Partitioner{/*TODO*/}.token_of(a), of_b = Partitioner{/*TODO*/}.token_of(b);
   return of_a != of_b ? of_a < of_b : a < b;
 }
 
@@ -119,7 +119,8 @@ void Surplus::list(storage::KeyspaceNumber keyspace, Slot slot, Bytes after) {
     page_->keys = std::move(mine->keys);
     page_->last = mine->last;
     page_->stays.assign(page_->keys.size(), false);
-    page_->owners = owners(*view, page_->keyspace, ring::token_of(page_->keys.front().key));
+    page_->owners =
+        owners(*view, page_->keyspace, Partitioner{/*TODO*/}.token_of(page_->keys.front().key));
     begin_owner();
   });
 }
@@ -220,7 +221,7 @@ void Surplus::erase() {
     const storage::ListedKey& mine = page_->keys[i];
     if (page_->stays[i]) continue;
     ++*left;
-    world_.store.update({page_->keyspace, ring::token_of(mine.key), mine.key},
+    world_.store.update({page_->keyspace, Partitioner{/*TODO*/}.token_of(mine.key), mine.key},
                         storage::EraseIf{mine.digest}, storage::Durability::Fsync,
                         page_->alive.guard([this, one_done](const Result<storage::Updated>& gone) {
                           if (gone && gone->changed) {

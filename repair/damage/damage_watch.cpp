@@ -50,7 +50,8 @@ void DamageWatch::surveyed() {
 
 void DamageWatch::add(const storage::RecordKey& key) {
   // A row whose key has rotted belongs to no key, so nobody can mend it.
-  if (ring::token_of(key.key) != key.token || world_.replica.is_written_off(key)) return;
+  if (Partitioner{/*TODO*/}.token_of(key.key) != key.token || world_.replica.is_written_off(key))
+    return;
   if (keys_.size() < kMaxWatched || keys_.contains(key)) {
     keys_[key] = ++met_;
   } else {

@@ -151,7 +151,7 @@ std::vector<FeedEvent> Backlog::end_round(std::vector<Read> reads, Instant now) 
   move_cursors();
   while (!scanned_.empty() && scanned_.front().is_done) scanned_.pop_front();
   if (!scanned_.empty()) {
-    position_.scan = ring::token_of(scanned_.front().key);
+    position_.scan = Partitioner{/*TODO*/}.token_of(scanned_.front().key);
   } else if (const auto next = std::exchange(scan_next_, std::nullopt)) {
     position_.scan = *next == 0 ? std::nullopt : next;
     if (*next == 0) events.push_back({FeedEvent::Kind::Synced});

@@ -16,7 +16,7 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
   const auto number = keyspace_number(view, request.keyspace);
   if (!number || view.ring == nullptr) return std::nullopt;
   if (request.key.empty() || request.key.size() > key_bytes_most) return std::nullopt;
-  const Token token = ring::token_of(request.key);
+  const Token token = Partitioner{/*TODO*/}.token_of(request.key);
   const std::size_t factor = view.keyspace(request.keyspace)->replication_factor;
   if (!view.ring->owns(view.self, slot_of(token), factor)) return std::nullopt;
   if (is_entering(view, view.self, slot_of(token), factor)) return std::nullopt;

@@ -74,7 +74,7 @@ Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uin
   }
   const auto number = keyspace_number(*view, copy.keyspace);
   if (!number) return unknown_keyspace(*view);
-  const Token token = ring::token_of(copy.key);
+  const Token token = Partitioner{/*TODO*/}.token_of(copy.key);
   replica_.expect(token);
   if (owners_only) {
     if (!same_owners(*view, copy.keyspace, copy.key, ring_digest, copy.owners) ||

@@ -106,7 +106,7 @@ MergedPart merge_parts(std::vector<CopyPart> parts, bool with_deleted) {
   std::vector<Told> all;
   for (std::size_t i = 0; i < parts.size(); ++i) {
     for (CopyRow& row : parts[i].rows) {
-      const Token token = ring::token_of(row.key);
+      const Token token = Partitioner{/*TODO*/}.token_of(row.key);
       if (token > out.through) break;
       all.push_back({token, i, &row});
     }

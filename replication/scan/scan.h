@@ -1,12 +1,14 @@
 // What a scan asks for and what it answers. It goes through a keyspace in the order of the keys'
-// tokens, a page at a time. A page begins at a token and ends before another one, and no node
-// remembers any of it: so any node can go on, whatever has become of the ring meanwhile.
+// tokens, a page at a time. A page begins at a token, or behind a key of a partition, and no node
+// remembers any of it: so any node can go on, whatever has become of the ring meanwhile. A range
+// read is a scan inside one partition.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <vector>
 
+#include "base/partitioner.h"
 #include "replication/requests.h"
 
 namespace parley::replication {
@@ -18,6 +20,14 @@ struct KeyFilter {
 };
 
 enum class ScanWants : std::uint8_t { Keys, Values, Count };
+
+// The bounds are whole keys, and mean the same in both directions. An empty one is no bound.
+struct KeyRange {
+  Bytes from = {};  // included
+  Bytes to = {};    // excluded
+  bool is_reverse = false;
+  bool operator==(const KeyRange&) const = default;
+};
 
 struct ScanRequest {
   KeyspaceId keyspace;
@@ -31,6 +41,11 @@ struct ScanRequest {
   Token last = ~Token{0};    // the page ends there at the latest; not below `from`
   bool with_fences = false;  // a key that has a fence but no value counts too
   bool with_terms = false;   // every key that has a record counts
+  // The page begins behind this key, which is ScanReply::after of the page before. nullopt: the
+  // client knows only tokens as cursors, and is refused in a keyspace with a separator.
+  std::optional<Bytes> after = {};
+  // A range read: the prefix has to lie in one partition, and `from` and `last` do not count.
+  std::optional<KeyRange> range = {};
 };
 
 struct ScannedKey {
@@ -40,6 +55,7 @@ struct ScannedKey {
   // ScanRequest::with_terms only: the slot_term() of the very record that this row was made from.
   // 0: the key had to be read, so the row may be of another record than was listed.
   std::uint64_t term = 0;
+  Bytes context = {};  // as in ReadReply; only in a range read of values
 };
 
 struct ScanReply {
@@ -47,11 +63,16 @@ struct ScanReply {
   std::optional<Error> error;
   std::vector<ScannedKey> rows;  // by token, then key; none where only their number is wanted
   std::uint64_t count = 0;
-  Token next = 0;  // where the next page begins; 0: this was the last one
+  Token next = 0;  // where the next page begins
   std::optional<Level> level;
   std::size_t required = 0;
-  bool has_fences = false;  // they were asked for, and all members tell of them
-  bool has_terms = false;   // the same
+  bool has_fences = false;    // they were asked for, and all members tell of them
+  bool has_terms = false;     // the same
+  Bytes after = {};           // the last key examined, if the page ends inside the token `next`
+  std::uint64_t skipped = 0;  // deleted and expired rows that were examined
+  Partitioner partitioner = {};
+
+  bool is_last() const { return next == 0 && after.empty(); }
 };
 
 }  // namespace parley::replication

@@ -107,7 +107,7 @@ class Cluster {
       std::erase_if(keys_of_[i], [&](std::uint64_t key) {
         const Bytes name(keys_.name(key));
         const auto* found = stores_[i % stores_.size()]->known(
-            {storage::kDefaultKeyspace, ring::token_of(name), name});
+            {storage::kDefaultKeyspace, kWholeKeys.token_of(name), name});
         return found == nullptr || found->condition != storage::Condition::Sound;
       });
       require(!keys_of_[i].empty(), "a node holds none of a connection's keys");

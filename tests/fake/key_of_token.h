@@ -20,7 +20,7 @@ inline Bytes key_of_token(Token token) {
   for (int i = 0; i < 6; ++i) bits ^= std::rotl(bits, 49 << i) ^ std::rotl(bits, 24 << i);
   ByteWriter key;
   key.number(std::rotl(bits ^ kSecret, 32));
-  PARLEY_CHECK(ring::token_of(key.bytes()) == token);
+  PARLEY_CHECK(kWholeKeys.token_of(key.bytes()) == token);
   return key.take();
 }
 

@@ -141,7 +141,7 @@ Result<std::vector<client::ReplicaAddress>> replicas_of(const View& view,
   if (!found) return found.error();
   if (key.empty()) return Error{ErrorCode::InvalidArgument, "the key is empty", 0};
   std::vector<client::ReplicaAddress> out;
-  const Slot slot = slot_of(ring::token_of(key));
+  const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(key));
   for (const NodeId& node : membership::owners_of(view, **found, slot).nodes) {
     out.push_back({address_of(view, node), to_text(node)});
   }

@@ -24,7 +24,7 @@ constexpr std::size_t kPartBytesMost = 1_MiB;
 
 // Where a key stands in the order of all pages.
 using Place = std::pair<Token, Bytes>;
-Place place_of(const Bytes& key) { return {ring::token_of(key), key}; }
+Place place_of(const Bytes& key) { return {Partitioner{/*TODO*/}.token_of(key), key}; }
 
 // The versions of the values that a read would give.
 std::vector<std::string> live_values(const VersionSet& set, WallTime now) {
@@ -98,7 +98,8 @@ void scan_conflicts(storage::Store& store, runtime::Loop& loop, const Lifetime& 
   const Instant end = loop.now() + question.time_most;
   std::optional<storage::RecordKey> after;
   if (!question.after.empty()) {
-    after = storage::RecordKey{keyspace, ring::token_of(question.after), question.after};
+    after = storage::RecordKey{keyspace, Partitioner{/*TODO*/}.token_of(question.after),
+                               question.after};
   }
   next_slice(std::make_shared<Scan>(Scan{store,
                                          loop,

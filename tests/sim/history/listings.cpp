@@ -14,7 +14,7 @@ namespace {
 using client::ScanWants;
 
 bool is_in(const std::string& key, const client::ScanOptions& asked, std::uint64_t next) {
-  const Token token = ring::token_of(bare_key(key));
+  const Token token = Partitioner{/*TODO*/}.token_of(bare_key(key));
   return keyspace_name(key) == asked.keyspace && token >= asked.from && (next == 0 || token < next);
 }
 
@@ -68,7 +68,7 @@ void Listings::judge_order(const Asked& asked, const client::ScanPage& page) {
   for (const client::ScannedKey& row : page.rows) {
     if (!is_in(row.key, asked.options, page.next)) fail(row.key, "has a key of another page");
     const auto place = [](const std::string& key) {
-      return std::tuple(ring::token_of(bare_key(key)), bare_key(key));
+      return std::tuple(Partitioner{/*TODO*/}.token_of(bare_key(key)), bare_key(key));
     };
     if (last != nullptr && place(*last) >= place(row.key))
       fail(row.key, "has a key after its place");

@@ -8,7 +8,9 @@
 namespace parley::sim {
 namespace {
 
-Slot slot_of_key(const std::string& key) { return slot_of(ring::token_of(bare_key(key))); }
+Slot slot_of_key(const std::string& key) {
+  return slot_of(Partitioner{/*TODO*/}.token_of(bare_key(key)));
+}
 
 bool has_level(const std::vector<NodeId>& group, const std::string& level,
                const client::WriteResult& result) {

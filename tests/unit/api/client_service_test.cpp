@@ -153,10 +153,10 @@ TEST_CASE("client: learns the ring over sockets and goes to the replica", "[api]
   Bytes elsewhere;
   for (int i = 0; elsewhere.empty(); ++i) {
     const Bytes key = "k" + std::to_string(i);
-    const Slot slot = slot_of(ring::token_of(key));
+    const Slot slot = slot_of(kWholeKeys.token_of(key));
     if (slot > 1 && slot <= 2001) elsewhere = key;
   }
-  const std::size_t owner = slot_of(ring::token_of(elsewhere)) <= 1001 ? 1 : 2;
+  const std::size_t owner = slot_of(kWholeKeys.token_of(elsewhere)) <= 1001 ? 1 : 2;
   const Instant begun = real_now();
   while (nodes[owner]->coordinator().writes == 0 && real_now() - begun < 10s) {
     REQUIRE(client->put(elsewhere, "v").outcome == Outcome::Ok);

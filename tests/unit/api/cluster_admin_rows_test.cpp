@@ -71,7 +71,7 @@ TEST_CASE("admin rows: replicas of a key, in preference order", "[api][admin]") 
   std::set<std::string> firsts;
   for (int i = 0; i < 20; ++i) {
     const Bytes key = "key" + std::to_string(i);
-    const Slot slot = slot_of(ring::token_of(key));
+    const Slot slot = slot_of(kWholeKeys.token_of(key));
     const std::uint8_t first = slot > 16384 && slot <= 32768 ? 2 : 1;
     const auto replicas = replicas_of(view, i % 2 == 0 ? "" : "default", key);
     REQUIRE(replicas.ok());

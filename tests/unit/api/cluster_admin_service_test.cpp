@@ -180,7 +180,7 @@ struct Three {
     }
     bool done = false;
     nodes[n - 1]->store.update(
-        {storage::kDefaultKeyspace, ring::token_of(key), key},
+        {storage::kDefaultKeyspace, kWholeKeys.token_of(key), key},
         [set](const storage::Found&) { return std::optional(set.encode()); },
         storage::Durability::Fsync, [&done](const auto&) { done = true; });
     REQUIRE(world.run_until([&done] { return done; }, 1s));
@@ -258,8 +258,8 @@ TEST_CASE("admin service: whoever does not own a key has no say in its conflicts
   for (std::size_t n = 1; n <= 3; ++n) three.nodes[n - 1]->gossiper.shown = view_of(n, {}, 2);
   const auto ring = three.first().gossiper.shown->ring;
   Bytes own = "a", lost = "a";
-  while (!ring->owns(id_of(1), slot_of(ring::token_of(own)), 2)) own += "a";
-  while (ring->owns(id_of(1), slot_of(ring::token_of(lost)), 2)) lost += "a";
+  while (!ring->owns(id_of(1), slot_of(kWholeKeys.token_of(own)), 2)) own += "a";
+  while (ring->owns(id_of(1), slot_of(kWholeKeys.token_of(lost)), 2)) lost += "a";
   for (const Bytes& key : {own, lost}) three.keep(1, key, {1, 2});
   const auto page = three.conflicts("default", 0);
   REQUIRE(page->rows.size() == 1);

@@ -38,7 +38,7 @@ FoundConflict found(const Bytes& key, const VersionSet& set) {
 // The keys in the order of pages.
 std::vector<Bytes> in_order(std::vector<Bytes> keys) {
   std::sort(keys.begin(), keys.end(), [](const Bytes& a, const Bytes& b) {
-    return std::pair(ring::token_of(a), a) < std::pair(ring::token_of(b), b);
+    return std::pair(kWholeKeys.token_of(a), a) < std::pair(kWholeKeys.token_of(b), b);
   });
   return keys;
 }
@@ -65,7 +65,7 @@ struct Scanned {
   void keep(const Bytes& key, const Bytes& value) {
     bool done = false;
     store.update(
-        {storage::kDefaultKeyspace, ring::token_of(key), key},
+        {storage::kDefaultKeyspace, kWholeKeys.token_of(key), key},
         [value](const storage::Found&) { return std::optional(value); }, storage::Durability::Fsync,
         [&done](const auto&) { done = true; });
     REQUIRE(world.run_until([&done] { return done; }, 1s));

@@ -274,7 +274,7 @@ TEST_CASE("doors: a page of an export ends before it is too large for an import"
   while (!answer.write_part()) {
   }
   const HttpReply reply = answer.take();
-  CHECK(reply.headers.at(0).second == std::to_string(ring::token_of("c")));
+  CHECK(reply.headers.at(0).second == std::to_string(kWholeKeys.token_of("c")));
   const auto batch = read_batch("/v1/default?format=jsonl", reply.body);
   REQUIRE((batch.ok() && batch->items.size() == 2));
   CHECK((batch->items[0].request->siblings.at(0).value == zeros + "x"));

@@ -147,7 +147,7 @@ void Coordinator::scan(replication::ScanRequest request,
   loop_.post([this, request = std::move(request), done = std::move(done)] {
     if (on_scan) return done(on_scan(request));
     std::map<Token, Bytes> keys;
-    for (const auto& [key, value] : values) keys[ring::token_of(key)] = key;
+    for (const auto& [key, value] : values) keys[kWholeKeys.token_of(key)] = key;
     const Glob glob(request.filter.pattern.empty() ? "*" : request.filter.pattern);
     replication::ScanReply reply;
     reply.outcome = replication::Outcome::Ok;

@@ -196,7 +196,7 @@ TEST_CASE("redis: each key of a large command has time of its own", "[api][redis
 TEST_CASE("redis: SCAN lists each key once (two of them share a cursor)", "[api][redis]") {
   RedisWorld redis;
   std::multiset<std::string> keys = {"k472091796", "k578810258"};
-  REQUIRE(ring::token_of(*keys.begin()) >> 11 == ring::token_of(*keys.rbegin()) >> 11);
+  REQUIRE(kWholeKeys.token_of(*keys.begin()) >> 11 == kWholeKeys.token_of(*keys.rbegin()) >> 11);
   for (int i = 0; i < 10; ++i) keys.insert("k" + std::to_string(i));
   for (const std::string& key : keys) redis.coordinator.values[key] = "v";
   const std::size_t count = GENERATE(range<std::size_t>(1, 13));

@@ -47,7 +47,7 @@ namespace parley::membership::lettered {
 inline constexpr KeyspaceId kKeyspace{{7}};
 // The key whose owners the tests choose.
 inline constexpr const char* kKey = "key";
-inline Slot key_slot() { return slot_of(ring::token_of(kKey)); }
+inline Slot key_slot() { return slot_of(kWholeKeys.token_of(kKey)); }
 
 inline NodeId id(char name) { return NodeId{{static_cast<std::uint8_t>(name)}}; }
 inline char name_of(const NodeId& node) { return static_cast<char>(node.octets[0]); }

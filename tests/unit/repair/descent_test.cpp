@@ -18,8 +18,8 @@ using enum KeyDifference::Want;
 using runtime::Verb;
 
 Token one_token(ByteView /*key*/) { return 7; }
-Token token_in_first_slot(ByteView key) { return ring::token_of(key) >> 16; }
-Token token_in_four_slots(ByteView key) { return ring::token_of(key) & 0x0003'0000'0000'0003; }
+Token token_in_first_slot(ByteView key) { return kWholeKeys.token_of(key) >> 16; }
+Token token_in_four_slots(ByteView key) { return kWholeKeys.token_of(key) & 0x0003'0000'0000'0003; }
 
 struct StorePair {
   explicit StorePair(TokenOf token_of, std::uint32_t max_keys = 1024,

@@ -80,7 +80,7 @@ struct DiskCluster : RepairingCluster {
     std::vector<RecordKey> out;
     for (int n = 0; out.size() < count; ++n) {
       const Bytes key = std::to_string(n);
-      if (owners(key)[0] == i) out.push_back({number, ring::token_of(key), key});
+      if (owners(key)[0] == i) out.push_back({number, kWholeKeys.token_of(key), key});
     }
     return out;
   }

@@ -56,7 +56,7 @@ struct Stage {
     auto memory = std::make_unique<test::MemoryStore>(loop);
     for (std::size_t i = 0; i < kKeys; ++i) {
       keys.push_back("key" + std::to_string(i));
-      slots.push_back(slot_of(ring::token_of(keys.back())));
+      slots.push_back(slot_of(kWholeKeys.token_of(keys.back())));
       memory->put(keys.back(), "a");
     }
     std::sort(slots.begin(), slots.end());

@@ -11,7 +11,7 @@ Bytes letters_union(const Bytes& a, const Bytes& b) {
 bool is_letters(const Bytes& set) { return !set.empty() && std::is_sorted(set.begin(), set.end()); }
 
 storage::RecordKey record_key(const Bytes& key) {
-  return {storage::kDefaultKeyspace, ring::token_of(key), key};
+  return {storage::kDefaultKeyspace, kWholeKeys.token_of(key), key};
 }
 
 MemoryStore::MemoryStore(runtime::Loop& loop) : loop_(loop) {}

@@ -33,7 +33,7 @@ struct Copy {
   std::map<std::pair<Token, Bytes>, std::uint64_t> keys;
 
   void set(const Bytes& key, std::uint64_t digest) {
-    const Token token = ring::token_of(key);
+    const Token token = kWholeKeys.token_of(key);
     std::uint64_t& at = keys[{token, key}];
     index.change(kSpace, token, key, at, digest);
     at = digest;
@@ -44,7 +44,7 @@ struct Copy {
     last = true;
     for (const Slot slot : slots) {
       std::pair<Token, Bytes> from{static_cast<Token>(slot) << 48, {}};
-      if (!after.empty()) from = std::max(from, {ring::token_of(after), after + '\0'});
+      if (!after.empty()) from = std::max(from, {kWholeKeys.token_of(after), after + '\0'});
       for (auto at = keys.lower_bound(from); at != keys.end(); ++at) {
         if (slot_of(at->first.first) != slot) break;
         if (out.size() == most) {
@@ -117,10 +117,10 @@ std::string key_name(std::uint64_t i) { return "key-" + std::to_string(i); }
 TEST_CASE("merkle: one differing key of a million costs at most 64 KiB on the wire", "[repair]") {
   Copy mine, theirs;
   // Only the sums of a million keys matter, and the whole of the one slot that differs.
-  const Slot odd = slot_of(ring::token_of(key_name(77)));
+  const Slot odd = slot_of(kWholeKeys.token_of(key_name(77)));
   for (std::uint64_t i = 0; i < 1'000'000; ++i) {
     const std::string key = key_name(i);
-    const Token token = ring::token_of(key);
+    const Token token = kWholeKeys.token_of(key);
     mine.index.change(kSpace, token, key, 0, i + 1);
     theirs.index.change(kSpace, token, key, 0, i + 1);
     if (slot_of(token) == odd) mine.keys[{token, key}] = theirs.keys[{token, key}] = i + 1;
@@ -160,7 +160,7 @@ TEST_CASE("merkle: exactly the differing keys are found (random divergences, any
       const std::uint64_t their_digest = random.below(odds) == 0 ? random.below(3) : 9;
       if (my_digest != 0 || random.below(2) == 0) mine.set(key, my_digest);
       if (their_digest != 0 || random.below(2) == 0) theirs.set(key, their_digest);
-      if (my_digest == their_digest || !a.contains(slot_of(ring::token_of(key)))) continue;
+      if (my_digest == their_digest || !a.contains(slot_of(kWholeKeys.token_of(key)))) continue;
       expected[key] = my_digest == 0      ? KeyDifference::Want::Pull
                       : their_digest == 0 ? KeyDifference::Want::Push
                                           : KeyDifference::Want::Both;
@@ -187,7 +187,7 @@ TEST_CASE("merkle: exactly the differing keys are found (random divergences, any
 TEST_CASE("merkle: slots that are not shared do not count", "[repair]") {
   Copy mine, theirs;
   const Bytes key = key_name(1);
-  const Slot slot = slot_of(ring::token_of(key));
+  const Slot slot = slot_of(kWholeKeys.token_of(key));
   SlotSet others;
   others.add_range(static_cast<Slot>(slot + 1), kSlotCount - 1);
   SharedSlots a(kSpace, others), b(kSpace, others);
@@ -201,12 +201,12 @@ TEST_CASE("merkle: a group whose sums changed since is digested anew", "[repair]
   SlotIndex index;
   SharedSlots shared(kSpace, all_slots());
   const auto before = shared.groups(index);
-  index.change(kSpace, ring::token_of("k"), "k", 0, 4);
+  index.change(kSpace, kWholeKeys.token_of("k"), "k", 0, 4);
   const auto after = shared.groups(index);
   std::size_t changed = 0;
   for (std::size_t i = 0; i < kGroupCount; ++i) changed += before[i] != after[i] ? 1 : 0;
   REQUIRE(changed == 1);
-  index.change(kSpace, ring::token_of("k"), "k", 4, 0);
+  index.change(kSpace, kWholeKeys.token_of("k"), "k", 4, 0);
   REQUIRE(shared.groups(index) == before);
 }
 
@@ -336,7 +336,7 @@ TEST_CASE("slot index: doubts are bounded; those forgotten begin anew", "[repair
 
 TEST_CASE("key join: refuses listings out of order", "[repair]") {
   std::vector<storage::ListedKey> keys = {{"a", 1}, {"b", 1}};
-  if (ring::token_of("a") < ring::token_of("b")) std::swap(keys[0], keys[1]);
+  if (kWholeKeys.token_of("a") < kWholeKeys.token_of("b")) std::swap(keys[0], keys[1]);
   KeyJoin join;
   REQUIRE_FALSE(join.add_mine(keys, true).ok());
   REQUIRE_FALSE(join.add_theirs({{"", 1}}, true).ok());

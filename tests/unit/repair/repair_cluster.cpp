@@ -106,7 +106,7 @@ void Cluster::take_off_ring(std::size_t i) {
 std::vector<std::size_t> Cluster::owners_of(const Bytes& key) const {
   std::vector<std::size_t> out;
   for (const NodeId& id :
-       nodes.back().view->ring->preference_list(slot_of(ring::token_of(key)), 3)) {
+       nodes.back().view->ring->preference_list(slot_of(kWholeKeys.token_of(key)), 3)) {
     out.push_back(static_cast<std::size_t>(id.octets[0] - 1));
   }
   return out;

@@ -271,7 +271,8 @@ TEST_CASE("read: a repair that is passed over leaves what others said as it was 
   cluster.base.keyspaces[0].replication_factor = 5;
   cluster.publish();
   std::vector<std::size_t> owners;
-  for (const NodeId& node : cluster.base.ring->preference_list(slot_of(ring::token_of("k")), 5)) {
+  for (const NodeId& node :
+       cluster.base.ring->preference_list(slot_of(kWholeKeys.token_of("k")), 5)) {
     owners.push_back(node.octets[0] - std::size_t{1});
   }
   REQUIRE(cluster.put(owners[0], "k", "old", "all").outcome == Outcome::Ok);

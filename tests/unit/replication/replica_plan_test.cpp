@@ -58,13 +58,13 @@ TEST_CASE("replica plan: names the owners in preference order", "[replication][p
     const Bytes key = key_where(view, owned);
     const auto plan = plan_of(view, "quorum", key);
     REQUIRE(plan);
-    const auto walk = view.ring->walk(slot_of(ring::token_of(key)));
+    const auto walk = view.ring->walk(slot_of(kWholeKeys.token_of(key)));
     REQUIRE(plan->owners.size() == 3);
     CHECK(plan->owner_ids() == std::vector<NodeId>(walk.begin(), walk.begin() + 3));
     CHECK(plan->owners[0].peer.address == view.find(walk[0])->record.address);
     CHECK(plan->required == 2);
     CHECK(plan->ring_digest == view.ring->digest());
-    CHECK(plan->key.token == ring::token_of(key));
+    CHECK(plan->key.token == kWholeKeys.token_of(key));
     CHECK(plan->self_address == "127.0.0.1");
     CHECK(plan->up_count() == 3);
     CHECK_FALSE(plan->refusal);
@@ -132,7 +132,7 @@ TEST_CASE("replica plan: the stand-in is the next node that is up (many are down
           "[replication][plan]") {
   auto view = make_view(12);
   const Bytes key = key_where(view, true);
-  const auto walk = view.ring->walk(slot_of(ring::token_of(key)));
+  const auto walk = view.ring->walk(slot_of(kWholeKeys.token_of(key)));
   for (std::size_t i = 3; i < walk.size(); ++i) {
     const auto plan = plan_of(view, "any", key);
     REQUIRE(plan->stand_in);

@@ -64,8 +64,8 @@ TEST_CASE("scan: a page ends at the last token that is asked for", "[replication
   write_keys(cluster, 30);
   const auto keys = scan(cluster, "quorum");
   ScanRequest request;
-  request.from = ring::token_of(keys[10]);
-  request.last = ring::token_of(keys[12]);
+  request.from = kWholeKeys.token_of(keys[10]);
+  request.last = kWholeKeys.token_of(keys[12]);
   const ScanReply reply = page(cluster, 0, request, "quorum");
   CHECK(reply.count == 3);
   CHECK(reply.next == request.last + 1);
@@ -87,8 +87,9 @@ TEST_CASE("scan: lists each key once, in the order of tokens, whatever the page'
       request.rows_most = rows;
       const auto listed = scan(cluster, level, request);
       CHECK(sorted(listed) == keys);
-      CHECK(std::is_sorted(listed.begin(), listed.end(),
-                           [](auto& a, auto& b) { return ring::token_of(a) < ring::token_of(b); }));
+      CHECK(std::is_sorted(listed.begin(), listed.end(), [](auto& a, auto& b) {
+        return kWholeKeys.token_of(a) < kWholeKeys.token_of(b);
+      }));
     }
   }
   ScanRequest filtered;
@@ -151,7 +152,7 @@ TEST_CASE("scan: large values that a replica missed do not all come in one page"
   std::size_t written = 0;
   for (int i = 0; written < 40; ++i) {
     const std::string key = "key" + std::to_string(i);
-    if (slot_of(ring::token_of(key)) >= 4096) continue;
+    if (slot_of(kWholeKeys.token_of(key)) >= 4096) continue;
     REQUIRE(cluster.put(0, key, large, "2").outcome == Outcome::Ok);
     ++written;
   }
@@ -252,7 +253,7 @@ TEST_CASE("scan: a key that nobody can read ends the page before it",
   const ScanReply before = page(cluster, 0, {}, "quorum");
   CHECK(before.outcome == Outcome::Ok);
   CHECK(before.rows.size() == 20);
-  CHECK(before.next == ring::token_of(bad));
+  CHECK(before.next == kWholeKeys.token_of(bad));
   ScanRequest rest;
   rest.from = before.next;
   const ScanReply there = page(cluster, 0, rest, "quorum");

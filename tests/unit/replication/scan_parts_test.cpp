@@ -202,7 +202,7 @@ TEST_CASE("scan answers: as many owners are asked as the level needs, one of the
 // Rows in the order of their tokens.
 CopyPart part_of(std::vector<CopyRow> rows, Token through = kLast) {
   std::sort(rows.begin(), rows.end(), [](const CopyRow& a, const CopyRow& b) {
-    return ring::token_of(a.key) < ring::token_of(b.key);
+    return kWholeKeys.token_of(a.key) < kWholeKeys.token_of(b.key);
   });
   return {std::move(rows), through};
 }
@@ -214,7 +214,7 @@ TEST_CASE("scan merge: a key on which the owners differ has to be read", "[repli
     auto keys = merge_parts(std::move(parts)).keys;
     std::sort(keys.begin(), keys.end(), [](auto& a, auto& b) { return a.key < b.key; });
     for (const MergedKey& key : keys) {
-      CHECK(key.token == ring::token_of(key.key));
+      CHECK(key.token == kWholeKeys.token_of(key.key));
       out += (out.empty() ? "" : " ") + key.key + (key.unsure ? "?" : "");
     }
     return out;
@@ -243,7 +243,7 @@ TEST_CASE("scan merge: it reaches as far as the shortest part", "[replication][s
   std::vector<CopyRow> rows;
   for (const char* key : {"a", "b", "c", "d", "e"}) rows.push_back({key, 1, RowState::Live, {}});
   const CopyPart all = part_of(rows);
-  const Token third = ring::token_of(all.rows[2].key);
+  const Token third = kWholeKeys.token_of(all.rows[2].key);
   const CopyPart cut{{all.rows.begin(), all.rows.begin() + 3}, third};
   for (const auto& parts : {std::vector{all, cut}, std::vector{cut, all}}) {
     const MergedPart merged = merge_parts(parts);

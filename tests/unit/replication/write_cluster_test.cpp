@@ -371,7 +371,7 @@ TEST_CASE("write: who waits for merges waits for their commits (durability memor
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
   REQUIRE(cluster.put(cluster.owners("k")[0], "k", "v", "all").outcome == Outcome::Ok);
-  const storage::RecordKey key{storage::kDefaultKeyspace, ring::token_of("k"), "k"};
+  const storage::RecordKey key{storage::kDefaultKeyspace, kWholeKeys.token_of("k"), "k"};
   const Bytes set = (*cluster.nodes[cluster.owners("k")[0]].store)->known(key)->value;
   auto& node = cluster.nodes[cluster.others("k")[0]];
   Bytes committed;

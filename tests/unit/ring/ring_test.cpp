@@ -47,9 +47,9 @@ std::vector<NodeId> slow_walk(const Ring& ring, Slot slot) {
 }
 
 TEST_CASE("ring: tokens are frozen", "[ring][golden]") {
-  CHECK(token_of("") == 0x2d06800538d394c2ULL);
-  CHECK(token_of("a") == 0xe6c632b61e964e1fULL);
-  CHECK(token_of("parley") == 0x209cba81e5c23680ULL);
+  CHECK(kWholeKeys.token_of("") == 0x2d06800538d394c2ULL);
+  CHECK(kWholeKeys.token_of("a") == 0xe6c632b61e964e1fULL);
+  CHECK(kWholeKeys.token_of("parley") == 0x209cba81e5c23680ULL);
 }
 
 TEST_CASE("ring: the digest is frozen", "[ring][golden]") {

@@ -7,7 +7,7 @@ namespace parley::cli::backup {
 Result<Fences> read_fences(PatchReader& in) {
   Fences fences;
   const Status read = in.read_rows([&](const api::Row& row) {
-    fences[{ring::token_of(row.key), row.key}] = row.values.front();
+    fences[{Partitioner{/*TODO*/}.token_of(row.key), row.key}] = row.values.front();
     return Done{};
   });
   if (!read) return read.error();

@@ -62,7 +62,7 @@ std::vector<bool> KeyspaceLoader::find_absent() {
   std::vector<bool> absent(rows_.size());
   if (!asks_for_sums_ || rows_.size() < kMinRowsForSums) return absent;
   const auto slot = [](const Row& row) -> std::uint32_t {
-    return slot_of(ring::token_of(row.key));
+    return slot_of(Partitioner{/*TODO*/}.token_of(row.key));
   };
   const std::uint32_t first = slot(rows_.front());
   const auto sums = world_.sums(first, slot(rows_.back()) - first + 1);

@@ -249,7 +249,7 @@ Status KeyspaceSaver::scan(const client::KeyInterval& keys, std::uint64_t expect
       world_.warn("fences of " + saved_.name + " are not saved until all nodes are upgraded");
     has_terms_ = has_terms_ && page->has_terms;
     for (const client::ScannedKey& row : page->rows) {
-      key.token = ring::token_of(row.key);
+      key.token = Partitioner{/*TODO*/}.token_of(row.key);
       key.key = row.key;
       // A scan has all keys of a token, and earlier versions scan on behind the end.
       if (!keys.contains(key)) continue;

@@ -66,7 +66,8 @@ void tell_of_nameless(const std::set<storage::KeyspaceNumber>& numbers) {
 }  // namespace
 
 storage::ClosedDirectory closed_directory(const std::string& path) {
-  storage::ClosedDirectory directory{path, {}, ring::token_of};
+  storage::ClosedDirectory directory{
+      path, {}, [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); }};
   directory.settings.summarize = replication::summary_of;
   directory.settings.due_times = replication::due_times_of;
   return directory;

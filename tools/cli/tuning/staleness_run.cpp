@@ -27,7 +27,8 @@ std::vector<Bytes> spread_keys(const std::string& prefix, std::size_t count) {
   std::size_t found = 0;
   for (std::size_t i = 0; found < count; ++i) {
     const Bytes key = prefix + std::to_string(i);
-    const std::size_t part = std::size_t{slot_of(ring::token_of(key))} * count / 65536;
+    const std::size_t part =
+        std::size_t{slot_of(Partitioner{/*TODO*/}.token_of(key))} * count / 65536;
     if (!out[part].empty()) continue;
     out[part] = key;
     ++found;
