@@ -154,8 +154,14 @@ class Access {
   // node has too many followers.
   Result<std::unique_ptr<replication::Follower>> watch(const CallerPtr& caller, const Plan& plan,
                                                        replication::WatchRequest wanted);
-  // Keyspace, level and deadline of `page` are taken from the plan.
+  // Keyspace, level and deadline of `page` are taken from the plan. The page of a range may be
+  // larger than scan_bytes_of() has reserved, so it has to pass admit_answer().
   void scan(const Plan& plan, replication::ScanRequest page, Then<replication::ScanReply> done);
+  // Lists one page of a range, and deletes each row with the context that it listed. The plan is
+  // for Operation::Write, and the request is admitted like a read of `page`. `done` comes in a
+  // later turn. Once the caller has left, no further delete begins.
+  void delete_range(CallerPtr caller, const Plan& plan, replication::ScanRequest page,
+                    Then<RangeDeleted> done);
   void inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done);
 
   // Both steps, for a call of one key. A refusal comes inside the call.

@@ -94,4 +94,10 @@ std::size_t rows_wanted(ScanWants wants, std::size_t limit) {
 
 std::size_t scan_bytes_of(ScanWants wants) { return wants == ScanWants::Values ? 4_MiB : 512_KiB; }
 
+std::size_t scan_bytes_of(const replication::ScanRequest& page) {
+  constexpr std::size_t kUsualRowBytes = 1_KiB;
+  const std::size_t full = scan_bytes_of(page.wants);
+  return page.range ? std::min(page.rows_most, full / kUsualRowBytes) * kUsualRowBytes : full;
+}
+
 }  // namespace parley::api::kv

@@ -96,6 +96,16 @@ struct Batch {
   bool is_retry = false;
 };
 
+// What became of one page of a range that was to be deleted.
+struct RangeDeleted {
+  // Ok: all listed rows are deleted. NotWritten: none is. Unknown: some are, or may be.
+  replication::Outcome outcome = replication::Outcome::NotWritten;
+  std::optional<Error> error = {};               // set unless Ok; the request may be repeated
+  std::uint64_t deleted = 0;                     // rows whose deletion was acknowledged
+  Bytes next = {};                               // the cursor, if Ok; empty: the range has ended
+  std::optional<replication::Level> level = {};  // nullopt: refused before it was known
+};
+
 // What to plan for. Commands that are not valid count as a read, which is then refused.
 Operation operation_of(const std::vector<Command>& commands);
 
@@ -131,5 +141,7 @@ inline constexpr std::size_t kScanRowsUsual = 1000, kScanRowsMost = 10'000;
 std::size_t rows_wanted(replication::ScanWants wants, std::size_t limit);
 // What a page holds in memory while it is made.
 std::size_t scan_bytes_of(replication::ScanWants wants);
+// The same, but a range takes only as much as its limit calls for.
+std::size_t scan_bytes_of(const replication::ScanRequest& page);
 
 }  // namespace parley::api::kv

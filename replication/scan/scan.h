@@ -34,7 +34,7 @@ struct ScanRequest {
   Token from = 0;
   KeyFilter filter;
   ScanWants wants = ScanWants::Keys;
-  std::size_t rows_most = 1000;  // but for keys with the same token, which stay together
+  std::size_t rows_most = 1000;  // Without a separator, keys with the same token stay together.
   Level level;                   // `any` is `one`: hints are not looked through
   Instant deadline;
   bool others_left = false;  // as in WriteRequest
@@ -46,6 +46,7 @@ struct ScanRequest {
   std::optional<Bytes> after = {};
   // A range read: the prefix has to lie in one partition, and `from` and `last` do not count.
   std::optional<KeyRange> range = {};
+  bool with_contexts = false;  // also where only the keys of a range are wanted
 };
 
 struct ScannedKey {
@@ -55,7 +56,8 @@ struct ScannedKey {
   // ScanRequest::with_terms only: the slot_term() of the very record that this row was made from.
   // 0: the key had to be read, so the row may be of another record than was listed.
   std::uint64_t term = 0;
-  Bytes context = {};  // as in ReadReply; only in a range read of values
+  Bytes context = {};      // as in ReadReply; only in a range read of values, or with_contexts
+  bool is_serial = false;  // set together with the context
 };
 
 struct ScanReply {
