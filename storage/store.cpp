@@ -37,17 +37,23 @@ namespace {
 
 using Listed = std::vector<ListedRecord>;
 
-void list_digests(Store& store, const KeyInterval& interval, const std::shared_ptr<Listed>& so_far,
-                  const Completion<Listed>& done) {
+void list_all(Store& store, const KeyInterval& interval, const DetailOf& detail,
+              const Completion<Listed>& done,
+              const std::shared_ptr<Listed>& so_far = std::make_shared<Listed>()) {
   constexpr std::size_t kPageRecords = 256;
+  store.scan_interval(
+      interval, kPageRecords, 1_MiB, detail,
+      [&store, last = interval.last, detail, so_far, done](const Result<Listed>& page) {
+        if (!page) return done(page.error());
+        if (page->empty()) return done(std::move(*so_far));
+        so_far->insert(so_far->end(), page->begin(), page->end());
+        list_all(store, {page->back().key, last}, detail, done, so_far);
+      });
+}
+
+void list_digests(Store& store, const KeyInterval& interval, const Completion<Listed>& done) {
   const auto only_digest = [](const RecordKey&) { return Detail::Digest; };
-  store.scan_interval(interval, kPageRecords, 1_MiB, only_digest,
-                      [&store, last = interval.last, so_far, done](const Result<Listed>& page) {
-                        if (!page) return done(page.error());
-                        if (page->empty()) return done(std::move(*so_far));
-                        so_far->insert(so_far->end(), page->begin(), page->end());
-                        list_digests(store, {page->back().key, last}, so_far, done);
-                      });
+  list_all(store, interval, only_digest, done);
 }
 
 bool lies_in(const KeyInterval& interval, const RecordKey& key) {
@@ -68,6 +74,23 @@ void Store::scan_interval(const KeyInterval& interval, std::size_t limit, std::s
                });
 }
 
+void Store::scan_backward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                          const DetailOf& detail, Completion<Listed> done) {
+  auto take_last = [last = interval.last, limit, bytes_limit,
+                    done = std::move(done)](Result<Listed> all) {
+    if (!all) return done(all.error());
+    if (!all->empty() && all->back().key == last) all->pop_back();
+    Listed page;
+    for (std::size_t bytes = 0; !all->empty() && page.size() < limit; all->pop_back()) {
+      bytes += all->back().found.value.size();
+      if (bytes > bytes_limit && !page.empty()) break;
+      page.push_back(std::move(all->back()));
+    }
+    done(std::move(page));
+  };
+  list_all(*this, interval, detail, std::move(take_last));
+}
+
 void Store::sum_intervals(std::vector<KeyInterval> intervals,
                           Completion<std::vector<IntervalSum>> done) {
   PARLEY_CHECK(!intervals.empty());
@@ -85,7 +108,7 @@ void Store::sum_intervals(std::vector<KeyInterval> intervals,
     }
     done(std::move(sums));
   };
-  list_digests(*this, whole, std::make_shared<Listed>(), std::move(add_up));
+  list_digests(*this, whole, std::move(add_up));
 }
 
 void Store::split_interval(const KeyInterval& interval, std::size_t parts,
@@ -97,7 +120,7 @@ void Store::split_interval(const KeyInterval& interval, std::size_t parts,
     for (std::size_t i = 1; i < count; ++i) cuts.push_back((*all)[i * all->size() / count - 1].key);
     done(std::move(cuts));
   };
-  list_digests(*this, interval, std::make_shared<Listed>(), std::move(choose));
+  list_digests(*this, interval, std::move(choose));
 }
 
 }  // namespace parley::storage

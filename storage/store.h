@@ -215,8 +215,14 @@ class Store {
                             Completion<std::vector<ListedRecord>> done) {
     list_records(after.keyspace, after, limit, bytes_limit, std::move(done));
   }
-  // The same, but nothing behind the interval is read.
+  // The same, but nothing behind the interval is read. A small page of one token is foreground
+  // work, and does not wait behind other listings.
   virtual void scan_interval(const KeyInterval& interval, std::size_t limit,
+                             std::size_t bytes_limit, const DetailOf& detail,
+                             Completion<std::vector<ListedRecord>> done);
+  // As scan_interval(), but the interval's last records, in descending order. The interval lies in
+  // one token. Here `last` itself is left out, so the next page has the last key given as `last`.
+  virtual void scan_backward(const KeyInterval& interval, std::size_t limit,
                              std::size_t bytes_limit, const DetailOf& detail,
                              Completion<std::vector<ListedRecord>> done);
   // The sums of intervals that are in order and lie in one slot. Each key counts as of some moment
