@@ -160,7 +160,7 @@ void Client::Thread::scan(ScanOptions options, Then<ScanPage> done) {
     answer_later(std::move(done), std::move(page));
   };
   Status sound = check_level_text(options.level);
-  if (sound.ok()) sound = check_size(options.prefix.size() + options.pattern.size());
+  if (sound.ok()) sound = check_size(message_bytes(options));
   if (!sound) return refuse(sound.error());
   if (!enter(1)) return refuse(too_many());
   const Duration most = timeout(options.timeout);

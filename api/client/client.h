@@ -17,6 +17,7 @@
 
 #include "api/client/credentials.h"
 #include "api/client/lock.h"
+#include "api/client/sortable.h"
 #include "api/client/streams.h"
 #include "api/schema/admin_rows.h"
 #include "api/schema/requests.h"
@@ -68,9 +69,19 @@ class Client {
   // be sent by then is NotWritten (Expired). Items turned away as overloaded are sent again.
   std::vector<WriteResult> put_batch(std::vector<PutItem> items, WriteOptions options = {});
   std::vector<ReadResult> get_batch(std::vector<Bytes> keys, ReadOptions options = {});
-  // A page of a keyspace's keys, in the order of their tokens. Go on with ScanPage::next until it
-  // is 0: then all keys that were there all the time were listed once, unless the level is one.
+  // A page of a keyspace's keys, in the order of their tokens. Begin with an empty
+  // ScanOptions::after, and pass on the page's `next` and `after` until it is_last(). Then all keys
+  // that were there all the time were listed once, unless the level is one.
   ScanPage scan(ScanOptions options = {});
+  // Reads rows of one partition in the order of their keys (docs/concepts/partitions.md). It goes
+  // on until it has Range::limit rows (0: no limit) or 16 MiB, the range ends, or the timeout is
+  // near. Only an empty `next` means the end: pass any other as Range::after. With an error there
+  // are no rows.
+  RangePage range(Range range, ReadOptions options = {});
+  // Deletes the rows that range() would list, not atomically. Ok: the end or the limit was reached.
+  // Unknown: some rows may be left, as after the timeout; call it again with `next` as
+  // Range::after. The context, op-id, expiry and type of the options do not count.
+  RangeDeletion delete_range(Range range, WriteOptions options = {});
 
   // Runs commands on one key as one atomic step; docs/use/commands.md lists them. If they write,
   // they need a majority, as all later writes of the key do. They are applied at most once. The

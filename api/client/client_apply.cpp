@@ -23,7 +23,6 @@ class ApplyCall final : public ClientCall {
   ApplyCall(ClientCore& core, ApplyJob job, Duration timeout, Duration delay = {})
       : ClientCall(
             {.purpose = job.read_only ? Purpose::Read : Purpose::Write,
-             .slot = slot_of(Partitioner{/*TODO*/}.token_of(job.key)),
              .timeout = timeout,
              .hedging = !job.updates_crdt,
              .to_leader = (!job.read_only && !job.updates_crdt) || job.options.level == "serial",
@@ -33,6 +32,9 @@ class ApplyCall final : public ClientCall {
         job_(std::move(job)) {}
 
   std::string_view keyspace() const override { return job_.options.keyspace; }
+  std::optional<Slot> slot(const Partitioner& partitioner) const override {
+    return slot_of(partitioner.token_of(job_.key));
+  }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     const std::size_t bytes = 256 + job_.key.size() + message_bytes(job_.commands);

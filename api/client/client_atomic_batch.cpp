@@ -23,7 +23,7 @@ class BatchCall final : public ClientCall {
  public:
   BatchCall(ClientCore& core, BatchJob job, Duration timeout, Duration delay = {})
       : ClientCall({.purpose = Purpose::Write,
-                    .slot = slot_of(Partitioner{/*TODO*/}.token_of(job.options.op.view())),
+                    .slot = slot_of(hash64(job.options.op.view())),
                     .timeout = timeout,
                     .to_leader = true,
                     .delay = delay}),

@@ -47,6 +47,7 @@ class PutBatch final : public Batch {
         results_(items_.size()) {}
 
   std::size_t size() const override { return items_.size(); }
+  std::string_view keyspace() const override { return options_.keyspace; }
   ByteView key(std::size_t item) const override { return items_[item].key; }
   std::size_t bytes(std::size_t item) const override { return write_bytes(items_[item]); }
   std::unique_ptr<ClientCall> call(std::vector<std::size_t> group, Duration timeout,
@@ -96,6 +97,7 @@ class GetBatch final : public Batch {
         results_(keys_.size()) {}
 
   std::size_t size() const override { return keys_.size(); }
+  std::string_view keyspace() const override { return options_.keyspace; }
   ByteView key(std::size_t item) const override { return keys_[item]; }
   std::size_t bytes(std::size_t item) const override { return keys_[item].size(); }
   std::unique_ptr<ClientCall> call(std::vector<std::size_t> group, Duration timeout,
@@ -187,6 +189,7 @@ void BatchSender::send_some(RunningList::iterator at) {
       running.group_most == kGroupItemsMost ? BatchPace::kItemsMost : running.group_most * 4;
   std::vector<std::size_t> taken;
   std::vector<BatchItem> shapes;
+  const Partitioner partitioner = core_.partitioner(running.batch->keyspace());
   for (std::size_t room = pace_.room(running.waiting.size(), most); room > 0; --room) {
     const std::size_t item = running.waiting.front();
     const std::size_t bytes = running.batch->bytes(item);
@@ -194,8 +197,7 @@ void BatchSender::send_some(RunningList::iterator at) {
     pace_.begin(bytes);
     running.waiting.pop_front();
     taken.push_back(item);
-    shapes.push_back(
-        {core_.home(slot_of(Partitioner{/*TODO*/}.token_of(running.batch->key(item)))), bytes});
+    shapes.push_back({core_.home(slot_of(partitioner.token_of(running.batch->key(item)))), bytes});
   }
   for (const auto& cut : cut_batch(shapes, running.group_most, kBatchBytesMost)) {
     std::vector<std::size_t> group;

@@ -31,6 +31,7 @@ class Batch {
 
   virtual ~Batch() = default;
   virtual std::size_t size() const = 0;
+  virtual std::string_view keyspace() const = 0;
   virtual ByteView key(std::size_t item) const = 0;
   virtual std::size_t bytes(std::size_t item) const = 0;
   // Sends these items in one message. `ended` comes once, with those that are worth sending again

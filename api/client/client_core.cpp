@@ -112,8 +112,9 @@ void ClientCore::ask(Running& running, Instant now) {
     note_wait(running, i);
   }
   const auto& terms = running.call->terms();
-  auto order = router_.order(terms.purpose, terms.slot, now, terms.is_timed,
-                             running.call->keyspace(), terms.to_leader);
+  const std::string_view keyspace = running.call->keyspace();
+  const auto slot = running.call->slot(router_.partitioner(keyspace));
+  auto order = router_.order(terms.purpose, slot, now, terms.is_timed, keyspace, terms.to_leader);
   running.call->reorder(order);
   const auto best = running.plan.pick(order);
   if (!best) return running.plan.exhausted();
@@ -200,7 +201,7 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
                 })
           .eagerlyEvaluate(nullptr);
   learn_from(to);
-  learn_factor(to, running.call->keyspace());
+  learn_keyspace(to, running.call->keyspace());
 }
 
 void ClientCore::note_wait(const Running& running, std::size_t attempt) {
@@ -284,15 +285,17 @@ void ClientCore::learn_from(ClientConnection& connection) {
                   .eagerlyEvaluate(nullptr);
 }
 
-void ClientCore::learn_factor(ClientConnection& connection, std::string_view keyspace) {
-  if (!router_.should_learn_factor(keyspace, loop_.now())) return;
+void ClientCore::learn_keyspace(ClientConnection& connection, std::string_view keyspace) {
+  if (!router_.should_learn_keyspace(keyspace, loop_.now())) return;
   std::string name(keyspace);
   auto request = connection.admin().keyspaceRequest();
   request.setName(text_for(name));
   auto learn = [this, name = std::move(name)](auto&& response) {
-    router_.learned_factor(name, response.getKeyspace().getReplicationFactor(), loop_.now());
+    const auto info = response.getKeyspace();
+    router_.learned_keyspace(name, info.getReplicationFactor(), loop_.now(),
+                             partitioner_of(view_of(info.getSeparator())));
   };
-  learning_factor_ =
+  learning_keyspace_ =
       request.send().then(std::move(learn), [](kj::Exception&&) {}).eagerlyEvaluate(nullptr);
 }
 

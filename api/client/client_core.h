@@ -33,7 +33,7 @@ class ClientCall {
  public:
   struct Terms {
     Purpose purpose = Purpose::Read;
-    std::optional<Slot> slot;
+    std::optional<Slot> slot = {};
     Duration timeout{};
     bool hedging = true;
     // Its time tells how quick the node is: it is about one key, and needs not all replicas. A
@@ -57,6 +57,8 @@ class ClientCall {
   virtual void finish(const CallPlan::Ending& ending) = 0;
   // Empty: it is about no key.
   virtual std::string_view keyspace() const { return {}; }
+  // A call for a key overrides this, because the slot depends on the keyspace's partitioner.
+  virtual std::optional<Slot> slot(const Partitioner&) const { return terms_.slot; }
   // May change the order in which the router would ask the nodes.
   virtual void reorder(std::vector<Endpoint>&) const {}
 
@@ -90,6 +92,7 @@ class ClientCore {
   OpId mint_op() { return random_.id<OpId>(); }
   // Where the call for this slot would best go; equal answers may share a message.
   std::optional<Endpoint> home(Slot slot) const { return router_.home(slot, loop_.now()); }
+  Partitioner partitioner(std::string_view keyspace) const { return router_.partitioner(keyspace); }
   runtime::Loop& loop() const { return loop_; }
   Instant now() const { return loop_.now(); }
   // The time that a node told last, plus what has passed since. At first this machine's clock.
@@ -113,7 +116,7 @@ class ClientCore {
   void lost(Running& running, std::size_t attempt, const kj::Exception& exception);
   void end(Running& running);
   void learn_from(ClientConnection& connection);
-  void learn_factor(ClientConnection& connection, std::string_view keyspace);
+  void learn_keyspace(ClientConnection& connection, std::string_view keyspace);
   ClientConnection& connection(const Endpoint& endpoint);
 
   runtime::Loop& loop_;
@@ -123,7 +126,7 @@ class ClientCore {
   ClientRouter router_;
   RetryBudget budget_;
   std::map<Endpoint, std::unique_ptr<ClientConnection>> connections_;
-  kj::Promise<void> learning_ = nullptr, learning_factor_ = nullptr;
+  kj::Promise<void> learning_ = nullptr, learning_keyspace_ = nullptr;
   RunningList running_;
   RunningList ended_;  // destroyed in a later turn: a promise cannot destroy itself
   bool clearing_ = false, is_closing_ = false;

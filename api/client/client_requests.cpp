@@ -21,8 +21,6 @@ capnp::MessageSize room_for(std::size_t items, std::size_t bytes) {
   return {kOptionsWords + items * kItemWords + bytes / sizeof(capnp::word), 0};
 }
 
-Slot home_slot(ByteView key) { return slot_of(Partitioner{/*TODO*/}.token_of(key)); }
-
 Expiry expiry_of(const PutItem& item, const WriteOptions& options) {
   return item.value ? item.expiry.value_or(options.expiry) : Expiry::never();
 }
@@ -44,7 +42,6 @@ class WriteCall final : public ClientCall {
   WriteCall(PutItem item, WriteOptions options, Duration timeout, Then<WriteResult> done,
             bool only_expiry = false)
       : ClientCall({.purpose = Purpose::Write,
-                    .slot = home_slot(item.key),
                     .timeout = timeout,
                     .hedging = !only_expiry,
                     .is_timed = options.level != "all" && options.level != "serial" &&
@@ -57,6 +54,9 @@ class WriteCall final : public ClientCall {
         done_(std::move(done)) {}
 
   std::string_view keyspace() const override { return options_.keyspace; }
+  std::optional<Slot> slot(const Partitioner& partitioner) const override {
+    return slot_of(partitioner.token_of(item_.key));
+  }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     const auto room = room_for(1, write_bytes(item_));
@@ -115,7 +115,6 @@ class ReadCall final : public ClientCall {
  public:
   ReadCall(Bytes key, ReadOptions options, Duration timeout, Then<ReadResult> done)
       : ClientCall({.purpose = Purpose::Read,
-                    .slot = home_slot(key),
                     .timeout = timeout,
                     .is_timed = options.level != "all" && options.level != "serial",
                     .to_leader = options.level == "serial"}),
@@ -124,6 +123,9 @@ class ReadCall final : public ClientCall {
         done_(std::move(done)) {}
 
   std::string_view keyspace() const override { return options_.keyspace; }
+  std::optional<Slot> slot(const Partitioner& partitioner) const override {
+    return slot_of(partitioner.token_of(key_));
+  }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     auto request = to.key_value().getRequest(room_for(1, key_.size()));
@@ -149,52 +151,13 @@ class ReadCall final : public ClientCall {
   std::map<std::size_t, ReadResult> results_;
 };
 
-class ScanCall final : public ClientCall {
- public:
-  ScanCall(ScanOptions options, Duration timeout, Then<ScanPage> done)
-      : ClientCall({Purpose::Read, slot_of(options.from), timeout}),
-        options_(std::move(options)),
-        done_(std::move(done)) {}
-
-  std::string_view keyspace() const override { return options_.keyspace; }
-  kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
-                            std::uint32_t timeout_ms) override {
-    auto request =
-        to.key_value().scanRequest(room_for(1, options_.prefix.size() + options_.pattern.size()));
-    write_scan(options_, request.initScan());
-    auto options = request.initOptions();
-    write_options(options_, timeout_ms, options);
-    options.setOthersLeft(others_left());
-    return request.send().then([this, attempt](auto&& response) -> Verdict {
-      if (auto failure = read_failure(response.getFailure())) {
-        return {Outcome::NotWritten, std::move(failure)};
-      }
-      pages_.insert_or_assign(attempt, read_page(response.getPage()));
-      return {Outcome::Ok, std::nullopt};
-    });
-  }
-  void finish(const CallPlan::Ending& ending) override {
-    const auto found = ending.attempt ? pages_.find(*ending.attempt) : pages_.end();
-    ScanPage page = found != pages_.end() ? std::move(found->second) : ScanPage{};
-    page.error = ending.error;
-    page.connected = ending.connected;
-    name_level(page, options_.level);
-    done_(std::move(page));
-  }
-
- private:
-  const ScanOptions options_;
-  const Then<ScanPage> done_;
-  std::map<std::size_t, ScanPage> pages_;
-};
-
 // One channel goes through one node, which keeps its messages in order.
 class PublishCall final : public ClientCall {
  public:
   PublishCall(Bytes channel, Bytes payload, std::string keyspace, Duration timeout,
               Then<NumberResult> done)
       : ClientCall({.purpose = Purpose::Write,
-                    .slot = home_slot(channel),
+                    .slot = slot_of(hash64(channel)),
                     .timeout = timeout,
                     .hedging = false,
                     .to_leader = true,
@@ -285,10 +248,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
  public:
   WriteManyCall(std::vector<PutItem> items, std::vector<OpId> ops, WriteOptions options,
                 Duration timeout, Then<std::vector<WriteResult>> done)
-      : ManyCall({.purpose = Purpose::Write,
-                  .slot = home_slot(items.front().key),
-                  .timeout = timeout,
-                  .marks_retries = true},
+      : ManyCall({.purpose = Purpose::Write, .timeout = timeout, .marks_retries = true},
                  items.size(), std::move(done)),
         items_(std::move(items)),
         ops_(std::move(ops)),
@@ -297,6 +257,9 @@ class WriteManyCall final : public ManyCall<WriteResult> {
   }
 
   std::string_view keyspace() const override { return options_.keyspace; }
+  std::optional<Slot> slot(const Partitioner& partitioner) const override {
+    return slot_of(partitioner.token_of(items_.front().key));
+  }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     std::size_t bytes = 0;
@@ -346,11 +309,14 @@ class ReadManyCall final : public ManyCall<ReadResult> {
  public:
   ReadManyCall(std::vector<Bytes> keys, ReadOptions options, Duration timeout,
                Then<std::vector<ReadResult>> done)
-      : ManyCall({Purpose::Read, home_slot(keys.front()), timeout}, keys.size(), std::move(done)),
+      : ManyCall({.purpose = Purpose::Read, .timeout = timeout}, keys.size(), std::move(done)),
         keys_(std::move(keys)),
         options_(std::move(options)) {}
 
   std::string_view keyspace() const override { return options_.keyspace; }
+  std::optional<Slot> slot(const Partitioner& partitioner) const override {
+    return slot_of(partitioner.token_of(keys_.front()));
+  }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     std::size_t bytes = 0;
@@ -392,10 +358,6 @@ std::unique_ptr<ClientCall> expire_call(PutItem item, WriteOptions options, Dura
 std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration timeout,
                                       Then<ReadResult> done) {
   return std::make_unique<ReadCall>(std::move(key), std::move(options), timeout, std::move(done));
-}
-
-std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, Then<ScanPage> done) {
-  return std::make_unique<ScanCall>(std::move(options), timeout, std::move(done));
 }
 
 std::unique_ptr<ClientCall> publish_call(Bytes channel, Bytes payload, WriteOptions options,

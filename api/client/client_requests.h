@@ -49,6 +49,11 @@ std::unique_ptr<ClientCall> expire_call(PutItem item, WriteOptions options, Dura
 std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration timeout,
                                       Then<ReadResult> done);
 std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, Then<ScanPage> done);
+// These two ask for one page. A deletion is sent again only after a refusal.
+std::unique_ptr<ClientCall> range_call(Range range, ReadOptions options, Duration timeout,
+                                       Then<RangePage> done);
+std::unique_ptr<ClientCall> delete_range_call(Range range, WriteOptions options, Duration timeout,
+                                              Then<RangeDeletion> done);
 std::unique_ptr<ClientCall> publish_call(Bytes channel, Bytes payload, WriteOptions options,
                                          Duration timeout, Then<NumberResult> done);
 // All items in one message, to a node that suits the first. `ops`: one for each.

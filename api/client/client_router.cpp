@@ -16,8 +16,8 @@ void append_new(std::vector<Endpoint>& to, const std::vector<Endpoint>& from) {
 }  // namespace
 
 std::vector<Endpoint> ClientRouter::up_replicas(Slot slot, std::string_view keyspace) const {
-  const auto known = factors_.find(keyspace);
-  const bool is_known = known != factors_.end() && known->second.factor > 0;
+  const auto known = keyspaces_.find(keyspace);
+  const bool is_known = known != keyspaces_.end() && known->second.factor > 0;
   const std::uint32_t factor = is_known ? known->second.factor : replication_factor_;
   std::vector<Endpoint> out;
   for (const NodeId& node : ring_->preference_list(slot, factor)) {
@@ -124,20 +124,26 @@ void ClientRouter::learned(const Topology& topology, Instant now) {
   doubted_ = false;
 }
 
-bool ClientRouter::should_learn_factor(std::string_view keyspace, Instant now) {
+bool ClientRouter::should_learn_keyspace(std::string_view keyspace, Instant now) {
   if (!learn_ || keyspace.empty() || keyspace == "default") return false;
   if (keyspace.size() > kMaxNameBytes) return false;
-  if (factor_asked_at_ && now < *factor_asked_at_ + kLearnPause) return false;
-  const auto known = factors_.find(keyspace);
-  if (known != factors_.end() && now < known->second.learned_at + kTopologyAge) return false;
-  factor_asked_at_ = now;
+  if (keyspace_asked_at_ && now < *keyspace_asked_at_ + kLearnPause) return false;
+  const auto known = keyspaces_.find(keyspace);
+  if (known != keyspaces_.end() && now < known->second.learned_at + kTopologyAge) return false;
+  keyspace_asked_at_ = now;
   return true;
 }
 
-void ClientRouter::learned_factor(const std::string& keyspace, std::uint32_t factor, Instant now) {
-  if (factors_.size() >= kMaxFactors) factors_.clear();
-  factors_[keyspace] = {factor, now};
-  factor_asked_at_.reset();
+void ClientRouter::learned_keyspace(const std::string& keyspace, std::uint32_t factor, Instant now,
+                                    Partitioner partitioner) {
+  if (keyspaces_.size() >= kMaxKeyspaces) keyspaces_.clear();
+  keyspaces_[keyspace] = {factor, now, partitioner};
+  keyspace_asked_at_.reset();
+}
+
+Partitioner ClientRouter::partitioner(std::string_view keyspace) const {
+  const auto known = keyspaces_.find(keyspace);
+  return known == keyspaces_.end() ? kWholeKeys : known->second.partitioner;
 }
 
 void ClientRouter::answered(const Endpoint& endpoint) { penalties_.erase(endpoint); }

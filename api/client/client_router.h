@@ -50,9 +50,12 @@ class ClientRouter {
   bool has_ring() const { return ring_ != nullptr; }
   // The topology tells the factor of "default", which other keyspaces are taken to have until
   // theirs is known. It is asked for one keyspace at a time, and again when it is old.
-  bool should_learn_factor(std::string_view keyspace, Instant now);
+  bool should_learn_keyspace(std::string_view keyspace, Instant now);
   // 0: there is no such keyspace.
-  void learned_factor(const std::string& keyspace, std::uint32_t factor, Instant now);
+  void learned_keyspace(const std::string& keyspace, std::uint32_t factor, Instant now,
+                        Partitioner partitioner = {});
+  // Whole keys are hashed until the keyspace is known. A node forwards what is routed wrongly.
+  Partitioner partitioner(std::string_view keyspace) const;
 
   void answered(const Endpoint& endpoint);
   // How long a request for a key has waited there: until it went well, or in vain.
@@ -70,11 +73,12 @@ class ClientRouter {
     Endpoint client;
     bool up = false;
   };
-  struct KnownFactor {
+  struct KnownKeyspace {
     std::uint32_t factor = 0;
     Instant learned_at{};
+    Partitioner partitioner = {};
   };
-  static constexpr std::size_t kMaxFactors = 256, kMaxNameBytes = 64;
+  static constexpr std::size_t kMaxKeyspaces = 256, kMaxNameBytes = 64;
   static constexpr Duration kPenaltyLeast = 1s, kPenaltyMost = 8s;
   static constexpr Duration kTopologyAge = 5s, kLearnPause = 1s;
 
@@ -89,8 +93,8 @@ class ClientRouter {
   std::shared_ptr<const ring::Ring> ring_;
   std::uint64_t ring_digest_ = 0;  // as the topology said
   std::uint32_t replication_factor_ = 0;
-  std::map<std::string, KnownFactor, std::less<>> factors_;
-  std::optional<Instant> factor_asked_at_;  // and not answered yet
+  std::map<std::string, KnownKeyspace, std::less<>> keyspaces_;
+  std::optional<Instant> keyspace_asked_at_;  // and not answered yet
   std::map<NodeId, KnownNode> nodes_;
   std::map<Endpoint, Penalty> penalties_;
   Laggards<Endpoint> slow_readers_, slow_writers_;

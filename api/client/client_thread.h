@@ -93,6 +93,9 @@ class Client::Thread {
   void batch(std::vector<BatchWrite> writes, WriteOptions options, Then<BatchResult> done);
   void publish(Bytes channel, Bytes payload, WriteOptions options, Then<NumberResult> done);
   void scan(ScanOptions options, Then<ScanPage> done);
+  // Waits for one page. `make_call` is range_call or delete_range_call.
+  template <typename Page, typename Options, typename MakeCall>
+  Page range_page(const Range& range, const Options& options, Duration limit, MakeCall make_call);
   void write_many(std::vector<PutItem> items, WriteOptions options,
                   Then<std::vector<WriteResult>> done);
   void read_many(std::vector<Bytes> keys, ReadOptions options, Then<std::vector<ReadResult>> done);

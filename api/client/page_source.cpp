@@ -153,9 +153,8 @@ class ResumingStream final : public PageSource<typename Protocol::Page> {
 
   void open() {
     // A random slot spreads streams over the nodes.
-    const ClientCall::Terms terms{
-        .slot = slot_of(Partitioner{/*TODO*/}.token_of(core_.mint_op().view())),
-        .timeout = timeout_};
+    const ClientCall::Terms terms{.slot = slot_of(hash64(core_.mint_op().view())),
+                                  .timeout = timeout_};
     core_.run(std::make_unique<OpenStreamCall<Protocol>>(
         terms, options_, failed_,
         lifetime_.guard([this](Result<Opened> result) { opened(std::move(result)); })));

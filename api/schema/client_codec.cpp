@@ -233,10 +233,20 @@ ReadResult read_result(schema::ReadResult::Reader in) {
   return out;
 }
 
+RangeDeletion read_result(schema::RangeDeletion::Reader in) {
+  RangeDeletion out;
+  read_verdict(out, from_schema(in.getOutcome()), in.getFailure());
+  out.deleted = in.getDeleted();
+  out.next = bytes_of(in.getNext());
+  out.level = read_level(in.getLevel());
+  return out;
+}
+
 Topology read_topology(schema::Topology::Reader in) {
   Topology out;
   out.ring_digest = in.getRingDigest();
   out.replication_factor = in.getReplicationFactor();
+  out.partitioner = partitioner_of(view_of(in.getSeparator()));
   for (const auto node : in.getNodes()) {
     Topology::Node one;
     const auto id = NodeId::from_bytes(view_of(node.getNode()));
@@ -255,6 +265,8 @@ Topology read_topology(schema::Topology::Reader in) {
 void write_topology(const Topology& topology, schema::Topology::Builder out) {
   out.setRingDigest(topology.ring_digest);
   out.setReplicationFactor(topology.replication_factor);
+  if (const auto& separator = topology.partitioner.separator)
+    out.setSeparator(data_of({&*separator, 1}));
   auto nodes = out.initNodes(static_cast<unsigned>(topology.nodes.size()));
   for (unsigned i = 0; i < topology.nodes.size(); ++i) {
     const Topology::Node& node = topology.nodes[i];

@@ -83,10 +83,16 @@ void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
 void write_options(const ReadOptions& options, std::uint32_t timeout_ms,
                    schema::ReadOptions::Builder out);
 
+// The bytes of their keys and patterns.
+std::size_t message_bytes(const ScanOptions& options);
+std::size_t message_bytes(const Range& range);
 void write_scan(const ScanOptions& options, schema::Scan::Builder out);
 void write_options(const ScanOptions& options, std::uint32_t timeout_ms,
                    schema::ReadOptions::Builder out);
 ScanPage read_page(schema::ScanPage::Reader in);
+void write_range(const Range& range, schema::Range::Builder out);
+RangePage read_page(schema::RangePage::Reader in);
+RangeDeletion read_result(schema::RangeDeletion::Reader in);
 
 // What they take in a message, at most.
 std::size_t message_bytes(const std::vector<Command>& commands);

@@ -8,6 +8,11 @@
 
 namespace parley::client {
 
+// `separator` is one byte, or empty if the keyspace has none.
+inline Partitioner partitioner_of(ByteView separator) {
+  return separator.empty() ? kWholeKeys : Partitioner{separator.front()};
+}
+
 // What a node said about the cluster.
 struct Topology {
   struct Node {

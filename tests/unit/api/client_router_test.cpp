@@ -75,17 +75,17 @@ TEST_CASE("router: reads are spread over the replicas of their own keyspace", "[
     return firsts.size();
   };
   CHECK(readers("wide") == 3);
-  CHECK_FALSE(router.should_learn_factor("default", kNow));
-  CHECK(router.should_learn_factor("wide", kNow));
-  CHECK_FALSE(router.should_learn_factor("narrow", kNow));
-  router.learned_factor("wide", 5, kNow);
-  CHECK(router.should_learn_factor("narrow", kNow));
-  router.learned_factor("narrow", 1, kNow);
+  CHECK_FALSE(router.should_learn_keyspace("default", kNow));
+  CHECK(router.should_learn_keyspace("wide", kNow));
+  CHECK_FALSE(router.should_learn_keyspace("narrow", kNow));
+  router.learned_keyspace("wide", 5, kNow);
+  CHECK(router.should_learn_keyspace("narrow", kNow));
+  router.learned_keyspace("narrow", 1, kNow);
   CHECK(readers("wide") == 5);
   CHECK(readers("narrow") == 1);
   CHECK(readers("default") == 3);
-  CHECK_FALSE(router.should_learn_factor("wide", kNow + 4s));
-  CHECK(router.should_learn_factor("wide", kNow + 5s));
+  CHECK_FALSE(router.should_learn_keyspace("wide", kNow + 4s));
+  CHECK(router.should_learn_keyspace("wide", kNow + 5s));
 }
 
 TEST_CASE("router: a replica that is much slower than another is asked last", "[api][router]") {
