@@ -771,7 +771,7 @@ interface Admin {
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
   # Another factor begins a change, which ringChange() follows, and which has ended when
   # KeyspaceInfo.laterFactor is 0. Asking for the earlier factor aborts it. `notReady`: another
-  # change is under way. The conflict rule cannot be altered.
+  # change is under way. The conflict rule and the separator cannot be altered.
   alterKeyspace @27 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
   # Empties the keyspace, and gives it a new id. Its settings and its users' rights stay. The data is
@@ -809,6 +809,11 @@ interface Admin {
   # replicas agree. Intervals cost least if they are in order.
   intervalSums @36 (keyspace :Text, intervals :List(KeyInterval), timeoutMs :UInt32)
       -> (keyspaceId :Text, sums :List(SlotSum), failure :Failure) $right(read);
+
+  # As createKeyspace. Use it for settings with a separator: a node of 0.3 does not have this call,
+  # whereas its createKeyspace would ignore the separator.
+  createSortedKeyspace @37 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
 }
 
 # The keys behind `after`, up to and with `last`, in the order of token and key.
@@ -1268,7 +1273,7 @@ struct KeyspaceSettings {
   writeLevel @3 :Level;
   ttlMs @4 :Int64 = -1;          # up to 3650 days; 0: none
   feedBytes @5 :Int64 = -1;      # 1 KiB to 64 GiB; 0: no feed
-  separator @6 :Data;            # one byte; only for a new keyspace
+  separator @6 :Data;            # one ASCII character; see createSortedKeyspace
 }
 
 # How long things took, where older measurements count less. The time that a peer needs for its disk

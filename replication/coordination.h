@@ -108,6 +108,9 @@ Error not_ready();
 std::optional<Error> key_trouble(const ReplicationOptions& options, ByteView key);
 // What is wrong with the key, the value or its type.
 std::optional<Error> write_trouble(const ReplicationOptions& options, const WriteRequest& request);
+// TooLarge, if the key must not be written because the name of its partition is too long.
+std::optional<Error> partition_trouble(const membership::View& view, const KeyspaceId& keyspace,
+                                       ByteView key);
 // Released nodes can read neither serial records nor types, and a layout keeps such nodes out.
 std::optional<Error> lack_of_layout(const membership::View& view);
 // Whether all members can read a retry log (version/retry_log.h).

@@ -10,6 +10,7 @@
 
 namespace parley::replication {
 
+class HotPartitions;
 class KeyspaceCounts;
 
 class Coordinator {
@@ -31,6 +32,7 @@ class Coordinator {
   virtual std::size_t writes_here() const = 0;
   // Null if this one counts nothing.
   virtual const KeyspaceCounts* keyspace_counts() const { return nullptr; }
+  virtual const HotPartitions* hot_partitions() const { return nullptr; }
   // All scripts of a node take turns there. Null if this one runs none.
   virtual runtime::Throttle* script_throttle() { return nullptr; }
 };

@@ -110,6 +110,24 @@ struct ReplicationOptions : OptionGroup {
       20'000,
       {100, 10'000'000},
       "The maximum number of records a second that the search for expired values looks at."};
+  CountOption large_partition_rows{
+      *this,
+      "large_partition_rows",
+      1'000'000,
+      {1'000, 1'000'000'000'000},
+      "`parley doctor` names partitions with at least this many rows, tombstones included."};
+  CountOption large_partition_bytes{
+      *this,
+      "large_partition_bytes",
+      4096_MiB,
+      {1_MiB, 1073741824_MiB},
+      "`parley doctor` names partitions that take at least this many bytes on a replica."};
+  CountOption hot_partition_rate{
+      *this,
+      "hot_partition_rate",
+      5'000,
+      {1, 1'000'000'000},
+      "`parley doctor` names partitions that get at least this many requests a second."};
 };
 
 }  // namespace parley::replication

@@ -52,6 +52,10 @@ class ForwardingStore : public Store {
                      Completion<std::vector<IntervalSum>> done) override {
     store_->sum_intervals(std::move(intervals), std::move(done));
   }
+  void largest_tokens(KeyspaceNumber keyspace, std::size_t count,
+                      const Completion<std::vector<TokenSize>>& done) override {
+    store_->largest_tokens(keyspace, count, done);
+  }
   void split_interval(const KeyInterval& interval, std::size_t parts,
                       Completion<std::vector<RecordKey>> done) override {
     store_->split_interval(interval, parts, std::move(done));

@@ -121,6 +121,11 @@ struct IntervalSum {
   bool operator==(const IntervalSum&) const = default;
 };
 
+struct TokenSize {
+  Token token = 0;
+  std::uint64_t records = 0, bytes = 0;
+};
+
 // Of the disk that a store is on.
 struct Room {
   std::uint64_t free_bytes = UINT64_MAX;  // that can be written before writes are refused
@@ -233,6 +238,12 @@ class Store {
   // many records. They need not be keys of records. None: the interval is small enough to list.
   virtual void split_interval(const KeyInterval& interval, std::size_t parts,
                               Completion<std::vector<RecordKey>> done);
+  // The `count` tokens with the most records, and as many with the most bytes. The sizes are
+  // estimates from indexes, in which replaced records count until they are compacted.
+  virtual void largest_tokens(KeyspaceNumber /*keyspace*/, std::size_t /*count*/,
+                              const Completion<std::vector<TokenSize>>& done) {
+    done(Error{ErrorCode::Unsupported, "this store has no indexes"});
+  }
   // How often updates were decided and then undone, because the commit found the disk full. Any
   // thread; the Decide of a record sees the count of all that was undone before it.
   virtual std::uint64_t undone() const = 0;

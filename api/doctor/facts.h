@@ -11,6 +11,20 @@
 
 namespace parley::api::doctor {
 
+// A partition that has reached a threshold of the node asked.
+struct Partition {
+  std::string keyspace;
+  Token token = 0;
+  std::optional<Bytes> name = {};          // nullopt: whoever asks may not read the keyspace
+  std::vector<std::string> replicas = {};  // their addresses
+  std::uint64_t rows = 0, bytes = 0;       // the most that a replica has
+  double reads = 0, writes = 0;            // requests a second, through all nodes
+};
+struct Partitions {
+  std::vector<Partition> large = {}, hot = {};  // the worst first
+  std::vector<std::string> no_answer = {};
+};
+
 struct Facts {
   WallTime now;
   client::NodeInfo self;
@@ -22,6 +36,7 @@ struct Facts {
   std::vector<client::KeyspaceInfo> live_keyspaces;
   std::shared_ptr<const ring::Ring> ring;
   std::string forked_with = {};  // the id of a member that has another layout of the same number
+  Partitions partitions = {};
 };
 
 // Copies what a node says of itself into a StatusRow, or into the message that leads to one.

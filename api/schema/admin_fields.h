@@ -37,10 +37,10 @@ PARLEY_FIELDS(RepairRow, holder, peer, last_sync_ms, keys_last, keys_total, runn
               known_ms);
 
 PARLEY_FIELDS(KeyspaceInfo, name, id, conflict_rule, read_level, write_level, replication_factor,
-              version, ttl_ms, later_factor, dropped_at_ms, is_truncated, feed_bytes);
+              version, ttl_ms, later_factor, dropped_at_ms, is_truncated, feed_bytes, separator);
 PARLEY_FIELDS(KeyspaceList, keyspaces, trash, redis_compat);
 PARLEY_FIELDS(KeyspaceSettings, replication_factor, conflict_rule, read_level, write_level, ttl_ms,
-              feed_bytes);
+              feed_bytes, separator);
 
 PARLEY_FIELDS(SlotSum, sum, witness);
 PARLEY_FIELDS(SlotSums, keyspace_id, slots);

@@ -170,6 +170,7 @@ struct KeyspaceInfo {
   std::int64_t dropped_at_ms = 0;  // since 1970; 0: it is not in the trash
   bool is_truncated = false;       // a truncation put it there
   std::uint64_t feed_bytes = 0;    // of changed keys that each node keeps; 0: there is no feed
+  std::string separator = {};      // the byte that ends the name of a partition; empty: none
 };
 struct KeyspaceList {
   std::vector<KeyspaceInfo> keyspaces;  // sorted by name
@@ -183,6 +184,7 @@ struct KeyspaceSettings {
   std::string read_level = {}, write_level = {};
   std::optional<std::int64_t> ttl_ms = {};       // 0: none
   std::optional<std::uint64_t> feed_bytes = {};  // 0: no feed
+  std::string separator = {};                    // one ASCII character; it cannot be altered
   bool operator==(const KeyspaceSettings&) const = default;
 };
 

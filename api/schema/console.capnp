@@ -50,6 +50,7 @@ struct Cluster {
     writeLevel @5 :Text;
     ttlMs @6 :Float64;          # 0: none
     state @7 :Text;             # live, dropped, truncated
+    separator @8 :Text;         # as `parley keyspace list` shows it; empty: none
   }
   struct Node {
     address @0 :Text;

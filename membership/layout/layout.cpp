@@ -60,6 +60,11 @@ bool Layout::is_changing() const {
          is_enabling_racks();
 }
 
+bool Layout::has_new_settings() const {
+  return std::ranges::any_of(keyspaces,
+                             [](const auto& one) { return one.partitioner != kWholeKeys; });
+}
+
 bool Layout::is_enabling_racks() const {
   return std::ranges::any_of(
       members, [](const auto& one) { return one.record.ring.other_rack.has_value(); });

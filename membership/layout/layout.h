@@ -76,6 +76,8 @@ struct Layout {
   std::vector<ring::RingRecord> ring_records() const;
   bool is_changing() const;
   bool is_enabling_racks() const;
+  // Some keyspace, be it in the trash, has a setting that needs Feature::Release4.
+  bool has_new_settings() const;
 };
 using LayoutPtr = std::shared_ptr<const Layout>;
 

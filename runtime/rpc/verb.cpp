@@ -21,6 +21,7 @@ const char* to_text(Verb verb) {
     case Verb::PeerProgress: return "peer_progress";
     case Verb::PeerSlotSums: return "peer_slot_sums";
     case Verb::PeerIntervalSums: return "peer_interval_sums";
+    case Verb::PeerPartitions: return "peer_partitions";
     case Verb::CoordinatePut: return "coordinate_put";
     case Verb::StoreCopy: return "store_copy";
     case Verb::ReadCopy: return "read_copy";

@@ -64,6 +64,8 @@ enum class Verb : std::uint16_t {
   PeerKeyspaceSizes = 79,  // how much it holds of some keyspaces
   // api/server/admin/slot_sums
   PeerIntervalSums = 80,  // digests of intervals within its slots
+  // api/server/admin/partition_service
+  PeerPartitions = 81,  // its largest partitions, and those with the most requests
 };
 
 // Whether the request or its answer speaks of a replica's records.

@@ -39,6 +39,11 @@ constexpr auto kWriteGathered = [](const auto& gathered, auto out) {
   client::write_texts(gathered.no_answer, out.initNoAnswer(count(gathered.no_answer.size())));
 };
 
+constexpr auto kCreateKeyspace = [](KeyspaceAdmin& admin, auto in, Duration time,
+                                    const auto& done) {
+  admin.create(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
+};
+
 }  // namespace
 
 Duration AdminService::timeout(std::uint32_t timeout_ms) const {
@@ -244,10 +249,11 @@ kj::Promise<void> AdminService::change_keyspaces(Context context, Begin begin) {
 }
 
 kj::Promise<void> AdminService::createKeyspace(CreateKeyspaceContext context) {
-  return change_keyspaces<client::KeyspaceInfo>(
-      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
-        admin.create(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
-      });
+  return change_keyspaces<client::KeyspaceInfo>(context, kCreateKeyspace);
+}
+
+kj::Promise<void> AdminService::createSortedKeyspace(CreateSortedKeyspaceContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(context, kCreateKeyspace);
 }
 
 kj::Promise<void> AdminService::alterKeyspace(AlterKeyspaceContext context) {

@@ -47,6 +47,7 @@ class AdminService final : public Guarded<schema::Admin> {
   kj::Promise<void> security(SecurityContext context) override;
   kj::Promise<void> keyspaces(KeyspacesContext context) override;
   kj::Promise<void> createKeyspace(CreateKeyspaceContext context) override;
+  kj::Promise<void> createSortedKeyspace(CreateSortedKeyspaceContext context) override;
   kj::Promise<void> alterKeyspace(AlterKeyspaceContext context) override;
   kj::Promise<void> truncateKeyspace(TruncateKeyspaceContext context) override;
   kj::Promise<void> dropKeyspace(DropKeyspaceContext context) override;

@@ -63,6 +63,10 @@ class ClusterAdmin {
   virtual void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) = 0;
   virtual void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) = 0;
   virtual SlotSumService& slot_sums() = 0;
+  // The very large and very hot ones. `done` may come inside the call.
+  virtual void partitions(Duration /*timeout*/, const Done<doctor::Partitions>& done) {
+    done(doctor::Partitions{});
+  }
   // What this node has measured.
   virtual Result<client::NodeLatencies> latencies() = 0;
   // Null: this node has no secret.
