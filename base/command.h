@@ -2,6 +2,7 @@
 // commands there are.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <vector>
 
@@ -30,6 +31,9 @@ struct CommandReply {
   std::int64_t integer = 0;
   Bytes text = {};                       // an error begins with its class: "WRONGTYPE ..."
   std::vector<CommandReply> items = {};  // of a map: names and values in turn
+  // A script's string may have a type of RESP3: "," for a double, "(" for a big number, or "=" and
+  // the format of a verbatim string. All other protocols carry only the text.
+  std::array<char, 4> resp3_type = {};
   bool operator==(const CommandReply&) const = default;
 };
 

@@ -204,4 +204,5 @@ struct LeadReply {
   nowMs @3 :Int64;
   isDecided @4 :Bool;
   hasChanged @5 :Bool;
+  resp3Types @6 :Data;    # of the replies, as in serial/command_bytes.h
 }

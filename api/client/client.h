@@ -6,9 +6,14 @@
 // must not block and must not destroy the Client). Each call ends at the latest shortly after its
 // deadline. Calls begun out of a callback while the Client is being destroyed are dropped, without
 // a callback of their own.
+//
+// After fork() the child gets its own thread and connections with its first call. Calls that were
+// under way, locks and streams stay with the parent.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -37,16 +42,21 @@ struct ClientOptions {
   bool learn_ring = true;             // false: only ever talk to `endpoints`
   std::size_t in_flight_most = 4096;  // calls at once, a batch being one; past it: overloaded
   Credentials credentials = {};
+  // Gets what a callback has thrown, on that callback's thread. Empty: it is printed to stderr.
+  std::function<void(std::exception_ptr)> on_exception = {};
 };
 
 struct PutItem {
-  Bytes key;
-  std::optional<Bytes> value;          // nullopt: delete
-  std::optional<Bytes> context;        // as in WriteOptions
+  Bytes key = {};
+  std::optional<Bytes> value = {};     // nullopt: delete
+  std::optional<Bytes> context = {};   // as in WriteOptions
   OpId op = {};                        // as in WriteOptions; of batches only
   std::optional<Expiry> expiry = {};   // nullopt: that of the WriteOptions
   std::optional<ValueType> type = {};  // the same
 };
+
+// Makes a key's new value of its values, of which an absent key has none. nullopt deletes them.
+using UpdateFunction = std::function<std::optional<Bytes>(const std::vector<Bytes>&)>;
 
 class Client {
  public:
@@ -61,6 +71,11 @@ class Client {
   // Without a context it reads the key first, and deletes all values that it finds.
   WriteResult del(Bytes key, WriteOptions options = {});
   ReadResult get(Bytes key, ReadOptions options = {});
+  // Reads the key at the level of the write, and replaces its values by what `function` makes of
+  // them. That is called once, on this thread; if it throws, nothing is written. What others write
+  // meanwhile stays as a sibling. The read and the write each have the timeout. A context or an
+  // op-id in the options is refused, and so are hashes, sets and CRDTs.
+  WriteResult update(Bytes key, const UpdateFunction& function, WriteOptions options = {});
   // Gives the values of the key another expiry, and leaves their versions as they are. If there is
   // no value, the outcome is Ok, `found` is false, and nothing is written.
   WriteResult expire(Bytes key, Expiry expiry, WriteOptions options = {});
@@ -225,9 +240,21 @@ class Client {
  private:
   template <typename Page>
   friend class BlockingStream;
+  friend class Lock;
   class Thread;
+  // Owns the Thread of this process, and starts another one after fork().
+  class ThreadOwner {
+   public:
+    explicit ThreadOwner(std::unique_ptr<Thread> thread);
+    ~ThreadOwner();
+    Thread* operator->();
+    Thread& operator*() { return *operator->(); }
+
+   private:
+    std::atomic<Thread*> current_;
+  };
   explicit Client(std::unique_ptr<Thread> thread);
-  std::unique_ptr<Thread> thread_;
+  ThreadOwner thread_;
 };
 
 }  // namespace parley::client

@@ -14,6 +14,7 @@
 #include "api/client/client_batch_sender.h"
 #include "api/client/client_requests.h"
 #include "api/client/deleter.h"
+#include "api/client/fork_detector.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/asio/asio_loop.h"
@@ -39,10 +40,10 @@ class Client::Thread {
  public:
   Thread(ClientOptions options, std::vector<Endpoint> endpoints, LoginSource login)
       : options_(std::move(options)),
+        endpoints_(std::move(endpoints)),
+        login_(std::move(login)),
         world_(runtime::make_asio_world(Logger{}, metrics_)),
-        thread_([this, endpoints = std::move(endpoints), login = std::move(login)] {
-          run(endpoints, login);
-        }) {}
+        thread_([this] { run(); }) {}
   ~Thread() {
     world_->loop().post([this] {
       batches_->close();
@@ -52,6 +53,21 @@ class Client::Thread {
       world_->stop();
     });
     thread_.join();
+  }
+
+  bool is_inherited() const { return fork_.has_forked(); }
+  std::unique_ptr<Thread> start_another() const {
+    return std::make_unique<Thread>(options_, endpoints_, login_);
+  }
+
+  // Calls back the user's code. An exception must not unwind the loop, which serves other calls.
+  template <typename Callback, typename T>
+  void call_back(const Callback& callback, T value) const {
+    try {
+      if (callback) callback(std::move(value));
+    } catch (...) {
+      report(std::current_exception());
+    }
   }
 
   const ClientOptions& options() const { return options_; }
@@ -79,7 +95,7 @@ class Client::Thread {
   Then<T> leaving(std::size_t calls, Then<T> done) {
     return [this, calls, done = std::move(done)](T value) {
       leave(calls);
-      done(std::move(value));
+      call_back(done, std::move(value));
     };
   }
 
@@ -107,14 +123,15 @@ class Client::Thread {
   }
 
  private:
+  void report(std::exception_ptr exception) const;
   AdminAnswer run_admin(AdminRequest request, Purpose purpose, bool hedging, Duration timeout);
 
-  void run(const std::vector<Endpoint>& endpoints, const LoginSource& login) {
+  void run() {
     runtime::KjPort port(world_->loop());
     const auto resolver = runtime::make_resolver(world_->loop());
     runtime::NamingNetwork network(world_->network(), *resolver, world_->loop());
-    core_ = std::make_unique<ClientCore>(endpoints, options_.learn_ring, world_->loop(), network,
-                                         Random(runtime::os_entropy32()), login);
+    core_ = std::make_unique<ClientCore>(endpoints_, options_.learn_ring, world_->loop(), network,
+                                         Random(runtime::os_entropy32()), login_);
     batches_ = std::make_unique<BatchSender>(*core_, world_->loop());
     deleter_ = std::make_unique<Deleter>(*core_, *batches_);
     world_->run();
@@ -143,12 +160,15 @@ class Client::Thread {
   // Errors come back on the client's thread like any answer.
   template <typename T>
   void answer_later(Then<T> done, T value) {
-    on_thread([done = std::move(done), value = std::move(value)](ClientCore&) mutable {
-      done(std::move(value));
+    on_thread([this, done = std::move(done), value = std::move(value)](ClientCore&) mutable {
+      call_back(done, std::move(value));
     });
   }
 
   const ClientOptions options_;
+  const std::vector<Endpoint> endpoints_;
+  const LoginSource login_;
+  const ForkDetector fork_;
   MetricRegistry metrics_;
   std::atomic<std::size_t> under_way_{0};
   std::unique_ptr<runtime::AsioWorld> world_;

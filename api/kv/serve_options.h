@@ -87,8 +87,8 @@ struct ServeOptions : OptionGroup {
       "io_uring",
       1,
       {0, 1},
-      "With 1, sockets that are ready together share a system call if io_uring is available. "
-      "With 0, the node does not use io_uring."};
+      "With true or 1, sockets that are ready together share a system call if io_uring is "
+      "available. With false or 0, the node does not use io_uring."};
 };
 
 }  // namespace parley::api

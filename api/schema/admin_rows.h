@@ -204,7 +204,7 @@ struct KeyBound {
   auto operator<=>(const KeyBound&) const = default;
 };
 struct KeyInterval {
-  KeyBound after, last;
+  KeyBound after = {}, last = {};
   bool ends_ring() const { return last == KeyBound{}; }
   bool contains(const KeyBound& key) const { return key > after && (key <= last || ends_ring()); }
   std::uint64_t last_token() const { return last.key.empty() ? last.token - 1 : last.token; }
@@ -234,8 +234,8 @@ enum class RingWord : std::uint8_t {
 };
 struct RingOrder {
   RingWord word = RingWord::Tell;
-  std::vector<std::string> nodes;       // several only of those that are lost
-  std::string rack;                     // Shift, TellJoin; empty: as it is
+  std::vector<std::string> nodes = {};  // several only of those that are lost
+  std::string rack = {};                // Shift, TellJoin; empty: as it is
   std::uint32_t vnodes = 0;             // the same
   std::string ring = {};                // as the plan named it: refused if it is another one by now
   std::vector<std::string> racks = {};  // TellRacks, EnableRacks: one for each of `nodes`
@@ -343,7 +343,7 @@ struct ConflictPage {
 struct FaultSpec {
   std::string kind = "link";  // link | slow_disk | skew | pause
   // link: to which peer (a numeric address; empty: all), as this node sees it
-  std::string peer;
+  std::string peer = {};
   std::string direction = "both";  // both | out | in
   std::string traffic = "all";     // all | peer (streams) | gossip (datagrams)
   bool cut = false;
@@ -352,7 +352,7 @@ struct FaultSpec {
   std::uint64_t bytes_per_second = 0;                        // link; 0: no limit
   std::int64_t skew_ms = 0;                                  // skew: the wall clock is so far ahead
   std::uint64_t for_ms = 0;  // heals by itself after it; 0: never. A pause needs it
-  std::string note;          // shown beside it
+  std::string note = {};     // shown beside it
   bool operator==(const FaultSpec&) const = default;
 };
 struct FaultRow {

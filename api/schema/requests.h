@@ -20,24 +20,26 @@ namespace parley::client {
 // default. In a result it is empty only when the default was asked for and the refusal came before
 // it was known.
 struct WriteOptions {
-  std::string level;
+  std::string level = {};
   // As a read gave it, even if it is empty. nullopt: a put replaces nothing, and a delete all.
-  std::optional<Bytes> context;
+  std::optional<Bytes> context = {};
   bool memory_durability = false;
-  OpId op;  // nil: the library mints one and keeps it over its retries
+  OpId op = {};  // nil: the library mints one and keeps it over its retries
   std::string keyspace = "default";
-  std::optional<Duration> timeout;
+  std::optional<Duration> timeout = {};
   bool trace = false;  // say in the result who was asked what, and when each answered
   Expiry expiry = {};  // of a put, such as Expiry::after(30min)
   // A put without an expiry stays for ever, even if its keyspace has a time to live.
   bool ignores_default_ttl = false;
   ValueType type = ValueType::String;  // of a put; for the others see base/collection.h
   bool is_background = false;          // under overload it is refused before other requests are
+  // A put without a context reads the key first, and replaces all values that it finds.
+  bool replace = false;
 };
 struct ReadOptions {
-  std::string level;
+  std::string level = {};
   std::string keyspace = "default";
-  std::optional<Duration> timeout;
+  std::optional<Duration> timeout = {};
   bool trace = false;
   std::string or_level = {};  // of a get: a lower level that will do if `level` cannot be met
   bool is_background = false;
@@ -148,11 +150,11 @@ struct ScanOptions {
   std::uint64_t from = 0;   // `next` of the page before; 0 begins
   std::uint32_t limit = 0;  // rows of the page, 10000 at most; 0: 1000
   ScanWants wants = ScanWants::Keys;
-  Bytes prefix;   // only keys that begin so
-  Bytes pattern;  // and match this, as in Redis; empty: all
-  std::string level;
+  Bytes prefix = {};   // only keys that begin so
+  Bytes pattern = {};  // and match this, as in Redis; empty: all
+  std::string level = {};
   std::string keyspace = "default";
-  std::optional<Duration> timeout;
+  std::optional<Duration> timeout = {};
   std::uint64_t before = 0;  // the page ends before this token, as in parley.capnp
   bool is_background = false;
   bool with_fences = false;  // also lists the keys that have a fence but no value

@@ -11,7 +11,7 @@ namespace parley::client {
 inline constexpr const char* kAllKeyspaces = "*";
 
 struct User {
-  std::string name;
+  std::string name = {};
   std::vector<std::string> read = {}, write = {};  // keyspaces; writing includes reading
   bool observe = false, admin = false;             // an admin may do everything
   std::vector<std::string> dropped_read = {}, dropped_write = {};  // as in parley.capnp
