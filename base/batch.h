@@ -8,7 +8,9 @@
 
 namespace parley {
 
-inline constexpr std::size_t kMaxBatchWrites = 100;
+inline constexpr std::size_t kMaxBatchWrites = 5000;
+// A batch reads or writes this many keys at a time, and counts as that many calls at most.
+inline constexpr std::size_t kBatchWindow = 100;
 inline constexpr std::size_t kMaxBatchBytes = 2_MiB;  // of keys and values
 
 // A UUID of version 8: 48 bits of time, a constant, and 62 bits of `random`.

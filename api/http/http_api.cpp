@@ -82,7 +82,7 @@ HttpReply wrong_method(const std::string& taken) {
 CallLimits limits_of(const HttpApiTerms& terms) {
   CallLimits limits;
   // A request, and the answer that is being read. Each write of an atomic batch is a call too.
-  limits.calls_most = 2 * terms.connections_most + kMaxBatchWrites;
+  limits.calls_most = 2 * terms.connections_most + kBatchWindow;
   limits.bytes_most = 128_MiB;
   return limits;
 }

@@ -201,10 +201,10 @@ class Access {
   // Overloaded: the node has too many subscribers.
   Result<std::unique_ptr<pubsub::Subscriber>> subscribe(const CallerPtr& caller, const Plan& plan,
                                                         pubsub::SubscribeRequest wanted);
-  // Of this node's subscribers in the Redis databases that the caller may read: how many have this
-  // channel, and which channels or patterns they have. The names are valid in this turn.
-  std::size_t count_subscribers(const Caller& caller, const Bytes& channel) const;
-  std::vector<ByteView> subscribed_names(const Caller& caller, pubsub::Match match) const;
+  // Counts on all nodes that are up, in the Redis databases that the caller may read. `done` may
+  // come inside the call.
+  void count_subscribers(const Caller& caller, pubsub::Query query,
+                         Then<Result<pubsub::Counts>> done);
 
   // --- For a cluster with Redis databases. Both check rights, and need a majority of the nodes.
   // `done` may come inside the call. After any error but Unknown no data has changed. ---

@@ -19,12 +19,6 @@ bool may_hear(const KvWorld& world, const Caller& caller, const KeyspaceId& righ
          world.authenticator->permits(caller.login, Right::Read, rights_id);
 }
 
-pubsub::Subscriptions::Filter readable_databases(const KvWorld& world, const Caller& caller) {
-  return [&world, &caller](const pubsub::Scope& scope) {
-    return scope.is_database && may_hear(world, caller, scope.rights_id);
-  };
-}
-
 Error channels_are_gone() { return {ErrorCode::NotFound, "the keyspace has been dropped"}; }
 
 }  // namespace
@@ -62,12 +56,16 @@ Result<std::unique_ptr<pubsub::Subscriber>> Access::subscribe(const CallerPtr& c
       std::move(wanted));
 }
 
-std::size_t Access::count_subscribers(const Caller& caller, const Bytes& channel) const {
-  return world_.broker.subscriptions().count(channel, readable_databases(world_, caller));
-}
-
-std::vector<ByteView> Access::subscribed_names(const Caller& caller, pubsub::Match match) const {
-  return world_.broker.subscriptions().names(match, readable_databases(world_, caller));
+void Access::count_subscribers(const Caller& caller, pubsub::Query query,
+                               Then<Result<pubsub::Counts>> done) {
+  const auto serving = view();
+  if (!serving) return done(serving.error());
+  for (const auto& keyspace : (*serving)->keyspaces) {
+    const pubsub::Scope scope = scope_of(**serving, keyspace);
+    if (scope.is_database && may_hear(world_, caller, scope.rights_id))
+      query.scopes.insert(scope.rights_id);
+  }
+  done(world_.broker.subscriptions().count(query).counts);
 }
 
 }  // namespace parley::api::kv

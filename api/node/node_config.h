@@ -45,6 +45,7 @@ struct NodeConfig {
   std::uint16_t api_port = kApiPortUsual;
   bool api_port_asked = false;
   std::uint16_t redis_port = 0;  // the same for programs that speak to Redis; 0: not served
+  bool redis_cluster = false;    // that port says that it is a node of a Redis Cluster
   std::vector<Endpoint> seeds;   // peer ports; names too
   AllowedHosts allowed_hosts;
   bool found = false;

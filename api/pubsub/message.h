@@ -22,7 +22,8 @@ struct Scope {
 
 struct Message {
   Bytes channel, payload;
-  Scope scope = {};  // kv::Access sets it
+  Scope scope = {};         // kv::Access sets it
+  bool is_sharded = false;  // only subscriptions of Match::Shard get it
   bool operator==(const Message&) const = default;
 
   std::size_t size() const { return sizeof(Message) + channel.size() + payload.size(); }

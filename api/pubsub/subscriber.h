@@ -3,7 +3,9 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -11,7 +13,19 @@
 
 namespace parley::api::pubsub {
 
-enum class Match : std::uint8_t { Channel, Pattern };  // patterns are those of base/glob.h
+// Patterns are those of base/glob.h. Shard channels are channels with a namespace of their own.
+enum class Match : std::uint8_t { Channel, Pattern, Shard };
+
+// A question about the subscriptions of one kind.
+struct Query {
+  Match match = Match::Channel;
+  std::set<Bytes> names = {};  // empty: all that match `pattern`
+  Bytes pattern = "*";
+  std::set<KeyspaceId> scopes = {};  // rights ids of the subscribers; kv::Access sets them
+  bool operator==(const Query&) const = default;
+};
+// Subscribers by channel or pattern. Names without any are left out.
+using Counts = std::map<Bytes, std::size_t>;
 
 struct Delivery {
   MessagePtr message;
@@ -36,6 +50,7 @@ class Subscriber {
   virtual bool has(Match match, const Bytes& name) const = 0;
   virtual std::vector<Bytes> names(Match match) const = 0;
   virtual std::size_t subscriptions() const = 0;
+  virtual std::size_t shard_subscriptions() const = 0;  // of those
 
   // The oldest messages, up to about `max_bytes` but at least one if any waits.
   virtual std::vector<Delivery> take(std::size_t max_bytes) = 0;

@@ -34,9 +34,10 @@ class Subscriptions::Mailbox final : public Subscriber {
       if (!names_.emplace(match, name).second) continue;
       name_bytes_ += kNameOverhead + name.size();
       all_.name_bytes_ += kNameOverhead + name.size();
+      if (match == Match::Shard) ++shards_;
       Topic& topic = all_.topics(match)[name];
       topic.mailboxes[id_] = this;
-      if (match == Match::Channel || topic.glob) continue;
+      if (match != Match::Pattern || topic.glob) continue;
       topic.pattern = std::make_shared<Bytes>(name);
       topic.glob = std::make_unique<Glob>(name);
     }
@@ -54,6 +55,7 @@ class Subscriptions::Mailbox final : public Subscriber {
     return out;
   }
   std::size_t subscriptions() const override { return names_.size(); }
+  std::size_t shard_subscriptions() const override { return shards_; }
 
   std::vector<Delivery> take(std::size_t max_bytes) override {
     std::vector<Delivery> out;
@@ -97,7 +99,7 @@ class Subscriptions::Mailbox final : public Subscriber {
     std::set<ByteView> seen;
     std::size_t more = 0, patterns = all_.patterns_.size();
     for (const Bytes& name : added) {
-      if (name.size() > (match == Match::Channel ? kMaxChannelBytes : Glob::kBytesMost)) {
+      if (name.size() > (match == Match::Pattern ? Glob::kBytesMost : kMaxChannelBytes)) {
         return Error{ErrorCode::TooLarge,
                      "the name of a channel has at most 1 KiB, and a pattern 256 bytes"};
       }
@@ -118,6 +120,7 @@ class Subscriptions::Mailbox final : public Subscriber {
   void leave_topic(Match match, const Bytes& name) {
     name_bytes_ -= kNameOverhead + name.size();
     all_.name_bytes_ -= kNameOverhead + name.size();
+    if (match == Match::Shard) --shards_;
     const auto topic = all_.topics(match).find(name);
     topic->second.mailboxes.erase(id_);
     if (topic->second.mailboxes.empty()) all_.topics(match).erase(topic);
@@ -138,7 +141,7 @@ class Subscriptions::Mailbox final : public Subscriber {
   const SubscribeRequest wanted_;
   std::set<std::pair<Match, Bytes>> names_;
   std::deque<Delivery> queue_;
-  std::size_t name_bytes_ = 0, bytes_ = 0;
+  std::size_t name_bytes_ = 0, bytes_ = 0, shards_ = 0;
   std::optional<Error> failure_;
   Lifetime alive_;
 };
@@ -198,11 +201,12 @@ Subscriptions::Delivered Subscriptions::deliver(const MessagePtr& message) {
       if (mailbox->bytes() > kMaxOwnBacklog) slow.push_back(mailbox);
     }
   };
-  if (const auto found = channels_.find(message->channel); found != channels_.end()) {
+  const auto& channels = message->is_sharded ? shards_ : channels_;
+  if (const auto found = channels.find(message->channel); found != channels.end()) {
     deliver_to(found->second);
   }
   for (const auto& [name, topic] : patterns_) {
-    if (topic.glob->matches(message->channel)) deliver_to(topic);
+    if (!message->is_sharded && topic.glob->matches(message->channel)) deliver_to(topic);
   }
   for (Mailbox* mailbox : slow) drop_slow(*mailbox);
   while (*backlog_ > max_backlog_) {
@@ -214,18 +218,24 @@ Subscriptions::Delivered Subscriptions::deliver(const MessagePtr& message) {
   return out;
 }
 
-std::size_t Subscriptions::count(const Bytes& channel, const Filter& filter) const {
-  const auto found = channels_.find(channel);
-  if (found == channels_.end()) return 0;
-  const auto passes = [&filter](const auto& one) { return filter(one.second->permit().scope); };
-  return static_cast<std::size_t>(std::ranges::count_if(found->second.mailboxes, passes));
-}
-
-std::vector<ByteView> Subscriptions::names(Match match, const Filter& filter) const {
-  const auto passes = [&filter](const auto& one) { return filter(one.second->permit().scope); };
-  std::vector<ByteView> out;
-  for (const auto& [name, topic] : match == Match::Channel ? channels_ : patterns_) {
-    if (std::ranges::any_of(topic.mailboxes, passes)) out.emplace_back(name);
+Subscriptions::Counted Subscriptions::count(const Query& query) {
+  Counted out;
+  const auto add = [&](const Bytes& name, const Topic& topic) {
+    out.work += topic.mailboxes.size() * kMailboxWork;
+    const auto count = std::ranges::count_if(topic.mailboxes, [&query](const auto& one) {
+      return query.scopes.contains(one.second->permit().scope.rights_id);
+    });
+    if (count > 0) out.counts.emplace_hint(out.counts.end(), name, static_cast<std::size_t>(count));
+  };
+  const auto& all = topics(query.match);
+  for (const Bytes& name : query.names) {
+    if (const auto found = all.find(name); found != all.end()) add(name, found->second);
+  }
+  if (!query.names.empty()) return out;
+  const Glob pattern(query.pattern);
+  for (const auto& [name, topic] : all) {
+    out.work += (name.size() + 1) * kPatternByteWork;
+    if (pattern.matches(name)) add(name, topic);
   }
   return out;
 }

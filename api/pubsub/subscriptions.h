@@ -36,10 +36,11 @@ class Subscriptions {
   };
   Delivered deliver(const MessagePtr& message);
 
-  // Both see only the subscribers whose scope passes the filter.
-  using Filter = std::function<bool(const Scope&)>;
-  std::size_t count(const Bytes& channel, const Filter& filter) const;
-  std::vector<ByteView> names(Match match, const Filter& filter) const;
+  struct Counted {
+    Counts counts;
+    std::size_t work = 0;
+  };
+  Counted count(const Query& query);
 
  private:
   class Mailbox;
@@ -51,7 +52,7 @@ class Subscriptions {
   };
 
   std::map<Bytes, Topic>& topics(Match match) {
-    return match == Match::Channel ? channels_ : patterns_;
+    return match == Match::Channel ? channels_ : match == Match::Shard ? shards_ : patterns_;
   }
   MessagePtr counted(const MessagePtr& message);
   void drop_slow(Mailbox& mailbox);
@@ -60,7 +61,7 @@ class Subscriptions {
   runtime::Loop& loop_;
   const std::size_t max_backlog_;
   Mailboxes mailboxes_;
-  std::map<Bytes, Topic> channels_, patterns_;
+  std::map<Bytes, Topic> channels_, patterns_, shards_;
   std::uint64_t last_id_ = 0;
   std::size_t name_bytes_ = 0;
   // A message counts once, however many it waits for. Whoever has taken it may outlive this.

@@ -63,44 +63,50 @@ void unsubscribe_command(RedisSession& session, RedisCall&& call) {
   call.done(out.take());
 }
 
-void list_channels(RedisSession& session, const RedisCall& call) {
-  auto names = session.access.subscribed_names(*session.caller, Match::Channel);
-  if (call.words.size() == 3) {
-    if (call.words[2].size() > Glob::kBytesMost) {
-      return session.refuse(call, "TOOLARGE: a pattern has at most 256 bytes");
-    }
-    const Glob pattern(call.words[2]);
-    std::erase_if(names, [&pattern](ByteView name) { return !pattern.matches(name); });
+// `what` is the subcommand without SHARD.
+Bytes encode_counts(RespAnswer out, std::string_view what, std::span<const Bytes> names,
+                    const pubsub::Counts& counts) {
+  if (what == "NUMPAT") return out.number(std::ssize(counts)).take();
+  if (what == "CHANNELS") {
+    out.array(counts.size());
+    for (const auto& [name, count] : counts) out.bytes(name);
+    return out.take();
   }
-  RespAnswer out = session.answer();
-  out.array(names.size());
-  for (const ByteView name : names) out.bytes(name);
-  call.done(out.take());
+  out.array(2 * names.size());
+  for (const Bytes& name : names) {
+    const auto found = counts.find(name);
+    out.bytes(name).number(found == counts.end() ? 0 : static_cast<std::int64_t>(found->second));
+  }
+  return out.take();
 }
 
 void pubsub_command(RedisSession& session, RedisCall&& call) {
-  const std::string what = capitals(call.words[1].substr(0, 64));
+  const std::string typed = capitals(call.words[1].substr(0, 64));
+  const bool is_sharded = typed == "SHARDCHANNELS" || typed == "SHARDNUMSUB";
+  const std::string what = typed.substr(is_sharded ? 5 : 0);
   const auto names = std::span(call.words).subspan(2);
-  if ((what == "CHANNELS" && names.size() > 1) || (what == "NUMPAT" && !names.empty())) {
-    return session.refuse(call, wrong_arguments("pubsub|" + what));
-  }
-  if (what == "CHANNELS") return list_channels(session, call);
-  RespAnswer out = session.answer();
-  if (what == "NUMPAT") {
-    out.number(std::ssize(session.access.subscribed_names(*session.caller, Match::Pattern)));
-    return call.done(out.take());
-  }
-  if (what != "NUMSUB") {
+  pubsub::Query query{is_sharded ? Match::Shard : Match::Channel};
+  if (what == "NUMSUB") {
+    if (names.empty()) return call.done(session.answer().array(0).take());
+    query.names = {names.begin(), names.end()};
+  } else if (what != "CHANNELS" && what != "NUMPAT") {
     return session.refuse(call, "NOTSUPPORTED PUBSUB " + what + ": use CHANNELS, NUMSUB or NUMPAT");
+  } else if (names.size() > (what == "CHANNELS" ? 1U : 0U)) {
+    return session.refuse(call, wrong_arguments("pubsub|" + typed));
+  } else if (what == "NUMPAT") {
+    query.match = Match::Pattern;
+  } else if (!names.empty()) {
+    query.pattern = names[0];
   }
-  out.array(2 * names.size());
-  std::map<ByteView, std::size_t> counts;  // so that a repeated name costs nothing
-  for (const Bytes& name : names) {
-    const auto [count, is_new] = counts.try_emplace(name);
-    if (is_new) count->second = session.access.count_subscribers(*session.caller, name);
-    out.bytes(name).number(static_cast<std::int64_t>(count->second));
+  if (query.pattern.size() > Glob::kBytesMost) {
+    return session.refuse(call, "TOOLARGE: a pattern has at most 256 bytes");
   }
-  call.done(out.take());
+  auto then = [&session, what, asker = std::move(call)](const Result<pubsub::Counts>& counts) {
+    if (!counts) return session.refuse(asker, error_line(counts.error(), ""));
+    asker.done(encode_counts(session.answer(), what, std::span(asker.words).subspan(2), *counts));
+  };
+  session.access.count_subscribers(*session.caller, std::move(query),
+                                   session.alive.guard(std::move(then)));
 }
 
 }  // namespace

@@ -13,6 +13,7 @@ const char* to_text(Verb verb) {
     case Verb::TcpProbe: return "tcp_probe";
     case Verb::KeyspaceSet: return "keyspace_set";
     case Verb::PeerPublish: return "peer_publish";
+    case Verb::PeerSubscriptions: return "peer_subscriptions";
     case Verb::PeerKeyspaceSizes: return "peer_keyspace_sizes";
     case Verb::LayoutVote: return "layout_vote";
     case Verb::LayoutLearn: return "layout_learn";
