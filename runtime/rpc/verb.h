@@ -66,6 +66,8 @@ enum class Verb : std::uint16_t {
   PeerIntervalSums = 80,  // digests of intervals within its slots
   // api/server/admin/partition_service
   PeerPartitions = 81,  // its largest partitions, and those with the most requests
+  // api/pubsub
+  PeerSubscriptions = 82,  // how many subscribers some channels have there
 };
 
 // Whether the request or its answer speaks of a replica's records.
