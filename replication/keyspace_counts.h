@@ -18,7 +18,7 @@ class KeyspaceCounts {
     std::array<std::uint64_t, 3> outcomes{};  // by Outcome
     double seconds = 0;
   };
-  using Tallies = std::array<Tally, 3>;  // by RequestCounts::Op
+  using Tallies = std::array<Tally, RequestCounts::kOpNames.size()>;  // by RequestCounts::Op
 
   explicit KeyspaceCounts(std::function<membership::ViewPtr()> view) : view_(std::move(view)) {}
 

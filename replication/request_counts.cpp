@@ -11,9 +11,9 @@ constexpr std::uint32_t kNumbersCounted = 16;  // as levels with a label of thei
 
 RequestCounts::RequestCounts(MetricRegistry& registry)
     : requests_(registry, "requests_total",
-                "Finished client requests. op is read, write or scan, and a level above 16 is "
-                "other. outcome is ok, not_written, unknown, or elsewhere if the client then asked "
-                "another node.",
+                "Finished client requests. op is read, write, scan or range, and a level above 16 "
+                "is other. outcome is ok, not_written, unknown, or elsewhere if the client then "
+                "asked another node.",
                 {"op", "level", "outcome"}),
       latency_(registry, "request_seconds", "From a request's arrival to its reply.",
                {"op", "level"}),
@@ -28,7 +28,7 @@ void RequestCounts::ended(Op op, const Level& level, Outcome outcome, bool elsew
   Kind& kind = kinds_[code << 2 | static_cast<std::uint32_t>(op)];
   const auto which = elsewhere ? kOutcomes - 1 : static_cast<std::size_t>(outcome);
   if (kind.outcomes[which] == nullptr) {
-    const std::string name = op == Op::Write ? "write" : op == Op::Read ? "read" : "scan";
+    const std::string name = kOpNames[static_cast<std::size_t>(op)];
     const std::string label = odd ? "other" : to_text(level);
     kind.outcomes[which] =
         &requests_.with({name, label, elsewhere ? "elsewhere" : to_text(outcome)});

@@ -15,7 +15,8 @@ class RequestCounts {
  public:
   explicit RequestCounts(MetricRegistry& registry);
 
-  enum class Op : std::uint8_t { Read, Write, Scan };
+  enum class Op : std::uint8_t { Read, Write, Scan, Range };
+  static constexpr std::array kOpNames = {"read", "write", "scan", "range"};
   // `elsewhere`: refused, and the client asks another node.
   void ended(Op op, const Level& level, Outcome outcome, bool elsewhere, Duration took);
   void replica(ReplicaState state);

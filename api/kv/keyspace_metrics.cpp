@@ -8,7 +8,8 @@ std::string keyspace_metrics(const membership::View& view,
                              const replication::KeyspaceCounts& counts) {
   using Kind = MetricRegistry::Kind;
   using replication::Outcome;
-  constexpr std::array kOps = {"read", "write", "scan"};
+  using Op = replication::RequestCounts::Op;
+  constexpr auto kOps = replication::RequestCounts::kOpNames;
   MetricRegistry out;
   const auto add = [&out](Kind kind, const char* name, const char* help, MetricLabels labels,
                           auto value) {
@@ -25,6 +26,7 @@ std::string keyspace_metrics(const membership::View& view,
         keyspace.factor_before());
     const auto tallies = counts.of(keyspace);
     for (std::size_t op = 0; op < kOps.size(); ++op) {
+      if (static_cast<Op>(op) == Op::Range && !keyspace.partitioner.separator) continue;
       add(Kind::Counter, "keyspace_request_seconds_total",
           "From the arrival of each request to its reply, summed up.", {name, {"op", kOps[op]}},
           tallies[op].seconds);

@@ -40,6 +40,7 @@ struct Position {
   std::map<MemberTag, std::optional<storage::LogCursor>> cursors = {};
   std::optional<Token> scan = {};          // where the scan of a reset goes on
   std::vector<std::uint64_t> recent = {};  // fingerprints of the last events
+  Bytes scan_after = {};                   // as ScanRequest::after
   bool operator==(const Position&) const = default;
 };
 

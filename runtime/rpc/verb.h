@@ -32,6 +32,7 @@ enum class Verb : std::uint16_t {
   ListCopies = 40,        // a replica's records of a stretch of tokens, or their digests
   CoordinateExpiry = 41,  // as CoordinatePut, of a write that older nodes would carry out wrongly
   Lead = 42,              // carry out a serial request as the leader of its key
+  ListRows = 43,          // as ListCopies, in a keyspace with a separator
   // repair
   SyncIntervals = 47,  // sums of intervals within slots, and the keys of those that differ
   SyncCompare = 48,    // digests of the slots that two nodes share, level by level

@@ -62,6 +62,8 @@ class KvCalls {
                    schema::WriteOptions::Reader options) const;
   Read read_get(capnp::Data::Reader key, schema::ReadOptions::Reader options) const;
   Apply read_apply(schema::KeyValue::ApplyParams::Reader params) const;
+  using Range = Call<replication::ScanRequest>;
+  Range read_range(schema::KeyValue::RangeParams::Reader params) const;
 
   // Access plans it, for each of its keyspaces.
   struct Batch {
@@ -101,6 +103,7 @@ class KvCalls {
                   kv::Access::Then<replication::WriteReply> done) const;
   void start_apply(Apply&& call, kv::Access::Then<replication::ApplyReply> done) const;
   void start_batch(Batch&& call, kv::Access::Then<replication::BatchReply> done) const;
+  void start_range(Range&& call, kv::Access::Then<replication::ScanReply> done) const;
 
   const ServeStatePtr& state() const { return state_; }
   kv::Access& access() const { return state_->access; }
