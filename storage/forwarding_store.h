@@ -44,6 +44,10 @@ class ForwardingStore : public Store {
                      const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
     store_->scan_interval(interval, limit, bytes_limit, detail, std::move(done));
   }
+  void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
+    store_->scan_forward(interval, limit, bytes_limit, detail, std::move(done));
+  }
   void scan_backward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
                      const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
     store_->scan_backward(interval, limit, bytes_limit, detail, std::move(done));

@@ -104,6 +104,14 @@ void SlowStore::scan_interval(const KeyInterval& interval, std::size_t limit,
                                  later(reads_, std::move(done)));
 }
 
+void SlowStore::scan_forward(const KeyInterval& interval, std::size_t limit,
+                             std::size_t bytes_limit, const DetailOf& detail,
+                             Completion<std::vector<ListedRecord>> done) {
+  if (refuse(done)) return;
+  ForwardingStore::scan_forward(interval, limit, bytes_limit, detail,
+                                later(reads_, std::move(done)));
+}
+
 void SlowStore::scan_backward(const KeyInterval& interval, std::size_t limit,
                               std::size_t bytes_limit, const DetailOf& detail,
                               Completion<std::vector<ListedRecord>> done) {

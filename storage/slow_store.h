@@ -46,6 +46,8 @@ class SlowStore final : public ForwardingStore {
                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
   void scan_interval(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
                      const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
+  void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
   void scan_backward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
                      const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
   void sum_intervals(std::vector<KeyInterval> intervals,

@@ -220,13 +220,18 @@ class Store {
                             Completion<std::vector<ListedRecord>> done) {
     list_records(after.keyspace, after, limit, bytes_limit, std::move(done));
   }
-  // The same, but nothing behind the interval is read. A small page of one token is foreground
-  // work, and does not wait behind other listings.
+  // The same, but nothing behind the interval is read.
   virtual void scan_interval(const KeyInterval& interval, std::size_t limit,
                              std::size_t bytes_limit, const DetailOf& detail,
                              Completion<std::vector<ListedRecord>> done);
-  // As scan_interval(), but the interval's last records, in descending order. The interval lies in
-  // one token. Here `last` itself is left out, so the next page has the last key given as `last`.
+  // The same for an interval in one token. It is foreground work, and bounded: if it finds only
+  // many erased records, it gives the last of these as Missing, and the next page begins there.
+  virtual void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                            const DetailOf& detail, Completion<std::vector<ListedRecord>> done) {
+    scan_interval(interval, limit, bytes_limit, detail, std::move(done));
+  }
+  // The same for the interval's last records, in descending order. Here `last` itself is left out,
+  // so the last key of one page serves as `last` of the next.
   virtual void scan_backward(const KeyInterval& interval, std::size_t limit,
                              std::size_t bytes_limit, const DetailOf& detail,
                              Completion<std::vector<ListedRecord>> done);
