@@ -158,6 +158,19 @@ std::optional<Error> write_trouble(const ReplicationOptions& options, const Writ
   return strings ? std::nullopt : std::optional(strings.error());
 }
 
+std::optional<Error> partition_trouble(const membership::View& view, const KeyspaceId& keyspace,
+                                       ByteView key) {
+  if (key.size() <= kMaxPartitionNameBytes) return std::nullopt;
+  const auto* record = view.keyspace(keyspace);
+  if (record == nullptr || !record->partitioner.is_in_one_partition(key)) return std::nullopt;
+  const std::size_t bytes = record->partitioner.partition_of(key).size();
+  if (bytes <= kMaxPartitionNameBytes) return std::nullopt;
+  return Error{ErrorCode::TooLarge,
+               "the key has " + std::to_string(bytes) +
+                   " bytes before its separator, and the name of a partition has at most " +
+                   std::to_string(kMaxPartitionNameBytes)};
+}
+
 std::optional<Error> lack_of_layout(const membership::View& view) {
   if (view.layout != nullptr) return std::nullopt;
   const auto older = view.lacking(membership::Feature::Layout);

@@ -152,8 +152,21 @@ OperationSet::OperationSet(Coordination& parts)
       in_flight_gauge_(parts.world.metrics, "in_flight", "Client requests under way.",
                        [this] { return static_cast<double>(in_flight()); }) {}
 
+void OperationSet::note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key) {
+  const auto view = parts_.world.view();
+  const auto* record = view != nullptr ? view->keyspace(keyspace) : nullptr;
+  if (record == nullptr) return;
+  const Partitioner& partitioner = record->partitioner;
+  if (op == RequestCounts::Op::Scan && !partitioner.is_in_one_partition(key)) return;
+  const Token token = partitioner.token_of(key);
+  parts_.replica.expect(token);
+  if (!partitioner.separator) return;
+  hot_partitions_.add(record->number, token, partitioner.partition_of(key),
+                      op == RequestCounts::Op::Write, parts_.world.loop.now());
+}
+
 void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
-  parts_.replica.expect(Partitioner{/*TODO*/}.token_of(request.key));
+  note_key(RequestCounts::Op::Write, request.keyspace, request.key);
   auto asker = client(RequestCounts::Op::Write, request, std::move(done));
   asker.bytes = value_bytes(request);
   const Level level = request.level;
@@ -167,7 +180,7 @@ void OperationSet::coordinate_here(WriteRequest request, std::function<void(Writ
 }
 
 void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done) {
-  parts_.replica.expect(Partitioner{/*TODO*/}.token_of(request.key));
+  note_key(RequestCounts::Op::Read, request.keyspace, request.key);
   auto asker = client(RequestCounts::Op::Read, request, std::move(done));
   const Level level = request.level;
   auto own =
@@ -192,8 +205,9 @@ void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done
 void OperationSet::apply(ApplyRequest request, std::function<void(ApplyReply)> done) {
   auto effect = values::check(request.commands);
   const bool reads = effect && *effect == values::Effect::Reads;
-  auto asker =
-      client(reads ? RequestCounts::Op::Read : RequestCounts::Op::Write, request, std::move(done));
+  const auto op = reads ? RequestCounts::Op::Read : RequestCounts::Op::Write;
+  note_key(op, request.keyspace, request.key);
+  auto asker = client(op, request, std::move(done));
   asker.bytes = values::size_of(request.commands);
   const Level level = request.level;
   run<ApplyOperation>(std::move(asker), level, std::move(request), std::move(effect));
@@ -209,6 +223,8 @@ void OperationSet::lead_here(SerialRequest request, std::function<void(SerialRep
 
 // In the metrics it is one write, in the keyspace of its first key.
 void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> done) {
+  for (const WriteRequest& write : request.writes)
+    note_key(RequestCounts::Op::Write, write.keyspace, write.key);
   WriteRequest& first = request.writes.at(0);
   first.others_left = request.others_left;
   auto asker = client(RequestCounts::Op::Write, first, std::move(done));
@@ -219,6 +235,7 @@ void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> d
 }
 
 void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done) {
+  note_key(RequestCounts::Op::Scan, request.keyspace, request.filter.prefix);
   if (request.level.kind == Level::Kind::Any) request.level = {Level::Kind::One, 0};
   auto read_one = [this](ReadRequest one, std::function<void(ReadReply)> then) {
     const Level its_level = one.level;

@@ -14,6 +14,7 @@
 #include "base/pool.h"
 #include "replication/batch/batch_coordinator.h"
 #include "replication/coordinator.h"
+#include "replication/hot_partitions.h"
 #include "replication/keyspace_counts.h"
 #include "replication/pace.h"
 #include "replication/read/inspect_coordinator.h"
@@ -45,6 +46,7 @@ class OperationSet final : public Coordinator {
   bool is_full() const override;
   std::size_t writes_here() const override { return parts_.writes_here; }
   const KeyspaceCounts* keyspace_counts() const override { return &keyspace_counts_; }
+  const HotPartitions* hot_partitions() const override { return &hot_partitions_; }
   runtime::Throttle* script_throttle() override { return &parts_.throttles.scripts; }
 
  private:
@@ -91,6 +93,8 @@ class OperationSet final : public Coordinator {
   template <typename Kind, typename Reply>
   void bury(std::uint32_t place);
   std::size_t paced() const;
+  // Counts a client's request for the key's partition, and prefetches the record.
+  void note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key);
 
   Coordination& parts_;
   CopyLister lister_;
@@ -107,6 +111,7 @@ class OperationSet final : public Coordinator {
   bool starting_ = false;  // replies wait: none comes inside the call that asks for it
   OwnReads own_reads_;
   KeyspaceCounts keyspace_counts_{parts_.world.view};
+  HotPartitions hot_partitions_;
   Gauge in_flight_gauge_;
   Lifetime alive_;
 };

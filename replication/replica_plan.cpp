@@ -8,6 +8,10 @@
 namespace parley::replication {
 namespace {
 
+Error no_keyspace_with(const KeyspaceId& id) {
+  return {ErrorCode::NotFound, "no such keyspace: " + to_text(id)};
+}
+
 PlannedOwner planned_owner(const membership::View& view, const NodeId& node) {
   PlannedOwner owner;
   owner.node = node;
@@ -167,7 +171,9 @@ bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, s
 
 Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
                                   ByteView key, const Level& level) {
-  const Token token = Partitioner{/*TODO*/}.token_of(key);
+  const auto* record = view.keyspace(keyspace);
+  if (record == nullptr) return no_keyspace_with(keyspace);
+  const Token token = record->partitioner.token_of(key);
   auto plan = plan_slot(view, keyspace, slot_of(token), level);
   if (plan) {
     plan->key.token = token;
@@ -189,9 +195,9 @@ Result<ReplicaPlan> plan_read(const membership::View& view, const KeyspaceId& ke
 
 Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& keyspace, Slot slot,
                               const Level& level) {
-  const auto number = keyspace_number(view, keyspace);
-  if (!number) return Error{ErrorCode::NotFound, "no such keyspace: " + to_text(keyspace)};
-  const membership::KeyspaceRecord& record = *view.keyspace(keyspace);
+  const auto* known = view.keyspace(keyspace);
+  if (known == nullptr) return no_keyspace_with(keyspace);
+  const membership::KeyspaceRecord& record = *known;
   const std::size_t factor = record.replication_factor;
   if (level.kind == Level::Kind::Number && (level.number == 0 || level.number > factor)) {
     return Error{ErrorCode::InvalidArgument, "level " + std::to_string(level.number) +
@@ -205,7 +211,7 @@ Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& ke
   plan.keyspace = keyspace;
   plan.level = level;
   plan.conflict_rule = record.conflict_rule;
-  plan.key.keyspace = *number;
+  plan.key.keyspace = record.number;
   plan.ring_digest = placement_tag(view);
   const membership::Owners owners = owners_of(view, record, slot);
   const std::size_t n = std::min(factor, view.ring->nodes().size());
@@ -251,7 +257,7 @@ bool same_owners(const membership::View& view, const KeyspaceId& keyspace, ByteV
   const auto* record = view.keyspace(keyspace);
   if (record == nullptr || view.ring == nullptr) return false;
   if (ring_digest != 0 && ring_digest == placement_tag(view)) return true;
-  const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(key));
+  const Slot slot = slot_of(record->partitioner.token_of(key));
   if (view.layout == nullptr && owners_of(view, *record, slot).nodes != planned) return false;
   return is_same_placement(view, *record, slot, ring_digest, planned);
 }

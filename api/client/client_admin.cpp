@@ -196,16 +196,24 @@ Result<KeyspaceList> Client::keyspaces() {
 
 Result<KeyspaceInfo> Client::create_keyspace(std::string name, KeyspaceSettings settings) {
   if (const Status valid = check_settings(settings); !valid) return valid.error();
+  const bool is_sorted = !settings.separator.empty();
   const auto fill = settings_params(std::move(name), std::move(settings));
-  return thread_->admin(admin_ask(&AdminClient::createKeyspaceRequest, fill, kReadKeyspace),
-                        Purpose::Change, kNoHedging);
+  return thread_->admin(
+      is_sorted ? admin_ask(&AdminClient::createSortedKeyspaceRequest, fill, kReadKeyspace)
+                : admin_ask(&AdminClient::createKeyspaceRequest, fill, kReadKeyspace),
+      Purpose::Change, kNoHedging);
 }
 
 Result<KeyspaceInfo> Client::alter_keyspace(std::string name, KeyspaceSettings settings) {
   if (const Status valid = check_settings(settings); !valid) return valid.error();
+  const bool is_sorted = !settings.separator.empty();
   const auto fill = settings_params(std::move(name), std::move(settings));
-  return thread_->admin(admin_ask(&AdminClient::alterKeyspaceRequest, fill, kReadKeyspace),
-                        Purpose::Change, kNoHedging);
+  auto altered = thread_->admin(admin_ask(&AdminClient::alterKeyspaceRequest, fill, kReadKeyspace),
+                                Purpose::Change, kNoHedging);
+  if (!altered || !is_sorted || !altered->separator.empty()) return altered;
+  return Error{ErrorCode::Unsupported,
+               "the keyspace has no separator, and cannot get one; a node of an earlier version "
+               "has applied the other settings"};
 }
 
 Result<KeyspaceInfo> Client::truncate_keyspace(std::string name) {

@@ -13,6 +13,7 @@
 #include "api/server/admin/cluster_admin_rows.h"
 #include "base/collection.h"
 #include "base/metric.h"
+#include "base/separator.h"
 #include "ring/ring.h"
 
 namespace parley::api {
@@ -177,6 +178,7 @@ void write_keyspaces(std::vector<membership::KeyspaceRecord> rows,
     out[i].setReadLevel(text_for(info.read_level));
     out[i].setWriteLevel(text_for(info.write_level));
     out[i].setTtlMs(real(row.ttl_ms));
+    out[i].setSeparator(text_for(separator_text(info.separator)));
     out[i].setState(row.is_truncated ? "truncated" : row.is_dropped() ? "dropped" : "live");
   }
 }
@@ -231,10 +233,9 @@ std::string ring_json(const client::RingInfo& ring) {
   });
 }
 
-std::string key_json(const std::string& keyspace, const Bytes& key,
-                     const client::InspectResult& found, const std::vector<ValueType>& types) {
+std::string key_json(const std::string& keyspace, Token token, const client::InspectResult& found,
+                     const std::vector<ValueType>& types) {
   return json_of<words::Key>([&](words::Key::Builder out) {
-    const Token token = Partitioner{/*TODO*/}.token_of(key);
     out.setKeyspace(text_for(keyspace));
     out.setSlot(static_cast<std::uint16_t>(slot_of(token)));
     out.setToken(text_for(digest_text(token)));

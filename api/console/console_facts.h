@@ -41,8 +41,8 @@ struct ConsoleOrder {
 std::string cluster_json(const ConsoleFacts& facts);
 std::string ring_json(const client::RingInfo& ring);
 // `types`: of what each replica has.
-std::string key_json(const std::string& keyspace, const Bytes& key,
-                     const client::InspectResult& found, const std::vector<ValueType>& types = {});
+std::string key_json(const std::string& keyspace, Token token, const client::InspectResult& found,
+                     const std::vector<ValueType>& types = {});
 std::string said_json(const std::string& text);
 std::string refusal_json(const std::string& text);
 

@@ -154,14 +154,15 @@ void ConsoleService::key(const kv::Caller& caller, const std::string& keyspace, 
     return loop_.post(
         lifetime_.guard([done = std::move(done), error = plan.error()] { done(error); }));
   }
+  const Token token = (*access_.view())->keyspace(plan->keyspace)->partitioner.token_of(key);
   access_.inspect(*plan, key,
-                  lifetime_.guard([keyspace, key, done = std::move(done)](const auto& reply) {
+                  lifetime_.guard([keyspace, token, done = std::move(done)](const auto& reply) {
                     const auto found = inspect_result(reply);
                     if (!found) return done(found.error());
                     std::vector<ValueType> types;
                     types.reserve(reply.replicas.size());
                     for (const auto& row : reply.replicas) types.push_back(row.type);
-                    done(key_json(keyspace, key, *found, types));
+                    done(key_json(keyspace, token, *found, types));
                   }));
 }
 

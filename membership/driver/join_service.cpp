@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/layout/outdated.h"
 #include "membership/membership_codec.h"
 #include "membership/placement.h"
 
@@ -18,12 +19,6 @@ Error too_old_for_racks(const std::string& cluster_name) {
 }
 
 }  // namespace
-
-Error too_old_for_layout(const std::string& at) {
-  return {ErrorCode::Refused,
-          "the cluster agrees on its ring and keyspaces in a way that the earlier version at " +
-              at + " does not know: start a newer version"};
-}
 
 Error too_old_to_copy(const std::string& cluster_name) {
   return {ErrorCode::Refused, "cluster '" + cluster_name +
@@ -75,7 +70,7 @@ Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std
   const LocalMember& local = world_.local;
   const std::string& name = world_.start.cluster_name;
   if (const auto refusal = lacks_expiry(ask)) return *refusal;
-  if (local.has_layout() && !has_feature(ask.features, Feature::Layout)) {
+  if (local.has_layout() && !has_feature(ask.features, feature_to_read(*local.records.layout()))) {
     return too_old_for_layout(ask.at.empty() ? from : ask.at);
   }
   if (const ViewPtr& view = views_.latest();

@@ -16,8 +16,7 @@
 
 namespace parley::membership {
 
-// What a node of an earlier version is told by a cluster that has a layout, or that holds data.
-Error too_old_for_layout(const std::string& at);
+// What a node of an earlier version is told by a cluster that holds data.
 Error too_old_to_copy(const std::string& cluster_name);
 
 class JoinService {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "membership/driver/join_service.h"
+#include "membership/layout/outdated.h"
 #include "membership/membership_codec.h"
 
 namespace parley::membership {
@@ -83,8 +84,9 @@ void RecordSync::serve_sync(const runtime::RpcRequest& request, const runtime::R
   if (!message.ok()) return respond(message.error());
   if (!local.is_member) return respond(no_member_yet());
   for (const NodeRecord& record : message->node_records) {
-    const bool is_older = record.node == message->sender && !record.has(Feature::Layout);
-    if (is_older && local.has_layout()) return respond(too_old_for_layout(to_text(record.peer())));
+    if (record.node != message->sender || !local.has_layout()) continue;
+    if (!record.has(feature_to_read(*local.records.layout())))
+      return respond(too_old_for_layout(to_text(record.peer())));
   }
   SwimOutbox out;
   // The far end of a connection has a random port. The sender's own is in its record.

@@ -2,6 +2,7 @@
 
 #include "membership/layout/layout_codec.h"
 #include "membership/layout/names.h"
+#include "membership/layout/outdated.h"
 
 namespace parley::membership {
 namespace {
@@ -12,6 +13,11 @@ constexpr std::size_t kMaxWaiting = 32;
 bool has_namesake(const Layout& layout, const Applicant& applicant) {
   const std::string name = name_of(applicant.record);
   return due_name(layout, applicant.record.node, name) != name;
+}
+
+// A keyspace may have been created since the applicant was shown the cluster.
+bool cannot_read(const Layout& layout, const Applicant& applicant) {
+  return !applicant.record.has(feature_to_read(layout));
 }
 
 }  // namespace
@@ -53,6 +59,7 @@ void Admissions::propose() {
 Status Admissions::admit(Layout& layout) const {
   for (const auto& [node, waiting] : waiting_) {
     if (world_.loop.now() >= waiting.deadline || has_namesake(layout, waiting.applicant)) continue;
+    if (cannot_read(layout, waiting.applicant)) continue;
     if (Status begun = begin_join(layout, waiting.applicant); !begun) return begun;
   }
   return Done{};
@@ -63,6 +70,10 @@ void Admissions::answer(const Result<LayoutPtr>& chosen) {
     const auto& [node, waiting] = one;
     if (chosen && has_namesake(**chosen, waiting.applicant)) {
       waiting.respond(Error{ErrorCode::NotReady, "another node has just taken its name", 200});
+      return true;
+    }
+    if (chosen && cannot_read(**chosen, waiting.applicant)) {
+      waiting.respond(too_old_for_layout(to_text(waiting.applicant.record.peer())));
       return true;
     }
     if (chosen && (*chosen)->find(node) == nullptr) return world_.loop.now() >= waiting.deadline;

@@ -50,7 +50,7 @@ Status give_number(Layout& layout, KeyspaceRecord& keyspace) {
                "a backup into a new cluster"};
 }
 
-// All but the factor and the conflict rule.
+// All but the factor, the conflict rule and the separator.
 Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings) {
   const std::uint32_t factor = settings.factor.value_or(keyspace.factor_after());
   if (factor < 1 || factor > kMaxFactor) {
@@ -105,11 +105,12 @@ Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId
   made.name = name;
   made.replication_factor = settings.factor.value_or(made.replication_factor);
   made.conflict_rule = settings.conflict_rule.value_or(made.conflict_rule);
+  made.partitioner = {settings.separator};
   if (Status valid = apply_settings(made, settings); !valid) return valid;
   if (const KeyspaceRecord* there = find_keyspace(layout, name)) {
     const auto settings_of = [](const KeyspaceRecord& one) {
       return std::tuple(one.factor_after(), one.conflict_rule, one.read_level, one.write_level,
-                        one.ttl_ms);
+                        one.ttl_ms, one.partitioner);
     };
     // A watch may have turned the feed on since.
     const bool has_that_feed = !settings.feed_bytes || there->feed_bytes == made.feed_bytes;
@@ -137,6 +138,10 @@ Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSetti
     return invalid(
         "the conflict rule of a keyspace cannot change: create another keyspace, and import the "
         "keys");
+  }
+  if (settings.separator && settings.separator != keyspace->partitioner.separator) {
+    return invalid(
+        "the separator of a keyspace cannot change: create another keyspace, and import the keys");
   }
   KeyspaceRecord unaltered = *keyspace;
   if (Status valid = apply_settings(*keyspace, settings); !valid) return valid;

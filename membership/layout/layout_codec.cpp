@@ -10,7 +10,9 @@
 namespace parley::membership {
 namespace {
 
-constexpr std::uint8_t kForm = 1;
+// A message has the extended form only if a layout in it has_new_settings(), so 0.3 reads all
+// others.
+constexpr std::uint8_t kForm = 1, kExtendedForm = 2;
 constexpr std::uint32_t kMaxVnodes = kSlotCount;
 
 template <typename T, typename Plain>
@@ -51,6 +53,10 @@ auto fields(Is<Progress> auto& v) {
   return std::tie(v.sources, v.is_whole, v.is_full, v.holds_hints, v.reaches_lost);
 }
 
+// The extended form has these behind the fields of a value.
+auto extended_fields(auto&) { return std::tie(); }
+auto extended_fields(Is<KeyspaceRecord> auto& v) { return std::tie(v.partitioner.separator); }
+
 bool is_valid(const auto&) { return true; }
 bool is_valid(const SlotRanges::Range& range) { return range.first <= range.second; }
 bool is_valid(const JoinRequest& join) {
@@ -72,14 +78,24 @@ bool is_valid(const Layout& layout) {
 
 struct Writer {
   ByteWriter out;
+  bool is_extended = false;
+  bool needs_extension = false;
 
   template <typename T>
   void put(const T& value) {
     if constexpr (std::is_scalar_v<T>) {
       out.number(static_cast<std::make_unsigned_t<T>>(value));
     } else {
-      std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
+      const auto put_all = [this](const auto&... field) { (this->put(field), ...); };
+      std::apply(put_all, fields(value));
+      if (is_extended) std::apply(put_all, extended_fields(value));
+      if constexpr (Is<T, Layout>) needs_extension = needs_extension || value.has_new_settings();
     }
+  }
+  template <typename T>
+  void put(const std::optional<T>& value) {
+    put(value.has_value());
+    if (value) put(*value);
   }
   template <typename T>
   void put(const std::vector<T>& list) {
@@ -106,6 +122,8 @@ struct Writer {
 struct Reader {
   ByteReader in;
   bool is_sound = true;
+  bool is_extended = false;
+  bool needs_extension = false;
 
   template <typename T>
   T next() {
@@ -118,9 +136,16 @@ struct Reader {
     if constexpr (std::is_scalar_v<T>) {
       value = static_cast<T>(in.number<std::make_unsigned_t<T>>());
     } else {
-      std::apply([this](auto&... field) { (this->get(field), ...); }, fields(value));
+      const auto get_all = [this](auto&... field) { (this->get(field), ...); };
+      std::apply(get_all, fields(value));
+      if (is_extended) std::apply(get_all, extended_fields(value));
+      if constexpr (Is<T, Layout>) needs_extension = needs_extension || value.has_new_settings();
       is_sound = is_sound && is_valid(value);
     }
+  }
+  template <typename T>
+  void get(std::optional<T>& value) {
+    if (next<bool>()) value = next<T>();
   }
   template <typename T>
   void get(std::vector<T>& list) {
@@ -165,15 +190,22 @@ Bytes encode(const Message& message) {
   Writer writer{ByteWriter()};
   writer.put(kForm);
   writer.put(message);
-  return writer.out.take();
+  if (!writer.needs_extension) return writer.out.take();
+  Writer extended{ByteWriter(), true};
+  extended.put(kExtendedForm);
+  extended.put(message);
+  return extended.out.take();
 }
 
 template <typename Message>
 Result<Message> decode(ByteView bytes) {
   Reader reader{ByteReader(bytes)};
-  if (reader.next<std::uint8_t>() != kForm) return invalid("a layout message of an unknown form");
+  const auto form = reader.next<std::uint8_t>();
+  reader.is_extended = form == kExtendedForm;
+  if (form != kForm && !reader.is_extended) return invalid("a layout message of an unknown form");
   auto message = reader.next<Message>();
-  if (!reader.is_sound || !reader.in.complete()) return invalid("malformed layout message");
+  if (!reader.is_sound || !reader.in.complete() || reader.is_extended != reader.needs_extension)
+    return invalid("malformed layout message");
   return message;
 }
 

@@ -1,5 +1,7 @@
 #include "membership/layout/outdated.h"
 
+#include <algorithm>
+
 #include "membership/layout/layout.h"
 
 namespace parley::membership {
@@ -14,9 +16,38 @@ bool lags_in(const View& view, const Member& member, Feature feature) {
 
 }  // namespace
 
+Feature feature_to_read(const Layout& layout) {
+  return layout.has_new_settings() ? Feature::Release4 : Feature::Layout;
+}
+
+Error too_old_for_layout(const std::string& at) {
+  return {ErrorCode::Refused,
+          "the cluster agrees on its ring and keyspaces in a way that the earlier version at " +
+              at + " does not know: start a newer version"};
+}
+
+Status check_members_can_read(const View& view, const Layout& layout) {
+  if (!layout.has_new_settings()) return Done{};
+  std::vector<std::string> older;
+  for (const LayoutMember& member : layout.members) {
+    const Member* known = view.find(member.record.node);
+    const NodeRecord& record = known != nullptr ? known->record : member.record;
+    if (!member.record.ring.has_left() && !record.has(Feature::Release4))
+      older.push_back(record.address);
+  }
+  if (older.empty()) return Done{};
+  std::ranges::sort(older);
+  std::string addresses;
+  for (const std::string& address : older) addresses += (addresses.empty() ? "" : ", ") + address;
+  return Error{ErrorCode::Unsupported,
+               "nothing was created, since an earlier version of Parley knows no separators: first "
+               "upgrade or remove " +
+                   addresses};
+}
+
 bool is_too_old(const View& view, const Member& member) {
   if (view.layout == nullptr) return false;
-  return lags_in(view, member, Feature::Layout) ||
+  return lags_in(view, member, feature_to_read(*view.layout)) ||
          (lags_in(view, member, Feature::Release4) && view.layout->is_enabling_racks());
 }
 

@@ -4,10 +4,17 @@
 
 #include <string>
 
+#include "base/result.h"
 #include "membership/view.h"
 
 namespace parley::membership {
 
+// A node without this feature can neither join nor return, and gets the error below.
+Feature feature_to_read(const Layout& layout);
+Error too_old_for_layout(const std::string& at);
+// Unsupported, with their addresses, if members could not read the layout that an edit has made.
+// The view knows their versions best, but the layout may have members that are newer than the view.
+Status check_members_can_read(const View& view, const Layout& layout);
 // It is up, and cannot read the cluster's layout.
 bool is_too_old(const View& view, const Member& member);
 // The cause and its cure, to follow the member's address or "it". Empty if its version is no

@@ -62,6 +62,8 @@ void BatchOperation::start() {
   for (std::size_t i = 0; i < request_.writes.size(); ++i) {
     if (view_->keyspace(request_.writes[i].keyspace) == nullptr)
       return finish(of_write(i, {ErrorCode::NotFound, "its keyspace is gone"}));
+    if (auto error = partition_trouble(*view_, request_.writes[i].keyspace, request_.writes[i].key))
+      return finish(of_write(i, *error));
   }
   record_.digest = batch_digest(request_.writes, *view_);
   if (request_.op.is_nil()) {

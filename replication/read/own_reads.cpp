@@ -13,15 +13,15 @@ namespace {
 // nullopt: this node does not hold the key, or something is to be said about the request.
 std::optional<storage::RecordKey> own_key(const membership::View& view, const ReadRequest& request,
                                           std::size_t key_bytes_most) {
-  const auto number = keyspace_number(view, request.keyspace);
-  if (!number || view.ring == nullptr) return std::nullopt;
+  const auto* keyspace = view.keyspace(request.keyspace);
+  if (keyspace == nullptr || view.ring == nullptr) return std::nullopt;
   if (request.key.empty() || request.key.size() > key_bytes_most) return std::nullopt;
-  const Token token = Partitioner{/*TODO*/}.token_of(request.key);
-  const std::size_t factor = view.keyspace(request.keyspace)->replication_factor;
+  const Token token = keyspace->partitioner.token_of(request.key);
+  const std::size_t factor = keyspace->replication_factor;
   if (!view.ring->owns(view.self, slot_of(token), factor)) return std::nullopt;
   if (is_entering(view, view.self, slot_of(token), factor)) return std::nullopt;
   if (hands_over(view) || lacks_slot(view, view.self, slot_of(token))) return std::nullopt;
-  return storage::RecordKey{*number, token, request.key};
+  return storage::RecordKey{keyspace->number, token, request.key};
 }
 
 }  // namespace

@@ -72,17 +72,17 @@ Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uin
   if (copy.key.size() > world_.options.key_bytes_most()) {
     return Error{ErrorCode::TooLarge, "the key is too long"};
   }
-  const auto number = keyspace_number(*view, copy.keyspace);
-  if (!number) return unknown_keyspace(*view);
-  const Token token = Partitioner{/*TODO*/}.token_of(copy.key);
+  const auto* keyspace = view->keyspace(copy.keyspace);
+  if (keyspace == nullptr) return unknown_keyspace(*view);
+  const Token token = keyspace->partitioner.token_of(copy.key);
   replica_.expect(token);
   if (owners_only) {
     if (!same_owners(*view, copy.keyspace, copy.key, ring_digest, copy.owners) ||
-        !is_owner(*view, *view->keyspace(copy.keyspace), view->self, slot_of(token))) {
+        !is_owner(*view, *keyspace, view->self, slot_of(token))) {
       return Error{ErrorCode::WrongRing, "the owners of the key differ here"};
     }
   }
-  return storage::RecordKey{*number, token, copy.key};
+  return storage::RecordKey{keyspace->number, token, copy.key};
 }
 
 ServiceTimes ReplicaService::times_since(Instant received) const {

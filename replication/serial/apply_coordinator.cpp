@@ -31,6 +31,10 @@ void ApplyOperation::start() {
     }
     return read_->start();
   }
+  if (const auto view = parts_.world.view()) {
+    if (auto error = partition_trouble(*view, request_.keyspace, request_.key))
+      return finish(SerialReply::failure(*error));
+  }
   SerialRequest serial{SerialRequest::Kind::Commands,
                        {},
                        {},

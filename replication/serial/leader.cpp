@@ -127,7 +127,8 @@ void Leader::begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaP
   if (batch.empty()) return step_after(at, {});
 
   // Promises of other owners say nothing about the present ones.
-  const std::uint64_t placement = hash64(plan.keyspace.view(), plan.key.token + plan.ring_digest);
+  const std::uint64_t placement =
+      hash64(plan.keyspace.view(), hash64(plan.key.key) + plan.ring_digest);
   if (std::exchange(queue.placement, placement) != placement) queue.memory.prepared = {};
   // Taken out, since no id may be proposed twice, whatever becomes of this round and the record.
   queue.memory.chosen = std::exchange(chosen_at(placement), 0) - placement;

@@ -48,6 +48,8 @@ void WriteOperation::take_send_time() {
 
 std::optional<Error> WriteOperation::inadmissible(const membership::View& view) {
   if (auto error = write_trouble(parts_.world.options, write_.request)) return error;
+  if (auto error = partition_trouble(view, write_.request.keyspace, write_.request.key))
+    return error;
   if (write_.request.type != ValueType::String) {
     if (auto error = lack_of_layout(view)) return error;
   }

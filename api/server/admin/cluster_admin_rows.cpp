@@ -141,7 +141,7 @@ Result<std::vector<client::ReplicaAddress>> replicas_of(const View& view,
   if (!found) return found.error();
   if (key.empty()) return Error{ErrorCode::InvalidArgument, "the key is empty", 0};
   std::vector<client::ReplicaAddress> out;
-  const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(key));
+  const Slot slot = slot_of((*found)->partitioner.token_of(key));
   for (const NodeId& node : membership::owners_of(view, **found, slot).nodes) {
     out.push_back({address_of(view, node), to_text(node)});
   }
@@ -230,6 +230,7 @@ client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record) {
   out.later_factor = record.later_factor;
   out.ttl_ms = record.ttl_ms;
   out.feed_bytes = record.feed_bytes;
+  if (const auto separator = record.partitioner.separator) out.separator.push_back(*separator);
   out.dropped_at_ms = record.dropped_at.millis;
   out.is_truncated = record.is_truncated;
   out.version = record.version;

@@ -335,7 +335,7 @@ void ClusterAdminService::own_conflicts(ConflictQuestion question,
   const auto number = replication::keyspace_number(**view, question.keyspace);
   if (!number) return done(Error{ErrorCode::NotFound, "no such keyspace"});
   const auto& record = *(*view)->keyspace(question.keyspace);
-  scan_conflicts(world_.store, world_.loop, lifetime_, *number,
+  scan_conflicts(world_.store, world_.loop, lifetime_, *number, record.partitioner,
                  membership::owned_slots(**view, record, (*view)->self), std::move(question),
                  std::move(done));
 }
@@ -352,7 +352,7 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
   const auto both = std::make_shared<std::optional<PeerAnswers<ConflictPart>>>();
   const auto left = std::make_shared<int>(2);
   const auto finish = [view = *view, now = world_.gossiper.cluster_time().now, question, own, both,
-                       left, done = std::move(done)] {
+                       left, partitioner = (*found)->partitioner, done = std::move(done)] {
     if (--*left > 0) return;
     if (!*own) return done(own->error());
     std::vector<ConflictPart> parts = {std::move(**own)};
@@ -360,7 +360,7 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
     for (auto& [node, part] : **both) {
       if (part) parts.push_back(std::move(*part));
     }
-    page = conflict_page(parts, question, now);
+    page = conflict_page(parts, question, now, partitioner);
     page.no_answer = silent_of(*view, **both);
     done(std::move(page));
   };

@@ -24,7 +24,6 @@ constexpr std::size_t kPartBytesMost = 1_MiB;
 
 // Where a key stands in the order of all pages.
 using Place = std::pair<Token, Bytes>;
-Place place_of(const Bytes& key) { return {Partitioner{/*TODO*/}.token_of(key), key}; }
 
 // The versions of the values that a read would give.
 std::vector<std::string> live_values(const VersionSet& set, WallTime now) {
@@ -93,13 +92,12 @@ std::size_t conflict_rows_of(std::size_t limit) {
 }
 
 void scan_conflicts(storage::Store& store, runtime::Loop& loop, const Lifetime& alive,
-                    storage::KeyspaceNumber keyspace, const SlotSet& owned,
+                    storage::KeyspaceNumber keyspace, Partitioner partitioner, const SlotSet& owned,
                     ConflictQuestion question, std::function<void(Result<ConflictPart>)> done) {
   const Instant end = loop.now() + question.time_most;
   std::optional<storage::RecordKey> after;
   if (!question.after.empty()) {
-    after = storage::RecordKey{keyspace, Partitioner{/*TODO*/}.token_of(question.after),
-                               question.after};
+    after = storage::RecordKey{keyspace, partitioner.token_of(question.after), question.after};
   }
   next_slice(std::make_shared<Scan>(Scan{store,
                                          loop,
@@ -115,7 +113,11 @@ void scan_conflicts(storage::Store& store, runtime::Loop& loop, const Lifetime& 
 }
 
 client::ConflictPage conflict_page(const std::vector<ConflictPart>& parts,
-                                   const ConflictQuestion& question, WallTime now) {
+                                   const ConflictQuestion& question, WallTime now,
+                                   Partitioner partitioner) {
+  const auto place_of = [partitioner](const Bytes& key) {
+    return Place{partitioner.token_of(key), key};
+  };
   std::optional<Place> horizon;  // nullopt: all have looked at everything
   std::map<Place, VersionSet> merged;
   for (const ConflictPart& part : parts) {

@@ -9,6 +9,7 @@
 #include "api/schema/peer_admin.h"
 #include "base/ids.h"
 #include "base/lifetime.h"
+#include "base/partitioner.h"
 #include "runtime/loop.h"
 #include "storage/store.h"
 
@@ -23,12 +24,13 @@ std::size_t conflict_rows_of(std::size_t limit);
 // over, and so are those outside the slots that this node owns: they stayed when another node took
 // the slot over, and nobody brings them later writes.
 void scan_conflicts(storage::Store& store, runtime::Loop& loop, const Lifetime& alive,
-                    storage::KeyspaceNumber keyspace, const SlotSet& owned,
+                    storage::KeyspaceNumber keyspace, Partitioner partitioner, const SlotSet& owned,
                     ConflictQuestion question, std::function<void(Result<ConflictPart>)> done);
 
 // Pure. What several parts say of a key is merged; what lies behind the place up to which all of
 // them have looked waits for the next page. Without `no_answer`.
 client::ConflictPage conflict_page(const std::vector<ConflictPart>& parts,
-                                   const ConflictQuestion& question, WallTime now = {});
+                                   const ConflictQuestion& question, WallTime now = {},
+                                   Partitioner partitioner = {});
 
 }  // namespace parley::api

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "api/server/admin/cluster_admin_rows.h"
+#include "base/separator.h"
 #include "base/text.h"
 #include "membership/layout/keyspace_edits.h"
+#include "membership/layout/outdated.h"
 #include "membership/layout/proposer.h"
 #include "replication/level.h"
 
@@ -37,6 +39,10 @@ Result<membership::KeyspaceSettings> parse_settings(const client::KeyspaceSettin
       return invalid("the conflict rule is siblings or lww, not '" +
                      key_text(in.conflict_rule.substr(0, 64)) + "'");
     }
+  }
+  if (!in.separator.empty()) {
+    if (const Status one = check_separator(in.separator); !one) return one.error();
+    out.separator = in.separator[0];
   }
   Status valid = parse_default_level(in.read_level, out.read_level);
   if (valid) valid = parse_default_level(in.write_level, out.write_level);
@@ -109,12 +115,17 @@ void KeyspaceAdmin::create(const std::string& name, const client::KeyspaceSettin
                            Duration timeout, const Changed& done) {
   const auto parsed = parse_settings(settings);
   if (!parsed) return done(parsed.error());
-  const auto edit = [name, id = random_.id<KeyspaceId>(), wanted = *parsed](Layout& layout) {
-    return membership::create_keyspace(layout, name, id, wanted);
-  };
+  const auto id = random_.id<KeyspaceId>();
   // A wrong name or setting is told as such, even if there is no majority.
   Layout empty;
-  if (const Status valid = edit(empty); !valid) return done(valid.error());
+  if (const Status valid = membership::create_keyspace(empty, name, id, *parsed); !valid)
+    return done(valid.error());
+  const auto edit = [&gossiper = gossiper_, name, id, wanted = *parsed](Layout& layout) -> Status {
+    Status made = membership::create_keyspace(layout, name, id, wanted);
+    if (!made || !wanted.separator) return made;
+    const auto view = gossiper.view();
+    return view != nullptr ? membership::check_members_can_read(*view, layout) : no_view_yet();
+  };
   propose(edit, timeout, answer_with_keyspace(name, done));
 }
 

@@ -356,6 +356,7 @@ void write_topology(const membership::View& view, const membership::KeyspaceReco
   // A node that enters is on the ring, but clients are sent to it only when it counts.
   if (view.change && view.change->is_made()) topology.ring_digest ^= view.change->id();
   topology.replication_factor = keyspace.replication_factor;
+  topology.partitioner = keyspace.partitioner;
   for (const membership::Member& member : view.members) {
     client::Topology::Node node;
     node.node = member.record.node;

@@ -72,7 +72,7 @@ struct Scanned {
   }
   ConflictPart scan(const Bytes& after, std::size_t rows_most, Duration time_most = 1s) {
     std::optional<Result<ConflictPart>> got;
-    scan_conflicts(store, loop, alive, storage::kDefaultKeyspace, owned,
+    scan_conflicts(store, loop, alive, storage::kDefaultKeyspace, kWholeKeys, owned,
                    {KeyspaceId{}, after, rows_most, time_most},
                    [&got](Result<ConflictPart> part) { got = std::move(part); });
     CHECK_FALSE(got.has_value());

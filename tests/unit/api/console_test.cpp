@@ -237,7 +237,7 @@ TEST_CASE("console json: ring, key and words, in golden bytes", "[api][console][
   found.replicas[2].reachable = found.replicas[2].not_ready = true;
   found.replicas[3].reachable = true;
   found.replicas[4] = {"b", "n2", "", "c", "d2", true, true, false, 0, false};
-  const std::string json = key_json("default", "greeting", found);
+  const std::string json = key_json("default", kWholeKeys.token_of("greeting"), found);
   CHECK(json.substr(0, 174) ==
         R"({"keyspace":"default","slot":8136,"token":"1fc809e0902f8741","exists":true,)"
         R"("diverged":true,"replicas":[{"address":"a","state":"has it","version":"v",)"

@@ -9,6 +9,7 @@
 #include "api/json/listed_json.h"
 #include "base/feed_size.h"
 #include "base/option.h"
+#include "base/separator.h"
 #include "base/text.h"
 #include "replication/default_levels.h"
 #include "tools/cli/line/level_word.h"
@@ -38,7 +39,7 @@ std::optional<std::uint64_t> parse_feed_size(const std::string& text) {
 }
 
 struct KeyspaceSettingsArgs {
-  std::optional<std::string> factor, rule, read, write, ttl, feed;
+  std::optional<std::string> factor, rule, read, write, ttl, feed, separator;
   client::KeyspaceSettings settings;
 
   UsageError check(CommandLine&) {
@@ -61,6 +62,11 @@ struct KeyspaceSettingsArgs {
       settings.feed_bytes = parse_feed_size(*feed);
       if (!settings.feed_bytes)
         return std::string("--feed must be off or ") + kFeedSizes + ", not '" + *feed + "'";
+    }
+    if (separator) {
+      const auto byte = parse_separator(*separator);
+      if (!byte) return "--separator: " + byte.error().message;
+      settings.separator = *byte;
     }
     if (auto wrong = check_default_level("--read", read, settings.read_level)) return wrong;
     return check_default_level("--write", write, settings.write_level);
@@ -109,6 +115,7 @@ Json keyspace_json(const KeyspaceInfo& keyspace) {
   for (const char* name : {"later_factor", "ttl_ms", "feed_bytes"}) {
     if (json[name] == 0) json[name] = nullptr;
   }
+  if (keyspace.separator.empty()) json["separator"] = nullptr;
   if (keyspace.dropped_at_ms != 0) {
     json["dropped_at"] = rfc3339_text({keyspace.dropped_at_ms});
     json["truncated"] = keyspace.is_truncated;
@@ -127,12 +134,17 @@ void print_keyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
   const bool has_feeds =
       std::ranges::any_of(keyspaces, [](const auto& one) { return one.feed_bytes > 0; });
   if (has_feeds) rows.back().emplace_back("FEED");
+  const bool has_separators =
+      std::ranges::any_of(keyspaces, [](const auto& one) { return !one.separator.empty(); });
+  if (has_separators) rows.back().emplace_back("SEPARATOR");
   for (const KeyspaceInfo& one : keyspaces) {
     std::string factor = std::to_string(one.replication_factor);
     if (one.later_factor != 0) factor += "->" + std::to_string(one.later_factor);
     rows.push_back({one.name, factor, one.conflict_rule, one.read_level, one.write_level,
                     one.ttl_ms == 0 ? "never" : ttl_text(one.ttl_ms)});
     if (has_feeds) rows.back().push_back(one.feed_bytes == 0 ? "off" : bytes_text(one.feed_bytes));
+    if (has_separators)
+      rows.back().push_back(one.separator.empty() ? "none" : separator_text(one.separator));
   }
   print_table(rows);
 }
@@ -240,6 +252,9 @@ ExitCode keyspace_create(client::Client& client, const CommandLine& line,
   if (!made) return fail_edit(line, made.error());
   warn_of_factor(client, args.settings.replication_factor);
   warn_of_default_levels(client, *made);
+  if (made->separator == ":")
+    print_note(
+        "all locks of this keyspace (lock:NAME) share one partition, as do its ids (id:NAME)");
   return print_keyspace(line, *made);
 }
 
@@ -324,6 +339,9 @@ void add_settings(Verb& verb, KeyspaceSettingsArgs& args, bool is_new) {
   verb.option("--conflicts", "siblings|lww", args.rule,
               is_new ? "Keep all concurrent values, or let the last writer win [siblings]"
                      : "Fail unless the keyspace has this rule, which cannot change");
+  verb.option("--separator", "CHAR", args.separator,
+              is_new ? "Keep keys that are equal up to this character together and sorted [none]"
+                     : "Fail unless the keyspace has this separator, which cannot change");
   verb.option("--ttl", "TIME", args.ttl,
               "Give this TTL, such as 30d or never, to puts that name none" + usual("never"));
   verb.option("--feed", "SIZE", args.feed,
@@ -356,7 +374,9 @@ void declare_keyspace(Verb& verb) {
 void declare_keyspace_create(Verb& verb) {
   add_settings(verb, verb.define("Create a keyspace", keyspace_create), true);
   add_keyspace_name(verb, "");
-  verb.footer = "Example:\n  parley keyspace create carts --rf 5 --conflicts lww --ttl 30d";
+  verb.footer =
+      "Examples:\n  parley keyspace create carts --rf 5 --conflicts lww --ttl 30d\n"
+      "  parley keyspace create chat --separator /";
 }
 
 void declare_keyspace_list(Verb& verb) {
