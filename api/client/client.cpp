@@ -12,8 +12,6 @@ namespace parley::client {
 
 namespace {
 
-Error too_many() { return {ErrorCode::Overloaded, "too many calls under way", 10}; }
-
 template <typename T>
 T refused(const Error& error, const std::string& level) {
   T result;

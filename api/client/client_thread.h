@@ -88,6 +88,7 @@ class Client::Thread {
     under_way_.fetch_sub(calls);
     return false;
   }
+  static Error too_many() { return {ErrorCode::Overloaded, "too many calls under way", 10}; }
   void leave(std::size_t calls) { under_way_.fetch_sub(calls); }
 
   // `done`, and the call is no longer under way.

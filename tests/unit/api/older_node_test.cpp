@@ -65,6 +65,8 @@ TEST_CASE("client: says which node is too old for a call", "[api][client][leave]
   writes.push_back((*client)->batch({{"", "k", "v"}}));
   writes.push_back((*client)->publish("news", "v"));
   CHECK(client::Watch(**client).next().error().code == ErrorCode::Unsupported);
+  for (const auto& error : {(*client)->range({"a/"}).error, (*client)->delete_range({"a/"}).error})
+    CHECK(error.value_or(Error{}).message.starts_with(place + " runs an earlier version"));
   for (const auto& one : writes) CHECK(one.error.value_or(Error{}).code == ErrorCode::Unsupported);
   CHECK_FALSE((*client)->set_consistency("default", "", "serial").ok());
 }

@@ -1,0 +1,43 @@
+// Client::range and Client::delete_range. They drive range_paging.h on the caller's thread.
+#include "api/client/client_thread.h"
+#include "api/client/range_paging.h"
+
+namespace parley::client {
+
+namespace {
+
+Instant paging_clock() { return Instant(std::chrono::steady_clock::now().time_since_epoch()); }
+
+}  // namespace
+
+template <typename Page, typename Options, typename MakeCall>
+Page Client::Thread::range_page(const Range& range, const Options& options, Duration limit,
+                                MakeCall make_call) {
+  Status valid = check_level_text(options.level);
+  if (valid.ok()) valid = check_size(message_bytes(range));
+  if (valid.ok() && !enter(1)) valid = too_many();
+  if (!valid) return {.error = valid.error(), .level = options.level};
+  Answer<Page> answer;
+  on_thread([range, options, limit, make_call, done = leaving(1, answer.slot())](ClientCore& core) {
+    core.run(make_call(range, options, limit, done));
+  });
+  return answer.wait();
+}
+
+RangePage Client::range(Range range, ReadOptions options) {
+  const Duration timeout = thread_->timeout(options.timeout);
+  auto ask = [this, options = std::move(options)](const Range& page, Duration limit) {
+    return thread_->range_page<RangePage>(page, options, limit, range_call);
+  };
+  return read_pages(std::move(range), timeout, {paging_clock, std::move(ask)});
+}
+
+RangeDeletion Client::delete_range(Range range, WriteOptions options) {
+  const Duration timeout = thread_->timeout(options.timeout);
+  auto ask = [this, options = std::move(options)](const Range& page, Duration limit) {
+    return thread_->range_page<RangeDeletion>(page, options, limit, delete_range_call);
+  };
+  return delete_pages(std::move(range), timeout, {paging_clock, std::move(ask)});
+}
+
+}  // namespace parley::client
