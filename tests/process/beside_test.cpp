@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "tests/process/chat_site.h"
 #include "tests/process/deploy.h"
 #include "tests/process/doctor.h"
 #include "tests/process/load.h"
@@ -431,4 +432,26 @@ TEST_CASE("beside: a member takes a name in its upgrade, and is replaced by it",
   cluster.add(3);
   CHECK(info_of(cluster, 3).node == id);
   cluster.order(3, {"get", "key", "-c", "all"});
+}
+
+TEST_CASE("beside: a released parley lists no keyspace with a separator, and says so", "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_layouts(released)) return;
+  const ChatSite at({.nodes = 3}, "--rf 1");
+  at.add("ann/", 1, 50);
+  const std::string old = "'" + released + "/parley' --timeout 50s ";
+  at.ok(old + "put -k chat bob/1 hello");
+  CHECK(at.range("bob/") == "bob/1 hello");
+  CHECK(at.ok(old + "get -k chat ann/0007 -o raw") == "v");
+  for (const char* words : {"scan -k chat", "scan -k chat --prefix ann/", "count -k chat",
+                            "export -k chat all.jsonl", "backup one -k chat", "backup all"})
+    CHECK(at.ends(old + words, 2, "separator").empty());
+  CHECK_FALSE(at.has_file("all.jsonl"));
+  for (const std::string words : {"backup verify one", "backup verify all"}) {
+    at.ends(old + words, 2, "unfinished");
+    at.ends("parley " + words, 2, "unfinished");
+  }
+  CHECK(at.json("backup all").at("keys") == 51);
+  for (const char* words : {"backup verify all", "restore all -k chat --as copy", "backup all"})
+    at.ends(old + words, 2, "later version");
 }

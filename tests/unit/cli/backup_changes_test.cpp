@@ -4,6 +4,7 @@
 #include "base/random.h"
 #include "tests/catch.h"
 #include "tools/cli/backup/file_stamp.h"
+#include "tools/cli/backup/interval_scan.h"
 #include "tools/cli/backup/patches.h"
 #include "tools/cli/backup/reuse.h"
 #include "tools/cli/backup/sum_files.h"
@@ -163,6 +164,22 @@ TEST_CASE_METHOD(PartFolder, "sum files: a change or damage costs only its slot'
   CHECK(load_intervals(paths, part, unknown).size() == kPartSlots + 48 * 200 + 110);
   std::fstream(paths.of(part.sums[0])).seekp(14) << "rot";
   CHECK(load_intervals(paths, part, unknown).size() == kPartSlots + 47 * 200 + 110);
+}
+
+TEST_CASE("interval scan: begins and ends inside a partition", "[backup]") {
+  const Partitioner slash{'/'};
+  const Token token = slash.token_of("a/");
+  IntervalScan scan({}, {{token, "a/2"}, {token, "a/5"}}, slash, 3);
+  CHECK((scan.next_page().from == token && scan.next_page().after == "a/2"));
+  CHECK(scan.position_of({"a/5", {}}) == client::KeyBound{token, "a/5"});
+  CHECK_FALSE(scan.position_of({"a/6", {}}));
+  client::ScanPage page;
+  page.next = token;
+  page.after = "a/4";
+  REQUIRE(scan.advance(page));
+  CHECK((scan.next_page().after == "a/4" && scan.next_page().limit < 100));
+  page.after = "a/5";
+  CHECK_FALSE(scan.advance(page));
 }
 
 }  // namespace

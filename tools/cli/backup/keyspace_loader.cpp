@@ -61,8 +61,8 @@ Status KeyspaceLoader::write_again() {
 std::vector<bool> KeyspaceLoader::find_absent() {
   std::vector<bool> absent(rows_.size());
   if (!asks_for_sums_ || rows_.size() < kMinRowsForSums) return absent;
-  const auto slot = [](const Row& row) -> std::uint32_t {
-    return slot_of(Partitioner{/*TODO*/}.token_of(row.key));
+  const auto slot = [this](const Row& row) -> std::uint32_t {
+    return slot_of(world_.partitioner.token_of(row.key));
   };
   const std::uint32_t first = slot(rows_.front());
   const auto sums = world_.sums(first, slot(rows_.back()) - first + 1);
@@ -180,7 +180,7 @@ Status KeyspaceLoader::attempt_fences(Fences& fences) {
     const auto answer = std::make_shared<std::promise<client::ApplyResult>>();
     calls.emplace_back(at, answer->get_future());
     world_.client.apply_async(
-        at->first.second, {Command{"FENCE", at->second}}, write_options(),
+        at->first, {Command{"FENCE", at->second}}, write_options(),
         [answer](client::ApplyResult one) { answer->set_value(std::move(one)); });
   }
   Status status = Done{};
@@ -190,7 +190,7 @@ Status KeyspaceLoader::attempt_fences(Fences& fences) {
       ++world_.counts.fences;
     } else if (concerns_only_its_key(error->code)) {
       ++world_.counts.refused;
-      world_.refused(at->first.second, *error);
+      world_.refused(at->first, *error);
     } else {
       note_for_retry(*error, status);
       continue;

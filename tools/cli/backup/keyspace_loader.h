@@ -3,13 +3,17 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <vector>
 
+#include "base/partitioner.h"
 #include "tools/cli/backup/cluster_calls.h"
-#include "tools/cli/backup/fences.h"
 #include "tools/cli/backup/restore_plan.h"
 
 namespace parley::cli::backup {
+
+// Fencing tokens in decimal, by their keys.
+using Fences = std::map<Bytes, std::string>;
 
 struct RestoredKeys {
   std::uint64_t written = 0, unchanged = 0, kept = 0, refused = 0;
@@ -32,6 +36,7 @@ class KeyspaceLoader {
     bool is_dry_run = false;  // it only counts
     // Of `count` slots from `first` on, or none. Without it, each key is read.
     std::function<std::vector<client::SlotSum>(std::uint32_t first, std::uint32_t count)> sums = {};
+    Partitioner partitioner = {};  // of the keyspace
   };
   explicit KeyspaceLoader(World world) : world_(std::move(world)) {}
 

@@ -5,14 +5,14 @@
 #include <utility>
 
 #include "api/rows/row_writer.h"
+#include "api/schema/topology.h"
 #include "ring/ring.h"
+#include "tools/cli/backup/interval_scan.h"
 #include "tools/cli/backup/patches.h"
 #include "tools/cli/backup/sum_files.h"
 
 namespace parley::cli::backup {
 namespace {
-
-constexpr std::uint32_t kMaxPageKeys = 1000;
 
 client::ScannedKey fence_row(const client::ScannedKey& row) {
   client::ScannedKey out{row.key, std::vector<client::Value>(1)};
@@ -235,29 +235,21 @@ Status KeyspaceSaver::scan(const client::KeyInterval& keys, std::uint64_t expect
   options.wants = wants;
   options.with_fences = true;
   options.with_terms = wants == client::ScanWants::Values;
-  options.from = keys.after.token;
-  options.before = keys.last_token() + 1;
-  // Replicas of earlier versions look at as many records as the limit says, even behind the end.
-  options.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(expected + 16, kMaxPageKeys));
+  IntervalScan pages(std::move(options), keys, client::partitioner_of(saved_.settings.separator),
+                     expected);
   has_terms_ = true;
-  client::KeyBound key;
   while (true) {
-    const auto page = scan_at_quorum(world_.client, world_.patience, options, waits_);
+    const auto page = scan_at_quorum(world_.client, world_.patience, pages.next_page(), waits_);
     has_scan_failed_ = !page;
     if (!page) return page.error();
     if (!page->has_fences && std::exchange(has_fences_, false))
       world_.warn("fences of " + saved_.name + " are not saved until all nodes are upgraded");
     has_terms_ = has_terms_ && page->has_terms;
     for (const client::ScannedKey& row : page->rows) {
-      key.token = Partitioner{/*TODO*/}.token_of(row.key);
-      key.key = row.key;
-      // A scan has all keys of a token, and earlier versions scan on behind the end.
-      if (!keys.contains(key)) continue;
-      if (Status taken = take(key, row); !taken) return taken;
+      const auto key = pages.position_of(row);
+      if (Status taken = key ? take(*key, row) : Done{}; !taken) return taken;
     }
-    if (page->next == 0 || page->next > keys.last_token()) return Done{};
-    options.from = page->next;
-    options.limit = kMaxPageKeys;
+    if (!pages.advance(*page)) return Done{};
     world_.show(keys_ + part_keys_read_, std::ldexp(static_cast<double>(page->next), -64));
   }
 }

@@ -185,6 +185,7 @@ Json saved_keyspace_json(const SavedKeyspace& keyspace) {
           {"write_level", settings.write_level},
           {"ttl_ms", settings.ttl_ms.value_or(0)},
           {"feed_bytes", settings.feed_bytes.value_or(0)},
+          {"separator", settings.separator},
           {"parts", std::move(parts)}};
 }
 
@@ -203,6 +204,8 @@ SavedKeyspace read_saved_keyspace(const Json& json) {
   json.at("write_level").get_to(out.settings.write_level);
   out.settings.ttl_ms = json.at("ttl_ms").get<std::int64_t>();
   out.settings.feed_bytes = feed_setting(json.value("feed_bytes", std::uint64_t{0}));
+  out.settings.separator = json.value("separator", std::string());
+  expect(out.settings.separator.size() <= 1);
   expect(is_name(out.name) && json.at("parts").size() == kParts);  // the name goes into paths
   out.parts.reserve(kParts);
   for (const Json& part : json.at("parts")) out.parts.push_back(read_part(part));
@@ -296,7 +299,8 @@ client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace) {
           keyspace.read_level,
           keyspace.write_level,
           keyspace.ttl_ms,
-          feed_setting(keyspace.feed_bytes)};
+          feed_setting(keyspace.feed_bytes),
+          keyspace.separator};
 }
 
 std::string part_name(const std::string& keyspace, std::size_t number, const SavedFile& file) {

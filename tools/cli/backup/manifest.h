@@ -50,7 +50,8 @@ struct SumsLine {
 };
 
 // A part has a line for each key, and apart from these one for each fence, in the order of token
-// and key. Either kind is kept as a file and its patches (patches.h).
+// and key. Either kind is kept as a file and its patches (patches.h). Fences have their own
+// files because they outlive their values. They are part of their records, so sums vouch for them.
 struct Part {
   // Only the newest generation has the sums. In the others, one slot stands for all.
   std::vector<SavedSlot> slots = std::vector<SavedSlot>(kPartSlots);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/schema/topology.h"
 #include "base/text.h"
 #include "runtime/asio/asio_loop.h"
 #include "tools/cli/backup/majority_node.h"
@@ -17,6 +18,7 @@ namespace parley::cli::backup {
 namespace {
 
 constexpr std::uint64_t kMaxNamedKeys = 100;
+constexpr std::size_t kMaxLoadedFences = 128;
 
 bool has_expired(const Row& row, WallTime now) {
   for (std::size_t i = 0; i < row.values.size(); ++i) {
@@ -197,7 +199,8 @@ class Restore {
     };
     const auto sums = [&](std::uint32_t first,
                           std::uint32_t count) -> std::vector<client::SlotSum> {
-      if (!has_sums_) return {};
+      // With another separator, the rows of a part are scattered over all slots.
+      if (!has_sums_ || target.keyspace.separator != target.settings.separator) return {};
       auto answer = any_node_->slot_sums(target.name, first, count);
       has_sums_ = answer.ok();
       if (!answer || answer->keyspace_id != target.keyspace.id) return {};
@@ -205,7 +208,8 @@ class Restore {
     };
     const ImportTerms terms{args_.replace, target.keyspace.conflict_rule == "lww"};
     KeyspaceLoader loader({client_, patience_, target.name, terms, target.mark.restore_id,
-                           target.counts, refused, is_resumed, args_.is_dry_run, sums});
+                           target.counts, refused, is_resumed, args_.is_dry_run, sums,
+                           client::partitioner_of(target.keyspace.separator)});
     const auto take = [&, now = machine_time()](Row row) -> Status {
       ++rows_seen_;
       progress_.show(rows_seen_,
@@ -227,13 +231,16 @@ class Restore {
   }
 
   Status load_fences(const PartPaths& paths, const Part& part, KeyspaceLoader& loader) {
-    PatchReader in(paths, files_.usable(paths, part.fences));
-    auto fences = read_fences(in);
-    if (!fences) return fences.error();
-    std::erase_if(*fences,
-                  [this](const auto& one) { return !one.first.second.starts_with(args_.prefix); });
-    if (!fences->empty()) has_sent_keys_ = !args_.is_dry_run;
-    return loader.raise_fences(std::move(*fences));
+    Fences fences;
+    const auto take = [&](const Row& row) -> Status {
+      if (!row.key.starts_with(args_.prefix)) return Done{};
+      has_sent_keys_ = !args_.is_dry_run;
+      fences[row.key] = row.values.front();
+      if (fences.size() < kMaxLoadedFences) return Done{};
+      return loader.raise_fences(std::exchange(fences, {}));
+    };
+    const Status read = PatchReader(paths, files_.usable(paths, part.fences)).read_rows(take);
+    return read ? loader.raise_fences(std::move(fences)) : read;
   }
 
   RestoredKeys totals() {

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/separator.h"
+#include "tools/cli/backup/restore_plan.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli::backup {
@@ -13,12 +15,15 @@ std::vector<std::string> each_setting(const client::KeyspaceSettings& settings) 
   const std::int64_t ttl = settings.ttl_ms.value_or(0);
   const std::uint64_t feed = settings.feed_bytes.value_or(0);
   const std::string exact_ttl = ttl % 1000 == 0 ? ttl_text(ttl) : fmt::format("{}ms", ttl);
-  return {fmt::format("--rf {}", settings.replication_factor),
-          "--conflicts " + settings.conflict_rule,
-          "--read " + settings.read_level,
-          "--write " + settings.write_level,
-          "--ttl " + (ttl == 0 ? "never" : exact_ttl),
-          "--feed " + (feed == 0 ? "off" : std::to_string(feed))};
+  std::vector<std::string> flags{fmt::format("--rf {}", settings.replication_factor),
+                                 "--conflicts " + settings.conflict_rule,
+                                 "--read " + settings.read_level,
+                                 "--write " + settings.write_level,
+                                 "--ttl " + (ttl == 0 ? "never" : exact_ttl),
+                                 "--feed " + (feed == 0 ? "off" : std::to_string(feed))};
+  if (!settings.separator.empty())
+    flags.push_back("--separator " + separator_text(settings.separator));
+  return flags;
 }
 
 bool lists(const std::vector<std::string>& names, const std::string& name) {
@@ -67,7 +72,13 @@ std::vector<std::string> settings_notes(const std::string& keyspace,
     out.push_back(fmt::format("the keyspace {} keeps the conflict rule {}, and was saved with {}",
                               keyspace, present.conflict_rule, saved.conflict_rule));
   }
+  if (saved.separator != present.separator) {
+    out.push_back(fmt::format("the keyspace {} has {}, and was saved with {}", keyspace,
+                              separator_phrase(present.separator),
+                              separator_phrase(saved.separator)));
+  }
   client::KeyspaceSettings possible = saved;
+  possible.separator = present.separator;
   possible.conflict_rule = present.conflict_rule;
   if (const std::string flags = settings_flags(possible, &present); !flags.empty()) {
     out.push_back(

@@ -6,6 +6,7 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "base/separator.h"
 
 namespace parley::cli::backup {
 
@@ -31,6 +32,10 @@ std::uint32_t number_of_level(const std::string& level) {
   return number;
 }
 
+std::string separator_phrase(const std::string& separator) {
+  return separator.empty() ? "no separator" : "the separator " + separator_text(separator);
+}
+
 Result<TargetStep> plan_target(const std::string& saved, const client::KeyspaceSettings& settings,
                                const TargetState& target) {
   if (target.keyspace == nullptr) return TargetStep::Create;
@@ -47,6 +52,13 @@ Result<TargetStep> plan_target(const std::string& saved, const client::KeyspaceS
             : "drop the keyspace first"));
   }
   if (target.merges) return TargetStep::Keep;
+  if (there.separator != settings.separator) {
+    return invalid(fmt::format(
+        "the keyspace {} has {}, and its backup has {}: say --missing to write the keys into it as "
+        "it is, or {}",
+        there.name, separator_phrase(there.separator), separator_phrase(settings.separator),
+        beside));
+  }
   if (target.has_other_keys) {
     return invalid("the keyspace " + there.name +
                    " has keys: add those that it lacks with --missing, overwrite the others too "

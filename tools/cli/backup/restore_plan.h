@@ -15,6 +15,8 @@ client::KeyspaceSettings altered_settings(const client::KeyspaceInfo& keyspace,
 
 // 0 for a word, such as "quorum".
 std::uint32_t number_of_level(const std::string& level);
+// "the separator /", or "no separator".
+std::string separator_phrase(const std::string& separator);
 
 struct TargetState {
   const client::KeyspaceInfo* keyspace = nullptr;  // null: it does not exist

@@ -57,13 +57,14 @@ Result<bool> RestoreTargets::has_keys(const std::string& keyspace) {
   client::ScanOptions options;
   options.keyspace = keyspace;
   options.limit = 1;
-  do {
+  options.after.emplace();
+  while (true) {
     const auto page = scan_at_quorum(client_, patience_, options);
     if (!page) return page.error();
-    if (page->count > 0) return true;
+    if (page->count > 0 || page->is_last()) return page->count > 0;
     options.from = page->next;
-  } while (options.from != 0);
-  return false;
+    options.after = page->after;
+  }
 }
 
 Result<client::KeyspaceInfo> RestoreTargets::apply_settings(const Target& target) {
