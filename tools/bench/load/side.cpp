@@ -148,7 +148,7 @@ Result<Figures> Side::count_up(const Work& work, const Pace& pace) {
 bool Side::holds(std::size_t node, KeyBook& keys, const Act& act) {
   const Placement* const placement = servers_->placement();
   if (placement == nullptr) return true;
-  const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(keys.name(act.key)));
+  const Slot slot = slot_of(kWholeKeys.token_of(keys.name(act.key)));
   return act.write ? placement->first[slot] == node : (placement->replicas[slot] >> node & 1) != 0;
 }
 

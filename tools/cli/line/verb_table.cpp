@@ -26,6 +26,8 @@ constexpr VerbRow kVerbRows[] = {
     {"get", VERB(declare_get), kData, Needs::Cluster, 2s, kPrintsSiblings,
      "mget, exists, select, read, fetch, cat, show, tracing: KEY --trace, "
      "settraceprobability: KEY --trace"},
+    {"range", VERB(declare_range), kData, Needs::Cluster, 2s, kLearnsRing | kWrites,
+     "query: PREFIX, slice: PREFIX"},
     {"ttl", VERB(declare_ttl), kData, Needs::Cluster},
     {"expire", VERB(declare_expire), kData, Needs::Cluster, 2s, kWrites,
      "touch, persist: KEY never"},

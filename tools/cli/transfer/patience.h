@@ -34,9 +34,9 @@ class Patience {
   }
   // Of one question. The first one is answered as fast as that of any other command.
   Duration question() const {
-    const Duration most = has_moved_ ? kQuestion : first_;
-    return std::max<Duration>(std::min(most, whole_ - since(begun_)), 1ms);
+    return std::max<Duration>(std::min(has_moved_ ? kQuestion : first_, time_left()), 1ms);
   }
+  Duration time_left() const { return whole_ - since(begun_); }
   bool is_over() const { return since(begun_) >= whole_; }
   // Waits a little; false: it makes no sense to ask again.
   bool try_again(const Error& error) {

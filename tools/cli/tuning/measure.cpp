@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstdio>
 
+#include "api/schema/topology.h"
 #include "base/option.h"
 #include "replication/level.h"
 #include "tools/cli/line/level_word.h"
@@ -121,6 +122,7 @@ Result<RunPlan> plan_run(client::Client& client, const CommandLine& line, const 
   plan.rate = args.rate;
   plan.keys = args.keys;
   plan.keyspace = line.keyspace;
+  plan.partitioner = client::partitioner_of(keyspace->separator);
   plan.stopped = [] { return measure_interrupted != 0; };
   return plan;
 }
@@ -268,8 +270,7 @@ ExitCode consistency_measure(client::Client& client, const CommandLine& line,
     std::fprintf(stderr, "%zu writes were left out: all keys were in use\n", figures.missed);
   }
   if (left > 0) {
-    std::fprintf(stderr, "parley: %zu keys under %s may be left: measure again deletes them\n",
-                 left, kMeasuredKeys);
+    std::fprintf(stderr, "parley: %zu of its keys may be left: measure again deletes them\n", left);
   }
   if (measure_interrupted != 0) return kInterrupted;
   return left > 0 ? kUnknown : kOk;

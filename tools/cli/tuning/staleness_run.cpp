@@ -21,14 +21,16 @@ constexpr Duration kLateMost = 2ms;
 constexpr Duration kLook = 20ms;  // for an interrupt
 
 // One key in each of so many equal parts of the ring, the same in every run: few keys then stand
-// for all, and what is left of a run that was killed is overwritten by the next one.
-std::vector<Bytes> spread_keys(const std::string& prefix, std::size_t count) {
+// for all, and what is left of a run that was killed is overwritten by the next one. The keys avoid
+// the separator, or they would all be in one partition.
+std::vector<Bytes> spread_keys(const std::string& prefix, std::size_t count,
+                               Partitioner partitioner) {
   std::vector<Bytes> out(count);
   std::size_t found = 0;
   for (std::size_t i = 0; found < count; ++i) {
-    const Bytes key = prefix + std::to_string(i);
-    const std::size_t part =
-        std::size_t{slot_of(Partitioner{/*TODO*/}.token_of(key))} * count / 65536;
+    Bytes key = prefix + std::to_string(i);
+    if (partitioner.separator) std::ranges::replace(key, *partitioner.separator, '_');
+    const std::size_t part = std::size_t{slot_of(partitioner.token_of(key))} * count / 65536;
     if (!out[part].empty()) continue;
     out[part] = key;
     ++found;
@@ -78,7 +80,7 @@ Status StalenessRun::prepare() {
   }
   // Keys stay serial, which would falsify later runs at other levels.
   const std::string kind = std::ranges::count(plan_.write_levels, "serial") > 0 ? "serial/" : "";
-  std::vector<Bytes> names = spread_keys(kMeasuredKeys + kind, plan_.keys);
+  std::vector<Bytes> names = spread_keys(kMeasuredKeys + kind, plan_.keys, plan_.partitioner);
   client::ReadOptions options;
   options.level = "quorum";
   options.keyspace = plan_.keyspace;

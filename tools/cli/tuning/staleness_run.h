@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "api/client.h"
+#include "base/partitioner.h"
 
 namespace parley::cli {
 
@@ -28,6 +29,7 @@ struct RunPlan {
   std::size_t n = 3;                   // owners of a key
   std::string keyspace;
   std::function<bool()> stopped;  // asked often; true: end now
+  Partitioner partitioner = {};
 };
 
 struct LevelFigures {

@@ -24,11 +24,9 @@ struct ScanArgs {
   UsageError check(CommandLine& line) {
     if (limit == 0U) return "--limit must be 1 or more";
     filter.limit = limit.value_or(0);
-    const auto token = typed_integer<std::uint64_t>(from);
-    if (!token && !trimmed(from).empty()) {
-      return "--from is not what a scan has printed: '" + from + "'";
-    }
-    filter.from = token.value_or(0);
+    const auto cursor = ScanCursor::parse(from);
+    if (!cursor) return "--from is not what a scan has printed: '" + from + "'";
+    filter.from = *cursor;
     return check_level(line);
   }
 };
@@ -46,7 +44,7 @@ ExitCode scan_as_json(client::Client& client, const CommandLine& line, const Sca
       });
   if (walked.error && !begun) return fail_read(line, *walked.error, walked.connected);
   Json end = {{"count", walked.keys}};
-  end["next"] = walked.next == 0 ? Json(nullptr) : Json(std::to_string(walked.next));
+  end["next"] = walked.next.is_set() ? Json(walked.next.text()) : Json(nullptr);
   if (walked.error) end["error"] = error_json(*walked.error);
   print_line((begun ? "]," : "{\"keys\":[],") + api::json_text(end).substr(1));
   return walked.error ? fail_walk(line, walked) : kOk;
@@ -65,9 +63,8 @@ ExitCode scan_keys(client::Client& client, const CommandLine& line, const ScanAr
         return std::ferror(stdout) == 0;
       });
   progress.clear();
-  if (walked.next != 0 && walked.keys > 0 && std::ferror(stdout) == 0) {
-    std::fprintf(stderr, "there may be more: go on with --from %llu\n",
-                 static_cast<unsigned long long>(walked.next));
+  if (walked.next.is_set() && walked.keys > 0 && std::ferror(stdout) == 0) {
+    print_note("there may be more: go on with --from " + walked.next.text());
   }
   return walked.error ? fail_walk(line, walked) : kOk;
 }
@@ -90,7 +87,7 @@ ExitCode count_keys(client::Client& client, const CommandLine& line, const ScanA
 void declare_scan(Verb& verb) {
   auto& args = verb.define("List keys, in the order of their tokens", scan_keys);
   verb.option("--limit", "N", args.limit, "Set the maximum number of keys [all]");
-  verb.option("--from", "TOKEN", args.from, "Continue at the token that an earlier scan printed");
+  verb.option("--from", "CURSOR", args.from, "Continue at the cursor that an earlier scan printed");
   args.filter.declare(verb);
   add_level_and_keyspace(verb);
 }
