@@ -36,8 +36,9 @@ void merge_copies(const RepairWorld& world, const Lifetime& alive, const members
   const auto one_ended = [merging] {
     if (--merging->waiting == 0) merging->done(std::move(merging->reply));
   };
+  const Partitioner partitioner = partitioner_of(view, keyspace);
   for (std::size_t i = 0; i < copies.size(); ++i) {
-    const Token token = Partitioner{/*TODO*/}.token_of(copies[i].key);
+    const Token token = partitioner.token_of(copies[i].key);
     const bool taken = owns(view, keyspace, view.self, token) ||
                        (early && will_own(view, keyspace, view.self, token));
     if (!taken) continue;

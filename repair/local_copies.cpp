@@ -91,18 +91,18 @@ struct SlotParts {
   void operator()(std::size_t part, std::size_t limit, storage::Completion<ListReply> done) const {
     const Slot slot = slots[part];
     const bool is_from_start = part > 0 || !after;
-    auto take = [&sums = index, number = keyspace, slot, limit, is_from_start,
+    auto take = [&sums = index, number = keyspace, tokens = partitioner, slot, limit, is_from_start,
                  changes = index.slot_changes(keyspace, slot),
                  done = std::move(done)](Result<std::vector<storage::ListedKey>> keys) {
       if (!keys) return done(keys.error());
       const bool has_ended = keys->size() < limit;
-      std::erase_if(*keys, [slot](const storage::ListedKey& listed) {
-        return slot_of(Partitioner{/*TODO*/}.token_of(listed.key)) != slot;
+      std::erase_if(*keys, [&](const storage::ListedKey& listed) {
+        return slot_of(tokens.token_of(listed.key)) != slot;
       });
       if (is_from_start && has_ended) {
         std::uint64_t sum = 0;
         for (const auto& [key, digest] : *keys)
-          sum += index_term(Partitioner{/*TODO*/}.token_of(key), key, digest);
+          sum += index_term(tokens.token_of(key), key, digest);
         sums.recount(number, slot, sum, changes);
       }
       done(ListReply{std::move(*keys), has_ended});
@@ -115,6 +115,7 @@ struct SlotParts {
   SlotIndex& index;
   const Lifetime& alive;
   storage::KeyspaceNumber keyspace;
+  Partitioner partitioner;
   std::vector<Slot> slots;
   std::optional<storage::RecordKey> after;  // in the first one
 };
@@ -197,7 +198,7 @@ void read_next(const std::shared_ptr<Reading>& reading) {
   reading->waiting = count;
   for (std::size_t i = 0; i < count; ++i) {
     const Bytes& key = reading->order.keys[reading->at + i];
-    reading->store.get({reading->order.keyspace, Partitioner{/*TODO*/}.token_of(key), key},
+    reading->store.get({reading->order.keyspace, reading->order.partitioner.token_of(key), key},
                        reading->alive.guard([reading, i](Result<storage::Found> found) {
                          reading->window[i] = std::move(found);
                          if (--reading->waiting == 0) on_window(reading);
@@ -210,9 +211,10 @@ void read_next(const std::shared_ptr<Reading>& reading) {
 void list_slots(storage::Store& store, SlotIndex& index, const Lifetime& alive, ListOrder order,
                 std::function<void(Result<ListReply>)> done) {
   PARLEY_CHECK(!order.slots.empty() && order.keys_most > 0);
-  SlotParts parts{store, index, alive, order.keyspace, std::move(order.slots), std::nullopt};
+  SlotParts parts{
+      store, index, alive, order.keyspace, order.partitioner, std::move(order.slots), std::nullopt};
   if (!order.after.empty()) {
-    const Token token = Partitioner{/*TODO*/}.token_of(order.after);
+    const Token token = order.partitioner.token_of(order.after);
     auto& slots = parts.slots;
     // If nothing can follow, an empty listing of the last slot keeps `done` out of this call.
     slots.erase(slots.begin(), std::lower_bound(slots.begin(), slots.end() - 1, slot_of(token)));

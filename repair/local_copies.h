@@ -17,6 +17,7 @@ namespace parley::repair {
 
 struct ListOrder {
   storage::KeyspaceNumber keyspace = storage::kDefaultKeyspace;
+  Partitioner partitioner;
   std::vector<Slot> slots;  // ascending
   Bytes after;              // the last key that is known already; empty: from the start
   std::size_t keys_most = 1;
@@ -41,6 +42,7 @@ void list_intervals(storage::Store& store, const Lifetime& alive, IntervalOrder 
 
 struct ReadOrder {
   storage::KeyspaceNumber keyspace = storage::kDefaultKeyspace;
+  Partitioner partitioner;
   std::vector<Bytes> keys;
   std::size_t bytes_most = 0;  // of sets; at least one copy comes
 };

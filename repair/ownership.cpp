@@ -16,6 +16,11 @@ std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& v
   return record->number;
 }
 
+Partitioner partitioner_of(const membership::View& view, storage::KeyspaceNumber keyspace) {
+  const auto* record = keyspace_record(view, keyspace);
+  return record == nullptr ? kWholeKeys : record->partitioner;
+}
+
 bool owns(const membership::View& view, storage::KeyspaceNumber keyspace, const NodeId& node,
           Token token) {
   const auto* record = keyspace_record(view, keyspace);

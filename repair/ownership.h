@@ -16,6 +16,8 @@ const membership::KeyspaceRecord* keyspace_record(const membership::View& view,
                                                   storage::KeyspaceNumber keyspace);
 std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& view,
                                                        const KeyspaceId& id);
+// An unknown keyspace has no owners, and counts as one without a separator.
+Partitioner partitioner_of(const membership::View& view, storage::KeyspaceNumber keyspace);
 
 bool owns(const membership::View& view, storage::KeyspaceNumber keyspace, const NodeId& node,
           Token token);

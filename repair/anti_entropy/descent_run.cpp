@@ -31,7 +31,7 @@ void answer_intervals(storage::Store& store, const Lifetime& alive, TokenOf toke
   const auto sum = [&store](const Intervals& intervals, storage::Completion<IntervalSums> then) {
     store.sum_intervals(intervals, std::move(then));
   };
-  auto list = [&store, &alive, token_of, request = std::move(request),
+  auto list = [&store, &alive, token_of = std::move(token_of), request = std::move(request),
                done = std::move(done)](const Result<std::vector<IntervalSums>>& by_slot) {
     if (!by_slot) return done(by_slot.error());
     std::vector<std::uint64_t> sums;

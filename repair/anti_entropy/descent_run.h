@@ -42,7 +42,7 @@ class DescentRun {
   Descent descent_;
   std::vector<std::pair<Slot, std::uint32_t>> changes_;  // SlotIndex::slot_changes at the start
   std::vector<storage::KeyInterval> unlisted_;           // here; the peer has listed them
-  KeyJoin join_;
+  KeyJoin join_{settings_.token_of};
   storage::Completion<std::vector<KeyDifference>> done_;
   Lifetime alive_;
 };

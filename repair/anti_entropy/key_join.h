@@ -4,17 +4,22 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/partitioner.h"
 #include "base/result.h"
-#include "ring/ring.h"
 #include "storage/store.h"
 
 namespace parley::repair {
 
-using TokenOf = Token (*)(ByteView key);
+using TokenOf = std::function<Token(ByteView key)>;
+inline TokenOf token_function(Partitioner partitioner) {
+  return [partitioner](ByteView key) { return partitioner.token_of(key); };
+}
 
 struct KeyDifference {
   enum class Want : std::uint8_t {
@@ -30,8 +35,7 @@ struct KeyDifference {
 
 class KeyJoin {
  public:
-  explicit KeyJoin(TokenOf token_of = [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); })
-      : token_of_(token_of) {}
+  explicit KeyJoin(TokenOf token_of) : token_of_(std::move(token_of)) {}
 
   // More keys of one side, following what it gave before; `last`: there are no more.
   // InvalidArgument when they are out of order; nothing is taken then.

@@ -39,6 +39,7 @@ PeerSync::PeerSync(const RepairWorld& world, SlotIndex& index, SharedCache& cach
     Part part{cache.get(view, keyspace.number, peer.node), peer};
     if (part.shared->empty()) continue;
     part.peer.keyspace = keyspace.id;
+    part.peer.partitioner = keyspace.partitioner;
     if (!peer.eager) part.peer.is_needed = needed_slots(view, keyspace);
     parts_.push_back(std::move(part));
   }

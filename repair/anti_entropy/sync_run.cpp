@@ -69,17 +69,16 @@ void SyncRun::step() {
     case SyncSession::Step::List: break;
   }
   slots_ = session_.take_slots();
-  join_ = KeyJoin{};
+  join_ = KeyJoin(token_function(peer_.partitioner));
   descent_.reset();
   const auto on_both = peer_.may_descend ? session_.on_both(slots_) : std::vector<Slot>();
   on_both.empty() ? join() : begin_descent(on_both);
 }
 
 void SyncRun::begin_descent(const std::vector<Slot>& on_both) {
-  const Descent::Settings settings{peer_.keyspace,
-                                   static_cast<std::uint32_t>(world_.options.list_keys()),
-                                   static_cast<std::uint32_t>(world_.options.batch_bytes()),
-                                   [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); }};
+  const Descent::Settings settings{
+      peer_.keyspace, static_cast<std::uint32_t>(world_.options.list_keys()),
+      static_cast<std::uint32_t>(world_.options.batch_bytes()), token_function(peer_.partitioner)};
   auto ask = [this](const IntervalRequest& request, storage::Completion<IntervalReply> done) {
     call<IntervalReply>(runtime::Verb::SyncIntervals, encode_interval_request(request),
                         decode_interval_reply, std::move(done), list_call_);
@@ -132,8 +131,8 @@ void SyncRun::join() {
 
 void SyncRun::ask_mine() {
   asking_mine_ = true;
-  ListOrder order{shared_->keyspace(), slots_, join_.mine_after(), world_.options.list_keys(),
-                  world_.options.batch_bytes()};
+  ListOrder order{shared_->keyspace(), peer_.partitioner,          slots_,
+                  join_.mine_after(),  world_.options.list_keys(), world_.options.batch_bytes()};
   list_slots(world_.store, index_, alive_, std::move(order), [this](Result<ListReply> mine) {
     asking_mine_ = false;
     on_listed(mine ? join_.add_mine(mine->keys, mine->last) : Status(mine.error()));
@@ -151,7 +150,7 @@ void SyncRun::ask_theirs() {
         asking_theirs_ = false;
         if (!theirs) return on_listed(theirs.error());
         for (const auto& listed : theirs->keys) {
-          const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(listed.key));
+          const Slot slot = slot_of(peer_.partitioner.token_of(listed.key));
           if (std::binary_search(slots_.begin(), slots_.end(), slot)) continue;
           return on_listed(Error{ErrorCode::InvalidArgument, "listing has keys of other slots"});
         }
@@ -167,8 +166,7 @@ void SyncRun::on_listed(const Status& taken) {
 
 // For a key that the disk has no room for.
 bool SyncRun::leaves_out(const Bytes& key) {
-  if (!peer_.is_needed || peer_.is_needed(slot_of(Partitioner{/*TODO*/}.token_of(key))))
-    return false;
+  if (!peer_.is_needed || peer_.is_needed(slot_of(peer_.partitioner.token_of(key)))) return false;
   if (!std::exchange(left_out_, true)) note({ErrorCode::DiskFull, "the disk is full"});
   return true;
 }
@@ -261,7 +259,7 @@ void SyncRun::merge(const Bytes& key, Bytes set) {
     merging_bytes_ -= bytes;
     go_on();
   });
-  const storage::RecordKey record{shared_->keyspace(), Partitioner{/*TODO*/}.token_of(key), key};
+  const storage::RecordKey record{shared_->keyspace(), peer_.partitioner.token_of(key), key};
   constexpr auto kFsync = storage::Durability::Fsync;
   if (is_needed)
     return world_.replica.merge_urgent(record, std::move(set), kFsync, std::move(done), nullptr);
@@ -272,6 +270,7 @@ void SyncRun::push() {
   moving_ = true;
   const std::size_t count = batch_of(to_push_, world_.options.batch_bytes());
   ReadOrder order{shared_->keyspace(),
+                  peer_.partitioner,
                   {to_push_.begin(), to_push_.begin() + static_cast<std::ptrdiff_t>(count)},
                   world_.options.batch_bytes()};
   read_copies(world_.store, alive_, std::move(order),

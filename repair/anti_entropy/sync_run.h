@@ -25,8 +25,9 @@ struct SyncPeer {
   SyncOrder order = {};
   // The slots that a change of the ring needs this node to copy. Empty: all.
   std::function<bool(Slot)> is_needed = nullptr;
-  WallTime purge_mark = {};  // of the purge that waits for this comparison; 0: none
-  bool may_descend = false;  // all members know Verb::SyncIntervals
+  WallTime purge_mark = {};      // of the purge that waits for this comparison; 0: none
+  bool may_descend = false;      // all members know Verb::SyncIntervals
+  Partitioner partitioner = {};  // of the keyspace
 };
 
 struct SyncOutcome {
@@ -85,7 +86,7 @@ class SyncRun {
 
   SyncSession session_;
   std::vector<Slot> slots_;  // being listed
-  KeyJoin join_;
+  KeyJoin join_{token_function(peer_.partitioner)};
   std::unique_ptr<DescentRun> descent_;               // in place of `join_`
   bool asking_mine_ = false, asking_theirs_ = false;  // for a listing, or for digests
   std::vector<Bytes> to_fetch_, to_push_;

@@ -159,7 +159,10 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
   const auto keyspace = keyspace_number(*view, asked->keyspace);
   if (!keyspace) return respond(no_keyspace());
   if (is_outdated(request, *view)) return respond(other_ring());
-  ListOrder order{*keyspace, std::move(asked->slots), std::move(asked->after),
+  ListOrder order{*keyspace,
+                  partitioner_of(*view, *keyspace),
+                  std::move(asked->slots),
+                  std::move(asked->after),
                   std::min<std::size_t>(asked->keys_most, kListEntriesMost),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
@@ -186,20 +189,21 @@ void SyncService::intervals(const runtime::RpcRequest& request, const membership
     if (one.interval.last) one.interval.last->keyspace = *keyspace;
     if (one.sum) ++sums;
   }
-  when_free(request.deadline, respond, [this, order = std::move(*asked), sums, respond]() mutable {
+  auto answer = [this, order = std::move(*asked), partitioner = partitioner_of(*view, *keyspace),
+                 sums, respond]() mutable {
     order.max_keys = std::min<std::uint32_t>(order.max_keys, kListEntriesMost);
     if (is_sparing())
       order.max_keys = std::min<std::uint32_t>(order.max_keys, CopyPace::kListedMost);
     order.max_bytes = std::min<std::uint32_t>(order.max_bytes, kReplyBytesMost);
     answer_intervals(
-        world_.store, alive_, [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); },
-        std::move(order),
+        world_.store, alive_, token_function(partitioner), std::move(order),
         [this, respond, sums, begun = world_.loop.now()](const Result<IntervalReply>& reply) {
           if (!reply) return respond(reply.error());
           charge({.listed = reply->page.keys.size() + sums * kListedPerSum}, begun);
           respond(encode_interval_reply(*reply));
         });
-  });
+  };
+  when_free(request.deadline, respond, std::move(answer));
 }
 
 void SyncService::fetch(const runtime::RpcRequest& request, const membership::ViewPtr& view,
@@ -209,7 +213,7 @@ void SyncService::fetch(const runtime::RpcRequest& request, const membership::Vi
   const auto keyspace = keyspace_number(*view, asked->keyspace);
   if (!keyspace) return respond(no_keyspace());
   if (is_outdated(request, *view)) return respond(other_ring());
-  ReadOrder order{*keyspace, std::move(asked->keys),
+  ReadOrder order{*keyspace, partitioner_of(*view, *keyspace), std::move(asked->keys),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
     if (is_sparing()) order.keys.resize(std::min(order.keys.size(), CopyPace::kCopiesMost));

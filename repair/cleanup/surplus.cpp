@@ -17,10 +17,13 @@ constexpr Duration kSettle = 5s;  // after the ring changed
 constexpr Duration kRest = 60s;   // between two passes
 constexpr Duration kPauseLeast = 5ms;
 constexpr std::size_t kKeysMost = 256;  // in one page
+// An owner may have a million rows between two keys of a page. Once it has listed so many, it is
+// sent the rest of the page, whether it has them or not.
+constexpr std::size_t kMaxOwnerKeys = 4 * kKeysMost;
 
 // Does `a` come before `b` in the order of listings?
-bool before(const Bytes& a, const Bytes& b) {
-  const Token of_a = Partitioner{/*TODO*/}.token_of(a), of_b = Partitioner{/*TODO*/}.token_of(b);
+bool before(Partitioner partitioner, const Bytes& a, const Bytes& b) {
+  const Token of_a = partitioner.token_of(a), of_b = partitioner.token_of(b);
   return of_a != of_b ? of_a < of_b : a < b;
 }
 
@@ -101,26 +104,28 @@ void Surplus::look() {
     return timer_.after(comes_back_soon ? kSettle : kRest, [this] { look(); });
   }
   at_ = *slot + 1;
-  list(owned_[*slot / kSlotCount].first, static_cast<Slot>(*slot), {});
+  list(*view, owned_[*slot / kSlotCount].first, static_cast<Slot>(*slot), {});
 }
 
-void Surplus::list(storage::KeyspaceNumber keyspace, Slot slot, Bytes after) {
+void Surplus::list(const membership::View& view, storage::KeyspaceNumber keyspace, Slot slot,
+                   Bytes after) {
   begun_ = world_.loop.now();
   page_ = std::make_unique<Page>();
   page_->keyspace = keyspace;
+  page_->partitioner = partitioner_of(view, keyspace);
   page_->slot = slot;
   page_->work = world_.rpc.fence().token();
   page_->from = after;
-  ListOrder order{
-      page_->keyspace, {slot}, std::move(after), kKeysMost, world_.options.batch_bytes()};
+  ListOrder order{page_->keyspace,  page_->partitioner, {slot},
+                  std::move(after), kKeysMost,          world_.options.batch_bytes()};
   list_slots(world_.store, index_, page_->alive, std::move(order), [this](Result<ListReply> mine) {
-    const auto view = world_.view();
-    if (!mine || mine->keys.empty() || view == nullptr) return next_page();
+    const auto now = world_.view();
+    if (!mine || mine->keys.empty() || now == nullptr) return next_page();
     page_->keys = std::move(mine->keys);
     page_->last = mine->last;
     page_->stays.assign(page_->keys.size(), false);
     page_->owners =
-        owners(*view, page_->keyspace, Partitioner{/*TODO*/}.token_of(page_->keys.front().key));
+        owners(*now, page_->keyspace, page_->partitioner.token_of(page_->keys.front().key));
     begin_owner();
   });
 }
@@ -158,7 +163,8 @@ void Surplus::on_listed(const Result<ListReply>& theirs) {
     if (!theirs) return give_up();
     for (const auto& listed : theirs->keys) page_->there[listed.key] = listed.digest;
     const bool more = !theirs->last && !theirs->keys.empty() &&
-                      before(theirs->keys.back().key, page_->keys.back().key);
+                      page_->there.size() < kMaxOwnerKeys &&
+                      before(page_->partitioner, theirs->keys.back().key, page_->keys.back().key);
     if (more) {
       page_->after = theirs->keys.back().key;
       return ask_owner();
@@ -180,7 +186,7 @@ void Surplus::give() {
     page_->owners.pop_back();
     return begin_owner();
   }
-  ReadOrder order{page_->keyspace, {}, world_.options.batch_bytes()};
+  ReadOrder order{page_->keyspace, page_->partitioner, {}, world_.options.batch_bytes()};
   for (const std::size_t i : page_->lacks) order.keys.push_back(page_->keys[i].key);
   read_copies(world_.store, page_->alive, std::move(order),
               [this](Result<std::vector<FetchedCopy>> copies) {
@@ -221,7 +227,7 @@ void Surplus::erase() {
     const storage::ListedKey& mine = page_->keys[i];
     if (page_->stays[i]) continue;
     ++*left;
-    world_.store.update({page_->keyspace, Partitioner{/*TODO*/}.token_of(mine.key), mine.key},
+    world_.store.update({page_->keyspace, page_->partitioner.token_of(mine.key), mine.key},
                         storage::EraseIf{mine.digest}, storage::Durability::Fsync,
                         page_->alive.guard([this, one_done](const Result<storage::Updated>& gone) {
                           if (gone && gone->changed) {
@@ -245,7 +251,7 @@ void Surplus::next_page() {
     page_.reset();
     const auto view = world_.view();
     if (!more || view == nullptr || !is_quiet(*view)) return look();
-    list(keyspace, slot, after);
+    list(*view, keyspace, slot, after);
   });
 }
 

@@ -33,6 +33,7 @@ class Surplus {
   // The records under way. Whoever answers after its end finds nobody.
   struct Page {
     storage::KeyspaceNumber keyspace = 0;
+    Partitioner partitioner;
     Slot slot = 0;
     Bytes from;  // the last key before it; empty: it is the slot's first page
     std::vector<storage::ListedKey> keys;
@@ -51,7 +52,7 @@ class Surplus {
   void look();
   // Slots are counted through all keyspaces.
   std::optional<std::size_t> next_slot(std::size_t from) const;
-  void list(storage::KeyspaceNumber keyspace, Slot slot, Bytes after);
+  void list(const membership::View& view, storage::KeyspaceNumber keyspace, Slot slot, Bytes after);
   void begin_owner();
   void ask_owner();
   void on_listed(const Result<ListReply>& theirs);

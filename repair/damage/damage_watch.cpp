@@ -48,10 +48,17 @@ void DamageWatch::surveyed() {
   look_soon();
 }
 
+// A row whose key has rotted belongs to no key, so nobody can mend it. That shows only once its
+// keyspace is known.
+bool DamageWatch::is_beyond_repair(const storage::RecordKey& key) const {
+  const auto view = world_.view();
+  const auto* keyspace = view == nullptr ? nullptr : keyspace_record(*view, key.keyspace);
+  return (keyspace != nullptr && keyspace->partitioner.token_of(key.key) != key.token) ||
+         world_.replica.is_written_off(key);
+}
+
 void DamageWatch::add(const storage::RecordKey& key) {
-  // A row whose key has rotted belongs to no key, so nobody can mend it.
-  if (Partitioner{/*TODO*/}.token_of(key.key) != key.token || world_.replica.is_written_off(key))
-    return;
+  if (is_beyond_repair(key)) return;
   if (keys_.size() < kMaxWatched || keys_.contains(key)) {
     keys_[key] = ++met_;
   } else {
@@ -68,7 +75,7 @@ bool DamageWatch::has_damage() const {
   const auto view = world_.view();
   if (!is_surveyed_ || view == nullptr) return true;
   const auto counts = [&](const auto& one) {
-    return is_own_record(*view, one.first) && !world_.replica.is_written_off(one.first);
+    return is_own_record(*view, one.first) && !is_beyond_repair(one.first);
   };
   return std::ranges::any_of(keys_, counts) || (after_ && is_own_record(*view, *after_)) ||
          first_owned(*view, slots_).has_value();
@@ -87,7 +94,7 @@ void DamageWatch::look() {
   for (auto next = keys_.begin(); next != keys_.end();) {
     const auto at = next++;
     const storage::RecordKey& key = at->first;
-    if (world_.replica.is_written_off(key)) {
+    if (is_beyond_repair(key)) {
       keys_.erase(at);
     } else if (is_own_record(*view, key)) {
       check(key);
@@ -105,7 +112,7 @@ void DamageWatch::check(const storage::RecordKey& key) {
   world_.store.get(key,
                    alive_.guard([this, key = key, met = met_](const Result<storage::Found>& found) {
                      const auto at = keys_.find(key);
-                     if (found && at != keys_.end() && !world_.replica.is_written_off(key)) {
+                     if (found && at != keys_.end() && !is_beyond_repair(key)) {
                        if (is_unreadable(*found)) {
                          mend_(key);
                        } else if (at->second <= met) {

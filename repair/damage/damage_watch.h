@@ -28,6 +28,7 @@ class DamageWatch {
   bool has_damage() const;
 
  private:
+  bool is_beyond_repair(const storage::RecordKey& key) const;
   void look();
   void check(const storage::RecordKey& key);
   void list_next();

@@ -22,7 +22,7 @@ Token token_in_first_slot(ByteView key) { return kWholeKeys.token_of(key) >> 16;
 Token token_in_four_slots(ByteView key) { return kWholeKeys.token_of(key) & 0x0003'0000'0000'0003; }
 
 struct StorePair {
-  explicit StorePair(TokenOf token_of, std::uint32_t max_keys = 1024,
+  explicit StorePair(const TokenOf& token_of, std::uint32_t max_keys = 1024,
                      std::uint32_t max_bytes = 65536)
       : settings{{}, max_keys, max_bytes, token_of} {
     settings.keyspace.octets.fill(9);

@@ -65,7 +65,7 @@ struct Stage {
   }
   Result<std::vector<FetchedCopy>> read() {
     std::optional<Result<std::vector<FetchedCopy>>> out;
-    read_copies(*store, alive, {storage::kDefaultKeyspace, keys, kBytes},
+    read_copies(*store, alive, {storage::kDefaultKeyspace, kWholeKeys, keys, kBytes},
                 [&out](auto copies) { out = std::move(copies); });
     world.run_for(1s);
     REQUIRE(out);
@@ -73,7 +73,8 @@ struct Stage {
   }
   Result<ListReply> list() {
     std::optional<Result<ListReply>> out;
-    list_slots(*store, index, alive, {storage::kDefaultKeyspace, slots, {}, 2 * kKeys, kBytes},
+    list_slots(*store, index, alive,
+               {storage::kDefaultKeyspace, kWholeKeys, slots, {}, 2 * kKeys, kBytes},
                [&out](auto reply) { out = std::move(reply); });
     world.run_for(1s);
     REQUIRE(out);

@@ -90,7 +90,7 @@ Exchange compare(Copy& mine, SharedSlots& my_slots, Copy& theirs, SharedSlots& t
       continue;
     }
     const auto slots = session.take_slots();
-    KeyJoin join;
+    KeyJoin join(token_function(kWholeKeys));
     while (!join.ended()) {
       bool last = false;
       if (join.wants_mine()) {
@@ -337,7 +337,7 @@ TEST_CASE("slot index: doubts are bounded; those forgotten begin anew", "[repair
 TEST_CASE("key join: refuses listings out of order", "[repair]") {
   std::vector<storage::ListedKey> keys = {{"a", 1}, {"b", 1}};
   if (kWholeKeys.token_of("a") < kWholeKeys.token_of("b")) std::swap(keys[0], keys[1]);
-  KeyJoin join;
+  KeyJoin join(token_function(kWholeKeys));
   REQUIRE_FALSE(join.add_mine(keys, true).ok());
   REQUIRE_FALSE(join.add_theirs({{"", 1}}, true).ok());
   REQUIRE(join.wants_mine());
@@ -346,7 +346,7 @@ TEST_CASE("key join: refuses listings out of order", "[repair]") {
 }
 
 TEST_CASE("key join: an empty page ends its side", "[repair]") {
-  KeyJoin join;
+  KeyJoin join(token_function(kWholeKeys));
   REQUIRE(join.add_mine({{"a", 1}}, true).ok());
   REQUIRE(join.take().empty());  // the peer may still list it
   REQUIRE(join.add_theirs({}, false).ok());
@@ -355,7 +355,7 @@ TEST_CASE("key join: an empty page ends its side", "[repair]") {
 }
 
 TEST_CASE("key join: two damaged copies are no difference", "[repair]") {
-  KeyJoin join;
+  KeyJoin join(token_function(kWholeKeys));
   REQUIRE(join.add_mine({{"a", 0}}, true).ok());
   REQUIRE(join.add_theirs({{"a", 0}}, true).ok());
   REQUIRE(join.take().empty());
