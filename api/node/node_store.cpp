@@ -15,8 +15,7 @@ namespace {
 
 storage::ClosedDirectory closed_directory(const NodeConfig& config, const StoreStart& start,
                                           const char* work) {
-  return {config.data_dir, start.settings,
-          [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); },
+  return {config.data_dir, start.settings, [](ByteView key) { return kWholeKeys.token_of(key); },
           [&start, work] {
             if (start.progress) start.progress(work);
           }};

@@ -1,6 +1,7 @@
 #include "storage/flush/journal_replay.h"
 
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "storage/journal_entry.h"
@@ -15,16 +16,39 @@ class JournalReplay {
   explicit JournalReplay(Memtable& memtable) : memtable_(memtable) {}
 
   void take(JournalEntry entry, const RangeState& range, std::uint64_t commit) {
-    if (entry.found.condition == Condition::Damaged) mend(entry, range);
+    if (entry.found.condition == Condition::Damaged) {
+      mend(entry, range);
+      // The rotten bytes may be the key of another row of the partition.
+      if (!entry.may_have_key(entry.key.key)) {
+        lost_.insert(fingerprint_of(entry));
+        return;
+      }
+    }
     if (with_lost_keys_.contains(entry.key.token)) {
+      lost_.erase(fingerprint_of(entry));
       const RunLookup stored = look_up(range, entry.key);
       entry.replaced = {stored.digest, stored.value_bytes};
     }
     memtable_.replay(Version(entry.key, std::move(entry.found)), entry.replaced.value_or(Stored{}),
                      commit);
   }
+  // An entry's key could not be restored, and no later entry has replaced it.
+  bool has_lost_a_write() const { return !lost_.empty(); }
 
  private:
+  using Fingerprint = std::tuple<KeyspaceNumber, Token, std::size_t, std::uint32_t>;
+  static Fingerprint fingerprint_of(const JournalEntry& entry) {
+    return {entry.key.keyspace, entry.key.token, entry.key.key.size(), entry.key_check.value_or(0)};
+  }
+
+  // Among a million rows, 32 bits of a check may fit the wrong one. So a digest has to fit too,
+  // unless the row has none.
+  static bool is_of_row(const JournalEntry& entry, ByteView key, std::uint64_t digest) {
+    return entry.may_have_key(key) &&
+           (!entry.replaced || digest == 0 || digest == entry.replaced->digest ||
+            record_digest(key, entry.value) == entry.digest);
+  }
+
   static RunLookup look_up(const RangeState& range, const KeyView& key) {
     RunLookup lookup = get_newest(range.runs, key);
     if (lookup.outcome == RunLookup::Outcome::Present || !range.old_table) return lookup;
@@ -44,15 +68,17 @@ class JournalReplay {
     const Token token = entry.key.token;
     const auto interval = KeyInterval::of_tokens(entry.key.keyspace, token, token);
     std::set<Bytes> fitting;
-    const auto see = [&](ByteView key) {
-      if (entry.may_have_key(key)) fitting.emplace(key);
+    const auto see = [&](ByteView key, std::uint64_t digest) {
+      if (is_of_row(entry, key, digest)) fitting.emplace(key);
       return fitting.size() < 2;
     };
-    memtable_.walk(interval.after, token,
-                   [&](const Version& version, const auto&) { return see(version.key().key); });
+    memtable_.walk(interval.after, token, [&](const Version& version, const auto&) {
+      return see(version.key().key, version.digest());
+    });
     const SourcePtr stored = merge_runs(
         range.runs, interval, range.old_table ? range.old_table->cursor(interval) : nullptr);
-    for (const RunEntry* one = stored->next(); one && see(one->key.key);) one = stored->next();
+    for (const RunEntry* one = stored->next(); one && see(one->key.key, one->digest);)
+      one = stored->next();
     if (fitting.size() != 1) {
       with_lost_keys_.insert(token);
       return;
@@ -63,6 +89,7 @@ class JournalReplay {
 
   Memtable& memtable_;
   std::set<Token> with_lost_keys_;  // there an entry may name a replaced version that is lost
+  std::set<Fingerprint> lost_;
 };
 
 }  // namespace
@@ -88,6 +115,8 @@ JournalLength replay_journal(const Connection& connection, std::span<const Range
       if (commit > range.flush_mark) replay.take(std::move(*entry), range, commit);
     }
   }
+  if (replay.has_lost_a_write())
+    throw SqliteError{SQLITE_CORRUPT, "a key in the journal fails its checksum"};
   // If rows were taken away by hand, new ones must not count as flushed.
   for (const RangeSnapshot& range : ranges) {
     if (range->flush_mark > length.last_commit()) length.add(range->flush_mark, 0);

@@ -104,8 +104,10 @@ std::uint64_t FileReader::read_entries(ByteView entries, std::uint64_t commit) {
       entries.remove_prefix(1);
     } else if (commit == kUnknownCommit ? entry->found.condition == Condition::Sound
                                         : !marks_.covers(entry->key.token, commit)) {
+      if (!entry->may_have_key(entry->key.key)) entry->key.key.clear();  // it may be another row's
       Unflushed& newest = journal_[range_of(entry->key.token)][entry->key];
-      if (commit >= newest.commit) newest = {commit, entry->digest, std::move(entry->found)};
+      if (commit >= newest.commit)
+        newest = {commit, entry->digest, std::move(entry->found), entry->key_check.has_value()};
     }
     in_gap = !entry;
   }

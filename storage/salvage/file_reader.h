@@ -20,6 +20,7 @@ class FileReader {
     std::uint64_t commit = kUnknownCommit;
     std::uint64_t digest = 0;  // as written, also if the value has rotted
     Found found;
+    bool has_key_check = false;
   };
   using Journal = std::map<RecordKey, Unflushed>;
 
@@ -39,7 +40,7 @@ class FileReader {
     return rows_[range] && !(may_have_old_manifest() && map_->has_lost_free_list());
   }
 
-  // The newest entry of each key, behind the flush mark.
+  // The newest entry of each key, behind the flush mark. A key that fails its check is empty.
   const Journal& journal(RangeNumber range) const { return journal_[range]; }
   std::uint64_t commits() const { return commits_; }
   // The journal has all entries from this commit to its last one.

@@ -273,12 +273,16 @@ std::optional<SalvagedEntry> RangeReader::over_runs(std::span<const RunPtr> runs
   return out;
 }
 
-// Outside of runs, a key that has rotted shows by not fitting its token.
+// Earlier formats have neither checks of keys nor partitions, so there a key that has rotted shows
+// by not fitting its token.
 bool RangeReader::check_key(const KeyView& key, bool may_hide_others) {
   const auto hint = hint_key_of(key);
   const bool is_key = hint || (!is_hint_keyspace(key.keyspace) && !key.key.empty());
   if (is_key && all_.directory.token_of(hint ? hint->record.key : key.key) == key.token)
     return true;
+  const FileReader::Journal& journal = all_.file.journal(range_);
+  const auto entry = journal.find(key.copy());
+  if (is_key && entry != journal.end() && entry->second.has_key_check) return true;
   ++report_.bad_rows;
   if (may_hide_others) uncovered_.add(key.token);
   return false;

@@ -67,7 +67,7 @@ void tell_of_nameless(const std::set<storage::KeyspaceNumber>& numbers) {
 
 storage::ClosedDirectory closed_directory(const std::string& path) {
   storage::ClosedDirectory directory{
-      path, {}, [](ByteView k) { return Partitioner{/*TODO*/}.token_of(k); }};
+      path, {}, [](ByteView key) { return kWholeKeys.token_of(key); }};
   directory.settings.summarize = replication::summary_of;
   directory.settings.due_times = replication::due_times_of;
   return directory;
