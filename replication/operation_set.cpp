@@ -141,7 +141,7 @@ void OperationSet::bury(std::uint32_t place) {
 
 OperationSet::OperationSet(Coordination& parts)
     : parts_(parts),
-      lister_(parts.world),
+      scans_(parts.world),
       own_reads_(
           parts,
           [this](ReadRequest request, std::function<void(ReadReply)> done, bool late) {
@@ -237,13 +237,17 @@ void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> d
 void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done) {
   note_key(RequestCounts::Op::Scan, request.keyspace, request.filter.prefix);
   if (request.level.kind == Level::Kind::Any) request.level = {Level::Kind::One, 0};
+  if (request.range && request.level.kind == Level::Kind::Serial)
+    request.level = {Level::Kind::Quorum, 0};
+  request.rows_most = std::max<std::size_t>(request.rows_most, 1);
   auto read_one = [this](ReadRequest one, std::function<void(ReadReply)> then) {
     const Level its_level = one.level;
     run<ReadOperation>(Asker<ReadReply>{std::move(then)}, its_level, std::move(one), false);
   };
-  auto asker = client(RequestCounts::Op::Scan, request, std::move(done));
+  auto asker = client(request.range ? RequestCounts::Op::Range : RequestCounts::Op::Scan, request,
+                      std::move(done));
   const Level level = request.level;
-  run<ScanOperation>(std::move(asker), level, lister_, std::move(read_one), std::move(request));
+  run<ScanOperation>(std::move(asker), level, scans_, std::move(read_one), std::move(request));
 }
 
 void OperationSet::inspect(KeyspaceId keyspace, Bytes key, Instant deadline,

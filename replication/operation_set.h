@@ -97,7 +97,7 @@ class OperationSet final : public Coordinator {
   void note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key);
 
   Coordination& parts_;
-  CopyLister lister_;
+  ScanResources scans_;
   std::size_t unanswered_ = 0, writes_ = 0;  // the second are some of the first
   std::size_t operations_ = 0;               // on all shelves
   std::size_t bytes_ = 0;                    // of their values

@@ -63,7 +63,8 @@ std::size_t memory_of(const replication::ApplyReply& reply) {
 
 std::size_t memory_of(const replication::ScanReply& reply) {
   std::size_t bytes = 0;
-  for (const auto& row : reply.rows) bytes += sizeof(row) + row.key.size() + memory_of(row.values);
+  for (const auto& row : reply.rows)
+    bytes += sizeof(row) + row.key.size() + row.context.size() + memory_of(row.values);
   return bytes;
 }
 
@@ -97,7 +98,10 @@ std::size_t scan_bytes_of(ScanWants wants) { return wants == ScanWants::Values ?
 std::size_t scan_bytes_of(const replication::ScanRequest& page) {
   constexpr std::size_t kUsualRowBytes = 1_KiB;
   const std::size_t full = scan_bytes_of(page.wants);
-  return page.range ? std::min(page.rows_most, full / kUsualRowBytes) * kUsualRowBytes : full;
+  if (!page.range) return full;
+  return std::min(page.rows_most, full / kUsualRowBytes) * kUsualRowBytes +
+         page.filter.prefix.size() + page.range->from.size() + page.range->to.size() +
+         (page.after ? page.after->size() : 0);
 }
 
 }  // namespace parley::api::kv

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "ring/ring.h"
 
 namespace parley::replication {
 namespace {
@@ -60,12 +59,13 @@ void Backlog::add(MemberTag member, ChangesReply reply, Instant now) {
 }
 
 std::optional<Token> Backlog::scan_from() const {
-  return scan_next_ ? std::nullopt : position_.scan;
+  return scan_page_ ? std::nullopt : position_.scan;
 }
 
 void Backlog::add(ScanReply page) {
   for (ScannedKey& row : page.rows) scanned_.emplace_back().key = std::move(row.key);
-  scan_next_ = page.next;
+  page.rows.clear();
+  scan_page_ = std::move(page);
 }
 
 std::optional<std::uint64_t> Backlog::last_told(ByteView key) const {
@@ -149,14 +149,27 @@ std::vector<FeedEvent> Backlog::end_round(std::vector<Read> reads, Instant now) 
         {FeedEvent::Kind::Change, read.key, std::move(reply.values), std::move(reply.context)});
   }
   move_cursors();
-  while (!scanned_.empty() && scanned_.front().is_done) scanned_.pop_front();
-  if (!scanned_.empty()) {
-    position_.scan = Partitioner{/*TODO*/}.token_of(scanned_.front().key);
-  } else if (const auto next = std::exchange(scan_next_, std::nullopt)) {
-    position_.scan = *next == 0 ? std::nullopt : next;
-    if (*next == 0) events.push_back({FeedEvent::Kind::Synced});
-  }
+  if (move_scan()) events.push_back({FeedEvent::Kind::Synced});
   return events;
+}
+
+// True: the scan has just ended.
+bool Backlog::move_scan() {
+  if (!scan_page_) return false;
+  const Partitioner partitioner = scan_page_->partitioner;
+  for (; !scanned_.empty() && scanned_.front().is_done; scanned_.pop_front()) {
+    if (!partitioner.separator) continue;
+    position_.scan = partitioner.token_of(scanned_.front().key);
+    position_.scan_after = std::move(scanned_.front().key);
+  }
+  if (!scanned_.empty()) {
+    if (!partitioner.separator) position_.scan = partitioner.token_of(scanned_.front().key);
+    return false;
+  }
+  position_.scan = scan_page_->is_last() ? std::nullopt : std::optional(scan_page_->next);
+  position_.scan_after = std::move(scan_page_->after);
+  scan_page_.reset();
+  return !position_.scan;
 }
 
 void Backlog::move_cursors() {

@@ -66,11 +66,12 @@ class Backlog {
   void remember(ByteView key, std::uint64_t fingerprint);
   bool holds_back(const std::vector<Entry*>& entries, std::uint64_t found, Instant now) const;
   void move_cursors();
+  bool move_scan();
 
   Position position_;
   std::map<MemberTag, Queue> logs_;
   std::deque<Entry> scanned_;
-  std::optional<Token> scan_next_;  // after these; 0: the end
+  std::optional<ScanReply> scan_page_;  // that named these, without its rows
   // Fingerprints by the hash of their key, in two generations.
   std::unordered_map<std::uint64_t, std::uint64_t> told_, told_earlier_;
 };

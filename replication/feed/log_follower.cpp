@@ -229,19 +229,19 @@ std::size_t LogFollower::count(Source::State state) const {
 void LogFollower::scan() {
   const auto from = backlog_.scan_from();
   if (!from || std::exchange(is_scanning_, true)) return;
-  feed_.coordinator_.scan({keyspace_,
-                           *from,
-                           {request_.prefix, {}},
-                           ScanWants::Keys,
-                           storage::kLogPageEntries,
-                           kFeedLevel,
-                           loop_.now() + request_.read_timeout},
-                          work_.guard([this](ScanReply page) {
-                            is_scanning_ = false;
-                            wake();
-                            if (page.outcome == Outcome::Ok) return backlog_.add(std::move(page));
-                            failure_ = retryable("the scan cannot go on", page.error);
-                          }));
+  ScanRequest request{.keyspace = keyspace_,
+                      .from = *from,
+                      .filter = {request_.prefix, {}},
+                      .rows_most = storage::kLogPageEntries,
+                      .level = kFeedLevel,
+                      .deadline = loop_.now() + request_.read_timeout,
+                      .after = backlog_.position().scan_after};
+  feed_.coordinator_.scan(std::move(request), work_.guard([this](ScanReply page) {
+    is_scanning_ = false;
+    wake();
+    if (page.outcome == Outcome::Ok) return backlog_.add(std::move(page));
+    failure_ = retryable("the scan cannot go on", page.error);
+  }));
 }
 
 void LogFollower::read_more() {

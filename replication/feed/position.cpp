@@ -10,7 +10,8 @@ namespace parley::replication {
 namespace {
 
 constexpr std::uint8_t kPositionForm = 1;
-constexpr std::size_t kMaxPositionText = 32_KiB;
+constexpr std::size_t kMaxPositionText = 128_KiB;  // with room for the longest key
+constexpr std::uint8_t kNoScan = 0, kScanAtToken = 1, kScanAtKey = 2;
 constexpr storage::LogCursor kSkippedLog{UINT64_MAX, 0};
 
 std::uint32_t position_check(ByteView bytes, std::string_view keyspace, ByteView prefix) {
@@ -92,8 +93,13 @@ std::string encode_position(const Position& position, std::string_view keyspace,
     out.number(cursor.value_or(kSkippedLog).offset);
     out.number(cursor.value_or(kSkippedLog).chain);
   }
-  out.number(std::uint8_t{position.scan.has_value()});
-  if (position.scan) out.number(*position.scan);
+  if (position.scan) {
+    out.number(position.scan_after.empty() ? kScanAtToken : kScanAtKey);
+    out.number(*position.scan);
+    if (!position.scan_after.empty()) out.sized(position.scan_after);
+  } else {
+    out.number(kNoScan);
+  }
   out.number(static_cast<std::uint8_t>(position.recent.size()));
   for (const std::uint64_t fingerprint : position.recent) out.number(fingerprint);
   out.number(position_check(out.bytes(), keyspace, prefix));
@@ -113,7 +119,9 @@ Result<Position> decode_position(std::string_view text, std::string_view keyspac
     cursor = storage::LogCursor{in.number<std::uint64_t>(), in.number<std::uint32_t>()};
     if (cursor == kSkippedLog) cursor.reset();
   }
-  if (in.number<std::uint8_t>() != 0) out.scan = in.number<Token>();
+  const auto scan = in.number<std::uint8_t>();
+  if (scan != kNoScan) out.scan = in.number<Token>();
+  if (scan == kScanAtKey) out.scan_after = in.sized();
   out.recent.resize(in.number<std::uint8_t>());
   for (std::uint64_t& fingerprint : out.recent) fingerprint = in.number<std::uint64_t>();
   const ByteView checked = ByteView(bytes).substr(0, bytes.size() - in.left());

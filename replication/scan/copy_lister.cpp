@@ -5,13 +5,14 @@
 
 #include "replication/coordination.h"
 #include "replication/replica/replica_codec_part.h"
+#include "replication/scan/rows_codec.h"
 #include "replication/scan/span_plan.h"
 
 namespace parley::replication {
 namespace {
 
 // Each answer holds a few MiB at worst.
-constexpr std::size_t kListingsMost = 32, kCallsMost = 64;
+constexpr std::size_t kMaxScanListings = 32, kMaxScanCalls = 64, kMaxRangeListings = 64;
 constexpr std::size_t kSliceBytes = 1_MiB;
 
 Error too_many() { return {ErrorCode::Overloaded, "too many scans are under way", 100}; }
@@ -20,52 +21,80 @@ Error too_many() { return {ErrorCode::Overloaded, "too many scans are under way"
 
 struct CopyLister::Listing {
   PartBuilder part;
-  storage::KeyInterval rest;
-  Instant end;
+  membership::ViewPtr view;  // that admitted it
+  std::uint64_t ring_digest;
+  Instant hurry_at, deadline;
   std::function<void(Result<CopyPart>)> done;
 };
 
-CopyLister::CopyLister(const ReplicationWorld& world) : world_(world) {
-  world_.rpc.serve(
-      runtime::Verb::ListCopies, runtime::Admission::Members,
-      alive_.guard([this](const runtime::RpcRequest& rpc, const runtime::Responder& respond) {
-        const auto question = decode_part_question(rpc.body);
-        if (!question) return respond(question.error());
-        list(*question, rpc.ring_digest, [respond](const Result<CopyPart>& part) {
-          respond(part ? Result<Bytes>(encode_copy_part(*part)) : part.error());
-        });
-      }));
+CopyLister::CopyLister(const ReplicationWorld& world)
+    : world_(world), window_(world.loop, world.rpc) {
+  serve(runtime::Verb::ListCopies, decode_part_question);
+  serve(runtime::Verb::ListRows, decode_rows_request);
 }
 
 CopyLister::~CopyLister() {
-  world_.rpc.serve(runtime::Verb::ListCopies, runtime::Admission::Members, nullptr);
+  for (const auto verb : {runtime::Verb::ListCopies, runtime::Verb::ListRows})
+    world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
 }
 
-void CopyLister::ask(const PlannedOwner& to, const PartQuestion& question,
-                     std::uint64_t ring_digest, Instant deadline,
-                     std::function<void(Result<CopyPart>)> done) {
-  if (to.self || calls_.size() >= kCallsMost) {
-    return world_.loop.post(
-        alive_.guard([this, self = to.self, question, ring_digest, done = std::move(done)] {
+void CopyLister::serve(runtime::Verb verb, Result<PartQuestion> (*decode)(ByteView)) {
+  auto handle = [this, decode](const runtime::RpcRequest& rpc, runtime::Responder respond) {
+    auto question = decode(rpc.body);
+    if (!question) return respond(question.error());
+    answer({std::move(*question), rpc.ring_digest, rpc.deadline}, rpc.from, std::move(respond), 0);
+  };
+  world_.rpc.serve(verb, runtime::Admission::Members, alive_.guard(handle));
+}
+
+void CopyLister::answer(const Request& request, const NodeId& peer, runtime::Responder respond,
+                        std::size_t room) {
+  list(request,
+       [this, request, peer, respond = std::move(respond), room](const Result<CopyPart>& part) {
+         if (room > 0) window_.answered(peer, room);
+         if (!part) return respond(part.error());
+         if (!request.question.partitioner.separator) return respond(encode_copy_part(*part));
+         const std::size_t bytes = part->bytes();
+         if (room > 0 || !request.question.range || window_.has_room(peer, bytes))
+           return respond(encode_rows_reply(*part));
+         window_.wait(peer, bytes, request.deadline, [=, this](bool has_room) {
+           has_room ? answer(request, peer, respond, bytes) : respond(too_many());
+         });
+       });
+}
+
+void CopyLister::ask(const PlannedOwner& to, PartQuestion question, std::uint64_t ring_digest,
+                     Instant deadline, std::function<void(Result<CopyPart>)> done) {
+  const bool is_scan = !question.range;
+  if (to.self || (is_scan && scan_calls_ >= kMaxScanCalls)) {
+    return world_.loop.post(alive_.guard(
+        [this, self = to.self, request = Request{std::move(question), ring_digest, deadline},
+         done = std::move(done)]() mutable {
           if (!self) return done(too_many());
-          list(question, ring_digest, done);
+          list(std::move(request), std::move(done));
         }));
   }
   runtime::CallOptions options;
   options.timeout = std::max<Duration>(deadline - world_.loop.now(), 1ms);
-  options.channel = runtime::Channel::Bulk;
+  options.channel = is_scan ? runtime::Channel::Bulk : runtime::Channel::Foreground;
   options.ring_digest = ring_digest;
   options.callee = to.node;
+  const bool has_separator = question.partitioner.separator.has_value();
   const std::uint64_t id = ++calls_made_;
+  if (is_scan) ++scan_calls_;
   calls_[id] = world_.rpc.call(
-      to.peer, runtime::Verb::ListCopies, encode_part_question(question), options,
-      alive_.guard([this, id, node = to.node, done = std::move(done)](const Result<Bytes>& answer) {
+      to.peer, has_separator ? runtime::Verb::ListRows : runtime::Verb::ListCopies,
+      has_separator ? encode_rows_request(question) : encode_part_question(question), options,
+      alive_.guard([this, id, is_scan, has_separator, node = to.node,
+                    done = std::move(done)](const Result<Bytes>& reply) {
         const auto handle = calls_.extract(id);
-        if (answer) return done(decode_copy_part(*answer));
-        const ErrorCode code = answer.error().code;
+        if (is_scan) --scan_calls_;
+        if (reply)
+          return done(has_separator ? decode_rows_reply(*reply) : decode_copy_part(*reply));
+        const ErrorCode code = reply.error().code;
         const bool silent = code == ErrorCode::Unreachable || code == ErrorCode::NoAnswer;
         if (silent && world_.call_failed) world_.call_failed(node);
-        done(answer.error());
+        done(reply.error());
       }));
 }
 
@@ -84,41 +113,63 @@ Result<storage::KeyspaceNumber> CopyLister::admitted(const PartQuestion& questio
   return *number;
 }
 
-void CopyLister::list(const PartQuestion& question, std::uint64_t ring_digest,
-                      std::function<void(Result<CopyPart>)> done) {
-  const auto keyspace = admitted(question, ring_digest);
+void CopyLister::list(Request request, std::function<void(Result<CopyPart>)> done) {
+  const auto keyspace = admitted(request.question, request.ring_digest);
   if (!keyspace) return done(keyspace.error());
-  if (listings_ >= kListingsMost) return done(too_many());
-  ++listings_;
-  auto ended = [this, done = std::move(done)](Result<CopyPart> part) {
-    --listings_;
-    done(std::move(part));
-  };
-  next_slice(std::make_shared<Listing>(
-      Listing{PartBuilder(question),
-              storage::KeyInterval::of_tokens(*keyspace, question.first, question.last),
-              world_.loop.now() + question.time_most, std::move(ended)}));
+  const bool is_range = request.question.range.has_value();
+  if (is_range ? waiting_ranges_.size() >= world_.options.in_flight_most()
+               : scans_ >= kMaxScanListings)
+    return done(too_many());
+  const Instant hurry_at = world_.loop.now() + request.question.time_most;
+  auto listing = std::make_shared<Listing>(
+      Listing{PartBuilder(std::move(request.question), *keyspace), world_.view(),
+              request.ring_digest, hurry_at, request.deadline, std::move(done)});
+  if (is_range) {
+    waiting_ranges_.push_back(std::move(listing));
+    return start_ranges();
+  }
+  ++scans_;
+  next_slice(listing);
+}
+
+void CopyLister::start_ranges() {
+  while (!waiting_ranges_.empty() && ranges_ < kMaxRangeListings) {
+    const ListingPtr listing = std::move(waiting_ranges_.front());
+    waiting_ranges_.pop_front();
+    if (world_.loop.now() > listing->deadline) {
+      world_.loop.post(alive_.guard([listing] { listing->done(too_many()); }));
+      continue;
+    }
+    ++ranges_;
+    next_slice(listing);
+  }
 }
 
 void CopyLister::next_slice(const ListingPtr& listing) {
-  world_.store.scan_interval(
-      listing->rest, listing->part.records_wanted(), kSliceBytes, listing->part.detail_wanted(),
-      alive_.guard([this, listing](const Result<std::vector<storage::ListedRecord>>& records) {
-        on_slice(listing, records);
-      }));
+  auto then = [this, listing](Result<std::vector<storage::ListedRecord>> records) {
+    if (!records) return end(*listing, records.error());
+    if (!listing->part.take_slice(std::move(*records)))
+      return end(*listing, listing->part.finish());
+    if (world_.loop.now() >= listing->hurry_at) listing->part.hurry();
+    next_slice(listing);
+  };
+  PartBuilder& part = listing->part;
+  auto scan = &storage::Store::scan_interval;
+  if (const auto& range = part.question().range)
+    scan = range->is_reverse ? &storage::Store::scan_backward : &storage::Store::scan_forward;
+  (world_.store.*scan)(part.rest(), part.records_wanted(), kSliceBytes, part.detail_wanted(),
+                       alive_.guard(std::move(then)));
 }
 
-void CopyLister::on_slice(const ListingPtr& listing,
-                          const Result<std::vector<storage::ListedRecord>>& records) {
-  if (!records) return listing->done(records.error());
-  const bool more = !records->empty() &&
-                    std::all_of(records->begin(), records->end(), [&listing](const auto& record) {
-                      return listing->part.take(record);
-                    });
-  if (!more) return listing->done(listing->part.finish());
-  if (world_.loop.now() >= listing->end) listing->part.hurry();
-  listing->rest.after = records->back().key;
-  next_slice(listing);
+void CopyLister::end(Listing& listing, Result<CopyPart> part) {
+  const PartQuestion& question = listing.part.question();
+  --(question.range ? ranges_ : scans_);
+  start_ranges();
+  // Records that have been handed over and erased meanwhile must not pass for missing ones.
+  if (world_.view() != listing.view) {
+    if (const auto owned = admitted(question, listing.ring_digest); !owned) part = owned.error();
+  }
+  listing.done(std::move(part));
 }
 
 }  // namespace parley::replication

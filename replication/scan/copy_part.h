@@ -31,6 +31,12 @@ struct PartQuestion {
   bool lone = false;  // nobody else is asked, so what is deleted can be left out
   std::size_t rows_most = 1000;
   Duration time_most{};  // stop soon after this, with what was found
+  // These are as in ScanBounds, and need a separator.
+  Partitioner partitioner = {};
+  Bytes after = {};
+  std::optional<KeyRange> range = {};
+
+  bool is_reverse() const { return range && range->is_reverse; }
   bool operator==(const PartQuestion&) const = default;
 };
 inline constexpr std::size_t kPartRowsMost = 10'000;
@@ -45,26 +51,37 @@ struct CopyRow {
   Bytes key;
   std::uint64_t digest = 0;  // 0: damaged
   RowState state = RowState::Unsure;
-  Bytes set = {};         // CopyDetail::Whole, and Live; else without values, if it has a fence
+  // CopyDetail::Whole, and Live. Else it has no values, and is here only for a serial record.
+  Bytes set = {};
   WallTime expires = {};  // Live only: when the last of its values does, perhaps in the past
+  Token token = 0;        // It is sent only with a separator.
   bool operator==(const CopyRow&) const = default;
 };
 
 struct CopyPart {
-  std::vector<CopyRow> rows;  // by token, then key
+  std::vector<CopyRow> rows;  // in the order of the scan
   Token through = 0;          // of the records up to this token none is missing
+  Bytes through_key = {};     // unless empty: in that token, only up to and with this key
+
+  std::size_t bytes() const;
   bool operator==(const CopyPart&) const = default;
 };
 
-// Takes a node's records in their order until the part has enough. Keys with the same token are
-// never parted, since a page can begin only at a token.
+// Takes a node's records in their order until the part has enough. Without a separator, keys with
+// the same token are never parted, since a page can begin only at a token.
 class PartBuilder {
  public:
-  explicit PartBuilder(const PartQuestion& question);
+  explicit PartBuilder(PartQuestion question,
+                       storage::KeyspaceNumber keyspace = storage::kDefaultKeyspace);
 
+  const PartQuestion& question() const { return question_; }
+  // What is left to list, for the store's scan in that direction.
+  const storage::KeyInterval& rest() const { return rest_; }
+  // False: the part is complete.
+  bool take_slice(std::vector<storage::ListedRecord> records);
   // False: this record is not in the part, which is complete.
-  bool take(const storage::ListedRecord& record);
-  // The time is over: the part ends before the next token.
+  bool take(storage::ListedRecord record);
+  // The time is over: the part ends as soon as it can.
   void hurry() { hurried_ = true; }
   // How many records to look at next: few at first, since each one is read with its values. Where
   // the part has enough already, the next record only tells where it ends.
@@ -85,14 +102,16 @@ class PartBuilder {
     return hurried_ || part_.rows.size() >= question_.rows_most || bytes_ >= kBytesUsual;
   }
   bool is_wanted(ByteView key) const;
-  void add(const storage::ListedRecord& record);
+  bool is_stray(const storage::ListedRecord& record) const;
+  void add(storage::ListedRecord& record);
 
   const PartQuestion question_;
   std::optional<Glob> pattern_;
   std::size_t slice_;
   CopyPart part_;
   std::optional<Token> at_;  // of the last record
-  std::optional<Token> ends_before_;
+  Bytes unlisted_;           // its key, unless it is that of the last row
+  storage::KeyInterval rest_;
   std::size_t bytes_ = 0;
   bool hurried_ = false, too_much_ = false;
 };

@@ -1,13 +1,58 @@
 #include "replication/scan/part_merge.h"
 
 #include <algorithm>
+#include <span>
 #include <tuple>
 #include <utility>
 
 #include "base/check.h"
-#include "ring/ring.h"
 
 namespace parley::replication {
+namespace {
+
+// Verb::ListCopies sends no tokens. A key that has rotted is not where its token belongs.
+void add_tokens(std::vector<CopyRow>& rows, Token first) {
+  for (CopyRow& row : rows) row.token = kWholeKeys.token_of(row.key);
+  std::erase_if(rows, [first](const CopyRow& row) { return row.token < first; });
+  const auto place = [](const CopyRow& row) { return std::tie(row.token, row.key); };
+  if (!std::ranges::is_sorted(rows, {}, place)) std::ranges::sort(rows, {}, place);
+  const auto is_same = [&](const CopyRow& a, const CopyRow& b) { return place(a) == place(b); };
+  rows.erase(std::unique(rows.begin(), rows.end(), is_same), rows.end());
+}
+
+// An empty key stands for the end of its token.
+bool reaches(const CopyPart& part, Token token, ByteView key, ScanOrder order) {
+  if (token != part.through || part.through_key.empty()) return token <= part.through;
+  return !key.empty() && !order.precedes(token, part.through_key, token, key);
+}
+
+// Takes the first key off all lists that have it. False: no list has a key left.
+bool merge_first_key(std::vector<std::span<CopyRow>>& lists, ScanOrder order, MergedKey& out) {
+  CopyRow* first = nullptr;
+  for (const auto& list : lists) {
+    if (list.empty()) continue;
+    if (first == nullptr || order.precedes(list[0].token, list[0].key, first->token, first->key))
+      first = list.data();
+  }
+  if (first == nullptr) return false;
+  bool agree = first->digest != 0 && first->state != RowState::Unsure;
+  for (auto& list : lists) {
+    const bool has_it = !list.empty() && (list.data() == first || list[0].key == first->key);
+    agree = agree && has_it && list[0].digest == first->digest;
+    if (has_it) list = list.subspan(1);
+  }
+  out.token = first->token;
+  out.key = std::move(first->key);
+  out.unsure = !agree;
+  if (!agree) return true;
+  out.set = std::move(first->set);
+  out.expires = first->expires;
+  out.is_deleted = first->state == RowState::Deleted;
+  out.digest = first->digest;
+  return true;
+}
+
+}  // namespace
 
 SpanAnswers::SpanAnswers(const std::vector<std::size_t>& order, Quorum required)
     : required_(required) {
@@ -94,44 +139,28 @@ std::vector<CopyPart> SpanAnswers::take() {
   return parts;
 }
 
-MergedPart merge_parts(std::vector<CopyPart> parts, bool with_deleted) {
-  struct Told {
-    Token token;
-    std::size_t part;
-    CopyRow* row;
-  };
-  MergedPart out;
-  out.through = parts.front().through;
-  for (const CopyPart& part : parts) out.through = std::min(out.through, part.through);
-  std::vector<Told> all;
-  for (std::size_t i = 0; i < parts.size(); ++i) {
-    for (CopyRow& row : parts[i].rows) {
-      const Token token = Partitioner{/*TODO*/}.token_of(row.key);
-      if (token > out.through) break;
-      all.push_back({token, i, &row});
-    }
+MergedPart merge_parts(std::vector<CopyPart> parts, bool with_deleted, const ScanBounds& bounds) {
+  const ScanOrder order = bounds.order();
+  const CopyPart* shortest = &parts.front();
+  for (const CopyPart& part : parts) {
+    if (reaches(*shortest, part.through, part.through_key, order)) shortest = &part;
   }
-  std::sort(all.begin(), all.end(), [](const Told& a, const Told& b) {
-    return std::tie(a.token, a.row->key, a.part) < std::tie(b.token, b.row->key, b.part);
-  });
-  for (std::size_t at = 0; at < all.size();) {
-    const Told& first = all[at];
-    std::size_t end = at;
-    bool agree = first.part == 0 && first.row->digest != 0;
-    while (end < all.size() && all[end].row->key == first.row->key) {
-      agree = agree && all[end].row->digest == first.row->digest;
-      ++end;
-    }
-    agree = agree && end - at == parts.size() && first.row->state != RowState::Unsure;
-    if (!agree) {
-      out.keys.push_back({first.token, first.row->key, {}, true});
-    } else if (with_deleted || first.row->state == RowState::Live || !first.row->set.empty()) {
-      out.keys.push_back({first.token, first.row->key, std::move(first.row->set), false,
-                          first.row->expires, first.row->state == RowState::Deleted,
-                          first.row->digest});
-    }
-    at = end;
+  std::vector<std::span<CopyRow>> lists;
+  lists.reserve(parts.size());
+  for (CopyPart& part : parts) {
+    if (!bounds.partitioner.separator) add_tokens(part.rows, bounds.first);
+    const auto end = std::ranges::partition_point(part.rows, [&](const CopyRow& row) {
+      return reaches(*shortest, row.token, row.key, order);
+    });
+    lists.emplace_back(part.rows.begin(), end);
   }
+  MergedPart out{{}, shortest->through, shortest->through_key};
+  out.keys.reserve(lists.front().size() + 1);
+  while (merge_first_key(lists, order, out.keys.emplace_back())) {
+    const MergedKey& key = out.keys.back();
+    if (key.is_deleted && key.set.empty() && !with_deleted) out.keys.pop_back();
+  }
+  out.keys.pop_back();
   return out;
 }
 

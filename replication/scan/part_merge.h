@@ -8,6 +8,7 @@
 
 #include "replication/quorum.h"
 #include "replication/scan/copy_part.h"
+#include "replication/scan/scan_bounds.h"
 
 namespace parley::replication {
 
@@ -56,15 +57,17 @@ struct MergedKey {
   Bytes set;                 // as one owner told it
   bool unsure = false;       // the owners differ, or one cannot say: the key has to be read
   WallTime expires = {};     // as in CopyRow
-  bool is_deleted = false;   // it is here only for its fence or its digest
+  bool is_deleted = false;   // on all owners
   std::uint64_t digest = 0;  // on which the owners agree
   bool operator==(const MergedKey&) const = default;
 };
 struct MergedPart {
-  std::vector<MergedKey> keys;  // by token, then key
-  Token through = 0;            // none is missing up to this token
+  std::vector<MergedKey> keys;  // in the order of the scan
+  Token through = 0;            // as in CopyPart
+  Bytes through_key = {};
 };
 // `parts`: as SpanAnswers gives them. Deleted keys without a fence are left out unless wanted.
-MergedPart merge_parts(std::vector<CopyPart> parts, bool with_deleted = false);
+MergedPart merge_parts(std::vector<CopyPart> parts, bool with_deleted = false,
+                       const ScanBounds& bounds = {});
 
 }  // namespace parley::replication

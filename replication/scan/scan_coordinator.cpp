@@ -1,96 +1,85 @@
 #include "replication/scan/scan_coordinator.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
-
-#include "base/text.h"
-#include "replication/expiry/clock_rule.h"
-#include "replication/read/read_reply.h"
-#include "replication/version/expiry.h"
-#include "replication/version/serial_record.h"
 
 namespace parley::replication {
 namespace {
 
-constexpr Token kLastToken = std::numeric_limits<Token>::max();
-constexpr std::size_t kPageBytes = 1_MiB;
-// Keys that are read at once; fewer where their values are kept, which may have megabytes each.
-constexpr std::size_t kReadsMost = 32, kValuesMost = 4;
-constexpr Duration kPartTimeMost = 200ms;
-// Of each owner: to merge them keeps the loop busy for about a millisecond.
-constexpr std::size_t kRowsAtOnce = 1000;
+constexpr Duration kMaxPartTime = 200ms;
+// A range that holds no more than this is bounded by replication.max_in_flight alone.
+constexpr std::size_t kUncountedPageBytes = 16_KiB;
 
-Token last_token_of(Slot slot) { return Token{slot} << 48 | (kLastToken >> 16); }
-
-std::string shown(const Bytes& key) {
-  constexpr std::size_t kShownMost = 64;
-  return key_text(ByteView(key).substr(0, kShownMost)) + (key.size() > kShownMost ? "..." : "");
-}
-
-std::optional<Error> what_is_wrong(const ScanRequest& request, std::size_t key_bytes_most) {
-  if (request.filter.prefix.size() > key_bytes_most) {
-    return Error{ErrorCode::TooLarge, "the prefix is longer than any key"};
-  }
-  if (request.filter.pattern.size() > Glob::kBytesMost) {
-    return Error{ErrorCode::TooLarge,
-                 "the pattern is longer than " + std::to_string(Glob::kBytesMost) + " bytes"};
-  }
-  return std::nullopt;
-}
+Token last_token_of(Slot slot) { return Token{slot} << 48 | (~Token{0} >> 16); }
 
 }  // namespace
 
-ScanOperation::ScanOperation(Coordination& parts, CopyLister& lister, Read read,
+ScanResources::ScanResources(const ReplicationWorld& world)
+    : lister(world),
+      pages(world.loop, world.options.max_loaded_bytes() / 4),
+      rows(world.metrics, "range_rows_total", "Live rows that ranges have returned or counted."),
+      skipped_rows(world.metrics, "range_skipped_rows_total",
+                   "Deleted and expired rows that ranges have passed over."),
+      read_rows(world.metrics, "range_row_reads_total",
+                "Rows that ranges had to read singly, mostly because their replicas differed.") {}
+
+ScanOperation::ScanOperation(Coordination& parts, ScanResources& shared, Read read,
                              ScanRequest request, std::function<void(ScanReply)> reply,
                              std::function<void()> ended)
     : parts_(parts),
-      lister_(lister),
+      shared_(shared),
       read_(std::move(read)),
       request_(std::move(request)),
       reply_(std::move(reply)),
       ended_(std::move(ended)),
-      at_(request_.from),
       deadline_timer_(parts.world.loop),
       hedge_timer_(parts.world.loop),
       ring_timer_(parts.world.loop) {}
 
 void ScanOperation::start() {
-  if (auto wrong = what_is_wrong(request_, parts_.world.options.key_bytes_most())) {
-    return stop(std::move(*wrong));
-  }
+  const auto view = parts_.world.view();
+  if (view == nullptr) return stop(not_ready());
+  const auto* keyspace = view->keyspace(request_.keyspace);
+  if (keyspace == nullptr)
+    return stop({ErrorCode::NotFound, "no such keyspace: " + to_text(request_.keyspace)});
+  auto bounds = scan_bounds(request_, keyspace->partitioner, parts_.world.options.key_bytes_most());
+  if (!bounds) return stop(bounds.error());
+  page_ = std::make_unique<PageBuilder>(
+      request_, std::move(*bounds),
+      PageBuilder::Settings{view->cluster_key, view->lacking(membership::Feature::Release4).empty(),
+                            [this] { return parts_.world.cluster_time(); }});
   const Instant now = parts_.world.loop.now();
   // Whoever waits for longer than a quarter of its time asks another node.
   reply_by_ = now + (request_.deadline - now) / 8;
   deadline_timer_.at(request_.deadline, [this] {
-    stop({ErrorCode::Unavailable, shortfall(" before the deadline")});
+    if (is_waiting(room_)) return stop(no_room_for_value());
+    const bool is_reading = page_->open_reads() > 0;
+    stop({ErrorCode::Unavailable,
+          is_reading ? "replicas differ, and could not be read and repaired before the deadline"
+                     : shortfall(" before the deadline")});
   });
   next_span();
-}
-
-bool ScanOperation::is_over() const {
-  return result_.count >= request_.rows_most || bytes_ >= kPageBytes || at_ > request_.last ||
-         parts_.world.loop.now() >= reply_by_;
 }
 
 void ScanOperation::next_span() {
   const auto view = parts_.world.view();
   if (view == nullptr) return stop(not_ready());
-  auto span = plan_span(*view, request_.keyspace, slot_of(at_), request_.level);
+  const ScanBounds& rest = page_->rest();
+  auto span =
+      plan_span(*view, request_.keyspace, slot_of(rest.first), request_.level, slot_of(rest.last));
   if (!span) return stop(span.error());
   span_ = std::move(*span);
-  if (round_ == 0 && (request_.with_fences || request_.with_terms) &&
-      view->lacking(membership::Feature::Release4).empty()) {
-    result_.has_fences = request_.with_fences;
-    result_.has_terms = request_.with_terms;
-  }
+  if (rest.is_empty) return finish(page_->finish());
   ++round_;
   wrong_ring_ = false;
   failures_.clear();
-  result_.required = span_.plan.required;
-  if (span_.plan.refusal) return stop(*span_.plan.refusal);
-  answers_.emplace(span_.plan.asking_order(), span_.plan.quorum());
-  hedge_timer_.after(parts_.world.options.replica_patience(), [this] { hedge(); });
+  held_bytes_ = page_->bytes();
+  const ReplicaPlan& plan = span_.plan;
+  if (plan.refusal) return stop(*plan.refusal);
+  answers_.emplace(rest.range ? parts_.slow_owners.reading_order(plan, parts_.world.loop.now())
+                              : plan.asking_order(),
+                   plan.quorum());
+  hedge_later();
   advance();
 }
 
@@ -107,41 +96,58 @@ void ScanOperation::advance() {
   stop({ErrorCode::Unavailable, shortfall("")});
 }
 
-PartQuestion ScanOperation::question(bool holds) const {
-  PartQuestion out;
-  out.keyspace = request_.keyspace;
-  out.owners = span_.owner_ids();
-  out.first = at_;
-  out.last = std::min(last_token_of(span_.last), request_.last);
-  out.filter = request_.filter;
-  const bool whole = request_.wants == ScanWants::Values;
-  if (holds) out.detail = whole ? CopyDetail::Whole : CopyDetail::State;
-  out.lone = span_.plan.required == 1 && !span_.plan.hand_over && !result_.has_terms;
-  out.rows_most = std::clamp<std::size_t>(request_.rows_most - result_.count, 1, kRowsAtOnce);
-  const Instant now = parts_.world.loop.now();
-  out.time_most = std::clamp<Duration>(reply_by_ - now, 1ms, kPartTimeMost);
-  return out;
-}
-
 void ScanOperation::ask(const std::vector<SpanAnswers::Question>& questions) {
   for (const SpanAnswers::Question& one : questions) {
-    lister_.ask(span_.plan.owners[one.owner], question(one.holds), span_.plan.ring_digest,
-                request_.deadline,
-                alive_.guard([this, owner = one.owner, round = round_](Result<CopyPart> part) {
-                  on_part(owner, round, std::move(part));
-                }));
+    PartQuestion question = page_->question(span_.plan, one.holds);
+    question.owners = span_.owner_ids();
+    question.last = std::min(last_token_of(span_.last), question.last);
+    question.time_most =
+        std::clamp<Duration>(reply_by_ - parts_.world.loop.now(), 1ms, kMaxPartTime);
+    shared_.lister.ask(
+        span_.plan.owners[one.owner], std::move(question), span_.plan.ring_digest,
+        request_.deadline,
+        alive_.guard([this, owner = one.owner, round = round_](Result<CopyPart> part) {
+          on_part(owner, round, std::move(part));
+        }));
   }
 }
 
-void ScanOperation::hedge() {
-  if (finished_ || answers_->step() != SpanAnswers::Step::Ask) return;
-  ask(answers_->to_ask(1));
-  hedge_timer_.after(parts_.world.options.replica_patience(), [this] { hedge(); });
+// Under too much load all owners answer late, and early hedges would make them later still.
+void ScanOperation::hedge_later() {
+  const ReplicationOptions& options = parts_.world.options;
+  const bool is_early = page_->rest().range && shared_.lister.open_calls() < SlowOwners::kBusyCalls;
+  hedge_timer_.after(is_early ? options.read_hedge() : options.replica_patience(), [this] {
+    if (finished_ || answers_->step() != SpanAnswers::Step::Ask) return;
+    ask(answers_->to_ask(1));
+    hedge_later();
+  });
+}
+
+// A range was admitted for small rows, and any other scan for a full page.
+bool ScanOperation::find_room(std::size_t bytes) {
+  held_bytes_ += bytes;
+  if (!request_.range || held_bytes_ <= kUncountedPageBytes) return true;
+  if (!room_) room_ = shared_.pages.try_hold(held_bytes_);
+  if (room_) room_->resize(std::max(room_->bytes(), held_bytes_));
+  return room_ != nullptr;
+}
+
+// The round is dropped, and begins again once there is room for it.
+void ScanOperation::wait_for_room() {
+  if (page_->has_advanced() || shared_.pages.waiting() > parts_.world.options.in_flight_most() / 2)
+    return stop(no_room_for_value());
+  ++round_;
+  hedge_timer_.cancel();
+  ring_timer_.cancel();
+  answers_.reset();
+  page_->drop_round();
+  shared_.pages.run(room_, held_bytes_, [this] { next_span(); });
 }
 
 void ScanOperation::on_part(std::size_t owner, std::uint64_t round, Result<CopyPart> part) {
   if (finished_ || round != round_) return;
-  if (part && part->through >= at_) {
+  if (part && page_->is_progress(*part) && part->through <= last_token_of(span_.last)) {
+    if (!find_room(part->bytes())) return wait_for_room();
     answers_->answered(owner, std::move(*part));
   } else {
     const ErrorCode code = part ? ErrorCode::Internal : part.error().code;
@@ -156,99 +162,32 @@ void ScanOperation::on_part(std::size_t owner, std::uint64_t round, Result<CopyP
 void ScanOperation::merge() {
   hedge_timer_.cancel();
   ++round_;  // who answers now is late
-  MergedPart merged = merge_parts(answers_->take(), result_.has_terms);
-  through_ = std::min(merged.through, last_token_of(span_.last));
-  found_.clear();
-  found_.reserve(merged.keys.size());
-  for (MergedKey& key : merged.keys) {
-    found_.push_back({std::move(key)});
-    if (!found_.back().merged.unsure) open(found_.back());
-  }
-  looked_at_ = read_bytes_ = 0;
-  unread_.reset();
-  why_unread_.reset();
+  page_->begin_round(answers_->take(), span_.plan);
   read_more();
 }
 
 void ScanOperation::read_more() {
-  const std::size_t most = request_.wants == ScanWants::Values ? kValuesMost : kReadsMost;
-  for (; looked_at_ < found_.size() && reading_ < most; ++looked_at_) {
-    const MergedKey& key = found_[looked_at_].merged;
-    if (!key.unsure) continue;
-    const bool enough = read_bytes_ >= kPageBytes || parts_.world.loop.now() >= reply_by_;
-    if (enough && key.token > at_) {  // the next page goes on there
-      if (!unread_ || key.token < *unread_) unread_ = key.token;
-      looked_at_ = found_.size();
-      break;
-    }
-    ++reading_;
-    read_({request_.keyspace, key.key, request_.level, request_.deadline},
-          alive_.guard([this, i = looked_at_](ReadReply reply) { on_read(i, std::move(reply)); }));
+  const bool is_late = parts_.world.loop.now() >= reply_by_;
+  while (const auto index = page_->next_read(is_late)) {
+    if (request_.range) shared_.read_rows.add();
+    read_({request_.keyspace, page_->key(*index), request_.level, request_.deadline},
+          alive_.guard([this, i = *index, round = round_](ReadReply reply) {
+            if (!finished_ && round == round_) on_read(i, std::move(reply));
+          }));
   }
-  if (reading_ == 0) take_found();
+  if (page_->open_reads() > 0) return;
+  if (auto failure = page_->end_round()) return stop(std::move(*failure));
+  page_->is_complete() || is_late ? finish(page_->finish()) : next_span();
 }
 
 void ScanOperation::on_read(std::size_t i, ReadReply reply) {
-  if (finished_) return;
-  --reading_;
-  Found& found = found_[i];
-  found.is_there = reply.found;
-  if (request_.with_fences) found.fence = reply.fence;
-  if (request_.wants == ScanWants::Values) found.values = std::move(reply.values);
-  for (const ReadValue& value : found.values) read_bytes_ += value.value.size();
-  const Token token = found.merged.token;
-  if (reply.outcome != Outcome::Ok && (!unread_ || token < *unread_)) {
-    unread_ = token;
-    why_unread_ = reply.error.value_or(Error{ErrorCode::Unavailable, "nobody says why"});
-    why_unread_->message =
-        "the key " + shown(found.merged.key) + " cannot be read: " + why_unread_->message;
-  }
-  read_more();
-}
-
-// Of a key on which the owners agree. Without a usable time it is left to a read, which waits.
-void ScanOperation::open(Found& found) const {
-  MergedKey& key = found.merged;
-  if (request_.with_fences && !key.set.empty() && key.set.front() == SerialRecord::kFormat) {
-    if (const auto set = VersionSet::decode(key.set)) found.fence = fence_of(*set);
-  }
-  found.is_there = !key.is_deleted;
-  if (key.is_deleted) return;
-  membership::ClusterTime time;
   if (request_.wants == ScanWants::Values) {
-    const auto set = VersionSet::decode(std::exchange(key.set, {}));
-    if (!set) return;  // its owner has decoded it, too
-    time = time_to_read(parts_.world, *set);
-    found.values = read_values(*set, time.now);
-  } else if (key.expires != kNoExpiry) {
-    time = parts_.world.cluster_time();
+    for (const ReadValue& value : reply.values) {
+      if (!find_room(value.value.size())) return wait_for_room();
+    }
   }
-  found.is_there = !has_passed(key.expires, time.now);
-  if (request_.wants == ScanWants::Values && found.values.empty()) found.is_there = false;
-  key.unsure = !is_usable(time, span_.plan);
-}
-
-void ScanOperation::take_found() {
-  for (Found& found : found_) {
-    if (unread_ && found.merged.token >= *unread_) break;
-    if (!found.is_there && found.fence == 0 && !result_.has_terms) continue;
-    ++result_.count;
-    if (request_.wants == ScanWants::Count) continue;
-    ScannedKey row{std::move(found.merged.key), {}, found.fence};
-    if (result_.has_terms && !found.merged.unsure)
-      row.term = storage::slot_term(found.merged.token, row.key, found.merged.digest);
-    bytes_ += row.key.size();
-    if (request_.wants == ScanWants::Values) row.values = std::move(found.values);
-    for (const ReadValue& value : row.values) bytes_ += value.value.size();
-    result_.rows.push_back(std::move(row));
-  }
-  if (unread_) {
-    at_ = *unread_;
-    return why_unread_ ? stop(*why_unread_) : finish();
-  }
-  at_ = through_ + 1;  // 0 after the last token
-  if (at_ == 0 || is_over()) return finish();
-  next_span();
+  page_->on_read(i, std::move(reply));
+  read_more();
 }
 
 std::string ScanOperation::shortfall(const std::string& when) const {
@@ -261,22 +200,27 @@ std::string ScanOperation::shortfall(const std::string& when) const {
 
 void ScanOperation::stop(Error error) {
   if (finished_) return;
-  if (at_ == request_.from) {
-    if (error.code == ErrorCode::Unreachable) error.code = ErrorCode::Unavailable;
-    result_.error = std::move(error);
+  if (page_) {
+    if (auto failure = page_->end_round()) error = std::move(*failure);
+    if (page_->has_advanced()) return finish(page_->finish());
   }
-  finish();
+  if (error.code == ErrorCode::Unreachable) error.code = ErrorCode::Unavailable;
+  ScanReply refusal;
+  refusal.error = std::move(error);
+  finish(std::move(refusal));
 }
 
-void ScanOperation::finish() {
+void ScanOperation::finish(ScanReply page) {
   finished_ = true;
-  if (!result_.error) {
-    result_.outcome = Outcome::Ok;
-    result_.next = at_;
+  if (is_waiting(room_)) room_.reset();
+  page.level = request_.level;
+  page.required = span_.plan.required;
+  if (request_.range) {
+    shared_.rows.add(page.count);
+    shared_.skipped_rows.add(page.skipped);
   }
-  result_.level = request_.level;
   for (runtime::Timer* timer : {&deadline_timer_, &hedge_timer_, &ring_timer_}) timer->cancel();
-  reply_and_end(reply_, std::move(result_), alive_, [this] { ended_(); });
+  reply_and_end(reply_, std::move(page), alive_, [this] { ended_(); });
 }
 
 }  // namespace parley::replication

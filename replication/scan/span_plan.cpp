@@ -69,10 +69,11 @@ std::vector<NodeId> Span::owner_ids() const {
 }
 
 Result<Span> plan_span(const membership::View& view, const KeyspaceId& keyspace, Slot first,
-                       const Level& level) {
+                       const Level& level, Slot max) {
   auto plan = plan_slot(view, keyspace, first, level);
   if (!plan) return plan.error();
-  const Slot last = span_end(view, first, *view.keyspace(keyspace));
+  const Slot last =
+      max <= first ? first : std::min(max, span_end(view, first, *view.keyspace(keyspace)));
   return Span{last, std::move(*plan)};
 }
 

@@ -19,10 +19,10 @@ struct Span {
   std::vector<NodeId> owner_ids() const;  // sorted
 };
 
-// Of the slots from `first` on, as many as are worth one question. Errors: those of
+// Of the slots from `first` to `max`, as many as are worth one question. Errors: those of
 // plan_slot().
 Result<Span> plan_span(const membership::View& view, const KeyspaceId& keyspace, Slot first,
-                       const Level& level);
+                       const Level& level, Slot max = kSlotCount - 1);
 
 // Are these, sorted, the owners of every slot from `first` to `last`? Equal digests mean equal
 // rings.

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "replication/version/page_sealer.h"
 
 namespace parley::replication {
 namespace {
@@ -44,11 +45,14 @@ Result<CausalContext> open_context(ByteView cluster_key, const KeyspaceId& keysp
   const auto format = in.number<std::uint8_t>();
   const ByteView mac = in.raw(kMacBytes);
   if (!in.ok()) return bad("malformed (too short)");
-  if (format != kTokenFormat) return bad("malformed (unknown format)");
+  if (format != kTokenFormat && format != PageSealer::kFormat)
+    return bad("malformed (unknown format)");
   const ByteView body = in.raw(in.left());
-  if (!equal_constant_time(mac, mac_of(cluster_key, keyspace, key, body))) {
-    return bad("not made by this cluster for this key");
-  }
+  const bool is_authentic =
+      format == kTokenFormat
+          ? equal_constant_time(mac, mac_of(cluster_key, keyspace, key, body))
+          : equal_constant_time(token, PageSealer(cluster_key, keyspace).seal(key, body));
+  if (!is_authentic) return bad("not made by this cluster for this key");
   Result<CausalContext> context = decode_context(body);
   if (!context) return bad("malformed");
   return context;

@@ -22,7 +22,7 @@ inline constexpr std::size_t kHintContextEntriesMost = (kContextEntriesMost + 1)
 // Raw bytes; the command line shows them as base64url.
 Bytes seal_context(ByteView cluster_key, const KeyspaceId& keyspace, ByteView key,
                    const CausalContext& context);
-// BadContext with one clear line for anything that seal_context did not make for this very key.
+// BadContext with one clear line for anything that was not sealed for this very key.
 Result<CausalContext> open_context(ByteView cluster_key, const KeyspaceId& keyspace, ByteView key,
                                    ByteView token);
 

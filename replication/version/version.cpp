@@ -18,21 +18,12 @@
 #include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
 #include "replication/version/serial_record.h"
+#include "replication/version/set_format.h"
 #include "replication/version/summary.h"
 
 namespace parley::replication {
 namespace {
 
-constexpr std::uint8_t kSetFormat = 1;
-constexpr std::uint8_t kContextFormat = 1;
-constexpr std::uint8_t kStampedContextFormat = 2;
-constexpr std::uint8_t kRetriesFormat = 3;  // of a set or context that ends with a retry log
-constexpr std::uint8_t kFlagTombstone = 1;
-constexpr std::uint8_t kFlagOp = 2;
-constexpr std::uint8_t kFlagStamp = 4;
-constexpr std::uint8_t kFlagsKnown = kFlagTombstone | kFlagOp | kFlagStamp;
-// storage id, epoch, counter
-constexpr std::size_t kEntryBytes = 16 + 8 + 8;
 // actor index, counter, flags, length of the items, value length
 constexpr std::size_t kSiblingBytesLeast = 4 + 8 + 1 + 2 + 4;
 constexpr std::size_t kSiblingBytesMost = kSiblingBytesLeast + 16 + 8;  // with op and stamp

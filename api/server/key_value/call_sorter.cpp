@@ -10,7 +10,7 @@ namespace {
 using capnp::rpc::Message;
 
 constexpr std::uint16_t kPut = 0, kDelete = 1, kGet = 2, kPutExpiring = 7, kApply = 10, kBatch = 11,
-                        kKeyValue = 0;
+                        kRange = 15, kKeyValue = 0;
 
 std::optional<CallSorter::Way> way_of(std::uint16_t method) {
   switch (method) {
@@ -19,6 +19,7 @@ std::optional<CallSorter::Way> way_of(std::uint16_t method) {
     case kDelete: return CallSorter::Way::Delete;
     case kGet: return CallSorter::Way::Get;
     case kApply: return CallSorter::Way::Apply;
+    case kRange: return CallSorter::Way::Range;
     case kBatch: return CallSorter::Way::Batch;
     default: return std::nullopt;
   }

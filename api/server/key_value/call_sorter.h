@@ -32,6 +32,7 @@ class CallSorter {
     Delete,
     Get,
     Apply,
+    Range,
     Batch,
     NoCapability,  // an exception
     Cancelled,     // `canceled`, now: the question is over

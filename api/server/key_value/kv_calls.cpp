@@ -39,6 +39,12 @@ replication::ApplyReply without_replies(const replication::ApplyReply& reply, co
   return out;
 }
 
+replication::ScanReply refused_range(Error error) {
+  replication::ScanReply reply;
+  reply.error = std::move(error);
+  return reply;
+}
+
 }  // namespace
 
 void ServeState::require_open() const {
@@ -156,6 +162,28 @@ void KvCalls::start_apply(Apply&& call, kv::Access::Then<replication::ApplyReply
                    const Status room = admit_replies(calls.access(), *calls.caller_, reply);
                    done(room ? std::move(reply) : without_replies(reply, room.error()));
                  });
+}
+
+KvCalls::Range KvCalls::read_range(schema::KeyValue::RangeParams::Reader params) const {
+  Planned planned = plan(params.getOptions(), kv::Operation::Scan);
+  auto page = planned.plan ? api::read_range(params.getRange()) : planned.plan.error();
+  if (!page) return {{page.error(), planned.level}, {}};
+  return {std::move(planned), std::move(*page)};
+}
+
+void KvCalls::start_range(Range&& call, kv::Access::Then<replication::ScanReply> done) const {
+  if (!call.plan) return done(refused_range(call.plan.error()));
+  auto ticket = access().admit(caller_, 1, kv::scan_bytes_of(call.argument));
+  if (!ticket) return done(refused_range(ticket.error()));
+  access().scan(*call.plan, std::move(call.argument),
+                [calls = *this, ticket = std::move(*ticket),
+                 done = std::move(done)](replication::ScanReply reply) {
+                  ticket->answered();
+                  if (!calls.state_->open || reply.error) return done(std::move(reply));
+                  const Status room =
+                      calls.access().admit_answer(*calls.caller_, payload_bytes(reply));
+                  done(room ? std::move(reply) : refused_range(room.error()));
+                });
 }
 
 }  // namespace parley::api

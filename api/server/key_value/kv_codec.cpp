@@ -242,24 +242,12 @@ Status read_batch(schema::Batch::Reader in, capnp::Text::Reader keyspace, kv::Ba
   return Done{};
 }
 
-Result<replication::ScanRequest> read_scan(schema::Scan::Reader in) {
-  using replication::ScanWants;
-  replication::ScanRequest out;
-  out.from = in.getFrom();
-  out.with_fences = in.getWithFences();
-  out.with_terms = in.getWithTerms();
-  if (in.getBefore() > out.from) out.last = in.getBefore() - 1;
-  out.filter = {client::bytes_of(in.getPrefix()), client::bytes_of(in.getPattern())};
-  switch (in.getWants()) {
-    case schema::Scan::Wants::KEYS: out.wants = ScanWants::Keys; break;
-    case schema::Scan::Wants::VALUES: out.wants = ScanWants::Values; break;
-    case schema::Scan::Wants::COUNT: out.wants = ScanWants::Count; break;
-    default:
-      return Error{ErrorCode::Unsupported,
-                   "this version of Parley does not know what the scan wants"};
-  }
-  out.rows_most = kv::rows_wanted(out.wants, in.getLimit());
-  return out;
+void write_result(const kv::RangeDeleted& reply, schema::RangeDeletion::Builder out) {
+  out.setOutcome(to_schema(reply.outcome));
+  if (reply.error) client::write_failure(*reply.error, out.initFailure());
+  out.setDeleted(reply.deleted);
+  out.setNext(data_of(reply.next));
+  if (reply.level) write_level(*reply.level, out.initLevel());
 }
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out) {

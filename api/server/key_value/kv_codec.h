@@ -24,6 +24,7 @@ Status read_apply(schema::Apply::Reader in, kv::Apply& out);
 Status read_batch(schema::Batch::Reader in, capnp::Text::Reader keyspace, kv::Batch& out);
 // Unsupported: the scan wants what is not known here.
 Result<replication::ScanRequest> read_scan(schema::Scan::Reader in);
+Result<replication::ScanRequest> read_range(schema::Range::Reader in);
 
 void write_result(const replication::WriteReply& reply, schema::WriteResult::Builder out);
 void write_values(const std::vector<replication::ReadValue>& values,
@@ -31,11 +32,19 @@ void write_values(const std::vector<replication::ReadValue>& values,
 void write_result(const replication::ReadReply& reply, schema::ReadResult::Builder out);
 void write_result(const replication::ApplyReply& reply, schema::ApplyResult::Builder out);
 void write_result(const replication::BatchReply& reply, schema::BatchResult::Builder out);
+void write_result(const kv::RangeDeleted& reply, schema::RangeDeletion::Builder out);
+void write_page(const replication::ScanReply& reply, schema::ScanPage::Builder out);
+// The page, or its failure.
+void write_results(const replication::ScanReply& reply,
+                   schema::KeyValue::RangeResults::Builder out);
 
 // What a reply takes in a message, about.
 std::size_t reply_bytes(const replication::WriteReply& reply);
 std::size_t reply_bytes(const replication::ReadReply& reply);
 std::size_t reply_bytes(const replication::ApplyReply& reply);
+std::size_t reply_bytes(const replication::ScanReply& reply);
+// It counts only keys, values, versions and contexts.
+std::size_t payload_bytes(const replication::ScanReply& reply);
 // Room for it in one piece: Cap'n Proto clears 8 KiB for a message whose size it is not told.
 inline capnp::MessageSize room_for(std::size_t reply_bytes) {
   return {reply_bytes / sizeof(capnp::word), 0};

@@ -1,4 +1,4 @@
-// KeyValue.scan: the schema and replication's scan, one into the other.
+// KeyValue.scan, range and deleteRange.
 #include <utility>
 
 #include "api/schema/client_codec.h"
@@ -7,39 +7,8 @@
 #include "api/server/later.h"
 
 namespace parley::api {
-namespace {
 
 using replication::ScanReply;
-
-void write_page(const ScanReply& reply, schema::ScanPage::Builder out) {
-  auto rows = out.initRows(static_cast<unsigned>(reply.rows.size()));
-  for (unsigned i = 0; i < reply.rows.size(); ++i) {
-    const replication::ScannedKey& row = reply.rows[i];
-    rows[i].setKey(client::data_of(row.key));
-    rows[i].setFence(row.fence);
-    rows[i].setTerm(row.term);
-    if (row.values.empty()) continue;
-    write_values(row.values, rows[i].initValues(static_cast<unsigned>(row.values.size())));
-  }
-  out.setCount(reply.count);
-  out.setHasFences(reply.has_fences);
-  out.setHasTerms(reply.has_terms);
-  out.setNext(reply.next);
-  if (reply.level) write_level(*reply.level, out.initLevel());
-}
-
-// `overhead`: what a row or a value is taken to need besides its bytes.
-std::size_t page_bytes(const ScanReply& reply, std::size_t overhead) {
-  std::size_t bytes = 0;
-  for (const auto& row : reply.rows) {
-    bytes += row.key.size() + overhead;
-    for (const auto& value : row.values)
-      bytes += value.value.size() + value.version.size() + overhead;
-  }
-  return bytes;
-}
-
-}  // namespace
 
 kj::Promise<void> KvService::scan(ScanContext context) {
   const ServeStatePtr& state = calls_.state();
@@ -59,12 +28,51 @@ kj::Promise<void> KvService::scan(ScanContext context) {
   return page.then(
       [state, caller = calls_.caller(), held = *ticket, context](ScanReply&& reply) mutable {
         state->require_open();
-        const std::size_t bytes = page_bytes(reply, 0);  // at least
+        const std::size_t bytes = payload_bytes(reply);
         const Status room =
             reply.error ? Status(*reply.error) : state->access.admit_counted_answer(*caller, bytes);
         if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
-        write_page(reply, context.getResults(room_for(256 + page_bytes(reply, 56))).initPage());
+        write_page(reply, context.getResults(room_for(reply_bytes(reply))).initPage());
       });
+}
+
+kj::Promise<void> KvService::range(RangeContext context) {
+  calls_.state()->require_open();
+  auto call = calls_.read_range(context.getParams());
+  context.releaseParams();
+  return later<ScanReply>([&](auto done) { calls_.start_range(std::move(call), done); })
+      .then([context](ScanReply&& reply) mutable {
+        write_results(reply, context.getResults(room_for(reply_bytes(reply))));
+      });
+}
+
+kj::Promise<void> KvService::deleteRange(DeleteRangeContext context) {
+  calls_.state()->require_open();
+  const auto params = context.getParams();
+  const auto planned = calls_.plan(params.getOptions());
+  const auto refused = [&](const Error& error) -> kj::Promise<void> {
+    write_result(kv::RangeDeleted{.error = error, .level = planned.level},
+                 context.getResults().initResult());
+    return kj::READY_NOW;
+  };
+  if (!planned.plan) return refused(planned.plan.error());
+  auto page = read_range(params.getRange());
+  if (!page) return refused(page.error());
+  page->wants = replication::ScanWants::Keys;
+  page->rows_most = kv::rows_wanted(page->wants, params.getRange().getLimit());
+  context.releaseParams();
+  const auto ticket = calls_.access().admit(calls_.caller(), 1, kv::scan_bytes_of(*page));
+  if (!ticket) return refused(ticket.error());
+  auto deleted = later<kv::RangeDeleted>([&](auto done) {
+    calls_.access().delete_range(calls_.caller(), *planned.plan, std::move(*page),
+                                 [done, held = *ticket](kv::RangeDeleted result) {
+                                   held->answered();
+                                   done(std::move(result));
+                                 });
+  });
+  return deleted.then([context](kv::RangeDeleted&& result) mutable {
+    write_result(result, context.getResults().initResult());
+  });
 }
 
 }  // namespace parley::api

@@ -21,12 +21,15 @@ class KvService final : public Guarded<schema::KeyValue> {
   kj::Promise<void> putMany(PutManyContext context) override;
   kj::Promise<void> getMany(GetManyContext context) override;
   kj::Promise<void> topology(TopologyContext context) override;
-  kj::Promise<void> scan(ScanContext context) override;  // kv_scan.cpp
   kj::Promise<void> putExpiring(PutExpiringContext context) override;
   kj::Promise<void> putManyExpiring(PutManyExpiringContext context) override;
   kj::Promise<void> expire(ExpireContext context) override;
   kj::Promise<void> apply(ApplyContext context) override;
   kj::Promise<void> batch(BatchContext context) override;
+  // kv_scan.cpp
+  kj::Promise<void> scan(ScanContext context) override;
+  kj::Promise<void> range(RangeContext context) override;
+  kj::Promise<void> deleteRange(DeleteRangeContext context) override;
   // kv_streams.cpp
   kj::Promise<void> watch(WatchContext context) override;
   kj::Promise<void> publish(PublishContext context) override;

@@ -61,11 +61,13 @@ struct ShortWay::Question {
   std::optional<KvCalls::Write> write;
   std::optional<KvCalls::Read> read;
   std::optional<KvCalls::Apply> apply;
+  std::unique_ptr<KvCalls::Range> range;
   std::optional<KvCalls::Batch> batch;
 
   KvCalls::Planned* call() {
     if (write) return &*write;
     if (read) return &*read;
+    if (range) return range.get();
     return apply ? &*apply : nullptr;
   }
 };
@@ -146,6 +148,10 @@ void ShortWay::read(capnp::rpc::Message::Reader message, bool free, Question& qu
     case Way::Apply:
       question.apply = calls_.read_apply(params().getAs<schema::KeyValue::ApplyParams>());
       return;
+    case Way::Range:
+      question.range = std::make_unique<KvCalls::Range>(
+          calls_.read_range(params().getAs<schema::KeyValue::RangeParams>()));
+      return;
     case Way::Batch:
       question.batch = calls_.read_batch(params().getAs<schema::KeyValue::BatchParams>());
       return;
@@ -160,7 +166,12 @@ auto ShortWay::answer_to(const CallSorter::Sorted& asked, std::size_t words) {
     words_under_way_ -= words;
     if (!sorter_.answer(asked)) return;
     send_return(asked.question, reply_bytes(reply), [&reply](Return out) {
-      write_result(reply, out.initResults().getContent().initAs<Results>().initResult());
+      auto results = out.initResults().getContent().initAs<Results>();
+      if constexpr (std::is_same_v<Reply, replication::ScanReply>) {
+        write_results(reply, results);
+      } else {
+        write_result(reply, results.initResult());
+      }
     });
   });
 }
@@ -184,6 +195,10 @@ void ShortWay::carry_out(Question& question, std::size_t words) {
       return calls_.start_apply(
           std::move(*question.apply),
           answer_to<schema::KeyValue::ApplyResults, replication::ApplyReply>(asked, words));
+    case Way::Range:
+      return calls_.start_range(
+          std::move(*question.range),
+          answer_to<schema::KeyValue::RangeResults, replication::ScanReply>(asked, words));
     case Way::Batch:
       return calls_.start_batch(
           std::move(*question.batch),

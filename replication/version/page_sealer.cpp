@@ -1,0 +1,31 @@
+#include "replication/version/page_sealer.h"
+
+#include <algorithm>
+
+#include "base/codec.h"
+#include "base/hash.h"
+
+namespace parley::replication {
+
+PageSealer::PageSealer(ByteView cluster_key, const KeyspaceId& keyspace)
+    : mac_(mac128(cluster_key, Bytes("parley context token 2").append(keyspace.view()))) {}
+
+// The message is laid out in the token's own buffer, and its end is cut off afterwards.
+Bytes PageSealer::seal(ByteView key, ByteView context, ByteView rest) {
+  constexpr crypto::SipHash::Tag kBlank{};
+  constexpr std::size_t kHead = sizeof(kFormat) + kBlank.size();
+  const std::size_t size = kHead + context.size() + rest.size();
+  ByteWriter out(size + key.size() + sizeof(std::uint32_t));
+  out.number(kFormat);
+  out.raw({kBlank.data(), kBlank.size()});
+  out.raw(context);
+  out.raw(rest);
+  out.raw(key);
+  out.number(static_cast<std::uint32_t>(key.size()));
+  Bytes token = out.take();
+  std::ranges::copy(mac_.tag_of(ByteView(token).substr(kHead)), token.data() + sizeof(kFormat));
+  token.resize(size);
+  return token;
+}
+
+}  // namespace parley::replication

@@ -1,0 +1,20 @@
+// The constants of encoded version sets and contexts (docs/internals/formats.md).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace parley::replication {
+
+inline constexpr std::uint8_t kSetFormat = 1;
+inline constexpr std::uint8_t kContextFormat = 1;
+inline constexpr std::uint8_t kStampedContextFormat = 2;
+inline constexpr std::uint8_t kRetriesFormat = 3;  // The set or context ends with a retry log.
+inline constexpr std::uint8_t kFlagTombstone = 1;
+inline constexpr std::uint8_t kFlagOp = 2;
+inline constexpr std::uint8_t kFlagStamp = 4;
+inline constexpr std::uint8_t kFlagsKnown = kFlagTombstone | kFlagOp | kFlagStamp;
+// storage id, epoch, counter
+inline constexpr std::size_t kEntryBytes = 16 + 8 + 8;
+
+}  // namespace parley::replication
