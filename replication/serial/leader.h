@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/pool.h"
+#include "replication/serial/clock_jumps.h"
 #include "replication/serial/round.h"
 
 namespace parley::replication {
@@ -22,6 +23,7 @@ class Leader {
   // A request of this key has given up. Tells what held the key up, unless that was its replicas.
   std::optional<Error> withdraw(const storage::RecordKey& key);
   runtime::Throttle& throttle() { return parts_.throttles.commands; }
+  ClockJumps& clock_jumps() { return clock_jumps_; }
 
  private:
   // It exists while a round of its key, or the pause before one, is under way.
@@ -49,6 +51,7 @@ class Leader {
   std::uint64_t& chosen_at(std::uint64_t placement);
 
   Coordination& parts_;
+  ClockJumps clock_jumps_;
   Queues queues_;
   Pool<Round> rounds_;
   // LeaderMemory::chosen plus the placement, by that placement. A key that is pushed out prepares.

@@ -116,9 +116,11 @@ WallTime ResultLog::needed_until() const {
 
 void ResultLog::trim(std::size_t others) {
   if (entries_.size() <= added_ + others) return;
-  std::size_t retries = 0, plain = 0;
+  std::size_t retries = 0, plain = 0, callers = 0;
+  const bool has_jumped = time_.since_jump < std::chrono::milliseconds(kCallersIdMs);
   for (std::size_t i = entries_.size() - added_ - others; i-- > 0;) {
     Entry& entry = entries_[i];
+    if (has_jumped && entry.first_sent.millis == 0 && ++callers <= kMaxPinned) continue;
     if (is_pinned(entry) &&
         (entry.first_sent.millis == 0 || ++(entry.is_retry ? retries : plain) <= kMaxPinned))
       continue;

@@ -7,7 +7,8 @@
 // compared with the dropped retries alone. Every attempt carries the same time, so no clock has to
 // be right. Retries stay listed for a while, or first attempts from slower clocks would be refused.
 //
-// An op-id that a caller chose has no such time. It stays listed for ten minutes instead.
+// An op-id that a caller chose has no such time. It stays listed for ten minutes instead. After
+// a jump of the clocks it may only seem that old, so it stays for ten more if there is room.
 // The attempts of a plain put or delete share their time only roughly. It stays for a minute if
 // there is room.
 #pragma once
@@ -24,9 +25,10 @@ namespace parley::replication {
 
 // What a leader knows of the time.
 struct LeaderTime {
-  WallTime now;                      // after the mark
-  bool is_confirmed = true;          // by the clocks of most members
-  WallTime mark = {}, horizon = {};  // as in runtime::PurgeNumbers
+  WallTime now;                           // after the mark
+  bool is_confirmed = true;               // by the clocks of most members
+  WallTime mark = {}, horizon = {};       // as in runtime::PurgeNumbers
+  Duration since_jump = Duration::max();  // as in clock_jumps.h
 
   // For numbers that only have to rise. A wrong clock would keep their record from being purged.
   WallTime safe() const { return is_confirmed ? now : WallTime{mark.millis + 1}; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "replication/expiry/clock_rule.h"
+#include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 
 namespace parley::replication {
@@ -105,7 +106,9 @@ RoundSettings Round::settings() const {
   const membership::ClusterTime time = world.cluster_time();
   const bool is_confirmed = time.source != membership::ClusterTime::Source::Unconfirmed;
   const runtime::PurgeNumbers& purge = world.rpc.fence().numbers();
-  return {{after_mark(time.now, purge.mark), is_confirmed, purge.mark, purge.horizon},
+  const WallTime now = after_mark(time.now, purge.mark);
+  const Duration since_jump = parts_.leader->clock_jumps().time_since_jump(now, world.loop.now());
+  return {{now, is_confirmed, purge.mark, purge.horizon, since_jump},
           parts_.random.next(),
           plan_.conflict_rule == membership::ConflictRule::LastWriterWins,
           {world.options.siblings_most(), world.options.set_bytes_most()},

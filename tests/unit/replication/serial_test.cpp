@@ -1,5 +1,6 @@
 // Serial keys: the record, the log of results, and five nodes in virtual time.
 #include "membership/layout/layout.h"
+#include "replication/serial/clock_jumps.h"
 #include "replication/serial/proposer.h"
 #include "replication/version/purgeable.h"
 #include "tests/unit/replication/layout_cluster.h"
@@ -109,6 +110,37 @@ TEST_CASE("result log: callers' op-ids stay for ten minutes, and too many are re
   CHECK(later.find({oldest.op, 1}).error().code == ErrorCode::InvalidArgument);
   CHECK(later.find({random.id<OpId>()}).error().code == ErrorCode::Overloaded);
   CHECK(ResultLog(log.encode(), {{601'000}}).find({random.id<OpId>()}).ok());
+}
+
+TEST_CASE("result log: callers' op-ids stay for ten true minutes (the clocks jump ahead)",
+          "[serial]") {
+  Random random(std::uint64_t{1});
+  ClockJumps jumps;
+  Bytes stored;
+  // Returns whether the operation was applied.
+  const auto run = [&](const OpId& op, std::chrono::milliseconds now, std::chrono::hours ahead) {
+    LeaderTime time{{(now + ahead).count()}};
+    time.since_jump = jumps.time_since_jump(time.now, Instant{} + now);
+    ResultLog log(stored, time);
+    const bool is_new = log.find({op}).value() == nullptr;
+    if (is_new) log.add({op}, "result");
+    log.trim(0);
+    stored = log.encode();
+    return is_new;
+  };
+  const auto op = random.id<OpId>();
+  run(random.id<OpId>(), 1min, 0h);
+  REQUIRE(run(op, 20min, 0h));
+  if (GENERATE(false, true)) jumps = {};  // another leader, which has just started
+  run(random.id<OpId>(), 21min, 1h);
+  CHECK_FALSE(run(op, 29min, 1h));
+
+  SECTION("and go afterwards") { run(random.id<OpId>(), 31min, 1h); }
+  SECTION("or when the log is full") {
+    for (std::size_t i = 0; i <= ResultLog::kMaxPinned; ++i)
+      run(random.id<OpId>(), 30min, std::chrono::hours(i + 2));
+  }
+  CHECK_FALSE(ResultLog(stored, {}).has(op));
 }
 
 struct Serial : LayoutCluster {
