@@ -14,7 +14,9 @@
 #include "api/http/kv_reply.h"
 #include "api/http/kv_work.h"
 #include "api/http/page_guard.h"
+#include "api/http/paths.h"
 #include "api/http/query.h"
+#include "api/http/range_request.h"
 #include "api/http/request_body.h"
 #include "api/http/request_head.h"
 #include "api/server/listener/connection_room.h"
@@ -24,7 +26,6 @@ namespace parley::api {
 namespace {
 
 constexpr Duration kIdleMost = 120s, kDiscardTimeout = 5s;
-constexpr std::string_view kStatusPath = "/v1/status";
 
 bool may_write(kj::HttpMethod method) {
   return method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD;
@@ -53,30 +54,6 @@ void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders& out) 
   note("If-Match", out.if_match);
   note("If-None-Match", out.if_none_match);
   note("Parley-Fence", out.fence);
-}
-
-// "default" of "/v1/default:watch". No name of a keyspace has a colon.
-std::optional<std::string> keyspace_before(std::string_view suffix, std::string_view target) {
-  const auto segment = batch_keyspace(target);
-  if (!segment) return std::nullopt;
-  const auto name = uri_decoded(*segment);
-  if (!name || name->size() <= suffix.size() || !name->ends_with(suffix)) return std::nullopt;
-  return name->substr(0, name->size() - suffix.size());
-}
-
-// What a path takes, as the header Allow says it.
-std::string methods_of(std::string_view target) {
-  if (target.substr(0, target.find('?')) == kStatusPath) return "GET, HEAD";
-  if (!batch_keyspace(target)) return "GET, HEAD, POST, PUT, DELETE, PATCH";
-  if (keyspace_before(kAtomicBatchSuffix, target)) return "POST";
-  return keyspace_before(kWatchSuffix, target) ? "GET" : "GET, HEAD, POST";
-}
-
-HttpReply wrong_method(const std::string& taken) {
-  HttpReply reply = refusal_reply({ErrorCode::Unsupported, "this path takes only " + taken}, true);
-  reply.status = 405;
-  reply.headers.emplace_back("Allow", taken);
-  return reply;
 }
 
 CallLimits limits_of(const HttpApiTerms& terms) {
@@ -168,7 +145,8 @@ class Site final : public HttpSite {
   Result<Task> atomic_task(const kv::CallerPtr& caller, Result<AtomicBatchRequest> request);
   Result<Task> watch_task(const kv::CallerPtr& caller, const std::string& keyspace,
                           Result<replication::WatchRequest> wanted);
-  Result<Task> list_task(const kv::CallerPtr& caller, std::string_view target);
+  Result<Task> list_task(const kv::CallerPtr& caller, Result<ListRequest> list,
+                         bool deletes = false);
   Result<Task> status_task(std::string_view target);
   Result<Task> task_of(const kv::CallerPtr& caller, KvRequest request);
   kj::Promise<HttpReply> refuse_login(HttpReply reply, const kj::HttpHeaders& headers,
@@ -241,6 +219,8 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
                            std::string_view target, const kj::HttpHeaders& headers) {
   const auto verb = verb_of(method, target);
   const auto atomic = verb ? std::nullopt : keyspace_before(kAtomicBatchSuffix, target);
+  const auto ranged = keyspace_before(kRangeSuffix, target);
+  const bool deletes_range = ranged && verb == KvVerb::Delete;
   KvHeaders given{header(headers, accept_), {}, header(headers, op_id_)};
   Status known = Done{};
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
@@ -249,6 +229,7 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
       return;
     }
     const std::string_view text(name.begin(), name.size());
+    if (known && deletes_range) known = check_range_delete_header(text);
     if (known) known = atomic ? check_atomic_batch_header(text) : check_header(text, verb);
     note_precondition(name, value, given);
   });
@@ -257,9 +238,13 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
   if (const auto name = keyspace_before(kWatchSuffix, target))
     return watch_task(caller, *name,
                       read_watch_request(query_of(target), header(headers, last_event_)));
+  if (ranged) {
+    auto range = read_range_request(*ranged, query_of(target), deletes_range);
+    return list_task(caller, std::move(range), deletes_range);
+  }
   if (!verb) return batch_task(caller, target, headers);
   if (target.substr(0, target.find('?')) == kStatusPath) return status_task(target);
-  if (batch_keyspace(target)) return list_task(caller, target);
+  if (batch_keyspace(target)) return list_task(caller, read_list_request(target));
   auto request = read_kv_request(*verb, target, given);
   if (!request) return request.error();
   return task_of(caller, std::move(*request));
@@ -313,13 +298,13 @@ Result<Task> Site::watch_task(const kv::CallerPtr& caller, const std::string& ke
   return task;
 }
 
-Result<Task> Site::list_task(const kv::CallerPtr& caller, std::string_view target) {
-  auto list = read_list_request(target);
+Result<Task> Site::list_task(const kv::CallerPtr& caller, Result<ListRequest> list, bool deletes) {
   if (!list) return list.error();
-  Task task(Right::Read, list->keyspace);
-  task.answer_bytes = kv::scan_bytes_of(list->scan.wants);
-  task.run = [this, caller, list = std::move(*list)](const Bytes&) {
-    return work_.list(*caller, list);
+  Task task(deletes ? Right::Write : Right::Read, list->keyspace);
+  task.writes = deletes;
+  task.answer_bytes = kv::scan_bytes_of(list->scan);
+  task.run = [this, caller, deletes, list = std::move(*list)](const Bytes&) {
+    return deletes ? work_.delete_range(caller, list) : work_.list(caller, list);
   };
   return task;
 }

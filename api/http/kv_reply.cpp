@@ -173,6 +173,24 @@ HttpReply atomic_batch_reply(const replication::BatchReply& reply) {
   return {200, kJsonType, json_text(receipt) + "\n"};
 }
 
+replication::WriteReply receipt_of(const kv::RangeDeleted& page) {
+  replication::WriteReply out;
+  out.outcome = page.outcome;
+  out.error = page.error;
+  out.level = page.level;
+  return out;
+}
+
+HttpReply range_delete_reply(const kv::RangeDeleted& page) {
+  const client::WriteResult result = result_of(receipt_of(page));
+  Json json = {{"outcome", put_json(result).at("outcome")},
+               {"deleted", page.deleted},
+               {"level", level_json(result.level)}};
+  if (result.outcome != client::Outcome::Ok) return failed_write_reply(result, json);
+  json["next"] = page.next.empty() ? Json(nullptr) : Json(to_base64url(page.next));
+  return {200, kJsonType, json_text(json) + "\n"};
+}
+
 HttpReply read_reply(const replication::ReadReply& reply, bool json,
                      const Preconditions& conditions) {
   client::ReadResult result = result_of(reply);

@@ -24,6 +24,9 @@ void add_version_headers(const client::WriteResult& result, bool has_value, Http
 HttpReply write_reply(const replication::WriteReply& reply, bool is_put = false);
 HttpReply update_reply(kv::Updated updated, bool is_put = false);
 HttpReply atomic_batch_reply(const replication::BatchReply& reply);
+// The receipt has only outcome, error and level, since each row was a write of its own.
+replication::WriteReply receipt_of(const kv::RangeDeleted& page);
+HttpReply range_delete_reply(const kv::RangeDeleted& page);
 // Of the answer to a write that is not ok.
 inline bool may_be_written(const HttpReply& reply) {
   return reply.status >= 500 && reply.status != 503;

@@ -38,6 +38,7 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
   if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "or") return read_level(text, out.options.or_level, "or");
   if (name == "priority") return read_priority(text, out.options.is_background);
+  if (name == "durability") return read_durability(text, out.options.durability);
   if (name == "ttl" || name == "expires_at") return read_expiry_field(name, text, out.expiry);
   if (const auto action = action_named(name)) {
     if (out.action != KvAction::Commands)
@@ -47,10 +48,6 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
   } else if (name == "format") {
     if (text != "json" && text != "raw") return invalid("format must be json or raw");
     out.json = text == "json";
-  } else if (name == "durability") {
-    if (text != "fsync" && text != "memory") return invalid("durability must be fsync or memory");
-    out.options.durability =
-        text == "memory" ? storage::Durability::Memory : storage::Durability::Fsync;
   } else if (name == "inspect" || name == "endpoints") {
     bool on = false;
     Status read = read_switch(name, text, on);

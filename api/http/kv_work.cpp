@@ -163,18 +163,44 @@ kj::Promise<HttpReply> KvWork::status(std::optional<Duration> timeout) {
       });
 }
 
-kj::Promise<HttpReply> KvWork::list(const kv::Caller& caller, ListRequest request) {
-  const bool exports = request.scan.wants == replication::ScanWants::Values;
+Partitioner KvWork::partitioner_of(const kv::Plan& plan) const {
+  const auto view = access_.view();
+  const auto* keyspace = view ? (*view)->keyspace(plan.keyspace) : nullptr;
+  return keyspace != nullptr ? keyspace->partitioner : kWholeKeys;
+}
+
+kj::Promise<HttpReply> KvWork::list(const kv::CallerPtr& caller, ListRequest request) {
+  const bool exports = request.scan.wants == replication::ScanWants::Values && !request.scan.range;
   const auto plan =
-      access_.plan(caller, request.keyspace, exports ? kv::Operation::Export : kv::Operation::Scan,
+      access_.plan(*caller, request.keyspace, exports ? kv::Operation::Export : kv::Operation::Scan,
                    request.options);
   if (!plan) return refusal_reply(plan.error());
+  if (!request.scan.after && partitioner_of(*plan).separator) {
+    return refusal_reply(
+        invalid("in a keyspace with a separator, cursors are text and not numbers: pass each on "
+                "unchanged"));
+  }
   auto listed = later<replication::ScanReply>(
       [&](auto done) { access_.scan(*plan, request.scan, std::move(done)); });
-  return listed.then([this, request = std::move(request)](replication::ScanReply&& page) {
+  return listed.then([this, caller, request = std::move(request)](
+                         replication::ScanReply&& page) -> kj::Promise<HttpReply> {
     const std::size_t bytes = kv::memory_of(page);
-    return write_out(std::make_shared<ListAnswer>(std::move(page), request), bytes);
+    // A range was admitted by its limit, before the size of its rows was known.
+    auto held = request.scan.range ? access_.extend(caller, 0, bytes)
+                                   : Result<kv::TicketPtr>(kv::TicketPtr());
+    if (!held) return refusal_reply(held.error());
+    return write_out(std::make_shared<ListAnswer>(std::move(page), request), bytes)
+        .attach(std::move(*held));
   });
+}
+
+kj::Promise<HttpReply> KvWork::delete_range(const kv::CallerPtr& caller,
+                                            const ListRequest& request) {
+  const auto plan = access_.plan(*caller, request.keyspace, kv::Operation::Write, request.options);
+  if (!plan) return refusal_reply(plan.error(), true);
+  auto deleted = later<kv::RangeDeleted>(
+      [&](auto done) { access_.delete_range(caller, *plan, request.scan, std::move(done)); });
+  return deleted.then([](kv::RangeDeleted&& page) { return range_delete_reply(page); });
 }
 
 // Others have their turns between the parts.

@@ -32,7 +32,10 @@ class KvWork {
   // The time that it may take begins now.
   kj::Promise<HttpReply> carry_out(KvJob job, Bytes value);
   kj::Promise<HttpReply> status(std::optional<Duration> timeout);
-  kj::Promise<HttpReply> list(const kv::Caller& caller, ListRequest request);
+  kj::Promise<HttpReply> list(const kv::CallerPtr& caller, ListRequest request);
+  kj::Promise<HttpReply> delete_range(const kv::CallerPtr& caller, const ListRequest& request);
+  // The plan was made in this turn.
+  Partitioner partitioner_of(const kv::Plan& plan) const;
   kv::Access& access() const { return access_; }
 
  private:

@@ -3,6 +3,7 @@
 #include <kj/encoding.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/option.h"
 #include "base/text.h"
@@ -84,6 +85,19 @@ Status read_priority(const std::string& text, bool& is_background) {
     return invalid("priority must be normal or background");
   is_background = text == "background";
   return Done{};
+}
+
+Status read_durability(const std::string& text, storage::Durability& out) {
+  if (text != "fsync" && text != "memory") return invalid("durability must be fsync or memory");
+  out = text == "memory" ? storage::Durability::Memory : storage::Durability::Fsync;
+  return Done{};
+}
+
+Status read_limit(const std::string& text, std::size_t& out) {
+  const char* end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, out);
+  if (parsed.ec == std::errc{} && parsed.ptr == end) return Done{};
+  return invalid("limit must be a whole number");
 }
 
 Status read_switch(const std::string& name, const std::string& text, bool& out) {

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/units.h"
 #include "replication/level.h"
+#include "storage/store.h"
 
 namespace parley::api {
 
@@ -37,6 +38,8 @@ Status read_level(const std::string& text, std::optional<replication::Level>& ou
                   const char* name = "level");
 Status read_timeout(const std::string& text, std::optional<Duration>& out);
 Status read_priority(const std::string& text, bool& is_background);
+Status read_durability(const std::string& text, storage::Durability& out);
+Status read_limit(const std::string& text, std::size_t& out);
 // One without a value is on.
 Status read_switch(const std::string& name, const std::string& text, bool& out);
 

@@ -7,20 +7,30 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
+#include "api/json/value_json.h"
 #include "base/text.h"
-#include "ring/ring.h"
 
 namespace parley::api {
 namespace {
 
 using replication::ScanWants;
 
-template <typename Number>
-Status read_number(const std::string& name, const std::string& text, Number& out) {
-  const char* end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, out);
-  if (parsed.ec == std::errc{} && parsed.ptr == end) return Done{};
-  return Error{ErrorCode::InvalidArgument, name + " must be a whole number"};
+// A cursor is a token, and in a keyspace with a separator "TOKEN-KEY" with the key in base64url.
+// The dash is there even without a key. So a program that keeps only the number is refused at its
+// second page, instead of reading the beginning of a large partition for ever.
+std::string scan_cursor_text(const replication::ScanReply& page) {
+  if (page.is_last()) return "";
+  const std::string token = std::to_string(page.next);
+  return page.partitioner.separator ? token + "-" + to_base64url(page.after) : token;
+}
+
+Json range_page_row(const replication::ScannedKey& row) {
+  Json json;
+  put_bytes(json, "key", row.key);
+  if (row.values.empty()) return json;
+  json["context"] = to_base64url(row.context);
+  json["values"] = values_json(values_of(row.values));
+  return json;
 }
 
 Status read_wants(const std::string& name, const std::string& text, ScanWants& out) {
@@ -45,8 +55,8 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   if (name == "level") return read_level(text, out.options.level);
   if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "priority") return read_priority(text, out.options.is_background);
-  if (name == "from") return read_number(name, text, scan.from);
-  if (name == "limit") return read_number(name, text, scan.rows_most);
+  if (name == "from") return read_scan_cursor(text, scan);
+  if (name == "limit") return read_limit(text, scan.rows_most);
   if (name == "prefix") scan.filter.prefix = text;
   if (name == "match") scan.filter.pattern = text;
   if (name == "values" || name == "count") return read_wants(name, text, scan.wants);
@@ -60,12 +70,23 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
 
 }  // namespace
 
+Status read_scan_cursor(std::string_view text, replication::ScanRequest& out) {
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), out.from);
+  text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
+  out.after = text.starts_with('-') ? from_base64url(text.substr(1)) : std::nullopt;
+  if (parsed.ec != std::errc{} || (!text.empty() && !out.after))
+    return invalid("from must be a whole number, or next of the page before");
+  if (out.from == 0 && !out.after) out.after.emplace();
+  return Done{};
+}
+
 Result<ListRequest> read_list_request(std::string_view target) {
   ListRequest out;
   const auto keyspace = uri_decoded(batch_keyspace(target).value_or(""));
   if (!keyspace) return keyspace.error();
   out.keyspace = *keyspace;
   out.scan.rows_most = 0;
+  out.scan.after.emplace();
   const Status read = read_parameters(
       query_of(target),
       {"level", "timeout", "from", "limit", "prefix", "match", "values", "count", "format",
@@ -85,13 +106,14 @@ Result<ListRequest> read_list_request(std::string_view target) {
 
 ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
     : page_(std::move(page)),
+      is_range_(request.scan.range.has_value()),
       has_rows_(request.scan.wants != ScanWants::Count),
       is_object_(!has_rows_ || !request.format),
       writer_({request.format.value_or(RowFormat::JsonLines), request.spreadsheet,
                request.with_expiry, request.with_types}),
       skips_siblings_(request.skips_siblings) {
   if (is_object_) {
-    reply_.body = has_rows_ ? "{\"keys\":[" : "{";
+    reply_.body = !has_rows_ ? "{" : is_range_ ? "{\"rows\":[" : "{\"keys\":[";
     return;
   }
   reply_.body = writer_.header();  // so each page can be imported by itself
@@ -100,17 +122,25 @@ ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
                                                    : "application/x-ndjson";
 }
 
-// A page ends early rather than become too large for an import. It can end only between tokens.
+// A page ends early rather than become too large for an import. Without a separator it can end
+// only between tokens.
 bool ListAnswer::ends_before(const std::string& line) {
   if (at_ == 0 || reply_.body.size() + line.size() <= kMaxImportBytes) return false;
-  const auto token = Partitioner{/*TODO*/}.token_of(page_.rows[at_].key);
-  if (token == Partitioner{/*TODO*/}.token_of(page_.rows[at_ - 1].key)) return false;
+  const Bytes& last = page_.rows[at_ - 1].key;
+  const Token token = page_.partitioner.token_of(page_.rows[at_].key);
+  const bool is_inside = token == page_.partitioner.token_of(last);
+  if (is_inside && !page_.partitioner.separator) return false;
   page_.next = token;
+  page_.after = is_inside ? last : Bytes();
   page_.rows.resize(at_);
   return true;
 }
 
 void ListAnswer::write_row(const replication::ScannedKey& row) {
+  if (is_range_) {
+    reply_.body.append(at_ > 0 ? "," : "").append(json_text(range_page_row(row)));
+    return;
+  }
   const client::ScannedKey plain{row.key, values_of(row.values)};
   if (is_object_) {
     reply_.body += (at_ > 0 ? "," : "") + json_text(row_json(plain));
@@ -155,11 +185,12 @@ HttpReply ListAnswer::take() {
   if (skips_siblings_) reply_.headers.emplace_back(kSkippedHeader, std::to_string(skipped_));
   const std::string warning = writer_.warning("the parameter spreadsheet");
   if (!warning.empty()) reply_.headers.emplace_back(kWarningHeader, warning);
-  const std::string next = page_.next == 0 ? "" : std::to_string(page_.next);
+  const std::string next = is_range_ ? to_base64url(page_.after) : scan_cursor_text(page_);
   if (is_object_) {
     if (has_rows_) reply_.body += "],";
     Json end = {{"count", page_.count}, {"next", next.empty() ? Json(nullptr) : Json(next)}};
     end["level"] = level_json(page_.level ? to_text(*page_.level) : "");
+    if (is_range_) end["skipped"] = page_.skipped;
     reply_.body += json_text(end).substr(1) + "\n";
   }
   if (!next.empty()) reply_.headers.emplace_back(kNextHeader, next);

@@ -29,11 +29,13 @@ struct ListRequest {
   bool skips_siblings = false;  // else a CSV page is refused if one of its keys has several values
 };
 
+// It sets `from` and `after`. The latter is nullopt for a bare number other than 0.
+Status read_scan_cursor(std::string_view text, replication::ScanRequest& out);
 // NotFound, InvalidArgument: with one line that says what is wrong.
 Result<ListRequest> read_list_request(std::string_view target);
 
-// The answer to it. A page may have megabytes, so it is written in parts: each keeps the loop busy
-// for one or two milliseconds, unless a single value takes longer.
+// The answer to it, or to a range read. A page may have megabytes, so it is written in parts: each
+// keeps the loop busy for one or two milliseconds, unless a single value takes longer.
 class ListAnswer {
  public:
   ListAnswer(replication::ScanReply page, const ListRequest& request);
@@ -48,6 +50,7 @@ class ListAnswer {
   bool ends_before(const std::string& line);
 
   replication::ScanReply page_;
+  const bool is_range_;
   const bool has_rows_;
   const bool is_object_;
   RowWriter writer_;

@@ -1,14 +1,12 @@
 // EXEC on several keys. It reads them, runs the commands on what it has read, and writes what has
 // changed as one atomic batch.
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "api/redis/plain_commands.h"
 #include "api/redis/redis_commands.h"
 #include "base/batch.h"
 #include "membership/layout/keyspace_edits.h"
-#include "membership/placement.h"
 #include "replication/throttles.h"
 
 namespace parley::api {
@@ -35,25 +33,15 @@ struct BatchExec {
 };
 using BatchExecPtr = std::shared_ptr<BatchExec>;
 
-// A batch tells nothing of single replicas, but its level is at least a majority.
-std::size_t copies_of_batch(const RedisSession& session, const KeyspaceId& id) {
-  const auto view = session.access.view();
-  const auto* keyspace = view ? (*view)->keyspace(id) : nullptr;
-  if (keyspace == nullptr || (*view)->ring == nullptr) return 0;
-  const auto owners = membership::owners_of(**view, *keyspace, Slot{});  // all slots have as many
-  if (!owners.is_handed_over()) return replication::majority_of(owners.nodes.size());
-  const int fewest = std::min(std::popcount(owners.earlier), std::popcount(owners.later));
-  return replication::majority_of(static_cast<std::size_t>(fewest));
-}
-
 void answer_batch(RedisSession& session, BatchExec& batch, const replication::BatchReply& reply) {
   const RedisCall& call = batch.exec->call;
   const bool is_ok = reply.outcome == replication::Outcome::Ok;
   const std::string trouble = error_line(reply);
   session.keep_receipt(call.number, call.words[call.key_word], reply, trouble);
   if (reply.outcome != replication::Outcome::NotWritten) {
-    if (std::exchange(session.was_waited, false)) session.copies = {};
-    session.copies.add_unnamed(is_ok ? copies_of_batch(session, batch.read_plan.keyspace) : 0);
+    // A batch tells nothing of single replicas, but its level is at least a majority.
+    const replication::Level quorum{replication::Level::Kind::Quorum, 0};
+    session.note_unnamed(is_ok ? session.min_copies(batch.read_plan.keyspace, quorum) : 0);
   }
   if (!is_ok) return batch.exec->fail(trouble);
   finish_exec(session, batch.exec, batch.replies);

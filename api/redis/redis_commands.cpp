@@ -97,7 +97,7 @@ const std::map<std::string, RedisRow>& rows() {
                                              "Describes the commands."}}};
     for (const auto& table :
          {connection_commands(), data_commands(), database_commands(), expiry_commands(),
-          info_commands(), pubsub_commands(), receipt_commands(), scan_commands(),
+          info_commands(), pubsub_commands(), range_commands(), receipt_commands(), scan_commands(),
           script_commands(), transaction_commands(), transfer_commands(), wait_commands()}) {
       for (const RedisRow& row : table) PARLEY_CHECK(out.emplace(row.word.name, row).second);
     }

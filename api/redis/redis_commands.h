@@ -29,6 +29,7 @@ std::vector<RedisRow> database_commands();
 std::vector<RedisRow> expiry_commands();
 std::vector<RedisRow> info_commands();
 std::vector<RedisRow> pubsub_commands();
+std::vector<RedisRow> range_commands();
 std::vector<RedisRow> receipt_commands();
 std::vector<RedisRow> scan_commands();
 std::vector<RedisRow> script_commands();
@@ -56,6 +57,7 @@ void apply_and_note(RedisSession& session, const RedisCall& call, const kv::Plan
 void apply_commands(RedisSession& session, RedisCall&& call, const kv::Plan& plan,
                     kv::Apply&& wanted, std::function<Bytes(replication::ApplyReply&)> say);
 // Counts the keys of the cluster. Past `max_counted`, or once time runs out, it estimates the rest.
+// Partitions allow no estimate, so in a keyspace with a separator it leaves the rest out.
 void count_keys(RedisSession& session, const kv::Plan& plan, std::size_t max_counted,
                 const std::function<void(const Result<std::int64_t>&)>& then);
 

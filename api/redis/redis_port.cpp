@@ -58,9 +58,9 @@ class OpenRedisPort final : public RedisPort {
       return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }
     facts_.accepted = number;
-    visits_[number] =
-        std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_, facts_,
-                                     scripts_, message_access_, [this, number] { end(number); });
+    visits_[number] = std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_,
+                                                   facts_, scripts_, cursors_, message_access_,
+                                                   [this, number] { end(number); });
   }
 
   bool take_place(std::uint64_t number, const std::string& host) {
@@ -94,6 +94,7 @@ class OpenRedisPort final : public RedisPort {
   RedisPortFacts facts_;
   RedisMeters meters_;
   RedisScripts scripts_;
+  ScanCursors cursors_;
 
   Counter displaced_, refused_;
   Gauge open_;

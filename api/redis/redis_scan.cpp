@@ -1,6 +1,5 @@
 // Commands that tell which keys there are.
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <utility>
@@ -9,7 +8,6 @@
 #include "base/collection.h"
 #include "base/last_to_expire.h"
 #include "base/text.h"
-#include "ring/ring.h"
 
 namespace parley::api {
 namespace {
@@ -17,26 +15,12 @@ namespace {
 using replication::ScanReply;
 using replication::ScanWants;
 
-constexpr std::size_t kKeysMost = 100'000, kKeyBytesMost = 8_MiB;  // of KEYS
-
-// Some clients keep cursors in doubles, which are exact up to 53 bits. So a cursor is the token
-// without its lowest bits: all tokens with one cursor belong to the same page.
-constexpr int kBitsLeftOut = 11;
-
-std::optional<Token> token_of_cursor(ByteView text) {
-  Token cursor = 0;
-  const auto end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, cursor);
-  if (parsed.ec != std::errc{} || parsed.ptr != end || cursor >> (64 - kBitsLeftOut) != 0) {
-    return std::nullopt;
-  }
-  return cursor << kBitsLeftOut;
-}
-
-Token cursor_of_token(Token token) { return token >> kBitsLeftOut; }
+constexpr std::size_t kMaxListedKeys = 100'000, kMaxListedBytes = 8_MiB;  // of KEYS
+constexpr std::size_t kAllKeys = std::numeric_limits<std::size_t>::max();
 
 // What the options of SCAN say; `keys`: whether there can be any, with this pattern and type.
 struct ScanWords {
+  std::uint64_t cursor = 0;
   replication::ScanRequest request;
   bool keys = true;
   std::optional<ValueType> type;
@@ -45,9 +29,9 @@ Result<ScanWords> read_scan_words(const std::vector<Bytes>& words) {
   constexpr std::size_t kRowsUsual = 10;  // as in Redis
   ScanWords out;
   const auto invalid = [](const char* why) { return Error{ErrorCode::InvalidArgument, why}; };
-  const auto cursor = token_of_cursor(words[1]);
+  const auto cursor = number_of(words[1]);
   if (!cursor) return invalid("invalid cursor");
-  out.request.from = *cursor;
+  out.cursor = *cursor;
   out.request.rows_most = kRowsUsual;
   for (std::size_t i = 2; i < words.size(); i += 2) {
     const std::string option = capitals(words[i].substr(0, 16));
@@ -73,23 +57,46 @@ Result<ScanWords> read_scan_words(const std::vector<Bytes>& words) {
 
 // All pages of a command, within its deadline.
 struct Listing {
-  Listing(RedisCall a_call, const kv::Plan& a_plan) : call(std::move(a_call)), plan(a_plan) {}
+  Listing(const RedisSession& session, RedisCall a_call, const kv::Plan& a_plan,
+          replication::ScanRequest a_request)
+      : call(std::move(a_call)),
+        plan(a_plan),
+        partitioner(session.work.partitioner_of(plan)),
+        request(std::move(a_request)) {
+    request.after.emplace();
+    // A pattern such as "ann/*" needs only one partition.
+    const Bytes& pattern = request.filter.pattern;
+    const ByteView literal = ByteView(pattern).substr(0, pattern.find_first_of("*?[\\"));
+    if (partitioner.is_in_one_partition(literal)) request.filter.prefix = literal;
+  }
+
   RedisCall call;
   kv::Plan plan;
-  replication::ScanRequest request;
-  std::optional<ValueType> type;  // only such keys are kept
+  const Partitioner partitioner;
+  replication::ScanRequest request;  // of the next page
+  std::optional<ValueType> type;     // only such keys are kept
   std::vector<Bytes> keys;
-  std::size_t bytes = 0;  // of them
-  std::uint64_t count = 0, max_count = std::numeric_limits<std::uint64_t>::max();
+  std::size_t bytes = 0, max_bytes = kMaxListedBytes;  // of them
+  std::uint64_t count = 0, max_count = kAllKeys;
   kv::TicketPtr room;
-  std::optional<Token> cursor;  // of SCAN: it has enough once the next page has another one
-  std::function<void(Listing& all)> done;    // when it has enough, is full, or the time is over
-  std::function<void(const Error&)> failed;  // empty: the call is refused
-  bool has_enough() const {
-    return request.from == 0 || (cursor && cursor_of_token(request.from) != *cursor);
-  }
+  std::optional<std::uint64_t> first_cursor;  // of the token at which a SCAN has begun
+  std::function<void(Listing& all)> done;     // when it has enough, is full, or the time is over
+  std::function<void(const Error&)> failed;   // empty: the call is refused
+
+  std::uint64_t cursor_of(Token token) const { return ScanCursors::of_token(partitioner, token); }
+  bool is_inside_partition() const { return request.after != Bytes(); }
+  bool has_ended() const { return request.from == 0 && !is_inside_partition(); }
+  bool has_new_cursor() const { return first_cursor && cursor_of(request.from) != *first_cursor; }
+  bool has_enough() const { return has_ended() || (has_new_cursor() && !is_inside_partition()); }
   bool is_full() const {
-    return keys.size() > kKeysMost || bytes > kKeyBytesMost || count >= max_count;
+    return keys.size() > kMaxListedKeys || bytes > max_bytes || count >= max_count;
+  }
+  // SCAN exceeds its COUNT to finish a partition, since every node takes the cursor behind it.
+  void finish_partition() {
+    max_count = kv::kScanRowsMost;
+    max_bytes = kv::scan_bytes_of(ScanWants::Keys);
+    request.rows_most = max_count - std::min(count, max_count);
+    request.last = ScanCursors::last_alike(partitioner, request.from);
   }
 };
 
@@ -109,12 +116,33 @@ void list_all(RedisSession& session, const std::shared_ptr<Listing>& listing) {
       listing->keys.push_back(std::move(row.key));
     }
     listing->request.from = page.next;
+    listing->request.after = std::move(page.after);
+    if (listing->first_cursor && listing->is_inside_partition()) listing->finish_partition();
     const Duration left = listing->plan.deadline - session.access.loop().now();
     const bool is_late = left < listing->plan.timeout / 2;
     if (listing->has_enough() || is_late || listing->is_full()) return listing->done(*listing);
     list_all(session, listing);
   };
   session.access.scan(listing->plan, listing->request, session.alive.guard(std::move(then)));
+}
+
+void answer_scan(RedisSession& session, Listing& all) {
+  std::uint64_t next = 0;
+  if (!all.has_ended() && all.has_new_cursor()) {
+    // Keys with the cursor of the next page are left to that one.
+    next = all.cursor_of(all.request.from);
+    while (!all.keys.empty() && all.cursor_of(all.partitioner.token_of(all.keys.back())) == next)
+      all.keys.pop_back();
+  } else if (all.is_inside_partition()) {
+    next = session.cursors.remember(session.terms.keyspace, all.request.after.value_or(""));
+  } else if (!all.has_ended()) {
+    return session.refuse(all.call,
+                          "UNAVAILABLE SCAN: too many keys share this cursor: use PARLEY.EXPORT");
+  }
+  RespAnswer out = session.answer();
+  out.array(2).bytes(std::to_string(next)).array(all.keys.size());
+  for (const Bytes& key : all.keys) out.bytes(key);
+  all.call.done(out.take());
 }
 
 void scan_command(RedisSession& session, RedisCall&& call) {
@@ -127,29 +155,20 @@ void scan_command(RedisSession& session, RedisCall&& call) {
   }
   const auto plan = session.plan(call, kv::Operation::Scan);
   if (!plan) return;
+  const auto start = session.cursors.find(session.terms.keyspace,
+                                          session.work.partitioner_of(*plan), words->cursor);
+  if (!start) return session.refuse(call, "ERR " + start.error().message);
   const auto room =
       session.access.admit(session.caller, 0, kv::scan_bytes_of(words->request.wants));
   if (!room) return session.refuse(call, error_line(room.error(), ""));
-  const auto listing = std::make_shared<Listing>(std::move(call), *plan);
+  const auto listing =
+      std::make_shared<Listing>(session, std::move(call), *plan, std::move(words->request));
   listing->room = *room;
-  listing->request = std::move(words->request);
+  listing->request.from = start->from;
+  listing->request.after = start->after;
   listing->type = words->type;
-  listing->cursor = cursor_of_token(listing->request.from);
-  listing->done = [&session, out = session.answer()](Listing& all) mutable {
-    if (!all.has_enough()) {
-      return session.refuse(all.call,
-                            "UNAVAILABLE SCAN: too many keys share this cursor: use PARLEY.EXPORT");
-    }
-    // Keys with the cursor of the next page are left to that one.
-    const Token next = cursor_of_token(all.request.from);
-    while (next != 0 && !all.keys.empty() &&
-           cursor_of_token(Partitioner{/*TODO*/}.token_of(all.keys.back())) == next) {
-      all.keys.pop_back();
-    }
-    out.array(2).bytes(std::to_string(next)).array(all.keys.size());
-    for (const Bytes& key : all.keys) out.bytes(key);
-    all.call.done(out.take());
-  };
+  listing->first_cursor = listing->cursor_of(start->from);
+  listing->done = [&session](Listing& all) { answer_scan(session, all); };
   list_all(session, listing);
 }
 
@@ -157,19 +176,20 @@ void keys_command(RedisSession& session, RedisCall&& call) {
   if (call.words[1].empty()) return call.done(session.answer().array(0).take());
   const auto plan = session.plan(call, kv::Operation::Scan);
   if (!plan) return;
-  const auto room = session.access.admit(session.caller, 0, kKeyBytesMost);
+  const auto room = session.access.admit(session.caller, 0, kMaxListedBytes);
   if (!room) return session.refuse(call, error_line(room.error(), ""));
-  const auto listing = std::make_shared<Listing>(std::move(call), *plan);
+  replication::ScanRequest request;
+  if (call.words[1] != "*") request.filter.pattern = call.words[1];
+  request.rows_most = kv::kScanRowsMost;
+  const auto listing =
+      std::make_shared<Listing>(session, std::move(call), *plan, std::move(request));
   listing->room = *room;
-  const Bytes& pattern = listing->call.words[1];
-  listing->request.filter.pattern = pattern == "*" ? Bytes() : pattern;
-  listing->request.rows_most = kv::kScanRowsMost;
   listing->done = [&session, out = session.answer()](const Listing& all) mutable {
     if (all.is_full()) {
       return session.refuse(all.call,
                             "TOOLARGE KEYS: there are too many keys for one answer: use SCAN");
     }
-    if (all.request.from != 0) {
+    if (!all.has_ended()) {
       return session.refuse(all.call,
                             "UNAVAILABLE KEYS: the keys did not all come in time: use SCAN");
     }
@@ -180,29 +200,46 @@ void keys_command(RedisSession& session, RedisCall&& call) {
   list_all(session, listing);
 }
 
+std::shared_ptr<Listing> count_listing(const RedisSession& session, RedisCall call,
+                                       const kv::Plan& plan, std::size_t max_counted) {
+  auto listing =
+      std::make_shared<Listing>(session, std::move(call), plan, replication::ScanRequest{});
+  listing->request.wants = ScanWants::Count;
+  listing->request.rows_most = listing->max_count = max_counted;
+  return listing;
+}
+
+// Keys are spread evenly over the tokens, so a part of these tells how many there are in all. With
+// a separator it tells nothing, as one partition may hold most of the keys.
+std::optional<std::int64_t> estimated_keys(const Listing& all) {
+  if (all.has_ended()) return static_cast<std::int64_t>(all.count);
+  if (all.partitioner.separator) return std::nullopt;
+  const double share = std::ldexp(static_cast<double>(all.request.from), -64);
+  return static_cast<std::int64_t>(std::llround(static_cast<double>(all.count) / share));
+}
+
 void database_size_command(RedisSession& session, RedisCall&& call) {
   const auto plan = session.plan(call, kv::Operation::Scan);
   if (!plan) return;
-  count_keys(session, *plan, std::numeric_limits<std::size_t>::max(),
-             [&session, asker = std::move(call)](const Result<std::int64_t>& keys) {
-               if (!keys) return session.refuse(asker, error_line(keys.error(), ""));
-               asker.done(session.answer().number(*keys).take());
-             });
+  const auto listing = count_listing(session, std::move(call), *plan, kAllKeys);
+  listing->done = [&session](const Listing& all) {
+    if (const auto keys = estimated_keys(all))
+      return all.call.done(session.answer().number(*keys).take());
+    session.refuse(all.call,
+                   "UNAVAILABLE DBSIZE: the keys were not all counted in time, and partitions "
+                   "allow no estimate: use PARLEY.COUNT");
+  };
+  list_all(session, listing);
 }
 
 }  // namespace
 
-// Tokens are spread evenly. So the keys in one part of them tell how many there are in all.
 void count_keys(RedisSession& session, const kv::Plan& plan, std::size_t max_counted,
                 const std::function<void(const Result<std::int64_t>&)>& then) {
-  const auto listing = std::make_shared<Listing>(RedisCall{}, plan);
-  listing->request.wants = ScanWants::Count;
-  listing->request.rows_most = listing->max_count = max_counted;
+  const auto listing = count_listing(session, {}, plan, max_counted);
   listing->failed = then;
   listing->done = [then](const Listing& all) {
-    auto keys = static_cast<double>(all.count);
-    if (all.request.from != 0) keys /= std::ldexp(static_cast<double>(all.request.from), -64);
-    then(static_cast<std::int64_t>(std::llround(keys)));
+    then(estimated_keys(all).value_or(static_cast<std::int64_t>(all.count)));
   };
   list_all(session, listing);
 }

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <utility>
 
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/redis/redis_words.h"
+#include "membership/placement.h"
 
 namespace parley::api {
 namespace {
@@ -181,6 +183,21 @@ void RedisSession::note(std::uint64_t write, unsigned database, const Bytes& key
   if (reply.outcome == Outcome::NotWritten) return;  // its client was told
   if (std::exchange(was_waited, false)) copies = {};
   copies.add({database, key}, reply);
+}
+
+std::size_t RedisSession::min_copies(const KeyspaceId& id, const Level& level) const {
+  const auto view = access.view();
+  const auto* keyspace = view ? (*view)->keyspace(id) : nullptr;
+  if (keyspace == nullptr || (*view)->ring == nullptr || level.kind == Level::Kind::Any) return 0;
+  const auto owners = membership::owners_of(**view, *keyspace, Slot{});  // all slots have as many
+  if (!owners.is_handed_over()) return required_replicas(level, owners.nodes.size());
+  const int fewest = std::min(std::popcount(owners.earlier), std::popcount(owners.later));
+  return required_replicas(level, static_cast<std::size_t>(fewest));
+}
+
+void RedisSession::note_unnamed(std::size_t disks) {
+  if (std::exchange(was_waited, false)) copies = {};
+  copies.add_unnamed(disks);
 }
 
 void RedisSession::keep(kj::Promise<void> task) {

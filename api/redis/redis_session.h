@@ -20,12 +20,15 @@
 #include "api/redis/redis_meters.h"
 #include "api/redis/redis_transaction.h"
 #include "api/redis/resp.h"
+#include "api/redis/scan_cursors.h"
 #include "api/redis/written_copies.h"
 #include "base/lifetime.h"
 
 namespace parley::api {
 
 using Parameters = std::map<std::string, std::string>;
+// A parameter that holds a key may be as long as the head of an HTTP request.
+inline constexpr std::size_t kMaxParameterBytes = 128_KiB;
 // "/v1/PATH?NAME=VALUE&", for the readers of the HTTP API.
 std::string http_target(const std::string& path, const Parameters& parameters);
 
@@ -87,8 +90,13 @@ struct RedisSession {
 
   // The references outlive it.
   RedisSession(KvWork& a_work, const RedisPortFacts& a_port, RedisScripts& a_scripts,
-               std::uint64_t a_number)
-      : access(a_work.access()), work(a_work), port(a_port), scripts(a_scripts), number(a_number) {}
+               ScanCursors& a_cursors, std::uint64_t a_number)
+      : access(a_work.access()),
+        work(a_work),
+        port(a_port),
+        scripts(a_scripts),
+        cursors(a_cursors),
+        number(a_number) {}
   ~RedisSession() { caller->has_left = true; }
 
   RespAnswer answer() const { return RespAnswer(terms.protocol); }
@@ -111,6 +119,10 @@ struct RedisSession {
   // Of a write that was sent: for WAIT and the receipt. The numbers are those of its RedisCall.
   void note(std::uint64_t write, unsigned database, const Bytes& key,
             const replication::WriteReply& reply);
+  // A write that has met this level is on so many replicas at least.
+  std::size_t min_copies(const KeyspaceId& id, const replication::Level& level) const;
+  // WAIT is told of writes whose versions are not known.
+  void note_unnamed(std::size_t disks);
   // Of a call that has gone no further than the port, if it is a write.
   void note_unsent(const RedisCall& call, std::string_view trouble);
   // `trouble`: the error line that was told.
@@ -129,6 +141,7 @@ struct RedisSession {
   KvWork& work;  // for the PARLEY commands, which have the options and answers of the HTTP API
   const RedisPortFacts& port;
   RedisScripts& scripts;
+  ScanCursors& cursors;
   const kv::CallerPtr caller = std::make_shared<kv::Caller>();
   const std::uint64_t number;
   RedisTerms terms;

@@ -58,7 +58,9 @@ struct Imported {
 
 // It reads at quorum unless LEVEL is given, since at `one` keys could be missing.
 void list_page(RedisSession& session, RedisCall&& call, const std::string& wanted) {
-  if (!number_of(call.words[1])) return session.refuse(call, "ERR invalid cursor");
+  replication::ScanRequest position;
+  if (call.words[1].size() > kMaxParameterBytes || !read_scan_cursor(call.words[1], position))
+    return session.refuse(call, "ERR invalid cursor");
   const bool counts = wanted == "count";
   Parameters usual = {
       {"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}, {"level", "quorum"}};
@@ -72,7 +74,7 @@ void list_page(RedisSession& session, RedisCall&& call, const std::string& wante
   if (!list) return session.refuse(call, "ERR syntax error: " + list.error().message);
   const auto room = session.access.admit(session.caller, 0, kv::scan_bytes_of(list->scan.wants));
   if (!room) return session.refuse(call, error_line(room.error(), ""));
-  session.keep(session.work.list(*session.caller, std::move(*list))
+  session.keep(session.work.list(session.caller, std::move(*list))
                    .then([&session, out = session.answer(), call = std::move(call), counts,
                           room = *room](HttpReply&& page) mutable {
                      if (page.status != 200) return session.refuse(call, error_line(page, false));

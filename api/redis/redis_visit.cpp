@@ -29,7 +29,7 @@ bool is_http(const std::vector<Bytes>& words) {
 
 RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
                        std::uint64_t number, RedisMeters& meters, const RedisPortFacts& port,
-                       RedisScripts& scripts, kv::Access& message_access,
+                       RedisScripts& scripts, ScanCursors& cursors, kv::Access& message_access,
                        std::function<void()> ended)
     : access_(work.access()),
       meters_(meters),
@@ -41,7 +41,7 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
       timer_(access_.loop()),
       partial_timer_(access_.loop()),
       transaction_timer_(access_.loop()),
-      session_(work, port, scripts, number) {
+      session_(work, port, scripts, cursors, number) {
   session_.caller->login.connection = connection_->login_state();
   session_.on_messages = [this] { go_on(); };
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },

@@ -20,7 +20,7 @@ class RedisVisit {
   // connections, so that slow subscribers take no room from commands.
   RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
              RedisMeters& meters, const RedisPortFacts& port, RedisScripts& scripts,
-             kv::Access& message_access, std::function<void()> ended);
+             ScanCursors& cursors, kv::Access& message_access, std::function<void()> ended);
 
   bool busy() const { return !slots_.empty() || next_ || session_.subscriber; }
   Instant quiet_since() const { return quiet_since_; }

@@ -5,7 +5,10 @@
 
 #include "api/schema/client_codec.h"
 #include "api/schema/commands.h"
+#include "base/text.h"
+#include "tests/process/expected.h"
 #include "tests/process/sockets.h"
+#include "tests/resp_json.h"
 
 namespace parley::process_test {
 namespace {
@@ -63,6 +66,50 @@ std::string batch_line(const PortRequest& request) {
   return line.dump();
 }
 
+RangeAnswer range_error(std::string code) {
+  std::erase(code, '_');
+  return {lower_case(code)};
+}
+
+RangeAnswer answer_of(const client::RangePage& page) {
+  if (page.error) return range_error(to_text(page.error->code));
+  return {"ok", page.rows, 0, page.next};
+}
+
+RangeAnswer answer_of(const client::RangeDeletion& result) {
+  if (result.error) return range_error(to_text(result.error->code));
+  return {"ok", {}, result.deleted, result.next};
+}
+
+client::ScannedKey text_row(const std::string& key, const std::string& context) {
+  return {key, {}, 0, 0, from_base64url(context).value_or("malformed")};
+}
+
+RangeAnswer json_range(const Json& json) {
+  if (json.contains("error")) return range_error(json["error"].at("code"));
+  RangeAnswer out{"ok", {}, json.value("deleted", 0U)};
+  if (!json.at("next").is_null()) out.next = json["next"];
+  for (const Json& row : json.value("rows", Json::array())) {
+    out.rows.push_back(text_row(row.at("key"), row.at("context")));
+    for (const Json& one : row.at("values"))
+      out.rows.back().values.emplace_back().value = one.at("value");
+  }
+  return out;
+}
+
+// The ports of text have the same names for these.
+std::map<std::string, std::string> range_options(const RangeRequest& request) {
+  const client::Range& range = request.range;
+  std::map<std::string, std::string> out = {{"from", range.from},
+                                            {"to", range.to},
+                                            {"after", range.after},
+                                            {"limit", std::to_string(range.limit)},
+                                            {"timeout", "20s"}};
+  std::erase_if(out, [](const auto& one) { return one.second.empty(); });
+  if (range.reverse) out["reverse"] = "";
+  return out;
+}
+
 // It sets only the fields that the request has.
 class CapnpPort final : public Port {
  public:
@@ -103,6 +150,21 @@ class CapnpPort final : public Port {
         apply(request, request.verb == Verb::Put
                            ? client::put_commands(*request.condition, request.value, expiry)
                            : client::delete_commands(*request.condition)));
+  }
+
+  RangeAnswer send_range(const RangeRequest& request) override {
+    const PortRequest options{.keyspace = kRangeKeyspace, .level = request.level};
+    if (request.deletes) {
+      auto call = service_.deleteRangeRequest();
+      client::write_range(request.range, call.initRange());
+      return answer_of(result_of(call, options));
+    }
+    auto call = service_.rangeRequest();
+    client::write_range(request.range, call.initRange());
+    const auto response = ask(call, options);
+    auto page = client::read_page(response.getPage());
+    page.error = client::read_failure(response.getFailure());
+    return answer_of(page);
   }
 
  private:
@@ -226,6 +288,12 @@ class LibraryPort final : public Port {
     return answer_of(value ? db_->put(key, *value, options) : db_->del(key, options));
   }
 
+  RangeAnswer send_range(const RangeRequest& request) override {
+    if (request.deletes)
+      return answer_of(db_->delete_range(request.range, write_at(request.level, kRangeKeyspace)));
+    return answer_of(db_->range(request.range, read_at(request.level, kRangeKeyspace)));
+  }
+
  private:
   const std::unique_ptr<client::Client> db_;
 };
@@ -259,6 +327,13 @@ class HttpPort final : public Port {
         request.verb == Verb::Add ? R"({"commands":[["ADD",1]]})" : request.value;
     return json_answer(request,
                        ask(method, path + "/" + request.key, given, body, headers_of(request)));
+  }
+
+  RangeAnswer send_range(const RangeRequest& request) override {
+    Parameters given = range_options(request);
+    given.insert({{"prefix", request.range.prefix}, {"level", request.level}});
+    const std::string path = std::string("/v1/") + kRangeKeyspace + ":range";
+    return json_range(ask(request.deletes ? "DELETE" : "GET", path, given, ""));
   }
 
  private:
@@ -323,11 +398,61 @@ class CliPort final : public Port {
     return json_answer(request, cli_json(cluster_, 0, words, input).json);
   }
 
+  RangeAnswer send_range(const RangeRequest& request) override {
+    std::vector<std::string> words = {"range", request.range.prefix, "-k", kRangeKeyspace,
+                                      "-c",    request.level};
+    for (const auto& [name, text] : range_options(request)) {
+      words.push_back("--" + name);
+      if (!text.empty()) words.push_back(text);
+    }
+    if (request.deletes) words.emplace_back("--delete");
+    return json_range(cli_json(cluster_, 0, words).json);
+  }
+
  private:
   LocalCluster& cluster_;
 };
 
+class RedisRangePort final : public RangePort {
+ public:
+  explicit RedisRangePort(const LocalCluster& cluster) : cluster_(cluster) {}
+
+  RangeAnswer send_range(const RangeRequest& request) override {
+    std::string line = request.deletes ? "PARLEY.DELRANGE " : "PARLEY.RANGE ";
+    line += request.range.prefix + " LEVEL " + request.level;
+    for (const auto& [name, text] : range_options(request)) line += " " + name + " " + text;
+    const Json reply = ask_redis(cluster_, line);
+    if (reply.is_string()) {
+      const std::string error = reply;
+      return range_error(error.substr(1, error.find_first_of(" :") - 1));
+    }
+    const std::string next = reply.at(0) == "0" ? "" : reply[0];
+    if (request.deletes) return {"ok", {}, reply.at(1), next};
+    RangeAnswer out{"ok", {}, 0, next};
+    for (const Json& row : reply.at(1)) {
+      out.rows.push_back(text_row(row.at(0), row.at(1)));
+      for (std::size_t i = 2; i < row.size(); ++i)
+        out.rows.back().values.emplace_back().value = row[i];
+    }
+    return out;
+  }
+
+ private:
+  const LocalCluster& cluster_;
+};
+
 }  // namespace
+
+Json ask_redis(const LocalCluster& cluster, const std::string& line) {
+  const auto got = send_tcp(cluster.address(0), 7403, "SELECT 1\r\n" + line + "\r\nQUIT\r\n", 30s);
+  std::string_view replies = got.answer;
+  REQUIRE(take_resp<Json>(replies) == "+OK");
+  return take_resp<Json>(replies);
+}
+
+std::unique_ptr<RangePort> open_redis_port(const LocalCluster& cluster) {
+  return std::make_unique<RedisRangePort>(cluster);
+}
 
 std::unique_ptr<Port> open_port(const std::string& name, LocalCluster& cluster) {
   if (name == "capnp") return std::make_unique<CapnpPort>(cluster);

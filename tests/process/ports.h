@@ -33,13 +33,37 @@ struct PortAnswer {
   Bytes context = {};
 };
 
-class Port {
+struct RangeRequest {
+  client::Range range = {};  // `after` is the port's own form of a cursor
+  bool deletes = false;
+  std::string level = "quorum";
+};
+
+struct RangeAnswer {
+  std::string outcome;  // "ok", or the code of the error without underscores
+  std::vector<client::ScannedKey> rows = {};
+  std::uint64_t deleted = 0;
+  Bytes next = {};
+};
+
+// Ranges use a keyspace that the Redis port can reach too.
+inline constexpr const char* kRangeKeyspace = "db1";
+
+class RangePort {
  public:
-  virtual ~Port() = default;
+  virtual ~RangePort() = default;
+  virtual RangeAnswer send_range(const RangeRequest& request) = 0;
+};
+
+class Port : public RangePort {
+ public:
   virtual PortAnswer send(const PortRequest& request) = 0;
 };
 
 // To node 0. `name`: capnp, library, http or cli. A thread can have one capnp port at a time.
 std::unique_ptr<Port> open_port(const std::string& name, LocalCluster& cluster);
+std::unique_ptr<RangePort> open_redis_port(const LocalCluster& cluster);
+// The reply of node 0 in database 1, as tests/resp_json.h gives it.
+Json ask_redis(const LocalCluster& cluster, const std::string& line);
 
 }  // namespace parley::process_test

@@ -7,6 +7,7 @@
 #include "api/http/batch.h"
 #include "api/http/kv_reply.h"
 #include "api/http/kv_request.h"
+#include "api/http/range_request.h"
 #include "api/http/scan_request.h"
 #include "api/json/result_json.h"
 #include "tests/paths.h"
@@ -59,6 +60,12 @@ TEST_CASE("openapi: it has the parameters that the server takes", "[api][http_ap
     listing.insert(resolved(all, one).at("name"));
   }
   CHECK(listing == parameters_in(read_list_request("/v1/default?no-such")));
+  for (const std::string method : {"get", "head", "delete"}) {
+    std::set<std::string> named;
+    for (const Json& one : all.at("paths").at("/v1/{keyspace}:range").at(method).at("parameters"))
+      named.insert(resolved(all, one).at("name"));
+    CHECK(named == parameters_in(read_range_request("default", "no-such", method == "delete")));
+  }
   const Json key = all.at("paths").at("/v1/{keyspace}/{key}");
   for (const auto& [method, verb] :
        {std::pair("get", KvVerb::Get), std::pair("put", KvVerb::Put),

@@ -212,11 +212,11 @@ std::vector<Rule> redis_model() {
       {kReaders,
        {"GET k", "MGET k l", "EXISTS k", "STRLEN k", "TYPE k", "TTL k", "PTTL k", "EXPIRETIME k",
         "PEXPIRETIME k", "PARLEY.GET k", "PARLEY.INSPECT k", "SCAN 0", "KEYS *", "DBSIZE",
-        "PARLEY.EXPORT 0", "PARLEY.COUNT 0"}},
+        "PARLEY.EXPORT 0", "PARLEY.COUNT 0", "PARLEY.RANGE k/"}},
       {kWriters,
        {"SET k v", "SETEX k 9 v", "PSETEX k 9 v", "MSET k v l w", "DEL k", "UNLINK k", "EXPIRE k 9",
         "PEXPIRE k 9", "EXPIREAT k 1", "PEXPIREAT k 1", "PERSIST k", "GETEX k EX 9", "FLUSHDB",
-        "FLUSHALL", "PARLEY.SET k v", "PARLEY.DEL k",
+        "FLUSHALL", "PARLEY.SET k v", "PARLEY.DEL k", "PARLEY.DELRANGE k/",
         R"(PARLEY.IMPORT '{"key":"k","value":"v"}')"}}};
 }
 
@@ -288,6 +288,8 @@ std::vector<Rule> api_model() {
       {kNeighbours,
        {"GET /v1/other/k", "PUT /v1/other/k|v", "GET /v1/other",
         R"(POST /v1/other|{"requests":[{"key":"k","value":"v"}]})"}},
+      {kReaders, {"GET /v1/default:range?prefix=k/", "HEAD /v1/default:range?prefix=k/"}},
+      {kWriters, {"DELETE /v1/default:range?prefix=k/"}},
       {kReaders, {"GET /v1/default:watch"}, false},
       {kObservers, {"GET /v1/status", "HEAD /v1/status"}},
       {kAdmins, {"POST /v1/give-up-port"}},
@@ -342,11 +344,9 @@ TEST_CASE("rights: the model has each operation of the OpenAPI document", "[api]
       modelled.insert(lower_case(one.substr(0, one.find_first_of("?|"))));
   }
   const std::map<std::string, std::string> examples = {
-      {"/v1/{keyspace}/{key}", "/v1/default/k"},
-      {"/v1/{keyspace}", "/v1/default"},
-      {"/v1/{keyspace}:batch", "/v1/default:batch"},
-      {"/v1/{keyspace}:watch", "/v1/default:watch"},
-      {"/v1/status", "/v1/status"}};
+      {"/v1/{keyspace}/{key}", "/v1/default/k"},     {"/v1/{keyspace}", "/v1/default"},
+      {"/v1/{keyspace}:batch", "/v1/default:batch"}, {"/v1/{keyspace}:range", "/v1/default:range"},
+      {"/v1/{keyspace}:watch", "/v1/default:watch"}, {"/v1/status", "/v1/status"}};
   const auto document = nlohmann::json::parse(std::ifstream(source_dir() + "/docs/openapi.json"));
   for (const auto& path : document.at("paths").items()) {
     for (const auto& method : path.value().items()) {

@@ -1,0 +1,18 @@
+// GET and DELETE /v1/KEYSPACE:range read or delete one page of a partition's rows. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "api/http/scan_request.h"
+
+namespace parley::api {
+
+inline constexpr std::string_view kRangeSuffix = ":range";
+
+// The errors are InvalidArgument. kv::Access checks whether the range fits its keyspace.
+Result<ListRequest> read_range_request(std::string keyspace, std::string_view query, bool deletes);
+// A range delete refuses conditions, contexts and op-ids, since it would have to ignore them.
+Status check_range_delete_header(std::string_view name);
+
+}  // namespace parley::api
