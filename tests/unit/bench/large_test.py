@@ -20,6 +20,7 @@ from counts import Count, Counts
 from results import Answers, Results, Row, Setup, report
 from server import parse_cgroup
 from usage import Usage, parse_counters, parse_cpu, until_idle
+from workloads import WORKLOADS
 
 SETUP = Setup(5_000_000, 2048 * MIB, 120, 64, 900, 12, 2, "a machine", 8, "digest")
 OURS = Row(
@@ -69,7 +70,18 @@ class OptionsTest(unittest.TestCase):
         words = "ycsb-c --against cassandra put --drawn uniform -- --set a=b"
         options = against_cassandra.parse(words.split())
         self.assertEqual((options.loads, options.flags), ([PUT, GET], ["--set", "a=b"]))
-        self.assertEqual(len(against_cassandra.parse([]).loads), 8)
+        self.assertEqual(len(against_cassandra.parse([]).loads), 10)
+
+    def test_workload_e_runs_alone_and_only_scans_and_inserts(self) -> None:
+        options = against_cassandra.parse(["ycsb-e", "--drawn", "zipf"])
+        self.assertEqual(options.loads, [("ycsb-e", "zipf")])
+        given = WORKLOADS["ycsb-e"].properties()
+        kinds = ("read", "update", "scan", "insert")
+        self.assertEqual([given[f"{k}proportion"] for k in kinds], [0, 0, 0.95, 0.05])
+        for keys, partitions in ((10, 1), (5500, 5)):
+            self.assertEqual(
+                WORKLOADS["ycsb-e"].table.properties(keys)["partitions"], partitions
+            )
 
     def test_bad_values_are_named(self) -> None:
         for words in ("cas", "--keys 0", "--memory 2", "--contenders redis"):

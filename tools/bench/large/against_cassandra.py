@@ -14,12 +14,13 @@ from pathlib import Path
 
 import usage
 from cassandra_nodes import cassandra_nodes, cassandra_version, is_compiling
-from command import HERE, VALUE_BYTES, count, parse_options, run_main, say, some_of
+from command import HERE, count, parse_options, run_main, say, some_of
 from generator import Generator, run_generator
 from jvm import digest, jdk_program, libraries
-from parley_nodes import parley_nodes
-from results import CONTENDERS, DRAWN, READ_PERCENT, Results, Row, Setup, report
+from parley_nodes import create_sorted_database, parley_nodes
+from results import CONTENDERS, DRAWN, Results, Row, Setup, report
 from server import Server, check_space, total_usage, work_folder
+from workloads import DEFAULT_WORKLOADS, WORKLOADS, Table, Workload
 
 NODES = 3
 WARM_UP_ROUND, MIN_JVM_WARM_UP = 30, 300  # seconds
@@ -34,8 +35,9 @@ def parse(words: Sequence[str]) -> argparse.Namespace:
         "works",
         metavar="WORK",
         nargs="*",
-        type=some_of(READ_PERCENT),
-        help="The loads to run: put (overwrites), ycsb-a, ycsb-b or ycsb-c [all]",
+        type=some_of(WORKLOADS),
+        help="The loads to run: put (overwrites), ycsb-a, ycsb-b, ycsb-c, ycsb-e (scans) "
+        "or ycsb-e-small (scans of rows of 100 B) [all but the last]",
     )
     add("--against", choices=["cassandra"], help=argparse.SUPPRESS)
     add(
@@ -69,12 +71,9 @@ def parse(words: Sequence[str]) -> argparse.Namespace:
         help="Keep the nodes' files, so that the next run need not fill them",
     )
     options = parse_options(parser, words, "2GiB", 2.25)
-    works = [work for chosen in options.works for work in chosen] or READ_PERCENT
+    works = [work for chosen in options.works for work in chosen] or DEFAULT_WORKLOADS
     options.loads = [
-        (work, drawn)
-        for drawn in options.drawn
-        for work in READ_PERCENT
-        if work in works
+        (work, drawn) for drawn in options.drawn for work in WORKLOADS if work in works
     ]
     return options
 
@@ -116,14 +115,14 @@ class Contender:
         samples = usage.each_second(lambda: total_usage(self.nodes), seconds)
         return usage.until_idle(samples, self.setup.settle, NODES)
 
-    def warm_up(self) -> None:
+    def warm_up(self, work: Workload) -> None:
         """Load alternates with pauses, since busy cores starve Java's compiler."""
         seconds = min(WARM_UP_ROUND, self.setup.seconds)
         costs: list[float] = []
         start = time.monotonic()
         while not self.is_warm and time.monotonic() - start < self.setup.warm_up:
             before = total_usage(self.nodes)
-            answers = self.generator.run("ycsb-a", "uniform", seconds)
+            answers = self.generator.run(work, "uniform", seconds)
             costs.append((self.settle(seconds)[0] - before).cpu / answers.done)
             is_jvm_cold = self.name != "parley" and (
                 any(map(is_compiling, self.nodes))
@@ -135,15 +134,16 @@ class Contender:
 
     def measure(self, work: str, drawn: str) -> Row:
         say(f"{self.name}: {work}, {drawn}")
-        # Gets fill the caches for this distribution, and leave no work behind.
-        self.generator.run("ycsb-c", drawn, max(1, self.setup.seconds // 8))
+        # Reads fill the caches for this distribution, and leave no work behind.
+        reads = Workload(WORKLOADS[work].table, read_percent=100)
+        self.generator.run(reads, drawn, max(1, self.setup.seconds // 8))
         pids = [node.process.pid for node in self.nodes]
         folder, client = self.nodes[0].folder, self.generator.process.pid
         device_before = usage.device_written(folder)
         before, client_before = total_usage(self.nodes), usage.usage_of(client)
         for pid in pids:
             usage.reset_peak_memory(pid)
-        answers = self.generator.run(work, drawn, self.setup.seconds)
+        answers = self.generator.run(WORKLOADS[work], drawn, self.setup.seconds)
         client_used = usage.usage_of(client) - client_before
         after, became_idle = self.settle()
         used, device = after - before, usage.device_written(folder)
@@ -176,7 +176,9 @@ def start(
         parleyd, flags = options.parleyd, options.flags
         version = subprocess.check_output([parleyd, "--version"], text=True).strip()
         version = " ".join([version, f"(SHA-256 {digest([parleyd])})", *flags])
-        cluster = parley_nodes(parleyd, folder, NODES, setup.memory, flags)
+        cluster = parley_nodes(
+            parleyd, folder, NODES, setup.memory, ["--redis-compat", *flags]
+        )
     else:
         version = cassandra_version()
         cluster = cassandra_nodes(name, folder, NODES, setup.memory)
@@ -188,31 +190,57 @@ def start(
 
 
 def measure_store(
-    store: str, options: argparse.Namespace, setup: Setup, results: Results
+    store: str,
+    is_sorted: bool,
+    options: argparse.Namespace,
+    setup: Setup,
+    results: Results,
 ) -> None:
-    """The contenders of a store share its files. Files that an earlier run kept stay."""
-    folder = options.dir / f"{store}-{setup.keys}"
-    filled = folder / "filled"
-    keeps = options.keep_data or filled.exists()
+    """The contenders of a store share its files. Files that an earlier run kept stay.
+
+    Sorted tables have a cluster of their own, so neither kind of load needs the other's data.
+    """
+    folder = options.dir / f"{store}-{setup.keys}{'-sorted' if is_sorted else ''}"
+    wanted = [
+        load
+        for load in options.loads
+        if WORKLOADS[load[0]].table.is_sorted == is_sorted
+    ]
+
+    def filled(table: Table) -> Path:
+        return folder / f"filled{table.database or ''}"
+
+    def has_data() -> bool:
+        return any(folder.glob("filled*"))
+
+    keeps = options.keep_data or has_data()
     try:
         for name in options.contenders:
-            loads = results.to_measure(name, options.loads, options.again)
+            loads = results.to_measure(name, wanted, options.again)
             if not name.startswith(store) or not loads:
                 continue
-            if not filled.exists():
+            if not has_data():
                 shutil.rmtree(folder, ignore_errors=True)
-                check_space(options.dir, 2 * NODES * setup.keys * VALUE_BYTES)
+            tables = dict.fromkeys(WORKLOADS[work].table for work, _ in loads)
+            empty = [table for table in tables if not filled(table).exists()]
+            value_bytes = sum(table.value_bytes for table in empty)
+            check_space(options.dir, 2 * NODES * setup.keys * value_bytes)
             with ExitStack() as stack:
                 contender = start(stack, name, folder, options, setup)
-                if not filled.exists():
-                    contender.generator.fill()
+                for table in empty:
+                    if is_sorted and store == "parley":
+                        create_sorted_database(
+                            options.parleyd, contender.nodes[0], table.database
+                        )
+                    contender.generator.fill(table)
                 contender.settle()
-                filled.touch()
-                contender.warm_up()
+                for table in empty:
+                    filled(table).touch()
+                contender.warm_up(WORKLOADS[loads[0][0] if is_sorted else "ycsb-a"])
                 for work, drawn in loads:
                     results.add(contender.measure(work, drawn))
     finally:
-        if not (keeps and filled.exists()):
+        if not (keeps and has_data()):
             shutil.rmtree(folder, ignore_errors=True)
 
 
@@ -227,8 +255,9 @@ def main(words: Sequence[str]) -> int:
         if options.contenders != ["parley"]:
             libraries("cassandra")
         try:
-            for store in ("parley", "cassandra"):
-                measure_store(store, options, setup, results)
+            for is_sorted in (False, True):
+                for store in ("parley", "cassandra"):
+                    measure_store(store, is_sorted, options, setup, results)
         finally:
             if rows := results.select(options.loads):
                 print(report(setup, rows), flush=True)

@@ -1,11 +1,12 @@
 """Nodes of Parley in which the last writer wins, as in Cassandra."""
 
+import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
 
-from server import Server, addresses, run_server
+from server import Server, addresses, clean_environment, run_server
 
 HTTP_PORT, REDIS_PORT = 7402, 7403
 
@@ -32,6 +33,20 @@ def is_ready(node: Server) -> bool:
     return page(node, "/readyz") is not None and not metric(
         node, "parley_ring_changing"
     )
+
+
+def create_sorted_database(parleyd: Path, node: Server, database: int) -> None:
+    """It uses the `parley` beside `parleyd`. The keyspace may exist already."""
+
+    def parley(*words: str) -> str:
+        cli = [str(parleyd.with_name("parley")), "-e", node.address, "--timeout=60s"]
+        return subprocess.check_output(
+            [*cli, *words], env=clean_environment(), text=True
+        )
+
+    name = f"db{database}"
+    if name not in parley("keyspace", "list").split():
+        parley("keyspace", "create", name, "--separator=/", "--conflicts=lww")
 
 
 @contextmanager

@@ -6,9 +6,8 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from command import MIB, BenchError, describe_data, figure, table
+from workloads import WORKLOADS
 
-# Writes come first, so that reads meet files as overwrites leave them.
-READ_PERCENT = {"put": 0, "ycsb-a": 50, "ycsb-b": 95, "ycsb-c": 100}
 DRAWN = ("uniform", "zipf")
 CONTENDERS = ("parley", "cassandra-default", "cassandra-fsync")
 MIN_SECONDS, MIN_CORES, MAX_COMPILER_SHARE, MAX_READ_AHEAD_KIB = 120, 8, 0.05, 8
@@ -39,6 +38,7 @@ class Answers:
     seconds: float
     p50_ms: float
     p99_ms: float
+    rows: int = 0  # that scans have returned
 
 
 @dataclass(frozen=True)
@@ -137,7 +137,7 @@ def ratio_lines(rows: Sequence[Row]) -> Iterator[list[str]]:
         line = [row.work, row.drawn, row.contender]
         for name in RATIOS:
             a, b = ours[row.work, row.drawn][name], row.figures()[name]
-            is_noise = READ_PERCENT[row.work] == 100 and name.endswith("kB")
+            is_noise = WORKLOADS[row.work].read_percent == 100 and name.endswith("kB")
             line.append("" if a is None or not b or is_noise else figure(a / b))
         yield line
 
@@ -146,6 +146,13 @@ def notes(setup: Setup, rows: Sequence[Row]) -> Iterator[str]:
     for row in rows:
         if warnings := "; ".join(row.warnings()):
             yield f"**{row.contender}, {row.work}, {row.drawn}: {warnings}.**"
+    for row in rows:
+        if row.answers.rows:
+            yield (
+                f"{row.contender}, {row.work}, {row.drawn}: a request returned "
+                f"{figure(row.answers.rows / row.answers.done)} rows of "
+                f"{WORKLOADS[row.work].table.value_bytes:,} B on average."
+            )
     if setup.seconds < MIN_SECONDS:
         yield f"**Loads of under {MIN_SECONDS} s miss compactions.**"
     if setup.read_ahead_kib > MAX_READ_AHEAD_KIB:

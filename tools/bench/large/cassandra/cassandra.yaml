@@ -24,6 +24,7 @@ memtable:
 sstable:
   selected_format: bti
 key_cache_size: 0MiB  # bti does not use it
+column_index_size: 4KiB  # so a scan skips few rows before its first
 default_compaction:
   class_name: UnifiedCompactionStrategy
   parameters:

@@ -8,7 +8,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 import site.ycsb.measurements.Measurements;
-import site.ycsb.workloads.CoreWorkload;
 
 /**
  * Generator parley|cassandra HOST,HOST,HOST runs YCSB's CoreWorkload once for each line of input,
@@ -30,18 +29,15 @@ public final class Generator {
     CassandraSession cassandra = args[0].equals("cassandra") ? new CassandraSession(hosts) : null;
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
-      Properties load = new Properties();
-      load.load(new StringReader(line.replace(' ', '\n')));
-      load.setProperty("fieldcount", "1");
-      load.setProperty("fieldlength", String.valueOf(Store.VALUE_BYTES));
-      load.setProperty("operationcount", "0");
-      boolean fills = load.containsKey("insertcount");
+      Properties properties = new Properties();
+      properties.load(new StringReader(line.replace(' ', '\n')));
+      Load load = new Load(properties);
       List<Store> stores = new ArrayList<>();
-      for (int i = 0; i < number(load, "threadcount"); i++) {
+      for (int i = 0; i < load.number("threadcount"); i++) {
         String host = hosts[i % hosts.length];
-        stores.add(cassandra != null ? cassandra.store(fills) : new ParleyStore(host, fills));
+        stores.add(cassandra != null ? cassandra.store(load) : new ParleyStore(host, load));
       }
-      report(stores, run(load, stores));
+      report(load, stores, run(load, stores));
       for (Store store : stores) store.cleanup();
     }
     System.exit(0);
@@ -61,28 +57,22 @@ public final class Generator {
     }
   }
 
-  private static long number(Properties load, String name) {
-    return Long.parseLong(load.getProperty(name, "0"));
-  }
-
   private static double secondsSince(long start) {
     return (System.nanoTime() - start) / 1e9;
   }
 
   /** The result is the duration in seconds. */
-  private static double run(Properties load, List<Store> stores) throws Exception {
-    CoreWorkload workload = new CoreWorkload();
-    workload.init(load);
-    AtomicLong inserts = new AtomicLong(number(load, "insertcount"));
-    long seconds = number(load, "maxexecutiontime");
+  private static double run(Load load, List<Store> stores) throws Exception {
+    AtomicLong inserts = new AtomicLong(load.number("insertcount"));
+    long seconds = load.number("maxexecutiontime");
     long start = System.nanoTime();
     List<Thread> threads = new ArrayList<>();
     for (Store store : stores) {
       threads.add(new Thread(() -> {
         while (inserts.getAndDecrement() > 0) {
-          if (!workload.doInsert(store, null)) throw new IllegalStateException(store.lastError);
+          if (!load.doInsert(store, null)) throw new IllegalStateException(store.lastError);
         }
-        while (secondsSince(start) < seconds) workload.doTransaction(store, null);
+        while (secondsSince(start) < seconds) load.doTransaction(store, null);
       }));
     }
     threads.forEach(Thread::start);
@@ -90,18 +80,21 @@ public final class Generator {
     return secondsSince(start);
   }
 
-  private static void report(List<Store> stores, double seconds) {
+  private static void report(Load load, List<Store> stores, double seconds) {
     Histogram micros = new Histogram(stores.get(0).micros);
-    long done = 0, failed = 0, wrong = 0;
+    long done = 0, failed = 0, wrong = 0, rows = 0;
     for (Store store : stores) {
       micros.add(store.micros);
       done += store.done;
       failed += store.failed;
       wrong += store.wrong;
+      rows += store.rows;
       if (store.lastError != null) System.err.println(store.lastError);
     }
     System.out.printf("{\"done\": %s, \"failed\": %s, \"wrong\": %s, \"seconds\": %s, "
-        + "\"p50_ms\": %s, \"p99_ms\": %s}%n", done, failed, wrong, seconds,
-        micros.getValueAtPercentile(50) / 1e3, micros.getValueAtPercentile(99) / 1e3);
+        + "\"p50_ms\": %s, \"p99_ms\": %s, \"rows\": %s, \"records\": %s}%n",
+        done, failed, wrong, seconds,
+        micros.getValueAtPercentile(50) / 1e3, micros.getValueAtPercentile(99) / 1e3,
+        rows, load.acknowledged() + 1);
   }
 }
