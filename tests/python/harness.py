@@ -44,12 +44,20 @@ def run_python(program, env, python=sys.executable):
     return run(python, "-W", "ignore::DeprecationWarning", "-c", program, env=env, is_quiet=True)
 
 
+def python_blocks(path):
+    return re.findall(r"```python\n(.*?)```", (ROOT / path).read_text(), re.DOTALL)
+
+
 def check_page(path, env, python=sys.executable):
     """Runs a page's Python, in which each print() has its output as a comment."""
-    program = "".join(re.findall(r"```python\n(.*?)```", (ROOT / path).read_text(), re.DOTALL))
+    program = "".join(python_blocks(path))
+    for name in re.findall(r'keyspace="(\w+)"', program):
+        command = re.search(rf"parley keyspace create {name}[^`\n]*", (ROOT / path).read_text())
+        run(*command[0].split(), "--timeout", f"{TIMEOUT}s", env=env)
     shown = re.findall(r"print\(.*\)  # (.*)", program)
     assert shown
-    program = program.replace("Client()", f"Client(timeout={TIMEOUT})")
+    program = program.replace("parley.Client(", f"parley.Client(timeout={TIMEOUT}, ")
+    program = program.replace("AsyncClient()", f"AsyncClient(timeout={TIMEOUT})")
     assert run_python(program, env, python).splitlines() == shown
 
 

@@ -10,6 +10,9 @@ async def use(db: parley.Client, other: parley.AsyncClient) -> None:
     assert_type(await other.increment("k", timeout=1), int)
     assert_type(db.update("k", b"".join), parley.Receipt)
     db.batch([parley.Put("k", "v"), parley.Delete("l")])
+    assert_type(next(db.range("a/", reverse=True, limit=5)), parley.RangeRow)
+    assert_type(await other.ids(5), range)
+    assert_type(db.delete_range("a/", stop="a/5"), int)
     db.put_many({"k": "v"})
     db.apply("k", ["INCRBY", 5])
     with db.watch() as watch, db.lock("l") as lock:

@@ -20,11 +20,14 @@ from ._errors import (
     Unavailable,
 )
 from ._lock import AsyncLock
+from ._ranges import sortable
 from ._results import (
     Applied,
     ErrorReply,
     Event,
     Message,
+    RangePage,
+    RangeRow,
     Read,
     Receipt,
     Replica,
@@ -65,6 +68,8 @@ __all__ = [
     "OutcomeUnknown",
     "Overloaded",
     "Put",
+    "RangePage",
+    "RangeRow",
     "Read",
     "Receipt",
     "Replica",
@@ -78,4 +83,5 @@ __all__ = [
     "Value",
     "Watch",
     "new_batch_id",
+    "sortable",
 ]

@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any, Concatenate, Generic, ParamSpec, Self, Unpack
 from uuid import UUID
 
+from . import _ranges as ranges
 from ._arguments import (
     Data,
     Delete,
@@ -24,11 +25,11 @@ from ._arguments import (
     to_items,
     to_list,
 )
-from ._client import AsyncClient, Merge, ScanOptions, Scope, updated
+from ._client import AsyncClient, Merge, RangeOptions, ScanOptions, Scope, updated
 from ._core.verdict import T
 from ._errors import Error, LockLost
 from ._lock import AsyncLock
-from ._results import Event, Message, Read, Receipt, Row
+from ._results import Event, Message, RangeRow, Read, Receipt, Row
 from ._settings import ClientOptions
 from ._streams import AsyncStream, AsyncSubscription, AsyncWatch
 from ._thread import run
@@ -173,6 +174,8 @@ class Client:
     delete = _blocking(AsyncClient.delete)
     expire = _blocking(AsyncClient.expire)
     scan_page = _blocking(AsyncClient.scan_page)
+    range_page = _blocking(AsyncClient.range_page)
+    delete_range = _blocking(AsyncClient.delete_range)
     apply = _blocking(AsyncClient.apply)
     query = _blocking(AsyncClient.query)
     put_if = _blocking(AsyncClient.put_if)
@@ -228,10 +231,25 @@ class Client:
 
     def scan(self, prefix: Data = b"", **options: Unpack[ScanOptions]) -> Iterator[Row]:
         """Lists keys with their values; see AsyncClient.scan."""
-        cursor: int | None = 0
+        cursor: bytes | None = b""
         while cursor is not None:
             page = self.scan_page(prefix, cursor=cursor, **options)
             cursor = page.cursor
+            yield from page.rows
+
+    def range(
+        self,
+        prefix: Data,
+        *,
+        limit: int | None = None,
+        page_size: int = 1000,
+        **options: Unpack[RangeOptions],
+    ) -> Iterator[RangeRow]:
+        """Lists up to `limit` rows of one partition in order; see AsyncClient.range_page."""
+        paging = ranges.Paging(limit, page_size)
+        while paging.has_next:
+            page = self.range_page(prefix, cursor=paging.cursor, page_size=paging.size, **options)
+            paging.advance(page)
             yield from page.rows
 
     def subscribe(

@@ -1,6 +1,7 @@
 """The interface for asyncio."""
 
 import asyncio
+import builtins
 import dataclasses
 import math
 import os
@@ -12,6 +13,7 @@ from uuid import UUID
 
 from . import _bulk as bulk
 from . import _commands
+from . import _ranges as ranges
 from ._arguments import (
     NEVER,
     CallOptions,
@@ -36,12 +38,13 @@ from ._arguments import (
     to_items,
     to_list,
 )
+from ._codec import TOKEN_BYTES
 from ._core.rounds import batch_id
 from ._driver import DriverSource
 from ._errors import Error, LockLost, invalid, or_raise
 from ._lock import AsyncLock
 from ._requests import Request, read_before_write_failed
-from ._results import Applied, Read, Receipt, Row, ScanPage
+from ._results import Applied, RangePage, RangeRow, Read, Receipt, Row, ScanPage
 from ._settings import ClientOptions, Settings
 from ._streams import AsyncSubscription, AsyncWatch
 
@@ -60,6 +63,13 @@ class ScanOptions(Options, total=False):
     pattern: Data
     wants: Wants
     page_size: int
+
+
+class RangeOptions(Options, total=False):
+    start: Data | None
+    stop: Data | None
+    reverse: bool
+    wants: Literal["keys", "values"]
 
 
 def new_batch_id() -> UUID:
@@ -199,7 +209,7 @@ class AsyncClient:
 
     async def scan(self, prefix: Data = b"", **options: Unpack[ScanOptions]) -> AsyncIterator[Row]:
         """Lists keys with their values, in no useful order. Each page has the timeout."""
-        cursor: int | None = 0
+        cursor: bytes | None = b""
         while cursor is not None:
             page = await self.scan_page(prefix, cursor=cursor, **options)
             cursor = page.cursor
@@ -210,22 +220,83 @@ class AsyncClient:
         self,
         prefix: Data = b"",
         *,
-        cursor: int = 0,
+        cursor: bytes = b"",
         pattern: Data = b"",
         wants: Wants = "values",
         page_size: int = 1000,
         **options: Unpack[Options],
     ) -> ScanPage:
         """Returns one page of a scan. Go on until its cursor is None, also after an empty page."""
-        prefix, pattern = _sendable(prefix, pattern)
+        prefix, pattern, cursor = _sendable(prefix, pattern, cursor)
+        if 0 < len(cursor) < TOKEN_BYTES:
+            raise invalid("the cursor is not that of a page")
         scan = {
-            "from": in_range("a cursor", cursor, 0, 2**64 - 1),
+            "from": int.from_bytes(cursor[:TOKEN_BYTES]),
+            "after": cursor[TOKEN_BYTES:],
+            "knowsAfter": True,
             "limit": in_range("page_size", page_size, 1, 10_000),
             "wants": index_in(Wants, "kind of scan", wants),
             "prefix": prefix,
             "pattern": pattern,
         }
         return await self._request(options).scan(scan)
+
+    async def range(
+        self,
+        prefix: Data,
+        *,
+        limit: int | None = None,
+        page_size: int = 1000,
+        **options: Unpack[RangeOptions],
+    ) -> AsyncIterator[RangeRow]:
+        """Lists up to `limit` rows of one partition in order; see AsyncClient.range_page."""
+        paging = ranges.Paging(limit, page_size)
+        while paging.has_next:
+            page = await self.range_page(
+                prefix, cursor=paging.cursor, page_size=paging.size, **options
+            )
+            paging.advance(page)
+            for row in page.rows:
+                yield row
+
+    async def range_page(
+        self,
+        prefix: Data,
+        *,
+        start: Data | None = None,
+        stop: Data | None = None,
+        reverse: bool = False,
+        cursor: bytes = b"",
+        wants: Wants = "values",
+        page_size: int = 1000,
+        **options: Unpack[Options],
+    ) -> RangePage:
+        """Returns one page of a range. Go on until its cursor is None, also after a short page.
+
+        The prefix includes the keyspace's separator. The bounds are whole keys, and mean
+        start <= key < stop in either direction. Each page has the timeout.
+        """
+        fields = ranges.range_fields(prefix, start, stop, cursor, page_size)
+        fields |= {"reverse": bool(reverse), "wants": index_in(Wants, "kind of range", wants)}
+        return await ranges.read_page(self._request(options), fields)
+
+    async def delete_range(
+        self,
+        prefix: Data,
+        *,
+        start: Data | None = None,
+        stop: Data | None = None,
+        page_size: int = 1000,
+        durability: Durability = "fsync",
+        **options: Unpack[Options],
+    ) -> int:
+        """Deletes the rows of a range, and returns their number. Each page has the timeout.
+
+        It is not atomic. If it fails after some rows, it raises OutcomeUnknown; then repeat it.
+        """
+        fields = ranges.range_fields(prefix, start, stop, b"", page_size)
+        kind = index_in(Durability, "durability", durability)
+        return await ranges.delete(lambda: self._request(options), fields, kind)
 
     async def apply(
         self, key: Data, *commands: Command, op_id: UUID | None = None, **options: Unpack[Options]
@@ -302,7 +373,7 @@ class AsyncClient:
         *,
         op_id: UUID | None = None,
         **options: Unpack[Options],
-    ) -> range:
+    ) -> builtins.range:
         """Returns up to 65,536 consecutive ids, which nobody else gets."""
         key = b"id:" + to_bytes(sequence)
         first = _commands.number(await self.apply(key, ["IDS", count], op_id=op_id, **options))

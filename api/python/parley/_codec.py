@@ -10,6 +10,8 @@ from ._results import (
     ErrorReply,
     Event,
     Message,
+    RangePage,
+    RangeRow,
     Read,
     Receipt,
     Replica,
@@ -27,6 +29,7 @@ def _names(enum: Any) -> dict[int, str]:
     return {number: re.sub("([A-Z])", r"_\1", name).lower() for name, number in enumerants}
 
 
+TOKEN_BYTES = 8  # The cursor of a scan is a token and a key.
 _CODES = _names(SCHEMA.ErrorCode) | {0: "internal"}
 _STATES = _names(SCHEMA.ReplicaReceipt.State)
 _TYPES = _names(SCHEMA.ValueType)
@@ -130,9 +133,19 @@ def reply(reader: Reader) -> Reply:
 
 
 def scan_page(page: Reader) -> ScanPage:
-    return ScanPage(
-        [Row(values(r.values), r.key) for r in page.rows], page.count, page.next or None
-    )
+    cursor = page.next.to_bytes(TOKEN_BYTES) + page.after if page.next or page.after else None
+    return ScanPage([Row(values(r.values), r.key) for r in page.rows], page.count, cursor)
+
+
+def range_page(page: Reader) -> RangePage:
+    rows = [RangeRow(values(r.values), r.key, r.context or None) for r in page.rows]
+    return RangePage(rows, page.count, page.next or None, level(page.level), page.skipped)
+
+
+def range_deletion(result: Reader) -> Verdict[tuple[int, bytes]]:
+    """The data is the number of deleted rows, and the cursor."""
+    outcome = _OUTCOMES.get(result.outcome.raw, "unknown")
+    return _verdict(outcome, result, (result.deleted, result.next))
 
 
 def events(page: Reader) -> list[Event]:
@@ -156,4 +169,4 @@ def topology(reader: Reader) -> Topology:
         for one in reader.nodes
         if one.address and one.clientPort
     ]
-    return Topology(reader.ringDigest, reader.replicationFactor, nodes)
+    return Topology(reader.ringDigest, reader.replicationFactor, nodes, reader.separator)

@@ -24,7 +24,7 @@ from ._arguments import (
 )
 from ._connection import Connection
 from ._core.plan import Kind
-from ._core.ring import Endpoint
+from ._core.ring import Endpoint, token_of
 from ._core.rounds import Rounds, batch_id
 from ._core.router import Route
 from ._core.verdict import T, Verdict
@@ -41,7 +41,7 @@ _ApplyVerdict: TypeAlias = Verdict[tuple[Applied, Sequence[Value]]]
 
 async def _run_rounds(
     request: Request,
-    key: bytes,
+    key: bytes | int,
     method: str,
     params: Callable[[bool], Fields],
     decode: Callable[[Reader], Verdict[T]],
@@ -195,7 +195,7 @@ async def batch(
             logged = verdict
         return verdict
 
-    verdict = await _run_rounds(request, op, "batch", params, decode)
+    verdict = await _run_rounds(request, token_of(op), "batch", params, decode)
     result = receipt_of(verdict, op)
     if isinstance(result, OutcomeUnknown) and logged:
         result.will_finish, result.message = True, logged.message

@@ -39,6 +39,8 @@ class OutcomeUnknown(Error):
     """The context with which a put or delete has to be repeated."""
     will_finish: bool = False
     """The batch is logged, so the cluster will write all of it."""
+    deleted: int = 0
+    """The rows of a range whose deletion was acknowledged."""
 
 
 class NotWritten(Error):

@@ -159,9 +159,8 @@ class Request:
         def decode(answer: Reader) -> Verdict[ScanPage]:
             return codec.refused(answer) or Verdict("ok", data=codec.scan_page(answer.page))
 
-        verdict = await self.call(
-            Kind.READ, self.route(scan["from"]), "scan", {"scan": scan}, decode
-        )
+        route = self.route(scan["from"] or scan["prefix"] or 0)  # A prefix may name a partition.
+        verdict = await self.call(Kind.READ, route, "scan", {"scan": scan}, decode)
         return or_raise(result_of(verdict))
 
     async def publish(self, channel: bytes, payload: bytes) -> int:

@@ -119,7 +119,21 @@ class Row(_Siblings):
 class ScanPage:
     rows: list[Row]
     count: int
-    cursor: int | None  # of the next page; None after the last
+    cursor: bytes | None  # of the next page; None after the last
+
+
+@dataclass(frozen=True, slots=True)
+class RangeRow(Row):
+    context: bytes | None  # as in Read; None if only keys were wanted
+
+
+@dataclass(frozen=True, slots=True)
+class RangePage:
+    rows: list[RangeRow]
+    count: int
+    cursor: bytes | None  # of the next page; None after the last
+    level: str | int
+    skipped: int  # deleted and expired rows that were examined
 
 
 @dataclass(frozen=True, slots=True)

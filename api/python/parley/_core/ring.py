@@ -28,10 +28,11 @@ class Topology(NamedTuple):
     digest: int
     factor: int
     nodes: Sequence[Node]
+    separator: bytes = b""
 
 
-def token_of(key: bytes) -> int:
-    return xxhash.xxh3_64_intdigest(key)
+def token_of(key: bytes, separator: bytes = b"") -> int:
+    return xxhash.xxh3_64_intdigest(key.partition(separator)[0] if separator else key)
 
 
 class Ring:

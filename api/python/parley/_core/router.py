@@ -33,7 +33,7 @@ class Router:
         self._ring = Ring([])
         self._digest: int | None = None
         self._up: dict[bytes, Endpoint] = {}
-        self._factors: dict[str, int] = {}
+        self._keyspaces: dict[str, tuple[int, bytes]] = {}  # factor and separator
         self._asked_at: dict[str, float] = {}
         self._is_in_doubt = True
         self._penalties: dict[Endpoint, tuple[float, float]] = {}  # length and end
@@ -42,8 +42,9 @@ class Router:
 
     def replicas(self, keyspace: str, key: bytes | int) -> list[Endpoint]:
         """Returns those that are up, in preference order."""
-        token = key if isinstance(key, int) else token_of(key)
-        nodes = self._ring.replicas(token, self._factors.get(keyspace, USUAL_FACTOR))
+        factor, separator = self._keyspaces.get(keyspace, (USUAL_FACTOR, b""))
+        token = key if isinstance(key, int) else token_of(key, separator)
+        nodes = self._ring.replicas(token, factor)
         return [self._up[node] for node in nodes if node in self._up]
 
     def home(self, keyspace: str, key: bytes) -> Endpoint | None:
@@ -78,7 +79,7 @@ class Router:
             return False
         if keyspace not in self._asked_at and len(self._asked_at) >= MAX_KEYSPACES:
             self._asked_at.clear()
-            self._factors.clear()
+            self._keyspaces.clear()
         self._asked_at[keyspace] = now
         return True
 
@@ -87,7 +88,7 @@ class Router:
             return  # That node is no member yet.
         if topology.digest != self._digest:
             self._ring, self._digest = Ring(topology.nodes), topology.digest
-        self._factors[keyspace] = topology.factor
+        self._keyspaces[keyspace] = topology.factor, topology.separator
         self._up = {node.id: node.endpoint for node in topology.nodes if node.is_up}
         down = [node.endpoint for node in topology.nodes if not node.is_up]
         self.endpoints = [*self._up.values(), *down, *self._given]
