@@ -200,7 +200,7 @@ def measure_store(
 
     Sorted tables have a cluster of their own, so neither kind of load needs the other's data.
     """
-    folder = options.dir / f"{store}-{setup.keys}{'-sorted' if is_sorted else ''}"
+    folder: Path = options.dir / f"{store}-{setup.keys}{'-sorted' if is_sorted else ''}"
     wanted = [
         load
         for load in options.loads
