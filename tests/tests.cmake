@@ -187,6 +187,10 @@ function(parley_sim_seeds suffix first count)
   if(PARLEY_ASAN OR PARLEY_TSAN)
     math(EXPR count "${count} / 10 + 2")
   endif()
+  # A set has partitions only if it asks for them.
+  if(NOT ARGN MATCHES "partitions")
+    list(APPEND ARGN --partitions no)
+  endif()
   add_test(NAME sim.seeds${suffix}
            COMMAND parley-sim --first ${first} --seeds ${count} --jobs 2 --shrink 30 ${ARGN})
   set_tests_properties(sim.seeds${suffix} PROPERTIES TIMEOUT 600 PROCESSORS 2)
@@ -198,6 +202,9 @@ function(parley_sim_tests)
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
   list(FILTER sources EXCLUDE REGEX "(_test|/mutants/[a-z_]+)\\.cpp$")
+  # The deciders of backup and restore, without the rest of the command line.
+  list(APPEND sources tools/cli/backup/intervals.cpp tools/cli/backup/reuse.cpp
+                      tools/cli/transfer/import_plan.cpp)
   add_library(parley_simulator STATIC ${sources})
   target_link_libraries(parley_simulator PUBLIC parley_fake_world parley_api_node)
   add_library(parley_sim_main OBJECT tests/sim/main.cpp)
@@ -269,6 +276,16 @@ function(parley_sim_tests)
   # Faults that a node cannot see by itself.
   parley_sim_seeds(.clocks 1 10 --features purges --clients 1 --seconds 45
     --faults freeze,clock-fix,long-one-way)
+  # Sorted partitions: with drawn features and faults, with all features, while owners change, and
+  # while sort keys rot.
+  set(short --clients 1 --seconds 25)
+  parley_sim_seeds(.partitions 8000001 12 --partitions yes ${short})
+  parley_sim_seeds(.partitions_all_features 8000101 1 --clients 1 --seconds 15 --twice
+    --features racks,scans,changes,sizes,purges,secured,serial,eventual,names,partitions)
+  parley_sim_seeds(.partitions_changes 8000201 6 --features partitions,purges ${short}
+    --faults leave,shift,factor,hand-over,wipe,${crashes})
+  parley_sim_seeds(.partitions_rot 8000301 8 --features partitions ${short}
+    --faults bad-pages,damage,cut)
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
            COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1
@@ -277,7 +294,8 @@ function(parley_sim_tests)
   add_test(NAME sim.seeds.layout_of_copies COMMAND parley-sim --seed 7001017 --shrink 0
                                                    --features scans,changes,eventual)
   # A slow clock dated a put that replaces all. It spared a leader's value, and was acknowledged.
-  add_test(NAME sim.seeds.replace_by_slow_clock COMMAND parley-sim --seed 932000495 --shrink 0)
+  add_test(NAME sim.seeds.replace_by_slow_clock COMMAND parley-sim --seed 932000495 --shrink 0
+                                                        --partitions no)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --layout no --features racks,changes

@@ -138,7 +138,7 @@ class DirectedCluster {
     for (int number = 0;; ++number) {
       if (number == 10'000) FAIL("no key has these owners");
       std::string key = "key" + std::to_string(number), walk;
-      for (const NodeId& node : ring->walk(slot_of(Partitioner{/*TODO*/}.token_of(key))))
+      for (const NodeId& node : ring->walk(slot_of(kWholeKeys.token_of(key))))
         walk += name_at(layout->find(node)->record.address);
       if (std::ranges::is_permutation(walk.substr(0, owners.size()), owners) &&
           walk.substr(owners.size()).starts_with(next))

@@ -89,7 +89,7 @@ struct OpenBatch {
     const auto ring = ring::Ring::build(cluster['A'].layout()->ring_records());
     do {
       id = make_batch_id(cluster['A'].wall(), cluster.door('A').mint_op());
-    } while (ring->walk(slot_of(Partitioner{/*TODO*/}.token_of(id.view()))).back() !=
+    } while (ring->walk(slot_of(kWholeKeys.token_of(id.view()))).back() !=
              cluster.member('A', 'D').record.node);
     cluster.is_lost = [this](const Request& request) {
       const bool is_copy = request.verb == Verb::StoreCopy || request.verb == Verb::DeliverHints;

@@ -67,10 +67,10 @@ struct LostRuns {
     if (loss == Loss::RunsAndManifest) execute_on(node, "UPDATE manifest SET digest=0");
   }
   std::string beside_lone(const std::string& stem) const {
-    const Slot slot = slot_of(Partitioner{/*TODO*/}.token_of(lone_key));
+    const Slot slot = slot_of(kWholeKeys.token_of(lone_key));
     for (int i = 0;; ++i) {
       std::string key = stem + std::to_string(i);
-      if (slot_of(Partitioner{/*TODO*/}.token_of(key)) == slot) return key;
+      if (slot_of(kWholeKeys.token_of(key)) == slot) return key;
     }
   }
   void delete_key(const std::string& key) {

@@ -127,7 +127,7 @@ class RingDeciders {
     id.octets[0] = static_cast<std::uint8_t>(node + 1);
     return id;
   }
-  Slot slot() const { return slot_of(Partitioner{/*TODO*/}.token_of(key_)); }
+  Slot slot() const { return slot_of(kWholeKeys.token_of(key_)); }
 
   membership::NodeRecord record_of(std::size_t node, std::size_t number, Phase phase) const {
     membership::NodeRecord record;

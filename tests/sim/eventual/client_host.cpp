@@ -1,17 +1,22 @@
 #include "tests/sim/eventual/client_host.h"
 
 #include "tests/sim/truth/converge.h"
+#include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
 
-ClientHost::ClientHost(Scene& run)
-    : scene(run), random(run.draw("eventual clients")), node_(run.world.node("127.0.13.1")) {
+ClientHost::ClientHost(Scene& run, const std::string& concern, const std::string& address)
+    : scene(run), random(run.draw(concern)), node_(run.world.node(address)) {
   auto& on_lose_most = scene.nemesis->on_lose_most;
   on_lose_most = alive.guard([this, tell_others = on_lose_most](const auto& names) {
     tell_others(names);
     lose_at_once(names);
   });
-  scene.ledger.on_record_of_copy = alive.guard([this](const std::string& key) { stored(key); });
+  scene.ledger.on_record_of_copy =
+      alive.guard([this, others = scene.ledger.on_record_of_copy](const std::string& key) {
+        if (others) others(key);
+        stored(key);
+      });
   if (scene.has(Fault::ClientCut)) cut_a_link();
 }
 
@@ -32,7 +37,8 @@ Duration ClientHost::draw_timeout() {
 }
 
 std::string ClientHost::make_key(const std::string& name, std::uint32_t keyspace) {
-  std::string key = full_key(keyspace, name + "-" + std::to_string(random.below(1000)));
+  std::string key =
+      full_key(keyspace, scene.key_name(name + "-" + std::to_string(random.below(1000))));
   scene.listings.may_appear(key);
   return key;
 }
@@ -64,8 +70,9 @@ client::ClientCore& ClientHost::any_core() {
 
 void ClientHost::read(const std::string& key, const std::string& level,
                       const client::Then<client::ReadResult>& done) {
-  any_core().run(client::read_call(bare_key(key), {level, keyspace_name(key), {}}, Door::kTimeout,
-                                   alive.guard(done)));
+  const ReadCall make_call = draw_read_call(scene.history, key, random);
+  any_core().run(
+      make_call(bare_key(key), {level, keyspace_name(key), {}}, Door::kTimeout, alive.guard(done)));
 }
 
 void ClientHost::write(const client::PutItem& item, const client::Then<client::WriteResult>& done) {

@@ -1,5 +1,5 @@
-// The machine of batch clients, CRDT clients and followers: their connections, and what lost disks
-// excuse.
+// The machine of batch clients, CRDT clients and followers, or that of row clients: their
+// connections, and what lost disks excuse.
 #pragma once
 
 #include <map>
@@ -13,7 +13,8 @@ class ClientHost {
  public:
   static constexpr Duration kSettleTimeout = 120s;
 
-  explicit ClientHost(Scene& run);
+  // `concern` names its source of chance.
+  ClientHost(Scene& run, const std::string& concern, const std::string& address);
   ~ClientHost() { alive.reset(); }
   ClientHost(const ClientHost&) = delete;
   ClientHost& operator=(const ClientHost&) = delete;

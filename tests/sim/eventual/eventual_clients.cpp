@@ -7,7 +7,7 @@
 namespace parley::sim {
 
 struct EventualClients::Parts {
-  explicit Parts(Scene& scene) : host(scene) {}
+  explicit Parts(Scene& scene) : host(scene, "eventual clients", "127.0.13.1") {}
 
   // The first batch creates a keyspace, and those of the clients have the lowest numbers.
   void start_batches() {

@@ -13,6 +13,8 @@ Followers::Followers(ClientHost& host) : host_(host), followers_(3) {
                                     : "batch",
                    host.one_in(3) ? "start" : "now", keyspace_name(one.keyspace)};
     if (host.scene.has(Feature::Purges) && host.one_in(3)) one.options.prefix = "session";
+    if (host.scene.has(Feature::Partitions) && !one.options.prefix.empty() && host.one_in(2))
+      one.options.prefix += {'1', kSeparator};
   }
 }
 

@@ -121,6 +121,7 @@ struct NemesisOptions {
   // Of a run with Factor or Keyspaces: an order to this node.
   std::function<std::string(Fault, SimProcess&, Random&)> stir_keyspaces;
   std::function<void()> on_move = [] {};  // some node's address is another one
+  bool rots_sort_keys = false;            // under BadPages
 };
 
 class Nemesis {

@@ -5,6 +5,7 @@
 
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/world/sim_pages.h"
+#include "tests/sim/world/sim_rot.h"
 
 namespace parley::sim {
 namespace {
@@ -24,6 +25,14 @@ bool keep_present(std::map<std::string, FilePtr>& files, SimDisk& disk) {
 void Nemesis::spoil_files(Stroke& stroke, SimProcess& node, bool loses_records) {
   SimDisk& disk = node.disk();
   auto& files = spoiled_[&node];
+  if (loses_records && options_.rots_sort_keys && stroke.random.below(2) == 0) {
+    const std::string name = rot_sort_key(disk, "/" + node.name(), stroke.random);
+    if (name.starts_with("runs/")) files[name] = disk.open(name, false);  // a start reads no block
+    if (!name.empty()) {
+      unmended_ = &node;
+      return tell(stroke, node.address() + " " + name + " has a rotten sort key");
+    }
+  }
   for (auto runs = loses_records ? stroke.random.below(3) : 0; runs > 0; --runs) {
     const auto [name, how] = spoil_run(disk, stroke.random);
     if (name.empty()) break;

@@ -189,6 +189,13 @@ void History::report(const ReadRecord& read, const std::vector<KeyModel::Finding
 
 void History::judge_listed(ReadRecord read, const KeyModel::Snapshot& then) {
   const auto values = take_values(read);
+  if (!read.result.context.empty()) {
+    const auto context = vector_of(read.result.context);
+    if (!context) return fail("context", read.key, "a row's context cannot be decoded");
+    read.context = *context;
+    if (is_lww(read.key)) judge_latest(read);
+    if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, then));
+  }
   if (!level_counts(read.level, read.replicas) || is_void(read.key, read.begun)) return;
   report(read, models_[read.key].judge_listed(read, then, values));
 }

@@ -47,7 +47,7 @@ class History {
   std::size_t begin_read(std::uint32_t client, std::string key, std::string level, Instant now);
   void end_read(std::size_t number, const Call& call, client::ReadResult result, Instant now);
 
-  // What a listing tells of one key's values; the context stays empty. `then`: as it began.
+  // What a listing tells of one key's values. Only ranges have contexts. `then`: as it began.
   void judge_listed(ReadRecord read, const KeyModel::Snapshot& then);
   // Must it be listed at a majority by whoever asked then, and was told now?
   bool had_value(const std::string& key, Instant then, const KeyModel::Snapshot& known) const;
@@ -96,6 +96,11 @@ class History {
   std::optional<Duration> max_dating_error;
   // No copy that a node alone has is ever given up: nobody removes a node or takes its place.
   bool lone_copies_last = false;
+  // Do a read and a write meet that together ask more replicas than there are? Not where a disk has
+  // lost something, nor at `any`, which hints may answer.
+  bool sums_count(const std::string& level) const {
+    return lone_copies_last && losses_.none() && level != "any";
+  }
   // In preference order, where known: receipts are held against them.
   bool owners_changed = false;  // somebody joined while there was data
   void set_owners(const std::string& key, std::vector<std::string> owners) {
@@ -116,6 +121,14 @@ class History {
   }
   std::map<std::uint32_t, Replicas> replicas = {{1, {}}};  // by keyspace
   Replicas replicas_of(const std::string& key) const { return replicas.at(keyspace_of(key)); }
+  std::set<std::uint32_t> partitioned;  // the keyspaces that have a separator
+  Token token_of_key(const std::string& key) const {
+    return expected_token(key, partitioned.contains(keyspace_of(key)));
+  }
+  // Whether a range can read this key.
+  bool is_in_partition(const std::string& key) const {
+    return partitioned.contains(keyspace_of(key)) && !partition_prefix(key).empty();
+  }
   // Has any node's clock been wrong? Then it may refuse to stamp a write. Null: it has.
   std::function<bool()> clocks_were_wrong;
   Stamps stamps;
@@ -154,11 +167,6 @@ class History {
   };
   bool remembered(const Witness& witness) const;
   bool lasts(const WriteRecord& write) const;
-  // Do a read and a write meet that together ask more replicas than there are? Not where a disk has
-  // lost something, nor at `any`, which hints may answer.
-  bool sums_count(const std::string& level) const {
-    return lone_copies_last && losses_.none() && level != "any";
-  }
   void judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result);
   void establish(const WriteRecord& write, const client::WriteResult& result);
   std::vector<KeyModel::SeenValue> take_values(ReadRecord& read);

@@ -121,7 +121,10 @@ std::vector<KeyModel::Finding> KeyModel::judge_sum(const ReadRecord& read, const
 std::vector<KeyModel::Finding> KeyModel::judge_listed(const ReadRecord& read, const Snapshot& then,
                                                       const std::vector<SeenValue>& values) const {
   std::vector<Finding> out;
-  if (!may_go_back(read.level, read.replicas, read.begun)) judge_values(read, then, values, out);
+  if (may_go_back(read.level, read.replicas, read.begun)) return out;
+  if (!read.result.context.empty() && !read.context.covers(then.floor))
+    out.push_back({"backwards", "lists less than what an earlier read or an ok write established"});
+  judge_values(read, then, values, out);
   return out;
 }
 

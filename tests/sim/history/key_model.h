@@ -59,7 +59,7 @@ class KeyModel {
                                   const std::vector<SeenValue>& values);
   // A read sees a write if both together asked more replicas than there are.
   static std::vector<Finding> judge_sum(const ReadRecord& read, const Snapshot& then);
-  // The same of what a listing shows of the key: without a context, so it establishes nothing.
+  // The same of what a listing shows of the key, which establishes nothing.
   std::vector<Finding> judge_listed(const ReadRecord& read, const Snapshot& then,
                                     const std::vector<SeenValue>& values) const;
   // Where siblings are kept: had a majority a value of it then, which no delete may have seen?

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string>
 
+#include "base/hash.h"
+
 namespace parley::sim {
 
 inline std::string full_key(std::uint32_t keyspace, const std::string& key) {
@@ -24,12 +26,32 @@ inline std::uint32_t keyspace_named(const std::string& name) {
   return name == "default" ? 1 : static_cast<std::uint32_t>(std::stoul(name.substr(2)));
 }
 
-// Keys of serial/, eventual/ and run/sessions.h: their contexts may shrink.
+// The separator of all keyspaces that have one.
+inline constexpr char kSeparator = ':';
+
+// The checkers' own rule, so that they notice a node that hashes other bytes.
+inline std::uint64_t expected_token(const std::string& key, bool has_separator) {
+  const std::string bare = bare_key(key);
+  return hash64(has_separator ? bare.substr(0, bare.find(kSeparator)) : bare);
+}
+// The prefix of a range that has this key; empty if the key has no separator.
+inline std::string partition_prefix(const std::string& key) {
+  return key.substr(0, key.find(kSeparator) + 1);
+}
+// "key123" becomes "key0:123" or "key1:123", except for one name in eight.
+inline std::string with_partition(std::string name) {
+  const std::uint64_t choice = hash64(name) % 8;
+  if (choice == 0) return name;
+  return name.insert(name.find_first_of("0123456789"), std::to_string(choice % 2) + kSeparator);
+}
+
+// Keys of serial/, eventual/, partitions/ and run/sessions.h: their contexts may shrink.
 inline bool is_serial_key(const std::string& key) { return key.starts_with("serial"); }
 inline bool is_batch_key(const std::string& key) { return key.starts_with("batch"); }
 inline bool is_crdt_key(const std::string& key) { return key.starts_with("crdt"); }
 inline bool may_be_purged(const std::string& key) {
-  return key.starts_with("session") || is_serial_key(key) || is_batch_key(key) || is_crdt_key(key);
+  return key.starts_with("session") || is_serial_key(key) || is_batch_key(key) ||
+         is_crdt_key(key) || key.starts_with("row");
 }
 
 // The only key of keyspaces that come and go. They have their own checker (run/scratch.h).

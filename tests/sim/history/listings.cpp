@@ -2,32 +2,44 @@
 
 #include <algorithm>
 #include <sstream>
-#include <tuple>
 #include <utility>
 
-#include "ring/ring.h"
 #include "tests/sim/history/levels.h"
+#include "tests/sim/history/range_pages.h"
 
 namespace parley::sim {
-namespace {
 
 using client::ScanWants;
 
-bool is_in(const std::string& key, const client::ScanOptions& asked, std::uint64_t next) {
-  const Token token = Partitioner{/*TODO*/}.token_of(bare_key(key));
-  return keyspace_name(key) == asked.keyspace && token >= asked.from && (next == 0 || token < next);
+Listings::Position Listings::position_of(const std::string& key) const {
+  return {history_.token_of_key(key), bare_key(key)};
 }
 
-std::string named(const client::ScanPage& page, std::uint64_t from, Instant begun) {
+bool Listings::is_in(const std::string& key, const Asked& asked,
+                     const client::ScanPage& page) const {
+  const client::ScanOptions& scan = asked.options;
+  if (keyspace_name(key) != scan.keyspace) return false;
+  if (asked.range) return page_covers(*asked.range, page.after, bare_key(key));
+  const Position position = position_of(key);
+  return key.starts_with(scan.prefix) && position > Position(scan.from, scan.after.value_or("")) &&
+         (page.is_last() || position <= Position(page.next, page.after));
+}
+
+std::string Listings::named(const Asked& asked, const client::ScanPage& page) {
   std::ostringstream out;
   out.setf(std::ios::fixed);
   out.precision(3);
-  out << "a listing at " << page.level << " from " << from << " to " << page.next << ", begun at "
-      << to_seconds(begun.time_since_epoch()) - 1000 << ",";
+  if (asked.range) {
+    out << page_text(*asked.range, page.after);
+  } else {
+    out << "a listing from " << asked.options.from << " "
+        << short_key(asked.options.after.value_or("")) << " to " << page.next << " "
+        << short_key(page.after);
+  }
+  out << " at " << page.level << ", begun at " << to_seconds(asked.begun.time_since_epoch()) - 1000
+      << ",";
   return out.str();
 }
-
-}  // namespace
 
 std::size_t Listings::begin(const client::ScanOptions& options, Instant now) {
   Asked asked{options, now, {}, history_.replicas.at(keyspace_named(options.keyspace))};
@@ -41,9 +53,33 @@ void Listings::end(std::size_t number, const Call& call, client::ScanPage page, 
   history_.check_deadline("", "a page of a listing", call, now);
   if (page.error || !judge_level(asked, page)) return;
   for (auto& row : page.rows) row.key = full_key(keyspace_named(asked.options.keyspace), row.key);
-  judge_order(asked, page);
+  if (!asked.range) judge_order(asked, page);
   judge_values(asked, page, now);
   judge_keys(asked, page);
+}
+
+std::size_t Listings::begin(const client::Range& range, const client::ReadOptions& options,
+                            Instant now) {
+  client::ScanOptions scan;
+  scan.keyspace = options.keyspace;
+  scan.level = options.level == "serial" ? "quorum" : options.level;
+  scan.wants = range.wants;
+  const std::size_t number = begin(scan, now);
+  pages_[number].range = range;
+  return number;
+}
+
+void Listings::end(std::size_t number, const Call& call, const client::RangePage& page,
+                   Instant now) {
+  if (const auto wrong = judge_page(*pages_.at(number).range, page))
+    history_.fail(wrong->rule, "", wrong->what);
+  client::ScanPage listed;
+  listed.error = page.error;
+  listed.rows = page.rows;
+  listed.count = page.count;
+  listed.level = page.level;
+  listed.after = page.next;
+  end(number, call, std::move(listed), now);
 }
 
 // api/parley.capnp, ScanPage.level.
@@ -59,18 +95,15 @@ bool Listings::judge_level(const Asked& asked, const client::ScanPage& page) {
 
 // By token, then key; where the next page begins no token is behind, and none is left out.
 void Listings::judge_order(const Asked& asked, const client::ScanPage& page) {
-  const std::uint64_t from = asked.options.from;
+  const Position from(asked.options.from, asked.options.after.value_or(""));
   const auto fail = [&](const std::string& key, const std::string& what) {
-    history_.fail("order", key, named(page, from, asked.begun) + " " + what);
+    history_.fail("order", key, named(asked, page) + " " + what);
   };
-  if (page.next != 0 && page.next <= from) fail("", "does not go on");
+  if (!page.is_last() && Position(page.next, page.after) <= from) fail("", "does not go on");
   const std::string* last = nullptr;
   for (const client::ScannedKey& row : page.rows) {
-    if (!is_in(row.key, asked.options, page.next)) fail(row.key, "has a key of another page");
-    const auto place = [](const std::string& key) {
-      return std::tuple(Partitioner{/*TODO*/}.token_of(bare_key(key)), bare_key(key));
-    };
-    if (last != nullptr && place(*last) >= place(row.key))
+    if (!is_in(row.key, asked, page)) fail(row.key, "has a key of another page");
+    if (last != nullptr && position_of(*last) >= position_of(row.key))
       fail(row.key, "has a key after its place");
     last = &row.key;
   }
@@ -84,9 +117,9 @@ void Listings::judge_order(const Asked& asked, const client::ScanPage& page) {
 void Listings::judge_values(const Asked& asked, const client::ScanPage& page, Instant now) {
   for (const client::ScannedKey& row : page.rows) {
     if (row.values.empty() == (asked.options.wants == ScanWants::Values)) {
-      history_.fail("receipt", row.key,
-                    named(page, asked.options.from, asked.begun) + " has " +
-                        std::to_string(row.values.size()) + " values of it");
+      history_.fail(
+          "receipt", row.key,
+          named(asked, page) + " has " + std::to_string(row.values.size()) + " values of it");
     }
     if (row.values.empty() || !history_.models().contains(row.key)) continue;
     const auto then = asked.then.find(row.key);
@@ -98,6 +131,7 @@ void Listings::judge_values(const Asked& asked, const client::ScanPage& page, In
     read.ended = now;
     read.done = true;
     read.result.values = row.values;
+    read.result.context = row.context;
     history_.judge_listed(std::move(read),
                           then == asked.then.end() ? KeyModel::Snapshot{} : then->second);
   }
@@ -108,11 +142,11 @@ std::set<std::string> Listings::possible(const Asked& asked, const client::ScanP
   const bool counts = level_counts(page.level, asked.replicas);
   std::set<std::string> out;
   for (const std::string& key : others_) {
-    if (is_in(key, asked.options, page.next)) out.insert(key);
+    if (is_in(key, asked, page)) out.insert(key);
   }
   for (const WriteRecord& write : history_.writes()) {
     if (write.is_delete || write.calls == 0 || write.never()) continue;
-    if (out.contains(write.key) || !is_in(write.key, asked.options, page.next)) continue;
+    if (out.contains(write.key) || !is_in(write.key, asked, page)) continue;
     const auto then = asked.then.find(write.key);
     const auto dot = parse_dot(write.result.version);
     const bool was_settled =
@@ -132,7 +166,7 @@ std::set<std::string> Listings::needed(const Asked& asked, const client::ScanPag
   std::set<std::string> out;
   if (!level_counts(page.level, asked.replicas)) return out;
   for (const auto& [key, known] : asked.then) {
-    if (is_in(key, asked.options, page.next) &&
+    if (is_in(key, asked, page) &&
         !history_.models().at(key).may_go_back(page.level, asked.replicas, asked.begun) &&
         history_.had_value(key, asked.begun, known)) {
       out.insert(key);
@@ -152,7 +186,7 @@ const char* Listings::why_not(const std::string& key) const {
 }
 
 void Listings::judge_keys(const Asked& asked, const client::ScanPage& page) {
-  const std::string who = named(page, asked.options.from, asked.begun);
+  const std::string who = named(asked, page);
   const auto may = possible(asked, page), must = needed(asked, page);
   if (asked.options.wants == ScanWants::Count) {
     if (page.count >= must.size() && page.count <= may.size()) return;
@@ -163,7 +197,7 @@ void Listings::judge_keys(const Asked& asked, const client::ScanPage& page) {
   std::set<std::string> listed;
   for (const client::ScannedKey& row : page.rows) {
     listed.insert(row.key);
-    if (may.contains(row.key) || !is_in(row.key, asked.options, page.next)) continue;
+    if (may.contains(row.key) || !is_in(row.key, asked, page)) continue;
     const char* const rule = why_not(row.key);
     history_.fail(rule, row.key, who + " has it, and nobody can have put it there");
   }

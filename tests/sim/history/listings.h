@@ -1,6 +1,6 @@
 // Whether what clients were told of all keys can be true. Each page of a listing is judged by
-// itself: it must have, in order and once, the keys of all tokens from where it begins to where the
-// next one does. Then the pages of a whole listing have each key exactly once.
+// itself: it must have, in order and once, all keys from where it begins to where the
+// next one does. Then the pages of a whole scan or range have each key exactly once.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +21,9 @@ class Listings {
   std::size_t begin(const client::ScanOptions& options, Instant now);
   // Judges what it says at once.
   void end(std::size_t number, const Call& call, client::ScanPage page, Instant now);
+  // The same for a page of a range.
+  std::size_t begin(const client::Range& range, const client::ReadOptions& options, Instant now);
+  void end(std::size_t number, const Call& call, const client::RangePage& page, Instant now);
   // Somebody else writes this key, and whether it may come here is judged elsewhere.
   void may_appear(const std::string& key) { others_.insert(key); }
   const std::set<std::string>& others() const { return others_; }
@@ -31,7 +34,12 @@ class Listings {
     Instant begun{};
     std::map<std::string, KeyModel::Snapshot> then;  // of all keys that had been written
     Replicas replicas;
+    std::optional<client::Range> range = {};  // Its cursor is the page's `after`.
   };
+  using Position = std::pair<Token, Bytes>;
+  Position position_of(const std::string& key) const;
+  bool is_in(const std::string& key, const Asked& asked, const client::ScanPage& page) const;
+  static std::string named(const Asked& asked, const client::ScanPage& page);
   bool judge_level(const Asked& asked, const client::ScanPage& page);
   void judge_order(const Asked& asked, const client::ScanPage& page);
   void judge_values(const Asked& asked, const client::ScanPage& page, Instant now);

@@ -67,7 +67,7 @@ TEST_CASE("listings: true pages are accepted", "[listings]") {
 
 TEST_CASE("listings: a key that was there all the time is listed", "[listings]") {
   Teller teller;
-  const std::uint64_t token = Partitioner{/*TODO*/}.token_of("key");
+  const std::uint64_t token = kWholeKeys.token_of("key");
   SECTION("a majority has it") {
     teller.put(kA1);
     SECTION("it is missing") { teller.tell(teller.ask(), {}); }
@@ -108,7 +108,7 @@ TEST_CASE("listings: a key that was there all the time is listed", "[listings]")
 
 TEST_CASE("listings: nothing more is promised", "[listings]") {
   Teller teller;
-  const std::uint64_t token = Partitioner{/*TODO*/}.token_of("key");
+  const std::uint64_t token = kWholeKeys.token_of("key");
   SECTION("at one") {
     teller.put(kA1);
     teller.tell(teller.ask(ScanWants::Keys, "any"), {}, 0, "one");
@@ -166,14 +166,14 @@ TEST_CASE("listings: keys come in the order of their tokens, once", "[listings]"
   Teller teller;
   std::vector<client::ScannedKey> rows = {{"a", {}}, {"b", {}}, {"c", {}}};
   std::sort(rows.begin(), rows.end(), [](const auto& one, const auto& other) {
-    return Partitioner{/*TODO*/}.token_of(one.key) < Partitioner{/*TODO*/}.token_of(other.key);
+    return kWholeKeys.token_of(one.key) < kWholeKeys.token_of(other.key);
   });
   for (const auto& row : rows) {
     WriteRecord& write = teller.history.new_write(0, row.key, "quorum");
     write.op.octets[0] = static_cast<std::uint8_t>(write.number + 1);
     teller.history.begin_write(write.number, teller.now);
   }
-  const std::uint64_t second = Partitioner{/*TODO*/}.token_of(rows[1].key);
+  const std::uint64_t second = kWholeKeys.token_of(rows[1].key);
   SECTION("they do") {
     teller.tell(teller.ask(), rows);
     teller.tell(teller.ask(ScanWants::Keys, "quorum", second), {rows[1]}, second + 1);

@@ -54,6 +54,20 @@ client::ScanPage Door::list(const client::ScanOptions& options) {
   return out;
 }
 
+client::RangePage Door::range(const client::Range& range, const client::ReadOptions& options) {
+  const auto page = await<client::RangePage>(
+      world_, [&](auto done) { core_.run(client::range_call(range, options, kTimeout, done)); });
+  return page.value_or(client::RangePage{never_ended()});
+}
+
+client::RangeDeletion Door::delete_range(const client::Range& range,
+                                         const client::WriteOptions& options) {
+  const auto result = await<client::RangeDeletion>(world_, [&](auto done) {
+    core_.run(client::delete_range_call(range, options, kTimeout, done));
+  });
+  return result.value_or(client::RangeDeletion{client::Outcome::Unknown, never_ended()});
+}
+
 client::WriteResult Door::write(client::PutItem item, const std::string& level, const OpId& op) {
   client::WriteOptions options;
   options.level = level;
@@ -133,6 +147,16 @@ Result<client::KeyspaceInfo> Door::keyspace() {
   const auto fill = [](auto& out) { out.setName("default"); };
   const auto value = [](auto in) { return client::read_struct(in.getKeyspace()); };
   return ask(client::admin_ask(&client::AdminClient::keyspaceRequest, fill, value));
+}
+
+Result<client::IntervalSums> Door::interval_sums(
+    const std::string& keyspace, const std::vector<client::KeyInterval>& intervals) {
+  const auto fill = [keyspace, intervals](auto& out) {
+    out.setKeyspace(client::text_for(keyspace));
+    client::write_rows(intervals, out.initIntervals(static_cast<unsigned>(intervals.size())));
+  };
+  const auto value = [](auto in) { return client::read_struct(in); };
+  return ask(client::admin_ask(&client::AdminClient::intervalSumsRequest, fill, value));
 }
 
 Result<std::string> Door::readiness() {

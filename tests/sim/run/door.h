@@ -20,6 +20,11 @@ class Door {
 
   client::ReadResult read(const std::string& key, const std::string& level);
   client::ScanPage list(const client::ScanOptions& options);
+  client::RangePage range(const client::Range& range, const client::ReadOptions& options);
+  client::RangeDeletion delete_range(const client::Range& range,
+                                     const client::WriteOptions& options);
+  Result<client::IntervalSums> interval_sums(const std::string& keyspace,
+                                             const std::vector<client::KeyInterval>& intervals);
   // Under this op-id.
   client::WriteResult write(client::PutItem item, const std::string& level, const OpId& op);
   // With a nil op-id the library mints one.

@@ -22,6 +22,7 @@ enum class Feature : std::uint8_t {
   Serial,
   Eventual,
   Names,
+  Partitions,
 };
 
 struct FeatureRow {
@@ -41,7 +42,8 @@ inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Secured, "secured", 1, 12, false, "a secret, users and an outsider"},
     {Feature::Serial, "serial", 1, 4, true, "clients of serial keys"},
     {Feature::Eventual, "eventual", 1, 4, true, "batches, CRDTs and followers of the feed"},
-    {Feature::Names, "names", 1, 3, true, "most nodes have names, and replace by them"}};
+    {Feature::Names, "names", 1, 3, true, "most nodes have names, and replace by them"},
+    {Feature::Partitions, "partitions", 1, 2, true, "keyspaces with a separator, and ranges"}};
 
 // Features that are turned on or off, whatever the seed draws.
 using GivenFeatures = std::map<Feature, bool>;

@@ -49,6 +49,7 @@ void Layouts::draw_keyspaces() {
                                                              : ConflictRule::Siblings)};
     if (number == 1) one = {{}, kReplicas, one.other_factor, scene_.rule()};
     if (!scene_.has(Fault::Factor)) one.other_factor = one.factor;
+    if (scene_.has(Feature::Partitions) && number % 2 == 0) history.partitioned.insert(number);
     if (one.rule != scene_.rule()) history.other_rule.insert(number);
     const std::size_t low = std::min(one.factor, one.other_factor),
                       high = std::max(one.factor, one.other_factor);
@@ -129,8 +130,9 @@ Status Layouts::provide(Layout& layout) const {
     if (find_keyspace(layout, name) != nullptr || undrop_keyspace(layout, name, name)) continue;
     if (layout.next_keyspace_number != number) return invalid(name + " is gone");
     const Drawn& one = drawn_[number - 1];
-    if (Status made = create_keyspace(layout, name, one.id, {one.factor, one.rule}); !made)
-      return made;
+    membership::KeyspaceSettings settings{one.factor, one.rule};
+    if (scene_.history.partitioned.contains(number)) settings.separator = kSeparator;
+    if (Status made = create_keyspace(layout, name, one.id, settings); !made) return made;
   }
   return Done{};
 }

@@ -5,6 +5,9 @@
 #include "base/check.h"
 #include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/faults/absences.h"
+#include "tests/sim/partitions/backup_check.h"
+#include "tests/sim/partitions/row_clients.h"
+#include "tests/sim/partitions/salvage_check.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/run/sessions.h"
 #include "tests/sim/security/users.h"
@@ -42,6 +45,7 @@ NemesisOptions nemesis_options(Scene& scene) {
   nemesis.on = scene.faults;
   nemesis.only = scene.options.strikes;
   nemesis.seed = scene.options.seed;
+  nemesis.rots_sort_keys = scene.has(Feature::Partitions);
   if (scene.has(Feature::Purges)) {  // a purge needs some seconds of peace
     nemesis.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
     nemesis.change_pause *= 4;
@@ -122,8 +126,8 @@ void start_clients(Scene& scene) {
   for (const auto& client : scene.clients) client->start();
 }
 
-// Clients at work, and faults.
-void work(Scene& scene) {
+// Clients at work, and faults. `backup` may be null.
+void work(Scene& scene, BackupCheck* backup) {
   if (!scene.clients_are_early()) start_clients(scene);
   if (scene.level_setter) scene.level_setter->start();
   if (scene.layouts && scene.has(Fault::Absent) && !scene.has(Fault::Upgrade))
@@ -131,7 +135,13 @@ void work(Scene& scene) {
   if (scene.scratch) scene.scratch->start();
   scene.nemesis->start();
   if (scene.security) scene.security->start();
-  scene.pass(scene.options.span);
+  const Instant limit = scene.world.now() + scene.options.span;
+  if (backup != nullptr) {
+    scene.pass(scene.options.span * 3 / 4);
+    must_salvage_copy(scene);
+    backup->save_until(limit);
+  }
+  scene.pass(limit - scene.world.now());
   if (scene.security) scene.security->stop();
   if (scene.scratch) scene.scratch->stop();
   scene.report.purged = scene.ledger.purges.purged;
@@ -251,7 +261,11 @@ RunReport run_seed(const RunOptions& options) {
         scene.has(Feature::Eventual) ? std::make_unique<EventualClients>(scene) : nullptr;
     const auto users = scene.security ? std::make_unique<Users>(scene) : nullptr;
     if (users) users->start();
-    work(scene);
+    const auto rows =
+        scene.has(Feature::Partitions) ? std::make_unique<RowClients>(scene) : nullptr;
+    const auto backup = rows ? std::make_unique<BackupCheck>(scene) : nullptr;
+    work(scene, backup.get());
+    if (rows) rows->stop();
     if (users) users->stop();
     if (sessions) sessions->stop();
     if (serial) serial->stop();
@@ -268,6 +282,8 @@ RunReport run_seed(const RunOptions& options) {
     if (scene.report.violations.empty()) end(scene);
     if (users && scene.report.violations.empty()) users->must_agree();
     if (serial) serial->judge();
+    if (rows && scene.report.violations.empty()) rows->must_serve();
+    if (backup && scene.report.violations.empty()) backup->must_restore();
   }
   count(scene, begun);
   return scene.report;

@@ -69,6 +69,13 @@ std::optional<Duration> max_dating_error(const Scene& scene) {
          (scene.has(Fault::ClientLink) ? 400ms : 0ms);
 }
 
+// Earlier formats have no partitions, and the code that reads a closed directory relies on that.
+bool rewrites_old_tables(const Scene& scene) {
+  const bool may_salvage =
+      scene.has(Fault::BadPages) || scene.has(Fault::OldCopy) || scene.has(Fault::Copies);
+  return scene.has(Feature::Scans) && !(scene.has(Feature::Partitions) && may_salvage);
+}
+
 // Amid faults nobody could tell who should have joined.
 bool may_be_early(const std::vector<Fault>& faults) {
   return std::none_of(std::begin(kOfTheWholeRun), std::end(kOfTheWholeRun), [&](Fault fault) {
@@ -162,8 +169,9 @@ void Scene::make_nodes() {
   const bool slow_disks = draw("disks").below(2) == 0;
   // Nodes are few, so racks are often of different sizes.
   const std::uint64_t racks = 2 + draw("racks").below(3);
-  // Batches leave many rows, and a core must scan them and serve in the seconds of liveness.h.
-  const bool scans_fast = report.mode == Mode::Liveness && has(Feature::Eventual);
+  // Some clients leave many rows, and a core must scan them and serve in the seconds of liveness.h.
+  const bool scans_fast =
+      report.mode == Mode::Liveness && (has(Feature::Eventual) || has(Feature::Partitions));
   const std::uint64_t max_scan_ms = scans_fast ? kMaxScanMs / 10 : kMaxScanMs;
   for (const Endpoint& seed : all) {
     nodes.push_back(std::make_unique<SimProcess>(world, kj, vfs, seed.address, seeds,
@@ -197,7 +205,7 @@ void Scene::make_nodes() {
             static_cast<std::int64_t>(random->below(static_cast<std::uint64_t>(most.count()))));
       };
     }
-    if (has(Feature::Scans)) {
+    if (rewrites_old_tables(*this)) {
       nodes.back()->survey_time =
           std::chrono::milliseconds(draw("survey of " + seed.address).below(max_scan_ms));
     }
@@ -340,6 +348,7 @@ void Scene::make_clients() {
     if (keys < kListedMost) workload.keys = draw_key_names(draw("keys"), kListedLeast + keys);
   }
   if (options.keys) limit_keys(*options.keys);
+  if (has(Feature::Partitions)) workload.use_partitions();
   if (has(Feature::Sizes)) workload.use_all_sizes(draw("sizes"));
   if (has(Feature::Purges)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
   report.keys = workload.keys.size() + workload.sets.size();  // as --keys counts them

@@ -76,6 +76,10 @@ class Scene {
   }
   // In a run with a layout: all that serve have the clients' keyspaces. Fails as `layout`.
   bool provide_keyspaces();
+  // With `partitions`, most keys of all clients get a separator, in every keyspace.
+  std::string key_name(const std::string& name) const {
+    return has(Feature::Partitions) ? with_partition(name) : name;
+  }
   // Of clients and sessions.
   std::vector<std::string> all_keys() const;
   bool is_lost(const SimProcess& node) const { return nemesis && nemesis->is_lost(node); }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "tests/sim/run/option_draw.h"
+#include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
 namespace {
@@ -16,9 +17,9 @@ Sessions::Sessions(Scene& scene)
   scene.truth.hints_age = true;  // a purge drops those that do not move
   for (int i = 0; i < kSessionKeys; ++i) {
     const std::uint32_t keyspaces = scene.layouts ? scene.layouts->keyspaces() : 1;
-    const std::string key =
-        full_key(1 + static_cast<std::uint32_t>(i) % keyspaces,
-                 "session" + std::to_string(i) + "-" + std::to_string(random_.below(1000)));
+    const std::string key = full_key(
+        1 + static_cast<std::uint32_t>(i) % keyspaces,
+        scene.key_name("session" + std::to_string(i) + "-" + std::to_string(random_.below(1000))));
     Session& session = sessions_.emplace_back(
         Session{key, SessionModel(scene.history.is_lww(key), scene.history.logs_retries)});
     scene.listings.may_appear(key);
@@ -88,20 +89,21 @@ void Sessions::read(Session& session) {
   client::ReadOptions options;
   options.keyspace = keyspace_name(session.key);
   options.level = "quorum";
-  auto then = [this, &session, begun = true_time()](const client::ReadResult& result) {
+  const ReadCall call = draw_read_call(scene_.history, session.key, random_);
+  auto then = [this, &session, call, begun = true_time()](const client::ReadResult& result) {
     after(200ms, [this, &session] {
       scene_.has(Fault::Freeze) && random_.below(2) == 0 ? change_after_thaw(session)
                                                          : change(session);
     });
     if (result.error) return;
-    session.contexts.push_back(session.model.context_of(result));
+    if (result.found || call != row_call)
+      session.contexts.push_back(session.model.context_of(result));
     // Where disks lose data, the PurgeLedger judges alone.
     if (!scene_.history.losses().none() || scene_.history.has_lost_only_copy(session.key)) return;
     if (const auto wrong = session.model.judge(result, time_since(session, begun)))
       scene_.fail(wrong->first, session.key, wrong->second);
   };
-  any_node().run(
-      client::read_call(bare_key(session.key), options, Door::kTimeout, alive_.guard(then)));
+  any_node().run(call(bare_key(session.key), options, Door::kTimeout, alive_.guard(then)));
 }
 
 void Sessions::change_after_thaw(Session& session) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tests/sim/serial/replace_put.h"
+#include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
 namespace {
@@ -24,9 +25,9 @@ SerialClients::SerialClients(Scene& scene)
     : scene_(scene), host_(scene.world.node("127.0.12.1")), random_(scene.draw("serial clients")) {
   keys_.reserve(kSerialKeys);
   for (std::uint32_t i = 0; i < kSerialKeys; ++i) {
-    const std::string name =
-        full_key(1 + i % scene.layouts->keyspaces(),
-                 "serial" + std::to_string(i) + "-" + std::to_string(random_.below(1000)));
+    const std::string name = full_key(
+        1 + i % scene.layouts->keyspaces(),
+        scene.key_name("serial" + std::to_string(i) + "-" + std::to_string(random_.below(1000))));
     keys_.push_back({name, KeyUse::draw(random_), KeyHistory(scene.history.is_lww(name))});
     scene.listings.may_appear(name);
   }
@@ -252,9 +253,12 @@ void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Dur
   client::ClientCore& core = core_for(node);
   const KeyOp& op = call.op;
   if (op.kind == KeyOp::Kind::Read) {
-    return core.run(client::read_call(bare_key(key.name), {call.level, keyspace_name(key.name), {}},
-                                      timeout,
-                                      [ended](const auto& read) { ended(result_of_read(read)); }));
+    // A range answers `serial` as `quorum`.
+    const ReadCall make_call = call.level == "serial"
+                                   ? client::read_call
+                                   : draw_read_call(scene_.history, key.name, random_);
+    return core.run(make_call(bare_key(key.name), {call.level, keyspace_name(key.name), {}},
+                              timeout, [ended](const auto& read) { ended(result_of_read(read)); }));
   }
   if (op.kind == KeyOp::Kind::Replace) {
     const SimProcess& at = node == nullptr || scene_.is_lost(*node) ? scene_.witness() : *node;

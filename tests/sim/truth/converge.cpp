@@ -322,6 +322,7 @@ std::optional<std::set<std::string>> list_all(Scene& scene, std::uint32_t keyspa
   options.level = highest_level(scene);
   options.keyspace = keyspace_name(keyspace);
   options.limit = 3;
+  if (scene.has(Feature::Partitions)) options.after.emplace();
   std::set<std::string> out;
   std::size_t asked = 0;
   for (int failures = 0; failures < kAsksMost;) {
@@ -337,9 +338,11 @@ std::optional<std::set<std::string>> list_all(Scene& scene, std::uint32_t keyspa
       continue;
     }
     for (const auto& row : page.rows) out.insert(full_key(keyspace, row.key));
-    if (page.next == 0) return out;
-    if (page.next <= options.from) break;  // for ever
+    if (page.is_last()) return out;
+    if (std::pair(page.next, page.after) <= std::pair(options.from, options.after.value_or("")))
+      break;
     options.from = page.next;
+    if (options.after) options.after = page.after;
   }
   scene.fail("available", "", "a listing does not end");
   return std::nullopt;

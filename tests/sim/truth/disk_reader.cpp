@@ -147,6 +147,18 @@ void DiskReader::read_journal() {
   }
 }
 
+// A rotten key is that of the earlier record which fits the check.
+Bytes DiskReader::true_key(const storage::RecordKey& stored, std::uint32_t check) const {
+  const auto fits = [check](const Bytes& key) {
+    return static_cast<std::uint32_t>(XXH3_64bits(key.data(), key.size())) == check;
+  };
+  if (fits(stored.key)) return stored.key;
+  for (const auto& [key, copy] : out_.records) {
+    if (key.keyspace == stored.keyspace && fits(key.key)) return key.key;
+  }
+  cannot_read("a key in the journal");
+}
+
 void DiskReader::read_commit(std::uint64_t number, ByteReader entries) {
   using storage::Condition;
   if (!only_) out_.journal[number];
@@ -157,14 +169,18 @@ void DiskReader::read_commit(std::uint64_t number, ByteReader entries) {
     const std::uint64_t digest = u64(), key_bytes = u32(), value_bytes = u32();
     const bool is_new = key_bytes >> 31 != 0, is_mark = (key_bytes >> 30 & 1) != 0;
     const std::uint64_t replaced = is_new ? u64() : 0;
-    entries.raw(is_new ? 12 : 4);  // the replaced size, and checks
+    entries.raw(is_new ? 4 : 0);  // the replaced size
+    const std::uint32_t key_check = is_new ? u32() : 0;
+    entries.raw(4);  // the check of the head
     const ByteView stored = entries.raw(key_bytes % (1U << 30)), value = entries.raw(value_bytes);
     if (!entries.ok()) cannot_read("an entry of the journal");
     if (!wants(key.token)) continue;
     key.key = stored;
-    auto entry = digest == 0 && !is_mark ? storage::Found{} : checked_copy(stored, digest, value);
+    const bool is_flushed = number <= out_.marks[range_with(key.token)];
+    if (is_new && !is_flushed) key.key = true_key(key, key_check);
+    auto entry = digest == 0 && !is_mark ? storage::Found{} : checked_copy(key.key, digest, value);
     if (!only_) out_.journal[number].emplace_back(key, entry);
-    if (number <= out_.marks[range_with(key.token)]) continue;
+    if (is_flushed) continue;
     storage::Found& copy = out_.records[key];
     // A start takes a rotten entry for a damage mark, and what follows it replaces nothing.
     if (copy.condition != Condition::Damaged) check_replaced(key, replaced, "the journal");

@@ -48,6 +48,7 @@ class DiskReader {
   void read_run(std::size_t range, ByteReader entered);
   void read_journal();
   void read_commit(std::uint64_t number, ByteReader entries);
+  Bytes true_key(const storage::RecordKey& stored, std::uint32_t check) const;
   void check_replaced(const storage::RecordKey& key, std::uint64_t replaced, const std::string& by);
 
   const SimDisk& disk_;

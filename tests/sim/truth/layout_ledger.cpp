@@ -8,10 +8,6 @@
 namespace parley::sim {
 namespace {
 
-Slot slot_of_key(const std::string& key) {
-  return slot_of(Partitioner{/*TODO*/}.token_of(bare_key(key)));
-}
-
 bool has_level(const std::vector<NodeId>& group, const std::string& level,
                const client::WriteResult& result) {
   std::size_t acks = 0;
@@ -59,6 +55,15 @@ bool LayoutLedger::was_chosen(const membership::Layout& layout) const {
   return 2 * std::ssize(counted) > voters || std::ssize(all) == voters;
 }
 
+LayoutLedger::Groups LayoutLedger::groups_of(const Seen& seen, const std::string& key) {
+  for (const auto& one : seen.layout->keyspaces) {
+    if (one.number != keyspace_of(key)) continue;
+    const Token token = expected_token(key, one.partitioner.separator.has_value());
+    return groups_of(seen, one.number, slot_of(token));
+  }
+  return {};
+}
+
 LayoutLedger::Groups LayoutLedger::groups_of(const Seen& seen, std::uint32_t keyspace, Slot slot) {
   for (const auto& one : seen.layout->keyspaces) {
     if (one.number != keyspace) continue;
@@ -71,7 +76,7 @@ LayoutLedger::Groups LayoutLedger::groups_of(const Seen& seen, std::uint32_t key
 bool LayoutLedger::bears_out(const WriteRecord& write, const client::WriteResult& result) const {
   if (result.replicas.empty() || result.outcome == client::Outcome::NotWritten) return true;
   return std::any_of(seen_.rbegin(), seen_.rend(), [&](const auto& one) {
-    auto [earlier, later] = groups_of(one.second, keyspace_of(write.key), slot_of_key(write.key));
+    auto [earlier, later] = groups_of(one.second, write.key);
     if (!one.second.layout->hands_over) later = earlier;
     std::vector<NodeId> all = later;
     for (const NodeId& node : earlier) {
@@ -91,13 +96,13 @@ bool LayoutLedger::bears_out(const WriteRecord& write, const client::WriteResult
 }
 
 std::vector<NodeId> LayoutLedger::owners(const std::string& key) const {
-  return groups_of(seen_.rbegin()->second, keyspace_of(key), slot_of_key(key)).earlier;
+  return groups_of(seen_.rbegin()->second, key).earlier;
 }
 
 std::set<NodeId> LayoutLedger::owners_ever(const std::string& key, std::size_t max_owners) const {
   std::set<NodeId> out;
   for (const auto& [version, seen] : seen_) {
-    const auto [earlier, later] = groups_of(seen, keyspace_of(key), slot_of_key(key));
+    const auto [earlier, later] = groups_of(seen, key);
     if (earlier.size() <= max_owners) out.insert(earlier.begin(), earlier.end());
     if (later.size() <= max_owners) out.insert(later.begin(), later.end());
   }

@@ -48,6 +48,7 @@ class LayoutLedger {
   };
   // Empty if the layout lacks the keyspace.
   static Groups groups_of(const Seen& seen, std::uint32_t keyspace, Slot slot);
+  static Groups groups_of(const Seen& seen, const std::string& key);
 
   std::map<membership::LayoutVersion, Seen> seen_;
   std::multimap<membership::LayoutVersion, std::pair<NodeId, membership::VoterState>> votes_;

@@ -117,6 +117,8 @@ class Ledger {
     return may_be_purged(key) || is_batch_log(key);
   }
   PurgeLedger purges;
+  // A backup is restored into this keyspace, whose writes no history has.
+  std::optional<std::uint32_t> restored_keyspace;
   // Nodes that leave, by the layouts that they have saved last.
   std::set<std::string> leavers;
 

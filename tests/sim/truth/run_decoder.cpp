@@ -131,6 +131,7 @@ void DecodedRun::read_block(std::size_t at) {
     if (has(8)) next.key.token = in.number<std::uint64_t>();
     Entry& entry = entries.emplace_back(next);
     entry.key.key = in.text();
+    entry.key_end = next.stored_at - in.left();
     entry.is_damage_mark = has(2);
     if (has(1)) {
       entry.digest = in.number<std::uint64_t>();

@@ -23,6 +23,7 @@ class DecodedRun {
  public:
   struct Entry {
     storage::RecordKey key;
+    std::size_t key_end = 0;  // in the stream
     bool is_damage_mark = false;
     std::uint64_t digest = 0, replaced = 0;
     // Its value is a part of some plain bytes, which the stream may have in compressed form.

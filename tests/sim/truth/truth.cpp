@@ -102,7 +102,7 @@ void Truth::lost(const std::string& address) {
 
 Result<DurableCopy> Truth::look(const std::string& address, const std::string& key) {
   ++looks_;
-  return copy_in(read(address, Partitioner{/*TODO*/}.token_of(bare_key(key))), key);
+  return copy_in(read(address, history_.token_of_key(key)), key);
 }
 
 Result<DiskContents> Truth::contents(const std::string& address) {

@@ -49,7 +49,7 @@ struct Stage {
     return set;
   }
   static storage::RecordKey record() {
-    return {storage::kDefaultKeyspace, Partitioner{/*TODO*/}.token_of("key"), "key"};
+    return {storage::kDefaultKeyspace, kWholeKeys.token_of("key"), "key"};
   }
   void keep(const VersionSet& set, storage::Durability durability = storage::Durability::Fsync) {
     bool done = false;

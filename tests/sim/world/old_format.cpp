@@ -34,8 +34,14 @@ bool write_old_file(const SimDisk& disk, const std::string& directory) try {
     return false;
   fake::OldFile file(directory + "/" + kOldFormatFile, 3, SimVfs::kName);
   file.summarize = replication::summary_of;
+  // Long keys that would be cut to the same bytes stay whole.
+  const auto cut = [](const storage::RecordKey& key) {
+    return storage::RecordKey{key.keyspace, key.token, key.key.substr(0, storage::kKeyPrefixBytes)};
+  };
+  std::map<storage::RecordKey, int> uses;
+  for (const auto& [key, copy] : contents.flushed) ++uses[cut(key)];
   for (const auto& [key, copy] : contents.flushed) {
-    if (!sound_value(copy).empty()) file.put(key, copy.value);
+    if (!sound_value(copy).empty()) file.put(key, copy.value, uses[cut(key)] > 1);
   }
   for (const auto& [number, commit] : contents.journal) {
     std::vector<std::pair<storage::RecordKey, Bytes>> entries;

@@ -7,6 +7,7 @@
 #include "api/client/client_requests.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
 
@@ -106,6 +107,7 @@ void SimClient::next() {
   }
   if (options_.list > 0 && random_.unit() < options_.list) return list();
   const std::string key = options_.draw_key(random_);
+  if (history_.is_in_partition(key) && random_.below(4) == 0) return read_partition(key);
   const auto then_later = [this](const ReadRecord&) { later(); };
   switch (options_.draw_act(random_)) {
     case Act::Get: return get(key, draw_level(), then_later);
@@ -202,6 +204,10 @@ void SimClient::list() {
                              client::ScanWants::Count}[random_.below(3)];
   options.limit = static_cast<std::uint32_t>(random_.below(4));
   options.keyspace = keyspace_name(options_.draw_keyspace(random_));
+  if (options_.has_partitions) {
+    options.after.emplace();
+    if (random_.below(3) == 0) options.prefix = partition_prefix(options_.draw_key(random_));
+  }
   list_on(options, kAsksMost);
 }
 
@@ -216,15 +222,46 @@ void SimClient::list_on(const client::ScanOptions& options, unsigned asks) {
       alive_.guard([this, number, call, options, asks](const client::ScanPage& page) {
         --under_way_;
         listings_.end(number, as_lived(call), page, now());
-        if (!page.error && page.next == 0) return later();
+        if (!page.error && page.is_last()) return later();
         client::ScanOptions next = options;
         if (!page.error) next.from = page.next;
+        if (!page.error && next.after) next.after = page.after;
         const bool refused = page.error && page.error->code == ErrorCode::InvalidArgument;
         if (refused || (page.error && asks == 0)) return later();
         const unsigned left = page.error ? asks - 1 : kAsksMost;
         pause_.after(page.error ? kAskAgain : Duration{0},
                      [this, next, left] { list_on(next, left); });
       })));
+}
+
+void SimClient::read_partition(const std::string& key) {
+  const client::Range range = draw_range(partition_prefix(key), options_.keys, random_);
+  read_range(range, {draw_level(), keyspace_name(key), {}});
+}
+
+// Later writes use the contexts of its rows, as they use those of gets.
+void SimClient::read_range(const client::Range& range, const client::ReadOptions& options) {
+  const Call call = begin_call();
+  const std::size_t number = listings_.begin(range, options, now());
+  const auto done = [this, number, call, range, options](const client::RangePage& page) {
+    --under_way_;
+    listings_.end(number, as_lived(call), page, now());
+    for (const client::ScannedKey& row : page.rows) {
+      const auto vector = vector_of(row.context);
+      if (row.context.empty() || !vector) continue;
+      Known& known = read_[full_key(keyspace_named(options.keyspace), row.key)];
+      known = {row.context, *vector, {}, {}};
+      for (const client::Value& value : row.values) {
+        if (const auto write = write_of(value.value)) known.writes.insert(*write);
+      }
+    }
+    if (stopping_ || page.error || page.next.empty() || page.next == range.after) return later();
+    client::Range rest = range;
+    rest.after = page.next;
+    read_range(rest, options);
+  };
+  client::ClientCore& core = random_.below(4) == 0 ? *other_ : *core_;
+  core.run(client::range_call(range, options, call.timeout, alive_.guard(done)));
 }
 
 void SimClient::put_and_check(const std::string& key) {

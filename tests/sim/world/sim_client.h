@@ -78,6 +78,8 @@ class SimClient {
   void list();
   // `asks`: so often more it may fail.
   void list_on(const client::ScanOptions& options, unsigned asks);
+  void read_partition(const std::string& key);
+  void read_range(const client::Range& range, const client::ReadOptions& options);
   void put_and_check(const std::string& key);
   Sending compose(const std::string& key, const Known& known, bool is_delete);
   void send(client::ClientCore& core, const Sending& sending, AfterWrite then);

@@ -12,4 +12,10 @@ namespace parley::sim {
 // False: there was none, or the disk refused.
 bool rot_record(SimDisk& disk, const std::string& directory, Random& random);
 
+// Changes the last byte of a sort key in the journal or in a run, while no store has the disk open.
+// Returns the name of the file; empty if there was no such key.
+std::string rot_sort_key(SimDisk& disk, const std::string& directory, Random& random);
+// The same for the newest entry of this key in the journal, with the bits to flip.
+bool rot_key_in_journal(SimDisk& disk, const std::string& directory, ByteView key, char bits);
+
 }  // namespace parley::sim

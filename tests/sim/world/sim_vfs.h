@@ -32,6 +32,7 @@ class SimVfs {
   static constexpr const char* kName = "parley-sim";
   // Paths "/DIRECTORY/..." are on this disk. It must outlive every connection to it.
   void mount(const std::string& directory, SimDisk& disk) { disks_[directory] = &disk; }
+  void unmount(const std::string& directory) { disks_.erase(directory); }
   // For a store in a mounted directory, during the present life of its disk. Once that is over, all
   // calls through them fail: a dead process opens and deletes nothing while it is being destroyed.
   storage::SqliteSettings settings(const std::string& directory);

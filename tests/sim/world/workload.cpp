@@ -47,7 +47,7 @@ std::vector<Name> draw_names(Random& random) {
   names.reserve(kNames);
   for (std::uint64_t i = 0; i < kNames; ++i) {
     std::string text = "key" + std::to_string(first + i);
-    names.push_back({slot_of(Partitioner{/*TODO*/}.token_of(text)), std::move(text)});
+    names.push_back({slot_of(kWholeKeys.token_of(text)), std::move(text)});
   }
   std::stable_sort(names.begin(), names.end(),
                    [](const Name& a, const Name& b) { return a.slot < b.slot; });
@@ -67,6 +67,12 @@ void pairs_first(std::vector<Name>& names) {
 }
 
 }  // namespace
+
+void WorkloadOptions::use_partitions() {
+  has_partitions = true;
+  for (std::string& key : keys) key = with_partition(key);
+  for (std::string& key : sets) key = with_partition(key);
+}
 
 void WorkloadOptions::use_all_sizes(Random random) {
   all_sizes = true;

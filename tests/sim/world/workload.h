@@ -44,8 +44,11 @@ struct WorkloadOptions {
   double list = 0;                         // of all acts list every key, page by page
   bool cut_batches = false;                // of all keys at times, by the library's sender
   bool all_sizes = false;
+  bool has_partitions = false;
   std::uint32_t keyspaces = 1;
 
+  // Puts most keys into a few partitions, which clients also read by ranges.
+  void use_partitions();
   // Makes some keys long. Sizes are then drawn evenly by their logarithm, and at the limits.
   void use_all_sizes(Random random);
   // Each of so many keyspaces gets the same few of the keys (history/key_names.h).

@@ -15,7 +15,7 @@ Names names_of(std::uint64_t seed, std::size_t count) {
 }
 std::set<Slot> slots_of(const Names& names) {
   std::set<Slot> out;
-  for (const auto& name : names) out.insert(slot_of(Partitioner{/*TODO*/}.token_of(name)));
+  for (const auto& name : names) out.insert(slot_of(kWholeKeys.token_of(name)));
   return out;
 }
 

@@ -16,6 +16,14 @@ static_assert(IntervalCutter::kRecords * 3 / 2 <= UINT8_MAX, "counts are stored 
 
 }  // namespace
 
+SavedSlot& SavedSlot::operator+=(const SavedSlot& other) {
+  has_sum = has_sum && other.has_sum;
+  sum = has_sum ? sum + other.sum : 0;
+  keys += other.keys;
+  fences += other.fences;
+  return *this;
+}
+
 SavedSlot total_of(IntervalSpan intervals) {
   SavedSlot total;
   for (const SavedInterval& one : intervals) total += one.saved;

@@ -214,14 +214,6 @@ SavedKeyspace read_saved_keyspace(const Json& json) {
 
 }  // namespace
 
-SavedSlot& SavedSlot::operator+=(const SavedSlot& other) {
-  has_sum = has_sum && other.has_sum;
-  sum = has_sum ? sum + other.sum : 0;
-  keys += other.keys;
-  fences += other.fences;
-  return *this;
-}
-
 std::uint64_t Part::keys() const {
   std::uint64_t total = 0;
   for (const SavedSlot& slot : slots) total += slot.keys;

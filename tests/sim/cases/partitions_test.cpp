@@ -1,0 +1,155 @@
+// Sorted partitions on whole nodes, in situations that seeds seldom meet.
+#include "storage/sqlite/sqlite_schema.h"
+#include "tests/sim/cases/directed_cluster.h"
+#include "tests/sim/history/range_pages.h"
+#include "tests/sim/run/option_draw.h"
+#include "tests/sim/world/sim_rot.h"
+
+namespace parley::sim {
+namespace {
+
+using runtime::Verb;
+
+// Three nodes that compare their copies only for a reason, and the partition `ann` with rows that
+// are named by numbers.
+struct OnePartition {
+  explicit OnePartition(std::uint32_t factor = 3)
+      : cluster("ABC", 3, [](SimProcess& node) {
+          REQUIRE(node.config().repair.sync_interval.set(3600s).ok());
+          REQUIRE(node.config().repair.list_keys.set(16).ok());
+          node.run_sizes.block_entries = 1;
+        }) {
+    const auto create = [factor](auto& layout) {
+      return create_keyspace(layout, "ks2", Random(1).id<KeyspaceId>(),
+                             {.factor = factor, .separator = kSeparator});
+    };
+    REQUIRE(cluster.propose('A', create).ok());
+    cluster.pass(2s);
+  }
+
+  static Bytes row(int number) { return "ann:" + std::to_string(number); }
+  void put(int first, int last, const std::string& level = "all", const Bytes& value = "value") {
+    for (int i = first; i <= last; ++i)
+      REQUIRE(cluster.write('A', full_key(2, row(i)), level, value));
+  }
+  void remove(int first, int last, const std::string& level) {
+    client::WriteOptions options;
+    options.keyspace = "ks2";
+    options.level = level;
+    const auto result =
+        cluster.door('A').delete_range({"ann:", row(first), row(last + 1)}, options);
+    REQUIRE(result.deleted == static_cast<std::uint64_t>(last - first + 1));
+  }
+  void hide_writes_from(char name) {
+    cluster.is_lost = [name](const auto& request) {
+      return request.to == name &&
+             (request.verb == Verb::StoreCopy || request.verb == Verb::DeliverHints);
+    };
+  }
+  // The numbers of all rows, read one to a page, up to the first failure.
+  std::string rows(char at, const std::string& level, bool is_reverse = false) {
+    client::Range range{.prefix = "ann:", .reverse = is_reverse, .limit = 1};
+    std::string text;
+    do {
+      const client::RangePage page = cluster.door(at).range(range, {level, "ks2", {}});
+      if (page.error) return text + kRefused;
+      REQUIRE_FALSE(judge_page(range, page));
+      for (const auto& one : page.rows) text += one.key.substr(4) + " ";
+      range.after = page.next;
+    } while (!range.after.empty());
+    return text + "end";
+  }
+
+  DirectedCluster cluster;
+};
+
+TEST_CASE("partition: a range crosses a run of tombstones without reading them singly") {
+  OnePartition test;
+  test.put(10, 50);
+  test.remove(11, 49, "all");
+  CHECK(test.rows('B', "quorum") == "10 50 end");
+  CHECK(test.rows('B', "quorum", true) == "50 10 end");
+  CHECK(test.cluster['B'].metrics().total("range_row_reads_total") == 0);
+}
+
+TEST_CASE("partition: a range is right at a replica that has missed rows and tombstones") {
+  const bool is_reverse = GENERATE(false, true);
+  OnePartition test;
+  test.put(20, 30);
+  test.hide_writes_from('C');
+  test.put(10, 12, "quorum");
+  test.put(40, 42, "quorum");
+  test.remove(21, 29, "quorum");
+  REQUIRE(test.rows('C', "one").starts_with("20 21 "));
+  CHECK(test.rows('C', "quorum", is_reverse) ==
+        (is_reverse ? "42 41 40 30 20 12 11 10 end" : "10 11 12 20 30 40 41 42 end"));
+}
+
+TEST_CASE("partition: no cursor passes a row whose only copy has rotted") {
+  OnePartition test(1);
+  test.put(10, 10);
+  test.put(11, 11, "all", "doomed");
+  test.put(12, 12);
+  const auto seen = test.cluster.door('A').inspect("ann:11@2");
+  REQUIRE(seen.ok());
+  SimProcess& owner = test.cluster[DirectedCluster::name_at(seen->replicas.front().address)];
+  owner.die(Death::Kill);
+  storage::open_reading("/" + owner.name() + "/parley.db", SimVfs::kName)
+      .exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  while (owner.disk().damage("parley.db", "doomed")) {
+  }
+  owner.start();
+  REQUIRE(test.cluster.settles("ABC"));
+  CHECK(test.rows('A', "quorum") == "10 refused");
+  CHECK(test.rows('A', "quorum", true) == "12 refused");
+}
+
+TEST_CASE("partition: a row whose key has rotted in the journal is not missed by a quorum") {
+  const char bits = GENERATE('\1', '\6');  // into its neighbour's key, and into that of no row
+  OnePartition test;
+  test.put(10, 10);
+  test.hide_writes_from('C');
+  test.put(11, 11, "quorum");
+  test.cluster.kill("B");
+  REQUIRE(
+      rot_key_in_journal(test.cluster['B'].disk(), "/" + test.cluster['B'].name(), "ann:11", bits));
+  // Only A has the row now. It keeps that to itself, but helps to mend damaged records.
+  test.cluster.is_lost = [](const auto& request) {
+    return request.verb == Verb::SyncCompare || request.verb == Verb::DeliverHints ||
+           (request.verb == Verb::ListRows && request.to == 'A');
+  };
+  test.cluster.start("B");
+  test.cluster.pass(5s);
+  CHECK(test.rows('C', "quorum") == kRefused);
+  test.cluster.heal();
+  REQUIRE(test.cluster.settles("ABC"));
+  CHECK(test.rows('B', "one") == "10 11 end");
+}
+
+TEST_CASE("partition: a purge finds the one row of many whose tombstone a replica has missed") {
+  OnePartition test;
+  for (const char name : {'A', 'B', 'C'}) {
+    test.cluster.stop(name);
+    turn_purges(test.cluster[name].config(), true);
+    REQUIRE(test.cluster[name].config().storage.memory_bytes.set(2_KiB).ok());
+    REQUIRE(test.cluster[name].config().set_option("replication.max_hint_age", "1s").ok());
+    test.cluster[name].start();
+  }
+  REQUIRE(test.cluster.settles("ABC"));
+  test.put(10, 70);
+  test.cluster.pass(10s);
+  test.hide_writes_from('C');
+  test.remove(30, 30, "quorum");
+  REQUIRE(test.cluster.read('C', "ann:30@2", "one") == "value");
+  const auto has_purged = [&] {
+    return test.cluster['A'].metrics().total("purged_records_total") == 1;
+  };
+  for (int left = 120; left > 0 && !has_purged(); --left) test.cluster.pass(1s);
+  REQUIRE(has_purged());
+  test.cluster.pass(2s);
+  test.cluster.heal();
+  CHECK(test.cluster.read('A', "ann:30@2", "all") == "nothing");
+}
+
+}  // namespace
+}  // namespace parley::sim

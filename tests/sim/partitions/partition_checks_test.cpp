@@ -1,0 +1,164 @@
+// The checkers of sorted partitions are shown answers that are false in one thing, beside true
+// ones.
+#include "tests/catch.h"
+#include "tests/sim/history/range_pages.h"
+#include "tests/sim/history/story.h"
+#include "tests/sim/partitions/backup_check.h"
+#include "tests/sim/partitions/row_model.h"
+#include "tests/sim/partitions/salvage_check.h"
+
+namespace parley::sim {
+namespace {
+
+using client::ScanWants;
+
+std::string rule_of(const std::optional<Violation>& violation) {
+  return violation ? violation->rule : "ok";
+}
+
+client::RangePage page_of(const std::vector<Bytes>& keys, const Bytes& next = {}) {
+  client::RangePage page{.count = keys.size(), .next = next, .level = "quorum"};
+  for (const Bytes& key : keys) page.rows.push_back({key, {}});
+  return page;
+}
+
+Instant second(int number) { return Instant(std::chrono::seconds(number)); }
+
+// Calls take one second.
+struct OneRow {
+  explicit OneRow(RowModel::Terms terms = {}) : model(terms) {}
+  RowWrite& write(int at, std::optional<Bytes> value, const std::string& level = "quorum") {
+    return model.add({std::move(value), level, second(at), Instant::max(), second(at + 1)});
+  }
+  static RowRead read(int at, const std::string& level = "quorum") {
+    return {level, second(at), second(at + 1), 1s, true};
+  }
+  std::string shows(int at, const std::vector<Bytes>& shown,
+                    const std::string& level = "quorum") const {
+    std::vector<client::Value> values(shown.size());
+    for (std::size_t i = 0; i < shown.size(); ++i) values[i].value = shown[i];
+    return rule_of(model.judge(read(at, level), values));
+  }
+  RowModel model;
+};
+
+TEST_CASE("range pages: rows are in order, and within prefix, bounds, cursors and limit") {
+  client::Range range{"a:", "a:2", "a:7", false, 2, {}, ScanWants::Keys};
+  const auto verdict = [&](const std::vector<Bytes>& keys, const Bytes& next = {}) {
+    return rule_of(judge_page(range, page_of(keys, next)));
+  };
+  CHECK(verdict({"a:2", "a:6"}, "a:6") == "ok");
+  CHECK(verdict({"a:6", "a:2"}) == "order");
+  CHECK(verdict({"a:2", "a:2"}) == "order");
+  CHECK(verdict({"a:1"}) == "order");
+  CHECK(verdict({"a:7"}) == "order");
+  CHECK(verdict({"a:4"}, "a:3") == "order");
+  CHECK(verdict({"a:2", "a:3", "a:4"}) == "order");
+  range.after = "a:4";
+  CHECK(verdict({"a:4"}) == "order");
+  range.reverse = true;
+  CHECK(verdict({"a:3", "a:2"}) == "ok");
+  CHECK(verdict({"a:2", "a:3"}) == "order");
+  CHECK(verdict({"a:5"}) == "order");
+  range.from.clear();
+  CHECK(verdict({"a"}) == "order");
+  range.wants = ScanWants::Values;
+  CHECK(verdict({"a:3"}) == "receipt");
+}
+
+TEST_CASE("range pages: each advances, ends or fails") {
+  const bool is_reverse = GENERATE(false, true);
+  const client::Range range{.prefix = "a:", .reverse = is_reverse, .after = "a:4"};
+  CHECK(rule_of(judge_page(range, page_of({}))) == "ok");
+  CHECK(rule_of(judge_page(range, page_of({}, "a:4"))) == "stalls");
+  CHECK(rule_of(judge_page(range, page_of({}, "a:3"))) == (is_reverse ? "ok" : "stalls"));
+  CHECK(rule_of(judge_page(range, page_of({}, "a:5"))) == (is_reverse ? "stalls" : "ok"));
+}
+
+TEST_CASE("range pages: ordinary keys are judged as gets and listings are") {
+  Story story;
+  Listings listings(story.history);
+  const auto old = dot_of(1, 1), fresh = dot_of(2, 1);
+  const WriteNumber write = story.put(fresh, vector_with({old}), {story.put(old)});
+  auto page = page_of({"key"});
+  page.rows[0].values = {{value_of(write, 8), to_text(fresh)}};
+  page.rows[0].context = token_of(vector_with({old, fresh}));
+  std::string expected;
+  SECTION("the true row") {}
+  SECTION("a page that ends before it") { page = page_of({}, "ke"); }
+  SECTION("a page that ends with it, and lacks it") {
+    page = page_of({}, "key");
+    expected = "unlisted";
+  }
+  SECTION("a context that has seen less") {
+    page.rows[0].context = token_of(vector_with({fresh}));
+    expected = "backwards";
+  }
+  const std::size_t number = listings.begin({"k"}, {"quorum", "default", {}}, story.now);
+  listings.end(number, {story.now, 2s}, page, story.now);
+  CHECK(story.found() == expected);
+}
+
+TEST_CASE("row model: a read shows the puts that its level meets, until they expire") {
+  OneRow row;
+  RowWrite& put = row.write(1, "a");
+  CHECK(row.shows(1, {}) == "ok");
+  CHECK(row.shows(3, {"a"}) == "ok");
+  CHECK(row.shows(3, {}) == "lost");
+  CHECK(row.shows(3, {"a", "b"}) == "ghost");
+  CHECK(row.shows(3, {}, "one") == "ok");
+  put.level = "all";
+  CHECK(row.shows(3, {}, "one") == "lost");
+  put.expires = second(10);
+  CHECK(row.shows(7, {}) == "lost");
+  CHECK(row.shows(9, {}) == "ok");
+  CHECK(row.shows(11, {"a"}) == "ok");
+  CHECK(row.shows(12, {"a"}) == "expired");
+  put.is_void = true;
+  CHECK(row.shows(3, {"a"}) == "ghost");
+}
+
+TEST_CASE("row model: a range delete takes earlier rows, and leaves later writes") {
+  OneRow row({.is_lww = GENERATE(false, true), .stamp_slack = 300ms});
+  row.write(1, "a");
+  RowWrite& deletion = row.write(3, std::nullopt);
+  CHECK(row.shows(3, {"a"}) == "ok");
+  CHECK(row.shows(5, {}) == "ok");
+  CHECK(row.shows(5, {"a"}) == "resurrected");
+  CHECK(rule_of(row.model.judge_presence(OneRow::read(5), true)) == "resurrected");
+  row.write(7, "b");
+  CHECK(row.shows(9, {"b"}) == "ok");
+  CHECK(row.shows(9, {}) == "lost");
+  CHECK(rule_of(row.model.judge_presence(OneRow::read(9), false)) == "lost");
+  deletion.acked = Instant::max();  // its outcome is unknown
+  CHECK(row.shows(9, {}) == "ok");
+  deletion.is_void = true;
+  CHECK(row.shows(9, {}) == "lost");
+}
+
+TEST_CASE("backup check: a restored row has the same values and expiry") {
+  const client::Value kept{"a", "1"}, expiring{"a", "1", WallTime{50}};
+  CHECK(rule_of(judge_restored("k", {kept}, {{"a", "2"}}, {})) == "ok");
+  CHECK(rule_of(judge_restored("k", {kept}, {}, {})) == "restored");
+  CHECK(rule_of(judge_restored("k", {}, {kept}, {})) == "restored");
+  CHECK(rule_of(judge_restored("k", {expiring}, {kept}, {})) == "restored");
+  CHECK(rule_of(judge_restored("k", {expiring}, {}, WallTime{60})) == "ok");
+}
+
+TEST_CASE("salvage check: the sound records are the same afterwards") {
+  using enum storage::Condition;
+  const auto disk = [](storage::Condition condition, const Bytes& value) {
+    DiskContents::Records records;
+    records[{2, 7, "a:1"}] = {condition, value, 1};
+    return records;
+  };
+  CHECK(rule_of(judge_salvage(disk(Sound, "x"), disk(Sound, "x"))) == "ok");
+  CHECK(rule_of(judge_salvage(disk(Damaged, "x"), {})) == "ok");
+  CHECK(rule_of(judge_salvage(disk(Sound, "x"), {})) == "salvage");
+  CHECK(rule_of(judge_salvage(disk(Sound, "x"), disk(Damaged, "x"))) == "salvage");
+  CHECK(rule_of(judge_salvage(disk(Sound, "x"), disk(Sound, "y"))) == "salvage");
+  CHECK(rule_of(judge_salvage(disk(Missing, ""), disk(Sound, "x"))) == "salvage");
+}
+
+}  // namespace
+}  // namespace parley::sim

@@ -1,0 +1,50 @@
+// RowClients: the clients that fill partitions, read them page by page and delete ranges of them.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tests/sim/eventual/client_host.h"
+#include "tests/sim/partitions/row_model.h"
+#include "tests/sim/run/clock_watch.h"
+
+namespace parley::sim {
+
+class RowClients {
+ public:
+  explicit RowClients(Scene& scene);
+  ~RowClients() { host_.alive.reset(); }
+  RowClients(const RowClients&) = delete;
+  RowClients& operator=(const RowClients&) = delete;
+
+  void stop() { host_.is_stopped = true; }
+  // After healing, each partition can be read in both directions. Fails as `available`.
+  void must_serve();
+
+ private:
+  using Partition = std::vector<std::string>;  // its keys, in order
+
+  void watch_clocks();
+  void act();
+  std::string draw_level();
+  void put(const std::string& key);
+  void read(const Partition& keys, const client::Range& range, const std::string& level);
+  void remove(const Partition& keys, const client::Range& range, const std::string& level);
+  // `done` comes after the page is judged.
+  void read_page(const Partition& keys, const client::Range& range, const std::string& level,
+                 const client::Then<client::RangePage>& done);
+  void judge(const Partition& keys, const client::Range& range, const client::RangePage& page,
+             Instant begun);
+  void must_serve(const Partition& keys, bool is_reverse);
+
+  ClientHost host_;
+  ClockWatch clocks_{host_.scene};
+  std::vector<Partition> partitions_;
+  std::size_t first_in_use_ = 0;  // Clients use this partition and the next one.
+  std::map<std::string, RowModel> rows_;
+  std::uint64_t puts_ = 0;
+};
+
+}  // namespace parley::sim

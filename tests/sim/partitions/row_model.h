@@ -1,0 +1,62 @@
+// RowModel: what a read may show of one row, which is put without a context, expires, and is
+// deleted by ranges. It goes by values and times alone, since purges make contexts shrink. Pure.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tests/sim/history/records.h"
+
+namespace parley::sim {
+
+// A put, or one page of a range delete.
+struct RowWrite {
+  std::optional<Bytes> value;  // nullopt: a delete
+  std::string level;
+  Instant begun;
+  Instant expires = Instant::max();
+  Instant acked = Instant::max();
+  bool is_void = false;  // it was refused, or its page ended before this row
+};
+
+struct RowRead {
+  std::string level;
+  Instant begun, ended;
+  Duration clock_slack{};
+  bool sums_count = false;  // as in History
+};
+
+class RowModel {
+ public:
+  struct Terms {
+    Replicas replicas = {};
+    bool is_lww = false;
+    // A write that begins this long after another one ended has the later stamp. nullopt: never.
+    std::optional<Duration> stamp_slack = {};
+  };
+  explicit RowModel(Terms terms) : terms_(terms) {}
+
+  // The caller fills in how the write ends.
+  RowWrite& add(RowWrite write) {
+    return *writes_.emplace_back(std::make_unique<RowWrite>(std::move(write)));
+  }
+
+  // These name no key. They fail as `lost`, `resurrected`, `expired` or `ghost`.
+  std::optional<Violation> judge(const RowRead& read,
+                                 const std::vector<client::Value>& values) const;
+  std::optional<Violation> judge_presence(const RowRead& read, bool is_present) const;
+
+ private:
+  bool meets(const RowWrite& write, const RowRead& read) const;
+  bool may_replace(const RowWrite& other, const RowWrite& put) const;
+  bool is_needed(const RowWrite& put, const RowRead& read) const;
+  // The rule that a read breaks by showing this put; null: none.
+  const char* forbids(const RowWrite& put, const RowRead& read) const;
+
+  const Terms terms_;
+  std::vector<std::unique_ptr<RowWrite>> writes_;
+};
+
+}  // namespace parley::sim
