@@ -63,7 +63,7 @@ Result<ListRequest> read_range_request(std::string keyspace, std::string_view qu
   scan.wants = given.counts       ? ScanWants::Count
                : given.has_values ? ScanWants::Values
                                   : ScanWants::Keys;
-  scan.rows_most = kv::rows_wanted(scan.wants, scan.rows_most);
+  scan.rows_most = kv::range_rows_wanted(scan.wants, scan.rows_most);
   scan.range = std::move(given.range);
   given.request.keyspace = std::move(keyspace);
   return std::move(given.request);

@@ -93,6 +93,10 @@ std::size_t rows_wanted(ScanWants wants, std::size_t limit) {
   return limit == 0 ? kScanRowsUsual : std::min(limit, kScanRowsMost);
 }
 
+std::size_t range_rows_wanted(ScanWants wants, std::size_t limit) {
+  return rows_wanted(limit == 0 ? wants : ScanWants::Keys, limit);
+}
+
 std::size_t scan_bytes_of(ScanWants wants) { return wants == ScanWants::Values ? 4_MiB : 512_KiB; }
 
 std::size_t scan_bytes_of(const replication::ScanRequest& page) {

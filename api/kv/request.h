@@ -139,6 +139,8 @@ inline constexpr std::size_t kScanRowsUsual = 1000, kScanRowsMost = 10'000;
 // Of a page: a limit of 0 is the default, and a higher one than the maximum is the maximum. Keys
 // that are only counted are limited by time alone.
 std::size_t rows_wanted(replication::ScanWants wants, std::size_t limit);
+// The same for a range, whose count also ends at a limit that is given.
+std::size_t range_rows_wanted(replication::ScanWants wants, std::size_t limit);
 // What a page holds in memory while it is made.
 std::size_t scan_bytes_of(replication::ScanWants wants);
 // The same, but a range takes only as much as its limit calls for.

@@ -72,6 +72,15 @@ TEST_CASE("partition: a range crosses a run of tombstones without reading them s
   CHECK(test.cluster['B'].metrics().total("range_row_reads_total") == 0);
 }
 
+TEST_CASE("partition: a range that only counts ends at its limit too") {
+  OnePartition test;
+  test.put(10, 12);
+  const client::Range range{.prefix = "ann:", .limit = 2, .wants = client::ScanWants::Count};
+  const client::RangePage page = test.cluster.door('A').range(range, {"quorum", "ks2", {}});
+  CHECK(page.count == 2);
+  CHECK(page.next == "ann:11");
+}
+
 TEST_CASE("partition: a range is right at a replica that has missed rows and tombstones") {
   const bool is_reverse = GENERATE(false, true);
   OnePartition test;
