@@ -1,6 +1,6 @@
-// What cost_test.cpp has counted by callgrind: puts and gets in a virtual world, in one thread
-// and with real SQLite. For each three nodes sixteen connections ask at a time, so that nodes do
-// work in groups, as under load. Every run takes the same instructions.
+// What cost_test.cpp has counted by callgrind: puts, gets and ranges in a virtual world, in one
+// thread and with real SQLite. For each three nodes sixteen connections ask at a time, so that
+// nodes do work in groups, as under load. Every run takes the same instructions.
 //
 //   counted_requests NODES
 #include <valgrind/callgrind.h>
@@ -12,7 +12,9 @@
 #include <string>
 #include <vector>
 
+#include "membership/layout/keyspace_edits.h"
 #include "ring/ring.h"
+#include "tests/cost/range_wire.h"
 #include "tests/sim/world/sim_process.h"
 #include "tools/bench/load/keys.h"
 #include "tools/bench/load/parley_codec.h"
@@ -123,7 +125,35 @@ class Cluster {
     CALLGRIND_DUMP_STATS_AT(name);
   }
 
+  // Each connection fills a partition of its own, and then reads its last page again and again.
+  void count_ranges() {
+    const auto create = [](membership::Layout& layout) {
+      return create_keyspace(layout, RangeWire::kKeyspace, {{7}}, {.separator = '/'});
+    };
+    nodes_[0]->propose(create, [](const auto& chosen) { require(chosen.ok(), "no keyspace"); });
+    world_.run_for(5s);
+    has_ranges_ = true;
+    connect("quorum");
+    for (std::size_t row = 0; row < kKeysOfConnection; ++row)
+      ask_partitions(std::to_string(10'000'000 + row));
+    ask_partitions("");
+    CALLGRIND_START_INSTRUMENTATION;
+    for (std::size_t round = 0; round < requests() / width_; ++round) ask_partitions("");
+    CALLGRIND_STOP_INSTRUMENTATION;
+    CALLGRIND_DUMP_STATS_AT("range");
+  }
+
  private:
+  // Writes this row, or reads a page if it is empty.
+  void ask_partitions(const std::string& row) {
+    const Bytes value(100, 'v');
+    left_ = width_;
+    for (std::size_t i = 0; i < width_; ++i)
+      connections_[i]->ask(
+          {0, !row.empty(), "user" + std::to_string(100 + i) + "/" + row, value, {}});
+    require(world_.run_until([this] { return left_ == 0; }, 5s), "a request is not answered");
+  }
+
   void ask(bool write, std::size_t rounds) {
     for (std::size_t round = 0; round < rounds; ++round) {
       left_ = width_;
@@ -138,10 +168,11 @@ class Cluster {
     connections_.clear();
     fake::Node& host = world_.node("127.0.9.1");
     for (std::size_t i = 0; i < width_; ++i) {
-      connections_.push_back(
-          std::make_unique<Connection>(host, nodes_[i % nodes_.size()]->client_endpoint(),
-                                       bench::parley_wire(calls, Random(operations_.next())),
-                                       [this, i](const bench::Reply& reply) { take(i, reply); }));
+      connections_.push_back(std::make_unique<Connection>(
+          host, nodes_[i % nodes_.size()]->client_endpoint(),
+          has_ranges_ ? std::make_unique<RangeWire>()
+                      : bench::parley_wire(calls, Random(operations_.next())),
+          [this, i](const bench::Reply& reply) { take(i, reply); }));
     }
     const auto all_open = [this] {
       for (const auto& connection : connections_) {
@@ -167,13 +198,14 @@ class Cluster {
   void take(std::size_t connection, const bench::Reply& reply) {
     const Asked& asked = asked_[connection];
     require(reply.verdict == bench::Verdict::Ok, "a request is refused");
+    --left_;
+    if (has_ranges_) return;
     if (asked.write) {
       keys_.known(asked.key).context = reply.context;
     } else {
       require(reply.values.size() == 1 && keys_.write_of(asked.key, reply.values[0]).has_value(),
               "a read does not find the one value that was written");
     }
-    --left_;
   }
 
   struct Asked {
@@ -192,6 +224,7 @@ class Cluster {
   std::vector<std::vector<std::uint64_t>> keys_of_;  // each connection
   std::vector<storage::Store*> stores_;              // of the nodes
   std::size_t left_ = 0;
+  bool has_ranges_ = false;
 };
 
 }  // namespace
@@ -205,6 +238,7 @@ int main(int argc, char** argv) {
   cluster.count("put", true, "quorum");
   cluster.count("get", false, "quorum");
   cluster.count("get one", false, "one");
+  if (nodes == parley::cost::kReplicas) cluster.count_ranges();
   std::printf("%zu\n", cluster.requests());
   return 0;
 }

@@ -88,19 +88,31 @@ Values options(Reader in) {
   }
   return all;
 }
-inline Values scan_request(schema::Scan::Reader in) {
+inline Values listing_request(const replication::ScanRequest& out, std::uint32_t limit,
+                              Values more) {
   using Wants = replication::ScanWants;
+  more["limit"] = out.wants == Wants::Count ? limit : out.rows_most;
+  more["wants"] =
+      named(out.wants, {{Wants::Keys, "keys"}, {Wants::Values, "values"}, {Wants::Count, "count"}});
+  more["prefix"] = out.filter.prefix;
+  more["after"] = out.after.value_or("");
+  return more;
+}
+inline Values scan_request(schema::Scan::Reader in) {
   const replication::ScanRequest out = *api::read_scan(in);
-  return {
-      {"from", out.from},
-      {"limit", out.wants == Wants::Count ? in.getLimit() : out.rows_most},
-      {"wants", named(out.wants,
-                      {{Wants::Keys, "keys"}, {Wants::Values, "values"}, {Wants::Count, "count"}})},
-      {"prefix", out.filter.prefix},
-      {"pattern", out.filter.pattern},
-      {"before", out.last + 1},
-      {"withFences", out.with_fences},
-      {"withTerms", out.with_terms}};
+  return listing_request(out, in.getLimit(),
+                         {{"from", out.from},
+                          {"pattern", out.filter.pattern},
+                          {"before", out.last + 1},
+                          {"withFences", out.with_fences},
+                          {"withTerms", out.with_terms},
+                          {"knowsAfter", out.after.has_value()}});
+}
+inline Values range_request(schema::Range::Reader in) {
+  const replication::ScanRequest out = *api::read_range(in);
+  const auto range = out.range.value_or(replication::KeyRange{});
+  return listing_request(out, in.getLimit(),
+                         {{"from", range.from}, {"to", range.to}, {"reverse", range.is_reverse}});
 }
 inline Values apply_request(schema::Apply::Reader in) {
   api::kv::Apply out;
@@ -203,8 +215,11 @@ inline Values batch_answer(const BatchResult& in) {
           {"nowMs", in.now.millis}};
 }
 inline Values scanned_key(const ScannedKey& in) {
-  return {
-      {"key", in.key}, {"values", each(in.values, value)}, {"fence", in.fence}, {"term", in.term}};
+  return {{"key", in.key},
+          {"values", each(in.values, value)},
+          {"fence", in.fence},
+          {"term", in.term},
+          {"context", in.context}};
 }
 inline Values scan_page(const ScanPage& in) {
   return {{"rows", each(in.rows, scanned_key)},
@@ -212,7 +227,22 @@ inline Values scan_page(const ScanPage& in) {
           {"next", in.next},
           {"level", level(in.level)},
           {"hasFences", in.has_fences},
-          {"hasTerms", in.has_terms}};
+          {"hasTerms", in.has_terms},
+          {"after", in.after}};
+}
+inline Values range_page(const RangePage& in) {
+  return {{"rows", each(in.rows, scanned_key)},
+          {"count", in.count},
+          {"next", in.next},
+          {"level", level(in.level)},
+          {"skipped", in.skipped}};
+}
+inline Values range_deletion(const RangeDeletion& in) {
+  return {{"outcome", outcome(in.outcome)},
+          {"failure", failure(in.error)},
+          {"deleted", in.deleted},
+          {"next", in.next},
+          {"level", level(in.level)}};
 }
 inline Values feed_event(const FeedEvent& in) {
   using Kind = FeedEvent::Kind;
@@ -243,7 +273,8 @@ inline Values topology_node(const Topology::Node& in) {
 inline Values topology(const Topology& in) {
   return {{"ringDigest", in.ring_digest},
           {"replicationFactor", in.replication_factor},
-          {"nodes", each(in.nodes, topology_node)}};
+          {"nodes", each(in.nodes, topology_node)},
+          {"separator", in.partitioner.separator ? Bytes(1, *in.partitioner.separator) : ""}};
 }
 
 }  // namespace parley::samples::decoded

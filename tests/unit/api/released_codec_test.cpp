@@ -59,6 +59,9 @@ CodecChecks key_value_codecs() {
           decoder<schema::WriteOptions>(options<schema::WriteOptions::Reader>),
           decoder<schema::ReadOptions>(options<schema::ReadOptions::Reader>),
           decoder<schema::Scan>(scan_request),
+          decoder<schema::Range>(range_request),
+          decoder<schema::RangePage>([](auto in) { return range_page(read_page(in)); }),
+          decoder<schema::RangeDeletion>([](auto in) { return range_deletion(read_result(in)); }),
           decoder<schema::Apply>(apply_request),
           decoder<schema::Batch>(batch_request),
           decoder<schema::WriteResult>(

@@ -292,6 +292,27 @@ TEST_CASE_METHOD(FeedCluster, "feed: a scan has bounded pages, and resumes after
   CHECK(keys == 12);
 }
 
+TEST_CASE_METHOD(FeedCluster, "feed: a scan resumes inside a partition, and lists no other",
+                 "[feed]") {
+  base.keyspaces[0].partitioner = {'/'};
+  publish();
+  const Bytes prefix = GENERATE("", "k/");
+  for (int i = 0; i < 12; ++i) set("k/" + std::to_string(i), Bytes(10_KiB, 'v'));
+  set("other/1", "v");
+  watch("start", prefix);
+  CHECK(page() == "reset ");
+  std::ptrdiff_t keys = 0;
+  int pages = 0;
+  for (std::string one; !one.ends_with("synced "); keys += std::ranges::count(one, '=')) {
+    watch(position, prefix);
+    one = page();
+    REQUIRE(++pages < 10);
+  }
+  CHECK(pages >= 3);
+  CHECK(keys == (prefix.empty() ? 13 : 12));
+  if (!prefix.empty()) CHECK(nodes[via].rpc->calls[runtime::Verb::ListRows] <= 2 * pages);
+}
+
 TEST_CASE_METHOD(FeedCluster, "feed: its own reads of a serial key come to an end", "[feed]") {
   // This owner stays behind, so each of its reads needs a round, which the others log.
   via = own[2];

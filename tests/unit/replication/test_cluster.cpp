@@ -194,7 +194,8 @@ std::shared_ptr<const ring::Ring> Cluster::ring_without(std::size_t i) const {
 
 std::vector<std::size_t> Cluster::owners(const std::string& key) const {
   std::vector<std::size_t> out;
-  for (const NodeId& node : base.ring->preference_list(slot_of(kWholeKeys.token_of(key)), 3)) {
+  for (const NodeId& node :
+       base.ring->preference_list(slot_of(base.keyspaces[0].partitioner.token_of(key)), 3)) {
     out.push_back(node.octets[0] - std::size_t{1});
   }
   return out;
@@ -210,7 +211,7 @@ std::vector<std::size_t> Cluster::others(const std::string& key) const {
 }
 
 storage::RecordKey Cluster::record_key(const std::string& key) const {
-  return {storage::kDefaultKeyspace, kWholeKeys.token_of(key), key};
+  return {storage::kDefaultKeyspace, base.keyspaces[0].partitioner.token_of(key), key};
 }
 
 int Cluster::calls_of_all() const {
