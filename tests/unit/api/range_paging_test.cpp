@@ -93,9 +93,8 @@ TEST_CASE("client range: a deletion is ok only at its end or its limit", "[api][
 
 TEST_CASE("sortable: the bytes sort as numbers and times do", "[api][client]") {
   const std::vector<std::string> rising{
-      sortable(INT64_MIN), sortable(-10),       sortable(std::int8_t{-9}),
-      sortable(-1L),       sortable(0),         sortable(9U),
-      sortable(10),        sortable(INT64_MAX), sortable(UINT64_MAX)};
+      sortable(INT64_MIN), sortable(-10), sortable(short{-9}), sortable(-1L),       sortable(0),
+      sortable(9U),        sortable(10),  sortable(INT64_MAX), sortable(UINT64_MAX)};
   for (std::size_t i = 1; i < rising.size(); ++i) CHECK(rising[i - 1] < rising[i]);
   CHECK(sortable(42) == "00000000000000000042");
   CHECK(sortable(42UL) == sortable(42));
