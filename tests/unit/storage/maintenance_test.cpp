@@ -43,7 +43,10 @@ TEST_CASE_METHOD(FilledStore, "maintenance: a long journal is given back in one 
     return std::filesystem::file_size(store.directory() + "/parley.db");
   };
   write_all(256_KiB);
-  while (metric("parley_store_journal_bytes") > 0) world.run_for(1s);
+  for (int seconds = 0; metric("parley_store_journal_bytes") > 0; ++seconds) {
+    REQUIRE(seconds < 60);
+    world.run_for(1s);
+  }
   REQUIRE(database_bytes() > 20_MiB);
   const auto commits = metric("parley_store_commits_total");
   world.run_for(30s);
