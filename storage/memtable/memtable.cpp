@@ -18,7 +18,10 @@ constexpr std::uint64_t kPositionMask = (std::uint64_t{1} << 52) - 1;  // as Rec
 }  // namespace
 
 Memtable::Memtable(std::uint64_t max_bytes)
-    : max_bytes_(max_bytes), records_(max_bytes / kUsualRecordBytes), digests_(max_bytes / 5 * 2) {}
+    : max_bytes_(max_bytes),
+      records_(max_bytes / kUsualRecordBytes),
+      digests_(max_bytes / 5 * 2),
+      sums_(max_bytes / 64) {}
 
 Memtable::Place Memtable::find(const KeyView& key) {
   const Place place = records_.find(key);
@@ -77,6 +80,7 @@ void Memtable::change(Place place, const Version& version, Stored replaced, std:
   unflushed_bytes_ -= range.bytes();
   const std::uint64_t before = place->position;
   place->position = range.change(before, version, replaced, commit) & kPositionMask;
+  sums_.change(version, replaced.digest);
   if (listener_) listener_(version, before, std::uint64_t{place->position});
   unflushed_bytes_ += range.bytes();
   place->used = place->unread = place->is_only_copy = false;
@@ -110,6 +114,7 @@ void Memtable::abort_flush(RangeNumber range) {
 }
 
 void Memtable::end_flush(RangeNumber range) {
+  sums_.clear(range);
   cached_bytes_ += ranges_[range].current_frozen_bytes();
   unflushed_bytes_ -= ranges_[range].bytes();
   flushed_.push_back(ranges_[range].end_flush());

@@ -23,6 +23,7 @@
 #include "storage/hints/hint_record.h"
 #include "storage/memtable/digest_cache.h"
 #include "storage/memtable/record_index.h"
+#include "storage/memtable/sum_cache.h"
 #include "storage/memtable/unflushed_range.h"
 #include "storage/run/range.h"
 #include "storage/store.h"
@@ -122,6 +123,23 @@ class Memtable {
     return std::nullopt;
   }
 
+  // Calls `see(version)` in the same way for an interval in one token, in descending order and
+  // without its `last`.
+  template <typename See>
+  void walk_backward(const KeyInterval& interval, const See& see) const {
+    const KeyView after = interval.after;
+    const KeyView end = interval.last && interval.last->token == after.token
+                            ? KeyView(*interval.last)
+                            : KeyView(after.keyspace + 1, after.token, {});
+    for (auto cursor = records_.behind(end); const Record* record = records_.step_back(cursor);) {
+      const KeyView key = record->committed.key();
+      if (record->token != after.token || key <= after) return;
+      if (!record->unread && key != end && !see(record->committed)) return;
+    }
+  }
+  // Walks fill it, and the memtable keeps it up to date.
+  SumCache& sum_cache() const { return sums_; }
+
   // Once memory is full, each call evicts some records, until memory is down to its low mark.
   void make_room();
 
@@ -146,6 +164,7 @@ class Memtable {
   const std::uint64_t max_bytes_;
   Records records_;
   DigestCache digests_;
+  mutable SumCache sums_;
   Listener listener_;
   std::array<UnflushedRange, kRanges> ranges_;
   std::vector<std::shared_ptr<UnflushedRecords>> flushed_;  // that are yet to be released

@@ -96,7 +96,16 @@ class RecordIndex {
     }
     return nullptr;
   }
-  // The same round and round, in an index that is not empty.
+  // Moves the cursor to the record before it. nullptr: its bucket has none.
+  const Record* step_back(Cursor& cursor) const {
+    const Bucket& bucket = buckets_[cursor.bucket];
+    while (cursor.at == 0) {
+      if (cursor.list == 0) return nullptr;
+      cursor.at = bucket[--cursor.list].size();
+    }
+    return &bucket[cursor.list][--cursor.at];
+  }
+  // As at(), but round and round, in an index that is not empty.
   Record* at_cyclic(Cursor& cursor) {
     while (at(cursor) == nullptr) cursor = {};
     return &buckets_[cursor.bucket][cursor.list][cursor.at];

@@ -14,6 +14,65 @@ bool lies_in_old_table(const ReadSources& sources, const KeyInterval& interval) 
   return sources.manifest.snapshot(range_of(interval.after.token))->old_table != nullptr;
 }
 
+// Goes through the memtable for one turn, and tells how it changes the sums of the runs. It skips
+// the records of intervals whose sums are cached, and caches the sums of others.
+class SumWalk {
+ public:
+  // With the change by all records since the key of the call before.
+  using See = std::function<void(const KeyView& last, const IntervalSum& change)>;
+
+  SumWalk(const ReadSources& sources, bool may_skip, See see)
+      : sources_(sources), may_skip_(may_skip), see_(std::move(see)) {}
+
+  // Gives the bound that was reached; nullopt: the end of the interval.
+  std::optional<RecordKey> walk(KeyInterval rest) {
+    for (; end_of(rest) > rest.after; ++steps_) {
+      if (steps_ >= ReadSources::kMaxWalked) return std::move(rest.after);
+      const SumCache::Entry* next = sources_.memtable.sum_cache().behind(rest.after);
+      const bool is_in_next = next != nullptr && next->second.after <= rest.after;
+      const RecordKey* bound = is_in_next        ? &next->first
+                               : next != nullptr ? &next->second.after
+                                                 : nullptr;
+      const bool is_bounded = bound != nullptr && end_of(rest) >= *bound;
+      if (may_skip_ && is_bounded && next->second.after == rest.after) {
+        see_(*bound, next->second.change);
+        rest.after = *bound;
+        continue;
+      }
+      auto reached = walk_records({rest.after, is_bounded ? *bound : rest.last}, !is_in_next);
+      if (!reached) break;
+      rest.after = std::move(*reached);
+    }
+    return std::nullopt;
+  }
+
+ private:
+  std::optional<RecordKey> walk_records(const KeyInterval& part, bool may_cache) {
+    IntervalSum sum;
+    std::size_t records = 0;
+    auto reached =
+        sources_.walk(part, [&](const Version& version, const std::optional<Stored>& in_runs) {
+          if (in_runs) {
+            const IntervalSum change = sum_change(version.key(), in_runs->digest, version.digest());
+            see_(version.key(), change);
+            sum += change;
+          }
+          return ++records < SumCache::kMaxRecords;
+        });
+    const bool has_met_many_others = reached && records < SumCache::kMaxRecords;
+    steps_ += has_met_many_others ? ReadSources::kMaxWalked : records;
+    if (!reached) reached = part.last;
+    if (may_cache && reached && records >= SumCache::kMaxRecords / 8)
+      sources_.memtable.sum_cache().add(part.after, *reached, sum);
+    return reached;
+  }
+
+  const ReadSources& sources_;
+  const bool may_skip_;
+  const See see_;
+  std::size_t steps_ = 0;
+};
+
 // --- sums ---
 
 class StoredSums final : public PooledRead {
@@ -31,14 +90,11 @@ class StoredSums final : public PooledRead {
     if (walked_.empty() || walked_.back().snapshot != snapshot)
       walked_.push_back({std::move(snapshot), at_, {}});
     Walked& walked = walked_.back();
-    std::size_t records = 0;
-    const auto add = [&](const Version& version, const std::optional<Stored>& in_runs) {
-      if (in_runs) sums_[at_] += sum_change(version.key(), in_runs->digest, version.digest());
-      return ++records < ReadSources::kMaxWalked;
-    };
+    SumWalk memtable(sources_, true,
+                     [this](const KeyView&, const IntervalSum& change) { sums_[at_] += change; });
     for (; at_ < rest_.size(); ++at_) {
       KeyInterval& interval = rest_[at_];
-      auto reached = sources_.walk(interval, add);
+      auto reached = memtable.walk(interval);
       if (walked.first + walked.intervals.size() == at_) walked.intervals.push_back(interval);
       walked.intervals.back().last = reached ? reached : interval.last;
       if (!reached) continue;
@@ -118,13 +174,15 @@ class KeySample {
 
   std::size_t parts() const { return parts_; }
   // The keys of one source in order, before any run. It keeps at most eight for each part.
-  void add(const KeyView& key) {
-    if (++records_ % stride_ != 0) return;
-    keys_.emplace_back(key.copy(), stride_);
+  void add(const KeyView& key, std::uint64_t records = 1) {
+    records_ += records;
+    unsampled_ += records;
+    if (unsampled_ < stride_) return;
+    keys_.emplace_back(key.copy(), std::exchange(unsampled_, 0));
     if (keys_.size() < 8 * parts_) return;
     stride_ *= 2;
     for (std::size_t i = 1; i < keys_.size(); i += 2)
-      keys_[i / 2] = {std::move(keys_[i].first), stride_};
+      keys_[i / 2] = {std::move(keys_[i].first), keys_[i - 1].second + keys_[i].second};
     keys_.resize(keys_.size() / 2);
   }
   void add(Run::Split of_run) {
@@ -149,7 +207,7 @@ class KeySample {
  private:
   const std::size_t parts_;
   std::vector<std::pair<RecordKey, std::uint64_t>> keys_;
-  std::uint64_t records_ = 0, stride_ = 1;
+  std::uint64_t records_ = 0, unsampled_ = 0, stride_ = 1;
 };
 
 class StoredSplit final : public PooledRead {
@@ -163,11 +221,13 @@ class StoredSplit final : public PooledRead {
         done_(std::move(done)) {}
 
   bool prepare() override {
-    const auto add_new = [this](const Version& version, const std::optional<Stored>& in_runs) {
-      if (in_runs && in_runs->digest == 0 && version.digest() != 0) sample_.add(version.key());
-      return true;
+    const auto add_new = [this](const KeyView& key, const IntervalSum& change) {
+      if (static_cast<std::int64_t>(change.records) > 0) sample_.add(key, change.records);
     };
-    walked_to_ = sources_.walk({*walked_to_, interval_.last}, add_new);
+    // A cached interval cannot be cut, so it serves only once the parts are sure to be as large.
+    const bool may_skip =
+        turns_++ * ReadSources::kMaxWalked >= sample_.parts() * SumCache::kMaxRecords;
+    walked_to_ = SumWalk(sources_, may_skip, add_new).walk({*walked_to_, interval_.last});
     if (walked_to_) return false;
     snapshot_ = sources_.snapshot_with(range_of(interval_.after.token), interval_.after.keyspace);
     return snapshot_ != nullptr;
@@ -192,6 +252,7 @@ class StoredSplit final : public PooledRead {
   const ReadSources& sources_;
   const KeyInterval interval_;
   std::optional<RecordKey> walked_to_;  // nullopt: the end
+  std::size_t turns_ = 0;
   RangeSnapshot snapshot_;
   KeySample sample_;
   std::vector<RecordKey> cuts_;

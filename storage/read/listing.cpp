@@ -4,31 +4,11 @@
 #include <utility>
 
 #include "storage/old_table/old_table.h"
+#include "storage/read/listed_versions.h"
 #include "storage/run/run_cursor.h"
 
 namespace parley::storage {
 namespace {
-
-class ListedVersions final : public EntrySource {
- public:
-  explicit ListedVersions(std::vector<Version> versions) : versions_(std::move(versions)) {}
-
-  const RunEntry* next() override {
-    if (next_ == versions_.size()) return nullptr;
-    const Version& version = versions_[next_++];
-    value_ = version.value();
-    entry_ = {version.key(), version.condition(), version.digest(),
-              static_cast<std::uint32_t>(value_.size())};
-    return &entry_;
-  }
-  std::optional<ByteView> value(Detail /*detail*/) override { return value_; }
-
- private:
-  const std::vector<Version> versions_;
-  std::size_t next_ = 0;
-  RunEntry entry_;
-  ByteView value_;
-};
 
 // One range after the other. A range is not read before its turn.
 class ListedRanges final : public EntrySource {
@@ -81,55 +61,19 @@ class KeyListing final : public Listing {
 
 class RecordListing final : public Listing {
  public:
-  RecordListing(const ReadSources& sources, KeyInterval interval, std::size_t limit,
-                std::size_t bytes_limit, DetailOf detail,
-                Completion<std::vector<ListedRecord>> done)
-      : Listing(sources, std::move(interval)),
-        limit_(limit),
-        bytes_limit_(bytes_limit),
-        detail_(std::move(detail)),
-        done_(std::move(done)) {}
+  RecordListing(const ReadSources& sources, KeyInterval interval, RecordPage page)
+      : Listing(sources, std::move(interval)), page_(std::move(page)) {}
 
  private:
-  std::size_t wanted() const override { return limit_ - records_.size(); }
-  bool may_end_early() const override { return !records_.empty(); }
-  bool fits(std::size_t bytes) const { return records_.empty() || bytes_ + bytes <= bytes_limit_; }
-
+  std::size_t wanted() const override { return page_.wanted(); }
+  bool may_end_early() const override { return !page_.records().empty(); }
   bool take(const RunEntry& entry, EntrySource& source, const Reserve& reserve) override {
-    ListedRecord record{entry.key.copy(), {Condition::Damaged, {}, 0}};
-    const Detail detail = detail_ ? detail_(record.key) : Detail::Value;
-    if (detail == Detail::Value) {
-      if (!fits(entry.value_bytes)) return false;
-      if (entry.value_bytes > bytes_limit_) reserve(entry.value_bytes);
-    }
-    // A value that is not needed is neither unpacked nor checked.
-    std::optional<ByteView> value;
-    if (entry.condition == Condition::Sound)
-      value = detail == Detail::Digest ? ByteView() : source.value(detail);
-    if (!value) {
-      damaged_.emplace_back(record.key, entry.digest);
-    } else if (fits(value->size())) {
-      record.found = {Condition::Sound, Bytes(*value), entry.digest};
-      bytes_ += value->size();
-    } else {
-      return false;
-    }
-    records_.push_back(std::move(record));
-    return true;
+    return page_.take(entry, source, reserve);
   }
-  std::size_t result_bytes() const override { return bytes_; }
-  void give(const Status& status) override {
-    if (!status) return done_(status.error());
-    for (const auto& [key, digest] : damaged_) sources_.damage_met(key, digest);
-    done_(std::move(records_));
-  }
+  std::size_t result_bytes() const override { return page_.bytes(); }
+  void give(const Status& status) override { page_.answer(status, sources_.damage_met); }
 
-  const std::size_t limit_, bytes_limit_;
-  const DetailOf detail_;
-  const Completion<std::vector<ListedRecord>> done_;
-  std::vector<ListedRecord> records_;
-  std::vector<std::pair<RecordKey, std::uint64_t>> damaged_;
-  std::size_t bytes_ = 0;
+  RecordPage page_;
 };
 
 }  // namespace
@@ -158,7 +102,8 @@ bool Listing::prepare() {
 }
 
 bool Listing::step(const Reserve& reserve) {
-  SourcePtr source = std::make_unique<ListedVersions>(std::exchange(versions_, {}));
+  const std::vector<Version> versions = std::exchange(versions_, {});
+  SourcePtr source = std::make_unique<ListedVersions>(versions);
   if (!snapshots_.empty()) {
     std::vector<SourcePtr> both;
     both.push_back(std::move(source));
@@ -196,11 +141,8 @@ std::unique_ptr<PooledRead> make_key_listing(const ReadSources& sources, KeyInte
 }
 
 std::unique_ptr<PooledRead> make_record_listing(const ReadSources& sources, KeyInterval interval,
-                                                std::size_t limit, std::size_t bytes_limit,
-                                                DetailOf detail,
-                                                Completion<std::vector<ListedRecord>> done) {
-  return std::make_unique<RecordListing>(sources, std::move(interval), limit, bytes_limit,
-                                         std::move(detail), std::move(done));
+                                                RecordPage page) {
+  return std::make_unique<RecordListing>(sources, std::move(interval), std::move(page));
 }
 
 }  // namespace parley::storage

@@ -8,13 +8,12 @@
 
 #include "storage/manifest/manifest.h"
 #include "storage/memtable/memtable.h"
-#include "storage/read/read_pool.h"
+#include "storage/read/record_page.h"
 
 namespace parley::storage {
 
 struct ReadSources {
-  // With the digest that the rotten entry has, or 0 for a damage mark.
-  using DamageMet = std::function<void(const RecordKey&, std::uint64_t digest)>;
+  using DamageMet = RecordPage::DamageMet;
   // So many records of the memtable are looked at in one turn of the loop.
   static constexpr std::size_t kMaxWalked = 2048;
 
@@ -82,8 +81,6 @@ std::unique_ptr<PooledRead> make_key_listing(const ReadSources& sources, KeyInte
                                              std::size_t limit,
                                              Completion<std::vector<ListedKey>> done);
 std::unique_ptr<PooledRead> make_record_listing(const ReadSources& sources, KeyInterval interval,
-                                                std::size_t limit, std::size_t bytes_limit,
-                                                DetailOf detail,
-                                                Completion<std::vector<ListedRecord>> done);
+                                                RecordPage page);
 
 }  // namespace parley::storage

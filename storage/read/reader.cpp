@@ -5,6 +5,7 @@
 
 #include "storage/old_table/old_table.h"
 #include "storage/read/interval_sums.h"
+#include "storage/read/partition_read.h"
 
 namespace parley::storage {
 namespace {
@@ -81,6 +82,7 @@ Reader::Reader(const StoreContext& context, const Manifest& manifest, const Memt
       // A VFS cannot tell whether a read would wait.
       may_read_inline_(context.settings.glances && context.settings.vfs.empty()),
       gets_(context, context.options.read_threads()),
+      partitions_(context, context.options.read_threads()),
       listings_(context, kListingThreads),
       log_pages_(context, 1),
       inline_reads_(context.metrics, "store_glances_total",
@@ -95,16 +97,25 @@ Reader::Reader(const StoreContext& context, const Manifest& manifest, const Memt
 
 void Reader::stop() {
   may_read_inline_ = false;
-  for (ReadPool* pool : {&gets_, &listings_, &log_pages_}) pool->stop();
+  for (ReadPool* pool : {&gets_, &partitions_, &listings_, &log_pages_}) pool->stop();
 }
 
 std::size_t Reader::unanswered() const {
-  return gets_.unanswered() + listings_.unanswered() + log_pages_.unanswered();
+  return gets_.unanswered() + partitions_.unanswered() + listings_.unanswered() +
+         log_pages_.unanswered();
 }
 
 void Reader::add(ReadPool& pool, std::unique_ptr<PooledRead> read) {
   if (unanswered() < max_unanswered_) return pool.add(std::move(read));
   context_.post([refused = std::shared_ptr(std::move(read))] { refused->answer(queue_full()); });
+}
+
+bool Reader::claim_inline_reads(int count) {
+  if (!may_read_inline_ || inline_in_turn_ >= kInlineReadsPerTurn) return false;
+  if (!sources_.manifest.files().can_read_without_waiting()) return false;
+  if (inline_in_turn_ == 0) context_.post([this] { inline_in_turn_ = 0; });
+  inline_in_turn_ += count;
+  return true;
 }
 
 // --- one record ---
@@ -120,9 +131,7 @@ bool Reader::is_surely_absent(const KeyView& key) const {
 }
 
 std::optional<RunLookup> Reader::try_inline(const KeyView& key) {
-  if (!may_read_inline_ || inline_in_turn_ >= kInlineReadsPerTurn) return std::nullopt;
-  if (!sources_.manifest.files().can_read_without_waiting()) return std::nullopt;
-  if (inline_in_turn_++ == 0) context_.post([this] { inline_in_turn_ = 0; });
+  if (!claim_inline_reads(1)) return std::nullopt;
   const RangeState& range = *sources_.manifest.snapshot(range_of(key.token));
   RunLookup lookup;
   try {
@@ -164,8 +173,22 @@ void Reader::list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordK
 
 void Reader::scan_interval(KeyInterval interval, std::size_t limit, std::size_t bytes_limit,
                            DetailOf detail, Completion<std::vector<ListedRecord>> done) {
-  add(listings_, make_record_listing(sources_, std::move(interval), limit, bytes_limit,
-                                     std::move(detail), std::move(done)));
+  add(listings_, make_record_listing(sources_, std::move(interval),
+                                     {limit, bytes_limit, std::move(detail), std::move(done)}));
+}
+
+bool Reader::is_partition(const KeyInterval& interval) const {
+  const RecordKey& after = interval.after;
+  const auto& old_rows = sources_.manifest.snapshot(range_of(after.token))->old_table;
+  return ReadSources::last_token(interval) == after.token &&
+         (old_rows == nullptr || old_rows->table().sections_of(after.keyspace).empty());
+}
+
+void Reader::scan_partition(KeyInterval interval, bool is_backward, RecordPage page) {
+  const bool has_runs = !sources_.manifest.snapshot(range_of(interval.after.token))->is_empty();
+  const Wait wait = has_runs && claim_inline_reads(kInlineReadsPerPage) ? Wait::No : Wait::Yes;
+  PartitionQuery query{std::move(interval), is_backward, wait};
+  add(partitions_, std::make_unique<PartitionRead>(sources_, std::move(query), std::move(page)));
 }
 
 void Reader::sum_intervals(std::vector<KeyInterval> intervals,

@@ -1,7 +1,8 @@
 // Reader: all reads that may need the disk. Loop only.
 //
-// Gets, listings and pages of change logs each have a pool of threads, so none waits behind another
-// kind. Together they count against `storage.max_queued_reads`, and further ones are Overloaded.
+// Gets, pages of partitions, listings and pages of change logs each have a pool of threads, so none
+// waits behind another kind. Together they count against `storage.max_queued_reads`, and further
+// ones are Overloaded.
 //
 // An *inline read* is a get on the loop, of a record whose pages the kernel has in memory. It takes
 // less CPU than the way to a thread and back. It never waits, and a turn has only a few. Whatever
@@ -16,6 +17,7 @@ namespace parley::storage {
 class Reader {
  public:
   static constexpr int kInlineReadsPerTurn = 32;
+  static constexpr int kInlineReadsPerPage = 4;  // a page of a partition counts as so many
   static constexpr std::size_t kListingThreads = 4;
 
   // All of them outlive it. `change_logs` is a reading connection of its own.
@@ -38,6 +40,9 @@ class Reader {
                  std::size_t limit, Completion<std::vector<ListedKey>> done);
   void scan_interval(KeyInterval interval, std::size_t limit, std::size_t bytes_limit,
                      DetailOf detail, Completion<std::vector<ListedRecord>> done);
+  // False: the interval has several tokens, or may have rows in the table of an earlier format.
+  bool is_partition(const KeyInterval& interval) const;
+  void scan_partition(KeyInterval interval, bool is_backward, RecordPage page);
   void sum_intervals(std::vector<KeyInterval> intervals, Completion<std::vector<IntervalSum>> done);
   void split_interval(KeyInterval interval, std::size_t parts,
                       Completion<std::vector<RecordKey>> done);
@@ -46,6 +51,8 @@ class Reader {
 
  private:
   std::size_t unanswered() const;
+  // Counts so many inline reads for this turn. False: it has had enough, or none are possible.
+  bool claim_inline_reads(int count);
   void add(ReadPool& pool, std::unique_ptr<PooledRead> read);
 
   const StoreContext& context_;
@@ -54,7 +61,7 @@ class Reader {
   const std::size_t max_unanswered_;
   bool may_read_inline_;
   int inline_in_turn_ = 0;
-  ReadPool gets_, listings_, log_pages_;
+  ReadPool gets_, partitions_, listings_, log_pages_;
   Counter inline_reads_;
   Gauge queue_, read_bytes_;
 };

@@ -65,6 +65,14 @@ const RunEntry* BlockReader::next() {
   return &entry_;
 }
 
+void BlockReader::seek(const Position& position) {
+  entry_ = position.entry;
+  value_end_ = position.value_end;
+  large_at_ = position.large_at;
+  large_bytes_ = position.large_bytes;
+  summary_ = position.summary;
+}
+
 std::optional<ByteView> BlockReader::value(Detail detail) {
   const bool is_large = entry_.value_bytes > kMaxBlockValueBytes;
   if (is_large && (detail == Detail::Digest || (detail == Detail::Summary && !summary_.empty())))

@@ -31,6 +31,10 @@ class BlockReader final : public EntrySource {
       : blocks_(stream, wait), large_(stream, wait) {}
 
   void read_ahead_to(std::uint64_t at) { blocks_.read_ahead_to(at); }
+  // Reads these blocks and those between them at once.
+  void load(const BlockPlace& first, const BlockPlace& last) {
+    blocks_.bytes(first.at, last.at - first.at + rest_of_row(last.at) + (last.crosses_row ? 1 : 0));
+  }
   // Damage is thrown. If it would have to wait, the block has no entries.
   void open(const BlockPlace& place);
   bool would_wait() const { return blocks_.would_wait() || large_.would_wait(); }
@@ -39,6 +43,17 @@ class BlockReader final : public EntrySource {
 
   const RunEntry* next() override;
   std::optional<ByteView> value(Detail detail) override;
+
+  // An entry that next() gave, and where its value lies. Valid until the next open() or load().
+  struct Position {
+    RunEntry entry;
+    std::size_t value_end;
+    std::uint64_t large_at, large_bytes;
+    ByteView summary;
+  };
+  Position position() const { return {entry_, value_end_, large_at_, large_bytes_, summary_}; }
+  // Goes back to that entry for its value. next() must not follow.
+  void seek(const Position& position);
 
  private:
   std::optional<ByteView> small_value();

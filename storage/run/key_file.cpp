@@ -1,5 +1,6 @@
 #include "storage/run/key_file.h"
 
+#include "base/hash.h"
 #include "storage/run/segment_index.h"
 #include "storage/run/varint.h"
 #include "storage/sqlite/sqlite_statement.h"
@@ -9,11 +10,15 @@ namespace {
 
 constexpr std::size_t kKeyChunkBytes = 256_KiB;
 
+std::uint64_t key_file_hash(const KeyView& key) {
+  return hash64(key.key, key.token ^ key.keyspace);
+}
+
 }  // namespace
 
 void KeyFileWriter::add(const KeyView& key) {
   if (hashes_.empty()) assign_sort_key(head_.segments.emplace_back().separator, key);
-  put_fixed(hashes_, filter_hash(key));
+  put_fixed(hashes_, key_file_hash(key));
   if (hashes_.size() == kKeyChunkBytes) write_chunk();
 }
 
@@ -50,7 +55,7 @@ std::optional<bool> KeyFile::contains(const KeyView& key) {
     std::ranges::sort(hashes_);
   }
   if (hashes_.empty()) return std::nullopt;
-  return std::ranges::binary_search(hashes_, sought.hash);
+  return std::ranges::binary_search(hashes_, key_file_hash(key));
 }
 
 bool KeyFile::is_sound(const Run& run, std::size_t part, std::size_t parts) {

@@ -1,6 +1,7 @@
 #include "storage/run/run_cursor.h"
 
 #include "storage/run/block.h"
+#include "storage/run/merging_source.h"
 
 namespace parley::storage {
 namespace {
@@ -49,54 +50,6 @@ class SingleRunCursor final : public EntrySource {
   std::size_t segment_ = 0, last_segment_;  // those still to begin
   std::vector<BlockPlace> places_;
   std::size_t next_ = 0;
-};
-
-class MergingSource final : public EntrySource {
- public:
-  explicit MergingSource(std::vector<SourcePtr> sources)
-      : sources_(std::move(sources)), given_(sources_.size()) {
-    for (std::size_t age = 0; age < sources_.size(); ++age) order_.push_back({nullptr, age});
-  }
-
-  const RunEntry* next() override {
-    while (given_ > 0) advance(--given_);
-    if (order_.empty()) return nullptr;
-    const RunEntry* const newest = order_.front().entry;
-    for (given_ = 1; given_ < order_.size() && order_[given_].entry->key == newest->key;) ++given_;
-    if (given_ == 1) return newest;
-    merged_ = *newest;
-    merged_.replaced = order_[given_ - 1].entry->replaced;
-    merged_.replaced_bytes = order_[given_ - 1].entry->replaced_bytes;
-    return &merged_;
-  }
-  std::optional<ByteView> value(Detail detail) override {
-    return sources_[order_.front().age]->value(detail);
-  }
-
- private:
-  struct Front {
-    const RunEntry* entry;
-    std::size_t age;
-    bool is_before(const Front& other) const {
-      const auto order = entry->key <=> other.entry->key;
-      return std::is_eq(order) ? age < other.age : std::is_lt(order);
-    }
-  };
-
-  // Sources are few, and the largest mostly stays in front, so this is cheaper than a heap.
-  void advance(std::size_t at) {
-    const Front front{sources_[order_[at].age]->next(), order_[at].age};
-    for (; at + 1 < order_.size() && (front.entry == nullptr || order_[at + 1].is_before(front));
-         ++at)
-      order_[at] = order_[at + 1];
-    order_[at] = front;
-    if (front.entry == nullptr) order_.pop_back();
-  }
-
-  const std::vector<SourcePtr> sources_;
-  std::vector<Front> order_;  // by key, and then from new to old
-  std::size_t given_;         // so many at its front have the key that was given last
-  RunEntry merged_;
 };
 
 }  // namespace

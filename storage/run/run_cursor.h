@@ -13,8 +13,7 @@ using SourcePtr = std::unique_ptr<EntrySource>;
 SourcePtr run_cursor(RunPtr run, const KeyInterval& interval);
 SourcePtr run_cursor(RunPtr run);  // all keyspaces
 
-// For each key the entry of the newest source that has it, with the `replaced` of the oldest. The
-// sources are in order from new to old.
+// As merging_source.h says. The sources are in order from new to old.
 SourcePtr merge_sources(std::vector<SourcePtr> sources);
 // The same of runs, and of a source under them if there is one, which keeps to the interval itself.
 SourcePtr merge_runs(std::span<const RunPtr> runs, const KeyInterval& interval,

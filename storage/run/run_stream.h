@@ -17,7 +17,7 @@ inline constexpr RowExtent kFirstExtent{0, 3};  // of a run with several rows
 enum class ChunkKind : char {
   Label = 'L',
   Block = 'B',
-  Index = 'I',
+  Index = 'X',
   Sums = 'S',
   Due = 'D',
   Keys = 'K',

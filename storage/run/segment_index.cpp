@@ -1,6 +1,7 @@
 #include "storage/run/segment_index.h"
 
 #include "base/hash.h"
+#include "storage/hints/hint_record.h"
 #include "storage/run/varint.h"
 
 namespace parley::storage {
@@ -9,6 +10,11 @@ namespace {
 // All bits of a key lie in one line. These numbers give 0.3 % false hits.
 constexpr std::size_t kFilterLineBytes = 64, kFilterBitsPerKey = 13, kFilterProbes = 8;
 constexpr std::size_t kFrontBytes = sizeof(SoughtKey::front);
+
+// A key that is hashed whole has the same hash as its token, and so takes no further bits.
+std::uint64_t filter_hash_of(KeyspaceNumber keyspace, Token token, std::uint64_t key_hash) {
+  return hash64({reinterpret_cast<const char*>(&key_hash), sizeof key_hash}, token ^ keyspace);
+}
 
 template <typename Visit>
 bool all_filter_bits(std::uint64_t hash, std::size_t filter_bytes, const Visit& visit) {
@@ -47,7 +53,14 @@ bool is_below_from(const SoughtKey& key, std::size_t& matched, ByteView rest) {
   return false;
 }
 
-BlockPlace place_after(const BlockPlace& previous, VarintReader& in) {
+// A separator that shares more with the one before it than the key does is below the key too, and
+// one that shares less is above it. So few are compared, and none is put together.
+inline bool is_below_next(const SoughtKey& key, std::size_t& matched, std::size_t shared,
+                          ByteView rest) {
+  return shared < matched || (shared == matched && is_below_from(key, matched, rest));
+}
+
+inline BlockPlace place_after(const BlockPlace& previous, VarintReader& in) {
   const std::uint64_t step = in.varint();
   BlockPlace place{previous.at + step / 2, step % 2 != 0};
   if (place.crosses_row) place.spill = in.number<std::uint8_t>();
@@ -59,7 +72,9 @@ BlockPlace place_after(const BlockPlace& previous, VarintReader& in) {
 SoughtKey::SoughtKey(const KeyView& its_key)
     : key(its_key), hash(filter_hash(key)), front(front_of(key)) {}
 
-std::uint64_t filter_hash(const KeyView& key) { return hash64(key.key, key.token ^ key.keyspace); }
+std::uint64_t filter_hash(const KeyView& key) {
+  return filter_hash_of(key.keyspace, key.token, hash64(key.key));
+}
 
 void assign_sort_key(Bytes& to, const KeyView& key) {
   to.assign(front_of(key).data(), kFrontBytes);
@@ -67,8 +82,9 @@ void assign_sort_key(Bytes& to, const KeyView& key) {
 }
 
 bool is_below(const SoughtKey& key, ByteView separator) {
-  std::size_t matched = 0;
-  return is_below_from(key, matched, separator);
+  const int order =
+      ByteView(key.front.data(), kFrontBytes).compare(separator.substr(0, kFrontBytes));
+  return order == 0 ? key.key.key < separator.substr(kFrontBytes) : order < 0;
 }
 
 RecordKey key_of_separator(ByteView separator) {
@@ -82,8 +98,11 @@ RecordKey key_of_separator(ByteView separator) {
 SegmentIndex::SegmentIndex(ByteView stored) {
   VarintReader in(stored);
   filter_bytes_ = in.varint();
-  bytes_ = in.raw(in.left());
-  PARLEY_CHECK(filter_bytes_ >= kFilterLineBytes && filter_bytes_ < bytes_.size());
+  bytes_ = stored.substr(stored.size() - in.left());
+  in.raw(filter_bytes_);
+  in.text();  // the bounds
+  blocks_at_ = bytes_.size() - in.left();
+  PARLEY_CHECK(filter_bytes_ >= kFilterLineBytes && in.has_more());
 }
 
 bool SegmentIndex::may_contain(std::uint64_t hash) const {
@@ -91,15 +110,28 @@ bool SegmentIndex::may_contain(std::uint64_t hash) const {
                          [this](std::size_t at, char bit) { return (bytes_[at] & bit) != 0; });
 }
 
-// A separator that shares more with the one before it than the key does is below the key too, and
-// one that shares less is above it. So few are compared, and none is put together.
+bool SegmentIndex::may_contain_token(KeyspaceNumber keyspace, Token token) const {
+  return may_contain(filter_hash_of(keyspace, token, token));
+}
+
+std::optional<PartitionBounds> SegmentIndex::bounds_of(KeyspaceNumber keyspace, Token token) const {
+  VarintReader in(VarintReader(ByteView(bytes_).substr(filter_bytes_)).text());
+  while (in.has_more()) {
+    const KeyView first{in.varint32(), in.number<Token>(), in.text()};
+    const ByteView last = in.text();
+    if (first.keyspace == keyspace && first.token == token)
+      return PartitionBounds{first, {keyspace, token, last}};
+  }
+  return std::nullopt;
+}
+
 std::pair<BlockPlace, std::size_t> SegmentIndex::find(const SoughtKey& key) const {
   BlockPlace place;
   std::size_t passed = 0, matched = 0;
   for (VarintReader in(block_list()); in.has_more(); ++passed) {
     const std::size_t shared = in.varint();
     const ByteView rest = in.text();
-    if (shared < matched || (shared == matched && is_below_from(key, matched, rest))) break;
+    if (is_below_next(key, matched, shared, rest)) break;
     place = place_after(place, in);
   }
   PARLEY_CHECK(passed > 0);
@@ -117,6 +149,22 @@ std::vector<BlockPlace> SegmentIndex::blocks() const {
   return places;
 }
 
+std::vector<BlockPlace> SegmentIndex::blocks(const SoughtKey& first, const SoughtKey& last) const {
+  std::vector<BlockPlace> places;
+  BlockPlace place;
+  std::size_t matched_first = 0, matched_last = 0;
+  bool has_begun = false;
+  for (VarintReader in(block_list()); in.has_more(); places.push_back(place)) {
+    const std::size_t shared = in.varint();
+    const ByteView rest = in.text();
+    if (is_below_next(last, matched_last, shared, rest)) break;
+    has_begun = has_begun || is_below_next(first, matched_first, shared, rest);
+    if (!has_begun) places.clear();
+    place = place_after(place, in);
+  }
+  return places;
+}
+
 std::vector<Bytes> SegmentIndex::separators() const {
   std::vector<Bytes> all;
   Bytes separator;
@@ -125,6 +173,38 @@ std::vector<Bytes> SegmentIndex::separators() const {
     all.push_back(separator);
   }
   return all;
+}
+
+void SegmentIndexBuilder::add_key(const KeyView& key) {
+  const std::uint64_t key_hash = hash64(key.key);
+  hashes_.push_back(filter_hash_of(key.keyspace, key.token, key_hash));
+  if (is_hint_keyspace(key.keyspace)) return;
+  if (rows_ > 0 && key.token == first_.token && key.keyspace == first_.keyspace) {
+    last_ = key.key;
+    ++rows_;
+    return;
+  }
+  end_partition(false);
+  if (key_hash != key.token) hashes_.push_back(filter_hash_of(key.keyspace, key.token, key.token));
+  first_.keyspace = key.keyspace;
+  first_.token = key.token;
+  first_.key = key.key;
+  rows_ = 1;
+  ++partitions_;
+}
+
+// Bounds have to be small beside their rows. But a partition at an end of the segment may have many
+// more rows in the next one.
+void SegmentIndexBuilder::end_partition(bool is_last) {
+  constexpr std::size_t kMaxBytesPerRow = 4, kMaxBytesAtEnds = 1_KiB;
+  if (rows_ < 2) return;
+  const std::size_t bytes = kFrontBytes + first_.key.size() + last_.size();
+  const bool is_at_an_end = partitions_ == 1 || is_last;
+  if (bytes > rows_ * kMaxBytesPerRow + (is_at_an_end ? kMaxBytesAtEnds : 0)) return;
+  put_varint(bounds_, first_.keyspace);
+  put_fixed(bounds_, first_.token);
+  put_text(bounds_, first_.key);
+  put_text(bounds_, last_);
 }
 
 void SegmentIndexBuilder::add_block(ByteView separator, const BlockPlace& place) {
@@ -145,6 +225,8 @@ Bytes SegmentIndexBuilder::take() {
   }
   Bytes out;
   put_text(out, filter);
+  end_partition(true);
+  put_text(out, bounds_);
   out += blocks_;
   *this = {};
   return out;

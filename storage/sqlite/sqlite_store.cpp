@@ -65,6 +65,18 @@ class SqliteStore final : public Store {
                      const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
     if (works()) reader_.scan_interval(interval, limit, bytes_limit, detail, std::move(done));
   }
+  void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
+    if (!works() || !reader_.is_partition(interval))
+      return Store::scan_forward(interval, limit, bytes_limit, detail, std::move(done));
+    reader_.scan_partition(interval, false, {limit, bytes_limit, detail, std::move(done)});
+  }
+  void scan_backward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
+                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
+    if (!works() || !reader_.is_partition(interval))
+      return Store::scan_backward(interval, limit, bytes_limit, detail, std::move(done));
+    reader_.scan_partition(interval, true, {limit, bytes_limit, detail, std::move(done)});
+  }
   void sum_intervals(std::vector<KeyInterval> intervals,
                      Completion<std::vector<IntervalSum>> done) override {
     if (works()) reader_.sum_intervals(std::move(intervals), std::move(done));

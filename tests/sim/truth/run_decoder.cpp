@@ -107,8 +107,9 @@ void DecodedRun::read_head(ByteView head) {
 }
 
 void DecodedRun::read_segment(std::size_t index_at) {
-  RunFields in(chunk('I', index_at));
+  RunFields in(chunk('X', index_at));
   in.text();  // the filter
+  in.text();  // the bounds of partitions
   for (std::size_t at = 0; in.ok() && in.left() > 0;) {
     in.skip_separator();
     const std::uint64_t step = in.varint();

@@ -108,6 +108,11 @@ TEST_CASE("intervals: scans, sums and splits agree with a map (amid flushes and 
     REQUIRE(test.scan(interval, 1 + random.below(30), random.below(1000)) ==
             test.expected(interval));
 
+    const auto partition = KeyInterval::of_tokens(from.keyspace, from.token, from.token);
+    const RecordMap rows = test.expected(partition);
+    const auto last_row = test.page_of(partition, true, 1);
+    REQUIRE((rows.empty() ? last_row.empty() : last_row.at(0).key == rows.rbegin()->first));
+
     KeyInterval slot = KeyInterval::of_slot(from.keyspace, slot_of(from.token));
     if (random.below(2) == 0) slot.after = from;
     auto parts = test.split(slot, 1 + random.below(8));
@@ -189,5 +194,47 @@ TEST_CASE("listings: many erasures are crossed in steps, and never look like the
     CHECK(test.scan(kFirstSlot, 5) == test.expected(kFirstSlot));
     test.store.close();
     test.store.settings().batch_time = nullptr;
+  }
+}
+
+TEST_CASE("intervals: cached sums of the memtable follow writes, erasures and flushes") {
+  Random random(GENERATE(1U, 2U));
+  IntervalCase test;
+  REQUIRE(test.store.options().memory_bytes.set(256_KiB).ok());
+  test.store.settings().batch_time = [&random] {
+    return Duration(1ms) * static_cast<int>(random.below(8));
+  };
+  test.store.reopen();
+  const auto any_key = [&] { return record_key(row_name(random.below(1500)), random.below(2)); };
+  for (int round = 0; round < 40; ++round) {
+    RecordMap writes{{{2, 0, any_key().key}, "other"}};
+    for (auto left = random.below(300); left > 0; --left)
+      writes[any_key()] = Bytes(random.below(4), static_cast<char>(round));
+    test.write(writes);
+    const auto parts = test.split({any_key(), kFirstSlot.last}, 1 + random.below(4));
+    REQUIRE(test.sums(parts) == test.expected_sums(parts));
+    REQUIRE(test.sums({kFirstSlot}) == test.expected_sums({kFirstSlot}));
+  }
+  CHECK(test.metric("parley_store_flushes_total") > 1);
+}
+
+TEST_CASE("intervals: only the first comparison walks a partition in memory (steady appends)") {
+  constexpr std::size_t kRows = 12 * ReadSources::kMaxWalked, kParts = 8;
+  std::size_t turns = 0;
+  IntervalCase test;
+  test.store.settings().batch_time = [&turns] { return ++turns, Duration{0}; };
+  test.store.reopen();
+  test.write(rows_of_token(7, kRows, "v"));
+  turns = 0;
+  test.sums({kFirstSlot});
+  CHECK(turns >= 12);
+  for (std::size_t i = 0; i < 2; ++i) {
+    test.write({{record_key(row_name(kRows + i), 7), "v"}, {record_key(row_name(i), 7), "w"}});
+    turns = 0;
+    const auto parts = test.split(kFirstSlot, kParts);
+    const auto sums = test.sums(parts);
+    CHECK(turns <= 3);
+    CHECK(sums == test.expected_sums(parts));
+    for (const IntervalSum& sum : sums) CHECK(sum.records <= kRows / kParts * 3 / 2);
   }
 }

@@ -46,6 +46,13 @@ struct ReadCase : StoreCase {
     REQUIRE(store.options().memory_bytes.set(memory_bytes).ok());
     store.reopen();
   }
+  std::vector<ListedRecord> page_of(const KeyInterval& interval, bool is_backward,
+                                    std::size_t limit, std::size_t bytes = 1_MiB,
+                                    const DetailOf& detail = {}) {
+    const auto scan = is_backward ? &Store::scan_backward : &Store::scan_forward;
+    const auto call = [&](auto done) { (store.get().*scan)(interval, limit, bytes, detail, done); };
+    return wait<std::vector<ListedRecord>>(call).value();
+  }
   std::uint64_t pages_read() {
     return static_cast<std::uint64_t>(store.metrics().total("store_run_read_bytes_total").value()) /
            4096;

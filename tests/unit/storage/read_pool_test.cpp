@@ -204,13 +204,16 @@ TEST_CASE("read pool: a get passes one that waits for the disk") {
   CHECK(it.got == 0);
 }
 
-TEST_CASE("read pool: listings that wait for the disk hold up no get and no update") {
+TEST_CASE("read pool: listings that wait for the disk hold up no get, update or partition") {
   GatedStore it;
   it.gate.hold(Reader::kListingThreads);
   for (std::size_t i = 0; i < 12; ++i) it.list(i);
   it.until_held(Reader::kListingThreads);
   CHECK(it.test.get(GatedStore::key(15))->value == row_name(15));
   CHECK(it.test.update(GatedStore::key(16), put("new"))->before == Condition::Sound);
+  const Token token = GatedStore::key(17).token;
+  for (const bool is_backward : {false, true})
+    CHECK(it.test.page_of(KeyInterval::of_tokens(1, token, token), is_backward, 5).size() == 1);
   CHECK(it.listed == 0);
   it.gate.open();
   it.test.await([&] { return it.listed == 12; });

@@ -1,8 +1,10 @@
 // What the tests of single runs share: a folder, and a map as the model of a run.
 #pragma once
 
+#include <cstring>
 #include <fstream>
 
+#include "base/hash.h"
 #include "base/random.h"
 #include "storage/run/run_merge.h"
 #include "storage/sqlite/sqlite_statement.h"
@@ -39,9 +41,11 @@ inline Bytes json_text(Random& random, std::size_t size) {
 inline Items even_items(Random& random, std::size_t count, std::size_t size,
                         Bytes (*value)(Random&, std::size_t) = noise) {
   Items items;
-  while (items.size() < count)
-    items[{1, random.next() >> 6, "key" + std::to_string(items.size())}].value =
-        value(random, size);
+  for (Bytes key(7, 'k'); items.size() < count;) {
+    const std::uint64_t bits = random.next();
+    std::memcpy(key.data(), &bits, key.size());
+    if (range_of(hash64(key)) == 0) items[{1, hash64(key), key}].value = value(random, size);
+  }
   return items;
 }
 

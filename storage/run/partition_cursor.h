@@ -1,0 +1,31 @@
+// Cursors over an interval in one token, forward or backward, as those of run_cursor.h. They borrow
+// their runs and their query. With Wait::No they throw a busy SqliteError instead of waiting.
+#pragma once
+
+#include "storage/run/run_cursor.h"
+
+namespace parley::storage {
+
+struct PartitionQuery {
+  KeyInterval interval;  // without its `last` if it is read backward
+  bool is_backward = false;
+  Wait wait = Wait::Yes;
+
+  bool is_too_low(const KeyView& key) const { return key <= interval.after; }
+  bool is_too_high(const KeyView& key) const {
+    return is_backward ? key >= end_of(interval) : key > end_of(interval);
+  }
+  // In the order of the reading.
+  bool is_before(const KeyView& a, const KeyView& b) const { return is_backward ? b < a : a < b; }
+  // Leaves of the interval what comes after the key.
+  void pass(RecordKey key) {
+    (is_backward ? interval.last.emplace() : interval.after) = std::move(key);
+  }
+};
+
+// Merges the runs under `newest`, which keeps to the query itself. A run is not read if its index
+// rules the interval out, nor before the merge has come to the run's first key in the partition.
+SourcePtr merge_partition(SourcePtr newest, std::span<const RunPtr> runs,
+                          const PartitionQuery& query);
+
+}  // namespace parley::storage
