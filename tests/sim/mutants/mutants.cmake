@@ -17,7 +17,8 @@ function(parley_mutants)
   set(lists)
   set(sources)
   # In the order of --list-mutants.
-  foreach(floor replication repair storage membership runtime api security layout serial eventual)
+  foreach(floor replication repair storage membership runtime api security layout serial eventual
+                partitions)
     set(list ${PROJECT_SOURCE_DIR}/tests/sim/mutants/plants/${floor}.txt)
     file(STRINGS ${list} named REGEX "^[a-z0-9_/]+\\.cpp$")
     list(APPEND lists ${list})
