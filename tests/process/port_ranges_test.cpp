@@ -86,7 +86,8 @@ void check_random_ranges(const SortedNode& node, RangePort& port, const Bytes& p
   }
   for (const bool deletes : {false, true}) {
     CHECK(port.send_range({{.prefix = "ann", .limit = 9}, deletes}).outcome == "invalidargument");
-    CHECK(port.send_range({{.prefix = prefix, .limit = 9}, deletes, "7"}).outcome == "unavailable");
+    CHECK(port.send_range({{.prefix = prefix, .limit = 9}, deletes, "7"}).outcome ==
+          "invalidargument");
   }
   CHECK(rows_of(all_pages(port, {{.prefix = prefix, .limit = 99}}).rows) ==
         Rows(model.begin(), model.end()));

@@ -26,11 +26,11 @@ struct SortedCluster : Cluster {
 TEST_CASE("doors: another node and port takes the cursor of a range (a binary key)",
           "[api][doors]") {
   SortedCluster cluster;
-  Doors one(cluster, 0), other(cluster, 1);
-  const Json page =
-      Json::parse(body_of(one.http("GET /v1/default:range?prefix=a/&reverse&limit=1")));
+  const Json page = Json::parse(
+      body_of(Doors(cluster, 0).http("GET /v1/default:range?prefix=a/&reverse&limit=1")));
   CHECK(page.at("rows").at(0).at("key_base64") == to_base64("a/\xff"));
   const std::string next = page.at("next");
+  Doors other(cluster, 1);
   CHECK(resp_of(other.redis("parley.range a/ rev novalues after " + next)).dump() ==
         R"(["0",["a/2","a/1"]])");
 }
@@ -127,7 +127,7 @@ struct LargePartition : fake::RedisWorld {
 };
 
 TEST_CASE("redis: SCAN crosses a large partition with cursors that fit a double", "[api][redis]") {
-  LargePartition redis, other;
+  LargePartition redis;
   std::vector<Bytes> keys;
   std::uint64_t cursor = 0;
   int pages = 0, remembered = 0;
@@ -135,7 +135,8 @@ TEST_CASE("redis: SCAN crosses a large partition with cursors that fit a double"
     const std::string line = "SCAN " + std::to_string(cursor) + "\r\n", answer = redis.ask(line);
     if (cursor % 2 == 1) {
       ++remembered;
-      CHECK(starts(other.ask(line), "-ERR invalid cursor: inside a large partition"));
+      const std::string unknown = "SCAN " + std::to_string(cursor ^ 2) + "\r\n";
+      CHECK(starts(redis.ask(unknown), "-ERR invalid cursor: inside a large partition"));
       CHECK((redis.ask(line) == answer));
     }
     const Json page = resp_of(answer);

@@ -197,6 +197,7 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   http.hold({{"a", "v1"}, {"b", "v2"}});
   ask(http, "", sound);
   http.coordinator.on_read = nullptr;
+  if (target.ends_with(":range")) http.coordinator.values = {{"k", "v"}};
   http.coordinator.on_write = [&http](auto, auto done) {
     replication::WriteReply reply;
     reply.outcome = replication::Outcome::Unknown;
