@@ -105,6 +105,27 @@ TEST_CASE("configuration: a flag, a variable and a line of the file mean the sam
   }
 }
 
+TEST_CASE("configuration: every switch takes true and false, and 1 and 0") {
+  Files files;
+  for (const std::string word : {"true", "false", "1", "0"}) {
+    CAPTURE(word);
+    const bool is_on = word == "true" || word == "1";
+    const std::string ring = "serve.io_uring=" + word, erase = "purge.erase_old_disk=" + word;
+    for (const auto& said : std::vector<std::pair<Words, Words>>{
+             {{"--set", ring, "--set", erase}, {}},
+             {files.config(std::string(ring).append("\n").append(erase)), {}},
+             {{}, {"PARLEYD_SERVE__IO_URING=" + word, "PARLEYD_PURGE__ERASE_OLD_DISK=" + word}}}) {
+      const auto outcome = read(said.first, said.second);
+      REQUIRE(outcome->ended == -1);
+      CHECK((outcome->config.node.serve.io_uring() == 1) == is_on);
+      CHECK(outcome->config.node.purge.erase_old_disk() == is_on);
+    }
+  }
+  for (const std::string wrong :
+       {"serve.io_uring=2", "serve.io_uring=nope", "serve.calls_most=true"})
+    CHECK(read({"--set", wrong}, {})->ended > 0);
+}
+
 TEST_CASE("configuration: flags win over variables, and these over the file") {
   Files files;
   Words words = files.config(
