@@ -125,6 +125,15 @@ TEST_CASE("watch --exec: keys and values arrive as data", "[watch]") {
   at.ok(once + "d --exec 'cmp large'; " + once + "d --exec true");
 }
 
+TEST_CASE("watch --exec: the longest keys are handled, or skipped (a small stack)", "[watch]") {
+  const ScriptCluster at({.nodes = 1, .flags = {"--set", "replication.max_key_bytes=65536"}});
+  write_handler(at, "hex=${PARLEY_KEY_HEX-}; echo ${#PARLEY_KEY} ${#hex}");
+  at.ok("for n in 65528 65529 65536; do parley put $(printf %0${n}d 0) v; done");
+  const std::string watch = "parley " + kWorker + "--limit 3 --attempts 1 --on-failure skip";
+  CHECK(at.ok(watch + " | sort") == "65528 131056\n65529 0\n65536 0\n");
+  at.ends("ulimit -s 700; " + watch, 0, "raise ulimit -s (attempt 1 of 1); skipped");
+}
+
 TEST_CASE("watch --exec: after its attempts it stops before the event, or skips it", "[watch]") {
   const ScriptCluster at({.nodes = 1});
   at.ok("parley put bad 1");

@@ -23,6 +23,7 @@ namespace {
 
 constexpr Duration kProgramGrace = 2s;  // from SIGTERM to SIGKILL
 constexpr int kReportDescriptor = 3;
+constexpr std::size_t kMaxVariableBytes = 128_KiB - 1;  // Linux's limit for NAME=VALUE
 
 // Unlike a pipe, it blocks neither side.
 class MemoryFile {
@@ -42,7 +43,8 @@ std::vector<std::string> environment_with(const ProgramInput& input) {
     if (!input.variables.contains(name)) entries.emplace_back(*entry);
   }
   for (const auto& variable : input.variables) {
-    if (variable.second) entries.push_back(variable.first + "=" + variable.second.value_or(""));
+    std::string entry = variable.first + "=" + variable.second.value_or("");
+    if (variable.second && entry.size() <= kMaxVariableBytes) entries.push_back(std::move(entry));
   }
   return entries;
 }
@@ -139,6 +141,8 @@ Result<std::string> run_program(const Program& program, const ProgramInput& inpu
   while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
   if (int error = 0; pread(report.descriptor, &error, sizeof error, 0) > 0) {
+    // This depends on the event, so it must be possible to skip it.
+    if (error == E2BIG) return std::string("has no room for its variables: raise ulimit -s");
     return cannot_run(program.path, error);
   }
   if (!is_in_time) return "did not end within " + duration_text(program.timeout);

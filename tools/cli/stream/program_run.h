@@ -18,8 +18,9 @@ struct Program {
 };
 
 struct ProgramInput {
-  std::map<std::string, std::optional<std::string>> variables;  // nullopt: it is unset
-  Bytes data;                                                   // standard input
+  // A variable is unset if it is nullopt, or too long for the system.
+  std::map<std::string, std::optional<std::string>> variables;
+  Bytes data;  // standard input
 };
 
 // Looks through PATH, unless the name has a slash.
