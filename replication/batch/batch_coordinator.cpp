@@ -209,6 +209,7 @@ void BatchOperation::refuse(Error error) {
 }
 
 void BatchOperation::ask_log(SerialRequest request) {
+  request.is_retry = request_.is_retry;
   log_call_
       .emplace(parts_, std::move(request), PassOn::Yes,
                [this](SerialReply&& reply) { on_log(std::move(reply)); })

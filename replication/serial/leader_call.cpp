@@ -18,6 +18,7 @@ LeaderCall::LeaderCall(Coordination& parts, SerialRequest&& request, PassOn pass
       ended_(std::move(ended)),
       trace_(parts.world.loop, request_->write.trace),
       may_be_proposed_(!request_->plain.empty()),
+      is_clients_retry_(request_->is_retry || request_->write.retry_age),
       deadline_timer_(parts.world.loop),
       next_timer_(parts.world.loop) {}
 
@@ -101,7 +102,9 @@ void LeaderCall::ask_next() {
                             }));
   }
   if (unasked_.empty()) return next_timer_.cancel();
-  next_timer_.after(parts_.world.options.replica_patience(), [this] { ask_next(); });
+  // A client that retries here has most likely waited for that leader already.
+  const int divisor = is_clients_retry_ && !to.self ? 2 : 1;
+  next_timer_.after(parts_.world.options.replica_patience() / divisor, [this] { ask_next(); });
 }
 
 void LeaderCall::on_answer(std::size_t row, SerialReply&& answer) {

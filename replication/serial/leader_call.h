@@ -42,6 +42,7 @@ class LeaderCall {
   std::shared_ptr<Pending> own_;      // the attempt that waits at this node
   std::size_t forwarded_ = 0;         // and not answered
   bool may_be_proposed_ = false;
+  const bool is_clients_retry_;
   ClockWait clock_wait_;
   runtime::Timer deadline_timer_, next_timer_;
   Lifetime alive_;

@@ -48,6 +48,18 @@ TEST_CASE("batch: replaces all values, and its keys do not grow", "[batch]") {
   CHECK_FALSE(c.has_open());
 }
 
+TEST_CASE("batch: a client's retry leaves a silent leader in half the time", "[batch]") {
+  Batches c;
+  const bool is_retry = GENERATE(false, true);
+  for (const std::size_t owner : c.own) c.delay(owner, runtime::Verb::Lead, 5s);
+  BatchRequest wanted = c.writing("a");
+  wanted.is_retry = is_retry;
+  while (c.owners(Bytes(wanted.op.view())) != c.own) wanted.op = c.writing("a").op;
+  c.coordinator(c.other).batch(std::move(wanted), [](const BatchReply&) {});
+  c.world.run_for(c.options.replica_patience() * 3 / 4);
+  CHECK(c.nodes[c.other].rpc->calls[runtime::Verb::Lead] == (is_retry ? 2 : 1));
+}
+
 TEST_CASE("batch: is whole or absent (all nodes are killed at each step)", "[batch]") {
   std::set<std::string> ends;
   bool is_answered = false;
