@@ -229,7 +229,14 @@ RespAnswer& RespAnswer::reply(const CommandReply& value) {
   switch (value.kind) {
     case Kind::Nil: return nothing();
     case Kind::Integer: return number(value.integer);
-    case Kind::String: return bytes(value.text);
+    case Kind::String: {
+      const char type = value.resp3_type[0];
+      if (version_ < 3 || type == 0) return bytes(value.text);
+      if (type != '=') return line(type, value.text);
+      line(type, std::to_string(value.text.size() + 4));
+      out_.append(&value.resp3_type[1], 3);
+      return line(':', value.text);
+    }
     case Kind::Status: return text(without_line_ends(value.text));
     case Kind::Error: return error(value.text);
     case Kind::Array: array(value.items.size()); break;

@@ -40,7 +40,8 @@ Bytes encode_lead_reply(const SerialReply& reply) {
   const Bytes write = encode_coordinate_put_reply(reply), set = reply.set.encode();
   ByteWriter replies;
   write_replies(replies, reply.replies);
-  return build_flat<Root>(write.size() + set.size() + replies.bytes().size(),
+  const Bytes types = encode_resp3_types(reply.replies);
+  return build_flat<Root>(write.size() + set.size() + replies.bytes().size() + types.size(),
                           [&](Root::Builder out) {
                             out.setWrite(data_of(write));
                             out.setSet(data_of(set));
@@ -48,6 +49,7 @@ Bytes encode_lead_reply(const SerialReply& reply) {
                             out.setNowMs(reply.now.millis);
                             out.setIsDecided(reply.is_decided);
                             out.setHasChanged(reply.has_changed);
+                            if (!types.empty()) out.setResp3Types(data_of(types));
                           });
 }
 
@@ -62,6 +64,7 @@ Result<SerialReply> decode_lead_reply(ByteView bytes) {
     const Bytes encoded = bytes_of(in.getReplies());
     ByteReader replies(encoded);
     if (!read_replies(replies, reply.replies) || !replies.complete()) return std::nullopt;
+    decode_resp3_types(bytes_of(in.getResp3Types()), reply.replies);
     return reply;
   });
 }

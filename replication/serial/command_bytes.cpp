@@ -1,6 +1,17 @@
 #include "replication/serial/command_bytes.h"
 
 namespace parley::replication {
+namespace {
+
+template <typename Replies, typename Visit>
+void for_each_string_reply(Replies& replies, const Visit& visit) {
+  for (auto& reply : replies) {
+    if (reply.kind == CommandReply::Kind::String) visit(reply);
+    for_each_string_reply(reply.items, visit);
+  }
+}
+
+}  // namespace
 
 Bytes encode_commands(const std::vector<Command>& commands) {
   ByteWriter out;
@@ -51,6 +62,21 @@ bool read_replies(ByteReader& in, std::vector<CommandReply>& replies, int depth)
     }
   }
   return in.ok();
+}
+
+Bytes encode_resp3_types(const std::vector<CommandReply>& replies) {
+  Bytes out;
+  for_each_string_reply(replies, [&](const CommandReply& reply) {
+    out.append(reply.resp3_type.data(), reply.resp3_type.size());
+  });
+  out.resize(out.find_last_not_of('\0') + 1);
+  return out;
+}
+
+void decode_resp3_types(ByteView bytes, std::vector<CommandReply>& replies) {
+  for_each_string_reply(replies, [&](CommandReply& reply) {
+    bytes.remove_prefix(bytes.copy(reply.resp3_type.data(), reply.resp3_type.size()));
+  });
 }
 
 }  // namespace parley::replication

@@ -97,6 +97,7 @@ struct Execution::Applied {
       out.number(static_cast<std::uint8_t>(touched->type));
     }
     write_replies(out, replies);
+    out.raw(encode_resp3_types(replies));
     return out.take();
   }
 
@@ -116,7 +117,10 @@ struct Execution::Applied {
           Touched{in.number<std::uint32_t>(), in.number<std::uint8_t>() != 0, Bytes(in.sized()),
                   in.number<std::uint32_t>(), ValueType{in.number<std::uint8_t>()}};
     }
-    if (read_replies(in, out.replies)) return out;
+    if (read_replies(in, out.replies)) {
+      decode_resp3_types(in.raw(in.left()), out.replies);
+      return out;
+    }
     return Applied{
         Error{ErrorCode::Unknown,
               "an earlier attempt was applied, but its reply was too large to be kept: do not "

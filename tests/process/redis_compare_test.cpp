@@ -27,9 +27,9 @@ Resp take_resp(ByteView& in) {
   if (end == ByteView::npos) FAIL("a reply is missing");
   Resp reply{in[0], Bytes(in.substr(1, end - 1)), {}};
   in = in.substr(end + 2);
-  if (ByteView("$*%~").find(reply.type) == ByteView::npos || reply.text == "-1") return reply;
+  if (ByteView("$=*%~").find(reply.type) == ByteView::npos || reply.text == "-1") return reply;
   const std::size_t size = std::stoul(reply.text);
-  if (reply.type == '$') {
+  if (reply.type == '$' || reply.type == '=') {
     reply.text = '"' + Bytes(in.substr(0, size)) + '"';
     in = in.substr(size + 2);
     return reply;
@@ -164,7 +164,11 @@ TEST_CASE("redis: random commands, transactions and scripts get the replies of R
   REQUIRE(serves(host, kRedisPort));
   for (std::size_t i = 0; i < options.nodes; ++i) REQUIRE(serves(cluster.address(i), kParleyPort));
 
-  for (const RandomCommand& script : fixed_scripts("scripts")) compare(host, host, false, {script});
+  for (const RandomCommand& script : fixed_scripts("scripts")) {
+    compare(host, host, false, {script});
+    // One of these nodes is not the key's leader.
+    for (const std::size_t i : {1U, 2U}) compare(host, cluster.address(i), true, {script});
+  }
   compare_subscriptions(host);
   const char* wanted = std::getenv("PARLEY_COMPARE_SEEDS");
   const std::uint64_t seeds = wanted != nullptr ? std::stoull(wanted) : 18;

@@ -67,7 +67,7 @@ class JsonEncoder {
 
   // 0 if the table is to be an object.
   int array_length() {
-    double length = 0, count = 0;
+    double length = 0, count = 0, lowest = HUGE_VAL;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; ++count) {
       lua_pop(lua_, 1);
       const double index = lua_type(lua_, -1) == LUA_TNUMBER ? lua_tonumber(lua_, -1) : 0;
@@ -76,8 +76,10 @@ class JsonEncoder {
         return 0;
       }
       length = std::max(length, index);
+      lowest = std::min(lowest, index);
       sandbox_.spend(kInstructionWork);
     }
+    if (lowest >= 0x1p31) return 0;  // Such indexes, as times in milliseconds are, fit no array.
     if (length > 10 && length > 2 * count) refuse("excessively sparse array");
     return static_cast<int>(length);
   }
@@ -159,10 +161,11 @@ class JsonDecoder {
 
   void push_value(int depth) {
     Sandbox::of(lua_).spend(kJsonValueWork);
-    if (depth > kMaxJsonDepth || lua_checkstack(lua_, 6) == 0) {
+    skip_blanks();
+    const bool descends = rest_.starts_with('[') || rest_.starts_with('{');
+    if ((descends && depth >= kMaxJsonDepth) || lua_checkstack(lua_, 6) == 0) {
       raise_error(lua_, "Found too many nested data structures");
     }
-    skip_blanks();
     if (take("\"")) return push_string();
     if (take("{")) return push_object(depth + 1);
     if (take("[")) return push_array(depth + 1);
@@ -222,7 +225,7 @@ class JsonDecoder {
     Bytes text;
     while (!take("\"")) {
       const bool is_escaped = take("\\");
-      if (rest_.empty()) refuse("string end");
+      if (rest_.empty() || rest_[0] == '\0') refuse("string end");
       if (is_escaped && take("u")) {
         append_utf8(text, take_code_point());
         continue;
@@ -261,6 +264,10 @@ void open_cjson(lua_State* lua) {
   luaL_register(lua, "cjson", kFunctions);
   lua_pushlightuserdata(lua, nullptr);
   lua_setfield(lua, -2, "null");
+  push_bytes(lua, "cjson");
+  lua_setfield(lua, -2, "_NAME");
+  push_bytes(lua, "2.1.0");
+  lua_setfield(lua, -2, "_VERSION");
   lua_pop(lua, 1);
 }
 

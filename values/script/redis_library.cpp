@@ -169,17 +169,24 @@ void open_redis(lua_State* lua, bool may_write) {
                                             {"log", redis_log},
                                             {"setresp", redis_setresp},
                                             {"replicate_commands", redis_replicate_commands}};
-  lua_createtable(lua, 0, 16);
+  lua_createtable(lua, 0, 32);
   for (const luaL_Reg& function : kFunctions) {
     lua_pushboolean(lua, may_write ? 1 : 0);
     lua_pushcclosure(lua, function.func, 1);
     lua_setfield(lua, -2, function.name);
   }
-  int level = 0;
-  for (const char* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
-    lua_pushinteger(lua, level++);
+  static constexpr std::pair<const char*, int> kConstants[] = {
+      {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
+      {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
+      {"REPL_NONE", 0},  {"REPL_AOF", 1},
+      {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2},
+      {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", 0x070000}};
+  for (const auto& [name, number] : kConstants) {
+    lua_pushinteger(lua, number);
     lua_setfield(lua, -2, name);
   }
+  push_bytes(lua, "7.0.0");  // as INFO says
+  lua_setfield(lua, -2, "REDIS_VERSION");
   lua_setglobal(lua, "redis");
 }
 

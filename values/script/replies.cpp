@@ -1,11 +1,22 @@
 #include "values/script/replies.h"
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <cstdio>
 
 namespace parley::values {
 namespace {
+
+// Redis takes some strings for those of C.
+ByteView before_zero(ByteView text) { return text.substr(0, text.find('\0')); }
+
+Bytes without_breaks(ByteView text) {
+  Bytes line(text);
+  std::ranges::replace(line, '\r', ' ');
+  std::ranges::replace(line, '\n', ' ');
+  return line;
+}
 
 class ReplyBuilder {
  public:
@@ -44,10 +55,15 @@ class ReplyBuilder {
   CommandReply convert_table(int depth) {
     if (push_field(lua_, "err", LUA_TSTRING)) return error_reply(one_line(to_bytes(lua_, -1)));
     if (push_field(lua_, "ok", LUA_TSTRING)) {
-      return {.kind = Kind::Status, .text = one_line(to_bytes(lua_, -1))};
+      return {.kind = Kind::Status, .text = without_breaks(before_zero(to_bytes(lua_, -1)))};
     }
     if (push_field(lua_, "double", LUA_TNUMBER))
-      return string_reply(exact_text(lua_tonumber(lua_, -1)));
+      return {
+          .kind = Kind::String, .text = exact_text(lua_tonumber(lua_, -1)), .resp3_type = {','}};
+    if (push_field(lua_, "big_number", LUA_TSTRING))
+      return {
+          .kind = Kind::String, .text = without_breaks(to_bytes(lua_, -1)), .resp3_type = {'('}};
+    if (auto verbatim = convert_verbatim()) return std::move(*verbatim);
     if (push_field(lua_, "map", LUA_TTABLE)) return convert_pairs(Kind::Map, depth);
     if (push_field(lua_, "set", LUA_TTABLE)) return convert_pairs(Kind::Set, depth);
     CommandReply array{.kind = Kind::Array};
@@ -56,6 +72,22 @@ class ReplyBuilder {
       if (lua_isnil(lua_, -1)) return array;
       array.items.push_back(pop(depth + 1));
     }
+  }
+
+  std::optional<CommandReply> convert_verbatim() {
+    const int top = lua_gettop(lua_);
+    if (push_field(lua_, "verbatim_string", LUA_TTABLE) &&
+        push_field(lua_, "format", LUA_TSTRING)) {
+      const Bytes format = Bytes(before_zero(to_bytes(lua_, -1).substr(0, 3))) + "   ";
+      lua_pop(lua_, 1);
+      if (push_field(lua_, "string", LUA_TSTRING)) {
+        return CommandReply{.kind = Kind::String,
+                            .text = Bytes(to_bytes(lua_, -1)),
+                            .resp3_type = {'=', format[0], format[1], format[2]}};
+      }
+    }
+    lua_settop(lua_, top);
+    return std::nullopt;
   }
 
   CommandReply convert_pairs(Kind kind, int depth) {

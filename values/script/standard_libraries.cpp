@@ -138,9 +138,11 @@ int tostring_without_address(lua_State* lua) {
   return 1;
 }
 
+// The generator is lrand48, so that a seed gives the numbers that it gives in Redis.
 int seeded_random(lua_State* lua) {
-  constexpr std::uint64_t kSteps = std::uint64_t{1} << 53;
-  const double unit = static_cast<double>(random_below(Sandbox::of(lua).state(), kSteps)) / kSteps;
+  std::uint64_t& seed = Sandbox::of(lua).state().seed;
+  seed = (seed * 0x5DEECE66D + 0xB) & 0xFFFF'FFFF'FFFF;
+  const double unit = static_cast<double>((seed >> 17) % INT32_MAX) / INT32_MAX;
   const int count = lua_gettop(lua);
   if (count > 2) raise_error(lua, "wrong number of arguments");
   if (count == 0) {
@@ -154,7 +156,8 @@ int seeded_random(lua_State* lua) {
 }
 
 int set_random_seed(lua_State* lua) {
-  Sandbox::of(lua).state().seed = static_cast<std::uint64_t>(luaL_checkinteger(lua, 1));
+  Sandbox::of(lua).state().seed =
+      static_cast<std::uint64_t>(luaL_checkinteger(lua, 1)) << 16 | 0x330E;
   return 0;
 }
 

@@ -155,6 +155,16 @@ TEST_CASE("replica codec: the bytes are frozen", "[replication][golden][replica.
   }
 }
 
+TEST_CASE("replica codec: a leader's replies keep their RESP3 types (0.3.0 sends none)",
+          "[replication][golden]") {
+  auto reply = decode_lead_reply(from_hex(kUntypedLeadReply).value_or(""));
+  REQUIRE(reply);
+  CHECK(reply->replies.at(0).items.at(1) == CommandReply{CommandReply::Kind::String, 0, "v"});
+  reply->replies[0].items.push_back({CommandReply::Kind::String, 0, "v", {}, {'=', 't', 'x', 't'}});
+  reply->replies.push_back({CommandReply::Kind::String, 0, "1.5", {}, {','}});
+  CHECK(decode_lead_reply(encode_lead_reply(*reply)).value().replies == reply->replies);
+}
+
 TEST_CASE("replica codec: messages of the first release are understood", "[replication][golden]") {
   const auto stored = decode_store_copy_request(*from_hex(kFirstStoreCopyRequest));
   REQUIRE(stored);
