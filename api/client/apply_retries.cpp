@@ -13,6 +13,12 @@ ApplyRetries::Marks ApplyRetries::send(WallTime cluster_time) {
   return {first_sent_, is_retry};
 }
 
+void ApplyRetries::reorder(std::vector<Endpoint>& order) const {
+  for (const Endpoint& node : unsure_) {
+    if (std::erase(order, node) > 0) order.push_back(node);
+  }
+}
+
 std::optional<Duration> ApplyRetries::end_round(ApplyResult result, Instant now) {
   static constexpr std::array<Duration, 3> kPauses = {2ms, 50ms, 250ms};
   const ErrorCode code = result.error ? result.error->code : ErrorCode::Internal;

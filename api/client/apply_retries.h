@@ -7,10 +7,15 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "api/schema/requests.h"
+#include "base/address.h"
 
 namespace parley::client {
+
+// Nodes remember a caller's own op-id for ten minutes, so a later attempt would be applied again.
+inline constexpr Duration kMaxTimeoutWithCallersId = 5min;
 
 class ApplyRetries {
  public:
@@ -24,6 +29,10 @@ class ApplyRetries {
   // An attempt was answered NotWritten.
   void refused() { --open_attempts_; }
 
+  // A node said Unknown, as one that is cut off does to each retry. Later rounds ask it last.
+  void note_unknown(const Endpoint& node) { unsure_.push_back(node); }
+  void reorder(std::vector<Endpoint>& order) const;
+
   // The pause before the next round. nullopt: there is none, and take_result() is the answer.
   std::optional<Duration> end_round(ApplyResult result, Instant now);
   ApplyResult take_result() { return std::move(result_); }
@@ -35,6 +44,7 @@ class ApplyRetries {
   std::size_t open_attempts_ = 0, rounds_ = 0;
   WallTime first_sent_;
   ApplyResult result_;
+  std::vector<Endpoint> unsure_;
 };
 
 }  // namespace parley::client

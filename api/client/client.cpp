@@ -77,8 +77,8 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
   auto task = [this, make_call, item = std::move(item), options = std::move(options),
                done = leaving(1, std::move(done))](ClientCore& core, Duration left) mutable {
     if (options.op.is_nil()) options.op = core.mint_op();
-    if (make_call == write_call && deletes_all(item))
-      return deleter_->del(item.key, options, left, std::move(done));
+    if (make_call == write_call && replaces_all(item, options))
+      return replacer_->write(std::move(item), options, left, std::move(done));
     core.run(make_call(std::move(item), std::move(options), left, std::move(done)));
   };
   in_order(std::move(key), most, std::move(task));
@@ -99,6 +99,20 @@ void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done)
     core.run(read_call(std::move(key), std::move(options), left, std::move(done)));
   };
   in_order(std::move(key), most, std::move(task));
+}
+
+void Client::Thread::read_for_update(Bytes key, const WriteOptions& options,
+                                     Then<ReadResult> done) {
+  Status valid = check_level_text(options.level);
+  if (valid.ok()) valid = check_size(key.size());
+  if (valid.ok() && !enter(1)) valid = too_many();
+  if (!valid) {
+    return answer_later(std::move(done), refused<ReadResult>(valid.error(), options.level));
+  }
+  auto task = [this, key, options, done = leaving(1, std::move(done))](ClientCore&, Duration left) {
+    replacer_->read_values(key, options, left, done);
+  };
+  in_order(std::move(key), timeout(options.timeout), std::move(task));
 }
 
 template <typename Options, typename Run>
@@ -192,8 +206,8 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
       if (item.op.is_nil()) item.op = core.mint_op();
       ops.push_back(item.op);
     }
-    if (std::ranges::any_of(all, deletes_all))
-      return deleter_->put_batch(std::move(all), std::move(options), left, std::move(done));
+    if (std::ranges::any_of(all, [&](const PutItem& item) { return replaces_all(item, options); }))
+      return replacer_->put_batch(std::move(all), std::move(options), left, std::move(done));
     batches_->add(put_batch_of(std::move(all), std::move(ops), std::move(options), std::move(done)),
                   left);
   };
@@ -293,6 +307,29 @@ WriteResult Client::del(Bytes key, WriteOptions options) {
   Answer<WriteResult> answer;
   del_async(std::move(key), std::move(options), answer.slot());
   return answer.wait();
+}
+
+WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptions options) {
+  const auto refuse = [&](const char* why) {
+    return refused<WriteResult>(invalid(why), options.level);
+  };
+  if (options.context || !options.op.is_nil())
+    return refuse("update() reads anew, so it takes no context or op-id: call get() and put()");
+  Answer<ReadResult> answer;
+  thread_->read_for_update(key, options, answer.slot());
+  ReadResult seen = answer.wait();
+  if (seen.error) return unsent_write(*seen.error, options.level);
+  std::vector<Bytes> values;
+  for (Value& one : seen.values) {
+    if (one.type != ValueType::String)
+      return refuse("update() is for plain values: change a hash, set or CRDT by commands");
+    values.push_back(std::move(one.value));
+  }
+  std::optional<Bytes> value = function(values);
+  options.context = std::move(seen.context);
+  if (value) return put(std::move(key), std::move(*value), std::move(options));
+  options.expiry = {};
+  return del(std::move(key), std::move(options));
 }
 
 WriteResult Client::expire(Bytes key, Expiry expiry, WriteOptions options) {

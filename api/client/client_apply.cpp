@@ -35,6 +35,7 @@ class ApplyCall final : public ClientCall {
   std::optional<Slot> slot(const Partitioner& partitioner) const override {
     return slot_of(partitioner.token_of(job_.key));
   }
+  void reorder(std::vector<Endpoint>& order) const override { job_.retries.reorder(order); }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     const std::size_t bytes = 256 + job_.key.size() + message_bytes(job_.commands);
@@ -43,10 +44,11 @@ class ApplyCall final : public ClientCall {
     auto options = request.initOptions();
     write_options(job_.options, timeout_ms, options);
     options.setOthersLeft(others_left());
-    return request.send().then([this, attempt](auto&& response) {
+    return request.send().then([this, attempt, node = to.endpoint()](auto&& response) {
       ApplyResult result = read_result(response.getResult());
       if (result.now.millis > 0) core_.note_cluster_time(result.now);
       if (result.outcome == Outcome::NotWritten) job_.retries.refused();
+      if (result.outcome == Outcome::Unknown) job_.retries.note_unknown(node);
       Verdict verdict{result.outcome, result.error, result.is_decided};
       results_.insert_or_assign(attempt, std::move(result));
       return verdict;
@@ -86,6 +88,7 @@ class ApplyCall final : public ClientCall {
 
 void run_apply(ClientCore& core, Bytes key, std::vector<Command> commands, WriteOptions options,
                Duration timeout, Then<ApplyResult> done) {
+  if (!options.op.is_nil()) timeout = std::min(timeout, kMaxTimeoutWithCallersId);
   ApplyJob job{std::move(key), std::move(commands), std::move(options),
                ApplyRetries(core.now(), timeout), std::move(done)};
   job.mints_op = job.options.op.is_nil();

@@ -15,7 +15,6 @@ struct BatchJob {
   bool mints_op = false;
   bool was_refused = false;
   std::optional<Error> will_finish = {};  // what a node said that knew the batch to be logged
-  std::vector<Endpoint> unsure = {};  // they said Unknown, as one that is cut off does to a retry
 };
 
 // It goes to the leader of the batch's log record, whose key is the op-id.
@@ -30,11 +29,7 @@ class BatchCall final : public ClientCall {
         core_(core),
         job_(std::move(job)) {}
 
-  void reorder(std::vector<Endpoint>& order) const override {
-    for (const Endpoint& node : job_.unsure) {
-      if (std::erase(order, node) > 0) order.push_back(node);
-    }
-  }
+  void reorder(std::vector<Endpoint>& order) const override { job_.retries.reorder(order); }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
     const std::size_t bytes = 256 + message_bytes(job_.writes);
@@ -50,7 +45,7 @@ class BatchCall final : public ClientCall {
         job_.retries.refused();
         job_.was_refused = true;
       }
-      if (result.outcome == Outcome::Unknown) job_.unsure.push_back(node);
+      if (result.outcome == Outcome::Unknown) job_.retries.note_unknown(node);
       if (result.will_finish) job_.will_finish = result.error;
       results_[attempt].level = result.level;
       results_[attempt].now = result.now;
@@ -97,6 +92,7 @@ class BatchCall final : public ClientCall {
 
 void run_batch(ClientCore& core, std::vector<BatchWrite> writes, WriteOptions options,
                Duration timeout, Then<BatchResult> done) {
+  if (!options.op.is_nil()) timeout = std::min(timeout, kMaxTimeoutWithCallersId);
   BatchJob job{std::move(writes), std::move(options), ApplyRetries(core.now(), timeout),
                std::move(done)};
   job.mints_op = job.options.op.is_nil();

@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "api/client/client.h"
+#include "api/client/client_thread.h"
 #include "api/client/lease.h"
 #include "api/schema/commands.h"
 #include "base/final_error.h"
@@ -27,6 +27,12 @@ Instant boot_time() {
 ApplyResult lock_not_held() {
   ApplyResult result;
   result.error = Error{ErrorCode::ConditionFailed, "the lock is not held: acquire it first"};
+  return result;
+}
+
+ApplyResult lock_of_parent() {
+  ApplyResult result;
+  result.error = made_before_fork("lock");
   return result;
 }
 
@@ -55,6 +61,7 @@ class Lock::State : public std::enable_shared_from_this<State> {
   NumberResult acquire(Duration wait);
   ApplyResult renew();
   ApplyResult release();
+  bool is_inherited() const { return fork_.has_forked(); }
   Duration remaining() const {
     const std::lock_guard guard(mutex_);
     return lease_ ? lease_->remaining(boot_time()) : Duration{};
@@ -92,6 +99,7 @@ class Lock::State : public std::enable_shared_from_this<State> {
   Client& client_;
   const std::string name_;
   const LockOptions options_;
+  const ForkDetector fork_;
   // These belong to the thread that acquires and releases.
   Random random_{runtime::os_entropy32()};
   std::string holder_;
@@ -201,7 +209,7 @@ void Lock::State::watch() {
   if (renewal_error_ && lease_) why.message += ": " + renewal_error_->message;
   if (renewal_error_ && !lease_) why = *renewal_error_;
   guard.unlock();
-  options_.on_lost(why);
+  client_.thread_->call_back(options_.on_lost, std::move(why));
 }
 
 void Lock::State::start_renewal(Instant now, Duration remaining) {
@@ -233,12 +241,22 @@ void Lock::State::note_renewal(std::uint64_t token, Instant asked, const ApplyRe
 
 Lock::Lock(Client& client, std::string name, LockOptions options)
     : state_(std::make_shared<State>(client, std::move(name), std::move(options))) {}
-Lock::~Lock() { state_->release(); }
 
-NumberResult Lock::acquire(Duration wait) { return state_->acquire(wait); }
-ApplyResult Lock::renew() { return state_->renew(); }
-ApplyResult Lock::release() { return state_->release(); }
-Duration Lock::remaining() const { return state_->remaining(); }
-std::uint64_t Lock::token() const { return state_->token(); }
+Lock::~Lock() {
+  release();
+  if (state_->is_inherited()) keep_inherited(std::move(state_));
+}
+
+NumberResult Lock::acquire(Duration wait) {
+  return state_->is_inherited() ? NumberResult{lock_of_parent()} : state_->acquire(wait);
+}
+ApplyResult Lock::renew() { return state_->is_inherited() ? lock_of_parent() : state_->renew(); }
+ApplyResult Lock::release() {
+  return state_->is_inherited() ? lock_of_parent() : state_->release();
+}
+Duration Lock::remaining() const {
+  return state_->is_inherited() ? Duration{} : state_->remaining();
+}
+std::uint64_t Lock::token() const { return state_->is_inherited() ? 0 : state_->token(); }
 
 }  // namespace parley::client

@@ -13,8 +13,9 @@
 #include "api/client/client.h"
 #include "api/client/client_batch_sender.h"
 #include "api/client/client_requests.h"
-#include "api/client/deleter.h"
 #include "api/client/fork_detector.h"
+#include "api/client/fork_pause.h"
+#include "api/client/replacer.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/asio/asio_loop.h"
@@ -48,7 +49,7 @@ class Client::Thread {
     world_->loop().post([this] {
       batches_->close();
       core_.reset();
-      deleter_.reset();
+      replacer_.reset();
       batches_.reset();
       world_->stop();
     });
@@ -103,6 +104,7 @@ class Client::Thread {
   void write(PutItem item, WriteOptions options, Then<WriteResult> done,
              decltype(&write_call) make_call = write_call);
   void read(Bytes key, ReadOptions options, Then<ReadResult> done);
+  void read_for_update(Bytes key, const WriteOptions& options, Then<ReadResult> done);
   // `start` is run_apply or run_query.
   template <typename Options, typename Run>
   void apply(Bytes key, std::vector<Command> commands, Options options, Then<ApplyResult> done,
@@ -134,7 +136,7 @@ class Client::Thread {
     core_ = std::make_unique<ClientCore>(endpoints_, options_.learn_ring, world_->loop(), network,
                                          Random(runtime::os_entropy32()), login_);
     batches_ = std::make_unique<BatchSender>(*core_, world_->loop());
-    deleter_ = std::make_unique<Deleter>(*core_, *batches_);
+    replacer_ = std::make_unique<Replacer>(*core_, *batches_);
     world_->run();
   }
 
@@ -143,7 +145,7 @@ class Client::Thread {
   void in_order(Bytes key, Duration limit, Task task) {
     on_thread(
         [this, key = std::move(key), limit, task = std::move(task)](ClientCore& core) mutable {
-          deleter_->after_deletes(key, limit, std::bind_front(std::move(task), std::ref(core)));
+          replacer_->after_unsent(key, limit, std::bind_front(std::move(task), std::ref(core)));
         });
   }
 
@@ -152,9 +154,9 @@ class Client::Thread {
   void in_order(std::vector<Item> items, KeyOf key_of, Duration limit, Task task) {
     on_thread([this, items = std::move(items), key_of, limit,
                task = std::move(task)](ClientCore& core) mutable {
-      auto keys = deleter_->unsent_among(items, key_of);
+      auto keys = replacer_->unsent_among(items, key_of);
       auto start = std::bind_front(std::move(task), std::ref(core), std::move(items));
-      deleter_->after_deletes(std::move(keys), limit, std::move(start));
+      replacer_->after_unsent(std::move(keys), limit, std::move(start));
     });
   }
 
@@ -173,8 +175,9 @@ class Client::Thread {
   MetricRegistry metrics_;
   std::atomic<std::size_t> under_way_{0};
   std::unique_ptr<runtime::AsioWorld> world_;
+  const ForkPause fork_pause_{world_->loop()};
   std::unique_ptr<BatchSender> batches_;  // the thread's, as are the next two
-  std::unique_ptr<Deleter> deleter_;
+  std::unique_ptr<Replacer> replacer_;
   std::unique_ptr<ClientCore> core_;
   std::thread thread_;  // last: it uses all of the above
 };

@@ -5,6 +5,9 @@
 
 #include <atomic>
 #include <memory>
+#include <string>
+
+#include "base/result.h"
 
 namespace parley::client {
 
@@ -21,6 +24,11 @@ class ForkDetector {
   static inline std::atomic<unsigned> forks_{0};
   const unsigned forks_at_start_ = forks_;
 };
+
+inline Error made_before_fork(const std::string& what) {
+  return {ErrorCode::Refused,
+          "this " + what + " belongs to the parent process: make a new one after fork()"};
+}
 
 // Keeps such a copy for ever. Its destructor would wait for threads that do not exist, and shut
 // down sockets that the parent still uses. The list keeps it reachable for leak checkers.

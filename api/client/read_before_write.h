@@ -1,4 +1,4 @@
-// What a client reports when the read before its write has failed. Pure.
+// What a client does when the read before its write has failed. Pure.
 #pragma once
 
 #include <string>
@@ -6,6 +6,11 @@
 #include "base/result.h"
 
 namespace parley::client {
+
+// A put at `any` is for the case that no replica can be asked. A delete would delete nothing then.
+inline bool goes_on_without_read(bool is_put, const std::string& level, const Error& why) {
+  return is_put && level == "any" && why.code == ErrorCode::Unavailable;
+}
 
 // A user who may not read may not write either, and needs to hear of that right.
 inline Error with_write_right(Error error) {

@@ -39,6 +39,7 @@ class BlockingStream : public std::enable_shared_from_this<BlockingStream<Page>>
 
   Result<Page> next(Duration max_wait) {
     if (!valid_) return valid_.error();
+    if (thread_.is_inherited()) return made_before_fork("stream");
     std::unique_lock lock(mutex_);
     if (is_stopped_) return stopped();
     if (std::exchange(is_waiting_, true)) return invalid("another thread is waiting in next()");
@@ -56,6 +57,7 @@ class BlockingStream : public std::enable_shared_from_this<BlockingStream<Page>>
 
   void stop() {
     const auto self = this->weak_from_this().lock();  // cannot throw: destructors call this
+    if (thread_.is_inherited()) return keep_inherited(self);
     const std::lock_guard lock(mutex_);
     if (std::exchange(is_stopped_, true)) return;
     thread_.on_thread([self](ClientCore&) { self->source_.reset(); });
@@ -63,6 +65,7 @@ class BlockingStream : public std::enable_shared_from_this<BlockingStream<Page>>
   }
 
   bool is_stopped() const {
+    if (thread_.is_inherited()) return true;
     const std::lock_guard lock(mutex_);
     return is_stopped_;
   }

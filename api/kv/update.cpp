@@ -20,9 +20,11 @@ std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
   };
   if (seen.outcome != replication::Outcome::Ok) {
     Error error = seen.error.value_or(Error{ErrorCode::Unavailable, "it failed"});
-    // A write at `any` is for the case that no replica can be asked.
-    const bool goes_on_blind =
-        plan.level.kind == replication::Level::Kind::Any && error.code == ErrorCode::Unavailable;
+    // A write at `any` is for the case that no replica can be asked. But where siblings are kept,
+    // a blind delete would delete nothing.
+    const bool goes_on_blind = plan.level.kind == replication::Level::Kind::Any &&
+                               error.code == ErrorCode::Unavailable &&
+                               (update.write.value || !plan.keeps_siblings);
     if (!goes_on_blind) return ended(End::ReadFailed, std::move(error));
   } else if (seen.values.size() > 1 && update.replaces == Replaces::OneValue) {
     return ended(End::Conflict, {});

@@ -14,6 +14,10 @@ TEST_CASE("client library: a program gets neither SQLite nor any of the server's
   const local::ScratchDirectory scratch;
   const auto built = build_client_program(
       "#include \"api/client.h\"\n"
+      "using namespace parley::client;  // Options that are left out must cause no warning.\n"
+      "WriteOptions a{.trace = true}; ReadOptions b{.trace = true}; ScanOptions c{.limit = 1};\n"
+      "PutItem d{.op = {}}; RingOrder e{.vnodes = 1}; FaultSpec f{.cut = true};\n"
+      "User g{.admin = true}; Range h{.limit = 1}; KeyspaceSettings i{.ttl_ms = 1};\n"
       "int main() {\n"
       "  const auto client = parley::client::Client::make({.endpoints = {\"127.0.0.1:7400\"}});\n"
       "  return client.ok() && (*client)->status().ok() ? 0 : 1;\n"

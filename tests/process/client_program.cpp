@@ -12,6 +12,9 @@ local::RunResult build_client_program(const std::string& source, const std::stri
   std::ofstream(folder + "/program.cpp") << source;
   std::vector<std::string> compile = {"c++",
                                       "-std=c++20",
+                                      "-Wall",
+                                      "-Wextra",
+                                      "-Werror",
                                       "-I",
                                       source_dir(),
                                       "-I",

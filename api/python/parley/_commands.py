@@ -25,7 +25,7 @@ from ._arguments import (
 from ._connection import Connection
 from ._core.plan import Kind
 from ._core.ring import Endpoint, token_of
-from ._core.rounds import Rounds, batch_id
+from ._core.rounds import MAX_TIMEOUT_WITH_CALLERS_ID, Rounds, batch_id
 from ._core.router import Route
 from ._core.verdict import T, Verdict
 from ._driver import Call
@@ -45,9 +45,13 @@ async def _run_rounds(
     method: str,
     params: Callable[[bool], Fields],
     decode: Callable[[Reader], Verdict[T]],
+    callers_id: UUID | None,
 ) -> Verdict[T]:
     """Sends a write to the leader of the key. `params` is told whether an attempt is a retry."""
-    rounds: Rounds[T] = Rounds(request.deadline - request.options.timeout, request.options.timeout)
+    start, timeout = request.deadline - request.options.timeout, request.options.timeout
+    if callers_id is not None:
+        timeout = min(timeout, MAX_TIMEOUT_WITH_CALLERS_ID)
+    rounds: Rounds[T] = Rounds(start, timeout)
     unsure: list[Endpoint] = []  # They said `unknown`, as a node that is cut off does to a retry.
 
     async def send(to: Connection, attempt: Fields) -> Verdict[T]:
@@ -63,7 +67,7 @@ async def _run_rounds(
 
     route = Route(request.options.keyspace, key, is_write=True, to_leader=True)
     while True:
-        verdict = await request.driver.run(Call(Kind.SERIAL, route, send, unsure), request.deadline)
+        verdict = await request.driver.run(Call(Kind.SERIAL, route, send, unsure), start + timeout)
         step = rounds.end_round(verdict, time.monotonic())
         if isinstance(step, Verdict):
             return step
@@ -134,7 +138,7 @@ async def apply(
         }
 
     return _applied(
-        await _run_rounds(request, fields["key"], "apply", params, _decode_apply), op_id
+        await _run_rounds(request, fields["key"], "apply", params, _decode_apply, op_id), op_id
     )
 
 
@@ -195,7 +199,7 @@ async def batch(
             logged = verdict
         return verdict
 
-    verdict = await _run_rounds(request, token_of(op), "batch", params, decode)
+    verdict = await _run_rounds(request, token_of(op), "batch", params, decode, op_id)
     result = receipt_of(verdict, op)
     if isinstance(result, OutcomeUnknown) and logged:
         result.will_finish, result.message = True, logged.message

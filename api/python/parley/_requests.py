@@ -131,8 +131,10 @@ class Request:
         errors: list[Error | None] = []
         for write, seen in zip(writes, await self.read([w.key for w in writes]), strict=True):
             if isinstance(seen, Error):
-                # A write at `any` is for the case that no replica can be asked.
-                goes_on = self.options.level == "any" and seen.code == "unavailable"
+                # A put at `any` is for the case that no replica can be asked. A delete would
+                # delete nothing then.
+                is_put_at_any = self.options.level == "any" and not write.is_delete
+                goes_on = is_put_at_any and seen.code == "unavailable"
                 errors.append(None if goes_on else read_before_write_failed(seen))
             elif len(seen.values) > 1 and not write.replaces_siblings:
                 errors.append(conflict(len(seen.values)))

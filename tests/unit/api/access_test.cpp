@@ -107,10 +107,11 @@ TEST_CASE_METHOD(Served, "update: it replaces what a read at the level of the wr
   CHECK(writes.at(1).context == "seen");
 }
 
-TEST_CASE_METHOD(Served, "update: only a write at any goes on (no replica can be read)", "[api]") {
+TEST_CASE_METHOD(Served, "update: only a put at any goes on (no replica can be read)", "[api]") {
   seen = refused_read({ErrorCode::Unavailable, "why"}, {});
   CHECK(update(kPut).value().end == End::ReadFailed);
   CHECK(writes.empty());
+  CHECK(update({{"k", std::nullopt}, Replaces::AllValues}, kAny).value().end == End::ReadFailed);
   CHECK(update(kPut, kAny).value().end == End::Sent);
   CHECK_FALSE(writes.at(0).context);
   seen.error->code = ErrorCode::Overloaded;

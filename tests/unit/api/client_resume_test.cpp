@@ -134,6 +134,29 @@ struct ScriptedCluster : runtime::KjPair, Script {
   }
 };
 
+TEST_CASE("client retries: none leaves once the caller's op-id may be forgotten", "[api]") {
+  std::optional<Outcome> outcome;
+  ScriptedCluster cluster;
+  cluster.failures = {kSilence, kSilence, kSilence};
+  const auto done = [&](const WriteResult& result) { outcome = result.outcome; };
+  if (GENERATE(false, true)) {
+    run_batch(cluster.core, {{"", "k", "v"}}, {.op = {{1}}}, 1h, done);
+  } else {
+    run_apply(cluster.core, "k", {{"INCR"}}, {.op = {{1}}}, 1h, done);
+  }
+  CHECK(cluster.world.run_until([&] { return outcome.has_value(); }, 9min));
+  CHECK(outcome == Outcome::Unknown);
+  CHECK(cluster.calls.size() == 3);
+}
+
+TEST_CASE("client apply: a node that said unknown is asked last in the next round", "[api]") {
+  ScriptedCluster cluster;
+  cluster.failures = {ErrorCode::Unknown};
+  cluster.result_of<ApplyResult>(
+      [&](const auto& done) { run_apply(cluster.core, "k", {{"INCR"}}, {}, 2s, done); });
+  CHECK(cluster.calls.at(1).node != cluster.calls.at(0).node);
+}
+
 TEST_CASE("client batch: retries keep the id, and say that they are retries", "[api][resume]") {
   ScriptedCluster cluster;
   cluster.failures = {GENERATE(as<ErrorCode>(), kSilence, kBreak, ErrorCode::Unknown),

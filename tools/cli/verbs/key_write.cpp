@@ -60,9 +60,8 @@ std::optional<Bytes> read_first(client::Client& client, const CommandLine& line,
   const client::ReadResult seen = client.get(write.key, read_options(line));
   trace = seen.trace;
   if (seen.error) {
-    const bool nothing_to_ask =
-        line.level == "any" && seen.connected && seen.error->code == ErrorCode::Unavailable;
-    if (nothing_to_ask) return std::nullopt;  // the write goes on blind
+    if (client::goes_on_without_read(write.value.has_value(), line.level, *seen.error))
+      return std::nullopt;
     client::WriteResult result = refused_write(line, client::read_before_write_failed(*seen.error));
     result.level = seen.level.empty() ? line.level : seen.level;
     result.required = seen.required;

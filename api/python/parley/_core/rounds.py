@@ -10,6 +10,8 @@ from typing import Generic
 from .verdict import FINAL_CODES, T, Verdict
 
 PAUSES = (0.002, 0.05, 0.25)
+# Nodes remember a caller's own op-id for ten minutes, so a later attempt would be applied again.
+MAX_TIMEOUT_WITH_CALLERS_ID = 300.0
 
 
 def batch_id(first_sent_ms: int, random: bytes) -> bytes:

@@ -1,0 +1,79 @@
+// Replacer: carries out the writes that replace all values of a key: deletes without a context, and
+// puts with `replace`. Where siblings are kept, it reads the key at the level of the write, and
+// replaces what that read saw. A node could make this read, but each hedge and retry would then
+// read anew, and a late one would replace what was written after the write had been acknowledged.
+//
+// Later calls for the same key wait until a delete is sent or a put has ended, for half of their
+// timeout at most. Otherwise a put_async() behind a del_async() would overtake it.
+// A driver; loop thread only.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "api/client/client_batch_sender.h"
+
+namespace parley::client {
+
+inline bool replaces_all(const PutItem& item, const WriteOptions& options) {
+  return !item.context && (!item.value || options.replace);
+}
+
+// The result of a write whose read has failed.
+WriteResult unsent_write(const Error& why, const std::string& level);
+
+// Destroy it after the ClientCore, which ends the calls under way.
+class Replacer {
+ public:
+  Replacer(ClientCore& core, BatchSender& batches) : core_(core), batches_(batches) {}
+
+  // `start` gets the time that is left.
+  using Start = std::function<void(Duration)>;
+  void after_unsent(const Bytes& key, Duration timeout, Start start);
+  // The same for a call of several keys. They are those that unsent_among() has found.
+  void after_unsent(std::vector<Bytes> keys, Duration timeout, Start start);
+  template <typename Items, typename KeyOf>
+  std::vector<Bytes> unsent_among(const Items& items, KeyOf key_of) const {
+    std::vector<Bytes> keys;
+    for (const auto& item : items) {
+      if (const Bytes& key = std::invoke(key_of, item); unsent_.contains(key)) keys.push_back(key);
+    }
+    return keys;
+  }
+
+  // Reads the key at the level of the write, under either conflict rule.
+  void read_values(const Bytes& key, const WriteOptions& options, Duration timeout,
+                   Then<ReadResult> done);
+  void write(PutItem item, const WriteOptions& options, Duration timeout, Then<WriteResult> done);
+  // For a batch with such writes among its items. Each item has its op-id.
+  void put_batch(std::vector<PutItem> items, WriteOptions options, Duration timeout,
+                 Then<std::vector<WriteResult>> done);
+
+ private:
+  struct Waiting {
+    explicit Waiting(runtime::Loop& loop) : timer(loop) {}
+    std::function<void()> go_on;  // null: it has not waited any longer
+    runtime::Timer timer;
+  };
+  struct Bulk;
+  struct ReadPlan {
+    ReadOptions options;
+    bool keeps_siblings;  // Otherwise a write needs no context.
+  };
+
+  Duration left(Instant deadline) const;
+  void plan_read(const WriteOptions& options, Duration timeout, Then<Result<ReadPlan>> done);
+  void wait(std::vector<Bytes> keys, Instant until, Instant deadline, Start start);
+  void release(const Bytes& key);
+  void read_part(const std::shared_ptr<Bulk>& bulk, std::size_t first);
+  void write_part(const std::shared_ptr<Bulk>& bulk, std::size_t first, std::size_t end);
+
+  ClientCore& core_;
+  BatchSender& batches_;
+  std::map<Bytes, std::list<Waiting>> unsent_;  // by the keys of writes that are not sent yet
+};
+
+}  // namespace parley::client
