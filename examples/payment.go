@@ -3,6 +3,8 @@
 package main
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log"
 	"net/http"
@@ -13,6 +15,15 @@ import (
 
 func main() {
 	client := http.Client{Timeout: 10 * time.Second} // or a node that falls silent ends it all
+	isSecured := strings.HasPrefix(os.Args[1], "https:")
+	if file := os.Getenv("PARLEY_CA_FILE"); isSecured && file != "" {
+		pem, err := os.ReadFile(file)
+		roots := x509.NewCertPool()
+		if !roots.AppendCertsFromPEM(pem) {
+			log.Fatal("no certificate in ", file, ": ", err)
+		}
+		client.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
+	}
 	earlier := ""
 	for try := 0; try < 20; try++ {
 		request, err := http.NewRequest("PUT", os.Args[1], strings.NewReader(os.Args[2]))
@@ -21,7 +32,13 @@ func main() {
 		}
 		request.Header.Set("Parley-Context", "none")   // the key is new
 		request.Header.Set("Parley-Op-Id", os.Args[3]) // a UUID, the same in every attempt
+		if isSecured {
+			request.Header.Set("Authorization", "Bearer "+os.Getenv("PARLEY_PASSWORD"))
+		}
 		answer, err := client.Do(request)
+		if err != nil {
+			log.Print(err)
+		}
 		if err == nil && answer.StatusCode == 200 {
 			fmt.Println("stored")
 			return
@@ -32,7 +49,7 @@ func main() {
 		if err != nil || answer.StatusCode != 503 {
 			earlier = "; an earlier attempt may be stored" // a refusal speaks of its own attempt
 		}
-		time.Sleep(200 * time.Millisecond) // no answer, 503 or 504: it may help to try again
+		time.Sleep(200 * time.Millisecond) // no answer, or 502 to 504: it may help to try again
 	}
 	log.Fatal("gave up", earlier)
 }

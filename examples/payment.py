@@ -1,20 +1,34 @@
 #!/usr/bin/env python3
-"""Stores a payment once, however often it is sent: payment.py http://127.0.0.1:7404/v1/default/KEY VALUE UUID"""
+"""Stores a payment once, however often it is sent:
+
+payment.py http://127.0.0.1:7404/v1/default/KEY VALUE UUID
+"""
+
+import os
+import ssl
 import sys
 import time
 from urllib.request import Request, urlopen
 
 url, value, op_id = sys.argv[1:]
-headers = {"Parley-Context": "none", "Parley-Op-Id": op_id}  # a new key, and one id for all attempts
+login, tls = {}, None
+if url.startswith("https:"):  # a secured cluster
+    login = {"Authorization": "Bearer " + os.environ.get("PARLEY_PASSWORD", "")}
+    tls = ssl.create_default_context(cafile=os.environ.get("PARLEY_CA_FILE"))
+
+# The key is new, and all attempts have one id.
+headers = login | {"Parley-Context": "none", "Parley-Op-Id": op_id}
 earlier = ""
 for _ in range(20):
     try:
-        urlopen(Request(url, value.encode(), headers, method="PUT"), timeout=10)
+        write = Request(url, value.encode(), headers, method="PUT")
+        urlopen(write, timeout=10, context=tls)
         print("stored")
         sys.exit()
     except OSError as error:
-        if getattr(error, "code", 504) in (500, 504):  # no answer means the same as these
-            earlier = "An earlier attempt may be stored."  # a refusal speaks of its own attempt
+        if getattr(error, "code", 504) in (500, 502, 504):  # or no answer
+            # A later refusal speaks only of its own attempt.
+            earlier = "An earlier attempt may be stored."
         elif not error.headers["Retry-After"]:
             sys.exit(f"refused: {error.read().decode()}{earlier}")
     time.sleep(1)

@@ -3,6 +3,7 @@
 
 #include "tests/paths.h"
 #include "tests/process/expected.h"
+#include "tests/process/secured_cluster.h"
 #include "tests/skip.h"
 
 using namespace parley;
@@ -42,6 +43,27 @@ std::string run(const std::vector<std::string>& words) {
   return result.out;
 }
 
+struct Secured {
+  Secured() {
+    cluster.start();
+    login = cluster.add_user("app", "--write default");
+  }
+  // Runs a program on a new key, whose URL follows `words`, and returns the key's value.
+  std::string written_by(std::vector<std::string> words,
+                         const std::vector<std::string>& arguments) {
+    const std::string key = "key" + std::to_string(++keys);
+    words.insert(words.begin(), {"env", "no_proxy=*", "PARLEY_PASSWORD=" + login.password,
+                                 "PARLEY_CA_FILE=" + login.ca_file});
+    words.push_back("https://" + cluster.nodes().address(0) + ":7404/v1/default/" + key);
+    words.insert(words.end(), arguments.begin(), arguments.end());
+    run(words);
+    return cluster.ok("as app get -o raw " + key);
+  }
+  SecuredCluster cluster{1};
+  client::Credentials login;
+  int keys = 0;
+};
+
 TEST_CASE("examples: a cart in Node.js loses nothing that was added at the same time",
           "[examples]") {
   if (!has_program("node -e 'fetch'")) return;
@@ -54,6 +76,7 @@ TEST_CASE("examples: a cart in Node.js loses nothing that was added at the same 
   REQUIRE_FALSE(client->put("cart", "[\"apples\"]").error);  // by somebody who has not read it
   CHECK(add(1, "figs") == "apples figs pears\n");
   CHECK(served.value("cart") == R"(["apples","figs","pears"])");
+  CHECK(Secured().written_by({"node", example("cart.mjs")}, {"figs"}) == R"(["figs"])");
 }
 
 TEST_CASE("examples: a note in Java grows line by line", "[examples]") {
@@ -65,6 +88,7 @@ TEST_CASE("examples: a note in Java grows line by line", "[examples]") {
   CHECK(add(0, "one") == "one\n");
   CHECK(add(1, "two") == "one\ntwo\n");
   CHECK(served.value("note") == "one\ntwo\n");
+  CHECK(Secured().written_by({"java", example("Note.java")}, {"one"}) == "one\n");
 }
 
 TEST_CASE("examples: a payment in Go is stored once, however often it is sent", "[examples]") {
@@ -83,6 +107,7 @@ TEST_CASE("examples: a payment in Go is stored once, however often it is sent", 
     CHECK(run({program, served.url(i, "payment"), "10 EUR", id}) == "stored\n");
   }
   CHECK(served.value("payment") == "10 EUR");
+  CHECK(Secured().written_by({program}, {"10 EUR", id}) == "10 EUR");
 }
 
 TEST_CASE("examples: redis-py misses no visitor, however many come at once", "[examples]") {
@@ -98,6 +123,12 @@ TEST_CASE("examples: redis-py misses no visitor, however many come at once", "[e
   run({"sh", "-c", together + "wait"});
   CHECK(run({"sh", "-c", visit(1, "zoe")}) ==
         "visitors: 10\nann guest0 guest1 guest2 guest3 guest4 guest5 guest6 guest7 zoe\n");
+
+  Secured secured;
+  const std::string url = "rediss://:" + secured.login.password + "@" +
+                          secured.cluster.nodes().address(0) +
+                          ":7403?ssl_check_hostname=true&ssl_ca_certs=" + secured.login.ca_file;
+  CHECK(run({"/usr/bin/python3", example("visits.py"), url, "ann"}) == "visitors: 1\nann\n");
 }
 
 TEST_CASE("examples: curl saves what parley imports", "[examples]") {
@@ -132,6 +163,11 @@ TEST_CASE("examples: Python extends a note, stores a payment once and joins list
   for (const char* list : {R"(["a"])", R"(["b"])"}) REQUIRE_FALSE(client->put("list", list).error);
   CHECK(run({"python3", example("shared_list.py"), served.url(2, "list"), "c"}) == "a b c\n");
   CHECK(served.value("list") == R"(["a", "b", "c"])");
+
+  Secured secured;
+  CHECK(secured.written_by({"python3", example("note.py")}, {"one"}) == "one\n");
+  CHECK(secured.written_by({"python3", example("shared_list.py")}, {"a"}) == R"(["a"])");
+  CHECK(secured.written_by({"python3", example("payment.py")}, {"1", to_text(OpId{{1}})}) == "1");
 }
 
 // The lines of `parley export`, without the order of keys and of siblings.
