@@ -115,6 +115,9 @@ set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
 
 # The Python client, with one ctest test for each file.
 function(parley_python_tests)
+  add_executable(cpp_client tests/python/cpp_client.cpp)
+  target_link_libraries(cpp_client PRIVATE parley_api_client nlohmann_json::nlohmann_json)
+  parley_compile_fastest(cpp_client)
   file(GLOB sources CONFIGURE_DEPENDS tests/python/*_test.py)
   foreach(source ${sources})
     get_filename_component(stem ${source} NAME_WE)
@@ -346,5 +349,5 @@ set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_mai
 list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
-  process.kubernetes python.package python.load
+  process.kubernetes python.package python.load python.balancer
   PROPERTIES LABELS slow)

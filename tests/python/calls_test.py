@@ -365,6 +365,7 @@ def test_shop_merges_carts_and_sells_nothing_twice(db, cluster):
     def shop(words):
         return run(sys.executable, ROOT / "examples/shop.py", *words.split(), env=cluster.env)
 
+    assert len((ROOT / "examples/shop.py").read_text().splitlines()) <= 40
     assert [shop("stock tea 1"), db.increment("stock:cup", 2)] == ["1\n", 2]
     shop("add ann tea")
     db.put_many([Put("cart:ann", "cup", context=b""), Put("cart:bob", "cup\ntea")])

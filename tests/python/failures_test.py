@@ -7,34 +7,19 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from itertools import product
 
 import pytest
 from pytest import raises
 
 import parley
-from harness import FAILURES, TIMEOUT, Proxy, eventually, new_key, router_of, values
+from failure_table import CLIENTS, REQUESTS, key_led_by, prepare_cases
+from harness import FAILURES, TIMEOUT, Proxy, eventually, new_key, values
+from parley import _commands
 from parley._core import plan
 
-# Each request finds the value 1, and has to leave these values.
-REQUESTS = {
-    "get": (lambda db, key, seen: db.get(key), [b"1"]),
-    "put": (lambda db, key, seen: db.put(key, "2", context=seen.context), [b"2"]),
-    "delete": (lambda db, key, seen: db.delete(key, context=seen.context), []),
-    "update": (lambda db, key, seen: db.update(key, lambda old: old[0] + b"2"), [b"12"]),
-    "put_many": (
-        lambda db, key, seen: db.put_many(
-            [parley.Put(key, value, context=seen.context) for value in "23"]
-        ),
-        [b"2", b"3"],
-    ),
-    "put_if": (lambda db, key, seen: db.put_if(key, "2", version=seen.version), [b"2"]),
-    "increment": (lambda db, key, seen: db.increment(key), [b"2"]),
-    "batch": (lambda db, key, seen: db.batch({key: "2", new_key(): "2"}), [b"2"]),
-    "batch at the key's leader": (
-        lambda db, key, seen: db.batch({key: "2"}, op_id=uuid.UUID(bytes=key.encode())),
-        [b"2"],
-    ),
-}
+# The C++ client waits a quarter of its timeout for a silent node.
+TIMEOUTS = {"Python": TIMEOUT, "C++": 10}
 
 
 @pytest.fixture(autouse=True)
@@ -48,43 +33,60 @@ def through(*endpoints, **options):
     return parley.Client(endpoints, learn_ring=False, timeout=TIMEOUT, **options)
 
 
-def key_led_by(node, db):
-    def is_led(key):
-        db.get(key)
-        return [n.host for n in router_of(db).replicas("default", key.encode())[:1]] == [node]
-
-    return eventually(lambda: next(filter(is_led, (new_key() for _ in range(9))), None))
-
-
 @pytest.mark.parametrize("failure", FAILURES)
 def test_requests_outlive_the_only_node_that_the_client_was_given(cluster, db, failure):
-    victim, cases = cluster.nodes[FAILURES.index(failure) % 3], []
-    with ExitStack() as stack, ThreadPoolExecutor(len(REQUESTS)) as pool:
-        for request in REQUESTS:  # Each has a client of its own, which nothing has warned.
-            client = stack.enter_context(parley.Client(victim, timeout=TIMEOUT))
-            key = key_led_by(victim, client)
-            cases.append((request, client, key, client.put(key, "1", level="all")))
-        with cluster.failing(failure, victim):
-            list(pool.map(lambda case: REQUESTS[case[0]][0](*case[1:]), cases))
-    for request, _, key, _ in cases:
-        assert values(db.get(key, level="all")) == REQUESTS[request][1], request
+    victim = cluster.nodes[FAILURES.index(failure) % 3]
+    with ExitStack() as stack:
+        cases = prepare_cases(stack, cluster, victim, TIMEOUTS)
+        with cluster.failing(failure, victim), ThreadPoolExecutor(len(cases)) as pool:
+            list(pool.map(lambda case: case.send(), cases))
+    for case in cases:
+        assert values(db.get(case.key, level="all")) == REQUESTS[case.request][1], case
 
 
 @pytest.mark.parametrize("failure", ["break", "silence"])
 def test_requests_apply_once_when_their_answer_is_lost(cluster, db, failure):
-    def check(request):
+    def check(language, request):
         key, (send, expected) = new_key(), REQUESTS[request]
         seen = db.put(key, "1", level="all")
+        options = {"learn_ring": False, "timeout": TIMEOUTS[language]}
         with (
             Proxy(cluster.nodes[0], failure, key) as proxy,
-            through(proxy.endpoint, cluster.nodes[1]) as client,
+            CLIENTS[language]([proxy.endpoint, cluster.nodes[1]], **options) as client,
         ):
             send(client, key, seen)
             assert proxy.answered.wait(TIMEOUT)
-        assert values(db.get(key, level="all")) == expected, request
+        assert values(db.get(key, level="all")) == expected, (language, request)
 
-    with ThreadPoolExecutor(len(REQUESTS)) as pool:
-        list(pool.map(check, REQUESTS))
+    with ThreadPoolExecutor(len(CLIENTS) * len(REQUESTS)) as pool:
+        list(pool.map(lambda case: check(*case), product(CLIENTS, REQUESTS)))
+
+
+def test_delete_at_any_is_refused_if_no_replica_can_be_read(cluster):
+    keyspace, (victim, other, _) = cluster.keyspace("--rf", "1"), cluster.nodes
+    with cluster.client(keyspace=keyspace) as db:
+        keys = iter(new_key, None)
+        key = next(k for k in keys if db.put(k, "old").replicas[0].address == victim)
+    with cluster.failing("kill", victim):
+        with raises(ChildProcessError, match="exit 4"):
+            cluster.cli("-e", other, "del", key, "-k", keyspace, "-c", "any")
+        for make in CLIENTS.values():
+            with make([other], keyspace=keyspace, timeout=TIMEOUT) as client:
+                raises(parley.NotWritten, client.delete, key, level="any").match("the read before")
+        for make in reversed(CLIENTS.values()):
+            with make([other], keyspace=keyspace, timeout=TIMEOUT) as client:
+                client.put(key, "new", level="any", replace=True)
+
+
+@pytest.mark.parametrize("call", ["increment", "batch"])
+def test_call_ends_before_the_callers_op_id_is_forgotten(cluster, key, monkeypatch, call):
+    monkeypatch.setattr(_commands, "MAX_TIMEOUT_WITH_CALLERS_ID", 0.2)
+    with Proxy(cluster.nodes[0], "silence", key) as proxy, through(proxy.endpoint) as db:
+        db.get("connect")
+        with raises(parley.OutcomeUnknown):
+            getattr(db, call)(
+                {key: "1"} if call == "batch" else key, op_id=uuid.uuid4(), timeout=3600
+            )
 
 
 @pytest.mark.parametrize(("call", "argument"), [("add", 1), ("expire", 60), ("publish", "v")])

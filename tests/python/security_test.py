@@ -1,6 +1,7 @@
 """TLS and logins, on nodes that have a secret and also a certificate of their owner."""
 
 import re
+import sys
 
 import pytest
 from pytest import raises
@@ -120,3 +121,8 @@ def test_password_never_goes_to_a_node_without_tls(cluster, tmp_path, key):
 def test_fork_leaves_tls_connections_working_with_a_login_from_variables(cluster):
     env = cluster.env | {"PARLEY_PASSWORD": cluster.password, "PARLEY_CA_FILE": str(cluster.ca)}
     run_python((ROOT / "tests/python/forking.py").read_text(), env)
+
+
+def test_shop_logs_in_by_its_environment(cluster, key):
+    env = cluster.env | {"PARLEY_PASSWORD": cluster.password, "PARLEY_CA_FILE": str(cluster.ca)}
+    assert run(sys.executable, ROOT / "examples/shop.py", "stock", key, "3", env=env) == "3\n"

@@ -34,7 +34,7 @@ targets_of_tests() {
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo test_process ;;
-      python.*) echo parleyd parley ;;
+      python.*) echo parleyd parley cpp_client ;;
       sim.plant) echo planted_sources ;;
       sim.*mutants*) echo planted_programs ;;
       sim.seeds* | sim.linked-whole.*) echo parley-sim ;;
@@ -65,6 +65,7 @@ build_tests() {
   [ -n "$names" ] || die "no test matches: $*"
   targets=$(targets_of_tests <<<"$names")
   case $names in *python.*) need_python || true ;; esac
+  case $names in *python.balancer*) need_haproxy || true ;; esac
   case $targets in *test_process*) need_clients ;; esac
   # shellcheck disable=SC2086  # names without spaces
   compile $targets
@@ -148,6 +149,7 @@ tests_of_path() {
   case $1/ in
     tests/python/*_test.py/) echo "python.$(basename "$1" _test.py)" ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
+    docs/use/failover.md/) echo python.balancer ;;
     docs/use/python.md/ | examples/shop.py/) echo python.calls ;;
     base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)
       echo "unit.${1%%/*}" ;;

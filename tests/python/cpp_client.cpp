@@ -1,0 +1,81 @@
+// The C++ client for cpp_client.py: reads one call from each line of JSON, and prints its result.
+// usage: cpp_client ENDPOINTS TIMEOUT_MS LEARN_RING KEYSPACE
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+#include "api/client.h"
+
+namespace parley::client {
+namespace {
+
+using Json = nlohmann::json;
+
+Json exchange_line(const Json& out) {
+  std::cout << out << std::endl;
+  std::string line;
+  return std::getline(std::cin, line) ? Json::parse(line) : Json();
+}
+
+std::optional<Bytes> hex_field(const Json& in, const char* name) {
+  return in.contains(name) ? from_hex(in[name].get<std::string>()) : std::nullopt;
+}
+
+template <typename T>
+Json result_json(const T& result) {
+  if (result.error)
+    return {{"error", result.error->message}, {"unknown", result.outcome == Outcome::Unknown}};
+  Json out = {{"context", to_hex(result.context)}};
+  if constexpr (!std::is_same_v<T, ReadResult>) out["version"] = result.version;
+  return out;
+}
+
+Json write_several(Client& db, const Json& in, const WriteOptions& options) {
+  std::vector<PutItem> items;
+  std::vector<BatchWrite> writes;
+  for (const Json& item : in.at("items")) {
+    items.push_back({item.value("key", ""), item.value("value", ""), hex_field(item, "context")});
+    writes.push_back({.key = items.back().key, .value = items.back().value});
+  }
+  if (in.at("call") == "batch") return result_json(db.batch(writes, options));
+  for (const WriteResult& result : db.put_batch(items, options)) {
+    if (result.error) return result_json(result);
+  }
+  return Json::object();
+}
+
+Json run_call(Client& db, const std::string& keyspace, const Json& in) {
+  const std::string call = in.at("call"), key = in.value("key", ""), value = in.value("value", "");
+  const WriteOptions options{
+      .level = in.value("level", ""),
+      .context = hex_field(in, "context"),
+      .op = OpId::from_bytes(hex_field(in, "op_id").value_or("")).value_or(OpId{}),
+      .keyspace = keyspace,
+      .replace = in.value("replace", false)};
+  const auto ask_python = [](const std::vector<Bytes>& values) {
+    return hex_field(exchange_line({{"values", values}}), "value");
+  };
+  if (call == "get") return result_json(db.get(key, {.keyspace = keyspace}));
+  if (call == "put") return result_json(db.put(key, value, options));
+  if (call == "delete") return result_json(db.del(key, options));
+  if (call == "update") return result_json(db.update(key, ask_python, options));
+  if (call == "increment") return result_json(db.increment(key, 1, options));
+  if (call == "put_if")
+    return result_json(db.put_if(key, value, {.if_version = in.value("version", "")}, options));
+  return write_several(db, in, options);
+}
+
+}  // namespace
+}  // namespace parley::client
+
+int main(int count, char** words) try {
+  using namespace parley::client;
+  if (count != 5) return 2;
+  const auto db = Client::make({.endpoints = {words[1]},
+                                .timeout = std::chrono::milliseconds(std::stoi(words[2])),
+                                .learn_ring = std::stoi(words[3]) != 0});
+  for (Json in = exchange_line("ready"); !in.is_null();)
+    in = exchange_line(run_call(*db.value(), words[4], in));
+} catch (const std::exception& error) {
+  std::cerr << error.what() << '\n';
+  return 1;
+}
