@@ -29,7 +29,6 @@ void pause_before_fork() {
   all.mutex.lock();
   all.resume = {};
   const std::shared_future<void> resumed = all.resume.get_future();
-  const auto deadline = std::chrono::steady_clock::now() + kMaxWaitForPause;
   for (runtime::Loop* loop : all.loops) {
     const auto paused = std::make_shared<std::promise<void>>();
     const std::future<void> has_paused = paused->get_future();
@@ -37,7 +36,7 @@ void pause_before_fork() {
       paused->set_value();
       resumed.wait();
     });
-    has_paused.wait_until(deadline);
+    has_paused.wait_for(kMaxWaitForPause);
   }
 }
 
