@@ -59,7 +59,7 @@ kj::Promise<void> KvService::deleteRange(DeleteRangeContext context) {
   auto page = read_range(params.getRange());
   if (!page) return refused(page.error());
   page->wants = replication::ScanWants::Keys;
-  page->rows_most = kv::range_rows_wanted(page->wants, params.getRange().getLimit());
+  page->rows_most = kv::rows_wanted(page->wants, params.getRange().getLimit());
   context.releaseParams();
   const auto ticket = calls_.access().admit(calls_.caller(), 1, kv::scan_bytes_of(*page));
   if (!ticket) return refused(ticket.error());
