@@ -56,6 +56,7 @@ class GossiperDriver final : public Gossiper {
 
   void start(std::function<void(const Refusal&)> refused) override;
   void begin_serving() override;
+  void set_items(const Bytes& items) override;
   void leave(Duration timeout, std::function<void()> done) override;
   std::string waiting_for() const override;
 
@@ -283,6 +284,15 @@ void GossiperDriver::begin_serving() {
   saver_.save();
   views_.publish();
   // Now that this node is ready, another one may be stopped. Quorums then need this one at once.
+  sync_.announce_ring();
+}
+
+void GossiperDriver::set_items(const Bytes& items) {
+  if (local_.self.items == items || !local_.is_member || !local_.has_layout()) return;
+  local_.self.items = items;
+  ++local_.self.version;
+  local_.records.merge(local_.self);
+  views_.publish();
   sync_.announce_ring();
 }
 

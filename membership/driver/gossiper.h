@@ -129,6 +129,9 @@ class Gossiper {
   // This node has rebuilt itself (GossiperStart::self.serves was false), or is the only one with
   // its id: tells the others.
   virtual void begin_serving() = 0;
+  // Replaces the items of this member's record, and tells the others. It needs a layout, since the
+  // first release cannot read items.
+  virtual void set_items(const Bytes& items) = 0;
   virtual ring::RingStatus ring_status() const = 0;
   // How the ring changes until the cluster has a layout (consent/steps.h).
   virtual ConsentSteps& consent() = 0;

@@ -18,6 +18,7 @@ class FixedGossiper : public membership::Gossiper,
   void spread(std::function<void(bool)> done) override { done(false); }
   membership::ConsentSteps& consent() override { return *this; }
   void begin_serving() override {}
+  void set_items(const Bytes&) override {}
   ring::RingStatus ring_status() const override { return ring::RingStatus::Normal; }
   void enter_ring() override {}
   void step_back() override {}
