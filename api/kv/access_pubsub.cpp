@@ -65,7 +65,7 @@ void Access::count_subscribers(const Caller& caller, pubsub::Query query,
     if (scope.is_database && may_hear(world_, caller, scope.rights_id))
       query.scopes.insert(scope.rights_id);
   }
-  done(world_.broker.subscriptions().count(query).counts);
+  world_.broker.subscriber_count().count(**serving, query, std::move(done));
 }
 
 }  // namespace parley::api::kv

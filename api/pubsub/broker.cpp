@@ -22,6 +22,7 @@ Broker::Broker(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership:
       max_queue_bytes_(std::min(kMaxBrokerQueueBytes, client_bytes / 8)),
       published_(metrics, "pubsub_published_total", "Messages published through this node."),
       subscriptions_(loop, metrics, 2 * max_queue_bytes_),
+      subscriber_count_(loop, rpc, subscriptions_, max_queue_bytes_),
       forwarder_(loop, rpc, std::move(view), metrics, max_queue_bytes_),
       throttle_(loop) {
   rpc_.serve(runtime::Verb::PeerPublish, runtime::Admission::Members,

@@ -7,6 +7,7 @@
 #include <list>
 
 #include "api/pubsub/forwarder.h"
+#include "api/pubsub/subscriber_count.h"
 #include "api/pubsub/subscriptions.h"
 #include "base/lifetime.h"
 #include "runtime/throttle.h"
@@ -23,6 +24,7 @@ class Broker {
   // As kv::Access::publish.
   void publish(Message&& message, Instant deadline, std::function<void(Result<std::size_t>)> done);
   Subscriptions& subscriptions() { return subscriptions_; }
+  SubscriberCount& subscriber_count() { return subscriber_count_; }
   runtime::Throttle& throttle() { return throttle_; }
 
  private:
@@ -43,6 +45,7 @@ class Broker {
   const std::size_t max_queue_bytes_;
   Counter published_;
   Subscriptions subscriptions_;
+  SubscriberCount subscriber_count_;
   Forwarder forwarder_;
   runtime::Throttle throttle_;  // since a message may meet many patterns and subscribers
   std::list<Waiting> waiting_;

@@ -61,6 +61,7 @@ void Forwarder::forward(const MessagePtr& message, const TallyPtr& tally) {
   for (const membership::Member& member : view->members) {
     const NodeId& node = member.record.node;
     if (node == view->self || !takes_messages(&member)) continue;
+    if (message->is_sharded && !member.record.has(membership::Feature::Release4)) continue;
     Peer& peer = peers_.try_emplace(node, loop_).first->second;
     peer.queue.push_back({message, peer.is_late ? nullptr : tally});
     peer.bytes += message->size();

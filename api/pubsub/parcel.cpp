@@ -4,6 +4,8 @@
 
 namespace parley::api::pubsub {
 
+constexpr unsigned kIsDatabase = 1, kIsSharded = 2;
+
 Bytes encode_parcel(const Parcel& parcel) {
   ByteWriter out;
   out.number<std::uint64_t>(parcel.generation);
@@ -11,7 +13,8 @@ Bytes encode_parcel(const Parcel& parcel) {
   out.number(static_cast<std::uint32_t>(parcel.messages.size()));
   for (const MessagePtr& message : parcel.messages) {
     out.raw(message->scope.rights_id.view());
-    out.number(static_cast<std::uint8_t>(message->scope.is_database));
+    out.number(static_cast<std::uint8_t>((message->scope.is_database ? kIsDatabase : 0) |
+                                         (message->is_sharded ? kIsSharded : 0)));
     out.sized(message->channel);
     out.sized(message->payload);
   }
@@ -28,8 +31,9 @@ Result<Parcel> decode_parcel(ByteView bytes) {
   for (std::uint32_t i = 0; i < count; ++i) {
     const auto id = KeyspaceId::from_bytes(in.raw(sizeof(KeyspaceId::octets)));
     if (!id) return invalid(kMalformed);
-    const Scope scope{*id, in.number<std::uint8_t>() != 0};
-    Message message{Bytes(in.sized()), Bytes(in.sized()), scope};
+    const auto flags = in.number<std::uint8_t>();
+    const Scope scope{*id, (flags & kIsDatabase) != 0};
+    Message message{Bytes(in.sized()), Bytes(in.sized()), scope, (flags & kIsSharded) != 0};
     if (!in.ok() || !check_size(message)) return invalid(kMalformed);
     parcel.messages.push_back(std::make_shared<Message>(std::move(message)));
   }
