@@ -11,6 +11,20 @@
 namespace parley::api::kv {
 namespace {
 
+// Each write beyond the first window adds this to the default timeout, and to the bytes admitted.
+constexpr Duration kTimePerBatchWrite = 2ms;
+constexpr std::size_t kBytesPerBatchWrite = 1_KiB;
+
+// An older node would replay all writes at once.
+std::optional<Error> lack_of_large_batches(const membership::View& view) {
+  const auto older = view.lacking(membership::Feature::Release4);
+  if (older.empty()) return std::nullopt;
+  return Error{ErrorCode::TooLarge, "a batch has at most " + std::to_string(kBatchWindow) +
+                                        " writes while the node at " +
+                                        to_text(older.front()->record.peer()) +
+                                        " runs an older version: upgrade it, or send less at once"};
+}
+
 Result<std::size_t> batch_bytes(const Batch& batch) {
   if (batch.writes.empty()) return invalid("a batch needs at least one write");
   std::size_t bytes = 0;
@@ -52,9 +66,22 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
   const auto serving = view();
   if (!serving) return answer(refused_batch(serving.error()));
 
+  const std::size_t calls = std::min(wanted.writes.size(), kBatchWindow);
+  const std::size_t further = wanted.writes.size() - calls;
+  if (auto error = further > 0 ? lack_of_large_batches(**serving) : std::nullopt)
+    return answer(refused_batch(*error));
+  Options timed = options;
+  if (!timed.timeout) timed.timeout = timeout({}) + static_cast<int>(further) * kTimePerBatchWrite;
+
   replication::BatchRequest request{{}, {}, wanted.op, wanted.is_retry, options.others_left};
+  request.writes.reserve(wanted.writes.size());
+  std::string keyspace = wanted.writes.front().keyspace;
+  auto planned = plan(*caller, keyspace, Operation::Write, timed);
   for (BatchWrite& write : wanted.writes) {
-    auto planned = plan(*caller, write.keyspace, Operation::Write, options);
+    if (write.keyspace != keyspace) {
+      keyspace = write.keyspace;
+      planned = plan(*caller, keyspace, Operation::Write, timed);
+    }
     if (!planned)
       return answer(refused_batch(replication::of_write(request.writes.size(), planned.error())));
     if (request.writes.empty()) {
@@ -65,10 +92,10 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
     request.writes.push_back(batch_write_request(*planned, std::move(write)));
   }
   if (auto error = replication::lack_of_layout(**serving)) return answer(refused_batch(*error));
-  auto ticket = admit(caller, request.writes.size(), *bytes);
+  auto ticket = admit(caller, calls, *bytes + further * kBytesPerBatchWrite);
   if (!ticket) return answer(refused_batch(ticket.error()));
 
-  const std::size_t cost = request.writes.size() + BackgroundQueue::cost_of(*bytes);
+  const std::size_t cost = calls + BackgroundQueue::cost_of(*bytes);
   auto run = [this, cost, queued = options.is_background, request = std::move(request),
               ticket = std::move(*ticket), answer](const Status& has_log) mutable {
     if (!has_log) return answer(refused_batch(has_log.error()));

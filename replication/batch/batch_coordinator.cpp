@@ -11,6 +11,10 @@ namespace parley::replication {
 
 namespace {
 
+// A batch with more writes leaves the loop to other work between its steps.
+constexpr std::size_t kWritesPerTurn = 500;
+constexpr Duration kTurnPause = 100us;
+
 // A wrong time would stay in the counters of all its keys.
 Error batch_lacks_clocks() {
   return {ErrorCode::ClockSkew,
@@ -19,9 +23,9 @@ Error batch_lacks_clocks() {
 }
 
 Error batch_record_too_large() {
-  return {ErrorCode::TooLarge, "with the values whose expiry it changes, the batch exceeds " +
-                                   std::to_string(BatchRecord::kMaxBytes / 1_MiB) +
-                                   " MiB: send less at once"};
+  return {ErrorCode::TooLarge,
+          "with its contexts and the values whose expiry it changes, the batch exceeds " +
+              std::to_string(BatchRecord::kMaxBytes / 1_MiB) + " MiB: send less at once"};
 }
 
 }  // namespace
@@ -53,7 +57,14 @@ BatchOperation::BatchOperation(Coordination& parts, BatchRequest&& request,
       ended_(std::move(ended)),
       timer_(parts.world.loop) {}
 
-void BatchOperation::start() {
+void BatchOperation::start() { next_step(&BatchOperation::check); }
+
+void BatchOperation::next_step(void (BatchOperation::*step)()) {
+  if (request_.writes.size() <= kWritesPerTurn) return (this->*step)();
+  timer_.after(kTurnPause, [this, step] { (this->*step)(); });
+}
+
+void BatchOperation::check() {
   if (auto error = batch_trouble(parts_.world.options, request_.writes)) return finish(error);
   view_ = parts_.world.view();
   const auto* system = view_ != nullptr ? view_->keyspace(membership::kSystemKeyspace) : nullptr;
@@ -70,7 +81,7 @@ void BatchOperation::start() {
     request_.op = make_batch_id(parts_.world.cluster_time().now, parts_.random.id<OpId>());
     request_.is_retry = false;
   }
-  begin();
+  next_step(&BatchOperation::begin);
 }
 
 // It raises the levels of all writes, also if one of them is refused.
@@ -118,24 +129,32 @@ void BatchOperation::begin() {
 }
 
 void BatchOperation::read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)()) {
-  unread_ = request_.writes.size();
-  reads_.resize(unread_);
-  for (std::size_t i = 0; i < request_.writes.size(); ++i) {
-    WriteRequest& write = request_.writes[i];
-    const auto done = [this, i, &write, then](ReadReply&& read) {
-      if (read.error && !trouble_) trouble_ = of_write(i, *read.error);
-      write.is_serial = read.is_serial || write.level.kind == Level::Kind::Serial;
-      parts_.world.loop.post(alive_.guard([this, i, then] {
-        end_read(i);
-        if (--unread_ == 0) (this->*then)();
-      }));
-    };
-    ReadRequest read{write.keyspace, write.key, at_own_level ? write.level : Level{}, deadline};
-    reads_[i].operation =
-        std::make_unique<ReadOperation>(parts_, std::move(read), false, done, [] {});
-    if (own_throttle_ && touched_room_) reads_[i].operation->count_in(*own_throttle_);
-    reads_[i].operation->start();
-  }
+  reads_.resize(request_.writes.size());
+  next_read_ = 0;
+  while (next_read_ < std::min(reads_.size(), kBatchWindow))
+    read_next(at_own_level, deadline, then);
+}
+
+void BatchOperation::read_next(bool at_own_level, Instant deadline,
+                               void (BatchOperation::*then)()) {
+  const std::size_t i = next_read_++;
+  ++unread_;
+  const auto go_on = [this, i, at_own_level, deadline, then] {
+    end_read(i);
+    if (!trouble_ && next_read_ < reads_.size()) read_next(at_own_level, deadline, then);
+    if (--unread_ == 0) (this->*then)();
+  };
+  WriteRequest& write = request_.writes[i];
+  const auto done = [this, i, &write, go_on](ReadReply&& read) {
+    if (read.error && !trouble_) trouble_ = of_write(i, *read.error);
+    write.is_serial = read.is_serial || write.level.kind == Level::Kind::Serial;
+    parts_.world.loop.post(alive_.guard(go_on));
+  };
+  ReadRequest read{write.keyspace, write.key, at_own_level ? write.level : Level{}, deadline};
+  reads_[i].operation =
+      std::make_unique<ReadOperation>(parts_, std::move(read), false, done, [] {});
+  if (own_throttle_ && touched_room_) reads_[i].operation->count_in(*own_throttle_);
+  reads_[i].operation->start();
 }
 
 // Values may be large, and only a touch needs them.
@@ -188,12 +207,19 @@ void BatchOperation::log() {
   record_.begun = std::min(now, sent.value_or(now));
   record_.needed_until =
       std::max(now, sent.value_or(WallTime{now.millis + ResultLog::kCallersIdMs}));
-  const BatchStamp stamp{request_.op, now, mark, parts_.random.next()};
-  for (WriteRequest& write : request_.writes) {
-    record_.writes.push_back(decide_batch_write(write, *view_->keyspace(write.keyspace),
-                                                reads_[record_.writes.size()].set, stamp));
+  decide({request_.op, now, mark, parts_.random.next()});
+}
+
+void BatchOperation::decide(const BatchStamp& stamp) {
+  const std::size_t end = std::min(record_.writes.size() + kWritesPerTurn, reads_.size());
+  for (std::size_t i = record_.writes.size(); i < end; ++i) {
+    WriteRequest& write = request_.writes[i];
+    record_.writes.push_back(
+        decide_batch_write(write, *view_->keyspace(write.keyspace), reads_[i].set, stamp));
     write.value.reset();
+    reads_[i] = {};
   }
+  if (end < reads_.size()) return timer_.after(kTurnPause, [this, stamp] { decide(stamp); });
   reads_.clear();
   SerialRequest open =
       batch_log_request(SerialRequest::Kind::OpenBatch, log_, request_.op, request_.deadline);

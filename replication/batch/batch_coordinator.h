@@ -35,13 +35,17 @@ class BatchOperation {
     VersionSet set;  // once that has ended
   };
 
+  void next_step(void (BatchOperation::*step)());
+  void check();
   std::optional<Error> plan_writes();
   void begin();
   void read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)());
+  void read_next(bool at_own_level, Instant deadline, void (BatchOperation::*then)());
   void end_read(std::size_t index);
   bool keeps_values() const;
   void read_again_with_room();
   void log();
+  void decide(const BatchStamp& stamp);
   void refuse(Error error);
   void ask_log(SerialRequest request);
   void on_log(SerialReply&& reply);
@@ -64,7 +68,8 @@ class BatchOperation {
   std::optional<runtime::Throttle> own_throttle_;  // for reads within `touched_room_`
   std::vector<Read> reads_;                        // one for each write
   runtime::Throttle::TicketPtr touched_room_;      // for their values, until logged
-  std::size_t unread_ = 0, touched_bytes_ = 0, max_read_bytes_ = 0;
+  std::size_t next_read_ = 0, unread_ = 0;         // of those that have begun
+  std::size_t touched_bytes_ = 0, max_read_bytes_ = 0;
   std::optional<Error> trouble_;  // why this attempt cannot log the batch, or meet its levels
   std::optional<LeaderCall> log_call_;
   std::optional<BatchReplay> replay_;

@@ -2,7 +2,8 @@
 // number of nodes may do that at once. A driver.
 #pragma once
 
-#include <list>
+#include <deque>
+#include <map>
 
 #include "replication/batch/batch_record.h"
 #include "replication/write/direct_write.h"
@@ -20,20 +21,34 @@ class BatchReplay {
   BatchReplay(Coordination& parts, const KeyspaceId& log, const OpId& batch,
               std::function<void(Status)> written, std::function<void()> ended);
 
-  // `wanted` is empty, or has each write's level and what the leader of a serial key is to do.
-  void start(const BatchRecord& record, std::vector<WriteRequest> wanted, Instant deadline);
+  // `wanted` has each write's level and what the leader of a serial key is to do. A finisher leaves
+  // it empty, and each of its writes gets as much time as the first.
+  void start(BatchRecord record, std::vector<WriteRequest> wanted, Instant deadline);
 
  private:
+  bool is_finisher() const { return wanted_.empty(); }
+  void send_more();
+  void send(std::size_t index);
   void on_written(std::size_t index, const std::optional<Error>& error);
+  void finish();
   void on_ended();
 
   Coordination& parts_;
   SerialRequest delete_;
   std::function<void(Status)> written_;
   std::function<void()> ended_;
-  std::list<DirectWrite> writes_;
-  std::size_t unanswered_ = 1;  // these two count a step of its own
-  std::size_t running_ = 1;
+  std::vector<BatchRecord::Write> logged_;
+  std::vector<WriteRequest> wanted_;
+  Instant deadline_{};
+  Duration timeout_{};
+  std::size_t next_ = 0;                       // an index of `logged_`
+  std::deque<std::size_t> failed_;             // such indexes
+  std::map<std::size_t, DirectWrite> writes_;  // by the order of sending
+  std::vector<std::size_t> ended_writes_;
+  std::size_t sent_ = 0, unanswered_ = 0;
+  std::size_t running_ = 1;  // it counts the deletion of the record too
+  bool is_sending_ = true;   // send_more() runs, or is posted
+  bool is_retrying_ = false;
   Status status_ = Done{};
   std::optional<LeaderCall> delete_call_;
   Lifetime alive_;

@@ -45,7 +45,7 @@ TEST_CASE("batch: an error names its line, and nothing is written", "[batch]") {
     const Json json = Json::parse(at.ends("parley batch file -o json", 2, "not written: line 4: "));
     CHECK(json.at("outcome") == "not_written");
   }
-  at.ends(R"(seq -f '{"key":"%g","value":""}' 101 | parley batch -)", 2, "at most 100");
+  at.ends(R"(seq -f '{"key":"%g","value":""}' 5001 | parley batch -)", 2, "at most 5000");
   at.ends("yes | parley batch -", 2, "at most");
   at.ends("parley batch /dev/null", 2, "at least one");
   at.ends("parley batch missing", 2, "cannot read missing");

@@ -226,7 +226,7 @@ class Client:
         op_id: UUID | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
-        """Makes up to 100 writes, all or none; see AsyncClient.batch."""
+        """Makes up to 5,000 writes, all or none; see AsyncClient.batch."""
         return run(self._async.batch(to_items(items), op_id=op_id, **options))
 
     def scan(self, prefix: Data = b"", **options: Unpack[ScanOptions]) -> Iterator[Row]:

@@ -204,7 +204,7 @@ class AsyncClient:
         op_id: UUID | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
-        """Makes up to 100 writes, all or none. Each replaces all that its key holds."""
+        """Makes up to 5,000 writes, all or none. Each replaces all that its key holds."""
         return await _commands.batch(self._request(options), to_items(items), op_id)
 
     async def scan(self, prefix: Data = b"", **options: Unpack[ScanOptions]) -> AsyncIterator[Row]:

@@ -40,15 +40,15 @@ TEST_CASE("http batch: one wrong line refuses all, and is named", "[api][http_ap
   CHECK(http.coordinator.batches == 0);
 }
 
-TEST_CASE("http batch: it has 1 to 100 writes (a port for few connections)", "[api][http_api]") {
+TEST_CASE("http batch: it has 1 to 5000 writes (a port for few connections)", "[api][http_api]") {
   fake::ApiWorld http;
   const auto [count, status] =
-      GENERATE(table<int, std::string>({{0, "400"}, {100, "200"}, {101, "413"}}));
+      GENERATE(table<int, std::string>({{0, "400"}, {5000, "200"}, {5001, "413"}}));
   std::string lines;
   for (int i = 0; i < count; ++i)
     lines += Json{{"key", std::to_string(i)}, {"value", "v"}}.dump() + "\n";
   CHECK(http.ask("POST /v1/default%3Abatch", fake::with_text(lines)).substr(9, 3) == status);
-  CHECK(http.coordinator.values.size() == (count == 100 ? 100U : 0U));
+  CHECK(http.coordinator.values.size() == (count == 5000 ? 5000U : 0U));
 }
 
 TEST_CASE("http batch: a given op-id counts as a retry, and unknown says what follows",

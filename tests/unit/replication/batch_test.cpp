@@ -93,6 +93,37 @@ TEST_CASE("batch: is finished (more serial keys than their leaders admit at once
   for (const WriteRequest& write : wanted.writes) CHECK(c.text(write.key) == "a");
 }
 
+TEST_CASE("batch: many writes go a window at a time, and are finished (restart, timeout)",
+          "[batch]") {
+  Batches c;
+  BatchRequest wanted = c.writing("a");
+  for (int i = 0; i < 520; ++i)
+    wanted.writes.push_back(c.request("key" + std::to_string(i), "a", "quorum"));
+  const auto stored = [&] {
+    return std::ranges::count_if(wanted.writes, [&c](const WriteRequest& write) {
+      return !c.record(c.own[0], write.key).value.empty();
+    });
+  };
+  std::optional<BatchReply> reply;
+  c.coordinator(c.other).batch(wanted, [&](BatchReply got) { reply = std::move(got); });
+  while (!reply && c.record(c.own[0], "k").value.empty()) c.world.run_for(100us);
+  c.nodes[c.other].host->pause();
+  c.world.run_for(3s);
+  CHECK(stored() <= static_cast<int>(2 * kBatchWindow));
+  c.nodes[c.other].host->resume();
+  if (GENERATE(false, true)) {
+    c.seed += 5;
+    c.restart_all();
+    c.tell_all();
+  } else {
+    REQUIRE(c.world.run_until([&] { return reply.has_value(); }, 1s));
+    CHECK(reply.value().will_finish);
+  }
+  c.world.run_for(20s);
+  CHECK_FALSE(c.has_open());
+  for (const WriteRequest& write : wanted.writes) CHECK(c.text(write.key) == "a");
+}
+
 TEST_CASE("batch: a retry or replay brings back nothing that was replaced", "[batch]") {
   Batches c(GENERATE(false, true));
   if (GENERATE(false, true)) REQUIRE_FALSE(c.put(0, "k", "0", "serial").error);

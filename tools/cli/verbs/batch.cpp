@@ -99,7 +99,7 @@ ExitCode write_batch(client::Client& client, const CommandLine& line, const Batc
 }  // namespace
 
 void declare_batch(Verb& verb) {
-  auto& args = verb.define("Write up to 100 keys, all or none", write_batch);
+  auto& args = verb.define("Write up to 5,000 keys, all or none", write_batch);
   verb.argument("FILE", args.file, "The writes as JSON Lines, or - for standard input").type =
       "FILE";
   add_level_and_keyspace(verb);
