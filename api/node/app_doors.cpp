@@ -24,7 +24,8 @@ Status AppDoors::open() {
   const NodeConfig& config = world_.config;
   if (config.redis_port != 0) {
     auto redis = open_redis_port({config.listen, config.redis_port}, world_.kv, world_.admin,
-                                 places(), world_.network, world_.log, world_.metrics);
+                                 places(), world_.network, world_.log, world_.metrics,
+                                 {.is_cluster = config.redis_cluster, .is_starting = true});
     if (!redis) return redis.error();
     redis_ = std::move(*redis);
   }

@@ -30,6 +30,8 @@ class AppDoors {
   Status open();
   // The node is on the ring: the HTTP API at its usual port, if nobody else wants that.
   void open_usual(const membership::View& view);
+  // Null: it is not served.
+  RedisPort* redis() const { return redis_.get(); }
   void drain();
   std::size_t calls_under_way() const;
   // Connections that the doors of this node take at most.

@@ -31,6 +31,7 @@ class Listeners {
   // InvalidArgument: a port is taken. The other methods need its success.
   Status open();
   void open_usual(const membership::View& view) { doors_->open_usual(view); }
+  RedisPort* redis() const { return doors_->redis(); }
   void drain();
   std::size_t calls_under_way() const;
 

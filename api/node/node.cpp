@@ -10,6 +10,7 @@
 #include "api/node/node_identity.h"
 #include "api/node/readiness.h"
 #include "api/node/rebuild_mark.h"
+#include "api/node/redis_offer.h"
 #include "api/node/refusal_watch.h"
 #include "api/node/ring_entry.h"
 #include "api/node/seed_book.h"
@@ -126,6 +127,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   const Instant begun_ = loop_.now();
   NodeIdentity identity_;
   bool announced_ = false, stopping_ = false, failed_ = false;
+  bool drains_redis_ = false;
 
   const Gauge build_info_{metrics_,
                           "build_info",
@@ -159,6 +161,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<pubsub::Broker> broker_;
   std::unique_ptr<kv::BackgroundQueue> background_;
   std::unique_ptr<Listeners> listeners_;
+  std::unique_ptr<RedisOffer> redis_;  // null: there is no Redis port
   runtime::Timer drain_timer_;
   Lifetime lifetime_;
 };
@@ -263,7 +266,7 @@ Status WiredNode::build_floors() {
 
   auto replication = replication::make_replication(
       {config_.replication, loop_, *rpc_, *store_, [this] { return serving_view(); },
-       [this] { return gossiper_->accepts_writes() && !stopping_; },
+       [this] { return gossiper_->accepts_writes() && (!stopping_ || drains_redis_); },
        [this](const NodeId& node) { gossiper_->suspect_evidence(node); },
        log_.on_floor("replication"), metrics_, [this] { return clock_trouble(); },
        [this] { return !change_ || change_->keeps_hints(); },
@@ -338,7 +341,10 @@ Status WiredNode::build_face() {
       Listeners::World{config_, kv_world(), admin_->cluster(), security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});
   if (events_.opens_ports) events_.opens_ports();
-  return listeners_->open();
+  if (Status opened = listeners_->open(); !opened) return opened;
+  if (RedisPort* port = listeners_->redis())
+    redis_ = std::make_unique<RedisOffer>(config_, loop_, *gossiper_, *port);
+  return Done{};
 }
 
 KvWorld WiredNode::kv_world() {
@@ -408,6 +414,7 @@ void WiredNode::view_changed(const membership::ViewPtr& view) {
 
 void WiredNode::announce() {
   const auto view = this->view();
+  if (redis_ && !failed_) redis_->update(!stopping_ && readiness(view) == Readiness::Ready);
   if (announced_ || stopping_ || readiness(view) != Readiness::Ready) return;
   announced_ = true;
   listeners_->open_usual(*view);
@@ -429,12 +436,15 @@ void WiredNode::stop(std::function<void()> done) {
     return;
   }
   if (entry_) entry_->stop();
+  drains_redis_ = redis_ != nullptr;
   listeners_->drain();
+  if (redis_) redis_->update(false);
   drain(loop_.now() + config_.serve.drain(), std::move(done));
 }
 
 // The goodbye comes after the last answer: peers that hear it stop asking this node.
 void WiredNode::drain(Instant until, std::function<void()> done) {
+  drains_redis_ = redis_ && redis_->is_port_busy() && loop_.now() < until;
   const std::size_t calls = listeners_->calls_under_way();
   const auto& work = replication_->coordinator();  // an answered write may still owe a hint
   if (calls + work.in_flight() + work.writes_here() > 0 && loop_.now() < until) {

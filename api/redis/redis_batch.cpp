@@ -12,7 +12,7 @@
 namespace parley::api {
 namespace {
 
-constexpr std::size_t kBatchReadsAtOnce = 16;
+constexpr std::size_t kBatchReadsAtOnce = 16, kCommandsPerTurn = 500;
 
 struct KeyCommands {
   std::vector<Command> commands;
@@ -50,6 +50,7 @@ void answer_batch(RedisSession& session, BatchExec& batch, const replication::Ba
 void write_batch(RedisSession& session, const BatchExecPtr& batch) {
   const RedisCall& call = batch->exec->call;
   kv::Batch wanted;
+  wanted.writes.reserve(batch->keys.size());
   std::size_t bytes = 0;
   for (auto& entry : batch->keys) {
     std::optional<kv::BatchWrite>& change = entry.second.write;
@@ -61,8 +62,9 @@ void write_batch(RedisSession& session, const BatchExecPtr& batch) {
   }
   if (wanted.writes.size() > kMaxBatchWrites || bytes > kMaxBatchBytes) {
     return session.refuse(call,
-                          "TOOLARGE written=no: a transaction on several keys writes at most 100 "
-                          "keys and 2 MiB; split it, or send a pipeline without MULTI");
+                          "TOOLARGE written=no: a transaction on several keys writes at most " +
+                              std::to_string(kMaxBatchWrites) +
+                              " keys and 2 MiB; split it, or send a pipeline without MULTI");
   }
   if (wanted.writes.empty()) {
     replication::WriteReply nothing;
@@ -145,6 +147,35 @@ void read_next_key(RedisSession& session, const BatchExecPtr& batch) {
   session.access.read_later(batch->read_plan, key->first, std::move(then));
 }
 
+// Goes on at this command of this step, and begins the reads after the last one.
+void group_by_key(RedisSession& session, const BatchExecPtr& batch, std::size_t step,
+                  std::size_t command) {
+  std::vector<RedisStep>& steps = batch->exec->transaction.steps;
+  const std::size_t end = batch->replies.size() + kCommandsPerTurn;
+  for (; step < steps.size(); ++step, command = 0) {
+    for (; command < steps[step].keys.size(); ++command) {
+      if (batch->replies.size() == end) {
+        const auto rest = [&session, batch, step, command] {
+          group_by_key(session, batch, step, command);
+        };
+        return session.access.loop().post(session.alive.guard(
+            [&session, batch, rest] { run_key_in_turn(session, batch, rest); }));
+      }
+      KeyCommands& key = batch->keys[steps[step].keys[command]];
+      if (key.commands.size() == RedisTransaction::kMaxCommands) {
+        return session.refuse(
+            batch->exec->call,
+            "TOOLARGE written=no: a transaction has at most 1000 commands on each key");
+      }
+      key.commands.push_back(std::move(steps[step].commands[command]));
+      key.places.push_back(batch->replies.size());
+      batch->replies.emplace_back();
+    }
+  }
+  batch->next = batch->keys.begin();
+  for (std::size_t i = 0; i < kBatchReadsAtOnce; ++i) read_next_key(session, batch);
+}
+
 }  // namespace
 
 std::string why_no_batch(const RedisSession& session, const RedisTransaction& transaction) {
@@ -167,17 +198,8 @@ void exec_as_batch(RedisSession& session, const RedisExecPtr& exec, const kv::Pl
   batch->write_options.durability = storage::Durability::Fsync;
   // A key that the read misses would be neither deleted nor touched.
   if (exec->transaction.writes) session.raise_to_quorum(batch->read_plan);
-  std::size_t places = 0;
-  for (RedisStep& step : exec->transaction.steps) {
-    for (std::size_t i = 0; i < step.keys.size(); ++i) {
-      KeyCommands& key = batch->keys[step.keys[i]];
-      key.commands.push_back(std::move(step.commands[i]));
-      key.places.push_back(places++);
-    }
-  }
-  batch->replies.resize(places);
-  batch->next = batch->keys.begin();
-  for (std::size_t i = 0; i < kBatchReadsAtOnce; ++i) read_next_key(session, batch);
+  batch->replies.reserve(exec->transaction.commands);
+  group_by_key(session, batch, 0, 0);
 }
 
 }  // namespace parley::api

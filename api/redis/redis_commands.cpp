@@ -22,17 +22,33 @@ std::map<std::string, RedisRow> offered_rows(const RedisSession& session) {
 }
 
 // As COMMAND INFO has it: its words, or at least how many, what it does, and which words are keys.
-void describe(const RedisWord& word, RespAnswer& out) {
+// Clients in cluster mode route by it, and need more.
+void describe(const RedisWord& word, bool is_cluster, RespAnswer& out) {
   const auto least = static_cast<std::int64_t>(word.least);
   const auto step = static_cast<std::int64_t>(word.key_step);
   const bool one_key = 1 + word.key_step >= word.most;
   const std::int64_t first = step > 0 ? 1 : 0;
-  const bool has_flag = step > 0 || word.writes() || word.is_script;
-  out.array(6).bytes(lower_case(std::string(word.name)));
+  const bool is_pubsub = is_cluster && rows().at(std::string(word.name)).group == "pubsub";
+  const bool has_flag = is_pubsub || step > 0 || word.writes() || word.is_script;
+  out.array(is_cluster ? 7 : 6).bytes(lower_case(std::string(word.name)));
   out.number(word.least == word.most ? least : -least).array(word.is_script ? 2 : has_flag ? 1 : 0);
-  if (has_flag) out.text(word.writes() ? "write" : "readonly");
+  if (has_flag) out.text(is_pubsub ? "pubsub" : word.writes() ? "write" : "readonly");
   if (word.is_script) out.text("movablekeys");
   out.number(first).number(one_key ? first : -first).number(one_key ? first : step);
+  if (is_cluster) out.array(0);  // ACL categories
+}
+
+void command_keys(RedisSession& session, const RedisCall& call) {
+  const std::vector<Bytes> words(call.words.begin() + 2, call.words.end());
+  const RedisWord* word = words.empty() ? nullptr : word_of(words[0]);
+  if (word == nullptr) return session.refuse(call, "ERR Invalid command specified");
+  if (first_key_word(*word, words) == 0)
+    return session.refuse(call, "ERR The command has no key arguments");
+  const std::vector<ByteView> keys = keys_of(*word, words);
+  RespAnswer out = session.answer();
+  out.array(keys.size());
+  for (const ByteView key : keys) out.bytes(key);
+  call.done(out.take());
 }
 
 // Of those that are named, or of all. As in Redis, names that are not known are left out.
@@ -60,6 +76,7 @@ void command_command(RedisSession& session, RedisCall&& call) {
     if (call.words.size() > 2) return session.refuse(call, wrong_arguments("command|count"));
     return call.done(session.answer().number(static_cast<std::int64_t>(offered.size())).take());
   }
+  if (what == "GETKEYS" && session.port.is_cluster) return command_keys(session, call);
   if (what == "DOCS") return command_docs(session, std::move(call));
   RespAnswer out = session.answer();
   if (what == "LIST" && call.words.size() == 2) {
@@ -72,14 +89,14 @@ void command_command(RedisSession& session, RedisCall&& call) {
   }
   if (call.words.size() <= 2) {
     out.array(offered.size());
-    for (const auto& [name, row] : offered) describe(row.word, out);
+    for (const auto& [name, row] : offered) describe(row.word, session.port.is_cluster, out);
     return call.done(out.take());
   }
   out.array(call.words.size() - 2);
   for (std::size_t i = 2; i < call.words.size(); ++i) {
     const RedisWord* word = word_of(call.words[i]);
     if (word != nullptr && is_offered(session, *word)) {
-      describe(*word, out);
+      describe(*word, session.port.is_cluster, out);
     } else {
       out.nothing();
     }
@@ -96,9 +113,10 @@ const std::map<std::string, RedisRow>& rows() {
                                              "server",
                                              "Describes the commands."}}};
     for (const auto& table :
-         {connection_commands(), data_commands(), database_commands(), expiry_commands(),
-          info_commands(), pubsub_commands(), range_commands(), receipt_commands(), scan_commands(),
-          script_commands(), transaction_commands(), transfer_commands(), wait_commands()}) {
+         {cluster_commands(), connection_commands(), data_commands(), database_commands(),
+          expiry_commands(), info_commands(), pubsub_commands(), range_commands(),
+          receipt_commands(), scan_commands(), script_commands(), sentinel_commands(),
+          transaction_commands(), transfer_commands(), wait_commands()}) {
       for (const RedisRow& row : table) PARLEY_CHECK(out.emplace(row.word.name, row).second);
     }
     // Those that have a row by now need no leader in their plain forms.
@@ -138,7 +156,10 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   const Right right = is_served ? found->second.right : Right::Login;
   const DatabaseState database = resolve_database(session);
   if (session.terms.has_own_keyspace) call.database = session.terms.database;
-  const Status allowed = session.access.authorize(*session.caller, right, session.terms.keyspace);
+  const Status allowed = session.access.authorize(
+      *session.caller, right,
+      name.ends_with("SUBSCRIBE") ? keyspace_of_subscription(session, call.words)
+                                  : session.terms.keyspace);
   if (!allowed)
     return session.refuse(call, error_line(allowed.error(), call.number > 0 ? "no" : ""));
   if (refusal) return session.refuse(call, error_line(*refusal, "no"));

@@ -23,6 +23,7 @@ struct RedisRow {
   std::string_view group, summary;  // for COMMAND DOCS
 };
 
+std::vector<RedisRow> cluster_commands();
 std::vector<RedisRow> connection_commands();
 std::vector<RedisRow> data_commands();
 std::vector<RedisRow> database_commands();
@@ -33,6 +34,7 @@ std::vector<RedisRow> range_commands();
 std::vector<RedisRow> receipt_commands();
 std::vector<RedisRow> scan_commands();
 std::vector<RedisRow> script_commands();
+std::vector<RedisRow> sentinel_commands();
 std::vector<RedisRow> table_commands();
 std::vector<RedisRow> transaction_commands();
 std::vector<RedisRow> transfer_commands();
@@ -50,6 +52,11 @@ void exec_as_batch(RedisSession& session, const RedisExecPtr& exec, const kv::Pl
 void finish_exec(RedisSession& session, const RedisExecPtr& exec, std::span<CommandReply> replies);
 CommandReply publish_reply(const Result<std::size_t>& matches);
 Bytes encode_messages(const RedisSession& session, const std::vector<pubsub::Delivery>& all);
+// Empty if the connection does not listen for a new master.
+Bytes encode_master_switch(const RedisSession& session, ByteView payload);
+// That of the connection. But clients select no database at a sentinel, so there any one will do
+// that the user may read.
+std::string keyspace_of_subscription(const RedisSession& session, const std::vector<Bytes>& words);
 // Keeps the receipt, and leaves it to `then` to answer the call.
 void apply_and_note(RedisSession& session, const RedisCall& call, const kv::Plan& plan,
                     kv::Apply&& wanted, std::function<void(replication::ApplyReply&)> then);

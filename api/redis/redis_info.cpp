@@ -31,7 +31,7 @@ std::string metric_line(const RedisSession& session, const char* name, const cha
 
 std::string server_info(const RedisSession& session) {
   const Duration uptime = session.access.loop().now() - session.port.opened;
-  return info_line("redis_version", kRedisVersion) + info_line("redis_mode", "standalone") +
+  return info_line("redis_version", kRedisVersion) + info_line("redis_mode", session.port.mode()) +
          info_line("server_name", "parley") + info_line("tcp_port", session.port.port) +
          info_line("uptime_in_seconds", std::to_string(uptime / 1s)) +
          info_line("uptime_in_days", std::to_string(uptime / 24h));
@@ -89,7 +89,10 @@ constexpr InfoSection kInfoSections[] = {
     {"Stats", stats_info},
     {"Replication", [](const RedisSession&) { return info_line("role", "master"); }, Right::Login},
     {"Errorstats", errors_info},
-    {"Cluster", [](const RedisSession&) { return info_line("cluster_enabled", "0"); },
+    {"Cluster",
+     [](const RedisSession& session) {
+       return info_line("cluster_enabled", session.port.is_cluster ? "1" : "0");
+     },
      Right::Login}};
 
 struct KeyCounts {

@@ -37,6 +37,10 @@ struct RedisPortFacts {
   std::size_t max_connections = 0;
   Instant opened{};
   std::uint64_t accepted = 0;  // connections
+  bool is_cluster = false;     // --redis-cluster
+  bool is_starting = false;    // commands wait
+
+  const char* mode() const { return is_cluster ? "cluster" : "standalone"; }
 };
 
 }  // namespace parley::api

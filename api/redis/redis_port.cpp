@@ -5,11 +5,14 @@
 #include <vector>
 
 #include <set>
+#include "api/redis/redis_topology.h"
 #include "api/redis/redis_visit.h"
 #include "api/server/listener/connection_room.h"
 
 namespace parley::api {
 namespace {
+
+constexpr Duration kMaxStartWait = 2s, kHandoverTime = 250ms;
 
 CallLimits limits_of(std::size_t connections_most) {
   CallLimits limits;
@@ -34,18 +37,55 @@ class OpenRedisPort final : public RedisPort {
         open_(metrics, "redis_connections", "Redis connections open now.",
               [this] { return static_cast<double>(placed_.size()); }) {}
 
-  Status listen(runtime::Network& network, const Endpoint& at) {
+  Status listen(runtime::Network& network, const Endpoint& at, RedisPortOptions options) {
     auto listener = network.listen(
         at, [this](std::unique_ptr<runtime::Connection> c) { accept(std::move(c)); });
     if (!listener) return listener.error();
     facts_.port = at.port;
+    facts_.is_cluster = options.is_cluster;
+    facts_.is_starting = options.is_starting;
+    if (options.is_starting) start_timer_.after(kMaxStartWait, [this] { set_ready(); });
     listener_ = std::move(*listener);
     return Done{};
   }
-  void drain() override { access_.drain(); }
-  std::size_t calls_under_way() const override { return access_.gate().calls(); }
+
+  void set_ready() override {
+    if (!std::exchange(facts_.is_starting, false)) return;
+    for (const auto& [number, visit] : visits_) visit->go_on();
+  }
+
+  void view_changed(const membership::View& view) override {
+    const std::vector<RedisNode> nodes = redis_nodes(view, RedisMode::Sentinel);
+    has_successor_ = nodes.size() > 1 && nodes.front().id == view.self;
+    if (nodes.empty()) return;
+    const auto old = std::exchange(master_, nodes.front());
+    if (!old || old->at == nodes.front().at) return;
+    std::string payload = view.cluster_name;
+    for (const Endpoint& at : {old->at, nodes.front().at})
+      payload += " " + at.address + " " + std::to_string(at.port);
+    for (const auto& [number, visit] : visits_) visit->announce_master(payload);
+  }
+
+  void drain() override {
+    if (!has_successor_ || visits_.empty()) return drain_connections();
+    drain_timer_.after(std::min<Duration>(kHandoverTime, access_.options().drain() / 4),
+                       [this] { drain_connections(); });
+  }
+
+  std::size_t calls_under_way() const override {
+    return access_.gate().calls() + (drain_timer_.pending() ? visits_.size() : 0);
+  }
 
  private:
+  // The rest of serve.drain is left for the commands that have begun by then.
+  void drain_connections() {
+    listener_.reset();
+    drain_timer_.after(access_.options().drain() / 3, [this] {
+      for (const auto& [number, visit] : visits_) visit->close();
+    });
+    for (const auto& [number, visit] : visits_) visit->drain();
+  }
+
   void accept(std::unique_ptr<runtime::Connection> connection) {
     const std::uint64_t number = facts_.accepted + 1;
     const std::string host = connection->remote().address;
@@ -96,6 +136,10 @@ class OpenRedisPort final : public RedisPort {
   RedisScripts scripts_;
   ScanCursors cursors_;
 
+  std::optional<RedisNode> master_;  // the last one that there was
+  bool has_successor_ = false;       // this node is the master, and another could be
+  runtime::Timer start_timer_{access_.loop()}, drain_timer_{access_.loop()};
+
   Counter displaced_, refused_;
   Gauge open_;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;
@@ -109,10 +153,11 @@ Result<std::unique_ptr<RedisPort>> open_redis_port(const Endpoint& at, KvWorld w
                                                    ClusterAdmin& admin,
                                                    std::size_t connections_most,
                                                    runtime::Network& network, const Logger& log,
-                                                   MetricRegistry& metrics) {
+                                                   MetricRegistry& metrics,
+                                                   RedisPortOptions options) {
   auto port =
       std::make_unique<OpenRedisPort>(std::move(world), admin, connections_most, log, metrics);
-  const Status listening = port->listen(network, at);
+  const Status listening = port->listen(network, at, options);
   if (!listening) return listening.error();
   log.info("redis.served", {{"at", at}});
   return std::unique_ptr<RedisPort>(std::move(port));

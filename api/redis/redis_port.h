@@ -16,9 +16,20 @@ namespace parley::api {
 class RedisPort {
  public:
   virtual ~RedisPort() = default;  // ends every connection
-  // New commands are answered that this node is stopping.
+  // Ends RedisPortOptions::is_starting.
+  virtual void set_ready() = 0;
+  // Tells clients in Sentinel mode if the master has changed.
+  virtual void view_changed(const membership::View& view) = 0;
+  // Stops listening, and closes each connection once all that it has sent is answered. The master
+  // first serves on for a moment, while its clients move.
   virtual void drain() = 0;
+  // After drain(), it is 0 only when no further command will begin.
   virtual std::size_t calls_under_way() const = 0;
+};
+
+struct RedisPortOptions {
+  bool is_cluster = false;
+  bool is_starting = false;  // commands wait briefly for set_ready(), instead of failing
 };
 
 // All references outlive it. Error InvalidArgument when the address cannot be bound.
@@ -26,6 +37,7 @@ Result<std::unique_ptr<RedisPort>> open_redis_port(const Endpoint& at, KvWorld w
                                                    ClusterAdmin& admin,
                                                    std::size_t connections_most,
                                                    runtime::Network& network, const Logger& log,
-                                                   MetricRegistry& metrics);
+                                                   MetricRegistry& metrics,
+                                                   RedisPortOptions options = {});
 
 }  // namespace parley::api

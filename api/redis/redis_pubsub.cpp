@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "api/redis/redis_commands.h"
+#include "api/redis/redis_topology.h"
 #include "base/glob.h"
 #include "base/text.h"
 
@@ -10,24 +11,30 @@ namespace {
 
 using pubsub::Match;
 
+template <bool IsSharded>
 void publish_command(RedisSession& session, RedisCall&& call) {
   const auto plan = session.plan(call, kv::Operation::Write);
   if (!plan) return;
-  session.access.publish(*plan, {std::move(call.words[1]), std::move(call.words[2])},
+  session.access.publish(*plan, {std::move(call.words[1]), std::move(call.words[2]), {}, IsSharded},
                          [done = std::move(call.done),
                           out = session.answer()](const Result<std::size_t>& matches) mutable {
                            done(out.reply(publish_reply(matches)).take());
                          });
 }
 
-std::int64_t subscriptions_of(const RedisSession& session) {
-  return session.subscriber ? static_cast<std::int64_t>(session.subscriber->subscriptions()) : 0;
+// Shard channels are counted apart from the other two kinds.
+std::int64_t subscriptions_of(const RedisSession& session, Match kind) {
+  if (!session.subscriber) return 0;
+  const std::size_t all = session.subscriber->subscriptions();
+  const std::size_t shards = session.subscriber->shard_subscriptions();
+  return static_cast<std::int64_t>(kind == Match::Shard ? shards : all - shards);
 }
 
 template <Match Kind>
 void subscribe_command(RedisSession& session, RedisCall&& call) {
   if (!session.subscriber) {
-    const auto plan = session.plan(call, kv::Operation::Read);
+    const auto plan =
+        session.plan_in(keyspace_of_subscription(session, call.words), call, kv::Operation::Read);
     if (!plan) return;
     auto made = session.access.subscribe(
         session.caller, *plan, {.wake = session.on_messages, .hears_all_databases = true});
@@ -40,11 +47,11 @@ void subscribe_command(RedisSession& session, RedisCall&& call) {
   for (const Bytes& name : names) {
     if (!session.subscriber->has(Kind, name)) added.insert(name);
     out.push(3).bytes(lower_case(call.words[0])).bytes(name);
-    out.number(subscriptions_of(session) + std::ssize(added));
+    out.number(subscriptions_of(session, Kind) + std::ssize(added));
   }
   const Status subscribed = session.subscriber->add(Kind, names);
   if (subscribed) return call.done(out.take());
-  if (subscriptions_of(session) == 0) session.subscriber.reset();
+  if (session.subscriber && session.subscriber->subscriptions() == 0) session.subscriber.reset();
   session.refuse(call, error_line(subscribed.error(), ""));
 }
 
@@ -54,12 +61,12 @@ void unsubscribe_command(RedisSession& session, RedisCall&& call) {
   std::vector<Bytes> names(call.words.begin() + 1, call.words.end());
   if (names.empty() && session.subscriber) names = session.subscriber->names(Kind);
   RespAnswer out = session.answer();
-  if (names.empty()) out.push(3).bytes(command).nothing().number(subscriptions_of(session));
+  if (names.empty()) out.push(3).bytes(command).nothing().number(subscriptions_of(session, Kind));
   for (const Bytes& name : names) {
     if (session.subscriber) session.subscriber->remove(Kind, name);
-    out.push(3).bytes(command).bytes(name).number(subscriptions_of(session));
+    out.push(3).bytes(command).bytes(name).number(subscriptions_of(session, Kind));
   }
-  if (subscriptions_of(session) == 0) session.subscriber.reset();
+  if (session.subscriber && session.subscriber->subscriptions() == 0) session.subscriber.reset();
   call.done(out.take());
 }
 
@@ -119,11 +126,15 @@ CommandReply publish_reply(const Result<std::size_t>& matches) {
 Bytes encode_messages(const RedisSession& session, const std::vector<pubsub::Delivery>& all) {
   RespAnswer out = session.answer();
   for (const auto& [message, pattern] : all) {
+    // A publisher could send other clients, with their passwords, to an address of its choice.
+    if (message->channel == kSwitchMasterChannel) continue;
+    const Match match = message->is_sharded ? Match::Shard : Match::Channel;
     // Nothing may follow the reply that has ended its subscription.
     if (pattern && session.subscriber->has(Match::Pattern, *pattern)) {
       out.push(4).bytes("pmessage").bytes(*pattern).bytes(message->channel).bytes(message->payload);
-    } else if (!pattern && session.subscriber->has(Match::Channel, message->channel)) {
-      out.push(3).bytes("message").bytes(message->channel).bytes(message->payload);
+    } else if (!pattern && session.subscriber->has(match, message->channel)) {
+      out.push(3).bytes(message->is_sharded ? "smessage" : "message");
+      out.bytes(message->channel).bytes(message->payload);
     }
   }
   return out.take();
@@ -133,7 +144,7 @@ std::vector<RedisRow> pubsub_commands() {
   return {
       {Right::Write,
        {"PUBLISH", 3, 3, 0, RedisKind::Publishes},
-       publish_command,
+       publish_command<false>,
        "pubsub",
        "Sends a message to the subscribers of all nodes."},
       {Right::Read,
@@ -160,7 +171,22 @@ std::vector<RedisRow> pubsub_commands() {
        {"PUBSUB", 2, kAnyNumber, 0, RedisKind::Reads},
        pubsub_command,
        "pubsub",
-       "Lists and counts the subscriptions of this node."},
+       "Lists and counts the subscriptions of all nodes."},
+      {Right::Write,
+       {"SPUBLISH", 3, 3, 0, RedisKind::Publishes},
+       publish_command<true>,
+       "pubsub",
+       "Sends a message to a shard channel."},
+      {Right::Read,
+       {"SSUBSCRIBE", 2, kAnyNumber, 0, RedisKind::Waits},
+       subscribe_command<Match::Shard>,
+       "pubsub",
+       "Listens to shard channels."},
+      {Right::Login,
+       {"SUNSUBSCRIBE", 1, kAnyNumber, 0, RedisKind::Waits},
+       unsubscribe_command<Match::Shard>,
+       "pubsub",
+       "Takes back SSUBSCRIBE."},
   };
 }
 

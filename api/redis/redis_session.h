@@ -44,6 +44,7 @@ struct RedisTerms {
   storage::Durability durability = storage::Durability::Fsync;
   std::string name;
   std::string keyspace = "default";
+  bool is_lettuce = false;  // by CLIENT SETINFO
 
   // nullopt: the keyspace's own level.
   std::optional<replication::Level> level(bool writes) const;

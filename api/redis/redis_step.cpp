@@ -86,7 +86,7 @@ Result<RedisStep> step_of(const RedisWord& word, const std::vector<Bytes>& words
                           ScriptCache& scripts) {
   if (word.is_script) return script_step(word, words, scripts);
   if (word.kind == RedisKind::Publishes) {
-    pubsub::Message message{words[1], words[2]};
+    pubsub::Message message{words[1], words[2], {}, word.name == "SPUBLISH"};
     const Status fits = pubsub::check_size(message);
     if (!fits) return invalid("TOOLARGE written=no: " + fits.error().message);
     return RedisStep{.reply = RedisStep::Reply::Known, .message = std::move(message)};

@@ -117,7 +117,10 @@ void begin_exec(RedisSession& session, RedisCall&& call, RedisTransaction& queue
 void exec_command(RedisSession& session, RedisCall&& call) {
   if (!session.transaction) return session.refuse(call, "ERR EXEC without MULTI");
   RedisTransaction& queued = *session.transaction;
-  const std::vector<ByteView> keys = session.transaction_keys();
+  // Two keys stand for several, since sorting thousands would hold the loop.
+  const std::vector<ByteView> keys = queued.has_several_keys && queued.first_key
+                                         ? std::vector<ByteView>(2, *queued.first_key)
+                                         : session.transaction_keys();
   if (queued.writes) call.number = ++session.writes;
   if (!keys.empty()) {  // for the receipt
     call.key_word = call.words.size();
@@ -148,11 +151,20 @@ Status add_to_queue(RedisSession& session, RedisTransaction& transaction, RedisS
   transaction.commands += std::max<std::size_t>(step.commands.size(), 1);
   transaction.bytes += sizeof(step) + values::size_of(step.commands) + step.known.text.size();
   if (step.message) transaction.bytes += step.message->size();
-  for (const Bytes& key : step.keys) transaction.bytes += key.size();
+  for (const Bytes& key : step.keys) {
+    transaction.bytes += key.size();
+    if (transaction.first_key && key != transaction.first_key) transaction.has_several_keys = true;
+    if (!transaction.first_key || key < transaction.first_key) transaction.first_key = key;
+  }
   for (const Command& command : step.commands) transaction.bytes += command.size() * sizeof(Bytes);
-  if (transaction.commands > RedisTransaction::kMaxCommands ||
-      transaction.bytes > RedisTransaction::kMaxBytes) {
-    return Error{ErrorCode::TooLarge, "a transaction has at most 1000 commands and 4 MiB"};
+  const bool is_batch = transaction.has_several_keys;
+  if (transaction.commands >
+          (is_batch ? RedisTransaction::kMaxBatchCommands : RedisTransaction::kMaxCommands) ||
+      transaction.bytes >
+          (is_batch ? RedisTransaction::kMaxBatchQueueBytes : RedisTransaction::kMaxBytes)) {
+    return Error{
+        ErrorCode::TooLarge,
+        "a transaction has at most 1000 commands and 4 MiB, or on several keys 20000 and 16 MiB"};
   }
   if (transaction.bytes > RedisTransaction::kSmallBytes) {
     transaction.room.reset();

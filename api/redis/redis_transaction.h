@@ -20,6 +20,8 @@ struct RedisTransaction {
   // These leave room for the condition of WATCH.
   static constexpr std::size_t kMaxCommands = 1000, kMaxBytes = 4_MiB;
   static_assert(kMaxCommands < values::kMaxCommands && kMaxBytes < values::kMaxCommandBytes);
+  // On several keys there is room for a full batch, with a few commands for each key.
+  static constexpr std::size_t kMaxBatchCommands = 20'000, kMaxBatchQueueBytes = 16_MiB;
   // A larger queue takes room from other clients, and so it has a timeout.
   static constexpr std::size_t kSmallBytes = 16_KiB;
 
@@ -30,6 +32,8 @@ struct RedisTransaction {
 
   std::vector<RedisStep> steps = {};
   std::size_t commands = 0, bytes = 0;
+  std::optional<Bytes> first_key = {};
+  bool has_several_keys = false;
   bool writes = false, publishes = false;
   bool may_have_conditions = false;  // no command of Redis is one
   std::optional<Instant> large_since = {};

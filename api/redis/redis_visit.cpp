@@ -72,6 +72,24 @@ void RedisVisit::receive(ByteView bytes) {
   go_on();
 }
 
+// The message takes a slot, so that it cannot overtake the reply to SUBSCRIBE.
+void RedisVisit::announce_master(ByteView payload) {
+  Bytes message = encode_master_switch(session_, payload);
+  if (message.empty() || closing_) return;
+  slots_.emplace_back(std::make_shared<Slot>())->answer = std::move(message);
+  go_on();
+}
+
+void RedisVisit::drain() {
+  draining_ = true;
+  go_on();
+}
+
+void RedisVisit::close() {
+  closing_ = true;
+  go_on();
+}
+
 // Whoever is in this call already goes on with what another one has changed.
 void RedisVisit::go_on() {
   if (is_over_ || std::exchange(going_on_, true)) return;
@@ -87,6 +105,8 @@ void RedisVisit::go_on() {
       more = true;
     }
   }
+  // Clients repeat what a closed connection has left unanswered, but not half a transaction.
+  if (draining_ && !next_ && reader_.kept_bytes() == 0 && !session_.transaction) closing_ = true;
   while (closing_ && send_ready()) {
   }
   going_on_ = false;
@@ -181,8 +201,14 @@ bool RedisVisit::next_reads() const {
   return next_word_->reads() || (next_word_->name == "SET" && has_set_option(next_->words, "GET"));
 }
 
+// It runs alone, which costs less than comparing thousands of keys with those of other commands.
+bool RedisVisit::next_is_large_exec() const {
+  return next_is(RedisKind::Commits) && session_.transaction &&
+         session_.transaction->commands > RedisTransaction::kMaxCommands;
+}
+
 std::vector<ByteView> RedisVisit::next_keys() const {
-  if (next_word_ == nullptr || !next_) return {};
+  if (next_word_ == nullptr || !next_ || next_is_large_exec()) return {};
   if (next_is(RedisKind::Commits)) return session_.transaction_keys();
   return keys_of(*next_word_, next_->words);
 }
@@ -197,6 +223,7 @@ std::size_t RedisVisit::expected_bytes() const {
 
 // Many large values at once would fill the queues of the stores, and each would come too late.
 bool RedisVisit::may_begin() const {
+  if (session_.port.is_starting) return false;
   if (under_way_ >= kAtOnceMost || slots_.size() >= 4 * kAtOnceMost) return false;
   if (under_way_ > 0 && bytes_under_way_ + expected_bytes() > kBytesAtOnce) return false;
   if (connection_->unsent_bytes() >= max_unsent() || is_waiting(turn_)) return false;
@@ -205,6 +232,7 @@ bool RedisVisit::may_begin() const {
   if (session_.subscriber && (earlier_messages_ > 0 || session_.subscriber->failure()))
     return false;
   if (next_word_ == nullptr) return true;
+  if (next_is_large_exec()) return under_way_ == 0;
   // Whoever hears a message expects to find what its publisher wrote before.
   if (next_is(RedisKind::Publishes) ||
       (next_is(RedisKind::Commits) && session_.transaction && session_.transaction->publishes)) {
@@ -212,18 +240,21 @@ bool RedisVisit::may_begin() const {
   }
   if (next_word_->kind == RedisKind::Waits || next_word_->runs_alone()) return under_way_ == 0;
   const auto keys = next_keys();
-  // Each write of a batch counts as a call of this connection.
+  // A batch counts as up to kBatchWindow calls of this connection.
   if (next_is(RedisKind::Commits) && keys.size() > 1 && keys_.size() > kAtOnceMost) return false;
   return keys_.empty() || std::none_of(keys.begin(), keys.end(),
                                        [this](ByteView key) { return keys_.contains(Bytes(key)); });
 }
 
-// Later commands wait behind it, since they may name the script that it loads.
+// Later commands wait behind it, since they may name the script that it loads. A long transaction
+// takes turns too, since nothing else paces commands that are only queued.
 void RedisVisit::begin_in_turn() {
   if (!next_ || next_word_ == nullptr || next_->refusal || access_.needs_login(*session_.caller))
     return begin();
   const bool runs_lua = runs_lua_here(*next_word_, next_->words, session_.scripts.cache);
-  if (!runs_lua && !next_is(RedisKind::Imports)) return begin();
+  const bool is_long = !next_is(RedisKind::Steers) && session_.transaction &&
+                       session_.transaction->commands > kAtOnceMost;
+  if (!runs_lua && !is_long && !next_is(RedisKind::Imports)) return begin();
   (runs_lua ? access_.script_throttle() : access_.budget().coding).run(turn_, 0, [this] {
     turn_timer_.cancel();
     const bool outer = std::exchange(going_on_, true);
@@ -244,7 +275,7 @@ void RedisVisit::begin() {
   const auto slot = std::make_shared<Slot>();
   slots_.push_back(slot);
   has_asked_ = true;
-  runs_alone_ = next_word_ != nullptr && next_word_->runs_alone();
+  runs_alone_ = next_word_ != nullptr && (next_word_->runs_alone() || next_is_large_exec());
   // QUEUED tells nothing about the size of values.
   slot->reads = next_reads() && (!session_.transaction || next_is(RedisKind::Commits));
   slot->may_write = next_is(RedisKind::Commits) || (next_word_ != nullptr && next_word_->writes());

@@ -27,6 +27,14 @@ class RedisVisit {
   bool has_asked() const { return has_asked_; }
   const std::string& host() const { return host_; }
 
+  // Does whatever can be done now.
+  void go_on();
+  void announce_master(ByteView payload);
+  // Closes once no command or transaction is left that has begun to arrive.
+  void drain();
+  // Begins no further command, and ends after the answers of the others.
+  void close();
+
  private:
   // A command that has begun, or ended before those in front of it.
   struct Slot {
@@ -40,11 +48,11 @@ class RedisVisit {
   };
 
   void receive(ByteView bytes);
-  void go_on();
   bool read_next();
   std::size_t expected_bytes() const;
   bool next_is(RedisKind kind) const { return next_word_ != nullptr && next_word_->kind == kind; }
   bool next_reads() const;
+  bool next_is_large_exec() const;
   std::vector<ByteView> next_keys() const;
   bool may_begin() const;
   void begin_in_turn();
@@ -79,7 +87,7 @@ class RedisVisit {
       0;                         // they came before the next command, and leave before it begins
   std::size_t value_bytes_ = 0;  // how large the next answer to a read may be
   bool runs_alone_ = false;      // the command that began last
-  bool closing_ = false, going_on_ = false, is_over_ = false;
+  bool draining_ = false, closing_ = false, going_on_ = false, is_over_ = false;
   Instant quiet_since_;
   std::size_t piece_ = 0;  // bytes received since the last whole piece
   bool has_asked_ = false;

@@ -17,7 +17,6 @@ constexpr std::string_view kNotAll =
 constexpr std::string_view kOneKeyspace =
     "all databases have the same keys here, as the cluster is not set to redis-compat";
 constexpr std::string_view kOtherType = "a value is a string, a hash or a set here";
-constexpr std::string_view kNoShards = "channels have no shards here: use PUBLISH and SUBSCRIBE";
 constexpr std::string_view kNoFunctions = "there are no functions here: use EVAL";
 constexpr std::string_view kNoRedis = "it is about the inside of a Redis server, and this is none";
 
@@ -33,7 +32,7 @@ struct Refused {
 };
 
 // All commands of Redis 7.0 that are not served.
-constexpr std::array<Refused, 20> kRefused = {{
+constexpr std::array<Refused, 19> kRefused = {{
     {"MOVE MSETNX RENAME RENAMENX SDIFFSTORE SINTERSTORE SMOVE SUNIONSTORE", kOneKey,
      Writes::KeyFirst},
     {"LCS SDIFF SINTER SINTERCARD SUNION", kOneKey, Writes::No},
@@ -52,7 +51,6 @@ constexpr std::array<Refused, 20> kRefused = {{
      "ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE ZUNION XINFO XLEN XPENDING XRANGE XREAD XREVRANGE "
      "GEODIST GEOHASH GEOPOS GEORADIUS_RO GEORADIUSBYMEMBER_RO GEOSEARCH PFCOUNT PFSELFTEST",
      kOtherType, Writes::No},
-    {"SPUBLISH SSUBSCRIBE SUNSUBSCRIBE", kNoShards, Writes::No},
     {"LINSERT LMOVE LPOP LPUSH LPUSHX LREM LSET LTRIM RPOP RPOPLPUSH RPUSH RPUSHX BLMOVE BLPOP "
      "BRPOP BRPOPLPUSH ZADD ZDIFFSTORE ZINCRBY ZINTERSTORE ZPOPMAX ZPOPMIN ZRANGESTORE ZREM "
      "ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZUNIONSTORE BZPOPMAX BZPOPMIN XACK XADD "
@@ -64,7 +62,7 @@ constexpr std::array<Refused, 20> kRefused = {{
     {"FCALL_RO FUNCTION", kNoFunctions, Writes::No},
     {"FCALL", kNoFunctions, Writes::Yes},
     {"ACL ASKING BGREWRITEAOF BGSAVE DEBUG FAILOVER LASTSAVE LATENCY LOLWUT MEMORY MODULE "
-     "MONITOR OBJECT PSYNC REPLCONF REPLICAOF ROLE SAVE SHUTDOWN SLAVEOF SLOWLOG SYNC TOUCH",
+     "MONITOR OBJECT PSYNC REPLCONF REPLICAOF SAVE SHUTDOWN SLAVEOF SLOWLOG SYNC TOUCH",
      kNoRedis, Writes::No},
     {"MIGRATE", kNoRedis, Writes::Yes},
 }};
@@ -123,6 +121,7 @@ bool has_set_option(const std::vector<Bytes>& words, std::string_view option) {
 }
 
 NotServed not_served(const std::string& name) {
+  // Clients that try cluster mode first know these very words.
   if (name == "CLUSTER") return {"ERR This instance has cluster support disabled"};
   const auto found = refused_commands().find(name);
   if (found == refused_commands().end()) {
@@ -135,7 +134,6 @@ NotServed not_served(const std::string& name) {
 
 std::string_view unserved_name(const Bytes& typed) {
   const std::string name = capitals(typed.substr(0, 64));
-  if (name == "CLUSTER") return "CLUSTER";
   const auto found = refused_commands().find(name);
   return found == refused_commands().end() ? kUnknownCommand : found->first;
 }

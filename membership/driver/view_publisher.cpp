@@ -98,6 +98,8 @@ void ViewPublisher::add_members(View& view) {
               : world_.log.info("member.changed", fields);
     }
     view.members.push_back({record, claim.incarnation, claim.liveness});
+    // Items describe one life, and the news of the next may come before its record.
+    if (claim.generation > record.generation) view.members.back().record.items.clear();
     if (record.version == 0 && world_.local.was_upgraded)
       view.members.back().record.version = kVersionOfRelease4;
     ++members_by_liveness_[static_cast<std::size_t>(claim.liveness)];

@@ -122,8 +122,11 @@ void compare_subscriptions(const std::string& host) {
       "PING\nPING x\nGET none\nPUBLISH a 1\nUNSUBSCRIBE b c\nPUBLISH b 2\nPUNSUBSCRIBE \"\"\n"
       "UNSUBSCRIBE\nUNSUBSCRIBE\nPUBLISH a 3\nPUNSUBSCRIBE\nPING\nSUBSCRIBE a\nRESET\nPUBLISH a "
       "4\n";
+  const std::string sharded =
+      "ECHO begin\nSUNSUBSCRIBE\nSUBSCRIBE a\nSSUBSCRIBE a b a\nPSUBSCRIBE *\nSPUBLISH a 1\n"
+      "SUNSUBSCRIBE b c\nUNSUBSCRIBE\nPUNSUBSCRIBE\nPING\nSUNSUBSCRIBE\nPUBSUB SHARDNUMSUB a\n";
   for (const std::string& request :
-       {commands, "HELLO 3\n" + commands,
+       {commands, "HELLO 3\n" + commands, sharded, "HELLO 3\n" + sharded,
         std::string("HELLO 3\nECHO begin\nSUBSCRIBE a\nPSUBSCRIBE b*\nPUBSUB CHANNELS\n"
                     "PUBSUB CHANNELS b*\nPUBSUB NUMSUB a b\nPUBSUB NUMPAT\nPUBSUB NUMPAT x\n")}) {
     const auto answer_at = [&](int port) {

@@ -170,7 +170,8 @@ Status apply_words(const Told& told, DaemonConfig& config) {
   }
   for (const auto& [name, value] :
        {std::pair{"found", &node.found}, std::pair{"allow-faults", &node.allow_faults},
-        std::pair{"insecure", &node.insecure}, std::pair{"redis-compat", &node.redis_compat}}) {
+        std::pair{"insecure", &node.insecure}, std::pair{"redis-compat", &node.redis_compat},
+        std::pair{"redis-cluster", &node.redis_cluster}}) {
     const Word* word = told.find(name);
     if (word == nullptr) continue;
     const auto on = parse_switch(word->text);

@@ -78,6 +78,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"replace", node.replace},
       {"cluster", node.cluster},
       {"conflict-rule", node.conflict_rule ? membership::to_text(*node.conflict_rule) : ""},
+      {"redis-cluster", node.redis_cluster ? "true" : "false"},
       {"redis-compat", node.redis_compat ? "true" : "false"},
       {"rack", node.rack},
       {"dc", node.dc},

@@ -67,6 +67,7 @@ const std::vector<Setting>& all_settings() {
        "Serve keys and values over HTTP on this port. 0 turns it off. [7404, if that is free]",
        "PORT"},
       {"redis-port", Kind::Number, "Serve the Redis protocol on this port. [off]", "PORT"},
+      {"redis-cluster", Kind::Switch, "Serve Redis clients in cluster mode too."},
       {"allowed-hosts", Kind::List,
        "Let the HTTP API and the console accept these names in the Host header, as a proxy may "
        "send them. Use commas or repeat the flag.",

@@ -29,14 +29,38 @@ TEST_CASE("call gate: begun work gets room within the limit (the gate is closed)
   CHECK(gate.extend(connection, 0, 1).error().code == ErrorCode::Overloaded);
 }
 
-TEST_CASE("redis: a begun read is answered, and the next is refused (the node stops)",
+TEST_CASE("redis: what has arrived is answered, and then the connection closes (the node stops)",
           "[api][stop]") {
   const Bytes value(GENERATE(1U, 20'000U), 'x');
   fake::RedisWorld redis;
   redis.hold({{value, "1"}});
   drain_at_first_read(redis.coordinator, *redis.port);
   const std::string answer = "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
-  CHECK(starts(redis.ask("GET k\r\nGET k\r\n"), answer + "-NOTREADY "));
+  const auto client = redis.visit();
+  client->connection->send("GET k\r\nGET k\r\n");
+  redis.world.run_for(200ms);
+  CHECK(client->received == answer + answer);
+  CHECK(client->closed);
+  CHECK(redis.port->calls_under_way() == 0);
+}
+
+TEST_CASE("redis: a begun command or transaction may end, but not take for ever (the node stops)",
+          "[api][stop]") {
+  const auto [begun, rest] =
+      GENERATE(table<Bytes, Bytes>({{"SET k", " v\r\n"}, {"MULTI\r\n", "SET k v\r\nEXEC\r\n"}}));
+  fake::RedisWorld redis;
+  const auto quick = redis.visit(), slow = redis.visit();
+  quick->connection->send(begun);
+  slow->connection->send(begun);
+  redis.world.run_for(50ms);
+  redis.port->drain();
+  quick->connection->send(rest);
+  redis.world.run_for(200ms);
+  CHECK((quick->closed && quick->received.ends_with("+OK\r\n")));
+  CHECK(redis.coordinator.values["k"] == "v");
+  CHECK(redis.port->calls_under_way() == 1);
+  redis.world.run_for(1s);
+  CHECK((slow->closed && !fake::has(slow->received, "-")));
   CHECK(redis.port->calls_under_way() == 0);
 }
 

@@ -2,6 +2,7 @@
 #include <sstream>
 
 #include "api/pubsub/broker.h"
+#include "api/pubsub/query_codec.h"
 #include "tests/unit/api/secured_world.h"
 
 namespace parley::fake {
@@ -41,7 +42,7 @@ struct Brokers : SecuredWorld {
       };
       host.broker = std::make_unique<pubsub::Broker>(loop, *host.rpc, own_view, host.metrics);
       host.network = std::make_unique<LobbyNetwork>(*host.node);
-      const api::KvWorld own{options,        loop,           coordinator,      kv.view,
+      const api::KvWorld own{options,        loop,           coordinator,      own_view,
                              kv.waiting_for, &authenticator, kv.editor,        *host.broker,
                              kv.feed,        kv.background,  kv.degraded_reads};
       host.port = std::move(*api::open_redis_port({record.address, kRedisPort}, own, admin, 8,
@@ -220,6 +221,75 @@ TEST_CASE("pubsub: a user hears and lists only what it may read", "[api][pubsub]
   CHECK(cluster.world.run_until([&] { return removed->closed; }, 1s));
   CHECK(removed->received.empty());
   CHECK_FALSE(reader->closed);
+}
+
+TEST_CASE("pubsub: counts cover all nodes but silent and older ones", "[api][pubsub]") {
+  Brokers cluster;
+  const std::array listeners{cluster.connect(0, "SUBSCRIBE a"),
+                             cluster.connect(1, "SUBSCRIBE a b;PSUBSCRIBE x*"),
+                             cluster.connect(2, "SELECT 1;SUBSCRIBE a c;PSUBSCRIBE x* y*")};
+  const auto client = cluster.connect(0);
+  const std::string lists = "PUBSUB NUMSUB a d a;PUBSUB CHANNELS [ac];PUBSUB NUMPAT";
+  const std::string of_two = "*6 a :2 d :0 a :2 *1 a :1 ";
+  CHECK(cluster.say(*client, lists) == "*6 a :3 d :0 a :3 *2 a c :2 ");
+  CHECK(cluster.say(*cluster.connect(0, "", "reader"), lists) == of_two);
+  cluster.hosts[2].node->pause();
+  CHECK(cluster.say(*client, lists).empty());
+  cluster.world.run_for(1s);
+  CHECK(cluster.say(*client) == of_two);
+  cluster.view->members[2].record.version = 1;
+  CHECK(cluster.say(*client, lists) == of_two);
+}
+
+TEST_CASE("pubsub: a peer's list that is too long is an error, not left out", "[api][pubsub]") {
+  Brokers cluster;
+  std::vector<Bytes> words = {"SUBSCRIBE"};
+  for (int i = 0; i < 4200; ++i) words.push_back(std::to_string(i) + Bytes(1000, 'x'));
+  const auto listener = cluster.connect(1);
+  cluster.ask(*listener, resp(words));
+  CHECK(starts(cluster.say(*cluster.connect(0), "PUBSUB CHANNELS"), "-TOOLARGE"));
+}
+
+TEST_CASE("pubsub: queries and counts keep their bytes, and are refused if cut short",
+          "[api][pubsub]") {
+  const pubsub::Query query{pubsub::Match::Shard, {"a"}, "*", {KeyspaceId{}}};
+  const pubsub::Counts counts{{"a", 7}};
+  const Bytes request = pubsub::encode_query(query), answer = pubsub::encode_counts(counts);
+  CHECK(to_hex(request) == "02010000002a01000000" + std::string(32, '0') + "010000000100000061");
+  CHECK(to_hex(answer) == "01000000010000006107000000");
+  CHECK((*pubsub::decode_query(request + "later") == query));
+  CHECK((*pubsub::decode_counts(answer + "later") == counts));
+  for (std::size_t size = 0; size < request.size(); ++size) {
+    CHECK_FALSE(pubsub::decode_query(request.substr(0, size)).ok());
+    CHECK(pubsub::decode_counts(answer.substr(0, size)).ok() == (size >= answer.size()));
+  }
+}
+
+TEST_CASE("pubsub: shard channels are apart from others, and older nodes get none of them",
+          "[api][pubsub]") {
+  Brokers cluster;
+  const auto publisher = cluster.connect(0), sharded = cluster.connect(1, "SSUBSCRIBE a"),
+             plain = cluster.connect(2, "SUBSCRIBE a b;PSUBSCRIBE *");
+  CHECK(cluster.say(*publisher, "SPUBLISH a 1;PUBLISH a 2;MULTI;SPUBLISH a 3;EXEC") ==
+        ":1 :2 +OK +QUEUED *1 :1 ");
+  CHECK(cluster.say(*sharded) == "*3 smessage a 1 *3 smessage a 3 ");
+  CHECK(cluster.say(*plain) == "*3 message a 2 *4 pmessage * a 2 ");
+  CHECK(cluster.say(*publisher, "PUBSUB SHARDCHANNELS;PUBSUB SHARDNUMSUB a b") ==
+        "*1 a *4 a :1 b :0 ");
+  CHECK(cluster.say(*plain, "SSUBSCRIBE c;SUNSUBSCRIBE;UNSUBSCRIBE b") ==
+        "*3 ssubscribe c :1 *3 sunsubscribe c :0 *3 unsubscribe b :2 ");
+  cluster.view->members[1].record.version = std::uint64_t{0b111}
+                                            << membership::NodeRecord::kFeaturesAt;
+  CHECK(cluster.say(*publisher, "SPUBLISH a 4") == ":0 ");
+}
+
+TEST_CASE("pubsub: a user of another database may listen to a sentinel, and hears no more by that",
+          "[api][pubsub][rights]") {
+  Brokers cluster;
+  const auto client = cluster.connect(1, "", "neighbour");
+  CHECK(starts(cluster.say(*client, "SUBSCRIBE a"), "-NOPERM"));
+  CHECK(has(cluster.say(*client, "SUBSCRIBE +switch-master a"), "subscribe a :2"));
+  CHECK(cluster.say(*cluster.connect(0), "PUBLISH a secret") == ":0 ");
 }
 
 TEST_CASE("pubsub: a message follows the writes before it, and in MULTI only their success",

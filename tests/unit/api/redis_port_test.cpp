@@ -321,11 +321,10 @@ TEST_CASE("redis: clients recognize what they are told about themselves", "[api]
 TEST_CASE("redis: a command of Redis that is not served is refused by its name", "[api][redis]") {
   RedisWorld redis;
   for (const char* name : {"REPLICAOF", "MONITOR", "LLEN", "SUNION", "ZRANGE", "XREAD", "GETBIT",
-                           "OBJECT", "SPUBLISH", "FCALL_RO", "BITOP"}) {
+                           "OBJECT", "FCALL_RO", "BITOP"}) {
     INFO(name);
     CHECK(starts(redis.ask(std::string(name) + " a b\r\n"), "-NOTSUPPORTED " + std::string(name)));
   }
-  CHECK(has(redis.ask("SSUBSCRIBE news\r\n"), "no shards"));
   CHECK(redis.ask("CLUSTER INFO\r\n") == "-ERR This instance has cluster support disabled\r\n");
   CHECK(starts(redis.ask("nonsense\r\n"), "-ERR unknown command 'NONSENSE'"));
   CHECK(redis.ask("SET a 1\r\nEXPIRETIME a\r\nPEXPIRETIME x\r\n") == "+OK\r\n:-1\r\n:-2\r\n");
@@ -371,7 +370,7 @@ TEST_CASE("redis: who is no Redis client is told so, or cut off", "[api][redis]"
   CHECK(redis.coordinator.writes == 0);
   redis.port->drain();
   redis.world.run_for(kFirstRequestMost);
-  CHECK(has(redis.ask("SET k v\r\n"), "stopping"));
+  for (const auto& one : idle) CHECK(one->closed);
 }
 
 TEST_CASE("redis: a client that reads nothing is served no more", "[api][redis]") {

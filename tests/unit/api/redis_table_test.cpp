@@ -148,6 +148,20 @@ TEST_CASE("redis transaction: a pipeline of full batches is paced, not refused",
   CHECK(redis.batches.size() == 12);
 }
 
+TEST_CASE("redis transaction: thousands of keys are one batch, unless a member is older",
+          "[api][redis]") {
+  BatchTalk redis;
+  std::string lines = "MULTI;";
+  for (int i = 0; i < 5000; ++i) lines += "SET " + std::to_string(i) + " v EX 60;";
+  CHECK_FALSE(has(redis.say(lines + "EXEC"), "-"));
+  REQUIRE(redis.batches.size() == 1);
+  CHECK(redis.batches[0].size() == 5000);
+  redis.view->members.emplace_back().record.address = "127.0.0.7";
+  CHECK(has(redis.say("MULTI;" + BatchTalk::set_many(0, 101) + ";EXEC"),
+            "-TOOLARGE written=no: a batch has at most 100 writes while the node at 127.0.0.7"));
+  CHECK_FALSE(has(redis.say("MULTI;" + BatchTalk::set_many(0, 100) + ";EXEC"), "-"));
+}
+
 TEST_CASE("redis transaction: what no batch can do is refused as a whole", "[api][redis]") {
   BatchTalk redis;
   for (const std::string line : {"INCR b", "SET b 1 nx", "EXPIRE b 1 GT", "HSET b f v", "GETDEL b",
@@ -158,7 +172,10 @@ TEST_CASE("redis transaction: what no batch can do is refused as a whole", "[api
   }
   CHECK(redis.coordinator.applies == 0);
   CHECK(has(redis.say("WATCH a;MULTI;MSET a 1 b 1;EXEC"), "with WATCH takes one key"));
-  CHECK(has(redis.say("MULTI;" + BatchTalk::set_many(0, 101) + ";EXEC"), "-TOOLARGE written=no"));
+  std::string reads;
+  for (int i = 0; i < 1000; ++i) reads += "GET a;";
+  CHECK(has(redis.say("MULTI;MSET a 1 b 1;" + reads + "EXEC"), "1000 commands on each key"));
+  CHECK(has(redis.say("MULTI;" + BatchTalk::set_many(0, 5001) + ";EXEC"), "-TOOLARGE written=no"));
   redis.hold({{"x", "v1"}, {"y", "v2"}});
   // The refusal comes when the next transaction has begun, and must not end that one.
   CHECK(has(redis.say("MULTI;MSET a 1 b 1;EXEC;MULTI"), "+QUEUED -CONFLICT siblings=2 written=no"));

@@ -26,10 +26,10 @@ struct RedisWorld {
   KvParts kv_parts{node.loop(), coordinator, [this] { return view; }};
   std::unique_ptr<api::RedisPort> port;
 
-  explicit RedisWorld(std::size_t connections = 8) {
+  explicit RedisWorld(std::size_t connections = 8, api::RedisPortOptions port_options = {}) {
     view->keyspaces.emplace_back().name = "default";
     auto opened = api::open_redis_port(at, kv_parts.world(options, "joining"), admin, connections,
-                                       node.network(), {}, registry);
+                                       node.network(), {}, registry, port_options);
     REQUIRE(opened.ok());
     port = std::move(*opened);
   }

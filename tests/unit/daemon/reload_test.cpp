@@ -75,10 +75,12 @@ TEST_CASE("reload: no setting changes without a word") {
       {"insecure", "true"},       {"api-port", "7504"},
       {"redis-port", "7503"},     {"allowed-hosts", "db.example.com"},
       {"secret-file", "other"},   {"tls-cert", "other"},
-      {"tls-key", "other"},       {"tls-name", "db"}};
+      {"tls-key", "other"},       {"tls-name", "db"},
+      {"redis-cluster", "true"}};
   Told before = told("", "");
   for (const char* name : {"secret-file", "tls-cert", "tls-key"})
     before.words[name] = {name, "HERE"};
+  before.words["redis-port"] = {"7403", "HERE"};
   before.seeds = {{"10.0.0.1", "HERE"}};
   for (const Setting& setting : all_settings()) {
     if (setting.kind == Setting::Kind::Options) continue;
