@@ -349,5 +349,5 @@ set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_mai
 list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
-  process.kubernetes python.package python.load python.balancer
+  process.kubernetes python.package python.load python.balancer python.redis_clients
   PROPERTIES LABELS slow)

@@ -56,6 +56,11 @@ need_clients() {
     npm install --silent --ignore-scripts --prefix build/npm "${npm_packages[@]}" || true
 }
 
+need_redis_clients() {
+  command -v mvn >/dev/null || need_packages "maven:fetches Jedis and Lettuce"
+  tests/python/redis_clients/build.sh
+}
+
 # build_tests CTEST-OPTION...
 build_tests() {
   need_packages "${test_packages[@]}"  # first, since CMake looks for some of them
@@ -66,7 +71,8 @@ build_tests() {
   targets=$(targets_of_tests <<<"$names")
   case $names in *python.*) need_python || true ;; esac
   case $names in *python.balancer*) need_haproxy || true ;; esac
-  case $targets in *test_process*) need_clients ;; esac
+  case $targets$names in *test_process* | *python.redis*) need_clients ;; esac
+  case $names in *python.redis_clients*) need_redis_clients || true ;; esac
   # shellcheck disable=SC2086  # names without spaces
   compile $targets
 }
