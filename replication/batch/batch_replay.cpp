@@ -77,7 +77,7 @@ void BatchReplay::on_written(std::size_t index, const std::optional<Error>& erro
     status_ = of_write(index, *error);
   }
   if (next_ < logged_.size()) {
-    if (!std::exchange(is_sending_, true))
+    if (unanswered_ < kBatchWindow && !std::exchange(is_sending_, true))
       parts_.world.loop.post(alive_.guard([this] { send_more(); }));
     return;
   }
