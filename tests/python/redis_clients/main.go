@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log"
+	"net"
 	"os"
 	"strings"
 	"time"
@@ -22,6 +24,19 @@ func write(name string, client redis.Cmdable) {
 		}
 		fmt.Println(name, n, outcome)
 		time.Sleep(200 * time.Millisecond)
+	}
+}
+
+// go-redis takes the timeout of a handshake for that of its caller, and would stay with a frozen
+// sentinel. So this dialer reports another kind of timeout.
+func dialer(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
+	dial := redis.NewDialer(&redis.Options{DialTimeout: 3 * time.Second, TLSConfig: config})
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		connection, err := dial(ctx, network, address)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return nil, os.ErrDeadlineExceeded
+		}
+		return connection, err
 	}
 }
 
@@ -48,7 +63,7 @@ func main() {
 	go write("go-redis-cluster", cluster)
 	write("go-redis-sentinel", redis.NewFailoverClient(&redis.FailoverOptions{
 		MasterName: "parley", SentinelAddrs: nodes,
-		Password: password, SentinelPassword: password, TLSConfig: config,
-		DialTimeout: 3 * time.Second, MaxRetries: 8, MinRetryBackoff: 200 * time.Millisecond,
+		Password: password, SentinelPassword: password, Dialer: dialer(config),
+		MinRetryBackoff: 200 * time.Millisecond,
 	}))
 }
