@@ -61,7 +61,7 @@
 #   value               0 B to 1 MiB*
 #   context             64 KiB
 #   siblings of a key   64*, and 4 MiB* in all; merging replicas may exceed this
-#   batch               100 writes; 2 MiB of keys and values
+#   batch               5000 writes; 2 MiB of keys and values
 #   putMany, getMany    1024 items; 4 MiB of keys, values and contexts if it has more than one
 #   getMany's values    7 MiB in one reply; see there
 #   apply               1024 commands and 5 MiB; 8 MiB of replies

@@ -114,8 +114,8 @@ class Client {
   NumberResult ids(std::uint32_t count = 1, const std::string& sequence = "default",
                    WriteOptions options = {});
 
-  // Up to 100 writes in any keyspaces, which are all carried out, each once, or none ever is. There
-  // is no isolation: readers may see a part for a while. Each write replaces all that its key
+  // Up to 5000 writes in any keyspaces, which are all carried out, each once, or none ever is.
+  // There is no isolation: readers may see a part for a while. Each write replaces all that its key
   // holds. The context, durability and type of the options do not count.
   BatchResult batch(std::vector<BatchWrite> writes, WriteOptions options = {});
 
