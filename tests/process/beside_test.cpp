@@ -283,6 +283,52 @@ TEST_CASE("beside: a node goes back with a copy of its disk (a member is not upg
   CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
 }
 
+TEST_CASE("beside: a separator waits for the last upgrade, and then keeps the release out",
+          "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_layouts(released)) return;
+  Upgrading cluster(released, 4, 3);
+  const std::vector<std::string> create = {"keyspace", "create", "chat", "--separator", "/"};
+  for (const std::size_t i : {0U, 1U}) cluster.upgrade(i);
+  for (const std::size_t ask : {0U, 2U}) {
+    const auto refusal = cluster.cli(ask, create);
+    CAPTURE(ask, refusal.err);
+    CHECK(refusal.exit_code == 2);
+    CHECK(says(refusal.err, cluster.address(2)));
+    CHECK(cluster.cli(ask, {"keyspace", "alter", "default", "--separator", "/"}).exit_code == 2);
+    CHECK(cluster.cli(ask, {"keyspace", "list", "-o", "raw"}).out == "default\n");
+  }
+  const std::string copy = cluster.data_dir(2) + ".copy";
+  REQUIRE(cluster.terminate(2) == 0);
+  std::filesystem::copy(cluster.data_dir(2), copy);
+  cluster.use_program(2, "");
+  cluster.take_part(2);
+  cluster.order(0, create);
+
+  REQUIRE(cluster.terminate(2) == 0);
+  for (const std::size_t i : {2U, 3U}) {
+    cluster.use_program(i, released + "/parleyd");
+    cluster.launch(i);
+    CHECK(cluster.process(i)->wait(20s).value_or(0) != 0);
+    CHECK(says(cluster.log(i), "newer version"));
+  }
+  std::filesystem::remove_all(cluster.data_dir(2));
+  std::filesystem::rename(copy, cluster.data_dir(2));
+  cluster.add_flags(2, {"--set", "membership.copy_patience=1s"});
+  cluster.launch(2);
+  REQUIRE(
+      eventually(30s, [&] { return says(cluster.cli(0, {"doctor"}).out, "upgrade it again"); }));
+  const auto put = local::run(
+      {released + "/parley", "put", "ann/1", "v", "-k", "chat", "-e", cluster.client_endpoint(0)});
+  CHECK(put.exit_code == 0);
+  CHECK(cluster.cli(0, {"put", "ann/2", "v", "-k", "chat", "-c", "all"}).exit_code != 0);
+  CHECK(cluster.cli(1, {"range", "ann/1", "-k", "chat"}).out == "ann/1\tv\n");
+  cluster.kill9(2);
+  cluster.use_program(2, "");
+  cluster.take_part(2);
+  CHECK(cluster.cli(2, {"range", "ann/1", "-k", "chat", "-c", "all"}).out == "ann/1\tv\n");
+}
+
 TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member down",
           "[beside]") {
   const std::string released = released_programs();

@@ -189,7 +189,8 @@ inline Values keyspace_info(const KeyspaceInfo& in) {
           {"laterFactor", in.later_factor},
           {"droppedAtMs", in.dropped_at_ms},
           {"isTruncated", in.is_truncated},
-          {"feedBytes", in.feed_bytes}};
+          {"feedBytes", in.feed_bytes},
+          {"separator", in.separator}};
 }
 inline Values keyspace_list(const KeyspaceList& in) {
   return {{"keyspaces", each(in.keyspaces, keyspace_info)},
@@ -202,7 +203,8 @@ inline Values keyspace_settings(const KeyspaceSettings& in) {
           {"readLevel", level(in.read_level)},
           {"writeLevel", level(in.write_level)},
           {"ttlMs", in.ttl_ms.value_or(-1)},
-          {"feedBytes", in.feed_bytes ? Values(*in.feed_bytes) : Values(-1)}};
+          {"feedBytes", in.feed_bytes ? Values(*in.feed_bytes) : Values(-1)},
+          {"separator", in.separator}};
 }
 inline Values user(const User& in) {
   return {{"name", in.name},

@@ -102,7 +102,7 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
           {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
                                "purge users addUser removeUser createKeyspace alterKeyspace "
                                "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "
-                               "setRedisCompat changeRights")}};
+                               "setRedisCompat changeRights createSortedKeyspace")}};
 }
 
 // Empty: the question got no results.
