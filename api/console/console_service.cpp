@@ -70,12 +70,15 @@ void ConsoleService::gather() {
   gathering_ = true;
   const auto gathering = std::make_shared<Gathering>();
   gathering->epoch = epoch_;
-  gather_facts(admin_, kQuestion, lifetime_.guard([this, gathering](Result<doctor::Facts> facts) {
+  // All visitors share the answer.
+  const auto may_read = [this](const std::string&) { return !access_.is_secured(); };
+  const auto then = [this, gathering](Result<doctor::Facts> facts) {
     if (!facts) return gathered(gathering->epoch, facts.error());
     gathering->facts.findings = doctor::diagnose(*facts).findings;
     static_cast<doctor::Facts&>(gathering->facts) = std::move(*facts);
     ask_others(gathering);
-  }));
+  };
+  gather_facts(admin_, kQuestion, may_read, lifetime_.guard(then));
 }
 
 void ConsoleService::ask_others(const std::shared_ptr<Gathering>& gathering) {

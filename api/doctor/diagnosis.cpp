@@ -45,11 +45,14 @@ constexpr RuleRow kRules[] = {
     {"repair_behind", kWarning, repair_behind},
     {"node_loss", kWarning, node_loss},
     {"rack_loss", kWarning, rack_loss},
+    {"partition_large", kWarning, partition_large},
+    {"partition_hot", kWarning, partition_hot},
     {"change_running", kNotice, change_running},
     {"hints_waiting", kNotice, hints_waiting},
     {"racks_off", kNotice, racks_off},
     {"single_node", kNotice, single_node},
     {"not_checked", kNotice, not_checked},
+    {"sizes_unknown", kNotice, sizes_unknown},
 };
 
 bool is_alarm(const client::Finding& finding) { return finding.severity != kNotice; }

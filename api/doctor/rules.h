@@ -16,6 +16,8 @@ Rule disk_full, disk_low, clock_off, certificate_expired, certificate_expiring, 
 // background_rules.cpp
 Rule change_waits, change_running, change_missed, join_waits, purge_waits, old_disk_kept,
     hints_only_copy, hints_stuck, hints_waiting, repair_behind;
+// partition_rules.cpp
+Rule partition_large, partition_hot, sizes_unknown;
 // level_rules.cpp
 Rule keys_unavailable, level_too_high, node_loss, rack_loss, racks_off, single_node;
 

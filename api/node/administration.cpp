@@ -10,6 +10,9 @@ Administration::Administration(World world, Random& random)
       trash_(world_.loop, world_.rpc, world_.store, world_.repair, world_.gossiper, world_.log),
       editor_(world_.gossiper.layouts(), trash_, world_.loop, Random(random.secret("databases"))),
       slot_sums_({world_.loop, world_.rpc, world_.store, world_.repair, world_.serving_view}),
+      partitions_({world_.config.replication, world_.loop, world_.rpc, world_.store,
+                   *world_.replication.coordinator().hot_partitions(),
+                   [this] { return world_.gossiper.view(); }}),
       keyspaces_(world_.gossiper, trash_, world_.loop, Random(random.secret("keyspaces"))) {}
 
 Status Administration::start() {
@@ -17,7 +20,8 @@ Status Administration::start() {
   cluster_ = std::make_unique<ClusterAdminService>(ClusterAdminWorld{
       world_.loop, world_.rpc, world_.store, world_.gossiper, world_.replication, world_.repair,
       keyspaces_, slot_sums_, [this] { return info(); }, world_.faults, world_.ring, &world_.purge,
-      user_admin_.get(), [this](const Endpoint& at) { return world_.refusals.reason_of(at); }});
+      user_admin_.get(), [this](const Endpoint& at) { return world_.refusals.reason_of(at); },
+      &partitions_});
   return Done{};
 }
 

@@ -14,6 +14,7 @@
 #include "api/node/peer_refusals.h"
 #include "api/server/admin/cluster_admin_service.h"
 #include "api/server/admin/keyspace_admin.h"
+#include "api/server/admin/partition_service.h"
 #include "api/server/admin/slot_sums.h"
 #include "api/server/admin/trash_service.h"
 #include "api/server/users/user_admin.h"
@@ -63,6 +64,7 @@ class Administration {
   std::unique_ptr<UserService> users_;
   std::unique_ptr<UserAdmin> user_admin_;
   SlotSumService slot_sums_;
+  PartitionService partitions_;
   KeyspaceAdmin keyspaces_;
   std::unique_ptr<ClusterAdminService> cluster_;
 };

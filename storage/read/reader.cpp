@@ -6,6 +6,7 @@
 #include "storage/old_table/old_table.h"
 #include "storage/read/interval_sums.h"
 #include "storage/read/partition_read.h"
+#include "storage/read/token_sizes.h"
 
 namespace parley::storage {
 namespace {
@@ -199,6 +200,11 @@ void Reader::sum_intervals(std::vector<KeyInterval> intervals,
 void Reader::split_interval(KeyInterval interval, std::size_t parts,
                             Completion<std::vector<RecordKey>> done) {
   add(listings_, make_split(sources_, std::move(interval), parts, std::move(done)));
+}
+
+void Reader::largest_tokens(KeyspaceNumber keyspace, std::size_t count,
+                            Completion<std::vector<TokenSize>> done) {
+  add(listings_, make_token_sizes(sources_, keyspace, count, std::move(done)));
 }
 
 void Reader::list_log(LogRange range, Completion<LogPage> done) {

@@ -46,6 +46,8 @@ class Reader {
   void sum_intervals(std::vector<KeyInterval> intervals, Completion<std::vector<IntervalSum>> done);
   void split_interval(KeyInterval interval, std::size_t parts,
                       Completion<std::vector<RecordKey>> done);
+  void largest_tokens(KeyspaceNumber keyspace, std::size_t count,
+                      Completion<std::vector<TokenSize>> done);
 
   void list_log(LogRange range, Completion<LogPage> done);
 

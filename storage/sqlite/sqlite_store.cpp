@@ -85,6 +85,10 @@ class SqliteStore final : public Store {
                       Completion<std::vector<RecordKey>> done) override {
     if (works()) reader_.split_interval(interval, parts, std::move(done));
   }
+  void largest_tokens(KeyspaceNumber keyspace, std::size_t count,
+                      const Completion<std::vector<TokenSize>>& done) override {
+    if (works()) reader_.largest_tokens(keyspace, count, done);
+  }
 
   std::uint64_t undone() const override { return commits_.undone(); }
   bool holds_data() const override { return state_.holds_data || migration_.holds_data(); }

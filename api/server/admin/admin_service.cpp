@@ -97,7 +97,10 @@ kj::Promise<void> AdminService::doctor(DoctorContext context) {
           }
           done(api::doctor::diagnose(*facts));
         };
-        gather_facts(admin_, timeout(in.getTimeoutMs()), then);
+        const auto may_read = [this](const std::string& keyspace) {
+          return state_->access.permits(*caller_, Right::Read, keyspace);
+        };
+        gather_facts(admin_, timeout(in.getTimeoutMs()), may_read, then);
       },
       [](const auto& value, auto out) { write_struct(value, out.initDiagnosis()); });
 }

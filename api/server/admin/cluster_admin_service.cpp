@@ -8,6 +8,7 @@
 #include "api/server/admin/conflict_scan.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/member_health.h"
+#include "api/server/admin/partition_service.h"
 #include "api/server/admin/purge_status.h"
 #include "api/server/changes/change_report.h"
 #include "base/check.h"
@@ -216,6 +217,11 @@ void ClusterAdminService::purge(WallTime target, Duration timeout, Done<client::
     done(std::move(out));
   };
   world_.purge->survey(*view, short_question(timeout), lifetime_.guard(std::move(then)));
+}
+
+void ClusterAdminService::partitions(Duration timeout, const Done<doctor::Partitions>& done) {
+  if (world_.partitions == nullptr) return done(doctor::Partitions{});
+  world_.partitions->gather(short_question(timeout), done);
 }
 
 Result<client::RingInfo> ClusterAdminService::ring() {

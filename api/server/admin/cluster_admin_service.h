@@ -27,6 +27,8 @@ class Purge;
 
 namespace parley::api {
 
+class PartitionService;
+
 struct ClusterAdminWorld {
   runtime::Loop& loop;
   runtime::Rpc& rpc;
@@ -44,6 +46,7 @@ struct ClusterAdminWorld {
   UserAdmin* users = nullptr;      // null: there is no secret
   // Why this node and that peer refuse each other; empty: they do not.
   std::function<std::string(const Endpoint&)> refusal = nullptr;
+  PartitionService* partitions = nullptr;  // null: the doctor leaves them out
 };
 
 class ClusterAdminService final : public ClusterAdmin {
@@ -78,6 +81,7 @@ class ClusterAdminService final : public ClusterAdmin {
   void ring_change(Duration timeout, Done<client::RingChange> done) override;
   void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) override;
   void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) override;
+  void partitions(Duration timeout, const Done<doctor::Partitions>& done) override;
   SlotSumService& slot_sums() override { return world_.slot_sums; }
   UserAdmin* user_admin() override { return world_.users; }
   KeyspaceAdmin& keyspace_admin() override { return world_.keyspaces; }

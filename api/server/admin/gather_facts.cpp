@@ -2,15 +2,29 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 
 namespace parley::api {
+namespace {
 
-void gather_facts(ClusterAdmin& admin, Duration timeout, ClusterAdmin::Done<doctor::Facts> done) {
+void hide_partition_names(doctor::Partitions& partitions, const std::set<std::string>& readable) {
+  for (auto* list : {&partitions.large, &partitions.hot}) {
+    for (doctor::Partition& one : *list) {
+      if (!readable.contains(one.keyspace)) one.name.reset();
+    }
+  }
+}
+
+}  // namespace
+
+void gather_facts(ClusterAdmin& admin, Duration timeout,
+                  const std::function<bool(const std::string& keyspace)>& may_read,
+                  ClusterAdmin::Done<doctor::Facts> done) {
   struct Gathering {
     doctor::Facts facts;
     ClusterAdmin::Done<doctor::Facts> done;
     std::optional<Error> error = {};
-    std::size_t left = 4;
+    std::size_t left = 5;
   };
   const auto all = std::make_shared<Gathering>(Gathering{admin.own_facts(), std::move(done)});
   const auto into = [&all](auto* place) {
@@ -23,6 +37,15 @@ void gather_facts(ClusterAdmin& admin, Duration timeout, ClusterAdmin::Done<doct
       all->error ? all->done(*all->error) : all->done(std::move(all->facts));
     };
   };
+  std::set<std::string> readable;
+  for (const client::KeyspaceInfo& keyspace : all->facts.live_keyspaces) {
+    if (!keyspace.separator.empty() && may_read(keyspace.name)) readable.insert(keyspace.name);
+  }
+  admin.partitions(
+      timeout, [readable, then = into(&all->facts.partitions)](Result<doctor::Partitions> found) {
+        if (found) hide_partition_names(*found, readable);
+        then(std::move(found));
+      });
   admin.status(timeout, into(&all->facts.status));
   admin.hints(timeout, into(&all->facts.hints));
   admin.repair_status(timeout, into(&all->facts.repair));

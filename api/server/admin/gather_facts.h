@@ -6,6 +6,9 @@
 namespace parley::api {
 
 // `done` comes as ClusterAdmin promises it. NotReady: this node is no member yet.
-void gather_facts(ClusterAdmin& admin, Duration timeout, ClusterAdmin::Done<doctor::Facts> done);
+// The name of a partition is a part of its keys, so it is given only where `may_read` allows it.
+void gather_facts(ClusterAdmin& admin, Duration timeout,
+                  const std::function<bool(const std::string& keyspace)>& may_read,
+                  ClusterAdmin::Done<doctor::Facts> done);
 
 }  // namespace parley::api

@@ -1,0 +1,76 @@
+// Findings about very large and very hot partitions.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "api/doctor/rules.h"
+#include "base/amount_text.h"
+#include "base/text.h"
+
+namespace parley::api::doctor {
+namespace {
+
+std::string partition_label(const Partition& one) {
+  if (!one.name) return fmt::format("with the token {:016x} in '{}'", one.token, one.keyspace);
+  return fmt::format("'{}' in '{}'", key_text(*one.name), one.keyspace);
+}
+
+// `figures` are those of the first one.
+Found of_partitions(const Cluster& cluster, const std::vector<Partition>& all,
+                    const std::string& figures, std::string cure) {
+  const auto add_once = [](std::vector<std::string>& list, const std::string& name) {
+    if (std::ranges::count(list, name) == 0) list.push_back(name);
+  };
+  Found out{"the partition " + partition_label(all.front()) + " " + figures, std::move(cure)};
+  std::vector<std::string> others;
+  for (const Partition& one : all) {
+    if (&one != &all.front()) others.push_back(partition_label(one));
+    add_once(out.keyspaces, one.keyspace);
+    for (const std::string& address : one.replicas) add_once(out.nodes, cluster.label_at(address));
+  }
+  if (!others.empty()) out.summary += " (likewise " + some_of(others) + ")";
+  if (std::ranges::any_of(all, [](const Partition& one) { return !one.name; }))
+    out.cure += " `parley doctor` shows the name to users who may also read the keyspace.";
+  return out;
+}
+
+}  // namespace
+
+Found partition_large(const Cluster& cluster) {
+  const std::vector<Partition>& all = cluster.facts.partitions.large;
+  if (all.empty()) return {};
+  return of_partitions(
+      cluster, all,
+      fmt::format("has {} and takes about {}", counted(all[0].rows, "row"),
+                  bytes_text(all[0].bytes)),
+      "A partition never splits, so put a bucket such as the month before the separator. Or remove "
+      "old rows with a TTL or `parley range --delete`; they count until they are purged.");
+}
+
+Found partition_hot(const Cluster& cluster) {
+  const std::vector<Partition>& all = cluster.facts.partitions.hot;
+  if (all.empty()) return {};
+  const char* cure = all[0].reads > all[0].writes
+                         ? "Only its replicas can serve it. Cache its rows in the application, "
+                           "read at the level one, or spread them over several partitions."
+                         : "Only its replicas can serve it. Spread the writes over several "
+                           "partitions, with a number from 0 to 15 before the separator.";
+  return of_partitions(
+      cluster, all,
+      fmt::format("gets {:.0f} reads and {:.0f} writes a second", all[0].reads, all[0].writes),
+      cure);
+}
+
+Found sizes_unknown(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    if (!member->has_clock) continue;  // it is too old to measure, which other findings say
+    if (std::ranges::count(cluster.facts.partitions.no_answer, member->address) == 0) continue;
+    const std::string name = cluster.label(*member);
+    cases.push_back({name, name + " has not measured its partitions in time",
+                     "It goes on measuring. Run `parley doctor` again in a minute."});
+  }
+  return of_nodes(std::move(cases));
+}
+
+}  // namespace parley::api::doctor

@@ -1,0 +1,105 @@
+#include "api/server/admin/partition_report.h"
+
+#include "base/codec.h"
+#include "membership/placement.h"
+#include "replication/hot_partitions.h"
+
+namespace parley::api {
+namespace {
+
+doctor::Partition partition_facts(const membership::View& view,
+                                  const membership::KeyspaceRecord& keyspace,
+                                  const PartitionFigures& figures) {
+  constexpr auto kSeconds = static_cast<double>(replication::HotPartitions::kWindow.count());
+  doctor::Partition out{keyspace.name, figures.token, figures.name, {},
+                        figures.rows,  figures.bytes};
+  out.reads = static_cast<double>(figures.reads) / kSeconds;
+  out.writes = static_cast<double>(figures.writes) / kSeconds;
+  for (const NodeId& node : owners_of(view, keyspace, slot_of(figures.token)).nodes) {
+    if (const auto* member = view.find(node)) out.replicas.push_back(member->record.address);
+  }
+  return out;
+}
+
+std::map<Token, PartitionFigures> merged_figures(const membership::View& view,
+                                                 const membership::KeyspaceRecord& keyspace,
+                                                 const PeerAnswers<PartitionReport>& reports) {
+  std::map<Token, PartitionFigures> merged;
+  for (const auto& [node, report] : reports) {
+    if (!report) continue;
+    for (const PartitionFigures& one : report->partitions) {
+      if (one.keyspace != keyspace.number) continue;
+      PartitionFigures& sum =
+          merged.try_emplace(one.token, PartitionFigures{one.keyspace, one.token, one.name})
+              .first->second;
+      sum.reads += one.reads;
+      sum.writes += one.writes;
+      if (!is_owner(view, keyspace, node, slot_of(one.token))) continue;
+      sum.rows = std::max(sum.rows, one.rows);
+      sum.bytes = std::max(sum.bytes, one.bytes);
+    }
+  }
+  return merged;
+}
+
+}  // namespace
+
+Bytes encode_partition_report(const PartitionReport& report) {
+  ByteWriter out;
+  out.number(std::uint8_t{report.has_recent_sizes});
+  out.number(static_cast<std::uint32_t>(report.partitions.size()));
+  for (const PartitionFigures& one : report.partitions) {
+    out.number(one.keyspace);
+    out.sized(one.name);
+    for (const std::uint64_t number : {one.token, one.rows, one.bytes, one.reads, one.writes})
+      out.number(number);
+  }
+  return out.take();
+}
+
+Result<PartitionReport> decode_partition_report(ByteView bytes) {
+  ByteReader in(bytes);
+  PartitionReport report{in.number<std::uint8_t>() != 0};
+  for (auto left = in.number<std::uint32_t>(); left > 0 && in.ok(); --left) {
+    PartitionFigures& one = report.partitions.emplace_back();
+    one.keyspace = in.number<std::uint32_t>();
+    one.name = in.sized().substr(0, kMaxPartitionNameBytes);
+    for (std::uint64_t* number : {&one.token, &one.rows, &one.bytes, &one.reads, &one.writes})
+      *number = in.number<std::uint64_t>();
+  }
+  if (!in.ok()) return invalid("malformed report of partitions");
+  return report;
+}
+
+doctor::Partitions partitions_over_thresholds(const membership::View& view,
+                                              const PeerAnswers<PartitionReport>& reports,
+                                              const replication::ReplicationOptions& options) {
+  // Both are 1 at the threshold.
+  const auto size = [&options](const doctor::Partition& one) {
+    return std::max(
+        static_cast<double>(one.rows) / static_cast<double>(options.large_partition_rows()),
+        static_cast<double>(one.bytes) / static_cast<double>(options.large_partition_bytes()));
+  };
+  const auto heat = [&options](const doctor::Partition& one) {
+    return (one.reads + one.writes) / static_cast<double>(options.hot_partition_rate());
+  };
+  doctor::Partitions out;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (!has_live_partitions(keyspace)) continue;
+    for (const auto& [token, figures] : merged_figures(view, keyspace, reports)) {
+      const doctor::Partition one = partition_facts(view, keyspace, figures);
+      if (size(one) >= 1) out.large.push_back(one);
+      if (heat(one) >= 1) out.hot.push_back(one);
+    }
+  }
+  std::ranges::stable_sort(out.large, std::greater(), size);
+  std::ranges::stable_sort(out.hot, std::greater(), heat);
+  for (const auto& [node, report] : reports) {
+    const auto* member = view.find(node);
+    if (member != nullptr && !(report && report->has_recent_sizes))
+      out.no_answer.push_back(member->record.address);
+  }
+  return out;
+}
+
+}  // namespace parley::api

@@ -1,0 +1,36 @@
+// PartitionService: asks all members for their largest and hottest partitions, and answers such
+// requests of peers. Driver of partition_report.h; loop thread only.
+#pragma once
+
+#include <functional>
+
+#include "api/server/admin/partition_sizes.h"
+#include "replication/hot_partitions.h"
+
+namespace parley::api {
+
+class PartitionService {
+ public:
+  struct World {
+    const replication::ReplicationOptions& options;
+    runtime::Loop& loop;
+    runtime::Rpc& rpc;
+    storage::Store& store;
+    const replication::HotPartitions& hot;
+    std::function<membership::ViewPtr()> view;
+  };
+  explicit PartitionService(World world);
+  ~PartitionService();
+
+  // If no keyspace has a separator, nobody is asked, and `done` comes inside the call.
+  void gather(Duration timeout, std::function<void(doctor::Partitions)> done);
+
+ private:
+  void own_report(const membership::View& view, std::function<void(PartitionReport)> done);
+
+  const World world_;
+  PartitionSizes sizes_;
+  PeerRounds rounds_;
+};
+
+}  // namespace parley::api
