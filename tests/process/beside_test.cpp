@@ -9,73 +9,12 @@
 #include "tests/process/load.h"
 #include "tests/process/operated_cluster.h"
 #include "tests/process/shrinking.h"
-#include "tests/skip.h"
+#include "tests/process/upgrading.h"
 
 using namespace parley;
 using namespace parley::process_test;
 
 namespace {
-
-// Their folder. Empty: there are none, and the test is skipped.
-std::string released_programs() {
-  const char* const folder = std::getenv("PARLEY_RELEASED");
-  if (folder != nullptr) return folder;
-  report_skip("./dev test --beside COMMIT runs it");
-  return "";
-}
-
-// Of a stopped node: the lowest byte of SQLite's `user_version`.
-int format_of(const std::string& data_dir) {
-  return static_cast<unsigned char>(local::read_file(data_dir + "/parley.db").at(63));
-}
-
-// The two releases before 0.3.0 call themselves 0.1.0. They have no layout, expiry or security.
-bool is_before_layouts(const std::string& released) {
-  return says(local::run({released + "/parleyd", "--version"}).out, " 0.1.");
-}
-
-// The first `count` nodes are started, and run the release.
-struct Upgrading : Shrinking {
-  Upgrading(const std::string& released, std::size_t all, std::size_t count) : Shrinking(all, 0) {
-    members.reserve(all);
-    for (std::size_t i = 0; i < count; ++i) {
-      members.push_back(i);
-      use_program(i, released + "/parleyd");
-      launch(i);
-    }
-    for (const std::size_t i : members) REQUIRE(wait_ready(i));
-    await_members();
-  }
-  void await_members() {
-    REQUIRE(eventually(20s, [&] { return consists_of(members); }));
-  }
-  // Returns the format that the release had written.
-  int upgrade(std::size_t i) {
-    CHECK(terminate(i) == 0);
-    const int format = format_of(data_dir(i));
-    use_program(i, "");
-    take_part(i);
-    return format;
-  }
-  void add(std::size_t i) {
-    members.push_back(i);
-    take_part(i);
-  }
-  void take_part(std::size_t i) {
-    launch(i);
-    const bool is_ready = wait_ready(i, 60s);
-    INFO(log(i));
-    REQUIRE(is_ready);
-    await_members();
-  }
-  void order(std::size_t ask, const std::vector<std::string>& words) {
-    const auto result = cli(ask, words);
-    CAPTURE(words, result.out, result.err);
-    REQUIRE(result.exit_code == 0);
-  }
-
-  std::vector<std::size_t> members;
-};
 
 void await_work(const Load& load) {
   const std::size_t then = load.done();
