@@ -30,6 +30,7 @@ class Replication {
   virtual BatchFinisher* batches() { return nullptr; }  // null: this one has no batches
   // As measured up to now.
   virtual NodeLatencies latencies() const = 0;
+  const HotPartitions* hot_partitions() { return coordinator().hot_partitions(); }
   // Mints, merges and reads that this node's disk did for clients, since the start.
   virtual std::uint64_t served() const = 0;
   virtual void observe(DivergenceObserver* observer) = 0;
