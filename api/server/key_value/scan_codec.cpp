@@ -22,7 +22,6 @@ Result<ScanRequest> read_listing(auto in) {
       return Error{ErrorCode::Unsupported,
                    "this version of Parley does not know what the scan wants"};
   }
-  out.rows_most = kv::rows_wanted(out.wants, in.getLimit());
   return out;
 }
 
@@ -59,6 +58,7 @@ std::size_t page_bytes(const ScanReply& reply, std::size_t overhead) {
 Result<ScanRequest> read_scan(schema::Scan::Reader in) {
   auto out = read_listing(in);
   if (!out) return out;
+  out->rows_most = kv::rows_wanted(out->wants, in.getLimit());
   out->from = in.getFrom();
   out->with_fences = in.getWithFences();
   out->with_terms = in.getWithTerms();
@@ -72,6 +72,7 @@ Result<ScanRequest> read_range(schema::Range::Reader in) {
   auto out = read_listing(in);
   if (out)
     out->range = {client::bytes_of(in.getFrom()), client::bytes_of(in.getTo()), in.getReverse()};
+  if (out) out->rows_most = kv::range_rows_wanted(out->wants, in.getLimit());
   return out;
 }
 
