@@ -131,7 +131,7 @@ class CompactionChooser {
     const double factor =
         shape.runs.size() >= kCrowdedRuns ? 0.5 : static_cast<double>(width) - 1.5;
     Compaction tier{range, Reason::Tier};
-    std::uint64_t newer = 0, max_needed = shape.merged_file_bytes();
+    std::uint64_t newer = 0, seeks = 0, max_needed = shape.merged_file_bytes();
     for (const RunShape& run : shape.runs) {
       tier.read_bytes += run.file_bytes;
       if (run.has_erasures) max_needed += run.file_bytes;  // only the oldest run drops them
@@ -139,8 +139,17 @@ class CompactionChooser {
       if (++tier.runs >= width && share_of(newer, run.bytes) >= factor) {
         offer(tier, static_cast<double>(shape.runs.size() + tier.runs));
       }
+      if (tier.runs > 1 && run.seeks > 0) offer_for_seeks(tier, seeks += run.seeks);
       newer += run.bytes;
     }
+  }
+
+  // Nothing depends on such a merge, so it does not wait for room.
+  void offer_for_seeks(Compaction one, std::uint64_t seeks) {
+    one.reason = Reason::Seeks;
+    const double wasted = share_of(seeks * CompactionPolicy::kSeekBytes, one.read_bytes);
+    if (seeks >= CompactionPolicy::kMinSeeks && wasted >= 1 && fits(one, 0))
+      offer(one, static_cast<double>(one.runs));
   }
 
   void offer(const Compaction& one, double urgency) {

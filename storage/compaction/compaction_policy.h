@@ -7,6 +7,8 @@
 // - *Rot* in a run, or the *drain* of an old table. These take all runs too.
 // - *Tier.* A run is merged with all newer ones once these are about seven times as large. So a
 //   record is written once more for each factor of eight between a flush and its range.
+// - *Seeks.* A run is merged with all newer ones once pages of partitions have read as much in vain
+//   as the merge will, because their rows lie in several of these runs.
 //
 // The thresholds differ from range to range, since ranges grow alike and would all be due at once.
 // One thread is kept for compactions that are much smaller than the largest one under way.
@@ -25,7 +27,7 @@
 namespace parley::storage {
 
 struct Compaction {
-  enum class Reason : std::uint8_t { Tier, Drain, Rot, Garbage };  // the later ones come first
+  enum class Reason : std::uint8_t { Seeks, Tier, Drain, Rot, Garbage };  // later ones come first
 
   RangeNumber range = 0;
   Reason reason = Reason::Tier;
@@ -60,6 +62,8 @@ struct BallastSize {
 
 struct CompactionPolicy {
   static constexpr std::uint64_t kMinGarbage = 32_KiB;  // that a store with room cares about
+  static constexpr std::uint64_t kMinSeeks = 256;       // that outweigh a new file and its commit
+  static constexpr std::uint64_t kSeekBytes = 4_KiB;
 
   std::span<const RangeShape> ranges;
   std::span<const Compaction> running;

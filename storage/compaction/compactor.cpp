@@ -18,8 +18,12 @@ RunShape shape_of(const Run& run, bool has_rot) {
   const RunHead& head = run.head();
   std::int64_t records = 0;
   for (const auto& keyspace : head.keyspaces) records += keyspace.second.records;
-  return {run.info().file_bytes, head.entry_bytes + kEntryOverhead * head.entries,
-          head.live_bytes + kEntryOverhead * records, head.erasures > 0, has_rot};
+  return {run.info().file_bytes,
+          head.entry_bytes + kEntryOverhead * head.entries,
+          head.live_bytes + kEntryOverhead * records,
+          head.erasures > 0,
+          has_rot,
+          run.info().name.id};
 }
 
 // The number of runs if there is no such run.
@@ -159,15 +163,26 @@ void Compactor::rewrite(const RunName& name) {
   check_soon();
 }
 
+void Compactor::count_seeks(std::span<const RunName> runs) {
+  for (const RunName& name : runs.subspan(1)) {
+    std::vector<RunShape>& shapes = shapes_[name.range].runs;
+    const auto run = std::ranges::find(shapes, name.id, &RunShape::id);
+    if (run != shapes.end()) ++run->seeks;
+    if (++seeks_ % CompactionPolicy::kMinSeeks == 0) check_soon();
+  }
+}
+
 void Compactor::measure(RangeNumber range) {
   const RangeState& state = *manifest_.snapshot(range);
   std::erase_if(rotten_, [&state](const RunName& name) {
     return name.range == state.range && position_of(state, name.id) == state.runs.size();
   });
   RangeShape& shape = shapes_[range];
-  shape.runs.clear();
+  const std::vector<RunShape> before = std::exchange(shape.runs, {});
   for (const RunPtr& run : state.runs) {
     shape.runs.push_back(shape_of(*run, rotten_.contains(run->info().name)));
+    const auto same = std::ranges::find(before, shape.runs.back().id, &RunShape::id);
+    if (same != before.end()) shape.runs.back().seeks = same->seeks;
   }
   shape.has_old_table = state.old_rows == OldRows::Needed;
   // If all under a run has vanished, its label is wrong, and a salvage would look for a lost run.

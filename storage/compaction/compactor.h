@@ -35,6 +35,8 @@ class Compactor {
   bool is_draining() const;
   // Replaces a run that has rot, unless it is gone already.
   void rewrite(const RunName& name);
+  // A page of a partition has read these runs, which are in order from new to old.
+  void count_seeks(std::span<const RunName> runs);
   void stop();
 
   std::span<const RangeShape> shapes() const { return shapes_; }
@@ -72,6 +74,7 @@ class Compactor {
   std::array<bool, kRanges> has_failed_{};
   std::uint64_t waiting_bytes_ = 0;  // both as last chosen
   double debt_ = 0;
+  std::uint64_t seeks_ = 0;
   bool is_idle_ = false, is_check_posted_ = false, has_warned_ = false, is_stopped_ = false;
   runtime::Timer timer_;
   Counter compactions_, compacted_bytes_;

@@ -17,6 +17,8 @@ struct RunShape {
   std::int64_t live_bytes = 0;
   bool has_erasures = false;
   bool has_rot = false;
+  std::uint64_t id = 0;
+  std::uint64_t seeks = 0;  // by pages of partitions that had to read a newer run too
 };
 
 struct RangeShape {

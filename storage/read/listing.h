@@ -14,6 +14,7 @@ namespace parley::storage {
 
 struct ReadSources {
   using DamageMet = RecordPage::DamageMet;
+  using CountSeeks = std::function<void(std::span<const RunName>)>;  // as in Compactor
   // So many records of the memtable are looked at in one turn of the loop.
   static constexpr std::size_t kMaxWalked = 2048;
 
@@ -45,6 +46,7 @@ struct ReadSources {
   const Manifest& manifest;
   const Memtable& memtable;
   DamageMet damage_met;
+  CountSeeks count_seeks;
 };
 
 class Listing : public PooledRead {

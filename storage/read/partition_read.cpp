@@ -50,8 +50,10 @@ bool PartitionRead::try_inline() {
 bool PartitionRead::step(const Reserve& reserve) { return is_complete_ || merge(reserve); }
 
 bool PartitionRead::merge(const Reserve& reserve) {
+  opened_.clear();
   SourcePtr source = std::make_unique<ListedVersions>(versions_);
-  if (snapshot_ != nullptr) source = merge_partition(std::move(source), snapshot_->runs, query_);
+  if (snapshot_ != nullptr)
+    source = merge_partition(std::move(source), snapshot_->runs, query_, opened_);
   for (std::size_t entries = 1; page_.wanted() > 0; ++entries) {
     const RunEntry* entry = source->next();
     if (entry == nullptr) break;
@@ -66,7 +68,18 @@ bool PartitionRead::merge(const Reserve& reserve) {
   return true;
 }
 
+// A page may read a second run for free, or each flush would lead to a merge of its whole range.
+void PartitionRead::report_seeks() {
+  if (opened_.size() <= 2) return;
+  std::ranges::sort(opened_);
+  std::vector<RunName> names;
+  names.reserve(opened_.size());
+  for (const std::size_t run : opened_) names.push_back(snapshot_->runs[run]->info().name);
+  sources_.count_seeks(names);
+}
+
 void PartitionRead::answer(const Status& status) {
+  if (status) report_seeks();
   snapshot_.reset();
   page_.answer(status, sources_.damage_met);
 }

@@ -27,6 +27,7 @@ class PartitionRead final : public PooledRead {
   bool try_inline();
   // False: the rest is too much for an inline read.
   bool merge(const Reserve& reserve);
+  void report_seeks();
 
   const ReadSources& sources_;
   std::size_t max_entries_ = kMaxEntries;
@@ -34,6 +35,7 @@ class PartitionRead final : public PooledRead {
   RecordPage page_;
   std::vector<Version> versions_;
   RangeSnapshot snapshot_;
+  std::vector<std::size_t> opened_;  // runs of the snapshot
   bool is_complete_ = false;
 };
 

@@ -75,9 +75,10 @@ class PooledLogPage final : public PooledRead {
 }  // namespace
 
 Reader::Reader(const StoreContext& context, const Manifest& manifest, const Memtable& memtable,
-               Connection change_logs, ReadSources::DamageMet damage_met)
+               Connection change_logs, ReadSources::DamageMet damage_met,
+               ReadSources::CountSeeks count_seeks)
     : context_(context),
-      sources_{manifest, memtable, std::move(damage_met)},
+      sources_{manifest, memtable, std::move(damage_met), std::move(count_seeks)},
       change_logs_(std::move(change_logs)),
       max_unanswered_(context.options.read_queue_most()),
       // A VFS cannot tell whether a read would wait.

@@ -22,7 +22,8 @@ class Reader {
 
   // All of them outlive it. `change_logs` is a reading connection of its own.
   Reader(const StoreContext& context, const Manifest& manifest, const Memtable& memtable,
-         Connection change_logs, ReadSources::DamageMet damage_met);
+         Connection change_logs, ReadSources::DamageMet damage_met,
+         ReadSources::CountSeeks count_seeks);
   // Waits for its threads. What is not read by then is Overloaded; only read_now() still works.
   void stop();
 

@@ -147,8 +147,9 @@ class BackwardCursor final : public EntrySource {
 
 class PartitionMerge final : public EntrySource {
  public:
-  PartitionMerge(SourcePtr newest, std::span<const RunPtr> runs, const PartitionQuery& query)
-      : sought_(query), runs_(runs), merge_(1 + runs.size(), query.is_backward) {
+  PartitionMerge(SourcePtr newest, std::span<const RunPtr> runs, const PartitionQuery& query,
+                 std::vector<std::size_t>& opened)
+      : sought_(query), runs_(runs), opened_(opened), merge_(1 + runs.size(), query.is_backward) {
     unopened_.reserve(runs.size());
     for (std::size_t run = 0; run < runs.size(); ++run) consider(run);
     std::ranges::sort(unopened_, [&query](const Unopened& a, const Unopened& b) {
@@ -163,6 +164,7 @@ class PartitionMerge final : public EntrySource {
       const RunEntry* entry = merge_.peek();
       if (entry != nullptr && sought_.query.is_before(entry->key, one.start)) break;
       merge_.add(open(*runs_[one.run], one.segment), 1 + one.run);
+      opened_.push_back(one.run);
     }
     return merge_.next();
   }
@@ -200,6 +202,7 @@ class PartitionMerge final : public EntrySource {
 
   const SoughtInterval sought_;
   const std::span<const RunPtr> runs_;
+  std::vector<std::size_t>& opened_;
   std::vector<Unopened> unopened_;  // the last one comes next
   MergingSource merge_;
 };
@@ -207,9 +210,9 @@ class PartitionMerge final : public EntrySource {
 }  // namespace
 
 SourcePtr merge_partition(SourcePtr newest, std::span<const RunPtr> runs,
-                          const PartitionQuery& query) {
+                          const PartitionQuery& query, std::vector<std::size_t>& opened) {
   if (query.is_too_low(end_of(query.interval))) return newest;
-  return std::make_unique<PartitionMerge>(std::move(newest), runs, query);
+  return std::make_unique<PartitionMerge>(std::move(newest), runs, query, opened);
 }
 
 }  // namespace parley::storage

@@ -25,7 +25,8 @@ struct PartitionQuery {
 
 // Merges the runs under `newest`, which keeps to the query itself. A run is not read if its index
 // rules the interval out, nor before the merge has come to the run's first key in the partition.
+// The positions of the runs that are read are appended to `opened`.
 SourcePtr merge_partition(SourcePtr newest, std::span<const RunPtr> runs,
-                          const PartitionQuery& query);
+                          const PartitionQuery& query, std::vector<std::size_t>& opened);
 
 }  // namespace parley::storage

@@ -39,11 +39,15 @@ class Partition {
   }
 
   void count_all() {
-    std::printf("runs %.0f\n", metric("store_runs"));
     const auto all = storage::KeyInterval::of_tokens(storage::kDefaultKeyspace, token_, token_);
     const auto spread = [this](std::size_t i) { return i * (rows_ - kPageRows) / kRequests; };
-    for (std::size_t at = 0; at + kPageRows < rows_; at += 500, await())
-      scan({row(at), all.last}, false);  // so that the indexes are cached
+    // Reading the partition twice caches its indexes, and lets seeks have their compactions.
+    for (int pass = 0; pass < 2; ++pass, world_.run_for(1s)) {
+      std::printf("runs %.0f\n", metric("store_runs"));
+      for (std::size_t at = 0; at + kPageRows < rows_; at += kPageRows, await())
+        scan({row(at), all.last}, false);
+    }
+    std::printf("runs %.0f\n", metric("store_runs"));
     count("latest", [&](std::size_t) { scan(all, true); });
     count("forward", [&](std::size_t i) { scan({row(spread(i)), all.last}, false); });
     count("backward", [&](std::size_t i) { scan({all.after, row(spread(i) + kPageRows)}, true); });

@@ -195,6 +195,33 @@ TEST_CASE("partition: requests read as much among 100 rows as among 24,000 in si
   }
 }
 
+TEST_CASE("partition: pages that read many runs have them merged (rows written at random)") {
+  constexpr std::size_t kRuns = 12, kRows = 12'000, kPages = 20;
+  const auto row = [](std::size_t number) { return record_key(row_name(number), 7); };
+  PartitionCase test;
+  test.store.settings().run_sizes.merged_runs = 20;
+  for (std::size_t run = 0; run < kRuns; ++run) {
+    RecordMap writes;
+    for (std::size_t i = run; i < kRows; i += kRuns) writes[row(i)] = incompressible(150, i);
+    test.write_all(writes);
+    test.move_to_runs();
+  }
+  const auto blocks_per_page = [&] {
+    const double bytes = test.bytes_read_by([&] {
+      for (std::size_t at = 0; at < kRows; at += kRows / kPages)
+        CHECK(test.page_of({row(at), partition_at(7).last}, false, 50).size() == 50);
+    });
+    test.world.run_for(1s);
+    return bytes / kRunPageBytes / kPages;
+  };
+  CHECK(blocks_per_page() >= kRuns);
+  blocks_per_page();
+  CHECK(test.metric("parley_store_runs") == kRuns);  // a merge would read more than these have
+  for (int i = 0; i < 3; ++i) blocks_per_page();
+  CHECK(test.metric("parley_store_compactions_total") == 1);
+  CHECK(blocks_per_page() <= 4.5);
+}
+
 TEST_CASE("partition: the search for one expired row reads a few pages") {
   PartitionCase test;
   test.store.settings().due_times = [](KeyspaceNumber, ByteView value) {
