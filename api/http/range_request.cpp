@@ -26,7 +26,7 @@ struct RangeQuery {
     if (name == "reverse") return read_switch(name, text, range.is_reverse);
     if (name == "values") return read_switch(name, text, has_values);
     if (name == "count") return read_switch(name, text, counts);
-    if (name == "limit") return read_limit(text, request.scan.rows_most);
+    if (name == "limit") return read_row_limit(text);
     if (name == "after") {
       request.scan.after = from_base64url(text);
     } else if (name == "prefix") {
@@ -36,6 +36,13 @@ struct RangeQuery {
       if (deletes && text.empty()) return invalid(name + " is empty: give a key, or leave it out");
       (name == "from" ? range.from : range.to) = text;
     }
+    return Done{};
+  }
+
+  // A program that trims a partition may compute 0, which must not stand for the default.
+  Status read_row_limit(const std::string& text) {
+    if (Status valid = read_limit(text, request.scan.rows_most); !valid) return valid;
+    if (request.scan.rows_most == 0) return invalid("limit must be 1 or more");
     return Done{};
   }
 };

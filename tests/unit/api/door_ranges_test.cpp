@@ -43,6 +43,7 @@ TEST_CASE("doors: a wrong range delete names its cause, and deletes nothing", "[
        std::map<std::string, std::string>{{"prefix=", "separator"},
                                           {"to=", "to is empty"},
                                           {"limit=-1", "whole number"},
+                                          {"limit=0", "1 or more"},
                                           {"after=a/1", "cursor"},
                                           {"after=null", "cursor"},
                                           {"count", "no parameter 'count'"},
@@ -53,7 +54,7 @@ TEST_CASE("doors: a wrong range delete names its cause, and deletes nothing", "[
   }
   for (const char* header : {"If-Match: *\r\n", "Parley-Fence: 1\r\n", "Parley-Context: none\r\n"})
     CHECK(has(doors.http(line, "", header), "has no effect here"));
-  for (const std::string words : {"TO", "TO ''", "LIMIT 0 10", "COUNTONLY", "a/1 a/2"})
+  for (const std::string words : {"TO", "TO ''", "LIMIT 0", "LIMIT 0 10", "COUNTONLY", "a/1 a/2"})
     CHECK(starts(doors.redis("PARLEY.DELRANGE a/ " + words), "-ERR syntax error written=no"));
   CHECK(has(doors.redis("MULTI\r\nPARLEY.DELRANGE a/\r\nEXEC"), "-EXECABORT"));
   CHECK(has(doors.http("GET /v1/default:range?prefix=a/&count"), R"({"count":3,"next":null)"));
