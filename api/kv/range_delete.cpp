@@ -44,7 +44,7 @@ RangeDeleted RangeDelete::result() const {
   if (deleted_ == 0 && !has_unknown_) return {Outcome::NotWritten, error_};
   const std::string text = std::to_string(deleted_) + " of " + std::to_string(page_.rows.size()) +
                            " listed rows are deleted" + (has_unknown_ ? ", and more may be" : "") +
-                           "; repeat the request for the rest: " + error_->message;
+                           "; a repeat lists the range anew: " + error_->message;
   return {Outcome::Unknown, Error{ErrorCode::Unknown, text, error_->retry_after_ms}, deleted_};
 }
 

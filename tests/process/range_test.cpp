@@ -130,6 +130,18 @@ TEST_CASE("range: rows are as fresh as the level (differing replicas, a node dow
   CHECK(at.range(via_third + " -c one") == "ann/0039 v ann/0040 new ann/0041 new");
 }
 
+TEST_CASE("range: a delete that fails midway says whether a repeat is safe", "[range]") {
+  ChatSite at({.nodes = 2}, "--rf 2");
+  at.ok("parley put -k chat ann/z v -c serial");
+  at.kill9(1);
+  REQUIRE(at.wait_settled());
+  // The serial row needs both replicas.
+  const std::string line =
+      "parley put -k chat ann/a v -c one; parley range -k chat ann/ --delete -c one";
+  at.ends(line, 5, "at least 1 row deleted: run it again");
+  at.ends(line + " --limit 2", 5, "--limit counts anew");
+}
+
 TEST_CASE("range: a partition of several pages is listed, and its tombstones are crossed",
           "[range]") {
   const ChatSite at;

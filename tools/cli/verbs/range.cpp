@@ -198,9 +198,12 @@ ExitCode delete_rows(client::Client& client, const CommandLine& line, const Rang
     return fail_read(line, {error.code, "nothing was deleted: " + error.message}, result.connected,
                      json);
   }
-  const std::string text =
-      fmt::format("{}; at least {} deleted: run it again{} to go on", error.message, rows,
-                  result.next.empty() ? "" : " with --after " + range_cursor_text(result.next));
+  const std::string after =
+      result.next.empty() ? "" : " with --after " + range_cursor_text(result.next);
+  const std::string advice =
+      args.limit ? "look at what is left first, since --limit counts anew in a repeat"
+                 : "run it again" + after + " to go on";
+  const std::string text = fmt::format("{}; at least {} deleted: {}", error.message, rows, advice);
   return fail(line, {ErrorCode::Unknown, text}, true, json);
 }
 
