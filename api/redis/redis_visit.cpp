@@ -87,6 +87,7 @@ void RedisVisit::drain() {
 
 void RedisVisit::close() {
   closing_ = true;
+  turn_.reset();
   go_on();
 }
 
@@ -105,8 +106,14 @@ void RedisVisit::go_on() {
       more = true;
     }
   }
+  const auto awaits_watch = [this] {
+    return std::ranges::any_of(slots_, [](const auto& slot) { return slot->command == "WATCH"; });
+  };
   // Clients repeat what a closed connection has left unanswered, but not half a transaction.
-  if (draining_ && !next_ && reader_.kept_bytes() == 0 && !session_.transaction) closing_ = true;
+  // Some would also send a transaction to the next node without its WATCH.
+  if (draining_ && !next_ && reader_.kept_bytes() == 0 && !session_.transaction &&
+      !session_.watch && !awaits_watch())
+    closing_ = true;
   while (closing_ && send_ready()) {
   }
   going_on_ = false;

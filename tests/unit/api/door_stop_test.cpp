@@ -44,6 +44,51 @@ TEST_CASE("redis: what has arrived is answered, and then the connection closes (
   CHECK(redis.port->calls_under_way() == 0);
 }
 
+TEST_CASE("redis: a connection stays open from WATCH to EXEC (the node stops)", "[api][stop]") {
+  fake::RedisWorld redis;
+  std::function<void()> answer;
+  redis.coordinator.on_apply = [&](const auto& request, const auto& done) {
+    answer = [done, reply = redis.coordinator.run(request)] { done(reply); };
+  };
+  const auto client = redis.visit();
+  client->connection->send("WATCH k\r\n");
+  redis.world.run_for(50ms);
+  redis.port->drain();
+  redis.coordinator.on_apply = nullptr;
+  answer();
+  redis.world.run_for(50ms);
+  REQUIRE_FALSE(client->closed);
+  client->connection->send("MULTI\r\nSET k v\r\nEXEC\r\n");
+  redis.world.run_for(50ms);
+  CHECK(client->received == "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
+  CHECK(client->closed);
+}
+
+TEST_CASE_METHOD(fake::RedisWorld,
+                 "redis: a command whose turn comes too late does not begin (the node stops)",
+                 "[api][stop]") {
+  port.reset();
+  MetricRegistry metrics;
+  const KvWorld kv = kv_parts.world(options);
+  const auto opened = open_redis_port(at, kv, admin, 8, node.network(), {}, metrics);
+  REQUIRE(opened.ok());
+  std::function<void()> answer;
+  coordinator.on_apply = [&](const auto& request, const auto& done) {
+    answer = [done, reply = coordinator.run(request)] { done(reply); };
+  };
+  kv.budget->coding.spend(6000_MiB);  // 1.5 s
+  const auto client = visit();
+  client->connection->send("INCR n\r\nEVAL 'return 7' 0\r\nPING\r\n");
+  world.run_for(50ms);
+  REQUIRE(kv.budget->coding.waiting() == 1);
+  (*opened)->drain();
+  world.run_for(1900ms);
+  answer();
+  world.run_for(50ms);
+  CHECK(client->received == ":1\r\n");
+  CHECK(client->closed);
+}
+
 TEST_CASE("redis: a begun command or transaction may end, but not take for ever (the node stops)",
           "[api][stop]") {
   const auto [begun, rest] =
