@@ -185,7 +185,8 @@ void finish_exec(RedisSession& session, const RedisExecPtr& exec, std::span<Comm
     exec->out.reply({.kind = CommandReply::Kind::Array, .items = std::move(exec->replies)});
     exec->call.done(exec->out.take());
   };
-  const std::optional<kv::Plan>& plan = exec->publish_plan;
+  std::optional<kv::Plan>& plan = exec->publish_plan;
+  if (plan) session.access.restart_timeout(*plan);  // A large batch outlasts the timeout.
   exec->awaited = 1;
   exec->replies.reserve(exec->transaction.steps.size());
   for (RedisStep& step : exec->transaction.steps) {

@@ -320,5 +320,23 @@ TEST_CASE("pubsub: a message follows the writes before it, and in MULTI only the
   CHECK(has(cluster.say(*publisher), "nothing was published") == is_dropped);
 }
 
+TEST_CASE("pubsub: the messages of a long transaction may still wait for their turn",
+          "[api][pubsub]") {
+  Brokers cluster;
+  cluster.view->layout = std::make_shared<membership::Layout>();
+  std::function<void()> finish;
+  cluster.coordinator.store.on_batch = [&](const auto&, const auto& done) {
+    replication::BatchReply reply;
+    reply.outcome = replication::Outcome::Ok;
+    finish = [done, reply] { done(reply); };
+  };
+  const auto listener = cluster.connect(1, "SUBSCRIBE a"),
+             publisher = cluster.connect(0, "MULTI;PUBLISH a 1;MSET k 1 l 1;EXEC");
+  cluster.world.run_for(5s);
+  cluster.hosts[0].broker->throttle().spend(40_MiB);  // 10 ms
+  finish();
+  CHECK(cluster.say(*listener) == "*3 message a 1 ");
+}
+
 }  // namespace
 }  // namespace parley::fake
