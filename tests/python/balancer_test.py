@@ -7,6 +7,7 @@ import socket
 import struct
 import subprocess
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -25,7 +26,9 @@ def balancer(folder, nodes, config=CONFIG):
 
     def ask(method, path, body=None, **headers):
         with closing(http.client.HTTPConnection(nodes[0], 8080, timeout=TIMEOUT)) as link:
-            link.request(method, f"/v1/default/{path}", body, headers)
+            link.request(
+                method, "/v1/default" + (path if path[0] == ":" else f"/{path}"), body, headers
+            )
             answer = link.getresponse()
             return answer.status, answer.read()
 
@@ -79,6 +82,9 @@ class FailingNode(BaseHTTPRequestHandler):
         self.server.attempts.append(attempt)
         if self.path.startswith("/readyz") or self.server.attempts.count(attempt) > 1:
             way = "200"
+        elif way.endswith(":batch"):
+            time.sleep(4)  # A large one outlasts the timeout of other writes.
+            way = "200"
         self.close_connection = True
         if way == "silence":
             with suppress(OSError):
@@ -96,7 +102,7 @@ def test_write_is_repeated_only_if_nothing_was_written(tmp_path):
     nodes, attempts = free_addresses(3), []
     statuses = {"close": 502, "reset": 502, "silence": 504, "500": 500, "504": 504, "503": 200}
     cases = [(m, way) for m in ("GET", "PUT", "POST", "PATCH", "DELETE") for way in statuses]
-    with ExitStack() as stack, ThreadPoolExecutor(len(cases)) as pool:
+    with ExitStack() as stack, ThreadPoolExecutor(len(cases) + 1) as pool:
         for address in ((node, port) for node in nodes for port in (7402, 7404)):
             server = stack.enter_context(ThreadingHTTPServer(address, FailingNode))
             server.attempts = attempts
@@ -104,7 +110,9 @@ def test_write_is_repeated_only_if_nothing_was_written(tmp_path):
             threading.Thread(target=server.serve_forever, args=(0.02,)).start()
             stack.callback(server.shutdown)
         ask = stack.enter_context(balancer(tmp_path, nodes))
+        batch = pool.submit(ask, "POST", ":batch")
         answers = list(pool.map(lambda case: ask(*case), cases))
+        assert batch.result()[0] == 200
     for (method, way), (status, _) in zip(cases, answers, strict=True):
         assert status == (200 if method == "GET" else statuses[way]), (method, way)
         assert attempts.count((method, f"/v1/default/{way}")) == 1 + (status == 200), (method, way)
