@@ -4,14 +4,18 @@
 set -eu
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 venv=$root/build/python
-if [ ! -e "$venv/requirements.txt" ]; then
-  echo "SKIPPED: python.$2: it needs what ./dev packages installs for Python"
+name=$2
+skip() {
+  echo "SKIPPED: python.$name: it needs $1"
   exit 77
-fi
-if [ "$2" = balancer ] && ! PATH=$1:$PATH command -v haproxy >/dev/null; then
-  echo "SKIPPED: python.$2: it needs haproxy"
-  exit 77
-fi
+}
+export NODE_PATH=${NODE_PATH:+$NODE_PATH:}$root/build/npm/node_modules
+[ -e "$venv/requirements.txt" ] || skip "what ./dev packages installs for Python"
+case $name in
+  balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
+  redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
+  redis_clients) [ -x "$root/build/redis_clients/go-redis" ] || skip "Jedis, Lettuce and go-redis" ;;
+esac
 unset "${!PARLEY_@}" "${!PARLEYD_@}"
 PATH=$(realpath "$1"):$PATH
 export PYTHONPATH=$root/api/python PYTHONDONTWRITEBYTECODE=1
