@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "tests/sim/mutants/mutant_hunt.h"
 #include "tests/sim/run/run_flags.h"
@@ -70,7 +71,8 @@ void print(const std::string& text) {
 std::string violations_of(const RunReport& report) {
   std::ostringstream out;
   for (const Violation& one : report.violations) {
-    out << "seed " << report.seed << ": " << one.rule << ": " << one.key << " " << one.what << "\n";
+    out << "seed " << report.seed << ": " << one.rule << ": "
+        << (one.key.empty() ? "" : parley::key_text(one.key)) << " " << one.what << "\n";
   }
   return out.str();
 }

@@ -70,9 +70,9 @@ Result<ScanRequest> read_scan(schema::Scan::Reader in) {
 
 Result<ScanRequest> read_range(schema::Range::Reader in) {
   auto out = read_listing(in);
-  if (out)
-    out->range = {client::bytes_of(in.getFrom()), client::bytes_of(in.getTo()), in.getReverse()};
-  if (out) out->rows_most = kv::range_rows_wanted(out->wants, in.getLimit());
+  if (!out) return out;
+  out->range = {client::bytes_of(in.getFrom()), client::bytes_of(in.getTo()), in.getReverse()};
+  out->rows_most = kv::range_rows_wanted(out->wants, in.getLimit());
   return out;
 }
 

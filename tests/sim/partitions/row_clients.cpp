@@ -70,15 +70,44 @@ void RowClients::act() {
   host_.work_after(host_.one_in(3) ? 10ms : 1000ms, [this] { act(); });
   const Partition& keys = partitions_[first_in_use_ + host_.random.below(2)];
   const std::uint64_t choice = host_.random.below(10);
-  if (choice < 3) {
+  const client::Range range = draw_range(partition_prefix(keys.front()), keys, host_.random);
+  if (choice > 3) return read(keys, range, host_.one_in(10) ? "serial" : draw_level());
+  if (host_.one_in(2)) stall_replica(keys);
+  if (choice == 3) {
+    remove(keys, range, draw_level());
+  } else {
     const std::size_t first = host_.random.below(keys.size());
     for (auto left = 1 + host_.random.below(6); left > 0; --left)
       put(keys[(first + left) % keys.size()]);
-    return;
   }
-  const client::Range range = draw_range(partition_prefix(keys.front()), keys, host_.random);
-  if (choice == 3) return remove(keys, range, draw_level());
-  read(keys, range, host_.one_in(10) ? "serial" : draw_level());
+  chosen_node_ = nullptr;
+}
+
+// Hints and repair are so quick that faults alone seldom let a range meet replicas that differ. So
+// the next writes go to one owner, whose link to another one stalls while that one is read.
+void RowClients::stall_replica(const Partition& keys) {
+  fake::World& world = host_.scene.world;
+  if (!host_.scene.layouts->ledger().newest()) return;
+  const auto owners = host_.owners(keys.front());
+  if (owners.size() < 2) return;
+  const std::size_t first = host_.random.below(owners.size());
+  const SimProcess* behind =
+      owners[(first + 1 + host_.random.below(owners.size() - 1)) % owners.size()];
+  chosen_node_ = owners[first];
+  world.cut_one_way(chosen_node_->address(), behind->address(), fake::Traffic::Streams);
+  host_.after(100ms, [&world, from = chosen_node_->address(), to = behind->address()] {
+    world.mend_one_way(from, to, fake::Traffic::Streams);
+  });
+  host_.work_after(50ms, [this, &keys, behind] {
+    if (!host_.scene.is_lost(*behind)) chosen_node_ = behind;
+    for (int i = 0; i < 2; ++i)
+      read(keys, draw_range(partition_prefix(keys.front()), keys, host_.random), "quorum");
+    chosen_node_ = nullptr;
+  });
+}
+
+client::ClientCore& RowClients::core() {
+  return chosen_node_ != nullptr ? host_.scene.door(*chosen_node_).core() : host_.any_core();
 }
 
 void RowClients::put(const std::string& key) {
@@ -95,8 +124,8 @@ void RowClients::put(const std::string& key) {
     write.is_void = result.outcome == client::Outcome::NotWritten;
     if (!result.error) write.acked = host_.now();
   };
-  host_.any_core().run(client::write_call({bare_key(key), write.value}, options, Door::kTimeout,
-                                          host_.alive.guard(done)));
+  core().run(client::write_call({bare_key(key), write.value}, options, Door::kTimeout,
+                                host_.alive.guard(done)));
 }
 
 void RowClients::remove(const Partition& keys, const client::Range& range,
@@ -132,8 +161,7 @@ void RowClients::remove(const Partition& keys, const client::Range& range,
     host_.work_after(20ms, [=, this, &keys] { remove(keys, rest, level); });
   };
   const client::WriteOptions options{level, {}, false, {}, keyspace_name(keys.front()), {}};
-  host_.any_core().run(
-      client::delete_range_call(range, options, call.timeout, host_.alive.guard(done)));
+  core().run(client::delete_range_call(range, options, call.timeout, host_.alive.guard(done)));
 }
 
 void RowClients::read(const Partition& keys, const client::Range& range, const std::string& level) {
@@ -158,7 +186,7 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
     if (!page.error) judge(keys, range, page, call.begun);
     done(page);
   };
-  host_.any_core().run(client::range_call(range, options, call.timeout, host_.alive.guard(ended)));
+  core().run(client::range_call(range, options, call.timeout, host_.alive.guard(ended)));
 }
 
 void RowClients::judge(const Partition& keys, const client::Range& range,

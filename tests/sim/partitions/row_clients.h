@@ -28,6 +28,8 @@ class RowClients {
 
   void watch_clocks();
   void act();
+  void stall_replica(const Partition& keys);
+  client::ClientCore& core();
   std::string draw_level();
   void put(const std::string& key);
   void read(const Partition& keys, const client::Range& range, const std::string& level);
@@ -44,6 +46,7 @@ class RowClients {
   std::vector<Partition> partitions_;
   std::size_t first_in_use_ = 0;  // Clients use this partition and the next one.
   std::map<std::string, RowModel> rows_;
+  const SimProcess* chosen_node_ = nullptr;  // for the calls that begin now; null: any
   std::uint64_t puts_ = 0;
 };
 
