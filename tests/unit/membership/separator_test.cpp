@@ -47,8 +47,9 @@ TEST_CASE("separator: a layout has the second form exactly while a keyspace has 
     for (std::size_t size = 0; size < bytes.size(); ++size)
       CHECK(!decode<Layout>(bytes.substr(0, size)));
   }
-  const VoteRequest vote{
-      {.layout = std::make_shared<Layout>(plain)}, {}, std::make_shared<Layout>(sorted)};
+  VoteRequest vote;
+  vote.base.layout = std::make_shared<Layout>(plain);
+  vote.value = std::make_shared<Layout>(sorted);
   const VoteRequest decoded = decode<VoteRequest>(encode(vote)).value();
   CHECK(*decoded.base.layout == plain);
   CHECK(*decoded.value == sorted);
