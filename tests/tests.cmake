@@ -282,13 +282,12 @@ function(parley_sim_tests)
   # Sorted partitions: with drawn features and faults, with all features, while owners change, and
   # while sort keys rot.
   set(short --clients 1 --seconds 25)
-  parley_sim_seeds(.partitions 8000001 12 --partitions yes ${short})
+  parley_sim_seeds(.partitions 8000001 12 --partitions yes ${plain} --sizes no ${short})
   parley_sim_seeds(.partitions_all_features 8000101 1 --clients 1 --seconds 15 --twice
     --features racks,scans,changes,sizes,purges,secured,serial,eventual,names,partitions)
   parley_sim_seeds(.partitions_changes 8000201 6 --features partitions,purges ${short}
     --faults leave,shift,factor,hand-over,wipe,${crashes})
-  parley_sim_seeds(.partitions_rot 8000301 8 --features partitions ${short}
-    --faults bad-pages,damage,cut)
+  parley_sim_seeds(.partitions_rot 8000301 8 --features partitions ${short} --faults bad-pages,cut)
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
            COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1

@@ -191,6 +191,7 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
 
 void RowClients::judge(const Partition& keys, const client::Range& range,
                        const client::RangePage& page, Instant begun) {
+  clocks_.look();  // they may have jumped a moment ago
   const std::chrono::milliseconds slack = clocks_.far_off() > 1
                                               ? std::chrono::hours(24)
                                               : std::chrono::milliseconds(clocks_.slack_ms(true));
