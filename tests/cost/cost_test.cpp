@@ -21,18 +21,18 @@ constexpr const char* kRecord = "tests/cost/instructions.txt";
 constexpr double kRiseMost = 1.10, kFallMost = 0.90, kGrowthMost = 1.15;
 
 struct Costs {
-  double put = 0, get = 0, get_one = 0;
+  double put = 0, get = 0, get_one = 0, range = 0;
 };
 
-// "put 1 get 2 get-one 3": instructions on all three nodes for one request.
+// "put 1 get 2 get-one 3 range 4": instructions on all three nodes for one request.
 Costs recorded() {
   std::istringstream line(local::read_file(source_dir() + "/" + kRecord));
-  std::string put, get, get_one;
+  std::string put, get, get_one, range;
   Costs out;
-  line >> put >> out.put >> get >> out.get >> get_one >> out.get_one;
-  INFO(kRecord << " is one line: put NUMBER get NUMBER get-one NUMBER");
+  line >> put >> out.put >> get >> out.get >> get_one >> out.get_one >> range >> out.range;
+  INFO(kRecord << " is one line: put NUMBER get NUMBER get-one NUMBER range NUMBER");
   REQUIRE(line);
-  REQUIRE(put + get + get_one == "putgetget-one");
+  REQUIRE(put + get + get_one + range == "putgetget-onerange");
   return out;
 }
 
@@ -57,7 +57,7 @@ Costs counted(int nodes) {
   const double requests = std::atof(run.out.c_str());
   REQUIRE(requests > 0);
   return {collected(out + ".1") / requests, collected(out + ".2") / requests,
-          collected(out + ".3") / requests};
+          collected(out + ".3") / requests, collected(out + ".4") / requests};
 }
 
 const Costs& on_three_nodes() {
@@ -67,18 +67,20 @@ const Costs& on_three_nodes() {
 
 }  // namespace
 
-TEST_CASE("cost: a put and a get take at most a tenth more instructions than recorded") {
+TEST_CASE("cost: put, get and range take at most a tenth more instructions than recorded") {
   const Costs now = on_three_nodes(), then = recorded();
-  const std::string renewed =
-      fmt::format("put {:.0f} get {:.0f} get-one {:.0f}", now.put, now.get, now.get_one);
+  const std::string renewed = fmt::format("put {:.0f} get {:.0f} get-one {:.0f} range {:.0f}",
+                                          now.put, now.get, now.get_one, now.range);
   INFO("If the change is worth it, write this line to " << kRecord << ": " << renewed);
-  if (std::min({now.put / then.put, now.get / then.get, now.get_one / then.get_one}) < kFallMost) {
+  if (std::min({now.put / then.put, now.get / then.get, now.get_one / then.get_one,
+                now.range / then.range}) < kFallMost) {
     WARN("Requests got cheaper. So that they stay so, write this line to " << kRecord << ": "
                                                                            << renewed);
   }
   CHECK(now.put <= then.put * kRiseMost);
   CHECK(now.get <= then.get * kRiseMost);
   CHECK(now.get_one <= then.get_one * kRiseMost);
+  CHECK(now.range <= then.range * kRiseMost);
 }
 
 TEST_CASE("cost: nine nodes take at most 15 % more instructions than three (an owner is asked)") {
