@@ -304,7 +304,7 @@ TEST_CASE("copies: one that has served in its node's place takes only unreplicat
   Scene& scene = quiet.scene;
   SimProcess &node = *scene.nodes[2], &witness = *scene.nodes[0];
   REQUIRE(node.config().set_option("membership.takeover_timeout", "5s").ok());
-  ClientHost host(scene);
+  ClientHost host(scene, "eventual clients", "127.0.13.1");
   const std::string replicated = host.make_key("batch", 1);
   std::string lone = host.make_key("batch", 2);
   while (host.owners(lone).front() != &node) lone = host.make_key("batch", 2);

@@ -113,11 +113,11 @@ struct LargePartition : fake::RedisWorld {
     }
     coordinator.on_scan = [this](const replication::ScanRequest& request) {
       replication::ScanReply page;
-      auto at = rows.upper_bound({request.from, request.after.value_or("")});
-      for (; at != rows.end() && at->first <= request.last; ++at) {
-        if (request.wants != replication::ScanWants::Count) page.rows.push_back({at->second, {}});
+      auto row = rows.upper_bound({request.from, request.after.value_or("")});
+      for (; row != rows.end() && row->first <= request.last; ++row) {
+        if (request.wants != replication::ScanWants::Count) page.rows.push_back({row->second, {}});
         if (++page.count < std::min<std::size_t>(request.rows_most, 3000)) continue;
-        std::tie(page.next, page.after) = *at;
+        std::tie(page.next, page.after) = *row;
         return page;
       }
       page.next = request.last + 1;
