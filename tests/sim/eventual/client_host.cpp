@@ -1,6 +1,7 @@
 #include "tests/sim/eventual/client_host.h"
 
 #include "tests/sim/truth/converge.h"
+#include "tests/sim/truth/removal_loss.h"
 #include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
@@ -11,6 +12,12 @@ ClientHost::ClientHost(Scene& run, const std::string& concern, const std::string
   on_lose_most = alive.guard([this, tell_others = on_lose_most](const auto& names) {
     tell_others(names);
     lose_at_once(names);
+  });
+  scene.layouts->on_epoch = alive.guard([this, others = scene.layouts->on_epoch] {
+    if (others) others();
+    for (const auto& [key, since] : first_use_) {
+      if (is_lost_by_removal(scene, key)) lost_keys_.insert(key);
+    }
   });
   scene.ledger.on_record_of_copy =
       alive.guard([this, others = scene.ledger.on_record_of_copy](const std::string& key) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tests/sim/serial/replace_put.h"
+#include "tests/sim/truth/removal_loss.h"
 #include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
@@ -47,8 +48,11 @@ SerialClients::SerialClients(Scene& scene)
     tell_others(names);
     lose_at_once(names);
   });
-  // Most hand-overs are shorter than the pause between two bursts.
   scene.layouts->on_epoch = alive_.guard([this] {
+    for (std::size_t i = 0; i < used_keys_; ++i) {
+      if (is_lost_by_removal(scene_, keys_[i].name)) keys_[i].has_lost_majority = true;
+    }
+    // Most hand-overs are shorter than the pause between two bursts.
     for (const Duration pause : {5ms, 100ms}) after(pause, [this] { burst(draw_key(), 1, [] {}); });
   });
   for (std::uint32_t i = 0; i < kVisitors; ++i) after(1s, [this] { visit(); });

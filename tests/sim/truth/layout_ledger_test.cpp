@@ -4,6 +4,7 @@
 #include "membership/layout/ring_edits.h"
 #include "tests/catch.h"
 #include "tests/sim/history/story.h"
+#include "tests/sim/truth/removal_loss.h"
 
 namespace parley::sim {
 namespace {
@@ -48,6 +49,31 @@ struct Leave {
   }
   LayoutLedger ledger;
 };
+
+TEST_CASE("removal loss: a key is given up only if most owners go, with all copies of a version") {
+  const auto is_lost = [](const std::string& removed, const std::string& holders,
+                          bool hands_over = true) {
+    Layout layout = handing_over();
+    REQUIRE(abort_change(layout, id_of('A')).ok());
+    for (const char name : removed) REQUIRE(begin_removal(layout, {id_of(name)}).ok());
+    if (hands_over) hand_over(layout);
+    LayoutLedger ledger;
+    ledger.add(std::make_shared<Layout>(layout));
+    return is_lost_by_removal(ledger, "key", [&](const NodeId& owner) -> Result<DurableCopy> {
+      const bool is_holder = holders.find(static_cast<char>(owner.octets[0])) != std::string::npos;
+      replication::Sibling version;
+      version.dot = dot_of(1, is_holder ? 2 : 1);
+      DurableCopy copy;
+      copy.record.write({}, version);
+      return copy;
+    });
+  };
+  CHECK(is_lost("AB", "AB"));
+  CHECK_FALSE(is_lost("AB", "AB", false));
+  CHECK_FALSE(is_lost("AB", "AC"));
+  CHECK_FALSE(is_lost("A", "A"));
+  CHECK_FALSE(is_lost("AE", "AE"));
+}
 
 TEST_CASE_METHOD(Leave, "layout ledger: two layouts of one version are a fork") {
   Layout layout = handing_over();
