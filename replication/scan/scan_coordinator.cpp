@@ -69,13 +69,13 @@ void ScanOperation::next_span() {
       plan_span(*view, request_.keyspace, slot_of(rest.first), request_.level, slot_of(rest.last));
   if (!span) return stop(span.error());
   span_ = std::move(*span);
-  if (rest.is_empty) return finish(page_->finish());
   ++round_;
   wrong_ring_ = false;
   failures_.clear();
   held_bytes_ = page_->bytes();
   const ReplicaPlan& plan = span_.plan;
   if (plan.refusal) return stop(*plan.refusal);
+  if (rest.is_empty) return finish(page_->finish());
   answers_.emplace(rest.range ? parts_.slow_owners.reading_order(plan, parts_.world.loop.now())
                               : plan.asking_order(),
                    plan.quorum());

@@ -81,6 +81,13 @@ TEST_CASE("partition: a range that only counts ends at its limit too") {
   CHECK(page.next == "ann:11");
 }
 
+TEST_CASE("partition: a range with equal bounds is refused at a level that cannot be met") {
+  OnePartition test(5);
+  const client::Range range{"ann:", "ann:1", "ann:1"};
+  CHECK(test.cluster.door('A').range(range, {"4", "ks2", {}}).error);
+  CHECK_FALSE(test.cluster.door('A').range(range, {"3", "ks2", {}}).error);
+}
+
 TEST_CASE("partition: a range is right at a replica that has missed rows and tombstones") {
   const bool is_reverse = GENERATE(false, true);
   OnePartition test;
