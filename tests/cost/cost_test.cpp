@@ -57,7 +57,7 @@ Costs counted(int nodes) {
   const double requests = std::atof(run.out.c_str());
   REQUIRE(requests > 0);
   return {collected(out + ".1") / requests, collected(out + ".2") / requests,
-          collected(out + ".3") / requests, collected(out + ".4") / requests};
+          collected(out + ".3") / requests, nodes == 3 ? collected(out + ".4") / requests : 0};
 }
 
 const Costs& on_three_nodes() {
