@@ -110,6 +110,7 @@ class Partition {
 }  // namespace
 }  // namespace parley::cost
 
+// NOLINTNEXTLINE(bugprone-exception-escape): an unexpected one shall end the program
 int main(int argc, char** argv) {
   const std::vector<std::string> words(argv, argv + argc);
   const auto rows = argc == 5 ? std::strtoul(argv[1], nullptr, 10) : 0;

@@ -271,18 +271,20 @@ TEST_CASE("partitions: every kind of write refuses a name that is too long") {
   ChatCluster chat(1, 1);
   client::Client& db = *chat.db;
   const Bytes name(255, 'n'), key = name + "n:1";
-  for (const client::WriteResult& result : std::vector<client::WriteResult>{
-           db.put(key, "v", chat.write), db.put(key, "v", write_at("any", "chat")),
-           db.put(key, "v", write_at("serial", "chat")),
-           db.put_batch({{key, "v"}}, chat.write).at(0),
-           db.put_batch({{key, std::nullopt, ""}}, chat.write).at(0),
-           db.expire(key, Expiry::after(1h), chat.write),
-           db.put_if(key, "v", {.if_absent = true}, chat.write), db.increment(key, 1, chat.write),
-           db.add(key, 1, chat.write),
-           db.batch({{"", "ann:1", "v"}, {"", key, "v"}}, chat.write)}) {
+  const auto check_refused = [](const client::WriteResult& result) {
     CHECK(result.outcome == client::Outcome::NotWritten);
     CHECK(says(result.error.value_or(Error{}).message, "256 bytes before its separator"));
-  }
+  };
+  check_refused(db.put(key, "v", chat.write));
+  check_refused(db.put(key, "v", write_at("any", "chat")));
+  check_refused(db.put(key, "v", write_at("serial", "chat")));
+  check_refused(db.put_batch({{key, "v"}}, chat.write).at(0));
+  check_refused(db.put_batch({{key, std::nullopt, ""}}, chat.write).at(0));
+  check_refused(db.expire(key, Expiry::after(1h), chat.write));
+  check_refused(db.put_if(key, "v", {.if_absent = true}, chat.write));
+  check_refused(db.increment(key, 1, chat.write));
+  check_refused(db.add(key, 1, chat.write));
+  check_refused(db.batch({{"", "ann:1", "v"}, {"", key, "v"}}, chat.write));
   CHECK(!acknowledged(db.get(key, read_at("serial", "chat"))).found);
   CHECK(!db.inspect(key, "chat").value().exists);
   acknowledged(db.put(key, "in a plain keyspace"));
