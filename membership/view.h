@@ -85,6 +85,24 @@ std::optional<ConflictRule> parse_conflict_rule(std::string_view text);
 // It holds the log of batches, and is created by the first one. Clients cannot name it.
 inline constexpr std::string_view kSystemKeyspace = "system";
 
+struct DataCentre {
+  ring::DcId id = ring::kFirstDc;
+  std::string name;
+  bool operator==(const DataCentre&) const = default;
+};
+
+// Where a keyspace has its replicas. Its homes are the centres that count for `quorum`.
+struct Distribution {
+  ring::Factors factors = {};
+  ring::DcSet homes = {};
+  auto operator<=>(const Distribution&) const = default;
+
+  static Distribution single(std::uint32_t factor) {
+    return {ring::Factors::only(ring::kFirstDc, factor), ring::DcSet::only(ring::kFirstDc)};
+  }
+  bool is_sole_home(ring::DcId dc) const { return homes == ring::DcSet::only(dc); }
+};
+
 // What all nodes must know of a keyspace.
 struct KeyspaceRecord {
   KeyspaceId id;
@@ -103,6 +121,8 @@ struct KeyspaceRecord {
   bool is_truncated = false;                           // a truncation put it there
   std::uint64_t feed_bytes = 0;                        // of each node's log; 0: no feed
   Partitioner partitioner = {};                        // never changes
+  // These are empty until the cluster has centres. Then the three factors above are their totals.
+  Distribution dcs = {}, earlier_dcs = {}, later_dcs = {};
   bool operator==(const KeyspaceRecord&) const = default;
 
   bool is_system() const { return name == kSystemKeyspace; }
@@ -114,6 +134,21 @@ struct KeyspaceRecord {
   }
   std::uint32_t factor_after() const {
     return later_factor != 0 ? later_factor : replication_factor;
+  }
+
+  // The distribution that goes with View::ring, and those before and after the change under way.
+  Distribution distribution() const { return or_single(dcs, replication_factor); }
+  Distribution before() const {
+    return later_factor != 0 ? or_single(earlier_dcs, earlier_factor) : distribution();
+  }
+  Distribution after() const {
+    return later_factor != 0 ? or_single(later_dcs, later_factor) : distribution();
+  }
+  ring::Factors factors() const { return distribution().factors; }
+
+ private:
+  static Distribution or_single(const Distribution& stored, std::uint32_t factor) {
+    return stored.factors.empty() ? Distribution::single(factor) : stored;
   }
 };
 
@@ -137,7 +172,16 @@ struct View {
   bool layout_names_disk = false;   // it was chosen after this disk last forgot something
   bool has_missed_changes = false;  // some member has (layout/layout.h)
   bool redis_compat = false;
-  std::uint64_t epoch_tag = 0;  // see placement.h
+  std::uint64_t epoch_tag = 0;       // see placement.h
+  std::vector<DataCentre> dcs = {};  // empty until `parley dc add`
+  ring::DcId self_dc = ring::kFirstDc;
+
+  bool has_dcs() const { return !dcs.empty(); }
+  // The centre of a member. An unknown node counts as local.
+  ring::DcId dc_of(const NodeId& node) const;
+  bool is_local(const NodeId& node) const { return !has_dcs() || dc_of(node) == self_dc; }
+  std::string dc_name(ring::DcId dc) const;  // empty if there is no such centre
+  std::optional<ring::DcId> find_dc(std::string_view name) const;
 
   const Member* find(const NodeId& node) const;
   const Member* find_peer(const Endpoint& peer) const;

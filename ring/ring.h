@@ -16,6 +16,7 @@
 
 #include "base/ids.h"
 #include "base/partitioner.h"
+#include "ring/factors.h"
 
 namespace parley::ring {
 
@@ -59,6 +60,9 @@ struct RingRecord {
   // Every member has this while racks are being turned on: its later rack, or in the hand-over its
   // earlier one.
   std::optional<std::string> other_rack = {};
+  // Only a layout records these two. Nodes with the same `machine` share one; 0: it has its own.
+  DcId dc = kFirstDc;
+  std::uint64_t machine = 0;
   bool operator==(const RingRecord&) const = default;
 
   Stand stand() const { return {rack, slots}; }
@@ -127,11 +131,23 @@ class Ring {
   // Slots for which both nodes are among the first `count`: what they must agree on.
   SlotSet common_slots(const NodeId& a, const NodeId& b, std::size_t count) const;
 
+  // Each data centre has a ring of its own, which is empty if no node there owns slots. Queries
+  // with a plain count are for such a ring, or for a cluster without centres.
+  const Ring& of(DcId dc) const;
+  // The owners in all centres: those of the lowest centre first, each in its preference order.
+  std::vector<NodeId> preference_list(Slot slot, Factors factors) const;
+  bool owns(const NodeId& node, Slot slot, Factors factors) const;
+  double owned_share(const NodeId& node, Factors factors) const;
+  SlotSet common_slots(const NodeId& a, const NodeId& b, Factors factors) const;
+  // The number of owners of each key, which is below the factor where there are too few machines.
+  std::size_t copies(std::size_t count) const;
+  std::size_t copies(Factors factors) const;
+
   struct Vnode {
     Slot slot;
     NodeId node;
   };
-  // Sorted by slot, one per claimed slot.
+  // Sorted by slot, one per slot that is claimed in any centre. Owners change only at these.
   const std::vector<Vnode>& vnodes() const { return vnodes_; }
 
  private:

@@ -69,6 +69,7 @@ struct Layout {
   std::uint32_t next_keyspace_number = 2;
   bool redis_compat = false;
   std::vector<std::uint64_t> proposals;  // that made the last layouts, oldest first
+  std::vector<DataCentre> dcs = {};      // sorted by id; empty until `parley dc add`
   bool operator==(const Layout&) const = default;
 
   const LayoutMember* find(const NodeId& node) const;
