@@ -100,6 +100,7 @@ Status NodeConfig::check() const {
   if (api_port_asked && api_port != 0 && api_clashes) {
     return invalid("--api-port must differ from the other ports");
   }
+  if (wan_delay > 0ns && !allow_faults) return invalid("--wan-delay needs --allow-faults");
   if (redis_cluster && redis_port == 0) return invalid("--redis-cluster needs --redis-port");
   const bool redis_clashes = redis_port == client_port || redis_port == peer_port ||
                              redis_port == http_port || (api_port_asked && redis_port == api_port);

@@ -61,6 +61,7 @@ struct NodeConfig {
       membership::kFeatures;  // with fewer it acts as an earlier version
   std::uint64_t vnodes = 64;
   bool allow_faults = false, insecure = false;
+  Duration wan_delay{0};  // with allow_faults: of all that is sent to other data centres
   std::string secret_file, tls_cert, tls_key;
   NodeKeys keys;                       // read by whoever runs the node; see Node::keys_changed()
   std::vector<std::string> tls_names;  // for the derived certificate, besides those found here

@@ -120,8 +120,14 @@ std::optional<Instant> FaultTable::next_end() const {
   return next;
 }
 
+void FaultTable::set_wan(std::set<std::string> peers, Duration delay) {
+  wan_peers_ = std::move(peers);
+  wan_delay_ = delay;
+}
+
 LinkFault FaultTable::link(const std::string& peer, Direction direction, Traffic traffic) const {
   LinkFault sum;
+  if (direction == Direction::Out && wan_peers_.contains(peer)) sum.delay = wan_delay_;
   for (const ActiveFault& active : active_) {
     const auto* link = std::get_if<BadLink>(&active.fault.what);
     if (link == nullptr || !(link->peer.empty() || link->peer == peer)) continue;

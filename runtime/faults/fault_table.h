@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -72,6 +73,10 @@ class FaultTable {
   std::optional<Instant> next_end() const;
   const std::vector<ActiveFault>& active() const { return active_; }
 
+  // Delays all that is sent to these addresses. That is no fault, so it is neither listed nor
+  // healed. Only the sender delays, because a receiver holds little and would limit the rate.
+  void set_wan(std::set<std::string> peers, Duration delay);
+
   // Sums of all that are active. `direction`: Out or In; `traffic`: Peer or Gossip.
   LinkFault link(const std::string& peer, Direction direction, Traffic traffic) const;
   // Cut in either direction: no stream can be made.
@@ -82,6 +87,8 @@ class FaultTable {
  private:
   std::vector<ActiveFault> active_;  // by id
   std::uint64_t last_id_ = 0;
+  std::set<std::string> wan_peers_;
+  Duration wan_delay_{0};
 };
 
 }  // namespace parley::runtime

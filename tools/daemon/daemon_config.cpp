@@ -158,6 +158,12 @@ Status apply_words(const Told& told, DaemonConfig& config) {
     node.conflict_rule = membership::parse_conflict_rule(lower_case(trimmed(word->text)));
     if (!node.conflict_rule) return wrong(*word, "must be siblings or lww");
   }
+  if (const Word* word = told.find("wan-delay")) {
+    const auto delay = parse_duration(word->text);
+    if (!delay) return wrong(*word, delay.error());
+    if (*delay > 1s) return wrong(*word, "must be at most 1s");
+    node.wan_delay = *delay;
+  }
   if (const Word* word = told.find("log-level")) {
     const std::map<std::string, LogLevel> levels = {{"debug", LogLevel::Debug},
                                                     {"info", LogLevel::Info},

@@ -84,6 +84,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"dc", node.dc},
       {"vnodes", std::to_string(node.vnodes)},
       {"allow-faults", node.allow_faults ? "true" : "false"},
+      {"wan-delay", duration_text(node.wan_delay)},
       {"console-token", config.console_token},
       {"secret-file", node.secret_file},
       {"tls-name", comma_separated(node.tls_names)},

@@ -109,6 +109,10 @@ const std::vector<Setting>& all_settings() {
       {"log-level", Kind::Text, "Log from this level up: debug, info, warn or error. [info]",
        "LEVEL"},
       {"allow-faults", Kind::Switch, "Let `parley fault` inject faults into this node."},
+      {"wan-delay", Kind::Text,
+       "For tests, delay all that this node sends to nodes with another --dc, by up to 1s. It "
+       "needs --allow-faults. [0ms]",
+       "TIME"},
       {"console-token", Kind::Text,
        "Let the console inject faults with this secret of at least 16 characters. It needs "
        "--allow-faults. [a new one at each start, in DIR/console-token]",

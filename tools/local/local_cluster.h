@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/client.h"
+#include "tools/local/dcs.h"
 #include "tools/local/node_command.h"
 #include "tools/local/process.h"
 
@@ -21,6 +22,10 @@ struct LocalClusterOptions {
   std::vector<std::vector<std::string>> node_flags = {};
   std::vector<std::vector<std::string>> node_environment = {};
   bool replace_data_dir = false;  // node_flags bring a --data-dir of their own
+  // With centres, `nodes` does not count, faults are allowed, and the seeds are in the first
+  // centre.
+  Dcs dcs = {};
+  Duration wan{0};  // the delay between centres, each way
 };
 
 class LocalCluster {
@@ -29,8 +34,12 @@ class LocalCluster {
   explicit LocalCluster(LocalClusterOptions options = {});
 
   // Starts all and waits until every node has said that it is ready and sees all nodes up.
-  // False, with the reason in why(), when that does not happen in time.
+  // False, with the reason in why(), when that does not happen in time. With centres, `default`
+  // then has up to three replicas in each, and its home is the first.
   bool start(WallDuration limit = std::chrono::seconds(30));
+  // The same for some nodes, beside those that run. It adds no centre and changes no keyspace.
+  bool start_nodes(const std::vector<std::size_t>& nodes,
+                   WallDuration limit = std::chrono::seconds(30));
   const std::string& why() const { return why_; }
 
   std::size_t size() const { return nodes_.size(); }
@@ -42,6 +51,7 @@ class LocalCluster {
   std::string log(std::size_t i) const { return read_file(nodes_[i].log_file); }
   std::string out(std::size_t i) const { return read_file(nodes_[i].out_file); }
   std::size_t index_of(const std::string& address) const;
+  std::vector<std::size_t> nodes_in(std::string_view dc) const;
   bool running(std::size_t i);
   Process* process(std::size_t i) { return nodes_[i].process.get(); }
 
@@ -82,6 +92,9 @@ class LocalCluster {
   };
   std::size_t ready_lines(std::size_t i) const;
   std::vector<std::string> command_of(std::size_t i) const;
+  bool start_dcs(WallDuration limit);
+  bool wait_sees(std::size_t i, std::size_t members, const std::vector<std::size_t>& up,
+                 WallDuration limit) const;
 
   LocalClusterOptions options_;
   ScratchDirectory directory_;

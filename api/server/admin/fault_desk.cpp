@@ -134,6 +134,15 @@ std::unique_ptr<storage::Store> FaultDesk::wrap(std::unique_ptr<storage::Store> 
   return slow;
 }
 
+void FaultDesk::simulate_wan(const membership::View& view, const std::string& own_dc,
+                             Duration delay) {
+  std::set<std::string> peers;
+  for (const membership::Member& member : view.members) {
+    if (member.record.dc != own_dc) peers.insert(member.record.peer().address);
+  }
+  table_.set_wan(std::move(peers), delay);
+}
+
 std::vector<client::FaultRow> FaultDesk::faults() const {
   std::vector<client::FaultRow> out;
   const Instant now = real_loop_.now();

@@ -12,6 +12,7 @@
 #include "api/schema/admin_rows.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "membership/view.h"
 #include "runtime/faults/fault_table.h"
 #include "runtime/faults/faulty_network.h"
 #include "runtime/faults/skewed_loop.h"
@@ -38,6 +39,9 @@ class FaultDesk {
   runtime::Network& network() { return network_; }
   // Once; the store dies before the desk, and no fault changes between the two.
   std::unique_ptr<storage::Store> wrap(std::unique_ptr<storage::Store> store);
+
+  // Delays all that this node sends to the members whose --dc is not `own_dc`.
+  void simulate_wan(const membership::View& view, const std::string& own_dc, Duration delay);
 
   std::vector<client::FaultRow> faults() const;
   std::size_t active() const { return table_.active().size(); }

@@ -76,7 +76,7 @@ TEST_CASE("reload: no setting changes without a word") {
       {"redis-port", "7503"},     {"allowed-hosts", "db.example.com"},
       {"secret-file", "other"},   {"tls-cert", "other"},
       {"tls-key", "other"},       {"tls-name", "db"},
-      {"redis-cluster", "true"}};
+      {"redis-cluster", "true"},  {"wan-delay", "40ms"}};
   Told before = told("", "");
   for (const char* name : {"secret-file", "tls-cert", "tls-key"})
     before.words[name] = {name, "HERE"};
