@@ -30,6 +30,9 @@
 #   first of its replicas that is up: the more nodes take first writes of a key, the longer its
 #   contexts get.
 #
+#   In a cluster with data centres, keep to the nodes of one centre, and name it in WriteOptions.dc
+#   and ReadOptions.dc.
+#
 # READ BEFORE YOU WRITE
 #
 #   A write replaces exactly what its context covers. So get() the key first, and send the context
@@ -98,8 +101,9 @@ enum Right {
 
 interface Parley {
   # `clockMs` is the node's monotonic clock modulo 2^32, for WriteOptions.sentAtMs. It holds for this
-  # connection, and is 0 only before version 0.4.
-  keyValue @0 () -> (service :KeyValue, clockMs :UInt32) $right(none);
+  # connection, and is 0 only before version 0.4. `dc` is the node's data centre. It is empty if the
+  # cluster has none, or the node does not serve yet.
+  keyValue @0 () -> (service :KeyValue, clockMs :UInt32, dc :Text) $right(none);
   admin @1 () -> (service :Admin) $right(none);
   # Makes this connection that of the user who has the password. After a failure it stays as it was.
   login @2 (password :Text) -> (failure :Failure) $right(none);
@@ -109,7 +113,8 @@ interface Parley {
 # What all calls share
 
 # How many replicas must agree. N is the keyspace's replication factor, or the number of nodes on
-# the ring if that is less.
+# the ring if that is less. With data centres, `quorum` and `serial` count in the keyspace's homes,
+# and a number counts in the centre of the node asked.
 struct Level {
   union {
     default @0 :Void;    # the keyspace's default for reads or for writes
@@ -123,6 +128,9 @@ struct Level {
                          # invalidArgument, and one above N unavailable.
     serial @6 :Void;     # A majority, in the one order that the key's leader decides. A write makes
                          # the key serial (see KeyValue.apply), and a read does not.
+    # Without data centres these two mean `quorum`. Nodes before 0.4 answer invalidArgument.
+    localQuorum @7 :Void;  # a majority in the centre of the node asked
+    eachQuorum @8 :Void;   # a majority in every centre that has replicas
   }
 }
 
@@ -553,6 +561,9 @@ struct WriteOptions {
   # that call, plus 0.5 % of this time and 3 ms. An attempt that is held up then displaces no later
   # write. 0: it counts from its arrival. If you set this, check WriteResult.ageMs.
   sentAtMs @10 :UInt32;
+  # The client's data centre. A node of another one refuses `localQuorum` and numbers, also where
+  # they are the keyspace's default. A cluster without centres ignores it.
+  dc @11 :Text;
 }
 
 # As in WriteOptions.
@@ -567,6 +578,7 @@ struct ReadOptions {
   # For get and getMany: a lower level that will do if `level` cannot be met. Absent or `default`:
   # there is none. Older nodes ignore it, as they do isBackground.
   orLevel @7 :Level;
+  dc @8 :Text;
 }
 
 # The receipt. It tells what is known of every replica when the answer leaves, whatever the outcome.
@@ -590,6 +602,7 @@ struct WriteResult {
   # The time since WriteOptions.sentAtMs, or 0 if that made no difference. If it is longer than you
   # have waited, your clock has stood still: take an `ok` for `unknown`, and ask keyValue() again.
   ageMs @10 :UInt32;
+  dc @11 :Text;                # the data centre of the node that answers; empty without centres
 }
 
 struct ReplicaReceipt {
@@ -597,6 +610,7 @@ struct ReplicaReceipt {
   address @1 :Text;            # without a port
   state @2 :State;
   hintHolder @3 :Text;         # with `hinted`: the address of the node that keeps the hint
+  dc @4 :Text;                 # its data centre; empty without centres
 
   enum State {
     pending @0;                # It had not answered yet when this reply left.
@@ -626,6 +640,7 @@ struct ReadResult {
   fromHint @11 :Bool;          # No replica answered, and this comes from hints (level `any`).
   trace @12 :List(TraceRow);   # as in WriteResult
   isDegraded @13 :Bool;        # `level` is ReadOptions.orLevel.
+  dc @14 :Text;                # as in WriteResult
 
   struct Value {
     value @0 :Data;
@@ -644,16 +659,29 @@ struct ReadResult {
 #      to the one whose id is lower, compared byte by byte: leave the other pair out.
 #   4. Begin at the first pair whose slot is at or after the key's, or at the very first pair if there
 #      is none. Go once around the list from there, and note each node when you first meet it.
+#      Skip a node whose `machine` is not 0 and is that of a node which you have noted.
 #   5. Give each noted node the number of nodes with the same `rack` that were noted before it, and
 #      sort stably by that number. (If all racks are empty, this changes nothing.) The first
 #      `replicationFactor` nodes are the replicas, in preference order. If there are fewer, all are.
 # Ask again now and then, and when a node fails. The client library does so every 5 s.
+#
+# With data centres, the ring, the factor and `nodes` are those of the centre of the node asked.
 struct Topology {
   ringDigest @0 :UInt64;       # While it stays the same, so do the slots of all nodes.
   replicationFactor @1 :UInt32;
   nodes @2 :List(Node);
   separator @3 :Data;          # as in KeyspaceInfo. Only what precedes it in a key is hashed.
+  dc @4 :Text;                 # empty without centres
+  remoteNodes @5 :List(RemoteNode);  # the members in all other centres
+  # The keyspace has no replicas in this centre, whose nodes forward its requests. The factor is
+  # then given as 1, which spreads the keys over them.
+  hasNoReplicas @6 :Bool;
 
+  struct RemoteNode {
+    address @0 :Text;
+    clientPort @1 :UInt16;
+    dc @2 :Text;
+  }
   struct Node {
     node @0 :Data;             # its id, 16 bytes
     address @1 :Text;
@@ -661,6 +689,7 @@ struct Topology {
     up @3 :Bool;               # whether the node that answers takes it for up
     slots @4 :List(UInt16);    # its places on the ring; if it has none, it holds no keys
     rack @5 :Text;             # empty unless replicas are spread over racks
+    machine @6 :UInt64;        # Nodes with the same number share a machine; 0: it has its own.
   }
 }
 

@@ -44,6 +44,9 @@ struct ClientOptions {
   Credentials credentials = {};
   // Gets what a callback has thrown, on that callback's thread. Empty: it is printed to stderr.
   std::function<void(std::exception_ptr)> on_exception = {};
+  // The data centre to which the client keeps. Empty: that of the first endpoint. A cluster without
+  // centres ignores it.
+  std::string dc = {};
 };
 
 struct PutItem {

@@ -16,9 +16,9 @@
 
 namespace parley::client {
 
-// A level as text: "serial", "all", "quorum", "one", "any" or a number; empty: the keyspace's
-// default. In a result it is empty only when the default was asked for and the refusal came before
-// it was known.
+// A level as text: "serial", "all", "each_quorum", "quorum", "local_quorum", "one", "any" or a
+// number; empty: the keyspace's default. In a result it is empty only when the default was asked
+// for and the refusal came before it was known.
 struct WriteOptions {
   std::string level = {};
   // As a read gave it, even if it is empty. nullopt: a put replaces nothing, and a delete all.
@@ -51,6 +51,7 @@ struct ReplicaReceipt {
   std::string node, address;
   std::string state;        // durable | memory | hinted | failed | no_answer | pending
   std::string hint_holder;  // address, with "hinted"
+  std::string dc = {};      // its data centre; empty without centres
 };
 
 // What the coordinator asked of one node, or did itself. Microseconds since the request began
@@ -74,7 +75,8 @@ struct WriteResult {
   std::vector<ReplicaReceipt> replicas;
   std::vector<std::string> hint_holders;
   std::vector<TraceRow> trace;
-  bool found = false;  // of expire(): the key had a value
+  bool found = false;   // of expire(): the key had a value
+  std::string dc = {};  // the data centre of the node that answered; empty without centres
 };
 
 struct Value {
@@ -142,6 +144,7 @@ struct ReadResult {
   bool from_hint = false;
   std::vector<TraceRow> trace;
   bool is_degraded = false;  // `level` is ReadOptions::or_level
+  std::string dc = {};       // as in WriteResult
 };
 
 // A page of a keyspace's keys, in the order of their tokens.

@@ -13,19 +13,27 @@ inline Partitioner partitioner_of(ByteView separator) {
   return separator.empty() ? kWholeKeys : Partitioner{separator.front()};
 }
 
-// What a node said about the cluster.
+// What a node said about the cluster, or about its own data centre: see parley.capnp.
 struct Topology {
   struct Node {
     NodeId node;
     Endpoint client;
     bool up = false;
     std::vector<Slot> slots;
-    std::string rack;  // empty: racks do not count
+    std::string rack;           // empty: racks do not count
+    std::uint64_t machine = 0;  // as in ring::RingRecord
+  };
+  struct RemoteNode {
+    Endpoint client;
+    std::string dc;
   };
   std::uint64_t ring_digest = 0;
   std::uint32_t replication_factor = 0;
   std::vector<Node> nodes;
   Partitioner partitioner = {};
+  std::string dc = {};  // empty without centres
+  std::vector<RemoteNode> remote_nodes = {};
+  bool has_no_replicas = false;
 };
 
 }  // namespace parley::client

@@ -38,6 +38,7 @@ struct CommandLine {
   bool output_given = false;
   std::vector<std::string> endpoints;
   bool names_endpoints = true;  // nobody did: it is this machine that is asked
+  std::string dc;               // as in client::ClientOptions
   client::Credentials credentials;
   Duration timeout = 2s;
   bool timeout_given = false;
