@@ -12,11 +12,24 @@ namespace parley::membership {
 using OwnerMask = std::uint32_t;  // a bit for each place in a list of owners
 
 struct Owners {
-  // In preference order. In a hand-over those follow that give the slot up.
+  // Centre by centre, each in preference order. In a hand-over those follow that give the slot up.
   std::vector<NodeId> nodes;
   OwnerMask earlier = 0, later = 0;  // equal unless the slot is being handed over
-  std::array<NodeId, 2> next = {};   // on the ring after the later owners; nil if there are no more
-  bool is_handed_over() const { return earlier != later; }
+  // On the ring of this node's centre, after the later owners; nil if there are no more.
+  std::array<NodeId, 2> next = {};
+  std::array<ring::DcId, 32> dcs = {};  // of each of `nodes`
+  // The centres with replicas, and the homes. Earlier and later ones differ only in a hand-over.
+  ring::DcSet earlier_dcs = kOnlyFirst, later_dcs = kOnlyFirst;
+  ring::DcSet earlier_homes = kOnlyFirst, later_homes = kOnlyFirst;
+
+  bool is_handed_over() const { return earlier != later || earlier_homes != later_homes; }
+  // The owners in these centres, be they earlier or later ones.
+  OwnerMask in(ring::DcSet set) const;
+  OwnerMask in(ring::DcId dc) const { return in(ring::DcSet::only(dc)); }
+  // The owners that count for `quorum`, before or after the hand-over.
+  OwnerMask in_homes() const { return (in(earlier_homes)&earlier) | (in(later_homes)&later); }
+
+  static constexpr ring::DcSet kOnlyFirst = ring::DcSet::only(ring::kFirstDc);
 };
 
 // Requests count among earlier and later owners.
@@ -30,12 +43,27 @@ SlotSet owned_slots(const View& view, const KeyspaceRecord& keyspace, const Node
 // With those that it copies for the change under way.
 SlotSet held_slots(const View& view, const KeyspaceRecord& keyspace, const NodeId& node);
 
+// In a hand-over, each of these has to hold both before and after it. So a centre that gains or
+// loses all its replicas serves no local level, and no home is the sole one while it moves.
+bool serves_local_levels(const View& view, const KeyspaceRecord& keyspace, ring::DcId dc);
+bool is_sole_home(const View& view, const KeyspaceRecord& keyspace, ring::DcId dc);
+
+// The change under way gives the keyspace other centres or other homes.
+bool changes_dcs(const KeyspaceRecord& keyspace);
+// May the change under way need this node to fetch from other centres? It does if a keyspace
+// changes its centres, or if most local owners of a key may be lost (layout/change_progress.h).
+bool fetches_from_other_dcs(const View& view);
+
 bool share_keys(const View& view, const NodeId& one, const NodeId& other);
 
 // The node gained the slot while it was away, and has not fetched it yet.
 bool lacks_slot(const View& view, const NodeId& node, Slot slot);
 // A member that gained or lost the slot while it was away, and has not caught up.
 const Member* who_missed(const View& view, Slot slot);
+// The same among the members of one centre, for levels that count only there.
+const Member* who_missed_in(const View& view, ring::DcId dc, Slot slot);
+// The same without those that gained it in a centre where the keyspace has no replicas.
+const Member* who_missed(const View& view, const KeyspaceRecord& keyspace, Slot slot);
 
 // Travels with each request. Equal tags mean equal owners. It is the digest of the ring until the
 // first hand-over of a layout, and names the layout's epoch from then on.

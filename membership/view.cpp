@@ -25,6 +25,22 @@ std::optional<ConflictRule> parse_conflict_rule(std::string_view text) {
   return std::nullopt;
 }
 
+ring::DcId View::dc_of(const NodeId& node) const {
+  const Member* member = find(node);
+  return member != nullptr ? member->record.ring.dc : self_dc;
+}
+
+std::string View::dc_name(ring::DcId dc) const {
+  const auto at = std::ranges::find(dcs, dc, &DataCentre::id);
+  return at != dcs.end() ? at->name : "";
+}
+
+std::optional<ring::DcId> View::find_dc(std::string_view name) const {
+  const auto at = std::ranges::find(dcs, name, &DataCentre::name);
+  if (at == dcs.end()) return std::nullopt;
+  return at->id;
+}
+
 const Member* View::find(const NodeId& node) const {
   const auto at =
       std::lower_bound(members.begin(), members.end(), node,

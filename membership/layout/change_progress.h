@@ -10,6 +10,10 @@
 // A source that rebuilds itself or has damaged records may have forgotten a write, and does not
 // count. Only a node that has taken from every earlier owner that is not lost needs no count, as
 // nobody can know more. Owners that are up are all asked, for the sake of writes below a majority.
+//
+// With data centres all this holds for each centre by itself. A range also moves from every earlier
+// centre to every later one if its keyspace gets other centres or homes, and from all others to a
+// centre that has lost most of its owners.
 #pragma once
 
 #include <map>
@@ -36,7 +40,10 @@ using ProgressReports = std::map<NodeId, Progress>;
 struct MovedRange {
   std::string keyspace;  // the first of those with the same factors
   Slot first = 0, last = 0;
-  std::vector<NodeId> earlier, later;
+  std::vector<NodeId> earlier, later;  // each within one centre
+  bool crosses_dcs = false;
+  // Of a range that crosses: those of both lists that own it before and after the change.
+  std::vector<NodeId> keepers = {};
 };
 // Of the change under way; they stay the same for a whole stage.
 std::vector<MovedRange> moved_ranges(const View& view);

@@ -5,24 +5,35 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "membership/layout/layout.h"
 #include "membership/layout/trash.h"
 
 namespace parley::membership {
 
-inline constexpr std::uint32_t kMaxFactor = 7;
+inline constexpr std::uint32_t kMaxFactor = 7;     // in one centre
+inline constexpr std::uint32_t kMaxReplicas = 15;  // in all centres together
+inline constexpr std::size_t kMaxKeyspaceDcs = 5;
 inline constexpr std::size_t kMaxKeyspaces = 64;
 inline constexpr unsigned kRedisDatabases = 16;
 
+struct DcFactor {
+  std::string dc;
+  std::uint32_t factor = 0;
+};
+
 // What is not named has its default in a new keyspace, and stays as it is in an altered one.
 struct KeyspaceSettings {
-  std::optional<std::uint32_t> factor = {};
+  std::optional<std::uint32_t> factor = {};  // in each centre of the keyspace
   std::optional<ConflictRule> conflict_rule = {};
   std::optional<LevelCode> read_level = {}, write_level = {};
   std::optional<std::int64_t> ttl_ms = {};
   std::optional<std::uint64_t> feed_bytes = {};
   std::optional<char> separator = {};
+  // Instead of `factor`. It has to name each centre that has replicas, with 0 to take them away.
+  std::vector<DcFactor> factors = {};
+  std::vector<std::string> homes = {};  // a new keyspace has the centres and homes of `default`
 };
 
 // None from the trash.
@@ -34,8 +45,8 @@ Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId
                        const KeyspaceSettings& settings);
 // Changes nothing if it exists. It does not count against kMaxKeyspaces.
 Status create_system_keyspace(Layout& layout, const KeyspaceId& id);
-// Another factor begins a change, and the earlier one aborts it. Errors: InvalidArgument, NotFound,
-// NotReady (another change is under way).
+// Other factors or homes begin a change, and the earlier ones abort it. Errors: InvalidArgument,
+// NotFound, NotReady (another change is under way).
 Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSettings& settings);
 // The name gets the fresh `id`. The data goes to the trash, where earlier truncations may give way
 // (trash.h). Without an `account`, all are taken to hold keys.

@@ -70,6 +70,7 @@ struct Layout {
   bool redis_compat = false;
   std::vector<std::uint64_t> proposals;  // that made the last layouts, oldest first
   std::vector<DataCentre> dcs = {};      // sorted by id; empty until `parley dc add`
+  ring::DcSet leaving_dcs = {};          // they are gone when the change under way ends
   bool operator==(const Layout&) const = default;
 
   const LayoutMember* find(const NodeId& node) const;
@@ -77,7 +78,7 @@ struct Layout {
   std::vector<ring::RingRecord> ring_records() const;
   bool is_changing() const;
   bool is_enabling_racks() const;
-  // Some keyspace, be it in the trash, has a setting that needs Feature::Release4.
+  // It has something that needs Feature::Release4, be that only a setting in the trash.
   bool has_new_settings() const;
 };
 using LayoutPtr = std::shared_ptr<const Layout>;

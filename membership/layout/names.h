@@ -1,6 +1,7 @@
 // The names of members. A name is part of the layout, so a majority has agreed on it, no two
-// members have the same one, and it outlasts the member's disk and address. One that has left keeps
-// its name for the history, and another node may take it. Case does not count. Pure.
+// members of a data centre have the same one, and it outlasts the member's disk and address. One
+// that has left keeps its name for the history, and another node may take it. Case does not count.
+// Pure.
 #pragma once
 
 #include <optional>
@@ -17,12 +18,18 @@ Status check_node_name(std::string_view text);
 // Of a record in a layout. Empty: it has none.
 std::string name_of(const NodeRecord& record);
 std::string name_of(const View& view, const NodeId& node);
+// As operators say it: "west/parley-0", or without centres "parley-0". Empty: it has no name.
+std::string qualified_name(const View& view, const NodeId& node);
 // The record as a layout holds it for a member of that name, or of none.
 NodeRecord with_name(NodeRecord record, std::string_view name);
 
-// Neither finds a member that has left, or one by the empty name.
-const LayoutMember* find_named(const Layout& layout, std::string_view name);
-std::optional<NodeId> find_named(const View& view, std::string_view name);
+// These find no member that has left, and none by the empty name.
+const LayoutMember* find_named(const Layout& layout, ring::DcId dc, std::string_view name);
+// `text` is a qualified name, or a plain one that only one member has.
+const LayoutMember* find_named(const Layout& layout, std::string_view text);
+std::optional<NodeId> find_named(const View& view, std::string_view text);
+// InvalidArgument, with the qualified names, if members of several centres have this name.
+Status check_unambiguous(const View& view, std::string_view text);
 
 // What a member that runs with `--name asked` is to be called. If another one has that name, it is
 // none: its former name would give its place to an empty node that is not its successor, and two

@@ -34,8 +34,13 @@ Status begin_join(Layout& layout, const Applicant& applicant);
 Status begin_leave(Layout& layout, const NodeId& node);
 Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wish);
 Status begin_removal(Layout& layout, const std::vector<NodeId>& lost);
-// The node stays as it was before the change; a joiner is out.
+// The node stays as it was before the change; a joiner is out. If its centre was leaving, all of
+// that stays.
 Status abort_change(Layout& layout, const NodeId& node);
+// A node that is being removed is back. It stays, or leaves in order if its centre does.
+void object_to_removal(Layout& layout, const NodeId& node);
+// The members of Layout::leaving_dcs that are not being removed begin to leave.
+Status begin_dc_leave(Layout& layout);
 
 using MemberRacks = std::map<NodeId, std::string>;
 // Turns racks on. All members keep their slots, and `racks` has to name each of them. It is ok, and
