@@ -820,8 +820,9 @@ interface Admin {
   setRedisCompat @32 (enabled :Bool, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
 
   # Digests of `count` slots, 1024 at most, by which a backup skips what has not changed. A key's
-  # slot is the top 16 bits of its token. `keyspaceId` is KeyspaceInfo.id.
-  slotSums @33 (keyspace :Text, first :UInt32, count :UInt32, timeoutMs :UInt32)
+  # slot is the top 16 bits of its token. `keyspaceId` is KeyspaceInfo.id. `level` says which
+  # replicas have to agree: quorum, which is the default, localQuorum or eachQuorum.
+  slotSums @33 (keyspace :Text, first :UInt32, count :UInt32, timeoutMs :UInt32, level :Level)
       -> (keyspaceId :Text, slots :List(SlotSum), failure :Failure) $right(read);
 
   # Gives the user of that name the rights that `user` lists, or with `revokes` takes them away. Its
@@ -836,13 +837,84 @@ interface Admin {
 
   # As slotSums, for up to 64 intervals, each within one slot. Here a witness says only whether the
   # replicas agree. Intervals cost least if they are in order.
-  intervalSums @36 (keyspace :Text, intervals :List(KeyInterval), timeoutMs :UInt32)
+  intervalSums @36 (keyspace :Text, intervals :List(KeyInterval), timeoutMs :UInt32, level :Level)
       -> (keyspaceId :Text, sums :List(SlotSum), failure :Failure) $right(read);
 
   # As createKeyspace. Use it for settings with a separator: a node of 0.3 does not have this call,
   # whereas its createKeyspace would ignore the separator.
   createSortedKeyspace @37 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+
+  # As createKeyspace and alterKeyspace. Use them for settings with factors, homes, localQuorum or
+  # eachQuorum, which a node of 0.3 would ignore. Other homes begin a change, as other factors do.
+  createKeyspaceInDcs @38 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+  alterKeyspaceInDcs @39 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
+      -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
+
+  # The data centres, as the node asked sees them. It answers also while some are cut off.
+  dcStatus @40 (timeoutMs :UInt32) -> (status :DcStatus, failure :Failure) $right(observe);
+  # Lets nodes of that centre join. In a cluster without centres, `first` names the centre that the
+  # present members form. This call and the next need a majority of the members, and may be repeated.
+  addDc @41 (name :Text, first :Text, timeoutMs :UInt32) -> (failure :Failure) $right(admin);
+  # Plans, begins or aborts the removal of a centre with its nodes and replicas. To follow it, ask a
+  # node of another centre for the plan again and again: notFound means that the centre is gone.
+  removeDc @42 (removal :DcRemoval, timeoutMs :UInt32) -> (plan :DcPlan, failure :Failure)
+      $right(admin);
+}
+
+struct DcFactor {
+  dc @0 :Text;
+  factor @1 :UInt32;
+}
+
+struct DcStatus {
+  dcs @0 :List(Row);           # empty: the cluster has no centres
+  seenFrom @1 :Text;           # the centre of the node asked
+  noAnswer @2 :List(Text);     # see Admin
+
+  struct Row {
+    name @0 :Text;
+    state @1 :Text;            # empty, unreachable, leaving, filling, degraded or up
+    nodes @2 :UInt32;
+    nodesUp @3 :UInt32;
+    loadBytes @4 :UInt64;
+    rttMs @5 :Float64;         # the median round trip from the node asked; -1: not known
+    hints @6 :UInt64;          # that the nodes which answered keep for its nodes
+    behind @7 :List(Lag);      # for each centre with which it shares keys, the largest first
+    keyspaces @8 :List(Text);  # of which it has replicas
+    homeOf @9 :List(Text);
+    filling @10 :List(Text);   # keyspaces that it is still copying
+  }
+
+  # The centre has every write that `dc` had so long ago. Most newer ones have arrived too.
+  struct Lag {
+    dc @0 :Text;
+    ms @1 :Int64;
+    isKnown @2 :Bool;          # If not, some replicas have not been compared for at least `ms`.
+  }
+}
+
+struct DcRemoval {
+  dc @0 :Text;
+  action @1 :Action;
+  homes @2 :List(Text);        # for the keyspaces whose only home it is
+
+  enum Action {
+    plan @0;                   # changes nothing
+    begin @1;
+    abort @2;
+  }
+}
+
+struct DcPlan {
+  dc @0 :Text;
+  nodes @1 :List(Text);        # the addresses of its members
+  down @2 :List(Text);         # Of these, the ones that cannot hand over their data.
+  keyspaces @3 :List(KeyspaceInfo);  # with replicas there; the later fields say what remains
+  obstacle @4 :Text;           # why it cannot begin, as far as can be told before; empty: nothing
+  state @5 :Text;              # how far it is, for people; empty: nothing has begun
+  isOver @6 :Bool;             # The centre is gone.
 }
 
 # The keys behind `after`, up to and with `last`, in the order of token and key.
@@ -895,6 +967,7 @@ struct RingOrder {
   ring @4 :Text;               # `ring` of the plan that was looked at. Refused, with nothing begun, if
                                # the ring is another one by now. Empty: whatever the ring is.
   racks @5 :List(Text);        # tellRacks and enableRacks: one for each of `nodes`
+  dc @6 :Text;                 # tellJoin: the new node's centre; empty: that of the node asked
 
   enum Word {
     tell @0;                   # Change nothing, and only tell what leaving means and how far it is.
@@ -945,6 +1018,7 @@ struct RingPlan {
   hasLayout @16 :Bool;
   # `copies` and `owns` are those of "default", and the lost shares the largest of any keyspace.
   keyspaces @17 :List(Keyspace);
+  dc @18 :Text;                # the data centre whose ring changes; empty: there are none, or several
 
   struct Keyspace {
     name @0 :Text;
@@ -984,6 +1058,7 @@ struct RingChange {
   factorAfter @12 :UInt32;
   hasLayout @13 :Bool;         # as in RingPlan
   waitsFor @14 :List(Text);    # addresses of the members that block it; empty while it only copies
+  dc @15 :Text;                # the data centre that is being removed, or empty
 
   enum Kind {
     none @0;
@@ -1098,6 +1173,7 @@ struct ClusterStatus {
   # run a version that has keyspaces.
   layout @9 :UInt64;
   missedChange @10 :List(Text);  # addresses of members that have yet to catch up with a change
+  dcs @11 :List(Text);         # the data centres; if there are none, Row.dc is only a label
 
   struct Row {
     address @0 :Text;
@@ -1164,12 +1240,14 @@ struct RingInfo {
     node @1 :Text;
     address @2 :Text;
     rack @3 :Text;
+    dc @4 :Text;               # Each centre has its own ring, and its rows stand together.
   }
 }
 
 struct ReplicaAddress {
   address @0 :Text;
   node @1 :Text;
+  dc @2 :Text;                 # empty: the cluster has no centres
 }
 
 struct InspectResult {
@@ -1191,6 +1269,7 @@ struct InspectResult {
     expiresMs @10 :Int64;      # the earliest expiry time of its values, perhaps past; 0: none
     isSerial @11 :Bool;        # Writes of the key need a majority.
     type @12 :ValueType;       # of its first value
+    dc @13 :Text;              # empty: the cluster has no centres
   }
 }
 
@@ -1269,6 +1348,10 @@ struct RepairRow {
   running @5 :Bool;            # A comparison is under way.
   equal @6 :Bool;              # The last comparison found no difference.
   knownMs @7 :Int64;           # since the holder began to compare itself with the peer; 0: not known
+  # The rest is set only in a cluster with data centres.
+  holderDc @8 :Text;
+  peerDc @9 :Text;
+  lagMs @10 :Int64 = -1;       # Each has all that the other had so long ago; -1: not known.
 }
 
 struct KeyspaceInfo {
@@ -1285,6 +1368,11 @@ struct KeyspaceInfo {
   isTruncated @10 :Bool;       # A truncation put it there.
   feedBytes @11 :UInt64;       # of changed keys that each node keeps; 0: there is no feed
   separator @12 :Data;         # the byte that ends the name of a key's partition; empty: none
+  # The rest is set only in a cluster with data centres, where the two factors above are totals.
+  factors @13 :List(DcFactor);
+  homes @14 :List(Text);       # the centres that count for `quorum`
+  laterFactors @15 :List(DcFactor);  # empty unless a change is under way, like the next
+  laterHomes @16 :List(Text);
 }
 
 struct KeyspaceList {
@@ -1296,13 +1384,16 @@ struct KeyspaceList {
 
 # What is left out stays as it is. A new keyspace has the factor 3, siblings, quorum and no expiry.
 struct KeyspaceSettings {
-  replicationFactor @0 :UInt32;  # 1 to 7
+  replicationFactor @0 :UInt32;  # 1 to 7, in each data centre of the keyspace
   conflictRule @1 :Text;
   readLevel @2 :Level;
   writeLevel @3 :Level;
   ttlMs @4 :Int64 = -1;          # up to 3650 days; 0: none
   feedBytes @5 :Int64 = -1;      # 1 KiB to 64 GiB; 0: no feed
   separator @6 :Data;            # one ASCII character; see createSortedKeyspace
+  # See createKeyspaceInDcs. A new keyspace has the centres and homes of "default".
+  factors @7 :List(DcFactor);    # instead of replicationFactor; other centres get no replicas
+  homes @8 :List(Text);
 }
 
 # How long things took, where older measurements count less. The time that a peer needs for its disk

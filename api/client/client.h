@@ -174,11 +174,13 @@ class Client {
   // `limit` of them (0: 100; 256 at most).
   Result<ConflictPage> conflicts(std::string keyspace, Bytes after = {}, std::uint32_t limit = 0,
                                  std::optional<Duration> timeout = {});
-  // Digests of at most 1024 slots, by which a backup skips what has not changed.
-  Result<SlotSums> slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count);
+  // Digests of at most 1024 slots, by which a backup skips what has not changed. `level` says which
+  // replicas have to agree: "quorum", which is the default, "local_quorum" or "each_quorum".
+  Result<SlotSums> slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count,
+                             std::string level = {});
   // The same of at most 64 intervals, each within one slot.
   Result<IntervalSums> interval_sums(std::string keyspace, std::vector<KeyInterval> intervals,
-                                     std::optional<Duration> timeout = {});
+                                     std::optional<Duration> timeout = {}, std::string level = {});
   Result<KeyspaceInfo> keyspace(std::string name);
   // Empty level: unchanged.
   Result<KeyspaceInfo> set_consistency(std::string name, std::string read_level,
@@ -227,6 +229,14 @@ class Client {
   // Erases all of that name that are in the trash.
   Status erase_keyspace(std::string name);
   Status set_redis_compat(bool enabled);
+
+  // The data centres, and how far each is behind. It answers also while some are cut off.
+  Result<DcStatus> dc_status();
+  // Lets nodes of that centre join. In a cluster without centres, `first` names the centre that the
+  // present members form. It may be repeated.
+  Status add_dc(std::string name, std::string first = {});
+  // Plans, begins or aborts the removal of a centre. It has ended when a plan is NotFound.
+  Result<DcPlan> remove_dc(DcRemoval removal);
 
   // The users of a secured cluster. All changes may be repeated.
   Result<Gathered<User>> users();

@@ -55,6 +55,16 @@ Status check_settings(const KeyspaceSettings& settings) {
   return check_level_text(settings.write_level);
 }
 
+bool is_dc_level(const std::string& level) {
+  return level == "local_quorum" || level == "each_quorum";
+}
+
+// An older node would answer ok to these settings, and ignore them.
+bool concerns_dcs(const KeyspaceSettings& settings) {
+  return !settings.factors.empty() || !settings.homes.empty() || is_dc_level(settings.read_level) ||
+         is_dc_level(settings.write_level);
+}
+
 bool only_tells(RingWord word) {
   return word == RingWord::Tell || word == RingWord::TellRemoval || word == RingWord::TellShift ||
          word == RingWord::TellJoin || word == RingWord::TellRacks;
@@ -113,20 +123,27 @@ Result<InspectResult> Client::inspect(Bytes key, std::string keyspace) {
   return thread_->admin(admin_ask(&AdminClient::inspectRequest, fill, read));
 }
 
-Result<SlotSums> Client::slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count) {
-  const auto fill = [keyspace = std::move(keyspace), first, count](auto& out) {
+Result<SlotSums> Client::slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count,
+                                   std::string level) {
+  if (const Status valid = check_level_text(level); !valid) return valid.error();
+  const auto fill = [keyspace = std::move(keyspace), first, count,
+                     level = std::move(level)](auto& out) {
     out.setKeyspace(text_for(keyspace));
     out.setFirst(first);
     out.setCount(count);
+    if (!level.empty()) write_level(level, out.initLevel());
   };
   return thread_->admin(admin_ask(&AdminClient::slotSumsRequest, fill, kReadResults));
 }
 
 Result<IntervalSums> Client::interval_sums(std::string keyspace, std::vector<KeyInterval> intervals,
-                                           std::optional<Duration> timeout) {
-  const auto fill = [keyspace = std::move(keyspace), intervals = std::move(intervals)](auto& out) {
+                                           std::optional<Duration> timeout, std::string level) {
+  if (const Status valid = check_level_text(level); !valid) return valid.error();
+  const auto fill = [keyspace = std::move(keyspace), intervals = std::move(intervals),
+                     level = std::move(level)](auto& out) {
     out.setKeyspace(text_for(keyspace));
     write_rows(intervals, out.initIntervals(static_cast<unsigned>(intervals.size())));
+    if (!level.empty()) write_level(level, out.initLevel());
   };
   return thread_->admin(admin_ask(&AdminClient::intervalSumsRequest, fill, kReadResults),
                         Purpose::Admin, true, timeout);
@@ -176,7 +193,8 @@ Result<KeyspaceInfo> Client::set_consistency(std::string name, std::string read_
     if (const Status sound = check_level_text(level); !sound) return sound.error();
   }
   // An older node would answer ok, and leave a level that it does not know as it is.
-  if (read_level == "serial" || write_level == "serial") {
+  if (read_level == "serial" || write_level == "serial" || is_dc_level(read_level) ||
+      is_dc_level(write_level)) {
     return alter_keyspace(name.empty() ? "default" : name, {0, "", read_level, write_level});
   }
   const auto fill = [name = std::move(name), read_level = std::move(read_level),
@@ -197,19 +215,24 @@ Result<KeyspaceList> Client::keyspaces() {
 Result<KeyspaceInfo> Client::create_keyspace(std::string name, KeyspaceSettings settings) {
   if (const Status valid = check_settings(settings); !valid) return valid.error();
   const bool is_sorted = !settings.separator.empty();
+  const bool in_dcs = concerns_dcs(settings);
   const auto fill = settings_params(std::move(name), std::move(settings));
   return thread_->admin(
-      is_sorted ? admin_ask(&AdminClient::createSortedKeyspaceRequest, fill, kReadKeyspace)
-                : admin_ask(&AdminClient::createKeyspaceRequest, fill, kReadKeyspace),
+      in_dcs      ? admin_ask(&AdminClient::createKeyspaceInDcsRequest, fill, kReadKeyspace)
+      : is_sorted ? admin_ask(&AdminClient::createSortedKeyspaceRequest, fill, kReadKeyspace)
+                  : admin_ask(&AdminClient::createKeyspaceRequest, fill, kReadKeyspace),
       Purpose::Change, kNoHedging);
 }
 
 Result<KeyspaceInfo> Client::alter_keyspace(std::string name, KeyspaceSettings settings) {
   if (const Status valid = check_settings(settings); !valid) return valid.error();
   const bool is_sorted = !settings.separator.empty();
+  const bool in_dcs = concerns_dcs(settings);
   const auto fill = settings_params(std::move(name), std::move(settings));
-  auto altered = thread_->admin(admin_ask(&AdminClient::alterKeyspaceRequest, fill, kReadKeyspace),
-                                Purpose::Change, kNoHedging);
+  auto altered = thread_->admin(
+      in_dcs ? admin_ask(&AdminClient::alterKeyspaceInDcsRequest, fill, kReadKeyspace)
+             : admin_ask(&AdminClient::alterKeyspaceRequest, fill, kReadKeyspace),
+      Purpose::Change, kNoHedging);
   if (!altered || !is_sorted || !altered->separator.empty()) return altered;
   return Error{ErrorCode::Unsupported,
                "the keyspace has no separator, and cannot get one; a node of an earlier version "
@@ -265,6 +288,29 @@ Status Client::set_redis_compat(bool enabled) {
   const auto fill = [enabled](auto& out) { out.setEnabled(enabled); };
   return thread_->admin(admin_ask(&AdminClient::setRedisCompatRequest, fill, kReadNothing),
                         Purpose::Change, kNoHedging);
+}
+
+Result<DcStatus> Client::dc_status() {
+  return thread_->admin(admin_ask(&AdminClient::dcStatusRequest, kNoParams, kReadStatus));
+}
+
+Status Client::add_dc(std::string name, std::string first) {
+  const auto fill = [name = std::move(name), first = std::move(first)](auto& out) {
+    out.setName(text_for(name));
+    out.setFirst(text_for(first));
+  };
+  return thread_->admin(admin_ask(&AdminClient::addDcRequest, fill, kReadNothing), Purpose::Change,
+                        kNoHedging);
+}
+
+Result<DcPlan> Client::remove_dc(DcRemoval removal) {
+  const bool plans = removal.action == DcAction::Plan;
+  const auto fill = [removal = std::move(removal)](auto& out) {
+    write_struct(removal, out.initRemoval());
+  };
+  const auto read = [](auto in) { return read_struct(in.getPlan()); };
+  return thread_->admin(admin_ask(&AdminClient::removeDcRequest, fill, read),
+                        plans ? Purpose::Admin : Purpose::Change, /*hedging=*/plans);
 }
 
 Result<RingPlan> Client::change_ring(RingOrder order) {

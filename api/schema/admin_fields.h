@@ -14,15 +14,15 @@ PARLEY_FIELDS(StatusRow, address, status, node, rack, dc, load_bytes, owns, hint
 PARLEY_FIELDS(WaitingRow, address, node, waits_for, name);
 PARLEY_FIELDS(PurgeStatus, erased_to_ms, target_ms, running, held_up_by, reason, old_disks);
 PARLEY_FIELDS(ClusterStatus, nodes, ring_digest, views_agree, cluster_name, cluster_id, no_answer,
-              spreads_over_racks, waiting, purge, layout, missed_change);
+              spreads_over_racks, waiting, purge, layout, missed_change, dcs);
 PARLEY_FIELDS(Finding, id, severity, summary, cure, nodes, keyspaces);
 PARLEY_FIELDS(Diagnosis, severity, cluster, seen_by, members, members_up, findings);
 
-PARLEY_FIELDS(RingRow, slot, node, address, rack);
+PARLEY_FIELDS(RingRow, slot, node, address, rack, dc);
 PARLEY_FIELDS(RingInfo, digest, vnodes);
-PARLEY_FIELDS(ReplicaAddress, address, node);
+PARLEY_FIELDS(ReplicaAddress, address, node, dc);
 PARLEY_FIELDS(InspectRow, address, node, version, context, digest, tombstone, reachable, damaged,
-              hints_pending, not_ready, expires_ms, is_serial, type);
+              hints_pending, not_ready, expires_ms, is_serial, type, dc);
 PARLEY_FIELDS(InspectResult, replicas, diverged, exists);
 
 PARLEY_FIELDS(WorkRow, op, level, ok, refused, unknown, seconds_sum, buckets);
@@ -34,13 +34,22 @@ PARLEY_FIELDS(GossipRow, node, address, liveness, generation, incarnation, last_
               view_digest, ring_digest);
 PARLEY_FIELDS(HintRow, holder, target, target_node, hints, sole_hints, bytes, oldest_ms);
 PARLEY_FIELDS(RepairRow, holder, peer, last_sync_ms, keys_last, keys_total, running, equal,
-              known_ms);
+              known_ms, holder_dc, peer_dc, lag_ms);
 
+PARLEY_FIELDS(DcFactor, dc, factor);
 PARLEY_FIELDS(KeyspaceInfo, name, id, conflict_rule, read_level, write_level, replication_factor,
-              version, ttl_ms, later_factor, dropped_at_ms, is_truncated, feed_bytes, separator);
+              version, ttl_ms, later_factor, dropped_at_ms, is_truncated, feed_bytes, separator,
+              factors, homes, later_factors, later_homes);
 PARLEY_FIELDS(KeyspaceList, keyspaces, trash, redis_compat);
 PARLEY_FIELDS(KeyspaceSettings, replication_factor, conflict_rule, read_level, write_level, ttl_ms,
-              feed_bytes, separator);
+              feed_bytes, separator, factors, homes);
+
+PARLEY_FIELDS(DcLag, dc, ms, is_known);
+PARLEY_FIELDS(DcRow, name, state, nodes, nodes_up, load_bytes, rtt_ms, hints, behind, keyspaces,
+              home_of, filling);
+PARLEY_FIELDS(DcStatus, dcs, seen_from, no_answer);
+PARLEY_FIELDS(DcRemoval, dc, action, homes);
+PARLEY_FIELDS(DcPlan, dc, nodes, down, keyspaces, obstacle, state, is_over);
 
 PARLEY_FIELDS(SlotSum, sum, witness);
 PARLEY_FIELDS(SlotSums, keyspace_id, slots);
@@ -48,16 +57,16 @@ PARLEY_FIELDS(KeyBound, token, key);
 PARLEY_FIELDS(KeyInterval, after, last);
 PARLEY_FIELDS(IntervalSums, keyspace_id, sums);
 
-PARLEY_FIELDS(RingOrder, word, nodes, rack, vnodes, ring, racks);
+PARLEY_FIELDS(RingOrder, word, nodes, rack, vnodes, ring, racks, dc);
 PARLEY_FIELDS(RingPlanRow, address, node, serves, owns, owns_after, gains_bytes, loses_bytes, rack);
 PARLEY_FIELDS(RingPlanKeyspace, name, copies, copies_after, lost_most, lost_all, level_warning,
               levels_fail);
 PARLEY_FIELDS(RingPlan, address, node, state, others, copies, copies_after, moving, own, is_over,
               lost_some, lost_most, lost_all, ring, obstacle, racks, racks_after, has_layout,
-              keyspaces);
+              keyspaces, dc);
 PARLEY_FIELDS(RingChangeRow, address, node, gains, copied, has_all);
 PARLEY_FIELDS(RingChange, kind, address, node, state, is_last, copied, left_ms, can_end, rows,
-              no_answer, nodes, keyspace, factor, factor_after, has_layout, waits_for);
+              no_answer, nodes, keyspace, factor, factor_after, has_layout, waits_for, dc);
 PARLEY_FIELDS(RingEvent, at_ms, what, address, node, rack, vnodes, nodes, ring_digest, name);
 
 PARLEY_FIELDS(ConflictRow, key, versions);

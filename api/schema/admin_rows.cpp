@@ -1,8 +1,32 @@
 #include "api/schema/admin_rows.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 
 namespace parley::client {
+
+std::string full_name(const StatusRow& row, bool has_dcs) {
+  return has_dcs && !row.name.empty() ? row.dc + "/" + row.name : row.name;
+}
+
+std::string factors_text(const std::vector<DcFactor>& factors) {
+  std::string text;
+  for (const DcFactor& one : factors)
+    text += (text.empty() ? "" : ",") + one.dc + "=" + std::to_string(one.factor);
+  return text;
+}
+
+std::string dcs_text(const std::vector<std::string>& dcs) {
+  std::string text;
+  for (const std::string& dc : dcs) text += (text.empty() ? "" : ",") + dc;
+  return text;
+}
+
+std::uint32_t factor_in(const std::vector<DcFactor>& factors, const std::string& dc) {
+  const auto found = std::ranges::find(factors, dc, &DcFactor::dc);
+  return found == factors.end() ? 0 : found->factor;
+}
 
 CopyState copy_state(const InspectRow& row) {
   if (!row.reachable) return CopyState::NoAnswer;

@@ -36,6 +36,8 @@ struct StatusRow {
   std::int64_t clock_ahead_ms = 0;  // at least, of the clock of the node asked
   bool has_clock = false;           // it has just told its time, so that number is known
 };
+// "west/parley-0" in a cluster with data centres, and otherwise the name. Empty if it has none.
+std::string full_name(const StatusRow& row, bool has_dcs);
 // A node that is to join, and has to wait.
 struct WaitingRow {
   std::string address, node;
@@ -66,6 +68,7 @@ struct ClusterStatus {
   PurgeStatus purge = {};
   std::uint64_t layout = 0;                     // its number; 0: some member is too old for one
   std::vector<std::string> missed_change = {};  // addresses of members that have yet to catch up
+  std::vector<std::string> dcs = {};  // the data centres; without any, a row's `dc` is a label
 };
 // Nodes are called by their name, or by their address if they have none.
 struct Finding {
@@ -91,6 +94,7 @@ struct Gathered {
 struct RingRow {
   std::uint32_t slot = 0;  // the vnode's slot; its token is slot * 2^48
   std::string node, address, rack;
+  std::string dc = {};  // each data centre has its own ring
 };
 struct RingInfo {
   std::string digest;
@@ -98,6 +102,7 @@ struct RingInfo {
 };
 struct ReplicaAddress {
   std::string address, node;
+  std::string dc = {};  // empty: the cluster has no data centres
   bool operator==(const ReplicaAddress&) const = default;
 };
 struct InspectRow {
@@ -108,6 +113,7 @@ struct InspectRow {
   std::int64_t expires_ms = 0;  // the earliest expiry time of its values, perhaps past; 0: none
   bool is_serial = false;       // writes of the key need a majority
   ValueType type = ValueType::String;  // of its first value
+  std::string dc = {};                 // empty: the cluster has no data centres
 };
 // What a replica has of a key, or why it did not say.
 enum class CopyState : std::uint8_t { NoAnswer, NotReady, Damaged, Nothing, Deleted, Present };
@@ -160,7 +166,20 @@ struct RepairRow {
   std::uint64_t keys_last = 0, keys_total = 0;
   bool running = false, equal = false;
   std::int64_t known_ms = 0;  // since the holder began to compare itself with it; 0: not known
+  // The rest is set only in a cluster with data centres.
+  std::string holder_dc = {}, peer_dc = {};
+  std::int64_t lag_ms = -1;  // each has all that the other had so long ago; -1: not known
 };
+struct DcFactor {
+  std::string dc;
+  std::uint32_t factor = 0;
+  bool operator==(const DcFactor&) const = default;
+};
+// As in "east=3,west=3", and "east,west".
+std::string factors_text(const std::vector<DcFactor>& factors);
+std::string dcs_text(const std::vector<std::string>& dcs);
+// 0 if the centre is not listed.
+std::uint32_t factor_in(const std::vector<DcFactor>& factors, const std::string& dc);
 struct KeyspaceInfo {
   std::string name, id, conflict_rule, read_level, write_level;
   std::uint32_t replication_factor = 0;
@@ -171,6 +190,11 @@ struct KeyspaceInfo {
   bool is_truncated = false;       // a truncation put it there
   std::uint64_t feed_bytes = 0;    // of changed keys that each node keeps; 0: there is no feed
   std::string separator = {};      // the byte that ends the name of a partition; empty: none
+  // The rest is set only in a cluster with data centres, where the two factors above are totals.
+  std::vector<DcFactor> factors = {};
+  std::vector<std::string> homes = {};       // the centres that count for `quorum`
+  std::vector<DcFactor> later_factors = {};  // empty unless a change is under way, like the next
+  std::vector<std::string> later_homes = {};
 };
 struct KeyspaceList {
   std::vector<KeyspaceInfo> keyspaces;  // sorted by name
@@ -185,7 +209,49 @@ struct KeyspaceSettings {
   std::optional<std::int64_t> ttl_ms = {};       // 0: none
   std::optional<std::uint64_t> feed_bytes = {};  // 0: no feed
   std::string separator = {};                    // one ASCII character; it cannot be altered
+  // `replication_factor` applies to each centre of the keyspace. `factors` names the centres
+  // instead.
+  std::vector<DcFactor> factors = {};
+  std::vector<std::string> homes = {};
   bool operator==(const KeyspaceSettings&) const = default;
+};
+
+// A centre has every write that `dc` had `ms` ago.
+struct DcLag {
+  std::string dc;
+  std::int64_t ms = 0;
+  bool is_known = true;  // if not, some replicas have not been compared for at least `ms`
+  bool operator==(const DcLag&) const = default;
+};
+struct DcRow {
+  std::string name;
+  std::string state = {};  // empty, unreachable, leaving, filling, degraded or up
+  std::uint32_t nodes = 0, nodes_up = 0;
+  std::uint64_t load_bytes = 0;
+  double rtt_ms = -1;              // the median round trip from the node asked; -1: not known
+  std::uint64_t hints = 0;         // that the nodes which answered keep for its nodes
+  std::vector<DcLag> behind = {};  // for each centre with which it shares keys, the largest first
+  std::vector<std::string> keyspaces = {}, home_of = {}, filling = {};
+};
+struct DcStatus {
+  std::vector<DcRow> dcs = {};  // empty: the cluster has no data centres
+  std::string seen_from = {};   // the centre of the node asked
+  std::vector<std::string> no_answer = {};
+};
+enum class DcAction : std::uint8_t { Plan, Begin, Abort };
+struct DcRemoval {
+  std::string dc;
+  DcAction action = DcAction::Plan;
+  std::vector<std::string> homes = {};  // for the keyspaces whose only home it is
+};
+struct DcPlan {
+  std::string dc;
+  std::vector<std::string> nodes = {}, down = {};  // addresses of its members
+  std::vector<KeyspaceInfo> keyspaces =
+      {};                     // with replicas there; the later fields say what remains
+  std::string obstacle = {};  // why it cannot begin, as far as can be told before
+  std::string state = {};     // for people; empty: nothing has begun
+  bool is_over = false;
 };
 
 // As in parley.capnp.
@@ -239,6 +305,7 @@ struct RingOrder {
   std::uint32_t vnodes = 0;             // the same
   std::string ring = {};                // as the plan named it: refused if it is another one by now
   std::vector<std::string> racks = {};  // TellRacks, EnableRacks: one for each of `nodes`
+  std::string dc = {};                  // TellJoin; empty: the centre of the node asked
   bool operator==(const RingOrder&) const = default;
 };
 
@@ -276,6 +343,7 @@ struct RingPlan {
   bool has_layout = false;                   // so the change does not need all members
   // `copies` and `owns` are those of "default", and the lost shares the largest of any keyspace.
   std::vector<RingPlanKeyspace> keyspaces = {};
+  std::string dc = {};  // the data centre whose ring changes; empty: there are none, or several
   bool operator==(const RingPlan&) const = default;
 };
 
@@ -312,6 +380,7 @@ struct RingChange {
   std::uint32_t factor = 0, factor_after = 0;
   bool has_layout = false;
   std::vector<std::string> waits_for = {};  // addresses of the members that block it
+  std::string dc = {};                      // the data centre that is being removed
   // If the nodes that gain keys do not answer, nobody knows how far they are.
   bool knows_progress() const { return !rows.empty() || no_answer.empty(); }
   bool operator==(const RingChange&) const = default;

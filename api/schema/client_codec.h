@@ -125,7 +125,8 @@ void write_topology(const Topology& topology, schema::Topology::Builder out);
   X(ClusterStatus) X(PurgeStatus) X(RingInfo) X(InspectResult) X(NodeInfo) X(KeyspaceInfo) \
   X(KeyspaceList) X(KeyspaceSettings) X(RingPlan) X(RingChange) X(NodeLatencies) \
   X(UserChange) X(ReplicaAddress) X(GossipRow) X(HintRow) X(KeyInterval) X(RepairRow) \
-  X(ConflictRow) X(RingEvent) X(FaultRow) X(User) X(NodeSecurity) X(Diagnosis)
+  X(ConflictRow) X(RingEvent) X(FaultRow) X(User) X(NodeSecurity) X(Diagnosis) X(DcStatus) \
+  X(DcRemoval) X(DcPlan)
 // clang-format on
 #define PARLEY_DECLARE_CODEC(Name)                                                              \
   void write_struct(const Name& in, schema::Name::Builder out);                                 \

@@ -31,6 +31,26 @@ struct Cluster {
   change @19 :Change;           # missing while no node joins, leaves, shifts or rebuilds itself
   keyspaces @20 :List(Keyspace);  # by name, and those in the trash last
   findings @21 :List(Finding);  # those of `parley doctor`
+  dcs @22 :List(Dc);            # missing in a cluster without data centres
+
+  # As DcStatus.Row of parley.capnp.
+  struct Dc {
+    name @0 :Text;
+    state @1 :Text;
+    nodes @2 :UInt32;
+    nodesUp @3 :UInt32;
+    loadBytes @4 :Float64;
+    rttMs @5 :Float64;
+    hints @6 :Float64;
+    behind @7 :List(Lag);
+    homeOf @8 :List(Text);
+    filling @9 :List(Text);
+  }
+  struct Lag {
+    dc @0 :Text;
+    ms @1 :Float64;
+    isKnown @2 :Bool;
+  }
 
   # As Diagnosis.Finding of parley.capnp.
   struct Finding {
@@ -51,6 +71,11 @@ struct Cluster {
     ttlMs @6 :Float64;          # 0: none
     state @7 :Text;             # live, dropped, truncated
     separator @8 :Text;         # as `parley keyspace list` shows it; empty: none
+    # The rest is missing without data centres. The later two are empty unless they are changing.
+    factors @9 :Text;           # "east=3,west=3"
+    homes @10 :Text;
+    laterFactors @11 :Text;
+    laterHomes @12 :Text;
   }
   struct Node {
     address @0 :Text;
@@ -159,7 +184,7 @@ struct Cluster {
 struct Ring {
   digest @0 :Text;
   addresses @1 :List(Text);
-  slots @2 :List(UInt16);       # of each vnode, ascending; it owns the slots up to it
+  slots @2 :List(UInt16);       # of each vnode, ascending in each centre; it owns the slots up to it
   owners @3 :List(UInt16);      # of each vnode, its place in `addresses`
 }
 
