@@ -1,5 +1,9 @@
 #include "replication/default_levels.h"
 
+#include <algorithm>
+
+#include "replication/dc_levels.h"
+
 namespace parley::replication {
 
 DefaultLevels default_levels(const membership::KeyspaceRecord& keyspace) {
@@ -8,8 +12,18 @@ DefaultLevels default_levels(const membership::KeyspaceRecord& keyspace) {
 }
 
 std::string failing_defaults(const DefaultLevels& levels, std::size_t copies, std::size_t down) {
-  const auto lacks_replicas = [copies, down](const Level& level) {
-    return required_replicas(level, copies) + down > copies;
+  return failing_defaults(
+      levels, membership::Distribution::single(static_cast<std::uint32_t>(copies)), ring::kFirstDc,
+      ring::Factors::only(ring::kFirstDc, std::min(down, copies)));
+}
+
+std::string failing_defaults(const DefaultLevels& levels, const membership::Distribution& copies,
+                             ring::DcId at, ring::Factors down) {
+  ring::Factors up;
+  for (const ring::DcId dc : copies.factors.dcs())
+    up.set(dc, copies.factors.of(dc) - std::min(down.of(dc), copies.factors.of(dc)));
+  const auto lacks_replicas = [&](const Level& level) {
+    return !is_level_met(level, copies, at, up);
   };
   const bool reads_fail = lacks_replicas(levels.read);
   // A hint is enough for a write at `any`.

@@ -18,5 +18,8 @@ DefaultLevels default_levels(const membership::KeyspaceRecord& keyspace);
 // The requests that fail for a key with `copies` replicas of which `down` are down, as in "writes
 // at the default level 3". Empty if none do.
 std::string failing_defaults(const DefaultLevels& levels, std::size_t copies, std::size_t down = 0);
+// The same with centres, for requests in the centre `at`.
+std::string failing_defaults(const DefaultLevels& levels, const membership::Distribution& copies,
+                             ring::DcId at, ring::Factors down = {});
 
 }  // namespace parley::replication

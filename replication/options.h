@@ -90,7 +90,9 @@ struct ReplicationOptions : OptionGroup {
       256_MiB,
       {16_MiB, 65536_MiB},
       "Reads, commands and scripts in progress may hold this many bytes of stored values and "
-      "results. Further ones wait, and are refused as overloaded if their time runs out."};
+      "results. Further ones wait, and are refused as overloaded if their time runs out. Reads "
+      "that "
+      "need another data centre may hold a quarter as much in addition."};
   DurationOption latency_half_life{
       *this,
       "latency_half_life",

@@ -26,6 +26,9 @@ struct PlannedOwner {
   bool entering = false;    // new here, and `rebuilding`: nobody has ever counted on its copies
   bool self = false;
   bool gains = false;  // in the hand-over of a layout: it counts among the later owners only
+  ring::DcId dc = ring::kFirstDc;
+  bool is_remote = false;  // in another centre than this node
+  bool counts = true;      // for the level; other owners get writes, and nobody waits for them
 };
 
 struct LiveNode {
@@ -49,11 +52,29 @@ struct ReplicaPlan {
   // Set when the level cannot be met with the owners that are up. Nothing may be sent then.
   std::optional<Error> refusal;
   std::optional<Quorum> hand_over;  // the level among the earlier and the later owners
+  // What the level means in a cluster with centres.
+  struct Dcs {
+    Quorum::Group group;  // unless there is a `hand_over`
+    bool implies_quorum = false;
+    bool crosses_wan = false;  // a remote owner counts
+  };
+  std::optional<Dcs> dcs = {};
 
-  Quorum quorum() const { return hand_over.value_or(Quorum(required)); }
-  std::size_t up_count() const;
+  Quorum quorum() const {
+    return hand_over ? *hand_over : dcs ? Quorum(dcs->group, {}) : Quorum(required);
+  }
+  // Whether the level needs a majority in the centres that it counts. Then read repair blocks, and
+  // expiry needs confirmed clocks.
+  bool is_majority() const { return required >= majority; }
+  // Whether all that meets the level meets `quorum`. Only then does a read ask the leader of a
+  // serial key, or a write wait until that has absorbed it.
+  bool implies_quorum() const { return dcs ? dcs->implies_quorum : is_majority(); }
+  bool crosses_wan() const { return dcs && dcs->crosses_wan; }
+  bool counts_self() const { return self && owners[*self].counts; }
+  std::size_t up_count() const;  // of the owners that count
   std::vector<NodeId> owner_ids() const;
-  // Owners that are up, self first, then alive before suspect, otherwise in preference order.
+  // Owners that count and are up: self first, then alive before suspect, then local before remote,
+  // otherwise in preference order.
   std::vector<std::size_t> asking_order() const;
 };
 
@@ -72,6 +93,11 @@ bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, s
 // 0), NotReady (no node is on the ring yet).
 Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
                                   ByteView key, const Level& level);
+
+// The same for a request that a node in the centre `at` has taken, and whose local levels count
+// there.
+Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
+                                  ByteView key, const Level& level, ring::DcId at);
 
 // The same for a read. At `any` it asks replicas as at `one`, before it looks for hints.
 Result<ReplicaPlan> plan_read(const membership::View& view, const KeyspaceId& keyspace,

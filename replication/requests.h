@@ -34,6 +34,7 @@ struct ReplicaReceipt {
   std::string address;
   ReplicaState state = ReplicaState::Pending;
   std::string hint_holder;  // address; Hinted only
+  std::string dc = {};      // empty in a cluster without centres
 };
 
 struct TraceRow {
@@ -197,6 +198,7 @@ struct InspectRow {
   WallTime expires = {};   // the earliest time of its values, which may have passed; 0: none
   bool is_serial = false;  // writes need a majority
   ValueType type = ValueType::String;  // of its first value
+  std::string dc = {};                 // as in ReplicaReceipt
 };
 
 struct InspectReply {

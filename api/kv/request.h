@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "membership/view.h"
 #include "replication/feed/follower.h"
@@ -34,6 +35,7 @@ struct Options {
   bool is_background = false;  // it gives way to others: see background_queue.h
   RetryAge retry_age = {};
   std::optional<Instant> sent = {};  // as in replication::WriteRequest
+  std::string dc = {};  // the client's centre, if it names one: others refuse its local levels
 };
 
 // For protocols in which 0 means the default.

@@ -33,6 +33,7 @@ const char* to_text(Verb verb) {
     case Verb::Lead: return "lead";
     case Verb::ListCopies: return "list_copies";
     case Verb::ListRows: return "list_rows";
+    case Verb::RelayCopy: return "relay_copy";
     case Verb::ListChanges: return "list_changes";
     case Verb::Purge: return "purge";
     case Verb::SyncIntervals: return "sync_intervals";

@@ -33,6 +33,7 @@ enum class Verb : std::uint16_t {
   CoordinateExpiry = 41,  // as CoordinatePut, of a write that older nodes would carry out wrongly
   Lead = 42,              // carry out a serial request as the leader of its key
   ListRows = 43,          // as ListCopies, in a keyspace with a separator
+  RelayCopy = 44,         // as StoreCopy, and then pass the record to the co-owners in that centre
   // repair
   SyncIntervals = 47,  // sums of intervals within slots, and the keys of those that differ
   SyncCompare = 48,    // digests of the slots that two nodes share, level by level
