@@ -58,7 +58,15 @@ struct RepairOptions : OptionGroup {
                                      "hint_batches_in_flight",
                                      2,
                                      {1, 64},
-                                     "This many batches of hints may be on their way to one node."};
+                                     "This many batches of hints may be on their way to one node "
+                                     "of the same data centre."};
+  CountOption max_wan_rate{
+      *this,
+      "max_wan_rate",
+      32_MiB,
+      {64_KiB, 1024_MiB},
+      "A node sends at most this many bytes a second of copies, listings and hints to other data "
+      "centres. The writes of clients do not count."};
 };
 
 struct PurgeOptions : OptionGroup {

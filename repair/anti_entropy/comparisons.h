@@ -20,6 +20,8 @@ struct SyncRow {
   bool running = false;
   bool equal = false;         // the last comparison found no difference at all
   std::int64_t known_ms = 0;  // since this node began to compare itself with the peer
+  // This node has all that the peer had so long ago. -1: no comparison has shown that in this boot.
+  std::int64_t behind_ms = -1;
 };
 
 // With whom a comparison has ended, since this node's start and under the present ring, that left
