@@ -52,23 +52,13 @@ bool is_level_met(const Level& level, const membership::Distribution& copies, ri
   return met >= wanted.required;
 }
 
-bool is_whole(const membership::View& view, const membership::KeyspaceRecord& keyspace,
-              ring::DcId dc) {
-  if (!view.has_dcs()) return true;
-  const auto has_owners = [dc](const ring::Ring& ring, const membership::Distribution& with) {
-    return with.factors.of(dc) > 0 && !ring.of(dc).nodes().empty();
-  };
-  return view.ring != nullptr && has_owners(*view.ring, keyspace.distribution()) &&
-         (!hands_over(view) || has_owners(view.change->before(), keyspace.before()));
-}
-
 std::optional<Error> refusal_of_local_levels(const membership::View& view,
                                              const membership::KeyspaceRecord& keyspace,
                                              ring::DcId dc) {
-  if (is_whole(view, keyspace, dc)) return std::nullopt;
+  if (serves_local_levels(view, keyspace, dc)) return std::nullopt;
   ring::DcSet whole;
   for (const ring::DcId other : keyspace.factors().dcs()) {
-    if (is_whole(view, keyspace, other)) whole.add(other);
+    if (serves_local_levels(view, keyspace, other)) whole.add(other);
   }
   const bool fills = keyspace.after().factors.of(dc) > 0;
   return Error{ErrorCode::Unavailable,
@@ -80,14 +70,8 @@ std::optional<Error> refusal_of_local_levels(const membership::View& view,
                           : ", or give it replicas (parley keyspace alter --rf)")};
 }
 
-bool is_sole_home(const membership::View& view, const membership::KeyspaceRecord& keyspace,
-                  ring::DcId dc) {
-  return keyspace.distribution().is_sole_home(dc) &&
-         (!hands_over(view) || keyspace.before().is_sole_home(dc));
-}
-
 Level nearest_majority(const membership::View& view, const membership::KeyspaceRecord& keyspace) {
-  const bool is_local = view.has_dcs() && is_whole(view, keyspace, view.self_dc);
+  const bool is_local = view.has_dcs() && serves_local_levels(view, keyspace, view.self_dc);
   return {is_local ? Level::Kind::LocalQuorum : Level::Kind::Quorum, 0};
 }
 
@@ -97,7 +81,7 @@ bool needs_other_dc(const membership::View& view, const membership::KeyspaceReco
     case Level::Kind::LocalQuorum:
     case Level::Kind::Number: return false;
     case Level::Kind::One:
-    case Level::Kind::Any: return !is_whole(view, keyspace, view.self_dc);
+    case Level::Kind::Any: return !serves_local_levels(view, keyspace, view.self_dc);
     case Level::Kind::Serial:
     case Level::Kind::Quorum: return !is_sole_home(view, keyspace, view.self_dc);
     case Level::Kind::EachQuorum:

@@ -31,17 +31,11 @@ std::size_t required_replicas(const Level& level, const membership::Distribution
 bool is_level_met(const Level& level, const membership::Distribution& copies, ring::DcId at,
                   ring::Factors up);
 
-// Whether the centre has all of the keyspace's data, and so serves its local levels.
-bool is_whole(const membership::View& view, const membership::KeyspaceRecord& keyspace,
-              ring::DcId dc);
-// Unavailable, with the cause and the cure, if it is not.
+// Unavailable, with the cause and the cure, if the centre lacks some of the keyspace's data.
 std::optional<Error> refusal_of_local_levels(const membership::View& view,
                                              const membership::KeyspaceRecord& keyspace,
                                              ring::DcId dc);
-// In a hand-over it has to be that both before and after the change.
-bool is_sole_home(const membership::View& view, const membership::KeyspaceRecord& keyspace,
-                  ring::DcId dc);
-// `local_quorum` if there are centres and this node's is whole, and otherwise `quorum`.
+// `local_quorum` if there are centres and this node's serves it, and otherwise `quorum`.
 Level nearest_majority(const membership::View& view, const membership::KeyspaceRecord& keyspace);
 // Whether a request at this node waits for another centre although all local owners answer.
 bool needs_other_dc(const membership::View& view, const membership::KeyspaceRecord& keyspace,

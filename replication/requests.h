@@ -34,7 +34,6 @@ struct ReplicaReceipt {
   std::string address;
   ReplicaState state = ReplicaState::Pending;
   std::string hint_holder;  // address; Hinted only
-  std::string dc = {};      // empty in a cluster without centres
 };
 
 struct TraceRow {
@@ -96,6 +95,7 @@ struct WriteReply {
   std::vector<TraceRow> trace;            // if asked for: what had happened when this left
   std::optional<Touched> touched = {};    // on a serial key also what a delete found
   std::uint32_t age_ms = 0;               // since WriteRequest::sent, if that may have mattered
+  membership::ViewPtr view = {};  // for the names of centres; null in a cluster without them
 };
 
 struct ReadRequest {
@@ -136,6 +136,7 @@ struct ReadReply {
   bool is_degraded = false;       // `level` is the fallback that the client allowed
   std::uint64_t fingerprint = 0;  // if it was asked for (version/fingerprint.h)
   std::uint64_t fence = 0;        // of a serial key, for scans
+  membership::ViewPtr view = {};  // as in WriteReply
 };
 
 // Commands on one key, as one step. If they only read, that is a read at the level. Otherwise the
@@ -198,7 +199,7 @@ struct InspectRow {
   WallTime expires = {};   // the earliest time of its values, which may have passed; 0: none
   bool is_serial = false;  // writes need a majority
   ValueType type = ValueType::String;  // of its first value
-  std::string dc = {};                 // as in ReplicaReceipt
+  std::string dc = {};                 // empty in a cluster without centres
 };
 
 struct InspectReply {
