@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <limits>
+#include <set>
 
 #include "base/codec.h"
 #include "base/hash.h"
@@ -46,14 +47,16 @@ std::vector<Slot> candidate_slots(const std::vector<bool>& claimed, const NodeId
   return out;
 }
 
-// The first distinct owners from a vnode on. Those of the vnode before it are the same with its own
-// owner moved to the front.
+// The first owners on distinct machines from a vnode on. Those of the vnode before it are the same
+// with its own owner moved to the front.
 class OwnersAhead {
  public:
-  explicit OwnersAhead(std::size_t depth) : depth_(static_cast<std::ptrdiff_t>(depth)) {}
+  OwnersAhead(std::size_t depth, const std::vector<std::uint64_t>& machines)
+      : machines_(machines), depth_(static_cast<std::ptrdiff_t>(depth)) {}
   void step_back(std::uint32_t owner) {
     const auto end = owners_.begin() + met_;
-    auto at = std::find(owners_.begin(), end, owner);
+    auto at = owners_.begin();
+    while (at != end && machines_[*at] != machines_[owner]) ++at;
     if (at == end) {
       met_ = std::min(met_ + 1, depth_);
       at = owners_.begin() + met_ - 1;
@@ -64,16 +67,17 @@ class OwnersAhead {
   std::uint32_t operator[](std::size_t i) const { return owners_[i]; }
 
  private:
+  const std::vector<std::uint64_t>& machines_;
   std::array<std::uint32_t, kReplicasJudged> owners_{};
   std::ptrdiff_t depth_, met_ = 0;
 };
 
 // Sum over 1..3 replicas of the squared relative deviations from a fair share: an even one, but for
 // nodes that are to have more or less (`weights`, on average 1). Each node has a vnode.
-double unevenness(const std::vector<Taken>& vnodes, const std::vector<double>& weights) {
+double unevenness(const std::vector<Taken>& vnodes, const std::vector<double>& weights,
+                  const std::vector<std::uint64_t>& machines, std::size_t depth) {
   const std::size_t nodes = weights.size();
-  const std::size_t depth = std::min(kReplicasJudged, nodes);
-  OwnersAhead ahead(depth);
+  OwnersAhead ahead(depth, machines);
   // Once around, so that the last vnodes know who follows them.
   for (std::size_t i = vnodes.size(); i-- > 0;) ahead.step_back(vnodes[i].owner);
   std::vector<double> owned(depth * nodes);  // as the first; as the second; as the third
@@ -114,12 +118,20 @@ void join(const std::vector<Taken>& old, const std::vector<Slot>& slots, std::ui
 struct Others {
   std::vector<bool> claimed = std::vector<bool>(kSlotCount);  // by anybody
   std::vector<Taken> vnodes;
-  std::vector<double> weights;  // the one left out comes last
-  std::vector<Slot> own;        // of that one
+  std::vector<double> weights;          // the one left out comes last
+  std::vector<Slot> own;                // of that one
+  std::vector<std::uint64_t> machines;  // in the order of `weights`
 };
 
-Others others_than(const Ring& ring, const NodeId& node, const std::string& rack,
-                   std::size_t count) {
+// `given` is the machine in its record, which counts if it is not on the ring.
+std::uint64_t machine_on(const Ring& ring, const NodeId& node, std::uint64_t given) {
+  const auto at = std::ranges::lower_bound(ring.nodes(), node);
+  if (at == ring.nodes().end() || *at != node) return given != 0 ? given : machine_begun_by(node);
+  return ring.machine_ids()[static_cast<std::size_t>(at - ring.nodes().begin())];
+}
+
+Others others_than(const Ring& ring, const NodeId& node, const std::string& rack, std::size_t count,
+                   std::uint64_t machine = 0) {
   Others out;
   std::vector<NodeId> nodes = ring.rivals_of(rack);
   std::erase(nodes, node);
@@ -137,6 +149,8 @@ Others others_than(const Ring& ring, const NodeId& node, const std::string& rack
     out.vnodes.push_back({vnode.slot, index});
   }
   counts.push_back(count);
+  nodes.push_back(node);
+  for (const NodeId& one : nodes) out.machines.push_back(machine_on(ring, one, machine));
   const std::size_t sum = out.vnodes.size() + count;
   for (const std::size_t one : counts) {
     out.weights.push_back(static_cast<double>(one * counts.size()) / static_cast<double>(sum));
@@ -148,6 +162,8 @@ Others others_than(const Ring& ring, const NodeId& node, const std::string& rack
 template <typename Draw>
 std::vector<Slot> best_of(const Others& others, Draw draw) {
   const auto node = static_cast<std::uint32_t>(others.weights.size() - 1);
+  const std::size_t depth =
+      std::min(kReplicasJudged, std::set(others.machines.begin(), others.machines.end()).size());
   std::vector<Taken> after;
   std::vector<Slot> best;
   double best_score = std::numeric_limits<double>::infinity();
@@ -155,7 +171,7 @@ std::vector<Slot> best_of(const Others& others, Draw draw) {
     std::vector<Slot> slots = draw(round);
     if (slots.empty()) return slots;
     join(others.vnodes, slots, node, after);
-    const double score = unevenness(after, others.weights);
+    const double score = unevenness(after, others.weights, others.machines, depth);
     if (score < best_score) {
       best_score = score;
       best = std::move(slots);
@@ -182,10 +198,10 @@ std::vector<Slot> some_of(const std::vector<Slot>& slots, const NodeId& node, st
 }  // namespace
 
 std::vector<Slot> allocate_slots(const Ring& ring, const NodeId& joiner, std::size_t count,
-                                 const std::string& rack) {
+                                 const std::string& rack, std::uint64_t machine) {
   count = std::clamp<std::size_t>(count, 1, kSlotCount);
   // One that allocates again: its old claims do not count.
-  const Others others = others_than(ring, joiner, rack, count);
+  const Others others = others_than(ring, joiner, rack, count, machine);
   return best_of(others, [&](std::uint64_t round) {
     return candidate_slots(others.claimed, joiner, round, count);
   });

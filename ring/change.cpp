@@ -25,8 +25,28 @@ std::vector<RingRecord> records_with(std::span<const RingRecord> records, const 
   return out;
 }
 
-SlotSet slots_of(const Ring& ring, const NodeId& node, std::size_t count) {
-  return ring.common_slots(node, node, count);
+using Rings = std::vector<std::shared_ptr<const Ring>>;
+
+template <typename Count>
+bool owns_in_all(const Rings& rings, const NodeId& node, Slot slot, Count count) {
+  return std::ranges::all_of(rings,
+                             [&](const auto& ring) { return ring->owns(node, slot, count); });
+}
+
+template <typename Count>
+SlotSet slots_between(const Rings& before, const Ring& after, const NodeId& a, const NodeId& b,
+                      Count count) {
+  const SlotSet later_a = after.common_slots(a, a, count),
+                later_b = after.common_slots(b, b, count);
+  SlotSet of_a = later_a, of_b = later_b;
+  for (const auto& ring : before) {
+    of_a |= ring->common_slots(a, a, count);
+    of_b |= ring->common_slots(b, b, count);
+  }
+  of_b &= later_a;  // a is to own them
+  of_a &= later_b;
+  of_a |= of_b;
+  return of_a;
 }
 
 // A removal that has begun to give slots away goes on before the next one does. A node that rests
@@ -111,22 +131,19 @@ std::shared_ptr<const Change> Change::of_all(std::span<const RingRecord> records
 }
 
 bool Change::gains(const NodeId& node, Slot slot, std::size_t count) const {
-  return after_->owns(node, slot, count) &&
-         !std::all_of(before_.begin(), before_.end(),
-                      [&](const auto& ring) { return ring->owns(node, slot, count); });
+  return will_own(node, slot, count) && !owns_in_all(before_, node, slot, count);
 }
 
 SlotSet Change::common_slots(const NodeId& a, const NodeId& b, std::size_t count) const {
-  const SlotSet later_a = slots_of(*after_, a, count), later_b = slots_of(*after_, b, count);
-  SlotSet of_a = later_a, of_b = later_b;
-  for (const auto& ring : before_) {
-    of_a |= slots_of(*ring, a, count);
-    of_b |= slots_of(*ring, b, count);
-  }
-  of_b &= later_a;  // a is to own them
-  of_a &= later_b;
-  of_a |= of_b;
-  return of_a;
+  return slots_between(before_, *after_, a, b, count);
+}
+
+bool Change::gains(const NodeId& node, Slot slot, Factors factors) const {
+  return will_own(node, slot, factors) && !owns_in_all(before_, node, slot, factors);
+}
+
+SlotSet Change::common_slots(const NodeId& a, const NodeId& b, Factors factors) const {
+  return slots_between(before_, *after_, a, b, factors);
 }
 
 }  // namespace parley::ring

@@ -59,6 +59,13 @@ class Change {
   // The slots that one of the two is to own, and the other one is to own or has owned.
   SlotSet common_slots(const NodeId& a, const NodeId& b, std::size_t count) const;
 
+  // The same for a keyspace with these factors under both rings.
+  bool gains(const NodeId& node, Slot slot, Factors factors) const;
+  bool will_own(const NodeId& node, Slot slot, Factors factors) const {
+    return after_->owns(node, slot, factors);
+  }
+  SlotSet common_slots(const NodeId& a, const NodeId& b, Factors factors) const;
+
  private:
   enum class Kind : std::uint8_t { Join, Leave, Removal, Shift, Factor, Racks };
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -43,6 +44,10 @@ struct Stand {
   auto operator<=>(const Stand&) const = default;
 };
 
+// The number of the machine that began with this node. Further nodes join under that number, so the
+// record of the first need not change. Never 0.
+std::uint64_t machine_begun_by(const NodeId& node);
+
 // Written by its node alone, unless that one is lost; the higher version wins
 // (docs/internals/protocol.md).
 struct RingRecord {
@@ -60,10 +65,13 @@ struct RingRecord {
   // Every member has this while racks are being turned on: its later rack, or in the hand-over its
   // earlier one.
   std::optional<std::string> other_rack = {};
-  // Only a layout records these two. Nodes with the same `machine` share one; 0: it has its own.
+  // Only a layout records these two. `machine` is 0 for a node that began a machine.
   DcId dc = kFirstDc;
   std::uint64_t machine = 0;
   bool operator==(const RingRecord&) const = default;
+
+  // Nodes share a machine if this is equal.
+  std::uint64_t machine_id() const { return machine != 0 ? machine : machine_begun_by(node); }
 
   Stand stand() const { return {rack, slots}; }
   // Changes it for the first one of its way.
@@ -106,8 +114,8 @@ struct RingRecord {
 
 class Ring {
  public:
-  // Two records that claim one slot: the lower node id owns it. Records of one node: the highest
-  // version counts. The order of the records does not matter.
+  // Of two records in one centre that claim a slot, the lower node id owns it. Of the records of
+  // one node the highest version counts. The order of the records does not matter.
   static std::shared_ptr<const Ring> build(std::span<const RingRecord> records);
 
   // Of the records that own slots; 0 for an empty ring.
@@ -115,15 +123,19 @@ class Ring {
   // Distinct nodes on the ring, sorted.
   const std::vector<NodeId>& nodes() const { return nodes_; }
   bool spreads() const { return spreads_; }
+  // Some machine has several nodes on the ring.
+  bool shares_machines() const { return machine_count_ < nodes_.size(); }
+  // RingRecord::machine_id() of each of nodes().
+  const std::vector<std::uint64_t>& machine_ids() const { return machine_ids_; }
 
-  // The first min(count, nodes) distinct nodes clockwise from the slot: the owners, in order. Where
-  // replicas are spread, they come in rounds: the first node of each rack, then the second one of
-  // each rack that has two, and so on.
+  // The owners, in order: clockwise from the slot, the first node of each of the first `count`
+  // machines. Where replicas are spread, they come in rounds: the first machine of each rack, then
+  // the second one of each rack that has two, and so on.
   std::vector<NodeId> preference_list(Slot slot, std::size_t count) const;
   // The nodes that a node of this rack shares its load with: those of the rack, or all nodes where
   // replicas are not spread. Sorted.
   std::vector<NodeId> rivals_of(const std::string& rack) const;
-  // Every node on the ring in preference order: owners first, then where stand-ins come from.
+  // One node of each machine in preference order: owners first, then where stand-ins come from.
   std::vector<NodeId> walk(Slot slot) const;
   bool owns(const NodeId& node, Slot slot, std::size_t count) const;
   // Share of the slots for which `node` is among the first `count`, 0..1.
@@ -131,8 +143,8 @@ class Ring {
   // Slots for which both nodes are among the first `count`: what they must agree on.
   SlotSet common_slots(const NodeId& a, const NodeId& b, std::size_t count) const;
 
-  // Each data centre has a ring of its own, which is empty if no node there owns slots. Queries
-  // with a plain count are for such a ring, or for a cluster without centres.
+  // Each data centre has a ring of its own, which is empty if no node there owns slots. Its digest
+  // is that of a cluster of only these nodes. On the whole ring, a plain count is for each centre.
   const Ring& of(DcId dc) const;
   // The owners in all centres: those of the lowest centre first, each in its preference order.
   std::vector<NodeId> preference_list(Slot slot, Factors factors) const;
@@ -155,6 +167,14 @@ class Ring {
   // How many distinct nodes from each vnode on are kept ready: more than any usual factor.
   static constexpr std::size_t kReady = 8;
 
+  using Records = std::map<NodeId, const RingRecord*>;
+
+  void place(const Records& records);
+  void unite_dcs();
+  void learn_machines(const Records& records);
+  std::uint64_t make_digest(const Records& records) const;
+  // The ring of the node's centre; for a node that owns nothing, any ring without it.
+  const Ring& ring_with(const NodeId& node) const;
   std::size_t vnode_at(Slot slot) const;
   std::vector<NodeIndex> distinct_from(std::size_t vnode, std::size_t count) const;
   void learn_racks(const std::vector<std::string>& racks);
@@ -176,14 +196,20 @@ class Ring {
   std::vector<NodeIndex> ready_;  // ready_count_ for each vnode
   std::size_t ready_count_ = 0;
   std::uint64_t digest_ = 0;
+  std::vector<std::uint64_t> machine_ids_;
+  std::vector<NodeIndex> machine_;  // for each node, the lowest node of its machine
+  std::size_t machine_count_ = 0;
+  DcId dc_ = kFirstDc;
+  // The rings of the centres, in their order. Empty if this is one, or only the first has nodes.
+  std::vector<Ring> dcs_;
 };
 
 // Slots for a joining node, so that owned shares stay even and only what the joiner takes moves:
 // no slot changes between two old nodes. Deterministic in its arguments. `count` >= 1. Where
 // replicas are spread, each rack holds about one copy of everything, so the shares of its nodes are
-// what has to be even.
+// what has to be even. `ring` is that of the joiner's centre, and `machine` as in its record.
 std::vector<Slot> allocate_slots(const Ring& ring, const NodeId& joiner, std::size_t count,
-                                 const std::string& rack = "");
+                                 const std::string& rack = "", std::uint64_t machine = 0);
 // The same for a node on the ring that is to have more slots, or fewer: all that it has and some
 // more, or some of them. So it only gains keys, or only loses some.
 std::vector<Slot> resize_slots(const Ring& ring, const NodeId& node, std::size_t count,

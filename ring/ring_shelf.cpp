@@ -14,6 +14,8 @@ std::uint64_t print_of(std::span<const RingRecord> records) {
     if (!record.owns()) continue;
     form.raw(record.node.view());
     form.sized(record.rack);
+    form.number(record.dc);
+    form.number(record.machine);
     form.number(static_cast<std::uint8_t>(record.spreads ? 1 : 0));
     form.sized(
         {reinterpret_cast<const char*>(record.slots.data()), record.slots.size() * sizeof(Slot)});

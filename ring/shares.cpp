@@ -12,9 +12,9 @@ bool has(const Owners& owners, const NodeId& node) {
   return std::find(owners.begin(), owners.end(), node) != owners.end();
 }
 
-// Calls visit(number of slots, owners before, owners after) for each range that is one under both.
+// Calls visit(share of the slots, last slot) for each range that is one under both.
 template <typename Visit>
-void for_each_range(const Ring& before, const Ring& after, std::size_t count, Visit visit) {
+void for_each_range(const Ring& before, const Ring& after, Visit visit) {
   std::vector<Slot> ends;
   for (const Ring* ring : {&before, &after}) {
     for (const Ring::Vnode& vnode : ring->vnodes()) ends.push_back(vnode.slot);
@@ -25,21 +25,21 @@ void for_each_range(const Ring& before, const Ring& after, std::size_t count, Vi
     // As in Ring: slots wrap, and a lone end has all of them.
     const auto span = static_cast<Slot>(ends[i] - ends[i == 0 ? ends.size() - 1 : i - 1]);
     const std::size_t length = span == 0 ? kSlotCount : span;
-    visit(static_cast<double>(length) / static_cast<double>(kSlotCount),
-          before.preference_list(ends[i], count), after.preference_list(ends[i], count));
+    visit(static_cast<double>(length) / static_cast<double>(kSlotCount), ends[i]);
   }
 }
 
-}  // namespace
-
-std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after, std::size_t count) {
+template <typename Count>
+std::map<NodeId, Shares> shares_under(const Ring& before, const Ring& after, Count earlier,
+                                      Count later) {
   std::map<NodeId, Shares> out;
   for (const Ring* ring : {&before, &after}) {
     for (const NodeId& node : ring->nodes()) out[node];
   }
-  for_each_range(before, after, count, [&](double share, const Owners& old, const Owners& later) {
+  for_each_range(before, after, [&](double share, Slot slot) {
+    const Owners old = before.preference_list(slot, earlier);
     for (const NodeId& node : old) out[node].before += share;
-    for (const NodeId& node : later) {
+    for (const NodeId& node : after.preference_list(slot, later)) {
       Shares& shares = out[node];
       shares.after += share;
       if (!has(old, node)) shares.gains += share;
@@ -48,9 +48,42 @@ std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after, s
   return out;
 }
 
+template <typename Count>
+LostShares lost_shares(const Ring& ring, const Owners& lost, Count count) {
+  LostShares out;
+  for_each_range(ring, ring, [&](double share, Slot slot) {
+    bool some = false, most = false, all = true;
+    for (DcId dc = 0; dc < kMaxDcs; ++dc) {
+      const Owners owners = ring.of(dc).preference_list(slot, count);
+      const auto gone = static_cast<std::size_t>(
+          std::ranges::count_if(owners, [&lost](const NodeId& owner) { return has(lost, owner); }));
+      some = some || gone > 0;
+      most = most || gone * 2 > owners.size();
+      all = all && gone == owners.size();
+    }
+    if (some) out.some += share;
+    if (most) out.most += share;
+    if (all) out.all += share;
+  });
+  return out;
+}
+
+}  // namespace
+
+std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after, std::size_t count) {
+  return shares_under(before, after, count, count);
+}
+
+std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after, Factors earlier,
+                                        Factors later) {
+  return shares_under(before, after, earlier, later);
+}
+
 bool swaps_others(const Ring& before, const Ring& after, const NodeId& node, std::size_t count) {
   bool found = false;
-  for_each_range(before, after, count, [&](double, const Owners& old, const Owners& later) {
+  for_each_range(before, after, [&](double, Slot slot) {
+    const Owners old = before.preference_list(slot, count),
+                 later = after.preference_list(slot, count);
     if (!has(old, node) || !has(later, node)) return;
     found = found || !std::all_of(later.begin(), later.end(),
                                   [&old](const NodeId& owner) { return has(old, owner); });
@@ -59,15 +92,11 @@ bool swaps_others(const Ring& before, const Ring& after, const NodeId& node, std
 }
 
 LostShares shares_without(const Ring& ring, const std::vector<NodeId>& lost, std::size_t count) {
-  LostShares out;
-  for_each_range(ring, ring, count, [&](double share, const Owners& owners, const Owners&) {
-    const auto gone = static_cast<std::size_t>(std::count_if(
-        owners.begin(), owners.end(), [&lost](const NodeId& owner) { return has(lost, owner); }));
-    if (gone > 0) out.some += share;
-    if (gone * 2 > owners.size()) out.most += share;
-    if (gone == owners.size()) out.all += share;
-  });
-  return out;
+  return lost_shares(ring, lost, count);
+}
+
+LostShares shares_without(const Ring& ring, const std::vector<NodeId>& lost, Factors factors) {
+  return lost_shares(ring, lost, factors);
 }
 
 }  // namespace parley::ring

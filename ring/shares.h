@@ -14,6 +14,12 @@ struct Shares {
 };
 // Of every node that is on one of the rings.
 std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after, std::size_t count);
+std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after, Factors earlier,
+                                        Factors later);
+inline std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after,
+                                               Factors factors) {
+  return compare_shares(before, after, factors, factors);
+}
 
 // Is there a slot that the node owns under both rings, beside other owners than before?
 bool swaps_others(const Ring& before, const Ring& after, const NodeId& node, std::size_t count);
@@ -23,5 +29,7 @@ struct LostShares {
   double some = 0, most = 0, all = 0;
 };
 LostShares shares_without(const Ring& ring, const std::vector<NodeId>& lost, std::size_t count);
+// With centres, `most` is about the owners in any one centre, and the others are about all owners.
+LostShares shares_without(const Ring& ring, const std::vector<NodeId>& lost, Factors factors);
 
 }  // namespace parley::ring
