@@ -4,14 +4,20 @@
 //
 // Only fresh samples confirm a time. A sample stops being fresh with age, and when any member's
 // clock is found to have jumped: this node may have stood still, or others may have been set too.
+//
+// A machine has one clock, however many nodes it runs. While too few members answer, a majority of
+// the own data centre confirms a time, unless half of all clocks have spoken against it.
 #pragma once
 
+#include <array>
 #include <functional>
+#include <map>
 #include <optional>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/units.h"
+#include "ring/ring.h"
 #include "runtime/rpc/rpc.h"
 
 namespace parley::membership {
@@ -30,8 +36,11 @@ struct ClusterTime {
   Source source = Source::OwnClock;
   Duration age{0};  // of a fresh time: all of its majority were asked this long ago or later
   Duration stood_still{0};  // this machine in this life, as far as the members have shown
+  bool is_local = false;    // that majority is only one of the own data centre
 
   bool is_fresh() const { return source == Source::OwnClock || source == Source::OtherClocks; }
+  // Only such a time may destroy data.
+  bool is_global() const { return is_fresh() && !is_local; }
 };
 
 // A request's wait for samples that are younger than itself (driver/clock_witnesses.h).
@@ -42,6 +51,7 @@ struct ClockComparison {
   // Set if it would rather be quick: it waits this long at most, and not for members that have
   // lately taken longer.
   std::optional<Duration> timeout = {};
+  bool is_local = false;  // it waits for no other data centre, which a timeout implies
 };
 
 class PeerClocks {
@@ -53,6 +63,13 @@ class PeerClocks {
   // A smaller difference between two samples of one clock may be an error of measurement.
   static constexpr Duration kMinJump = 1s;
 
+  // Takes the centres and machines of a layout. If there are several centres, or nodes that share a
+  // machine, these records overrule the number of `members` that the queries are given.
+  void set_members(const NodeId& self, std::span<const ring::RingRecord> records);
+  // The number of clocks, the own one included, of which a majority is needed.
+  std::size_t seats(std::size_t members, bool is_local = false) const;
+  bool shares_machines() const { return shares_machines_; }
+
   // A current member's answer to a question that was asked `round_trip` before `now`: its wall
   // clock showed `theirs` (0: not told) at some moment between.
   void heard(const NodeId& node, WallTime theirs, Instant now, Duration round_trip);
@@ -61,9 +78,7 @@ class PeerClocks {
   void heard(const runtime::ClockReading& reading, Instant now);
 
   // It is no member any more.
-  void forget(const NodeId& node) {
-    std::erase_if(samples_, [&node](const Sample& sample) { return sample.node == node; });
-  }
+  void forget(const NodeId& node);
 
   // How far `own` is ahead of the median of the clocks that were heard, our own among them. Of an
   // even number the one of the two middle ones that is nearer to `own`: where half of the clocks
@@ -86,6 +101,10 @@ class PeerClocks {
     std::uint32_t max_lead_ms = 0;  // over ours; wraps
     WallTime at_zero;               // of the sample at that time
   };
+  struct Place {
+    std::uint64_t machine = 0;
+    ring::DcId dc = ring::kFirstDc;
+  };
   struct Sample {
     enum class State : std::uint8_t {
       Sound,
@@ -99,14 +118,27 @@ class PeerClocks {
     Instant asked{};
     State state = State::Sound;
     std::optional<Monotonic> monotonic = {};
+    Place place = {};
+    bool has_seat = true;
 
     bool is_fresh(Instant now) const { return state != State::Doubted && now - asked <= kMaxAge; }
   };
+  struct Poll;
   struct Votes;
   Sample* find(const NodeId& node);
-  Votes count_votes(Instant now, WallTime own, WallTime time, std::size_t majority,
-                    Duration max_skew) const;
+  bool is_on_own_machine(const NodeId& node) const;
+  void add(Sample sample);
+  void assign_seats();
+  bool counts(const Sample& sample, bool is_local) const;
+  std::optional<Duration> median_off(const Poll& poll) const;
+  Votes count_votes(const Poll& poll, WallTime time) const;
+  ClusterTime agreed_time(const Poll& poll) const;
 
+  std::map<NodeId, Place> places_;  // empty without centres and shared machines
+  Place own_;
+  // Each centre has a seat for each machine, or in a large cluster its share of the samples.
+  std::array<std::size_t, ring::kMaxDcs> seats_{};
+  bool shares_machines_ = false;
   std::optional<Instant> jumped_at_;
   Duration stood_still_{0};
   std::vector<Sample> samples_;  // the one heard last is the last

@@ -60,6 +60,7 @@ struct NodeConfig {
   membership::Features features =
       membership::kFeatures;  // with fewer it acts as an earlier version
   std::uint64_t vnodes = 64;
+  std::uint64_t machine = 0;  // under which it joins (ring::RingRecord)
   bool allow_faults = false, insecure = false;
   Duration wan_delay{0};  // with allow_faults: of all that is sent to other data centres
   std::string secret_file, tls_cert, tls_key;

@@ -1,6 +1,9 @@
 #include "membership/driver/clock_check.h"
 
+#include <array>
 #include <utility>
+
+#include "membership/layout/layout.h"
 
 namespace parley::membership {
 namespace {
@@ -14,7 +17,10 @@ ClockCheck::ClockCheck(const GossipWorld& world, const ViewPublisher& views,
     : world_(world),
       views_(views),
       probe_(std::move(probe)),
-      witnesses_(world, views, [this] { return is_settling(); }),
+      witnesses_(world, views, samples_, ClockWitnesses::Scope::Cluster,
+                 [this] { return is_settling(); }),
+      local_witnesses_(world, views, samples_, ClockWitnesses::Scope::OwnDc,
+                       [this] { return is_settling(); }),
       off_seconds_(metrics, "membership_clock_off_seconds",
                    "How far this node's wall clock is ahead of the median of the members' clocks; "
                    "0: not known.",
@@ -49,7 +55,22 @@ void ClockCheck::on_answer(const NodeId& node, WallTime wall, Instant now, Durat
   on_sample();
 }
 
+void ClockCheck::follow_layout() {
+  const ViewPtr& view = views_.latest();
+  if (view == nullptr || view->layout == layout_ || view->layout == nullptr) return;
+  layout_ = view->layout;
+  samples_.set_members(view->self, layout_->ring_records());
+}
+
+bool ClockCheck::compare(ClockComparison request) {
+  follow_layout();
+  const bool is_local =
+      layout_ != nullptr && !layout_->dcs.empty() && (request.is_local || request.timeout);
+  return (is_local ? local_witnesses_ : witnesses_).wait(std::move(request));
+}
+
 void ClockCheck::on_sample() {
+  follow_layout();
   if (samples_.is_settling(world_.loop.now()))
     world_.loop.post(alive_.guard([this] { ask_members({}, true); }));
   const std::optional<Duration> off = clock_off();
@@ -64,10 +85,11 @@ void ClockCheck::on_sample() {
 }
 
 ClusterTime ClockCheck::cluster_time() {
+  follow_layout();
   ClusterTime time =
       samples_.cluster_time(world_.loop.now(), world_.loop.wall(),
                             world_.local.records.member_count(), world_.options.clock_off_most());
-  if (!time.is_fresh()) ask_members({}, time.source == ClusterTime::Source::Unconfirmed);
+  if (!time.is_global()) ask_members({}, time.source == ClusterTime::Source::Unconfirmed);
   time.stood_still = samples_.stood_still();
   return time;
 }
@@ -82,14 +104,15 @@ void ClockCheck::ask_members(Instant since, bool is_urgent) {
   if (views_.latest() == nullptr || now < (is_urgent ? next_calls_ : next_probes_)) return;
   next_probes_ = now + kClockProbePause;
   if (is_urgent) next_calls_ = now + kClockCallPause;
-  std::size_t left = PeerClocks::kSamplesMost;
-  visit_peers(*views_.latest(), [&](const NodeRecord& peer) {
-    if (samples_.has_heard(peer.node, now, since)) return --left > 0;
+  std::array<std::size_t, ring::kMaxDcs> visited{};
+  visit_peers(*views_.latest(), samples_, [&](const NodeRecord& peer) {
+    if (++visited[peer.ring.dc] > PeerClocks::kSamplesMost) return views_.latest()->has_dcs();
+    if (samples_.has_heard(peer.node, now, since)) return true;
     probe_(peer.node);
     if (is_urgent)
       world_.rpc.call(peer.peer(), runtime::Verb::Clock, {}, PeerClocks::kRoundTripMost,
                       [](const auto&) {});
-    return --left > 0;
+    return true;
   });
 }
 

@@ -28,10 +28,11 @@ class ClockCheck {
   // See Gossiper for these.
   std::optional<Duration> clock_off() const;
   ClusterTime cluster_time();
-  bool compare(ClockComparison request) { return witnesses_.wait(std::move(request)); }
+  bool compare(ClockComparison request);
   void refresh(Instant since) { ask_members(since, true); }
 
  private:
+  void follow_layout();
   void on_sample();
   bool is_settling();
   void ask_members(Instant since, bool is_urgent);
@@ -40,7 +41,8 @@ class ClockCheck {
   const ViewPublisher& views_;
   const std::function<void(const NodeId&)> probe_;
   PeerClocks samples_;
-  ClockWitnesses witnesses_;
+  std::shared_ptr<const Layout> layout_;  // whose members samples_ knows
+  ClockWitnesses witnesses_, local_witnesses_;
   Instant next_probes_{}, next_calls_{};
   bool is_off_ = false;  // as last logged
   const Gauge off_seconds_, off_millis_, heard_;

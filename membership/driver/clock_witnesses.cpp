@@ -1,6 +1,7 @@
 #include "membership/driver/clock_witnesses.h"
 
 #include <algorithm>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -22,17 +23,27 @@ constexpr Duration kMaxWitnessWait = 250ms, kWitnessTimeout = 10s;
 
 }  // namespace
 
-void visit_peers(const View& view, const std::function<bool(const NodeRecord&)>& visit) {
+void visit_peers(const View& view, const PeerClocks& clocks,
+                 const std::function<bool(const NodeRecord&)>& visit) {
   const Member* const self = view.find(view.self);
   const auto first = self == nullptr ? 0 : static_cast<std::size_t>(self - view.members.data());
+  std::set<std::uint64_t> machines;
   for (std::size_t i = 0; i < view.members.size(); ++i) {
     const Member& member = view.members[(first + i) % view.members.size()];
-    if (&member != self && member.is_up() && !visit(member.record)) return;
+    if (&member != self && !member.is_up()) continue;
+    if (clocks.shares_machines() && !machines.insert(member.record.ring.machine_id()).second)
+      continue;
+    if (&member != self && !visit(member.record)) return;
   }
+}
+
+std::size_t ClockWitnesses::seats() const {
+  return clocks_.seats(world_.local.records.member_count(), scope_ == Scope::OwnDc);
 }
 
 bool ClockWitnesses::wait(ClockComparison request) {
   if (views_.latest() == nullptr || views_.latest()->members.size() < 2) return false;
+  if (seats() < 2) return false;
   const Instant now = world_.loop.now();
   const Instant impatient_at =
       now + std::min(request.timeout.value_or(kMaxWitnessWait), (request.deadline - now) / 2);
@@ -53,8 +64,7 @@ void ClockWitnesses::step() {
   if (waiters_.empty()) return;
   const Instant now = world_.loop.now();
   Instant next = now + kWitnessPause;
-  const std::size_t wanted =
-      std::min(world_.local.records.member_count(), PeerClocks::kSamplesMost + 1) / 2;
+  const std::size_t wanted = seats() / 2;
   const auto asked = ask_enough(wanted, next);
   const std::uint64_t by_one = answered_by(1),
                       by_enough = answered_by(std::min(wanted, asked.size()));
@@ -121,7 +131,8 @@ std::vector<const ClockWitnesses::Witness*> ClockWitnesses::ask_enough(std::size
   std::vector<const Witness*> all;
   std::size_t prompt = 0;
   if (views_.latest() == nullptr) return all;
-  visit_peers(*views_.latest(), [&](const NodeRecord& peer) {
+  visit_peers(*views_.latest(), clocks_, [&](const NodeRecord& peer) {
+    if (scope_ == Scope::OwnDc && peer.ring.dc != views_.latest()->self_dc) return true;
     Witness& witness = witnesses_[peer.node];
     all.push_back(&witness);
     if (!witness.has_failed && !(witness.is_asked && now - witness.asked >= kWitnessPause))

@@ -19,16 +19,24 @@
 
 namespace parley::membership {
 
-// Visits the other members that are up while `visit` returns true. It begins after this node, which
-// spreads the questions of a large cluster.
-void visit_peers(const View& view, const std::function<bool(const NodeRecord&)>& visit);
+// Visits a member that is up on each other machine, while `visit` returns true. It begins after
+// this node, which spreads the questions of a large cluster.
+void visit_peers(const View& view, const PeerClocks& clocks,
+                 const std::function<bool(const NodeRecord&)>& visit);
 
 class ClockWitnesses {
  public:
+  enum class Scope : std::uint8_t { Cluster, OwnDc };
+
   // While `is_settling`, the answers have raised a doubt that is about to be cleared up.
-  ClockWitnesses(const GossipWorld& world, const ViewPublisher& views,
-                 std::function<bool()> is_settling)
-      : world_(world), views_(views), is_settling_(std::move(is_settling)), timer_(world.loop) {}
+  ClockWitnesses(const GossipWorld& world, const ViewPublisher& views, const PeerClocks& clocks,
+                 Scope scope, std::function<bool()> is_settling)
+      : world_(world),
+        views_(views),
+        clocks_(clocks),
+        scope_(scope),
+        is_settling_(std::move(is_settling)),
+        timer_(world.loop) {}
 
   // See Gossiper::compare_clocks().
   bool wait(ClockComparison request);
@@ -46,6 +54,7 @@ class ClockWitnesses {
     std::array<Duration, 2> round_trips{};  // the last ones; a single slow one means nothing
     bool is_asked = false, has_failed = false;
   };
+  std::size_t seats() const;
   void step_soon();
   void step();
   std::uint64_t answered_by(std::size_t count) const;
@@ -55,6 +64,8 @@ class ClockWitnesses {
 
   const GossipWorld& world_;
   const ViewPublisher& views_;
+  const PeerClocks& clocks_;
+  const Scope scope_;
   const std::function<bool()> is_settling_;
   std::deque<Waiter> waiters_;  // admitted requests, each until its deadline at most
   std::map<NodeId, Witness> witnesses_;

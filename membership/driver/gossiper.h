@@ -67,6 +67,7 @@ struct GossiperStart {
   std::string name = {};          // --name (layout/names.h)
   // Do users have rights that only nodes with Release4 can read?
   std::function<bool()> has_new_rights = [] { return false; };
+  std::uint64_t machine = 0;  // under which it joins (ring::RingRecord)
 };
 
 // One row of `parley gossip`.

@@ -8,12 +8,16 @@
 // A phase succeeds with a majority of votes that count, or with the votes of all. The latter
 // include everybody who remembers anything, so nobody could know better. That is how two members,
 // or a cluster that was restored as a whole, get their votes back.
+//
+// Majorities are counted by machines. Both phases of an instance take voters and machines from the
+// same layout, so it does not matter how those of the next one differ.
 #pragma once
 
 #include <set>
 #include <vector>
 
 #include "membership/layout/layout.h"
+#include "membership/machine_majority.h"
 
 namespace parley::membership {
 
@@ -57,13 +61,14 @@ class Tally {
   void failed(const NodeId& voter);
   Verdict verdict() const;
 
-  std::size_t majority() const { return voters_ / 2 + 1; }
+  std::size_t majority() const { return counted_.needed(); }
   // May have been chosen already, and so has to be proposed. Null: anything may be.
   const LayoutPtr& accepted() const { return highest_.value; }
 
  private:
   std::set<NodeId> awaited_;
-  std::size_t voters_ = 0, granted_ = 0, counted_ = 0;
+  std::size_t voters_ = 0, granted_ = 0;
+  MachineMajority counted_, possible_;  // the second includes those that are awaited
   bool has_failure_ = false;
   Vote highest_;
 };

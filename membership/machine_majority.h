@@ -1,0 +1,48 @@
+// MachineMajority: whether some voters are a majority, if each machine has one vote. A machine is
+// in favour when most of its voters are, so any two majorities have a voter in common. Where no
+// nodes share a machine, this is the plain majority. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "membership/view.h"
+
+namespace parley::membership {
+
+class MachineMajority {
+ public:
+  void add_voter(const NodeRecord& voter, bool is_in_favour) {
+    voters_[voter.node] = {voter.ring.machine_id(), false};
+    shift(voter.ring.machine_id(), -1);
+    set(voter.node, is_in_favour);
+  }
+  // A node that is no voter is ignored.
+  void set(const NodeId& node, bool is_in_favour) {
+    const auto found = voters_.find(node);
+    if (found == voters_.end() || found->second.is_in_favour == is_in_favour) return;
+    found->second.is_in_favour = is_in_favour;
+    shift(found->second.machine, is_in_favour ? 2 : -2);
+  }
+
+  std::size_t needed() const { return leads_.size() / 2 + 1; }  // machines
+  bool is_reached() const { return in_favour_ >= needed(); }
+
+ private:
+  struct Seat {
+    std::uint64_t machine = 0;
+    bool is_in_favour = false;
+  };
+  void shift(std::uint64_t machine, int by) {
+    int& lead = leads_[machine];
+    if (lead > 0) --in_favour_;
+    lead += by;
+    if (lead > 0) ++in_favour_;
+  }
+
+  std::map<NodeId, Seat> voters_;
+  std::map<std::uint64_t, int> leads_;  // each machine's voters in favour, less its other ones
+  std::size_t in_favour_ = 0;
+};
+
+}  // namespace parley::membership
