@@ -2,6 +2,8 @@
 
 #include "base/collection.h"
 #include "base/send_time.h"
+#include "membership/placement.h"
+#include "replication/dc_levels.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
@@ -86,6 +88,20 @@ std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaP
   return stamps && world.clock_trouble ? world.clock_trouble() : std::nullopt;
 }
 
+std::optional<Error> refusal_of_local_write(const ReplicationWorld& world,
+                                            const WriteRequest& request) {
+  const auto view = world.view();
+  const auto* keyspace = view && view->has_dcs() ? view->keyspace(request.keyspace) : nullptr;
+  if (keyspace == nullptr || is_sole_home(*view, *keyspace, view->self_dc) ||
+      needs_other_dc(*view, *keyspace, request.level))
+    return std::nullopt;
+  return Error{ErrorCode::Refused, "the key is serial, and level " + to_text(request.level) +
+                                       " cannot order its writes in " +
+                                       view->dc_name(view->self_dc) +
+                                       ", which is not the sole home of the keyspace " +
+                                       keyspace->name + ": write it at quorum"};
+}
+
 bool logs_retries(const membership::View& view) {
   return view.layout != nullptr && view.lacking(membership::Feature::Release4).empty();
 }
@@ -98,7 +114,9 @@ bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request) {
 WallTime earliest_date(const ReplicationWorld& world, const AdmittedWrite& write) {
   const Instant now = world.loop.now();
   const Duration age = now - write.first_sent.value_or(now);
-  return {world.loop.wall().millis - to_millis(age + kSendTimeTolerance)};
+  // This attempt seems later by its trip, which another one may not have made.
+  const Duration trip = write.request.from_dc ? kMaxWanRoundTrip / 2 : Duration{};
+  return {world.loop.wall().millis - to_millis(age + trip + kSendTimeTolerance)};
 }
 
 MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
@@ -123,7 +141,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   }
   // A touch is minted only as the delete of a value whose new time has passed.
   if ((request.replaces_all || request.touch != Touch::No) && !mint.last_writer &&
-      plan.required >= plan.majority && write.view->layout != nullptr)
+      plan.implies_quorum() && write.view->layout != nullptr)
     mint.replaces_until = {world.cluster_time().now.millis + kReplacesAllMs};
   mint.type = request.type;
   mint.update = write.update;

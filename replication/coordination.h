@@ -39,6 +39,7 @@ struct CoordinationMetrics {
 enum class PassOn : bool { No, Yes };
 
 class Leader;
+class Relay;
 
 struct Coordination {
   const ReplicationWorld& world;
@@ -53,6 +54,7 @@ struct Coordination {
   Throttles& throttles;
   DivergenceObserver* observer = nullptr;
   Leader* leader = nullptr;
+  Relay* relay = nullptr;
   const OpenBatches* open_batches = nullptr;
   std::size_t writes_here = 0;  // of which this node may still store a copy or a hint
   std::size_t set_bytes = 0;    // of the version sets that these hold
@@ -113,6 +115,10 @@ std::optional<Error> partition_trouble(const membership::View& view, const Keysp
                                        ByteView key);
 // Released nodes can read neither serial records nor types, and a layout keeps such nodes out.
 std::optional<Error> lack_of_layout(const membership::View& view);
+// Refused, if this write of a serial key has a local level, and its leader may be in another
+// centre.
+std::optional<Error> refusal_of_local_write(const ReplicationWorld& world,
+                                            const WriteRequest& request);
 // Whether all members can read a retry log (version/retry_log.h).
 bool logs_retries(const membership::View& view);
 // Whether the write is a retry whose stamp counts for its other attempts only after a second round.

@@ -85,7 +85,8 @@ bool needs_other_dc(const membership::View& view, const membership::KeyspaceReco
     case Level::Kind::Serial:
     case Level::Kind::Quorum: return !is_sole_home(view, keyspace, view.self_dc);
     case Level::Kind::EachQuorum:
-    case Level::Kind::All: return keyspace.factors().dcs() != ring::DcSet::only(view.self_dc);
+    case Level::Kind::All:
+      return keyspace.factors().dcs().size() > 1 || !is_sole_home(view, keyspace, view.self_dc);
   }
   PARLEY_UNREACHABLE();
 }

@@ -1,9 +1,11 @@
 #include "replication/operation_set.h"
 
+#include <algorithm>
 #include <type_traits>
 #include <utility>
 
 #include "base/final_error.h"
+#include "replication/dc_levels.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -31,8 +33,18 @@ std::size_t value_bytes(const WriteRequest& request) {
 template <typename Request, typename Reply>
 OperationSet::Asker<Reply> OperationSet::client(RequestCounts::Op op, const Request& request,
                                                 std::function<void(Reply)>&& done) const {
-  return {std::move(done), Counted{op, request.level, request.others_left, parts_.world.loop.now(),
-                                   request.keyspace}};
+  return {
+      std::move(done),
+      Counted{op, request.level, request.others_left, parts_.world.loop.now(), request.keyspace}, 0,
+      has_dcs_ && waits_for_wan(request.keyspace, request.level)};
+}
+
+bool OperationSet::waits_for_wan(const KeyspaceId& keyspace, const Level& level,
+                                 bool is_ordered) const {
+  const auto view = parts_.world.view();
+  const auto* record = view != nullptr && view->has_dcs() ? view->keyspace(keyspace) : nullptr;
+  return record != nullptr && (needs_other_dc(*view, *record, level) ||
+                               (is_ordered && needs_other_dc(*view, *record, Level{})));
 }
 
 // Operations that only finish their hints after the reply count too, at half weight: they hold
@@ -44,7 +56,7 @@ bool OperationSet::is_full() const {
 
 // Those that wait in a throttle delay no other request, and must not keep small ones out.
 std::size_t OperationSet::paced() const {
-  const std::size_t all = in_flight();
+  const std::size_t all = local_in_flight();
   if (all < Pace::kAlways) return all;
   const Throttles& at = parts_.throttles;
   const std::size_t waiting = at.reads.waiting() + at.rounds.waiting() + at.script_reads.waiting() +
@@ -59,6 +71,8 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
       bytes_ + parts_.set_bytes >= parts_.world.options.write_bytes_most()) {
     return refuse(std::move(asker), level, "unfinished writes fill replication.max_write_bytes");
   }
+  if (asker.crosses_wan && !wan_.admit(parts_.world.options, asker.bytes))
+    return refuse(std::move(asker), level, "too many requests wait for another data centre");
   bytes_ += asker.bytes;
   ++unanswered_;
   ++operations_;
@@ -100,7 +114,8 @@ void OperationSet::answer(Asker<Reply> asker, Reply&& reply) {
     --writes_;
     for (const auto& replica : reply.replicas) parts_.metrics.requests.replica(replica.state);
   }
-  pace_.answered(parts_.world.loop.now(), in_flight());
+  const Instant now = parts_.world.loop.now();
+  asker.crosses_wan ? wan_.answered(now) : pace_.answered(now, local_in_flight());
   tell(asker, std::forward<Reply>(reply));
 }
 
@@ -115,6 +130,9 @@ void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply) {
       if (!elsewhere)
         keyspace_counts_.ended(counted->keyspace, counted->op, counted_outcome(reply), took);
     }
+  }
+  if constexpr (std::is_base_of_v<WriteReply, Reply> || std::is_same_v<Reply, ReadReply>) {
+    if (has_dcs_) reply.view = parts_.world.view();
   }
   asker.done(std::forward<Reply>(reply));
 }
@@ -131,6 +149,7 @@ void OperationSet::bury(std::uint32_t place) {
     const auto clear = [this](auto& one) {
       for (const std::uint32_t ended : std::exchange(one.ended, {})) {
         bytes_ -= one.running[ended].bytes;
+        if (one.running[ended].crosses_wan) wan_.ended(one.running[ended].bytes);
         one.running.erase(ended);
         --operations_;
       }
@@ -148,7 +167,7 @@ OperationSet::OperationSet(Coordination& parts)
             const Level level = request.level;
             run<ReadOperation>(Asker<ReadReply>{std::move(done)}, level, std::move(request), late);
           },
-          [this] { pace_.answered(parts_.world.loop.now(), in_flight()); }),
+          [this] { pace_.answered(parts_.world.loop.now(), local_in_flight()); }),
       in_flight_gauge_(parts.world.metrics, "in_flight", "Client requests under way.",
                        [this] { return static_cast<double>(in_flight()); }) {}
 
@@ -156,6 +175,7 @@ void OperationSet::note_key(RequestCounts::Op op, const KeyspaceId& keyspace, By
   const auto view = parts_.world.view();
   const auto* record = view != nullptr ? view->keyspace(keyspace) : nullptr;
   if (record == nullptr) return;
+  has_dcs_ = view->has_dcs();
   const Partitioner& partitioner = record->partitioner;
   if (op == RequestCounts::Op::Scan && !partitioner.is_in_one_partition(key)) return;
   const Token token = partitioner.token_of(key);
@@ -175,7 +195,8 @@ void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> d
 
 void OperationSet::coordinate_here(WriteRequest request, std::function<void(WriteReply)> done) {
   const Level level = request.level;
-  Asker<WriteReply> asker{std::move(done), std::nullopt, value_bytes(request)};
+  Asker<WriteReply> asker{std::move(done), std::nullopt, value_bytes(request),
+                          waits_for_wan(request.keyspace, level)};
   run<WriteOperation>(std::move(asker), level, std::move(request), PassOn::No);
 }
 
@@ -209,15 +230,19 @@ void OperationSet::apply(ApplyRequest request, std::function<void(ApplyReply)> d
   note_key(op, request.keyspace, request.key);
   auto asker = client(op, request, std::move(done));
   asker.bytes = values::size_of(request.commands);
+  if (has_dcs_ && effect && !reads && *effect != values::Effect::Merges)
+    asker.crosses_wan = waits_for_wan(request.keyspace, request.level, true);
   const Level level = request.level;
   run<ApplyOperation>(std::move(asker), level, std::move(request), std::move(effect));
 }
 
 void OperationSet::lead_here(SerialRequest request, std::function<void(SerialReply)> done) {
   const Level level = request.write.level;
-  Asker<SerialReply> asker{std::move(done), std::nullopt, request.bytes()};
-  if (request.kind == SerialRequest::Kind::Crdt)
-    return run<CrdtOperation>(std::move(asker), level, std::move(request), PassOn::No);
+  const bool merges = request.kind == SerialRequest::Kind::Crdt;
+  const bool crosses_wan = waits_for_wan(request.write.keyspace, level, !merges) ||
+                           (request.write.from_dc && is_local_level(level));
+  Asker<SerialReply> asker{std::move(done), std::nullopt, request.bytes(), crosses_wan};
+  if (merges) return run<CrdtOperation>(std::move(asker), level, std::move(request), PassOn::No);
   run<LeaderCall>(std::move(asker), level, std::move(request), PassOn::No);
 }
 
@@ -230,6 +255,9 @@ void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> d
   auto asker = client(RequestCounts::Op::Write, first, std::move(done));
   // It holds each value twice: in its record, and in the request that logs that.
   for (const WriteRequest& write : request.writes) asker.bytes += 2 * value_bytes(write);
+  asker.crosses_wan = has_dcs_ && std::ranges::any_of(request.writes, [this](const auto& write) {
+                        return waits_for_wan(write.keyspace, write.level, true);
+                      });
   const Level level = first.level;
   run<BatchOperation>(std::move(asker), level, std::move(request));
 }

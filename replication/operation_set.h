@@ -22,6 +22,7 @@
 #include "replication/read/read_coordinator.h"
 #include "replication/scan/scan_coordinator.h"
 #include "replication/serial/apply_coordinator.h"
+#include "replication/wan_share.h"
 #include "replication/write/write_coordinator.h"
 
 namespace parley::replication {
@@ -63,12 +64,15 @@ class OperationSet final : public Coordinator {
     std::function<void(Reply)> done;
     std::optional<Counted> counted = std::nullopt;  // nullopt: somebody else counts it
     std::size_t bytes = 0;                          // of a write's value
+    bool crosses_wan = false;
   };
   template <typename Kind, typename Reply>
   struct Running {
-    explicit Running(Asker<Reply>&& its_asker) : asker(std::move(its_asker)), bytes(asker.bytes) {}
+    explicit Running(Asker<Reply>&& its_asker)
+        : asker(std::move(its_asker)), bytes(asker.bytes), crosses_wan(asker.crosses_wan) {}
     Asker<Reply> asker;  // until the reply
     const std::size_t bytes;
+    const bool crosses_wan;
     std::optional<Kind> operation;
     runtime::WorkToken work;
     bool has_ended = false;
@@ -92,7 +96,10 @@ class OperationSet final : public Coordinator {
   void tell(const Asker<Reply>& asker, Reply&& reply);
   template <typename Kind, typename Reply>
   void bury(std::uint32_t place);
+  std::size_t local_in_flight() const { return in_flight() - wan_.unanswered(); }
   std::size_t paced() const;
+  // `is_ordered`: it needs `quorum` whatever its level.
+  bool waits_for_wan(const KeyspaceId& keyspace, const Level& level, bool is_ordered = false) const;
   // Counts a client's request for the key's partition, and prefetches the record.
   void note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key);
 
@@ -101,7 +108,9 @@ class OperationSet final : public Coordinator {
   std::size_t unanswered_ = 0, writes_ = 0;  // the second are some of the first
   std::size_t operations_ = 0;               // on all shelves
   std::size_t bytes_ = 0;                    // of their values
-  Pace pace_;
+  Pace pace_;                                // of the requests that stay in this centre
+  WanShare wan_;
+  bool has_dcs_ = false;  // as note_key() has last seen it
   std::tuple<Shelf<WriteOperation, WriteReply>, Shelf<ReadOperation, ReadReply>,
              Shelf<ScanOperation, ScanReply>, Shelf<InspectOperation, InspectReply>,
              Shelf<ApplyOperation, ApplyReply>, Shelf<LeaderCall, SerialReply>,

@@ -1,8 +1,10 @@
 #include "replication/replica_plan.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "membership/placement.h"
+#include "replication/dc_plan.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -80,19 +82,26 @@ void count_both(const membership::Owners& owners, ReplicaPlan& plan) {
   plan.hand_over = both;
   plan.required = both.max_required();
   plan.majority = majority_of(std::max(size(owners.earlier), size(owners.later)));
-  for (std::size_t i = 0; i < owners.nodes.size(); ++i) {
+  for (std::size_t i = 0; i < owners.nodes.size(); ++i)
     plan.owners[i].gains = (owners.earlier & Quorum::bit(i)) == 0;
-    // A write at `any` may end on one disk, which has to keep the key however the change ends.
+}
+
+// A write at `any` may end on one disk, which has to keep the key however the change ends.
+void leave_out_movers(const membership::Owners& owners, ReplicaPlan& plan) {
+  for (std::size_t i = 0; i < owners.nodes.size(); ++i) {
     const bool stays = (owners.earlier & owners.later & Quorum::bit(i)) != 0;
-    if (plan.level.kind == Level::Kind::Any && !stays) leave_out(plan.owners[i]);
+    if (!stays && plan.owners[i].counts) leave_out(plan.owners[i]);
   }
 }
 
 // Majorities meet whoever has missed a change. Other pairs of levels, such as `one` and `all`, rely
 // on each single owner.
-void heed_missed_changes(const membership::View& view, Slot slot, ReplicaPlan& plan) {
-  const membership::Member* absent = who_missed(view, slot);
-  if (absent == nullptr) return;
+void heed_missed_changes(const membership::View& view, const membership::KeyspaceRecord& keyspace,
+                         Slot slot, ring::DcId at, ReplicaPlan& plan) {
+  const membership::Member* absent = plan.level.kind == Level::Kind::Number
+                                         ? who_missed_in(view, at, slot)
+                                         : who_missed(view, keyspace, slot);
+  if (absent == nullptr || plan.refusal) return;
   if (plan.required > plan.majority || plan.level.kind == Level::Kind::All) {
     plan.refusal = Error{ErrorCode::Unavailable,
                          "level " + to_text(plan.level) + " is refused for this key until " +
@@ -100,14 +109,15 @@ void heed_missed_changes(const membership::View& view, Slot slot, ReplicaPlan& p
                              " has caught up with a change of the ring, or is removed"};
   }
   for (PlannedOwner& owner : plan.owners) {
-    if (plan.required < plan.majority && lacks_slot(view, owner.node, slot)) leave_out(owner);
+    if (owner.counts && !plan.is_majority() && lacks_slot(view, owner.node, slot)) leave_out(owner);
   }
 }
 
-std::optional<Error> refusal_of(const ReplicaPlan& plan) {
+std::optional<Error> refusal_of(const membership::View& view, const ReplicaPlan& plan) {
   const auto up = Quorum::where(plan.owners, [](const PlannedOwner& owner) { return owner.up; });
   // `any` needs no replica: a hint on this very node will do, or be found.
   if (plan.level.kind == Level::Kind::Any || plan.quorum().is_met(up)) return std::nullopt;
+  if (plan.dcs) return too_few_in_dcs(view, plan);
   if (plan.hand_over) {
     return Error{ErrorCode::Unavailable,
                  "the key is being handed over, and too few of its earlier or later replicas are "
@@ -124,11 +134,77 @@ std::optional<Error> refusal_of(const ReplicaPlan& plan) {
                                            std::to_string(plan.owners.size()) + " are up"};
 }
 
+std::optional<Error> number_trouble(const membership::View& view,
+                                    const membership::KeyspaceRecord& keyspace,
+                                    std::uint32_t number, ring::DcId at) {
+  const std::size_t factor = keyspace.factors().of(at);
+  // A centre without replicas has a refusal of its own.
+  if (number != 0 && (number <= factor || factor == 0)) return std::nullopt;
+  return invalid("level " + std::to_string(number) + " is outside 1.." + std::to_string(factor) +
+                 ", the replication factor" +
+                 (view.has_dcs() ? " in the data centre " + view.dc_name(at) : ""));
+}
+
+// It is in this node's centre.
+std::optional<LiveNode> find_stand_in(const membership::View& view,
+                                      const membership::Owners& owners, Slot slot,
+                                      std::size_t local_owners) {
+  auto found = first_stand_in(view, owners.next, 0);
+  if (found) return found;
+  const ring::Ring& local = view.has_dcs() ? view.ring->of(view.self_dc) : *view.ring;
+  // The whole walk takes the longer the more nodes there are.
+  if (local_owners + owners.next.size() >= local.nodes().size()) return found;
+  return first_stand_in(view, local.walk(slot), local_owners);
+}
+
+Result<ReplicaPlan> plan_slot_at(const membership::View& view,
+                                 const membership::KeyspaceRecord& record, Slot slot,
+                                 const Level& level, ring::DcId at) {
+  if (level.kind == Level::Kind::Number) {
+    if (auto error = number_trouble(view, record, level.number, at)) return std::move(*error);
+  }
+  if (view.ring == nullptr || view.ring->nodes().empty()) {
+    return Error{ErrorCode::NotReady, "no node is on the ring yet", 500};
+  }
+  ReplicaPlan plan;
+  plan.keyspace = record.id;
+  plan.level = level;
+  plan.conflict_rule = record.conflict_rule;
+  plan.key.keyspace = record.number;
+  plan.ring_digest = placement_tag(view);
+  const membership::Owners owners = owners_of(view, record, slot);
+  if (owners.nodes.empty())
+    return Error{ErrorCode::Unavailable,
+                 "the keyspace's data centres have no node: start one there"};
+  plan.owners.reserve(owners.nodes.size());
+  for (const NodeId& node : owners.nodes) plan.owners.push_back(planned_owner(view, node));
+  const std::size_t n =
+      Quorum::count(view.has_dcs() ? owners.later & owners.in(view.self_dc) : owners.later);
+  if (view.has_dcs()) {
+    count_by_dc(view, record, owners, slot, at, plan);
+  } else {
+    plan.majority = majority_of(n);
+    plan.required = required_replicas(level, n);
+    if (owners.is_handed_over()) count_both(owners, plan);
+  }
+  if (level.kind == Level::Kind::Any) leave_out_movers(owners, plan);
+  if (view.layout == nullptr) count_those_that_stay(view, slot, record.replication_factor, plan);
+  if (view.has_missed_changes) heed_missed_changes(view, record, slot, at, plan);
+  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
+    if (plan.owners[i].self) plan.self = i;
+  }
+  plan.stand_in = find_stand_in(view, owners, slot, n);
+  plan.self_node = view.self;
+  if (const auto* self = view.find(view.self)) plan.self_address = self->record.address;
+  if (!plan.refusal) plan.refusal = refusal_of(view, plan);
+  return plan;
+}
+
 }  // namespace
 
 std::size_t ReplicaPlan::up_count() const {
-  return static_cast<std::size_t>(
-      std::count_if(owners.begin(), owners.end(), [](const PlannedOwner& o) { return o.up; }));
+  return static_cast<std::size_t>(std::count_if(
+      owners.begin(), owners.end(), [](const PlannedOwner& o) { return o.up && o.counts; }));
 }
 
 std::vector<NodeId> ReplicaPlan::owner_ids() const {
@@ -146,8 +222,13 @@ std::vector<std::size_t> ReplicaPlan::asking_order() const {
   };
   for (const int wanted : {0, 1, 2}) {
     for (std::size_t i = 0; i < owners.size(); ++i) {
-      if (owners[i].up && rank(owners[i]) == wanted) order.push_back(i);
+      if (rank(owners[i]) == wanted && owners[i].up && owners[i].counts) order.push_back(i);
     }
+  }
+  if (crosses_wan()) {
+    std::ranges::stable_sort(order, {}, [&](std::size_t i) {
+      return std::tuple(rank(owners[i]), owners[i].is_remote, owners[i].dc);
+    });
   }
   return order;
 }
@@ -171,10 +252,15 @@ bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, s
 
 Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
                                   ByteView key, const Level& level) {
+  return plan_replicas(view, keyspace, key, level, view.self_dc);
+}
+
+Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
+                                  ByteView key, const Level& level, ring::DcId at) {
   const auto* record = view.keyspace(keyspace);
   if (record == nullptr) return no_keyspace_with(keyspace);
   const Token token = record->partitioner.token_of(key);
-  auto plan = plan_slot(view, keyspace, slot_of(token), level);
+  auto plan = plan_slot_at(view, *record, slot_of(token), level, at);
   if (plan) {
     plan->key.token = token;
     plan->key.key = key;
@@ -195,45 +281,9 @@ Result<ReplicaPlan> plan_read(const membership::View& view, const KeyspaceId& ke
 
 Result<ReplicaPlan> plan_slot(const membership::View& view, const KeyspaceId& keyspace, Slot slot,
                               const Level& level) {
-  const auto* known = view.keyspace(keyspace);
-  if (known == nullptr) return no_keyspace_with(keyspace);
-  const membership::KeyspaceRecord& record = *known;
-  const std::size_t factor = record.replication_factor;
-  if (level.kind == Level::Kind::Number && (level.number == 0 || level.number > factor)) {
-    return Error{ErrorCode::InvalidArgument, "level " + std::to_string(level.number) +
-                                                 " is outside 1.." + std::to_string(factor) +
-                                                 ", the replication factor"};
-  }
-  if (view.ring == nullptr || view.ring->nodes().empty()) {
-    return Error{ErrorCode::NotReady, "no node is on the ring yet", 500};
-  }
-  ReplicaPlan plan;
-  plan.keyspace = keyspace;
-  plan.level = level;
-  plan.conflict_rule = record.conflict_rule;
-  plan.key.keyspace = record.number;
-  plan.ring_digest = placement_tag(view);
-  const membership::Owners owners = owners_of(view, record, slot);
-  const std::size_t n = std::min(factor, view.ring->nodes().size());
-  plan.owners.reserve(owners.nodes.size());
-  for (const NodeId& node : owners.nodes) plan.owners.push_back(planned_owner(view, node));
-  plan.majority = majority_of(n);
-  plan.required = required_replicas(level, n);
-  if (owners.is_handed_over()) count_both(owners, plan);
-  if (view.layout == nullptr) count_those_that_stay(view, slot, factor, plan);
-  if (view.has_missed_changes) heed_missed_changes(view, slot, plan);
-  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
-    if (plan.owners[i].self) plan.self = i;
-  }
-  plan.stand_in = first_stand_in(view, owners.next, 0);
-  // The whole walk takes the longer the more nodes there are.
-  if (!plan.stand_in && n + owners.next.size() < view.ring->nodes().size()) {
-    plan.stand_in = first_stand_in(view, view.ring->walk(slot), n);
-  }
-  plan.self_node = view.self;
-  if (const auto* self = view.find(view.self)) plan.self_address = self->record.address;
-  if (!plan.refusal) plan.refusal = refusal_of(plan);
-  return plan;
+  const auto* record = view.keyspace(keyspace);
+  if (record == nullptr) return no_keyspace_with(keyspace);
+  return plan_slot_at(view, *record, slot, level, view.self_dc);
 }
 
 std::string failed_owners(const ReplicaPlan& plan,
@@ -242,7 +292,7 @@ std::string failed_owners(const ReplicaPlan& plan,
   for (std::size_t i = 0; i < plan.owners.size(); ++i) {
     const PlannedOwner& owner = plan.owners[i];
     const auto failure = failures.find(i);
-    if (owner.up && failure == failures.end()) continue;
+    if (!owner.counts || (owner.up && failure == failures.end())) continue;
     text += (text.empty() ? "; failed: " : ", ") + owner.peer.address + " (" +
             (owner.up           ? to_text(failure->second)
              : owner.rebuilding ? "rebuilding"

@@ -11,6 +11,7 @@
 #include "replication/serial/leader.h"
 #include "replication/version/epoch_lease.h"
 #include "replication/version/storage_identity.h"
+#include "replication/write/relay.h"
 
 namespace parley::replication {
 namespace {
@@ -49,11 +50,12 @@ class StoreReplication final : public Replication {
         metrics_(world_.metrics),
         parts_{world_,     *replica_,    hints_,  minter_,  peers_,
                latencies_, slow_owners_, random_, metrics_, throttles_},
+        relay_(parts_),
         leader_(parts_),
         batches_(parts_, open_batches_),
         coordinator_(parts_),
         service_(
-            world_, *replica_, hints_, latencies_, slow_owners_,
+            world_, *replica_, hints_, latencies_, slow_owners_, relay_,
             [this](WriteRequest request, std::function<void(WriteReply)> done) {
               coordinator_.coordinate_here(std::move(request), std::move(done));
             },
@@ -62,6 +64,7 @@ class StoreReplication final : public Replication {
             }),
         retry_timer_(world_.loop) {
     parts_.leader = &leader_;
+    parts_.relay = &relay_;
     parts_.open_batches = &open_batches_;
     // A new hint copies the other hints of its key.
     minter_.on_mint = [this] { sweeper_.note_unsettled(); };
@@ -121,6 +124,7 @@ class StoreReplication final : public Replication {
   CoordinationMetrics metrics_;
   Throttles throttles_{world_.loop, world_.options.max_loaded_bytes(), world_.metrics};
   Coordination parts_;
+  Relay relay_;
   Leader leader_;
   BatchFinisher batches_;
   OperationSet coordinator_;

@@ -28,8 +28,6 @@ class Replication {
   virtual Sweeper& sweeper() = 0;
   virtual Coordinator& coordinator() = 0;
   virtual BatchFinisher* batches() { return nullptr; }  // null: this one has no batches
-  // Sends this node's committed record to its co-owners in this centre, or keeps hints for them.
-  virtual void relay_locally(const KeyspaceId& /*keyspace*/, ByteView /*key*/) {}
   // As measured up to now.
   virtual NodeLatencies latencies() const = 0;
   const HotPartitions* hot_partitions() { return coordinator().hot_partitions(); }

@@ -78,6 +78,8 @@ struct WriteRequest {
   RetryAge retry_age = {};
   // When this attempt left a sender that may send others, at the latest (base/send_time.h).
   std::optional<Instant> sent = {};
+  // The centre of the node that has forwarded it, if that is another one.
+  std::optional<ring::DcId> from_dc = {};
 
   bool is_delete() const { return !value && touch == Touch::No; }
   bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }

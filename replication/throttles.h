@@ -20,16 +20,19 @@ struct Throttles {
         rounds(loop, max_bytes / 4),
         script_reads(loop, max_bytes / 8),
         script_rounds(loop, max_bytes / 8),
+        wan_reads(loop, max_bytes / 4),
         commands(loop),
         scripts(loop),
         loaded(metrics, "loaded_bytes",
                "Bytes of stored values and results that requests in progress hold.", [this] {
-                 return static_cast<double>(reads.held_bytes() + rounds.held_bytes() +
-                                            script_reads.held_bytes() + script_rounds.held_bytes());
+                 return static_cast<double>(reads.held_bytes() + wan_reads.held_bytes() +
+                                            rounds.held_bytes() + script_reads.held_bytes() +
+                                            script_rounds.held_bytes());
                }) {}
 
   runtime::Throttle reads, rounds, script_reads, script_rounds;  // of bytes
-  runtime::Throttle commands, scripts;                           // of time
+  runtime::Throttle wan_reads;          // of further bytes, for reads that need another centre
+  runtime::Throttle commands, scripts;  // of time
   Gauge loaded;
 };
 

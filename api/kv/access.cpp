@@ -5,6 +5,7 @@
 #include "api/kv/background_queue.h"
 #include "api/kv/fallback_read.h"
 #include "api/kv/keyspace_editor.h"
+#include "replication/dc_levels.h"
 #include "values/table.h"
 
 namespace parley::api::kv {
@@ -27,7 +28,17 @@ Level default_level(const membership::KeyspaceRecord& keyspace, Operation operat
   const Level level = replication::level_from_code(code).value_or(kQuorum);
   if (operation != Operation::Export) return level;
   // A single replica may lack some keys.
-  return replication::required_replicas(level, keyspace.replication_factor) > 1 ? level : kQuorum;
+  return level.kind == Level::Kind::LocalQuorum ||
+                 replication::required_replicas(level, keyspace.replication_factor) > 1
+             ? level
+             : kQuorum;
+}
+
+// Without centres, the levels of centres are `quorum`, which older nodes know too.
+Level level_in(const membership::View& view, Level level) {
+  const bool is_of_dcs =
+      level.kind == Level::Kind::LocalQuorum || level.kind == Level::Kind::EachQuorum;
+  return is_of_dcs && !view.has_dcs() ? Level{} : level;
 }
 
 replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_once) {
@@ -44,10 +55,11 @@ replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_onc
 }
 
 // nullopt: it is the level itself.
-Result<std::optional<Level>> fallback_of(const Plan& plan, Level wanted, std::size_t replicas) {
+Result<std::optional<Level>> fallback_of(const Plan& plan, Level wanted,
+                                         const membership::Distribution& copies, ring::DcId at) {
   if (plan.operation != Operation::Read)
     return invalid("only a get can fall back to a lower level: leave the fallback out");
-  if (const Status lower = check_fallback(plan.level, wanted, replicas); !lower)
+  if (const Status lower = check_fallback(plan.level, wanted, copies, at); !lower)
     return lower.error();
   if (!plan.options.takes_hints && wanted.kind == Level::Kind::Any) wanted.kind = Level::Kind::One;
   return wanted == plan.level ? std::nullopt : std::optional(wanted);
@@ -129,14 +141,20 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
   out.keyspace = (*found)->id;
   out.keeps_siblings = (*found)->conflict_rule == membership::ConflictRule::Siblings;
   if ((*found)->ttl_ms > 0) out.default_expiry = {Expiry::Kind::After, (*found)->ttl_ms};
-  out.level = options.level ? *options.level : default_level(**found, operation);
+  out.level =
+      level_in(**serving, options.level ? *options.level : default_level(**found, operation));
   if (!options.takes_hints && operation != Operation::Write && out.level.kind == Level::Kind::Any) {
     out.level.kind = Level::Kind::One;
   }
   if (options.or_level) {
-    const auto fallback = fallback_of(out, *options.or_level, (*found)->replication_factor);
+    const auto fallback = fallback_of(out, level_in(**serving, *options.or_level),
+                                      (*found)->distribution(), (*serving)->self_dc);
     if (!fallback) return fallback.error();
     out.options.or_level = *fallback;
+  }
+  if (!options.dc.empty() && operation != Operation::Inspect &&
+      (is_local_level(out.level) || is_local_level(out.options.or_level.value_or(Level{})))) {
+    if (const Status here = check_dc(**serving, options.dc); !here) return here.error();
   }
   if (options.is_background) {
     if (gate_.is_half_full() && world_.background.has_min_share())

@@ -4,6 +4,7 @@
 
 #include "api/kv/access.h"
 #include "api/kv/range_delete.h"
+#include "replication/dc_levels.h"
 
 namespace parley::api::kv {
 namespace {
@@ -35,12 +36,15 @@ void delete_more_rows(const std::shared_ptr<DeletingRange>& it) {
 }
 
 // A single replica may lack rows, so it lists alone only if the client has named such a level.
-Plan listing_plan(Plan plan) {
+Plan listing_plan(Plan plan, const membership::ViewPtr& view) {
   using Kind = replication::Level::Kind;
   const replication::Level& level = plan.level;
   const bool is_one = level.kind == Kind::One || level.kind == Kind::Any ||
                       (level.kind == Kind::Number && level.number == 1);
-  if (is_one && !plan.options.level) plan.level = {Kind::Quorum, 0};
+  const auto* keyspace = view != nullptr ? view->keyspace(plan.keyspace) : nullptr;
+  if (is_one && !plan.options.level)
+    plan.level = keyspace != nullptr ? replication::nearest_majority(*view, *keyspace)
+                                     : replication::Level{};
   plan.operation = Operation::Scan;
   return plan;
 }
@@ -69,7 +73,7 @@ void Access::delete_range(CallerPtr caller, const Plan& plan, replication::ScanR
         DeletingRange{*this, alive_, std::move(caller), deletes, std::move(rows),
                       room ? *room : nullptr, std::move(done)}));
   };
-  scan(listing_plan(plan), std::move(page), alive_.guard(std::move(then)));
+  scan(listing_plan(plan, world_.view()), std::move(page), alive_.guard(std::move(then)));
 }
 
 }  // namespace parley::api::kv

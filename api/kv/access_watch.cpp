@@ -84,6 +84,7 @@ Result<std::unique_ptr<replication::Follower>> Access::watch(const CallerPtr& ca
   if (!serving) return serving.error();
   const auto* keyspace = (*serving)->keyspace(plan.keyspace);
   if (keyspace == nullptr) return Error{ErrorCode::NotFound, "the keyspace was dropped"};
+  if (const Status here = check_dc(**serving, plan.options.dc); !here) return here.error();
   if (world_.feed.followers() >= world_.options.max_followers()) {
     return Error{ErrorCode::Overloaded,
                  "this node has too many followers: try another one, or raise serve.max_followers",

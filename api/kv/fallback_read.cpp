@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/final_error.h"
+#include "replication/dc_levels.h"
 
 namespace parley::api::kv {
 namespace {
@@ -15,12 +16,14 @@ using replication::ReadReply;
 using replication::ReadRequest;
 
 // Names have their order even where so few replicas make them the same.
-bool is_above(const Level& fallback, const Level& level, std::size_t replicas) {
+bool is_above(const Level& fallback, const Level& level, const membership::Distribution& copies,
+              ring::DcId at) {
   using Kind = Level::Kind;
   if (fallback.kind == Kind::Serial || level.kind == Kind::Any) return fallback != level;
   if (fallback.kind == Kind::Number || level.kind == Kind::Number)
-    return required_replicas(fallback, replicas) > required_replicas(level, replicas);
-  constexpr std::array kOrder = {Kind::Any, Kind::One, Kind::Quorum, Kind::Serial, Kind::All};
+    return required_replicas(fallback, copies, at) > required_replicas(level, copies, at);
+  constexpr std::array kOrder = {Kind::Any,    Kind::One,        Kind::LocalQuorum, Kind::Quorum,
+                                 Kind::Serial, Kind::EachQuorum, Kind::All};
   return std::ranges::find(kOrder, fallback.kind) > std::ranges::find(kOrder, level.kind);
 }
 
@@ -96,8 +99,9 @@ class FallbackRead : public std::enable_shared_from_this<FallbackRead> {
 
 }  // namespace
 
-Status check_fallback(const Level& level, const Level& fallback, std::size_t replicas) {
-  if (!is_above(fallback, level, replicas)) return Done{};
+Status check_fallback(const Level& level, const Level& fallback,
+                      const membership::Distribution& copies, ring::DcId at) {
+  if (!is_above(fallback, level, copies, at)) return Done{};
   return invalid("the fallback " + to_text(fallback) + " demands more than the level " +
                  to_text(level) + ": choose a lower fallback, or a higher level");
 }

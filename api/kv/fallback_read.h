@@ -10,9 +10,9 @@
 
 namespace parley::api::kv {
 
-// InvalidArgument if `fallback` demands more than `level` does of so many replicas.
+// InvalidArgument if `fallback` demands more than `level` does in the centre `at`.
 Status check_fallback(const replication::Level& level, const replication::Level& fallback,
-                      std::size_t replicas);
+                      const membership::Distribution& copies, ring::DcId at);
 
 using ReadDone = std::function<void(replication::ReadReply)>;
 // `read` must answer in a later turn.

@@ -9,6 +9,23 @@ namespace parley::api::kv {
 
 using replication::ScanWants;
 
+Status check_dc(const membership::View& view, std::string_view dc) {
+  if (dc.empty() || !view.has_dcs()) return Done{};
+  const auto named = view.find_dc(dc);
+  if (named == view.self_dc) return Done{};
+  if (named) {
+    return Error{ErrorCode::Unavailable, "the request is local to the data centre " +
+                                             std::string(dc) + ", and this node is in " +
+                                             view.dc_name(view.self_dc) + ": ask a node in " +
+                                             std::string(dc) + ", or name this centre"};
+  }
+  std::string names;
+  for (const membership::DataCentre& one : view.dcs)
+    names += (names.empty() ? "" : ", ") + one.name;
+  return invalid("there is no data centre '" + std::string(dc.substr(0, 64)) +
+                 "': the cluster has " + names);
+}
+
 replication::WriteReply refused_write(Error error, std::optional<replication::Level> level) {
   replication::WriteReply reply;
   reply.outcome = replication::Outcome::NotWritten;

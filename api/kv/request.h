@@ -123,6 +123,10 @@ struct FurtherValue {
 Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& view,
                                                         std::string_view name);
 
+// For a local request of a client that keeps to the centre `dc`. Errors: InvalidArgument if the
+// cluster has centres and none of that name, and Unavailable if this node is in another one.
+Status check_dc(const membership::View& view, std::string_view dc);
+
 // Replies to requests that no replica has seen. `level`: nullopt if it is not known.
 replication::WriteReply refused_write(Error error, std::optional<replication::Level> level);
 replication::ApplyReply refused_apply(Error error, std::optional<replication::Level> level);

@@ -90,7 +90,8 @@ std::optional<Error> BatchOperation::plan_writes() {
   for (std::size_t i = 0; i < request_.writes.size(); ++i) {
     WriteRequest& write = request_.writes[i];
     auto plan = plan_replicas(*view_, write.keyspace, write.key, write.level);
-    if (!plan || plan->required > plan->majority || write.level.kind == Level::Kind::All) {
+    if (!plan || (plan->required > plan->majority && plan->implies_quorum()) ||
+        write.level.kind == Level::Kind::All || write.level.kind == Level::Kind::EachQuorum) {
       exceeds_majority_ = true;
     } else if (write.level != Level{} && write.level.kind != Level::Kind::Serial) {
       write.level = {};

@@ -7,9 +7,22 @@
 namespace parley::replication {
 namespace {
 
+ReadReach majority_reach(const ReplicaPlan& plan) {
+  ring::DcSet all, up;
+  for (const PlannedOwner& owner : plan.owners) {
+    all.add(owner.dc);
+    if (owner.up) up.add(owner.dc);
+  }
+  return up == all ? ReadReach::Majority : ReadReach::MajorityInCut;
+}
+
+// `owners` are among those that count, so no wider read waits for a further centre.
 ReadReach reach_of(const ReplicaPlan& plan, std::size_t owners) {
   if (owners >= plan.owners.size()) return ReadReach::All;
-  return owners >= plan.majority ? ReadReach::Majority : ReadReach::Minority;
+  const auto counted = std::ranges::count(plan.owners, true, &PlannedOwner::counts);
+  if (owners < std::min(plan.majority, majority_of(static_cast<std::size_t>(counted))))
+    return ReadReach::Minority;
+  return majority_reach(plan);
 }
 
 }  // namespace
@@ -58,9 +71,9 @@ std::optional<Error> CrdtOperation::make_plan() {
 void CrdtOperation::plan_and_ask() {
   if (auto error = make_plan()) return finish(SerialReply::failure(*error));
   if (request_.write.level.kind == Level::Kind::Serial) return ask_leader();
-  if (pass_on_ == PassOn::No && !plan_.self)
+  if (pass_on_ == PassOn::No && !plan_.counts_self())
     return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
-  if (plan_.self && needs_clock_gate(plan_, request_.write) &&
+  if (plan_.counts_self() && needs_clock_gate(plan_, request_.write) &&
       waits_at_clock_gate(&CrdtOperation::plan_and_ask))
     return;
   if (!request_.write.expiry.is_never() && !is_usable(parts_.world.cluster_time(), plan_) &&
@@ -117,14 +130,16 @@ void CrdtOperation::read_here() {
 void CrdtOperation::read_wider(ReadReach reach) {
   const auto then = [this, reach](ReadReply&& read) {
     if (!read.error && read.is_serial) return ask_leader();
-    if (!read.error) wider_reach_ = reach;
+    if (!read.error) wider_reach_ = reach == ReadReach::All ? reach : majority_reach(plan_);
     mint_in_turn();
   };
   const WriteRequest& write = request_.write;
   const Instant now = parts_.world.loop.now();
   const Duration timeout =
       std::min<Duration>(parts_.world.options.replica_patience(), (write.deadline - now) / 3);
-  const Level level{reach == ReadReach::All ? Level::Kind::All : Level::Kind::Quorum, 0};
+  const auto majority =
+      plan_.dcs && !plan_.crosses_wan() ? Level::Kind::LocalQuorum : Level::Kind::Quorum;
+  const Level level{reach == ReadReach::All ? Level::Kind::All : majority, 0};
   wider_read_ = std::make_unique<ReadOperation>(
       parts_, ReadRequest{write.keyspace, write.key, level, now + timeout}, false, then, [] {});
   wider_read_->start();
@@ -185,6 +200,8 @@ void CrdtOperation::on_minted(WriteReply&& written) {
 }
 
 void CrdtOperation::ask_leader() {
+  if (auto refusal = refusal_of_local_write(parts_.world, request_.write))
+    return finish(SerialReply::failure(std::move(*refusal)));
   SerialRequest serial{SerialRequest::Kind::Commands, request_.write, {}, request_.commands};
   serial.write.op = {};  // so that the call makes one, with its time
   leader_call_ =

@@ -4,6 +4,7 @@
 // expired value is live. But a counter may begin anew every second, so such values cannot all wait
 // for a purge. One goes once all owners have shown that it expired a while ago. Beyond a bound, a
 // majority is enough for the oldest ones. An owner that hears no majority drops none.
+// While a data centre is cut off, where touches go on, they go only when the record is full.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +15,7 @@
 namespace parley::replication {
 
 // Whose copies of a key a read has.
-enum class ReadReach : std::uint8_t { Minority, Majority, All };
+enum class ReadReach : std::uint8_t { Minority, MajorityInCut, Majority, All };
 
 class ExpiredSiblings {
  public:
@@ -31,7 +32,8 @@ class ExpiredSiblings {
 
   // `settled`: no touch of what had expired by then is still under way.
   void drop_confirmed(ReadReach reach, WallTime settled = {}) {
-    while ((reach != ReadReach::Minority && exceeds_bound()) ||
+    while ((reach >= ReadReach::Majority && exceeds_bound()) ||
+           (reach == ReadReach::MajorityInCut && is_full()) ||
            (reach == ReadReach::All && has_settled(settled))) {
       bytes_ -= bytes_of(siblings_.back());
       siblings_.pop_back();
@@ -39,6 +41,7 @@ class ExpiredSiblings {
   }
   // The read that would drop enough to be worth its cost.
   ReadReach wanted_read(WallTime settled) const {
+    if (is_full()) return ReadReach::MajorityInCut;
     if (exceeds_bound()) return ReadReach::Majority;
     return bytes_ > 1_KiB && has_settled(settled) ? ReadReach::All : ReadReach::Minority;
   }
@@ -57,6 +60,7 @@ class ExpiredSiblings {
   static WallTime expires(const Sibling& one) { return expiry_item(one).expires; }
   static std::size_t bytes_of(const Sibling& one) { return one.value.size() + one.items.size(); }
   bool exceeds_bound() const { return siblings_.size() > kMaxKept || bytes_ > max_set_bytes_ / 4; }
+  bool is_full() const { return siblings_.size() > kMaxUnconfirmed || bytes_ > max_set_bytes_ / 2; }
   bool has_settled(WallTime settled) const {
     return !siblings_.empty() && expires(siblings_.back()) <= settled;
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "replication/dc_levels.h"
+
 namespace parley::replication {
 namespace {
 
@@ -19,8 +21,32 @@ void put_last(Laggards<NodeId>& laggards, std::vector<std::size_t>& order, const
 
 }  // namespace
 
+void SlowOwners::crossed(ring::DcId dc, Duration round_trip) {
+  const Duration trip = std::clamp(round_trip, Duration{}, kMaxWanRoundTrip);
+  const Duration mean = round_trips_.at(dc).value_or(trip);
+  round_trips_.at(dc) = mean + (trip - mean) / 8;
+}
+
+Duration SlowOwners::round_trip(const PlannedOwner& owner) const {
+  return owner.is_remote ? round_trips_.at(owner.dc).value_or(kMaxWanRoundTrip) : Duration{};
+}
+
+Duration SlowOwners::round_trip(const ReplicaPlan& plan) const {
+  Duration longest{};
+  for (const PlannedOwner& owner : plan.owners) {
+    if (owner.counts && owner.up) longest = std::max(longest, round_trip(owner));
+  }
+  return longest;
+}
+
 std::vector<std::size_t> SlowOwners::reading_order(const ReplicaPlan& plan, Instant now) {
   std::vector<std::size_t> order = plan.asking_order();
+  if (plan.crosses_wan()) {
+    std::ranges::stable_sort(order, {}, [&](std::size_t i) {
+      const PlannedOwner& owner = plan.owners[i];
+      return std::pair(!owner.self && (owner.suspect || owner.gains), round_trip(owner));
+    });
+  }
   put_last(writes_, order, plan, Probe::No, now);
   put_last(reads_, order, plan, Probe::Yes, now);
   return order;

@@ -3,7 +3,9 @@
 // The reasons stand in docs/internals/requests.md.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <optional>
 #include <vector>
 
 #include "base/laggards.h"
@@ -26,6 +28,14 @@ class SlowOwners {
   // Perhaps the others do not reach each other: for a while this owner mints by itself.
   void passing_failed(Instant now) { passes_from_ = now + kPassingPause; }
 
+  // A call to another centre has spent so long on the network.
+  void crossed(ring::DcId dc, Duration round_trip);
+  // What the WAN adds to a call: 0 for a local owner, and the maximum until it is measured.
+  Duration round_trip(const PlannedOwner& owner) const;
+  // The longest one among the owners that count and are up.
+  Duration round_trip(const ReplicaPlan& plan) const;
+
+  // The nearest centres come first.
   // An owner that is slow to write comes last too, even if it reads quickly: it lacks the newest
   // writes, and the read would wait for its repair.
   std::vector<std::size_t> reading_order(const ReplicaPlan& plan, Instant now);
@@ -55,6 +65,7 @@ class SlowOwners {
 
   Laggards<NodeId> reads_, writes_;
   Instant passes_from_{};
+  std::array<std::optional<Duration>, ring::kMaxDcs> round_trips_ = {};  // moving averages
 };
 
 }  // namespace parley::replication

@@ -43,6 +43,7 @@ void InspectOperation::start() {
     InspectRow row;
     row.node = owner.node;
     row.address = owner.peer.address;
+    row.dc = view->dc_name(owner.dc);
     result_.replicas.push_back(std::move(row));
     if (!owner.up && !owner.rebuilding) continue;
     ++waiting_;

@@ -18,7 +18,7 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
   if (request.key.empty() || request.key.size() > key_bytes_most) return std::nullopt;
   const Token token = keyspace->partitioner.token_of(request.key);
   const std::size_t factor = keyspace->replication_factor;
-  if (!view.ring->owns(view.self, slot_of(token), factor)) return std::nullopt;
+  if (!is_owner(view, *keyspace, view.self, slot_of(token))) return std::nullopt;
   if (is_entering(view, view.self, slot_of(token), factor)) return std::nullopt;
   if (hands_over(view) || lacks_slot(view, view.self, slot_of(token))) return std::nullopt;
   return storage::RecordKey{keyspace->number, token, request.key};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replication/dc_plan.h"
 #include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
@@ -43,6 +44,8 @@ void ReadOperation::plan_and_ask() {
   repairing_.clear();  // places in the old plan
   failures_.clear();
   if (plan_.refusal) return refuse(*plan_.refusal);
+  if (plan_.crosses_wan() && throttle_ == &parts_.throttles.reads)
+    throttle_ = &parts_.throttles.wan_reads;
   asked_at_ = parts_.world.loop.now();
   merge_.emplace(request_.key, plan_.owners.size(),
                  full_owners_.reordered(parts_.slow_owners.reading_order(plan_, asked_at_)),
@@ -173,6 +176,10 @@ void ReadOperation::hedge() {
   const Instant since = is_late_ ? asked_at_ - pause : asked_at_;
   const SlowOwners::LateRead late{merge_->awaited(), *next, now - since, request_.deadline - since,
                                   parts_.peers.open_calls()};
+  const auto is_overdue = [&](std::size_t owner) {
+    return late.waited >= pause + parts_.slow_owners.round_trip(plan_.owners[owner]);
+  };
+  if (plan_.crosses_wan() && std::ranges::none_of(late.awaited, is_overdue)) return;
   if (!parts_.slow_owners.hedge_waits(plan_, late, now)) ask(merge_->to_ask(1));
 }
 
@@ -201,10 +208,11 @@ void ReadOperation::repair(const std::vector<std::size_t>& owners) {
                             alive_.guard([this, owner, row, round = round_](const Status& stored) {
                               trace_.answered(row, stored);
                               if (finished_ || round != round_) return;
-                              if (!stored && stored.error().code == ErrorCode::SerialKey)
-                                return ask_leader();
+                              const bool met_promise =
+                                  !stored && stored.error().code == ErrorCode::SerialKey;
+                              if (met_promise && plan_.implies_quorum()) return ask_leader();
                               std::erase(repairing_, owner);
-                              if (stored) {
+                              if (stored || met_promise) {
                                 merge_->repaired(owner);
                                 failures_.erase(owner);
                                 parts_.metrics.read_repairs.with({"blocking"}).add();
@@ -253,8 +261,9 @@ std::string ReadOperation::shortfall(const std::string& when) const {
   const std::size_t answers = merge_->answer_count() + merge_->claims();
   std::string text = std::to_string(answers) + " of " + std::to_string(plan_.required) +
                      " required replicas answered";
-  if (answers < plan_.required) {
-    text += when.empty() ? ", and too few are left" : when;
+  const std::string dcs = lacking_dcs(*view_, plan_, merge_->answerers());
+  if (answers < plan_.required || !dcs.empty()) {
+    text += (when.empty() ? ", and too few are left" : when) + dcs;
   } else if (plan_.hand_over) {
     text += ", but a hand-over needs so many to agree among earlier and later owners" + when;
   } else {
@@ -335,11 +344,11 @@ bool ReadOperation::rereads() {
   return true;
 }
 
-// Only a chosen proposal may be shown at a majority, and only the leader lets a value expire. At
+// Only a chosen proposal may be shown at `quorum`, and only the leader lets a value expire. At
 // the level serial it also rules out proposals that no majority has accepted.
 bool ReadOperation::needs_leader(ReadMerge::Step step) const {
+  if (!plan_.implies_quorum()) return false;
   if (step != ReadMerge::Step::Answer) return step == ReadMerge::Step::Repair;
-  if (plan_.required < plan_.majority) return false;
   const VersionSet& set = merge_->merged();
   return request_.level.kind == Level::Kind::Serial || !set.serial()->is_settled() ||
          has_passed(first_expiry(set), time_to_read(parts_.world, set).now);

@@ -1,6 +1,7 @@
 // ReadOperation: one client read. Asks as many owners as the level needs, hedges the slow ones,
 // repairs before answering where the level demands it; at `any` the hints answer if no replica
-// does. A serial record is not repaired so: its leader answers instead.
+// does. A serial record is not repaired so: its leader answers instead, unless the level
+// does not imply `quorum`.
 //
 // The size of a value shows only when it is found. If there is no room for it then, the read drops
 // it, waits for that room, and begins again. So a small read never waits for large ones.

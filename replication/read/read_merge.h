@@ -60,6 +60,7 @@ class ReadMerge {
   const Bytes& merged_bytes();  // canonical; encoded when first asked for, if they never came
   std::size_t asked() const;
   std::size_t answer_count() const;
+  Quorum::Mask answerers() const { return those(State::Answered); }
   std::size_t agreed() const;  // answers that were the merged set by themselves
   std::size_t repaired_count() const;
   std::size_t holders() const;  // durably hold the merged set: agreed or repaired

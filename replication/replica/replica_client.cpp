@@ -44,13 +44,17 @@ void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb
 }
 
 template <typename Reply>
-void ReplicaClient::note(const NodeId& peer, LatencyBook::Question question, Instant sent,
+void ReplicaClient::note(const Callee& callee, LatencyBook::Question question, Instant sent,
                          const Result<Reply>& reply) {
   // A refusal tells nothing of how long the work takes, but silence does.
   if (!reply && reply.error().code != ErrorCode::NoAnswer) return;
   const Instant now = world_.loop.now();
+  const NodeId& peer = callee.node;
   if (reply) {
-    latencies_.asked(peer, question, {sent, now, reply->times.received, reply->times.answered});
+    const ServiceTimes& times = reply->times;
+    latencies_.asked(peer, question, {sent, now, times.received, times.answered});
+    if (callee.is_remote && times.received >= Duration{} && times.answered >= times.received)
+      slow_owners_.crossed(callee.dc, now - sent - (times.answered - times.received));
   }
   if (question == LatencyBook::Question::Read) return slow_owners_.read(peer, now - sent, now);
   slow_owners_.wrote(peer, now - sent, now);
@@ -92,12 +96,12 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
 }
 
 void ReplicaClient::send_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
-                              std::function<void(const Result<StoreCopyReply>&)> done) {
+                              std::function<void(const Result<StoreCopyReply>&)> done,
+                              runtime::Verb verb) {
   const ReplicaPlan& plan = copy.plan();
   const Instant sent = world_.loop.now();
-  call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), plan, deadline - sent,
-       decode_store_copy_reply,
-       [this, done = std::move(done), node = to.node, sent,
+  call(to.node, to.peer, verb, copy.body(), plan, deadline - sent, decode_store_copy_reply,
+       [this, done = std::move(done), node = Callee(to), sent,
         durability = copy.durability()](const Result<StoreCopyReply>& reply) {
          // Copies that wait for no disk would hide what those take that do.
          if (durability == storage::Durability::Fsync) {
@@ -110,12 +114,13 @@ void ReplicaClient::send_copy(const PlannedOwner& to, OutgoingCopy& copy, Instan
 void ReplicaClient::store_serial(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
                                  std::function<void(Result<std::uint64_t>)> done) {
   const Instant sent = world_.loop.now();
-  call(to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), copy.plan(), deadline - sent,
-       decode_store_copy_reply,
-       [this, done = std::move(done), node = to.node, sent](const Result<StoreCopyReply>& reply) {
-         note(node, LatencyBook::Question::Write, sent, reply);
-         reply ? done(reply->digest) : done(reply.error());
-       });
+  call(
+      to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), copy.plan(), deadline - sent,
+      decode_store_copy_reply,
+      [this, done = std::move(done), node = Callee(to), sent](const Result<StoreCopyReply>& reply) {
+        note(node, LatencyBook::Question::Write, sent, reply);
+        reply ? done(reply->digest) : done(reply.error());
+      });
 }
 
 void ReplicaClient::ask_leader(const PlannedOwner& to, const ReplicaPlan& plan,
@@ -155,7 +160,7 @@ void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, s
   call(to.node, to.peer, runtime::Verb::ReadCopy,
        encode_read_copy_request({copy_of(plan), held, verify}), plan, deadline - asked,
        decode_read_copy_reply,
-       [this, done = std::move(done), key = plan.key.key, node = to.node, held,
+       [this, done = std::move(done), key = plan.key.key, node = Callee(to), held,
         asked](Result<ReadCopyReply>&& reply) {
          note(node, LatencyBook::Question::Read, asked, reply);
          if (!reply) return done(reply.error());
@@ -216,9 +221,10 @@ void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& pl
   }
   const auto verb =
       request.uses_expiry() ? runtime::Verb::CoordinateExpiry : runtime::Verb::CoordinatePut;
-  // A write that needs all owners is as slow as the slowest, whoever mints it.
-  const bool tells =
-      request.durability == storage::Durability::Fsync && plan.required < plan.up_count();
+  // A write that needs all owners is as slow as the slowest, whoever mints it. One that
+  // crosses the WAN is as slow as that.
+  const bool tells = request.durability == storage::Durability::Fsync &&
+                     plan.required < plan.up_count() && !plan.crosses_wan();
   call(to.node, to.peer, verb, encode_coordinate_put_request(message), plan,
        deadline - world_.loop.now(), decode_coordinate_put_reply,
        [this, done = std::move(done), node = to.node, sent = world_.loop.now(), tells,

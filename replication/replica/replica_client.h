@@ -65,7 +65,8 @@ class ReplicaClient {
                   std::function<void(Status)> done);
   // The same to another node, with its whole reply.
   void send_copy(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
-                 std::function<void(const Result<StoreCopyReply>&)> done);
+                 std::function<void(const Result<StoreCopyReply>&)> done,
+                 runtime::Verb verb = runtime::Verb::StoreCopy);
   // A serial record, to another node. `done` gets the digest of what that holds afterwards.
   void store_serial(const PlannedOwner& to, OutgoingCopy& copy, Instant deadline,
                     std::function<void(Result<std::uint64_t>)> done);
@@ -97,8 +98,15 @@ class ReplicaClient {
   void call(const NodeId& node, const Endpoint& peer, runtime::Verb verb, Bytes body,
             const ReplicaPlan& plan, Duration left, Result<T> (*decode)(ByteView), Then done);
   Result<ReadAnswer> own_answer(Result<LocalCopy>&& copy, Instant asked);
+  struct Callee {
+    explicit Callee(const PlannedOwner& owner)
+        : node(owner.node), dc(owner.dc), is_remote(owner.is_remote) {}
+    NodeId node;
+    ring::DcId dc;
+    bool is_remote;
+  };
   template <typename Reply>
-  void note(const NodeId& peer, LatencyBook::Question question, Instant sent,
+  void note(const Callee& callee, LatencyBook::Question question, Instant sent,
             const Result<Reply>& reply);
 
   const ReplicationWorld& world_;

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "membership/placement.h"
+#include "replication/dc_levels.h"
 #include "replication/version/confirmed_digest.h"
+#include "replication/write/relay.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -21,17 +23,19 @@ Error window_is_full() {
 }  // namespace
 
 ReplicaService::ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
-                               LatencyBook& latencies, SlowOwners& slow_owners,
+                               LatencyBook& latencies, SlowOwners& slow_owners, Relay& relay,
                                CoordinateFn coordinate, LeadFn lead)
     : world_(world),
       replica_(replica),
       hints_(hints),
       latencies_(latencies),
       slow_owners_(slow_owners),
+      relay_(relay),
       coordinate_(std::move(coordinate)),
       lead_(std::move(lead)) {
   using runtime::Verb;
   serve(Verb::StoreCopy, true, decode_store_copy_request, &ReplicaService::store_copy);
+  serve(Verb::RelayCopy, true, decode_store_copy_request, &ReplicaService::relay_copy);
   serve(Verb::ReadCopy, true, decode_read_copy_request, &ReplicaService::read_copy);
   serve(Verb::InspectCopy, true, decode_inspect_copy_request, &ReplicaService::inspect_copy);
   for (const Verb verb : {Verb::CoordinatePut, Verb::CoordinateExpiry}) {
@@ -128,6 +132,20 @@ void ReplicaService::store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
   }
   replica_.merge(key, std::move(request.set), durability, std::move(done), std::move(still_owned),
                  request.onto);
+}
+
+void ReplicaService::relay_copy(const runtime::RpcRequest& rpc, StoreCopyRequest&& request,
+                                const storage::RecordKey& key, runtime::Responder respond) {
+  // A node that stops may not get to pass it on.
+  if (world_.accepts_writes && !world_.accepts_writes())
+    return respond(Error{ErrorCode::NotReady, "this node takes no writes now", 1000});
+  Relay::Committed copy{request.copy.keyspace, key, storage::record_digest(key.key, request.set),
+                        request.onto, request.is_urgent};
+  store_copy(rpc, std::move(request), key,
+             [this, copy = std::move(copy), respond = std::move(respond)](Result<Bytes> ack) {
+               if (ack) relay_.pass_on(copy);
+               respond(std::move(ack));
+             });
 }
 
 struct ReplicaService::CopyRead {
@@ -233,9 +251,14 @@ void ReplicaService::inspect_copy(const runtime::RpcRequest&, InspectCopyRequest
   }));
 }
 
-// The reply has to be back before the asker's own deadline.
-Instant ReplicaService::own_deadline(const runtime::RpcRequest& rpc) const {
-  return rpc.deadline - std::min<Duration>((rpc.deadline - world_.loop.now()) / 8, 50ms);
+void ReplicaService::note_forward(const runtime::RpcRequest& rpc, WriteRequest& write) const {
+  // The reply has to be back before the asker's own deadline.
+  const Duration left = rpc.deadline - world_.loop.now();
+  write.deadline = rpc.deadline - std::min<Duration>(left / 8, 50ms);
+  const auto view = world_.view();
+  if (view->is_local(rpc.from)) return;
+  write.from_dc = view->dc_of(rpc.from);
+  write.deadline -= std::min(left / 8, kMaxWanRoundTrip);
 }
 
 void ReplicaService::lead(const runtime::RpcRequest& rpc, LeadRequest&& request,
@@ -245,7 +268,7 @@ void ReplicaService::lead(const runtime::RpcRequest& rpc, LeadRequest&& request,
     const auto effect = values::check(request.serial.commands);
     if (!effect) return respond(Error{ErrorCode::Unsupported, effect.error().message});
   }
-  request.serial.write.deadline = own_deadline(rpc);
+  note_forward(rpc, request.serial.write);
   lead_(std::move(request.serial),
         alive_.guard([respond = std::move(respond)](const SerialReply& reply) {
           respond(encode_lead_reply(reply));
@@ -255,7 +278,7 @@ void ReplicaService::lead(const runtime::RpcRequest& rpc, LeadRequest&& request,
 void ReplicaService::coordinate_put(const runtime::RpcRequest& rpc, CoordinatePutRequest&& request,
                                     const storage::RecordKey&, runtime::Responder respond) {
   WriteRequest write = request.take_write();
-  write.deadline = own_deadline(rpc);
+  note_forward(rpc, write);
   if (request.timeout_ms != 0)  // the frame's time is rounded down
     write.sent = rpc.latest_deadline - std::chrono::milliseconds(request.timeout_ms - 1);
   coordinate_(

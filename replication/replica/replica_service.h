@@ -12,6 +12,8 @@
 
 namespace parley::replication {
 
+class Relay;
+
 class ReplicaService {
  public:
   using CoordinateFn = std::function<void(WriteRequest, std::function<void(WriteReply)>)>;
@@ -19,8 +21,8 @@ class ReplicaService {
   using LeadFn = std::function<void(SerialRequest, std::function<void(SerialReply)>)>;
   // `coordinate` and `lead` must not pass the request on.
   ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
-                 LatencyBook& latencies, SlowOwners& slow_owners, CoordinateFn coordinate,
-                 LeadFn lead);
+                 LatencyBook& latencies, SlowOwners& slow_owners, Relay& relay,
+                 CoordinateFn coordinate, LeadFn lead);
   ~ReplicaService();
 
  private:
@@ -34,6 +36,8 @@ class ReplicaService {
                                       bool owners_only) const;
 
   void store_copy(const runtime::RpcRequest& rpc, StoreCopyRequest&& request,
+                  const storage::RecordKey& key, runtime::Responder respond);
+  void relay_copy(const runtime::RpcRequest& rpc, StoreCopyRequest&& request,
                   const storage::RecordKey& key, runtime::Responder respond);
   void read_copy(const runtime::RpcRequest& rpc, ReadCopyRequest&& request,
                  const storage::RecordKey& key, runtime::Responder respond);
@@ -52,7 +56,7 @@ class ReplicaService {
                       const storage::RecordKey& key, runtime::Responder respond);
   void lead(const runtime::RpcRequest& rpc, LeadRequest&& request, const storage::RecordKey& key,
             runtime::Responder respond);
-  Instant own_deadline(const runtime::RpcRequest& rpc) const;
+  void note_forward(const runtime::RpcRequest& rpc, WriteRequest& write) const;
   ServiceTimes times_since(Instant received) const;
 
   const ReplicationWorld& world_;
@@ -60,6 +64,7 @@ class ReplicaService {
   HintLog& hints_;
   LatencyBook& latencies_;
   SlowOwners& slow_owners_;
+  Relay& relay_;
   CoordinateFn coordinate_;
   LeadFn lead_;
   std::vector<runtime::Verb> served_;

@@ -98,7 +98,7 @@ void Leader::step(Queues::iterator at) {
     auto plan = view == nullptr ? Result<ReplicaPlan>(not_ready())
                                 : plan_replicas(*view, requests.front()->request->write.keyspace,
                                                 at->first.key, Level{});
-    if (plan && plan->self && !plan->refusal)
+    if (plan && plan->counts_self() && !plan->refusal)
       return begin_round(at, std::move(view), std::move(*plan));
     const Error error =
         plan ? plan->refusal.value_or(Error{ErrorCode::WrongRing, "this node does not own the key"})
@@ -114,13 +114,17 @@ void Leader::begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaP
   for (; !queue.requests.empty() && batch.size() < kMaxRoundRequests; queue.requests.pop_front()) {
     PendingPtr& one = queue.requests.front();
     const Level& level = one->request->write.level;
-    if (level.kind == Level::Kind::All || level.kind == Level::Kind::Number) {
-      const auto its_plan = plan_replicas(*view, plan.keyspace, plan.key.key, level);
+    if (level.kind != Level::Kind::Quorum && level.kind != Level::Kind::Serial) {
+      const ring::DcId dc = one->request->write.from_dc.value_or(view->self_dc);
+      const auto its_plan = plan_replicas(*view, plan.keyspace, plan.key.key, level, dc);
       if (const auto error = its_plan ? its_plan->refusal : its_plan.error()) {
         fail(std::move(one), *error);
         continue;
       }
       one->level = its_plan->quorum();
+      for (std::size_t i = 0; i < plan.owners.size(); ++i) {
+        if (its_plan->owners[i].counts) plan.owners[i].counts = true;
+      }
     }
     batch.push_back(std::move(one));
   }

@@ -1,13 +1,39 @@
 #include "replication/serial/leader_call.h"
 
 #include <algorithm>
+#include <array>
+#include <limits>
 
 #include "base/final_error.h"
+#include "membership/placement.h"
+#include "replication/dc_levels.h"
 #include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 #include "replication/write/pass_ledger.h"
 
 namespace parley::replication {
+namespace {
+
+// Several homes take turns, since a silent leader's whole centre may be gone.
+std::vector<std::size_t> leading_order(const ReplicaPlan& plan, PassOn pass_on) {
+  std::vector<std::size_t> order;
+  for (const bool is_last_resort : {false, true}) {
+    const auto first = static_cast<std::ptrdiff_t>(order.size());
+    std::array<std::uint8_t, ring::kMaxDcs> listed{};
+    std::array<std::uint8_t, std::numeric_limits<Quorum::Mask>::digits> turn{};
+    for (std::size_t i = 0; i < plan.owners.size(); ++i) {
+      const PlannedOwner& owner = plan.owners[i];
+      if (!owner.up || !owner.counts || (owner.suspect || owner.gains) != is_last_resort) continue;
+      turn.at(i) = listed.at(owner.dc)++;
+      if (owner.self || pass_on == PassOn::Yes) order.push_back(i);
+    }
+    std::ranges::sort(order.begin() + first, order.end(), {},
+                      [&turn](std::size_t i) { return std::pair(turn.at(i), i); });
+  }
+  return order;
+}
+
+}  // namespace
 
 LeaderCall::LeaderCall(Coordination& parts, SerialRequest&& request, PassOn pass_on,
                        std::function<void(SerialReply&&)> reply, std::function<void()> ended)
@@ -43,8 +69,31 @@ void LeaderCall::start() {
   plan_and_ask();
 }
 
-void LeaderCall::plan_and_ask() {
+// A level that `quorum` does not cover is needed as well. So a local read after a command at a
+// local level sees its result.
+std::optional<Error> LeaderCall::make_plan(const membership::View& view) {
+  constexpr Level kSerial{Level::Kind::Serial, 0};
   WriteRequest& write = request_->write;
+  const ring::DcId at = write.from_dc.value_or(view.self_dc);
+  auto plan = plan_replicas(view, write.keyspace, write.key, write.level, at);
+  if (!plan) return plan.error();
+  plan_ = std::move(*plan);
+  const membership::KeyspaceRecord& keyspace = *view.keyspace(write.keyspace);
+  const bool adds_dc = is_local_level(write.level) && serves_local_levels(view, keyspace, at) &&
+                       !is_sole_home(view, keyspace, at);
+  const bool is_raised =
+      write.level.kind == Level::Kind::Any || !(plan_.implies_quorum() || adds_dc);
+  if (is_raised) write.level = kSerial;
+  round_trip_ = is_raised ? Duration{} : parts_.slow_owners.round_trip(plan_);
+  if (!is_raised && (!plan_.dcs || plan_.refusal)) return std::nullopt;
+  plan = plan_replicas(view, write.keyspace, write.key, kSerial);
+  if (!plan) return plan.error();
+  plan_ = std::move(*plan);
+  round_trip_ = std::max(round_trip_, parts_.slow_owners.round_trip(plan_));
+  return std::nullopt;
+}
+
+void LeaderCall::plan_and_ask() {
   const auto view = parts_.world.view();
   if (auto error = view == nullptr ? not_ready() : lack_of_layout(*view))
     return finish(SerialReply::failure(*error));
@@ -52,26 +101,13 @@ void LeaderCall::plan_and_ask() {
       !parts_.world.accepts_writes())
     return finish(
         SerialReply::failure({ErrorCode::NotReady, "this node takes no writes now", 1000}));
-  auto plan = plan_replicas(*view, write.keyspace, write.key, write.level);
-  if (plan && (plan->required < plan->majority || write.level.kind == Level::Kind::Any)) {
-    write.level = {Level::Kind::Serial, 0};
-    plan = plan_replicas(*view, write.keyspace, write.key, write.level);
-  }
-  if (!plan) return finish(SerialReply::failure(plan.error()));
-  plan_ = std::move(*plan);
+  if (auto error = make_plan(*view)) return finish(SerialReply::failure(*error));
   if (auto refusal = plan_.refusal) {
     refusal->message.insert(0, "a serial operation needs a majority of the key's replicas: ");
     return finish(SerialReply::failure(*refusal));
   }
-  unasked_.clear();
-  for (const bool is_last_resort : {true, false}) {
-    for (std::size_t i = plan_.owners.size(); i-- > 0;) {
-      const PlannedOwner& owner = plan_.owners[i];
-      if (owner.up && (owner.suspect || owner.gains) == is_last_resort &&
-          (owner.self || pass_on_ == PassOn::Yes))
-        unasked_.push_back(i);
-    }
-  }
+  unasked_ = leading_order(plan_, pass_on_);
+  std::ranges::reverse(unasked_);
   if (unasked_.empty())
     return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
   ask_next();
@@ -104,7 +140,8 @@ void LeaderCall::ask_next() {
   if (unasked_.empty()) return next_timer_.cancel();
   // A client that retries here has most likely waited for that leader already.
   const int divisor = is_clients_retry_ && !to.self ? 2 : 1;
-  next_timer_.after(parts_.world.options.replica_patience() / divisor, [this] { ask_next(); });
+  next_timer_.after(parts_.world.options.replica_patience() / divisor + 2 * round_trip_,
+                    [this] { ask_next(); });
 }
 
 void LeaderCall::on_answer(std::size_t row, SerialReply&& answer) {

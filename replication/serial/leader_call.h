@@ -1,4 +1,5 @@
-// LeaderCall: brings one serial request to the key's leader, which is its first owner that is up.
+// LeaderCall: brings one serial request to the key's leader, which is its first owner that is up
+// in a home.
 // If that one fails or stays silent, the next owner is asked to lead, with the request marked as a
 // retry. Once an attempt may have been proposed, only a decided reply or `unknown` remains.
 #pragma once
@@ -24,6 +25,7 @@ class LeaderCall {
   void start();
 
  private:
+  std::optional<Error> make_plan(const membership::View& view);
   void plan_and_ask();
   void ask_next();
   void on_answer(std::size_t row, SerialReply&& answer);
@@ -37,7 +39,8 @@ class LeaderCall {
   std::function<void(SerialReply&&)> reply_;
   std::function<void()> ended_;
   RequestTrace trace_;
-  ReplicaPlan plan_;
+  ReplicaPlan plan_;                  // the owners that count are those that may lead
+  Duration round_trip_{};             // to the farthest centre that the request needs
   std::vector<std::size_t> unasked_;  // the last one is next
   std::shared_ptr<Pending> own_;      // the attempt that waits at this node
   std::size_t forwarded_ = 0;         // and not answered

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "replication/dc_plan.h"
 #include "replication/expiry/clock_rule.h"
 #include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
+#include "replication/write/relay.h"
 
 namespace parley::replication {
 
@@ -174,6 +176,8 @@ void Round::send(Bytes record) {
   copy.set_urgent(purpose_ != storage::Purpose::Write);
   for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
+    if (plan_.dcs && !(phase_ == Phase::Propose ? owner.counts : plan_.quorum().needs(i, 0)))
+      continue;
     if (!owner.up) {
       keep_hint(i);
       continue;
@@ -189,7 +193,7 @@ void Round::send(Bytes record) {
         owner, copy, deadline_,
         alive_.guard([this, i](const Result<std::uint64_t>& digest) { on_stored(i, digest); }));
   }
-  if (!has_changed_) Bytes().swap(record_);  // no hint will need it
+  if (!has_changed_ && uncounted() == 0) Bytes().swap(record_);  // nothing will need it
   here_.holds(record_.size());
 }
 
@@ -227,7 +231,8 @@ void Round::count(std::size_t owner, const Status& vote) {
 }
 
 void Round::keep_hint(std::size_t owner) {
-  if (!has_changed_ || owner == self_ || !votes_.needs_hint(owner)) return;
+  if (!has_changed_ || owner == self_ || !plan_.owners[owner].counts || !votes_.needs_hint(owner))
+    return;
   votes_.hint_begun(owner);
   parts_.hints.add(plan_.owners[owner].node, plan_.key, record_, false,
                    alive_.guard([this, owner](const Status& kept) {
@@ -241,6 +246,10 @@ void Round::keep_hint(std::size_t owner) {
                    }));
 }
 
+Quorum::Mask Round::uncounted() const {
+  return Quorum::where(plan_.owners, [](const PlannedOwner& owner) { return !owner.counts; });
+}
+
 // So that the next round carries it, and the owners agree again.
 void Round::store_learned() {
   if (memory_.learned.empty()) return;
@@ -250,8 +259,9 @@ void Round::store_learned() {
 }
 
 Error Round::shortfall() const {
-  Error error{ErrorCode::Unavailable,
-              "too few replicas of the serial key answered" + failed_owners(plan_, failures_)};
+  Error error{ErrorCode::Unavailable, "too few replicas of the serial key answered" +
+                                          lacking_dcs(*view_, plan_, voters_) +
+                                          failed_owners(plan_, failures_)};
   for (const ErrorCode telling : {ErrorCode::DiskFull, ErrorCode::WrongRing}) {
     if (std::ranges::any_of(failures_,
                             [telling](const auto& one) { return one.second == telling; }))
@@ -269,6 +279,9 @@ void Round::end(End::Kind kind, Error error) {
   requests_.erase(unanswered, requests_.end());
   if (is_chosen) {
     out.memory.chosen = fingerprint(proposal_);
+    if (const Quorum::Mask owners = uncounted(); owners != 0)
+      parts_.relay->send(plan_, owners,
+                         {record_, 0, purpose_ != storage::Purpose::Write, has_changed_});
     timeout_.after(parts_.world.options.replica_patience(), [this] {
       is_past_timeout_ = true;
       for (std::size_t i = 0; i < votes_.size(); ++i) keep_hint(i);
@@ -315,7 +328,7 @@ void Round::answer_ready() {
     reply.required = std::max(plan_.required, level.max_required());
     reply.replicas = blank_receipt(plan_, ReplicaState::Pending);
     for (std::size_t i = 0; i < votes_.size(); ++i) {
-      reply.replicas[i].state = votes_.state(i);
+      if (plan_.owners[i].counts) reply.replicas[i].state = votes_.state(i);
       if (reply.replicas[i].state != ReplicaState::Hinted) continue;
       reply.replicas[i].hint_holder = plan_.self_address;
       reply.hint_holders = {plan_.self_address};

@@ -1,6 +1,9 @@
 // Round: stores a leader's next record, sends it to the other owners meanwhile, and counts their
 // votes. If its proposal is chosen, it lives on until each request has its level and each owner has
 // the record or a hint. A driver.
+//
+// Owners outside the homes have no vote. They get a proposal at once if they count for the level of
+// a request, and otherwise through the Relay when it is chosen.
 #pragma once
 
 #include <functional>
@@ -65,6 +68,7 @@ class Round {
   void on_differs(std::size_t owner, const Result<ReadAnswer>& answer);
   void count(std::size_t owner, const Status& vote);
   void keep_hint(std::size_t owner);
+  Quorum::Mask uncounted() const;
   void store_learned();
   Error shortfall() const;
   void end(End::Kind kind, Error error = {});

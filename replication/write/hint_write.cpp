@@ -1,9 +1,11 @@
 #include "replication/write/hint_write.h"
 
 #include <algorithm>
+#include <span>
 
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
+#include "replication/write/relay.h"
 #include "replication/write/stamp_age.h"
 
 namespace parley::replication {
@@ -16,12 +18,21 @@ HintWrite::HintWrite(Coordination& parts, AdmittedWrite& write, const ReplicaPla
       maybe_sent_(maybe_sent),
       reply_(std::move(reply)),
       here_(parts_),
-      receipt_(blank_receipt(plan, ReplicaState::Failed)) {}
+      receipt_(blank_receipt(plan, ReplicaState::Failed)) {
+  const bool has_local = !std::ranges::all_of(plan.owners, &PlannedOwner::is_remote);
+  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
+    if (has_local && plan.owners[i].is_remote) {
+      relayed_ |= Quorum::bit(i);
+    } else {
+      targets_.push_back(i);
+    }
+  }
+}
 
 void HintWrite::start() {
   if (auto trouble = stamp_trouble(parts_.world, plan_, write_.request))
     return fall_short(*trouble, false);
-  const PlannedOwner& first = plan_.owners.front();
+  const PlannedOwner& first = plan_.owners[targets_.front()];
   const std::size_t row = trace_hint(plan_.self_node, plan_.self_address, first);
   parts_.hint_minter.mint(first.node,
                           mint_request(parts_.world, plan_, write_, storage::Durability::Fsync),
@@ -53,8 +64,8 @@ void HintWrite::on_minted(Result<Minted> minted) {
 }
 
 void HintWrite::keep_here() {
-  on_kept(0, Done{});
-  for (std::size_t i = 1; i < plan_.owners.size(); ++i) {
+  on_kept(targets_.front(), Done{});
+  for (const std::size_t i : std::span(targets_).subspan(1)) {
     ++waiting_;
     const std::size_t row = trace_hint(plan_.self_node, plan_.self_address, plan_.owners[i]);
     parts_.hints.add(plan_.owners[i].node, plan_.key, minted_->set, true,
@@ -67,7 +78,7 @@ void HintWrite::keep_here() {
 }
 
 void HintWrite::keep_on_stand_in() {
-  for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
+  for (const std::size_t i : targets_) {
     ++waiting_;
     // A stand-in that stays silent must not hold up a write that is durable here already.
     const std::size_t row =
@@ -145,6 +156,10 @@ void HintWrite::answer() {
   if (const RetryAge& age = write_.request.retry_age)
     reply.age_ms = stamp_age_ms(minted_->versions, minted_->dot, *age, parts_.world.loop.wall());
   reply.replicas = receipt_;
+  for (std::size_t i = 0; i < receipt_.size(); ++i) {
+    if ((relayed_ & Quorum::bit(i)) != 0) reply.replicas[i].state = ReplicaState::Pending;
+  }
+  if (relayed_ != 0) parts_.relay->send(plan_, relayed_, {minted_->set});
   if (!not_here_) reply.hint_holders.push_back(plan_.self_address);
   if (second_copies_ > 0) reply.hint_holders.push_back(plan_.stand_in->peer.address);
   reply_(std::move(reply));

@@ -1,6 +1,6 @@
 // HintWrite: a write at level `any` that no replica could take. Minted here under this node's own
 // actor, kept as one hint for each owner, and once more on the first live node after them; by that
-// node alone when this disk is full.
+// node alone when this disk is full. If the centre has owners, remote ones are left to the Relay.
 #pragma once
 
 #include <functional>
@@ -37,6 +37,8 @@ class HintWrite {
   const bool maybe_sent_;
   std::function<void(WriteReply)> reply_;
   WriteHere here_;
+  std::vector<std::size_t> targets_;  // the owners that get a hint
+  Quorum::Mask relayed_ = 0;          // the others
   std::optional<Minted> minted_;
   std::vector<ReplicaReceipt> receipt_;
   std::size_t second_copies_ = 0;

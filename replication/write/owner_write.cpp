@@ -4,13 +4,20 @@
 
 #include "base/prefetch.h"
 #include "membership/placement.h"
+#include "replication/dc_plan.h"
 #include "replication/version/confirmed_digest.h"
 #include "replication/version/context_token.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/write_context.h"
+#include "replication/write/relay.h"
 #include "replication/write/stamp_age.h"
 
 namespace parley::replication {
+namespace {
+
+bool is_relayed(const PlannedOwner& owner) { return owner.is_remote && !owner.counts; }
+
+}  // namespace
 
 OwnerWrite::OwnerWrite(Coordination& parts, AdmittedWrite& write, ReplicaPlan& plan,
                        const Lifetime& alive, Events events)
@@ -129,6 +136,7 @@ void OwnerWrite::fan_out() {
   copy.set_urgent(write_.request.is_delete());
   for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
+    if (is_relayed(owner)) continue;
     if (owner.self) {
       quorum_.asked(i);
       count_own();
@@ -139,10 +147,17 @@ void OwnerWrite::fan_out() {
       keep_hint(i);
     }
   }
+  if (replied_) relay();
   past_patience_ = false;
   patience_timer_.after(parts_.world.options.replica_patience(), [this] { on_patience(); });
   if (past_deadline_) keep_missing_hints();
   evaluate();
+}
+
+void OwnerWrite::relay() {
+  const Quorum::Mask owners = Quorum::where(plan_.owners, is_relayed);
+  if (owners != 0 && minted_)
+    parts_.relay->send(plan_, owners, {minted_->set, minted_->onto, write_.request.is_delete()});
 }
 
 void OwnerWrite::send(std::size_t owner, OutgoingCopy& copy) {
@@ -238,7 +253,8 @@ void OwnerWrite::ask_again() {
     for (const std::size_t owner : refused) on_failed(owner, ErrorCode::WrongRing);
     return evaluate();
   }
-  const bool same = plan->owner_ids() == plan_.owner_ids() && plan->hand_over == plan_.hand_over;
+  const bool same = plan->owner_ids() == plan_.owner_ids() && plan->hand_over == plan_.hand_over &&
+                    (!plan->dcs || plan->quorum() == plan_.quorum());
   plan_ = std::move(*plan);
   if (same) {
     OutgoingCopy copy(plan_, minted_->set, write_.request.durability);
@@ -280,7 +296,7 @@ void OwnerWrite::keep_missing_hints() {
 }
 
 bool OwnerWrite::needs_hint(std::size_t owner) const {
-  return !plan_.owners[owner].self && quorum_.needs_hint(owner);
+  return !plan_.owners[owner].self && quorum_.needs_hint(owner) && !is_relayed(plan_.owners[owner]);
 }
 
 // A hint for each write of an owner that acks a little later anyway would make the quick nodes
@@ -360,17 +376,20 @@ Error OwnerWrite::shortfall() const {
     return {ErrorCode::Unknown,
             "no time was left to confirm the retry; the write may appear later"};
   std::string acked;
+  Quorum::Mask acks = 0;
   for (std::size_t i = 0; i < quorum_.size(); ++i) {
     const ReplicaState state = quorum_.state(i);
     if (state != ReplicaState::Durable && state != ReplicaState::Memory) continue;
+    if (!plan_.owners[i].counts) continue;
+    acks |= Quorum::bit(i);
     acked += (acked.empty() ? "" : ", ") + plan_.owners[i].peer.address;
   }
   return {ErrorCode::Unknown,
-          std::to_string(quorum_.ack_count()) + " of " + std::to_string(plan_.required) +
+          std::to_string(Quorum::count(acks)) + " of " + std::to_string(plan_.required) +
               " required replicas acked in time" + (acked.empty() ? "" : " (" + acked + ")") +
               (plan_.hand_over ? ", and a hand-over needs so many among earlier and later owners"
                                : "") +
-              "; the write may appear later"};
+              lacking_dcs(*write_.view, plan_, acks) + "; the write may appear later"};
 }
 
 void OwnerWrite::answer(Outcome outcome) {
@@ -392,13 +411,14 @@ void OwnerWrite::answer(Outcome outcome) {
   reply.replicas.reserve(quorum_.size());
   for (std::size_t i = 0; i < quorum_.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
-    const ReplicaState state = quorum_.state(i);
+    const ReplicaState state = is_relayed(owner) ? ReplicaState::Pending : quorum_.state(i);
     const bool hinted = state == ReplicaState::Hinted;
     reply.replicas.push_back(
         {owner.node, owner.peer.address, state, hinted ? quorum_.hint_holder(i) : std::string()});
     if (hinted) reply.hint_holders = {plan_.self_address};
   }
   replied_ = true;
+  if (plan_.dcs) relay();
   reply_and_end(events_.reply, std::move(reply), alive_, [this] { end_if_complete(); });
 }
 

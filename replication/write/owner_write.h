@@ -1,6 +1,7 @@
 // OwnerWrite: coordinates a write on a node that owns the key: mints at the own replica, tells all
 // other owners at once, and keeps hints for those that are down, fail or stay silent. All disks
 // sync at the same time. Lives on after the reply until every other owner has acked or has a hint.
+// Remote owners that do not count are left to the Relay, which gets the set with the reply.
 //
 // Where the last writer wins, a retry that has reached its level goes to the owners a second time,
 // now as confirmed (version/retry_log.h). The stamp of an origin that is cut off must not count.
@@ -33,10 +34,11 @@ class OwnerWrite {
   // Instead of start(): mints nothing, and gives all owners this encoded set. For that the
   // coordinator need not be one of them.
   void start_with(Bytes set);
-  // What was written, if it met a promise at a majority level. Then `ok` does not hold until the
-  // key's leader has absorbed it, since that may be proposing without a look at the others.
+  // What was written, if it met a promise at a level that implies `quorum`. Then `ok` does not hold
+  // until the key's leader has absorbed it, since that may be proposing without a look at the
+  // others.
   const Bytes* set_for_leader() const {
-    return met_promise_ && minted_ && plan_.required >= plan_.majority ? &minted_->set : nullptr;
+    return met_promise_ && minted_ && plan_.implies_quorum() ? &minted_->set : nullptr;
   }
 
  private:
@@ -46,6 +48,7 @@ class OwnerWrite {
   void on_stored(const Status& stored);
   void decline();
   void fan_out();
+  void relay();
   void send(std::size_t owner, OutgoingCopy& copy);
   void on_failed(std::size_t owner, ErrorCode code);
   void on_ack(std::size_t owner, std::uint64_t round, const Status& ack);

@@ -48,7 +48,8 @@ bool was_never_begun(ErrorCode code) {
   }
 }
 
-void PassLedger::plan(std::vector<std::size_t> order) {
+void PassLedger::plan(std::vector<std::size_t> order, std::size_t uncounted) {
+  uncounted_ = uncounted;
   order_ = std::move(order);
   wrong_ring_ = false;
 }
@@ -100,7 +101,7 @@ PassLedger::Step PassLedger::step() const {
   // knows. That is no better than silence. One that a majority acked is not cut off: what is
   // missing has been refused, and asking again would be load on who sheds it.
   if (best_ && best_->outcome == Outcome::Unknown) {
-    const bool has_majority = 2 * acks(*best_) > best_->replicas.size();
+    const bool has_majority = 2 * acks(*best_) + uncounted_ > best_->replicas.size();
     return order_.empty() || has_majority ? Step::Give : Step::TryLater;
   }
   if (!order_.empty()) return Step::TryNext;

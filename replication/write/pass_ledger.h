@@ -31,7 +31,8 @@ class PassLedger {
   };
 
   // A new plan: its owners in the order they are to be tried. What was sent stays sent.
-  void plan(std::vector<std::size_t> order);
+  // `uncounted`: owners that a receipt lists although the level does not count them.
+  void plan(std::vector<std::size_t> order, std::size_t uncounted = 0);
   std::optional<std::size_t> next();
   // The owner's reply, or why there is none.
   void answered(const WriteReply& reply);
@@ -47,7 +48,7 @@ class PassLedger {
 
  private:
   std::vector<std::size_t> order_;
-  std::size_t outstanding_ = 0;
+  std::size_t outstanding_ = 0, uncounted_ = 0;
   bool maybe_sent_ = false;
   bool wrong_ring_ = false;
   std::optional<WriteReply> best_;

@@ -97,7 +97,7 @@ void WriteOperation::choose_way() {
   if (plan_.refusal) return refuse(*plan_.refusal, true);
   // At `any`, this node may have to date the write in a hint.
   if (plan_.level.kind == Level::Kind::Any && waits_at_clock_gate()) return;
-  const bool can_mint = plan_.self && !own_trouble_;
+  const bool can_mint = plan_.counts_self() && !own_trouble_;
   // It tries that once: the next plan has it mint.
   is_lagging_ = can_mint && !has_lagged_ && lags_here();
   if (can_mint && !is_lagging_) return mint_here();
@@ -183,7 +183,7 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
                                                         request.expiry, parts_.world.loop.wall(),
                                                         parts_.world.rpc.fence().numbers().mark));
   const bool stays_as_it_is =
-      request.expiry.is_never() && !touch_->found.had_expiry && plan_.required >= plan_.majority;
+      request.expiry.is_never() && !touch_->found.had_expiry && plan_.is_majority();
   if (touch_->step == TouchDecision::Step::Nothing || stays_as_it_is) {
     WriteReply reply;
     reply.outcome = Outcome::Ok;
@@ -202,6 +202,8 @@ void WriteOperation::on_owner_reply(WriteReply&& reply) {
 }
 
 void WriteOperation::ask_leader(VersionSet plain, std::optional<WriteReply> stored) {
+  if (auto refusal = stored ? std::nullopt : refusal_of_local_write(parts_.world, write_.request))
+    return refuse(std::move(*refusal), true);
   mark_retry();
   SerialRequest serial{SerialRequest::Kind::Write, write_.request, std::move(plain)};
   // A touch is done again, since the leader may have replaced the value and kept its expiry.
@@ -232,7 +234,12 @@ void WriteOperation::ask_leader(VersionSet plain, std::optional<WriteReply> stor
 
 void WriteOperation::pass_around() {
   deadline_timer_.at(write_.request.deadline, [this] { on_deadline(); });
-  ledger_.plan(parts_.slow_owners.minting_order(plan_, parts_.world.loop.now()));
+  auto order = parts_.slow_owners.minting_order(plan_, parts_.world.loop.now());
+  // The hints of `any` need time too, if the other centres are silent.
+  if (plan_.level.kind == Level::Kind::Any && plan_.crosses_wan() && order.size() > 2)
+    order.resize(2);
+  const auto uncounted = std::ranges::count(plan_.owners, false, &PlannedOwner::counts);
+  ledger_.plan(std::move(order), static_cast<std::size_t>(uncounted));
   after_pass();
 }
 
@@ -262,7 +269,9 @@ void WriteOperation::pass_to_next() {
   const bool stamps = plan_.conflict_rule == membership::ConflictRule::LastWriterWins;
   stamps&& write_.request.retry_age ? compare_clocks_with(*owner) : pass_to(*owner);
   if (is_for_one_owner()) return;
-  hedge_timer_.after(parts_.world.options.pass_hedge(), [this] {
+  // The forward may cross the WAN, and then the copies.
+  const Duration wan = (plan_.required > 1 ? 2 : 1) * parts_.slow_owners.round_trip(plan_);
+  hedge_timer_.after(parts_.world.options.pass_hedge() + wan, [this] {
     if (ledger_.can_hedge()) return pass_to_next();
     // All owners are silent: at `any` the hints begin, and whichever is durable first answers.
     if (plan_.level.kind == Level::Kind::Any) write_hints();
