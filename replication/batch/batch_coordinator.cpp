@@ -112,8 +112,9 @@ void BatchOperation::begin() {
   const auto error = plan_writes();
   if (error && !(lacks_clocks && error->code == ErrorCode::ClockSkew)) return refuse(*error);
   // Where other replicas are needed, the reads hear their clocks too.
+  const ClockGate::Terms terms{.deadline = request_.deadline, .is_local = view_->has_dcs()};
   if (needs_clock_gate_ && clock_gate_.holds(
-                               parts_.world, {1, request_.deadline}, alive_, [this] { begin(); },
+                               parts_.world, terms, alive_, [this] { begin(); },
                                [this](Error why) { refuse(std::move(why)); }))
     return;
   if (lacks_clocks) {

@@ -18,9 +18,11 @@ class ClockGate {
     std::size_t replicas = 1;  // that the request needs
     Instant deadline;
     bool is_quick = false, is_forwarded = false;
+    bool is_local = false;  // as in ClockComparison
   };
   static Terms terms_of(const ReplicaPlan& plan, const WriteRequest& write, bool is_forwarded) {
-    return {plan.required, write.deadline, has_quick_clock_check(plan, write), is_forwarded};
+    return {plan.required, write.deadline, has_quick_clock_check(plan, write), is_forwarded,
+            plan.dcs && !plan.crosses_wan()};
   }
 
   // False: the request may go on now. Otherwise one of the callbacks comes in a later turn.
@@ -45,8 +47,8 @@ class ClockGate {
                    "a replica's machine has just been paused for longer than the request's "
                    "timeout: try again"});
     };
-    return world.compare_clocks(
-        {terms.replicas > 1, terms.deadline, alive.guard(std::move(done)), timeout});
+    return world.compare_clocks({terms.replicas > 1, terms.deadline, alive.guard(std::move(done)),
+                                 timeout, terms.is_local});
   }
   bool was_entered() const { return was_entered_; }
 

@@ -15,15 +15,14 @@
 namespace parley::replication {
 
 inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& plan) {
-  return time.source != membership::ClusterTime::Source::Unconfirmed ||
-         plan.required < plan.majority;
+  return time.source != membership::ClusterTime::Source::Unconfirmed || !plan.is_majority();
 }
 
 // A touch by a wrong clock would destroy what others have written, at any level.
 inline bool is_usable(const membership::ClusterTime& time, const ReplicaPlan& plan,
                       const WriteRequest& request) {
   if (request.touch == Touch::No || request.expiry.is_never()) return is_usable(time, plan);
-  return time.is_fresh() || (plan.required >= plan.majority && is_usable(time, plan));
+  return time.is_fresh() || (plan.is_majority() && is_usable(time, plan));
 }
 
 // Whether the write has to pass a ClockGate.
@@ -34,7 +33,7 @@ inline bool needs_clock_gate(const ReplicaPlan& plan, const WriteRequest& reques
 // Whether it waits there only for replication.clock_check_timeout.
 inline bool has_quick_clock_check(const ReplicaPlan& plan, const WriteRequest& request) {
   if (request.touch != Touch::No && !request.expiry.is_never()) return false;
-  return plan.required < plan.majority || plan.level.kind == Level::Kind::One ||
+  return !plan.is_majority() || plan.level.kind == Level::Kind::One ||
          plan.level.kind == Level::Kind::Any;
 }
 

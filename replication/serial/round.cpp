@@ -49,8 +49,10 @@ void Round::start(std::function<void(End&&)> ended, std::function<void()> is_ove
 // The room that scripts have reserved for their results would keep all other scripts waiting. So it
 // is given back, and what the round really holds counts among the other rounds meanwhile.
 void Round::pass_clock_gate() {
+  ClockGate::Terms terms{plan_.required, deadline_};
+  terms.is_local = plan_.dcs && !plan_.crosses_wan();
   if (!clock_gate_.holds(
-          parts_.world, {plan_.required, deadline_}, alive_, [this] { after_clock_gate(); },
+          parts_.world, terms, alive_, [this] { after_clock_gate(); },
           [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
     return rewrite();
   if (!has_scripts()) return;
